@@ -219,6 +219,8 @@ export interface Storage {
 export interface WriteOptions {
   /** Whether only its owner may read a new file, and never everybody an existing one. Default: false. */
   readonly isSecret?: boolean
+  /** Whether everybody may read a new file that is no secret, whatever the umask is. Default: false. */
+  readonly isPublic?: boolean
 }
 
 /** A folder of small text files. If the folder cannot be used, all methods throw a UsageError whose `cause` has the `code` of the system. */
@@ -241,7 +243,7 @@ export interface Folder {
    */
   write(name: string, text: string, options?: WriteOptions): void
   /** Like write(), but it does not stop the process while the disk syncs. A later write of the file takes its place. */
-  writeSoon?(name: string, text: string): Promise<void>
+  writeSoon?(name: string, text: string, options?: WriteOptions): Promise<void>
   /**
    * Locks the folder for this process, until the process ends.
    * @returns a function that releases the lock.

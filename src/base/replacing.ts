@@ -43,6 +43,8 @@ export interface Replacement {
   readonly mode: number
   /** Whether an existing file loses the permissions of everybody. */
   readonly isSecret: boolean
+  /** Whether a new file gets `mode` whatever the umask is. */
+  readonly isPublic?: boolean
   /** 12 hexadecimal digits for the name of a draft. They differ at each call. */
   draw(): string
   /** By folder: when it was last searched for old drafts. Without it, each replacement lists its folder. */
@@ -144,6 +146,7 @@ function* renameDraft(
       const stats = yield* call(file.stat())
       yield* removeOldDrafts(disk, folder, stats.mtimeMs, content)
       if (old !== undefined) yield* inherit(file, stats, old, isSecret)
+      else if (content.isPublic) yield* attempt(() => file.chmod(mode))
       yield file.write(bytes, 0, bytes.length, 0)
       yield file.sync()
     })

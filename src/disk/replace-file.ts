@@ -8,6 +8,7 @@ import {
   type StepDisk,
   type StepFile,
 } from '../base/replacing.ts'
+import type { WriteOptions } from '../host.ts'
 import { type FileSystem, UNSYNCABLE } from './file-system.ts'
 import { makeFolder, readUpTo, syncFolder, writeAll } from './steps.ts'
 
@@ -15,12 +16,16 @@ const CHANGES: readonly string[] = ['write', 'ftruncate', 'rename']
 
 /**
  * Replaces or creates a file and its folder, and returns when both are on the disk. Links, owner and mode stay.
- * @param isSecret whether only the owner may read a new file, and never everybody an existing one.
  * @throws the error of the system. The file has its old text then.
  */
-export function replaceFile(fs: FileSystem, path: string, text: string, isSecret: boolean): void {
+export function replaceFile(
+  fs: FileSystem,
+  path: string,
+  text: string,
+  options: WriteOptions,
+): void {
   makeFolder(fs, fs.path.dirname(path))
-  const steps = replace(diskOf(fs), path, contentOf(fs, text, isSecret))
+  const steps = replace(diskOf(fs), path, contentOf(fs, text, options))
   for (let next = steps.next(); !next.done; ) next = steps.next(next.value)
 }
 
@@ -34,6 +39,7 @@ export async function replaceFileSoon(
   path: string,
   text: string,
   isLatest: () => boolean,
+  options: WriteOptions = {},
 ): Promise<void> {
   makeFolder(fs, fs.path.dirname(path))
   const disk = diskOf({
@@ -54,12 +60,13 @@ export async function replaceFileSoon(
       if (file !== undefined) fs.call('close', file)
     }
   }
-  await awaitSteps(replace({ ...disk, sync }, path, contentOf(fs, text, false)))
+  await awaitSteps(replace({ ...disk, sync }, path, contentOf(fs, text, options)))
 }
 
-function contentOf(fs: FileSystem, text: string, isSecret: boolean): Replacement {
+function contentOf(fs: FileSystem, text: string, options: WriteOptions): Replacement {
+  const { isSecret = false, isPublic = false } = options
   const bytes = new TextEncoder().encode(text)
-  return { bytes, mode: isSecret ? 0o600 : 0o644, isSecret, draw: () => fs.draw() }
+  return { bytes, mode: isSecret ? 0o600 : 0o644, isSecret, isPublic, draw: () => fs.draw() }
 }
 
 function diskOf(fs: FileSystem): StepDisk {

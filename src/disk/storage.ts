@@ -50,17 +50,17 @@ function folderOf(fs: FileSystem, given: string): Folder {
         return status?.isFile() ? status.mtimeMs : undefined
       }),
     write: (name, text, options = {}) => {
-      warnOfUnknownOptions(undefined, 'write()', options, { isSecret: true })
+      warnOfUnknownOptions(undefined, 'write()', options, { isSecret: true, isPublic: true })
       latest.delete(name)
       held?.renew()
-      at('write', name, (path) => replaceFile(fs, path, text, options.isSecret ?? false))
+      at('write', name, (path) => replaceFile(fs, path, text, options))
     },
-    async writeSoon(name, text) {
+    async writeSoon(name, text, options) {
       held?.renew()
       const [path, own] = [pathIn(fs, pinned, name), Symbol(name)]
       const isLatest = () => latest.get(name) === own
       latest.set(name, own)
-      await replaceFileSoon(fs, path, text, isLatest).catch((error: unknown) => {
+      await replaceFileSoon(fs, path, text, isLatest, options).catch((error: unknown) => {
         if (isLatest()) throw explained(`cannot write ${path}`, error)
       })
     },

@@ -9,7 +9,7 @@ import { failure, replaceFiles } from '../../support/files.ts'
 import { limitFiles } from '../../support/full-disk.ts'
 
 const POSIX = { skip: process.platform === 'win32' && 'Windows has no modes' }
-const replaceFile = (path, text, isSecret) => replaceIn(systemFiles, path, text, isSecret)
+const replaceFile = (path, text, isSecret) => replaceIn(systemFiles, path, text, { isSecret })
 const read = (...parts) => fs.readFileSync(join(...parts), 'utf8')
 const modeOf = (path) => fs.statSync(path).mode & 0o777
 const refuse = (code) => () => {
@@ -42,6 +42,14 @@ t.test('the mode stays, but a secret is never readable for everybody', POSIX, as
     replaceFile(file, 'text', isSecret)
     t.equal(modeOf(file), after)
   }
+})
+
+t.test('everybody can read a new public file, whatever the umask is', POSIX, async (t) => {
+  const file = join(t.testdir({}), 'list')
+  const umask = process.umask(0o077)
+  t.teardown(() => process.umask(umask))
+  replaceIn(systemFiles, file, 'text', { isPublic: true })
+  t.equal(modeOf(file), 0o644)
 })
 
 t.test('the owner stays', { skip: process.getuid?.() !== 0 && 'needs root' }, async (t) => {
