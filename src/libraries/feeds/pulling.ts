@@ -1,9 +1,10 @@
 // Runs a puller on the links and the clock, and passes what it has fetched to a reader or a keeper.
 // Spec: feeds.md.
 
+import { stillCounts } from '../../../protocol/feeds/admission.ts'
 import type { Answer, Have } from '../../../protocol/feeds/feeds.ts'
 import { type Arrival, Puller, type PullerOptions } from '../../../protocol/feeds/puller.ts'
-import { Alarm } from '../kit.ts'
+import { type Actor, Alarm } from '../kit.ts'
 import type { FeedContext } from './context.ts'
 import type { Member } from './links.ts'
 
@@ -18,6 +19,8 @@ export class Pulling {
   readonly #alarm: Alarm
   /** The writers for which there is the problem `feed-waiting`. */
   readonly #awaited = new Set<string>()
+  /** By the batches of an answer, the peer that has sent it. That may have left by now. */
+  readonly #senders = new WeakMap<object, Actor>()
   #wake: (() => void) | undefined
   #hasEnded = false
 
@@ -36,11 +39,21 @@ export class Pulling {
     const { uuid, name } = member
     const now = this.#context.clock.uptime()
     if (message.type === 'have' && !this.#hasEnded) this.onHave(message, member)
-    if (message.type === 'batch') this.puller.handleAnswer(uuid, message, now)
-    else if (!this.puller.handleHave(uuid, message, now)) {
+    if (message.type === 'batch') {
+      const { authority, scope } = this.#context
+      const sender = authority.rights.hasDevices ? scope.lyre.peer(uuid) : undefined
+      if (sender !== undefined) this.#senders.set(message.batches, sender)
+      this.puller.handleAnswer(uuid, message, now)
+    } else if (!this.puller.handleHave(uuid, message, now)) {
       this.#context.reports.refuse(name, 'it has more logs than a node remembers')
     }
     this.proceed(now)
+  }
+
+  /** Whether the list of devices still allows what was fetched (feeds.md 9.7). */
+  counts({ batches, remote }: Arrival): boolean {
+    const sender = this.#senders.get(batches)
+    return sender === undefined || stillCounts(this.#context.authority.senderOf(sender), remote.log)
   }
 
   /** Call this after each input of the puller. */
@@ -66,7 +79,7 @@ export class Pulling {
       const delivery = this.puller.take()
       if (delivery === undefined) await this.#woken()
       else {
-        this.puller.finish(delivery, await consume(delivery))
+        this.puller.finish(delivery, this.counts(delivery) && (await consume(delivery)))
         this.proceed()
       }
     }

@@ -122,10 +122,11 @@ export class Reading {
     idleAlarm.set(this.#handledAt + this.#idleMs)
     try {
       await this.pulling.run(async (delivery) => {
-        if (delivery.gap === undefined) await reports.reads.watch(this.#read(delivery))
+        let isDone = true
+        if (delivery.gap === undefined) isDone = await reports.reads.watch(this.#read(delivery))
         else await this.#miss(delivery, delivery.gap)
         this.#calls.disable()
-        return true
+        return isDone
       })
     } finally {
       this.#running = undefined
@@ -182,7 +183,8 @@ export class Reading {
     this.#file?.saveSoon()
   }
 
-  async #read(delivery: Arrival): Promise<void> {
+  /** @returns false if the rest no longer counts. */
+  async #read(delivery: Arrival): Promise<boolean> {
     const { remote, measuredAt } = delivery
     const { clock, links, reports } = this.#context
     const { origin } = remote.log
@@ -202,7 +204,8 @@ export class Reading {
         for (const [index, entry] of batch.entries.entries()) {
           if (clock.now() >= this.#turnEndsAt) await this.#giveWay()
           // Entries that the handler has got in bulk are finished, also if the reading ends.
-          if (this.pulling.hasEnded && inBulk === undefined) return
+          if (this.pulling.hasEnded && inBulk === undefined) return true
+          if (inBulk === undefined && !this.pulling.counts(delivery)) return false
           const number = batch.first + index
           if (rangeAt(remote.finished, number)) continue
           const { to } = entry
@@ -230,6 +233,7 @@ export class Reading {
     }
     // The files of saveFeed() show repeats only until somebody moves them away.
     if (inBulk !== undefined) await this.#file?.save([...inBulk.values()].some(({ to }) => to))
+    return true
   }
 
   #skip(to: string): void {

@@ -137,6 +137,25 @@ t.test('feeds.md 9.7: entries wait while their writer lacks the right', async (t
   t.same(logger.values, [1, 2])
 })
 
+t.test('feeds.md 9.7: the backlog of a slow reader ends with the revocation', async (t) => {
+  const { farm, owner, open } = await farmOf(t, ['bed', 'logger'])
+  const bed = await open('bed')
+  await farm.until(Promise.all([1, 2, 3].map((value) => bed.feed.append(value))))
+  const values = []
+  let finish = () => {}
+  void (await open('logger')).feed.read(({ value }) => {
+    values.push(value)
+    return new Promise((resolve) => {
+      finish = resolve
+    })
+  })
+  await farm.until(() => values.length > 0)
+  await farm.until(owner.revoke('bed'))
+  finish()
+  await farm.run(2_000)
+  t.same(values, [1])
+})
+
 t.test('a keeper counts once it has the right, and its copies outlive a revocation', async (t) => {
   const { farm, owner, open, read } = await farmOf(t, ['bed', 'nas', 'logger'])
   const [bed, nas] = [await open('bed'), await open('nas', { keeper: true })]
