@@ -3,7 +3,7 @@
 
 import { NO_BYTES } from '../../protocol/base/bytes.ts'
 import type { WireError } from '../../protocol/base/errors.ts'
-import type { Frames } from '../../protocol/sockets/pipe.ts'
+import type { Frames, Pipe } from '../../protocol/sockets/pipe.ts'
 import { SOCKET_TOPIC_BYTES_MAX } from '../../protocol/sockets/topics.ts'
 import {
   type AnySocketType,
@@ -33,6 +33,8 @@ export class MessageConnection extends StreamConnection {
   #zap: Handshake['zap']
   #cancelZap: (() => void) | undefined
   #unwatch: (() => void) | undefined
+  /** The pipe of its session, which may outlive both. */
+  #pipe: Pipe | undefined
   #hasFailed = false
   readonly #timer: Timer = patientTimer(this.host, () => this.#handleTimeout())
   #timerAt = NEVER
@@ -152,7 +154,8 @@ export class MessageConnection extends StreamConnection {
   protected stop(): void {
     this.#timer.set(NEVER)
     this.#cancelZap?.()
-    this.#unwatch?.()
+    // The list may have ended this connection, and tells its watchers in the next turn.
+    if (this.#unwatch !== undefined) this.host.clock.defer(this.#unwatch)
     this.#zmtp?.close()
     if (this.outcome === 'worked' || this.#hasFailed || this.session.isEnded) return
     this.owner.report(brokenHandshake(this.address))
@@ -171,11 +174,17 @@ export class MessageConnection extends StreamConnection {
     }
     this.#zmtp = new ZmtpConnection(options, clock.now())
     this.#zap = zap
-    this.#unwatch = watch?.(() => mechanism.seal?.hasLapsed && this.abort())
+    this.#unwatch = watch?.(() => mechanism.seal?.hasLapsed && this.#handleRefusal())
     this.flush()
     for (const bytes of this.#early.splice(0)) this.#zmtp.handleBytes(bytes, clock.now())
     this.#setTimer(this.#zmtp)
     this.resume()
+  }
+
+  /** What a revoked device has sent must not reach the program later. */
+  #handleRefusal(): void {
+    if (this.#pipe !== undefined) this.owner.pattern.discard(this.#pipe)
+    if (!this.isClosed) this.abort()
   }
 
   #handleArrival(): void {
@@ -201,6 +210,7 @@ export class MessageConnection extends StreamConnection {
       this.close()
       return
     }
+    this.#pipe = this.session.pipe
     zmtp.allowMessages(limitsOf(this.owner).messageBytesMax)
     if (heartbeatInterval > 0 && zmtp.heartbeats) this.#pingAt = now + heartbeatInterval
     // The peer judges our silence only after it has seen a PING, so the first one goes at once.

@@ -43,3 +43,12 @@ t.test('the idle connection of a revoked device ends', async (t) => {
   await revoke('boss')
   t.equal(isConnected, false)
 })
+
+t.test('what a revoked device has sent is not received any more', async (t) => {
+  const world = await workshop(t, ['worker bind jobs', 'boss connect jobs'])
+  await world.until(world.push.send('dig'))
+  await world.simulation.run(100)
+  t.equal(world.pull.readable, true)
+  await world.revoke('boss')
+  t.equal(world.pull.readable, false)
+})
