@@ -22,6 +22,7 @@ import {
 import {
   parseEndpoint,
   parsePort,
+  readVariable,
   TEXT_OPTIONS,
   type TextSettings,
 } from '../../src/node/text-options.ts'
@@ -44,7 +45,8 @@ import { NodeFlag, repeated, type Verb } from '../shared/verb.ts'
 import { perform, type VisitHooks } from '../shared/visit.ts'
 import { clean, control } from '../terminal/controls.ts'
 import { Questions } from '../terminal/questions.ts'
-import { withDescription, withDeviceKey } from './devices/flags.ts'
+import { visitDevices } from './devices/change.ts'
+import { type ListSettings, withDescription, withDeviceKey } from './devices/flags.ts'
 import { acceptInvited, describeAdmitted, serveInvitation } from './devices/invitation.ts'
 
 /** The flags of `lyre pair`. */
@@ -70,6 +72,7 @@ interface PairSettings
 }
 
 const MEMBER_WAIT_MS = 300_000
+const CATCH_UP_MS = 5_000
 const WAIT_MAX_MS = 3_600_000
 
 /** Adds the flags of `lyre pair`, and what it does. */
@@ -139,6 +142,10 @@ async function pair(settings: PairSettings, surroundings: Surroundings): Promise
         : `the invitation says what its machines become: give --${described} to ${ownCommand()} devices invite`,
     )
   }
+  if (!join && (settings.as ?? invitation) !== undefined && hasDeviceFile({ ...settings, key })) {
+    const code = await catchUp({ ...settings, key }, surroundings)
+    if (code !== 0) return code
+  }
   return perform(settings, surroundings, async (stage) => {
     try {
       if (invitation === undefined)
@@ -160,6 +167,16 @@ async function pair(settings: PairSettings, surroundings: Surroundings): Promise
 }
 
 type Found = PairSettings & { readonly key: string }
+
+/** Gets the changes of other owners, such as a name that they have given, or a key that they have revoked. */
+function catchUp(settings: Found, surroundings: Surroundings): Promise<number> {
+  const { key, deviceKey, interface: wanted, scan } = settings
+  // Here --port is the port of the pairing, and not that of the network.
+  const text = readVariable(surroundings.variables ?? {}, TEXT_OPTIONS.port.variable)
+  const port = text === undefined ? undefined : parsePort(text)
+  const visitor = { key, deviceKey, interface: wanted, scan, port, wait: CATCH_UP_MS }
+  return visitDevices(visitor as ListSettings, surroundings, async () => 0)
+}
 
 /** Shows codes until a machine has joined. */
 async function offer(

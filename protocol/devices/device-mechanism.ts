@@ -33,6 +33,8 @@ export interface Prover {
   readonly via: Via | undefined
   /** 8 bytes that change when the machine boots. */
   readonly boot: Uint8Array
+  /** Whether its list may lack a revocation that it once had. */
+  readonly isInDoubt: boolean
 }
 
 /** The options of one handshake. */
@@ -135,9 +137,10 @@ export class DeviceMechanism implements Mechanism {
 
   #writeProof(): Uint8Array {
     const { side, prover } = this.#options
-    const { notary, pair, salt, via, boot } = prover
+    const { notary, pair, salt, via, boot, isInDoubt } = prover
     const writer = new Writer().bytes(fromHex(notary.network)).bytes(pair.publicKey).bytes(salt)
-    const fields = writer.u8(numberOfVia(via)).bytes(boot).bytes(fromHex(this.#hash)).finish()
+    writer.u8(numberOfVia(via)).bytes(boot).bytes(fromHex(this.#hash))
+    const fields = writer.u8(Number(isInDoubt)).finish()
     return concatenate([fields, notary.sign(pair, 'DEVICE', this.#signedOf(side, fields))])
   }
 
@@ -154,7 +157,7 @@ export class DeviceMechanism implements Mechanism {
     const [network, key] = [toHex(reader.bytes(ID_BYTES)), reader.bytes(ID_BYTES)]
     const [salt, number] = [reader.bytes(SALT_BYTES), reader.u8()]
     const [boot, hash] = [toHex(reader.bytes(BOOT_BYTES)), toHex(reader.bytes(ID_BYTES))]
-    const [id, via] = [toHex(key), VIAS[number - 1]]
+    const [id, via, isInDoubt] = [toHex(key), VIAS[number - 1], reader.u8() !== 0]
     const signed = this.#signedOf(side === 'client' ? 'server' : 'client', fields)
     const isSigned = prover.notary
       .of(network)
@@ -167,7 +170,7 @@ export class DeviceMechanism implements Mechanism {
     }
     this.#hasTheirProof = true
     if (network !== prover.notary.network) return
-    this.#claim = { id, via, boot, toldHash: this.#hash }
+    this.#claim = { id, via, boot, toldHash: this.#hash, isInDoubt }
     if (hash === this.#hash) return
     this.#exchange = new ListExchange(prover.list, prover.notary)
     this.#exchange.pull()

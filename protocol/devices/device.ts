@@ -30,6 +30,8 @@ export interface Claim {
   readonly boot: string
   /** The hash of our own list that we told it. */
   readonly toldHash: string
+  /** Whether its list may lack a revocation that it once had. */
+  readonly isInDoubt: boolean
 }
 
 /** Who a peer is. */

@@ -97,8 +97,10 @@ function presentDevice(
       'this machine is an owner: to admit the invited machines, leave out --join',
     )
   }
-  if (granted === undefined || readKeyFile(host, networkKey) === undefined) return undefined
-  return { id: granted.id, name: granted.name, roles: granted.roles }
+  // Its programs have to start, because they repair a damaged list.
+  const isRepairable = device.doubt !== undefined && invitation === undefined
+  if (!(granted || isRepairable) || readKeyFile(host, networkKey) === undefined) return undefined
+  return { id: device.id, name: granted?.name ?? options.name, roles: granted?.roles ?? [] }
 }
 
 async function join(

@@ -67,12 +67,16 @@ export class Devices {
 
   /** Changes a device. @param device its name, or at least eight digits of its id. */
   set(device: string, changes: DeviceChanges, options: SpreadOptions = {}): Promise<Spread> {
-    return this.#change(options, (editor) => {
-      refuseUnknownOptions('a device', changes, { name: true, roles: true, nodes: true })
-      const before = editor.find(device)
-      const { name = before.name, roles = before.roles, nodes = before.nodes } = changes
-      editor.grant(before.id, { name, roles, nodes, invitation: before.invitation })
-    })
+    return this.#change(
+      options,
+      (editor) => {
+        refuseUnknownOptions('a device', changes, { name: true, roles: true, nodes: true })
+        const before = editor.find(device)
+        const { name = before.name, roles = before.roles, nodes = before.nodes } = changes
+        editor.grant(before.id, { name, roles, nodes, invitation: before.invitation })
+      },
+      true,
+    )
   }
 
   /** Gives a role a right. @param pattern the names for which it holds, in which `*` stands for any text. `join` needs none. */
@@ -102,18 +106,25 @@ export class Devices {
 
   /** From now on, nodes refuse what no rule allows, and verify names. This cannot be undone. */
   enforce(options: SpreadOptions = {}): Promise<Spread> {
-    return this.#change(options, (editor) => editor.enforce())
+    return this.#change(options, (editor) => editor.enforce(), true)
   }
 
-  async #change(given: SpreadOptions, edit: (editor: ListEditor) => void): Promise<Spread> {
+  /** @param mayRename whether peers may leave because of the change, and enter again under other names. */
+  async #change(
+    given: SpreadOptions,
+    edit: (editor: ListEditor) => void,
+    mayRename = false,
+  ): Promise<Spread> {
     const options = checkSpreadOptions(given)
     const { gate } = this.#node
     if (gate.via !== undefined)
       throw new UsageError(`a ${gate.via} cannot change the list of devices`)
     if (this.#lyre.state !== 'started')
       throw new UsageError('call start() before you change the list of devices')
+    const peers = mayRename ? this.#lyre.peers() : []
+    const expected = peers.flatMap(({ device }) => (device && !device.via ? [device.id] : []))
     edit(new ListEditor(gate.device))
-    return confirm(this.#lyre, this.#node, options)
+    return confirm(this.#lyre, this.#node, options, expected)
   }
 }
 

@@ -18,13 +18,12 @@ export interface LostChange {
   readonly text: string
 }
 
-/** By kind and name; of one name, the earlier ones first. Those that an earlier recovery has kept are left out. */
+/** By kind and name; of one name, the earlier ones first. */
 export function lostChangesOf(list: DeviceList, signers: readonly string[]): LostChange[] {
-  const kept = new Set(list.base?.content.kept)
   const depths = new Map<string, number>()
-  const lost = [...list.entries.values()].filter(({ id, signer, content }) => {
+  const lost = [...list.entries.values()].filter(({ signer, content }) => {
     const isLostOwner = content.type === 'grant' && signers.includes(content.device)
-    return signers.includes(signer) && !kept.has(id) && content.type !== 'enforce' && !isLostOwner
+    return signers.includes(signer) && content.type !== 'enforce' && !isLostOwner
   })
   const ordered = lost.sort(
     (one, other) => depthOf(list, one, depths) - depthOf(list, other, depths),

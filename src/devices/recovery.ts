@@ -24,7 +24,7 @@ import {
   writeDeviceKey,
 } from '../security/device-key.ts'
 import { readKeyFile } from '../security/key-file.ts'
-import { checkDeviceName, findDevice } from '../security/list-editor.ts'
+import { checkDeviceName, findDevice, isCalled } from '../security/list-editor.ts'
 import { keyOfDevice } from '../security/membership.ts'
 import { OwnDevice } from '../security/own-device.ts'
 import { checkSpreadOptions, confirm } from './devices.ts'
@@ -40,7 +40,7 @@ export interface RecoveryOptions extends KeyFiles {
   readonly recoveryKey: string
   /** The name of this machine, unless it is a device already. */
   readonly name: string
-  /** The owners to remove, by their names or ids. Default: none, which only adds this machine as an owner. */
+  /** The owners to remove, by their names or ids. One that is removed already can be named again, to drop more of its changes. Default: none, which only adds this machine as an owner. */
   readonly without?: readonly string[] | undefined
   /** The options of the node that gathers the list, such as `interface`. */
   readonly node?: LyreOptions | undefined
@@ -48,6 +48,8 @@ export interface RecoveryOptions extends KeyFiles {
   readonly gatherMs?: number | undefined
   readonly signal?: AbortSignal | undefined
 }
+
+type Named = Pick<Granted, 'id' | 'name'>
 
 const LOOK_MS = 250
 
@@ -63,31 +65,28 @@ export class Recovery {
   readonly #node: DeviceNode
   readonly #recovery: SigningPair
   readonly #name: string
-  readonly #lost: readonly Granted[]
+  readonly #lost: readonly Named[]
+  /** The key that this machine has given up. */
+  readonly #former: readonly Named[]
 
   /** Use openRecovery(). @internal */
   constructor(
     lyre: Lyre,
     recovery: SigningPair,
     { name, without = [] }: Pick<RecoveryOptions, 'name' | 'without'>,
+    formerId?: string,
   ) {
     const node = deviceNodeOf(lyre) as DeviceNode
     const { standing, device } = node.gate
     this.#lyre = lyre
     this.#node = node
     this.#recovery = recovery
-    this.#lost = without.map((word) => findDevice(standing, word))
-    const wrong = this.#lost.find(({ id, isOwner }) => !isOwner || id === device.id)
-    if (wrong !== undefined) {
-      throw new UsageError(
-        wrong.isOwner
-          ? `${wrong.name} is this machine: remove it from another one`
-          : `${wrong.name} is no owner: lyre revoke locks it out`,
-      )
-    }
+    this.#lost = without.flatMap((word) => findLost(device, word))
+    this.#former =
+      formerId === undefined ? [] : [{ id: formerId, name: standing.revoked.get(formerId) ?? name }]
     this.#name = standing.devices.get(device.id)?.name ?? name
     const others = [...standing.devices.values()].filter(
-      (one) => one.id !== device.id && !this.#lost.includes(one),
+      (one) => one.id !== device.id && !this.#lost.some(({ id }) => id === one.id),
     )
     if (others.some((other) => other.name === this.#name)) {
       throw new UsageError(`another device is called ${this.#name}: give this machine another name`)
@@ -179,8 +178,8 @@ export class Recovery {
     const replaces = earlier.slice(-100).map((entry) => entry.id)
     return [
       { type: 'grant', device: id, name: this.#name, roles, nodes, invitation, replaces },
-      ...this.#lost.map(
-        (owner): Statement => ({ type: 'revoke', device: owner.id, name: owner.name }),
+      ...[...this.#lost, ...this.#former].map(
+        (gone): Statement => ({ type: 'revoke', device: gone.id, name: gone.name }),
       ),
     ]
   }
@@ -223,20 +222,47 @@ export async function openRecoveryAt(
   }
   const key = saved ?? { ...signingPairOf(ciphers), network: undefined }
   if (saved === undefined) writeDeviceKey(host.storage, path, key)
-  const device = new OwnDevice(host, path, key, network)
-  const lyre = createLyre({
-    ...options.node,
-    networkKey: keyOfDevice(networkKey, device),
-    deviceKey: undefined,
-  })
-  try {
-    await lyre.start({ signal })
-    await gather(lyre, gatherMs, signal)
-    return new Recovery(lyre, recovery, options)
-  } catch (error) {
+  const gatherAs = async (device: OwnDevice, formerId?: string): Promise<Recovery> => {
+    const lyre = createLyre({
+      ...options.node,
+      networkKey: keyOfDevice(networkKey, device),
+      deviceKey: undefined,
+    })
+    try {
+      await lyre.start({ signal })
+      await gather(lyre, gatherMs, signal)
+      const { devices } = device.list.standing
+      const isSpent = key.network !== undefined && formerId === undefined && !devices.has(device.id)
+      if (!isSpent) return new Recovery(lyre, recovery, options, formerId)
+    } catch (error) {
+      await lyre.stop()
+      throw error
+    }
     await lyre.stop()
-    throw error
+    // A thief may have a copy of a key that the list has given up. commit() saves the new one.
+    const renewed = new OwnDevice(host, path, signingPairOf(ciphers), network)
+    renewed.list.add(device.list.entries.values())
+    return gatherAs(renewed, device.id)
   }
+  return gatherAs(new OwnDevice(host, path, key, network))
+}
+
+/** A present owner, or else those removed ones that have this name. @throws UsageError if there is none. */
+function findLost({ list, id: own }: OwnDevice, word: string): Named[] {
+  const { devices, revoked } = list.standing
+  const signers = new Set([...list.entries.values()].map(({ signer }) => signer))
+  const removed = [...revoked]
+    .map(([id, name]) => ({ id, name }))
+    .filter((one) => signers.has(one.id) && isCalled(one, word))
+  const isPresent = [...devices.values()].some(
+    (one) => one.isOwner && one.id !== own && isCalled(one, word),
+  )
+  if (removed.length > 0 && !isPresent) return removed
+  const found = findDevice(list.standing, word)
+  if (!found.isOwner) throw new UsageError(`${found.name} is no owner: lyre revoke locks it out`)
+  if (found.id === own)
+    throw new UsageError(`${found.name} is this machine: remove it from another one`)
+  return [found]
 }
 
 /** Each handshake brings the list of a device, also if the list then refuses this machine. */

@@ -79,7 +79,8 @@ export class Admitter {
     granted?: (id: string) => void,
   ): Promise<Admitted> {
     const { notary, list } = this.#device
-    for (const isRenewal of [false, true]) {
+    // Its second key may be left from an earlier admission.
+    for (const isRenewal of [false, true, true]) {
       talk.send({ type: 'ask', network: this.network, isRenewal })
       const { id, signature, name: wish } = await talk.receive('device')
       if (!notary.verify(id, 'ADMISSION', talk.challenge, signature)) break

@@ -14,7 +14,7 @@ import {
   signingPairOf,
   writeDeviceKey,
 } from '../security/device-key.ts'
-import { readKeyFile, writeKeyFile } from '../security/key-file.ts'
+import { placeOf, readKeyFile, writeKeyFile } from '../security/key-file.ts'
 import { copyOfKey, type NetworkKey, parseAsNewcomer } from '../security/network-key.ts'
 import { OwnDevice } from '../security/own-device.ts'
 import type { Admitted } from './admitting.ts'
@@ -51,8 +51,10 @@ export async function joinAsDevice(
   const { network } = message
   joining.check?.(network)
   let device: OwnDevice
+  let renewalCount = 0
   do {
-    device = new OwnDevice(host, path, keyFor(host, ciphers, path, message.isRenewal), network)
+    if (message.isRenewal) renewalCount++
+    device = new OwnDevice(host, path, keyFor(host, ciphers, path, renewalCount), network)
     device.prepare(ciphers)
     const signature = device.notary.sign(device.pair(), 'ADMISSION', talk.challenge)
     talk.send({ type: 'device', id: device.id, signature, name: cut(joining.name, TEXT_BYTES_MAX) })
@@ -72,16 +74,26 @@ export async function joinAsDevice(
   if (device.folder.damaged.size > 0) await device.folder.save()
   writeDeviceKey(host.storage, path, { ...device.pair(), network })
   writeKeyFile(host.storage, keyPath, copyOfKey(key, device.list.standing.isEnforced))
+  const { folder, name: next } = placeOf(host.storage, nextPathOf(path))
+  await host.disk?.rm(`${folder.path}/${next}`, { force: true }).catch(() => {})
   talk.send({ type: 'saved' })
   const { id, name, roles } = granted
   return { key: readKeyFile(host, keyPath) ?? key, device: { id, name, roles } }
 }
 
-/** The key is on the disk before it is sent, so that a pairing that is repeated after a power cut gives the same device. */
-function keyFor(host: Host, ciphers: Ciphers, path: string, isRenewal: boolean): DeviceKey {
-  const saved = readDeviceKey(host.storage, path)
-  if (saved !== undefined && !isRenewal) return saved
-  const key = { ...signingPairOf(ciphers), network: saved?.network }
-  writeDeviceKey(host.storage, path, key)
+/**
+ * The key is on the disk before it is sent, so that a pairing that is repeated after a power cut gives the same device. A renewed one
+ * waits in a file of its own, because the present one has to go on working if the owner refuses.
+ */
+function keyFor(host: Host, ciphers: Ciphers, path: string, renewalCount: number): DeviceKey {
+  const place = renewalCount === 0 ? path : nextPathOf(path)
+  const saved = renewalCount < 2 ? readDeviceKey(host.storage, place) : undefined
+  if (saved !== undefined) return saved
+  const key = { ...signingPairOf(ciphers), network: undefined }
+  writeDeviceKey(host.storage, place, key)
   return key
+}
+
+function nextPathOf(path: string): string {
+  return `${path}-next`
 }

@@ -130,6 +130,7 @@ export class Gate {
       salt: this.#salt,
       via: this.via,
       boot: this.#bootBytes(),
+      isInDoubt: this.device.doubt !== undefined,
     }
     const prover = { prove: this.#host.prove, notary, list, ...own }
     const pass = new Pass(this, (claim) => this.#admits(claim) && (terms.permits?.(claim) ?? true))
@@ -155,22 +156,26 @@ export class Gate {
   } {
     const { list } = this.device
     const theirs = other?.device.list
+    const own = this.#claimFor('')
     let claim: Claim | undefined
     if (other !== undefined && theirs?.network === list.network) {
-      claim = { ...other.holder, boot: other.boot, toldHash: list.hash }
+      claim = other.#claimFor(list.hash)
       if (theirs.hash !== list.hash) list.add(theirs.entries.values())
       if (theirs.hash !== list.hash) theirs.add(list.entries.values())
     }
     this.#handleMet(claim)
     if (this.#admits(claim)) return { claim }
     // The other side gets no answer, and would have judged too.
-    if (other !== undefined)
-      other.#handleMet(claim && { ...this.holder, boot: this.boot, toldHash: list.hash })
+    if (other !== undefined) other.#handleMet(claim && { ...own, toldHash: list.hash })
     return { refusal: new Refusal(GATE_RULE, REASON, REASON) }
   }
 
+  #claimFor(toldHash: string): Claim {
+    return { ...this.holder, boot: this.boot, toldHash, isInDoubt: this.device.doubt !== undefined }
+  }
+
   #handleMet(claim: Claim | undefined): void {
-    if (claim !== undefined) this.device.handleCompared(claim.id)
+    if (claim?.isInDoubt === false) this.device.handleCompared(claim.id)
     this.onMet(claim)
   }
 

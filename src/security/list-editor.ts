@@ -189,7 +189,8 @@ export function findDevice({ devices, revoked }: Standing, word: string): Grante
   throw new UsageError(`no device is called ${String(word)}. The devices are: ${some}`)
 }
 
-function isCalled({ id, name }: Pick<Granted, 'id' | 'name'>, word: string): boolean {
+/** Whether a word is the name of a device, or the beginning of its id. */
+export function isCalled({ id, name }: Pick<Granted, 'id' | 'name'>, word: string): boolean {
   return name === word || (String(word).length >= SHORT_ID_DIGITS && id.startsWith(word))
 }
 

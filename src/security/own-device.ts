@@ -88,13 +88,13 @@ export class OwnDevice {
     const wait =
       'so this machine accepts nobody until it has compared the list with an owner or with two devices. Run lyre devices on an owner'
     if (damaged !== undefined) {
-      return `${damaged} is damaged and may have had a revocation, ${wait}, or delete that file to go on without it`
+      return `${damaged} is damaged and may have had a revocation, ${wait}, or delete that file and its twin to go on without them`
     }
     if (this.#folders.some(({ hasBase }) => hasBase)) return undefined
     return `${this.folder.path} has no list of devices, ${wait}, or pair this machine again`
   }
 
-  /** This list contains that of another machine now. */
+  /** This list contains that of another machine now, which has no doubt itself. */
   handleCompared(id: string): void {
     const { devices, revoked } = this.list.standing
     if (this.#isVouchedFor || id === this.id || !(devices.has(id) || revoked.has(id))) return

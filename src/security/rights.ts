@@ -90,9 +90,11 @@ export class Rights {
    */
   refusal(actor: Actor, right: Right, name: string): string | undefined {
     const standing = this.#gate?.standing
-    const { device: holder } = actor
+    const own = this.#gate?.holder
+    // A revoked node has no device, and no peers.
+    const holder = actor.device ?? (standing?.isRevoked(own) ? own : undefined)
     if (standing === undefined || standing.allows(holder, right, name)) return undefined
-    const code = this.allows(actor, right, name) ? 'would-refuse' : 'forbidden'
+    const code = this.allows({ device: holder }, right, name) ? 'would-refuse' : 'forbidden'
     const topic = `${holder?.id.slice(0, SHORT_ID_DIGITS)} ${holder?.via} ${right} ${name}`
     const now = this.#node.clock.now()
     this.#complaints ??= new RecentMap(COMPLAINTS_MAX)

@@ -68,6 +68,7 @@ function sideOf(side: Side, list: DeviceList): DeviceMechanism {
     salt: new Uint8Array(16),
     via: undefined,
     boot: new Uint8Array(8),
+    isInDoubt: false,
   }
   const mechanism = new DeviceMechanism({
     ...{ inner: new NullMechanism({ socketType: 'DEALER' }), side, prover, isContact: false },

@@ -48,9 +48,10 @@ function allow(
   surroundings: Surroundings,
   role: string,
   given: string,
-  patterns: string[],
+  words: string[],
 ): Promise<number> {
   const rights = splitList(given) as Right[]
+  const patterns = words.flatMap((word) => splitList(word))
   return visitDevices(settings, surroundings, async (stage) => {
     const { list, waiting, warn } = stage
     const { remove } = settings

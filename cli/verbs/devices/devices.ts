@@ -117,7 +117,7 @@ function show(settings: ListSettings, surroundings: Surroundings): Promise<numbe
     const keyOnly = lyre.peers().flatMap(({ name, device }) => (device === undefined ? [name] : []))
     tell({ reply: 'devices', ...listing, ...spread, keyOnly })
     const stateOf = (name: string): string =>
-      Object.entries(STATES).find(([key]) => spread[key as keyof Spread].includes(name))?.[1] ??
+      Object.entries(STATES).findLast(([key]) => spread[key as keyof Spread].includes(name))?.[1] ??
       'this machine'
     const rows = listing.devices.map(({ id, name, roles, nodes }) => [
       name,
@@ -145,7 +145,12 @@ function notesOf(listing: DeviceListing, keyOnly: readonly string[]): string[] {
   const contested = [...devices, ...roles]
     .filter(({ isContested }) => isContested)
     .map(({ name }) => name)
+  const twice = new Set(
+    devices.map(({ name }) => name).filter((name, index, all) => all.indexOf(name) < index),
+  )
   const notes = [
+    twice.size > 0 &&
+      `Several devices have the name ${[...twice].join(', ')}, and the table shows the worst state for all. Revoke or rename one by its id.`,
     revoked.length > 0 && `Revoked: ${revoked.map(({ name }) => name).join(', ')}.`,
     keyOnly.length > 0 && `Here with only the network key: ${keyOnly.join(', ')}.`,
     contested.length > 0 &&

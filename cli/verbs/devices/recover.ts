@@ -29,7 +29,7 @@ const KINDS: ReadonlyMap<string, readonly LostChange['kind'][]> = new Map([
   ['revocations', ['revocation']],
   ['all', ['grant', 'rules', 'revocation', 'unknown']],
 ])
-const CHOICES = `ids with commas, or ${[...KINDS.keys()].join(', ')}`
+const CHOICES = `ids or names with commas, or ${[...KINDS.keys()].join(', ')}`
 
 export function declareRecover(verb: Verb): void {
   verb
@@ -63,6 +63,11 @@ Example:
 }
 
 function recover(settings: RecoverSettings, surroundings: Surroundings): Promise<number> {
+  if (settings.without === undefined && (settings.drop ?? settings.keep) !== undefined) {
+    throw new UsageError(
+      '--drop and --keep are about the changes of an owner: name it with --without',
+    )
+  }
   return perform(settings, surroundings, async (stage) => {
     const { signal, say } = stage
     const { name = machineName(), without = [], deviceKey, wait } = settings
@@ -91,6 +96,15 @@ function recover(settings: RecoverSettings, surroundings: Surroundings): Promise
         done,
         reply: 'recover',
       })
+      const back = recovery.changes.filter(
+        ({ id, kind }) => kind === 'revocation' && drop.includes(id),
+      )
+      if (back.length > 0) {
+        const names = [...new Set(back.map((change) => change.name))].join(', ')
+        say(
+          `No longer revoked: ${names}. If you have revoked one of them yourself, do that again now.`,
+        )
+      }
       if (without.length > 0)
         say(
           `Publish your updates again from here: those of a removed owner stay installed, but spread no further.`,
@@ -136,10 +150,13 @@ async function decide(
   }
   for (;;) {
     const words = splitList(
-      await questions.ask(`Which of these are not yours? Type ${CHOICES}: `),
+      await questions.ask(`Which of these are not yours? Type ${CHOICES}. "except" may follow: `),
     ).flatMap((word) => word.split(/\s+/))
     try {
-      if (words.join('') !== '') return idsOf(changes, words).filter((id) => !kept.includes(id))
+      const end = words.includes('except') ? words.indexOf('except') : words.length
+      const stay = [...kept, ...idsOf(changes, words.slice(end + 1))]
+      if (words.join('') !== '')
+        return idsOf(changes, words.slice(0, end)).filter((id) => !stay.includes(id))
     } catch (error) {
       warn((error as Error).message)
     }
@@ -154,6 +171,8 @@ function idsOf(changes: readonly LostChange[], words: readonly string[]): string
       ({ id, kind }) => kinds?.includes(kind) ?? (word.length >= ID_DIGITS && id.startsWith(word)),
     )
     if (kinds !== undefined || found.length === 1) return found.map(({ id }) => id)
-    throw new UsageError(`${word} is not the id of one change: use ${CHOICES}`)
+    const named = changes.filter(({ name }) => name === word)
+    if (named.length > 0) return named.map(({ id }) => id)
+    throw new UsageError(`${word} is not the id or the name of a change: use ${CHOICES}`)
   })
 }

@@ -1,6 +1,6 @@
 /** `lyre devices`, `allow`, `revoke` and the pairing of devices, on loopback. */
 
-import { copyFileSync, existsSync } from 'node:fs'
+import { copyFileSync, cpSync, existsSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { callCommand, ended, lyre } from '../../support/command.ts'
@@ -37,7 +37,7 @@ t.test(
     t.match(await init(), { code: 0, text: /(\w{4}-){13}\w{4}/ })
     assertPrivate(t, join(folder, 'laptop', 'network.key.device'))
     t.match(await init(), { code: 2, errors: 'is a device already' })
-    t.match(await on('laptop', 'allow door serve,keep door'), { code: 0 })
+    t.match(await on('laptop', 'allow door serve,keep door,gate'), { code: 0 })
     const owner = callCommand(t, [
       'pair',
       '--as',
@@ -117,6 +117,19 @@ t.test('enforce lists what would break, and changes nothing without --force', as
   t.equal(door.name, 'door/front')
 })
 
+t.test('an owner gets the changes of others before it admits a machine', async (t) => {
+  const { folder, flags, key, on, found } = await begin(t)
+  const network = await found()
+  network.admit('door')
+  cpSync(join(folder, 'laptop'), join(folder, 'stale'), { recursive: true })
+  network.admit('gate')
+  const gate = await network.start('gate')
+  const words = ['pair', '--as', 'pi', '--wait', '10ms', ...key('stale'), ...flags]
+  await lyre(words, { variables: { LYRE_PORT: flags[3] } })
+  await gate.stop()
+  t.match(await on('stale', 'devices --wait 10ms'), { text: 'gate' })
+})
+
 t.test('recover shows the changes of the lost owner, and needs a decision', async (t) => {
   const { on, found } = await begin(t)
   const network = await found()
@@ -133,7 +146,8 @@ t.test('recover shows the changes of the lost owner, and needs a decision', asyn
   const undecided = await recover('')
   t.match(undecided, { code: 1, text: 'Not reached: thief.', errors: 'nothing has changed' })
   const [, id] = /(\w{8}) {2}admits thief/.exec(undecided.text) ?? []
-  t.match(await recover(` --drop ${id}`), { code: 0, text: 'Saved on door.' })
+  t.match(await on('new', 'devices recover --drop all'), { code: 2, errors: 'with --without' })
+  t.match(await recover(` --drop ${id},door --keep door`), { code: 0, text: 'Saved on door.' })
   await door.stop()
   const { devices, revoked } = JSON.parse((await on('door', 'devices --json --wait 10ms')).text)
   t.match(

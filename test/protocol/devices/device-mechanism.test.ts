@@ -57,6 +57,7 @@ function deviceOf(
     salt: SALT,
     via,
     boot: new Uint8Array(8),
+    isInDoubt: false,
   }
   const judge = (claim: Claim | undefined) => {
     judged.push(claim)

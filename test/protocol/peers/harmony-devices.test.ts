@@ -6,7 +6,13 @@ import { endpointOf, helloOf, identityOf, Machine, UP, uuidOf } from '../../supp
 
 const MARKED = `${'1'.repeat(24)}4c595245`
 const OTHER = `${'2'.repeat(24)}4c595245`
-const claimOf = (id: string): Claim => ({ id, via: undefined, boot: '', toldHash: '' })
+const claimOf = (id: string): Claim => ({
+  id,
+  via: undefined,
+  boot: '',
+  toldHash: '',
+  isInDoubt: false,
+})
 
 /** A machine whose list has the names in `names`, by the ids of their devices. */
 function machineWith(names: Map<string, string>): Machine {

@@ -78,6 +78,21 @@ t.test('a clone, and a revoked machine, get new keys', async (t) => {
   t.not(network.node('pi-1').device?.id, id)
 })
 
+t.test('a device that is refused under another name keeps its key', async (t) => {
+  const { network, pair } = await begin(t)
+  const id = network.admit('pi')
+  network.admit('door')
+  t.match(await pair('pi', { as: 'door' }), [{ status: 'rejected' }, { status: 'rejected' }])
+  t.equal(network.node('pi').device?.id, id)
+})
+
+t.test('a card that has lost its list gets through its boot, to repair it', async (t) => {
+  const { simulation, network, accept } = await begin(t)
+  const id = network.admit('a')
+  await simulation.runUntil(network.hostOf('a').disk.rm(`${KEY}.device-list`, { recursive: true }))
+  t.match(await accept('a'), { id })
+})
+
 t.test('both sides learn why an admission fails', async (t) => {
   const { simulation, network, at, pair } = await begin(t)
   network.admit('door')

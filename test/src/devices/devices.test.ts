@@ -243,6 +243,63 @@ t.test('after a stolen laptop has revoked everybody, the recovery key restores t
   t.same([namesOf(door), namesOf(reader), namesOf(thief)], [['reader'], ['door'], []])
 })
 
+async function recoverOn({ simulation, network }, machine: string, without: string[], drop = '') {
+  const place = {
+    host: network.hostOf(machine),
+    createLyre: (options = {}) => simulation.createLyre(options, { machine }),
+  }
+  const { recoveryKey } = network
+  const options = { networkKey: network.keyPathOf(machine), name: machine, without, recoveryKey }
+  const recovery = await simulation.runUntil(openRecoveryAt(place, options))
+  const dropped = recovery.changes.filter(({ name }) => name === drop).map(({ id }) => id)
+  await simulation.runUntil(recovery.commit({ drop: dropped }))
+  await simulation.runUntil(recovery.close())
+}
+
+t.test('a later recovery can drop what earlier ones have kept', async (t) => {
+  const world = await begin(t, { fidelity: 'message' })
+  const [door] = await world.start(world.node('door'))
+  world.network.giveKey('new')
+  await recoverOn(world, 'new', [])
+  await recoverOn(world, 'new', ['laptop'])
+  await recoverOn(world, 'new', ['laptop'], 'reader')
+  t.same(
+    devices(door)
+      .list()
+      .devices.map(({ name }) => name),
+    ['door', 'new'],
+  )
+})
+
+t.test('a recovery on a revoked machine does not make its key an owner', async (t) => {
+  const world = await begin(t, { fidelity: 'message' })
+  const [laptop, door] = await world.start(world.node('laptop'), world.node('door'))
+  await world.simulation.runUntil(devices(laptop).revoke('reader'))
+  await recoverOn(world, 'reader', [])
+  t.same(
+    devices(door)
+      .list()
+      .revoked.map(({ id }) => id),
+    [world.id],
+  )
+  t.match(world.node('reader').device, { name: 'reader', roles: ['owner'] })
+})
+
+t.test('a renamed device counts as present while it enters again', async (t) => {
+  const { simulation, start, node } = await begin(t)
+  const [laptop] = await start(node('laptop'), node('door'), node('reader'))
+  const spread = await simulation.runUntil(devices(laptop).set('door', { name: 'gate' }))
+  t.same(spread.saved, ['gate', 'reader'])
+})
+
+t.test('a revoked machine names that as the reason of its refusals', async (t) => {
+  const { simulation, start, node } = await begin(t)
+  const [laptop, reader] = await start(node('laptop'), node('reader'), node('door'))
+  await simulation.runUntil(devices(laptop).revoke('reader'))
+  await simulation.run(15_000)
+  t.match(Rights.of(reader).refusal(reader, 'shout', 'ALL'), 'because it is revoked')
+})
+
 t.test('a wrapper of a node has the rights of that node', async (t) => {
   const door = (await begin(t)).node('door')
   const wrapper = new Proxy(door, { get: (target, key) => Reflect.get(target, key) })

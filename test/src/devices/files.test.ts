@@ -55,34 +55,68 @@ t.test('a program on another port obeys a revocation that its machine has saved'
   t.same(apart?.peers(), [])
 })
 
+/** The machines are off. The reader is revoked, and only the door, the gate and the lamp know that. */
+async function afterRevocation(t: Test) {
+  const { simulation, network } = await begin(t)
+  for (const name of ['lamp', 'gate']) network.admit(name)
+  const boot = async (name: string) => {
+    const node = network.node(name)
+    await node.start()
+    await simulation.run(3_000)
+    return node
+  }
+  const nodes = [await boot('laptop'), await boot('door'), await boot('gate'), await boot('lamp')]
+  const before = simulation.disk('door').paths()
+  await simulation.runUntil(devices(nodes[0]).revoke('reader'))
+  for (const node of nodes) await simulation.runUntil(node.stop())
+  const twins = simulation
+    .disk('door')
+    .paths()
+    .filter((path) => !before.includes(path))
+  const remove = (path: string) =>
+    simulation.runUntil(Promise.resolve(network.hostOf('door').disk?.rm(path, { recursive: true })))
+  const damage = (paths: string[], name = 'door') => {
+    for (const path of paths) simulation.disk(name).damage(path)
+  }
+  return { simulation, boot, twins, remove, damage }
+}
+
+t.test('a missing or damaged file of the list is repaired from its twin', async (t) => {
+  const { simulation, boot, twins, remove, damage } = await afterRevocation(t)
+  const [first, second] = twins.sort().reverse()
+  await boot('reader')
+  for (const lose of [
+    () => remove(first),
+    () => remove(second),
+    () => damage([first]),
+    () => remove(second),
+  ]) {
+    await lose()
+    const door = await boot('door')
+    t.same([door.peers(), devices(door).list().revoked.length], [[], 1])
+    t.notMatch(door.problems(), [{ text: /damaged/ }])
+    await simulation.runUntil(door.stop())
+  }
+})
+
 const LOSSES = {
-  'has a damaged file': (disk, path) => disk.damage(path),
-  'has lost its list': (_, __, host) => host.disk.rm(`${KEY}.device-list`, { recursive: true }),
+  'has two damaged twins': ({ damage, twins }) => damage(twins),
+  'has lost its list': ({ remove }) => remove(`${KEY}.device-list`),
 }
 
 for (const [loss, lose] of Object.entries(LOSSES)) {
-  t.test(`a door that ${loss} does not believe the revoked device alone`, async (t) => {
-    const { simulation, network } = await begin(t)
-    network.admit('lamp')
-    const disk = simulation.disk('door')
-    const boot = async (name: string) => {
-      const node = network.node(name)
-      await node.start()
-      await simulation.run(3_000)
-      return node
-    }
-    const [door, lamp, laptop] = [await boot('door'), await boot('lamp'), await boot('laptop')]
-    const before = disk.paths()
-    await simulation.runUntil(devices(laptop).revoke('reader'))
-    for (const node of [door, lamp, laptop]) await simulation.runUntil(node.stop())
-    const revocation = disk.paths().find((path) => !before.includes(path))
-    await simulation.runUntil(Promise.resolve(lose(disk, revocation, network.hostOf('door'))))
-    const thief = await boot('reader')
+  t.test(`a door that ${loss} believes neither the revoked device nor one in doubt`, async (t) => {
+    const world = await afterRevocation(t)
+    const { simulation, boot } = world
+    await lose(world)
+    world.damage(world.twins, 'gate')
+    const [thief, gate] = [await boot('reader'), await boot('gate')]
     const first = await boot('door')
     await simulation.runUntil(first.stop())
     const second = await boot('door')
     t.same([second.peers(), thief.peers()], [[], []], 'also after a restart')
     t.match(second.problems(), [{ code: 'device-refused', text: /an owner or with two devices/ }])
+    await simulation.runUntil(gate.stop())
     await boot('lamp')
     t.match([second.peers().length, second.peers()], [1, [{ name: 'lamp' }]])
     await simulation.runUntil(second.stop())
