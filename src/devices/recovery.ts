@@ -32,7 +32,7 @@ import type { KeyFiles } from './founding.ts'
 import { byName, type DeviceListing, listingOf } from './listing.ts'
 import { type LostChange, lostChangesOf } from './lost-changes.ts'
 import { parseRecoveryKey } from './recovery-key.ts'
-import type { Spread, SpreadOptions } from './spread.ts'
+import { SPREAD_MS, type Spread, type SpreadOptions } from './spread.ts'
 
 /** Options of openRecovery(). */
 export interface RecoveryOptions extends KeyFiles {
@@ -124,12 +124,22 @@ export class Recovery {
       ...device.pair(),
       network: list.network,
     })
+    const { met } = this.#node.problems
+    const present = [...list.standing.devices.values()].filter(({ id }) => met.has(id))
+    const expected = [...met.keys()]
+    for (const { id } of present) met.delete(id)
     list.add(entries)
     device.vouch()
-    const spread = await confirm(this.#lyre, this.#node, checked, [
-      ...this.#node.problems.met.keys(),
+    // A device whose grant is dropped obeys the lost owner until a handshake has brought it the new list.
+    const { devices, revoked } = list.standing
+    const untold = (): Granted[] =>
+      present.filter(({ id }) => !(devices.has(id) || revoked.has(id) || met.has(id)))
+    const [spread] = await Promise.all([
+      confirm(this.#lyre, this.#node, checked, expected),
+      waitFor(this.#lyre, () => untold().length === 0, checked),
     ])
-    if (list.base === entries[0]) return spread
+    const behind = [...spread.behind, ...untold().map(({ name }) => name)]
+    if (list.base === entries[0]) return { ...spread, behind }
     throw new UsageError(
       'a device has brought another recovery, which counts in place of this one: recover again',
     )
@@ -273,20 +283,29 @@ async function gather(
 ): Promise<void> {
   const node = deviceNodeOf(lyre) as DeviceNode
   const { list } = node.gate.device
-  const endsAt = lyre.clock.now() + gatherMs
   // A revoked device may be needed too, because a thief can have revoked all.
   const isComplete = (): boolean =>
     list.base !== undefined &&
     unmetOf(node).length === 0 &&
     [...list.standing.revoked.keys()].every((id) => node.problems.met.has(id))
-  while (!isComplete() && lyre.clock.now() < endsAt && !signal?.aborted) {
-    await new Promise<void>((resolve) => lyre.clock.schedule(LOOK_MS, resolve))
-  }
-  signal?.throwIfAborted()
+  await waitFor(lyre, isComplete, { timeoutMs: gatherMs, signal })
   if (list.base !== undefined) return
   throw new TimeoutError(
     'no device of the network of this recovery key has answered: check that a program runs on one, and that this is the right paper',
   )
+}
+
+/** Resolves when a condition holds, or the time is over. @throws the reason of the signal. */
+async function waitFor(
+  lyre: Lyre,
+  holds: () => boolean,
+  { timeoutMs = SPREAD_MS, signal }: SpreadOptions,
+): Promise<void> {
+  const endsAt = lyre.clock.now() + timeoutMs
+  while (!holds() && lyre.clock.now() < endsAt && !signal?.aborted) {
+    await new Promise<void>((resolve) => lyre.clock.schedule(LOOK_MS, resolve))
+  }
+  signal?.throwIfAborted()
 }
 
 function unmetOf({ gate, problems }: DeviceNode): Granted[] {

@@ -36,7 +36,8 @@ export function visitDevices(
     await lyre.start({ signal })
     const poll = (): true | undefined =>
       lyre.peers().some(({ device }) => device !== undefined) || undefined
-    if (list.list().devices.length !== 1) {
+    const { devices: listed, revoked } = list.list()
+    if (listed.length + revoked.length !== 1) {
       await stage
         .find({ timeoutMs: settings.scan ? settings.wait : Math.min(LOOK_MS, settings.wait), poll })
         .catch(ignoreTimeout)

@@ -271,6 +271,17 @@ t.test('a later recovery can drop what earlier ones have kept', async (t) => {
   )
 })
 
+t.test('a device whose grant a recovery drops hears of that, too', async (t) => {
+  const world = await begin(t)
+  const [door] = await world.start(world.node('door'))
+  await world.simulation.runUntil(
+    devices((await world.start(world.node('laptop')))[0]).revoke('reader'),
+  )
+  world.network.giveKey('new')
+  await recoverOn(world, 'new', ['laptop'], 'door')
+  t.equal(door.device, undefined)
+})
+
 t.test('a recovery on a revoked machine does not make its key an owner', async (t) => {
   const world = await begin(t, { fidelity: 'message' })
   const [laptop, door] = await world.start(world.node('laptop'), world.node('door'))
