@@ -9,6 +9,15 @@ export { checkInteger, checkNumber, checkSignal, checkType, shown } from '../bas
 export { copyOptions } from '../base/copy-options.ts'
 export { text, type ValueEvent, type WarningEvent } from '../base/events.ts'
 export { closeAfter, codeOf, forEachAtOnce, isMissing } from '../base/files.ts'
+export {
+  type InputAt,
+  type KeyOf,
+  type KeySchemas,
+  type KeysMatching,
+  KeyValidators,
+  type OutputAt,
+  type PatternOf,
+} from '../base/key-schemas.ts'
 export { listen } from '../base/library-listeners.ts'
 export type { NodeClock } from '../base/node-clock.ts'
 export type { Progress } from '../base/progress.ts'
@@ -16,6 +25,15 @@ export { saveFile } from '../base/save-file.ts'
 export { hideSecrets } from '../base/secrets.ts'
 export { onAbort, pause } from '../base/signals.ts'
 export type { SlowPeers } from '../base/slow-peers.ts'
+export {
+  formatIssues,
+  isPromise,
+  type SchemaInput,
+  type SchemaIssue,
+  type SchemaOutput,
+  type SchemaResult,
+  type StandardSchema,
+} from '../base/standard-schema.ts'
 export { isOn } from '../base/switches.ts'
 export { Turns } from '../base/turns.ts'
 export {

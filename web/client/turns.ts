@@ -1,7 +1,7 @@
 // Keeps the calls of a tab in their order and in their time, although validators may be asynchronous.
 
 import { onAbort } from '../../src/base/signals.ts'
-import { isPromise } from '../../src/libraries/calls/service.ts'
+import { isPromise } from '../../src/base/standard-schema.ts'
 
 /** setTimeout() fires at once for longer delays. */
 const DELAY_MAX_MS = 2 ** 31 - 1

@@ -5,14 +5,14 @@ import { Queue } from '../../../protocol/base/queue.ts'
 import type { CallFailure, CallReceiver, OutgoingCall } from '../../../protocol/calls/caller.ts'
 import { type CalleeMessage, CREDIT_BYTES, CREDIT_VALUES } from '../../../protocol/calls/calls.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
-import { type CallSite, listen, onAbort, UsageError } from '../kit.ts'
+import { type CallSite, isPromise, listen, onAbort, UsageError } from '../kit.ts'
 import type { AnswerSink } from './answer.ts'
 import { CallError, errorOf, slowValidator, whyNotSent, withOrigin } from './errors.ts'
 import type { Hub } from './hub.ts'
 import type { UnreadValue } from './json-guard.ts'
 import type { CallOutcome } from './meter.ts'
 import type { CallTarget } from './remote.ts'
-import { isPromise, validate } from './service.ts'
+import { validate } from './service.ts'
 
 /** A call of the application, from its arguments to its answer. */
 export class Call implements CallReceiver {

@@ -6,6 +6,7 @@ import type { CallContext, ContextStore, ServeOptions } from './handlers.ts'
 import { type Handlers, type Implementation, type Serving, startServing } from './serve.ts'
 import type { AnyService, Service, ServiceDefinition } from './service.ts'
 
+export type { SchemaIssue, SchemaResult, StandardSchema } from '../kit.ts'
 export type { Server } from './announcements.ts'
 export { CallError } from './errors.ts'
 export type { CallContext, FailedCall, ServeOptions } from './handlers.ts'
@@ -15,11 +16,8 @@ export {
   type AnyService,
   defineService,
   type MethodOptions,
-  type SchemaIssue,
-  type SchemaResult,
   type Service,
   type ServiceDefinition,
-  type StandardSchema,
   service,
 } from './service.ts'
 export {

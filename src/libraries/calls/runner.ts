@@ -2,7 +2,7 @@
 
 import type { Callee, IncomingCall, Outcome } from '../../../protocol/calls/callee.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
-import { type Lyre, type Scope, UsageError } from '../kit.ts'
+import { isPromise, type Lyre, type Scope, UsageError } from '../kit.ts'
 import { CallError, describeError, noMethod, whyBlocked, whyNotSent, whyUnread } from './errors.ts'
 import { HandlerFailures } from './handler-failures.ts'
 import { HandlerStream } from './handler-stream.ts'
@@ -15,7 +15,7 @@ import {
   within,
 } from './handlers.ts'
 import { type CallMeter, NAMELESS } from './meter.ts'
-import { isPromise, optionsOf, validate } from './service.ts'
+import { optionsOf, validate } from './service.ts'
 import { ValidationOrder } from './validation-order.ts'
 
 /** The context of a call. Most handlers never look at `signal`, and creating one takes longer than a call. */

@@ -1,32 +1,17 @@
 // The definition of a service, which its callers and its servers share.
 
-import { formatPath } from '../../../protocol/base/plain-data.ts'
 import { NAME_BYTES_MAX } from '../../../protocol/calls/calls.ts'
 import { fits } from '../../../protocol/zre/zre.ts'
-import { isOn, UsageError, warnOfUnknownOptions } from '../kit.ts'
+import {
+  formatIssues,
+  isOn,
+  isPromise,
+  type SchemaResult,
+  type StandardSchema,
+  UsageError,
+  warnOfUnknownOptions,
+} from '../kit.ts'
 import { CallError } from './errors.ts'
-
-/** The result of a validator. */
-export type SchemaResult<Output> =
-  | { readonly value: Output; readonly issues?: undefined }
-  | { readonly issues: readonly SchemaIssue[] }
-
-/** One thing that a validator found wrong. */
-export interface SchemaIssue {
-  readonly message: string
-  /** The keys that lead to it. */
-  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined
-}
-
-/** A validator of Zod, Valibot, ArkType or any other library with Standard Schema (https://standardschema.dev). */
-export interface StandardSchema<Input = unknown, Output = Input> {
-  readonly '~standard': {
-    readonly version: 1
-    readonly vendor: string
-    readonly validate: (value: unknown) => SchemaResult<Output> | Promise<SchemaResult<Output>>
-    readonly types?: { readonly input: Input; readonly output: Output } | undefined
-  }
-}
 
 /** Options of one method of a service. */
 export interface MethodOptions {
@@ -121,8 +106,6 @@ export function optionsOf({ methods }: AnyService, method: string): MethodOption
 
 const METHOD_OPTIONS = { idempotent: true, oneAtATime: true, arguments: true, result: true }
 const NO_OPTIONS: MethodOptions = {}
-/** An error names no more of them. */
-const ISSUES_MAX = 10
 
 /**
  * Validates a value. @returns the value that the validator returns, or a promise of it if the validator is asynchronous.
@@ -136,22 +119,8 @@ export function validate(
   if (schema === undefined) return value
   const accept = (result: SchemaResult<unknown>): unknown => {
     if (!result.issues) return result.value
-    const texts = [...result.issues].slice(0, ISSUES_MAX).map((issue) => formatIssue(issue, code))
-    const rest = result.issues.length - texts.length
-    throw new CallError(code, [...texts, ...(rest > 0 ? [`and ${rest} more`] : [])].join('; '))
+    throw new CallError(code, formatIssues(result.issues, code))
   }
   const result = schema['~standard'].validate(value)
   return isPromise(result) ? Promise.resolve(result).then(accept) : accept(result)
-}
-
-/** Such as "arguments[0].colour: Required". */
-function formatIssue({ message, path }: SchemaIssue, root: string): string {
-  const keys = Array.from(path ?? [], (step) => (typeof step === 'object' ? step.key : step))
-  if (keys.length === 0) return message
-  return `${root}${formatPath(keys.map((key) => (typeof key === 'number' ? key : String(key))))}: ${message}`
-}
-
-/** Whether it is a promise, also one of another library or vm context. */
-export function isPromise(value: unknown): value is PromiseLike<unknown> {
-  return typeof (value as PromiseLike<unknown> | undefined)?.then === 'function'
 }

@@ -1,0 +1,54 @@
+// Standard Schema (https://standardschema.dev): what validators such as those of Zod, Valibot and ArkType have in common.
+
+import { formatPath } from '../../protocol/base/plain-data.ts'
+
+/** The result of a validator. */
+export type SchemaResult<Output> =
+  | { readonly value: Output; readonly issues?: undefined }
+  | { readonly issues: readonly SchemaIssue[] }
+
+/** One thing that a validator found wrong. */
+export interface SchemaIssue {
+  readonly message: string
+  /** The keys that lead to it. */
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined
+}
+
+/** A validator of Zod, Valibot, ArkType or any other library with Standard Schema (https://standardschema.dev). */
+export interface StandardSchema<Input = unknown, Output = Input> {
+  readonly '~standard': {
+    readonly version: 1
+    readonly vendor: string
+    readonly validate: (value: unknown) => SchemaResult<Output> | Promise<SchemaResult<Output>>
+    readonly types?: { readonly input: Input; readonly output: Output } | undefined
+  }
+}
+
+/** The type that a validator takes. */
+export type SchemaInput<Schema> =
+  Schema extends StandardSchema<infer Input, unknown> ? Input : unknown
+
+/** The type that a validator returns. */
+export type SchemaOutput<Schema> =
+  Schema extends StandardSchema<unknown, infer Output> ? Output : unknown
+
+/** A message names no more of them. */
+const ISSUES_MAX = 10
+
+/** Such as "arguments[0].colour: Required; arguments[1]: Too small". */
+export function formatIssues(issues: readonly SchemaIssue[], root: string): string {
+  const texts = [...issues].slice(0, ISSUES_MAX).map((issue) => formatIssue(issue, root))
+  const rest = issues.length - texts.length
+  return [...texts, ...(rest > 0 ? [`and ${rest} more`] : [])].join('; ')
+}
+
+function formatIssue({ message, path }: SchemaIssue, root: string): string {
+  const keys = Array.from(path ?? [], (step) => (typeof step === 'object' ? step.key : step))
+  if (keys.length === 0) return message
+  return `${root}${formatPath(keys.map((key) => (typeof key === 'number' ? key : String(key))))}: ${message}`
+}
+
+/** Whether it is a promise, also one of another library or vm context. */
+export function isPromise(value: unknown): value is PromiseLike<unknown> {
+  return typeof (value as PromiseLike<unknown> | undefined)?.then === 'function'
+}
