@@ -61,6 +61,7 @@ export {
   type ReaderKind,
   readFaults,
 } from './runs/faults/faults.ts'
+export type { CheckedFaults } from './runs/faults/names.ts'
 export type { Schedule, ScheduledFault, SparedFault } from './runs/faults/schedule.ts'
 export {
   describePlan,

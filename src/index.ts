@@ -70,10 +70,19 @@ export {
   type ValueEvent,
   type WarningEvent,
 } from './base/events.ts'
+export type {
+  InputAt,
+  KeyOf,
+  KeySchemas,
+  KeysMatching,
+  OutputAt,
+  PatternOf,
+} from './base/key-schemas.ts'
 export type { NodeClock } from './base/node-clock.ts'
 export type { ProblemEvent } from './base/problems.ts'
 export { loadFile, saveFile } from './base/save-file.ts'
 export { hideSecrets } from './base/secrets.ts'
+export type { SchemaInput, SchemaOutput } from './base/standard-schema.ts'
 export type { ChosenInterface } from './base/whereabouts.ts'
 export type {
   Channel,
@@ -125,6 +134,12 @@ export type { LogOptions, LyreLimits, LyreOptions } from './node/options.ts'
 export type { Round } from './node/rounds.ts'
 export type { SiblingOptions } from './node/siblings.ts'
 export type { StopHook } from './node/stop-hooks.ts'
+export {
+  type TypedValue,
+  type TypedValueEvent,
+  type TypedValues,
+  typedValues,
+} from './node/typed-values.ts'
 export type { Diagnostics, RememberedPeer, StateDiagnostics } from './observation/diagnostics.ts'
 export {
   causesOf,

@@ -8,13 +8,14 @@ import type { Disk } from '../../src/host.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options.ts'
 import type { NetworkKey } from '../../src/security/network-key.ts'
+import type { CheckedFaults } from '../runs/faults/names.ts'
 import type { SparedFault } from '../runs/faults/schedule.ts'
 import type { RunWifi } from '../runs/wifi.ts'
 
 /** The faults of a scenario, and how long it runs. Flags of `lyre sim` and options of check() replace these. */
-export interface ScenarioOptions {
+export interface ScenarioOptions<List extends string = string> {
   /** `none`, `everyday` for a random choice in each run, or a list such as `everyday,full,clock=0`. Default: `everyday`. */
-  readonly faults?: string | undefined
+  readonly faults?: List | undefined
   /** How long there are faults, in virtual milliseconds. Default: 60,000. */
   readonly stormMs?: number | undefined
   /** How long the run then goes on without faults. Nodes need up to 50,000 to find each other again. Default: 50,000. */
@@ -135,11 +136,12 @@ const BRAND = Symbol.for('lyre.scenario')
  * Describes programs and their checks, for `lyre sim FILE` and check(). Inside, timers, clocks and random numbers are virtual.
  * @param define called again for each run. Its variables outlive the crashes of programs, so checks can keep their records there.
  * Variables of modules outlive crashes and also runs, so programs must not keep their state in them.
+ * @param options the compiler checks the names in a literal `faults`.
  * @throws UsageError if an argument is wrong.
  */
-export function scenario(
+export function scenario<List extends string = string>(
   define: (tools: ScenarioTools) => void,
-  options: ScenarioOptions = {},
+  options: ScenarioOptions<CheckedFaults<List>> = {},
 ): Scenario {
   if (typeof define !== 'function') {
     throw new UsageError('scenario() needs a function: scenario(({ program, always }) => { ... })')

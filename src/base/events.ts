@@ -25,6 +25,7 @@ export interface WarningEvent {
    * of a cancelled call, or for a stream that its caller does not read.
    * `not-dialled`: multicast DNS or gossip reports a node that is not safe to dial, and that has not entered.
    * `round-stuck`: a round of every() does not end. `contact-stuck`: messages to or from a peer do not get through.
+   * `value-invalid`: typedValues() hides a value of a peer, because it fails its validator.
    *
    * Of a network with a key for each device: `forbidden`: a node lacks a right. `would-refuse`: it would, if the list were enforced.
    * `device-refused`: this machine or another one is revoked or not listed. `device-copied`: two machines have the same device key.
@@ -70,6 +71,7 @@ export interface WarningEvent {
     | 'contact-stuck'
     | 'log-unsent'
     | 'value-unwanted'
+    | 'value-invalid'
     | 'option-unknown'
     | 'forbidden'
     | 'would-refuse'

@@ -3,6 +3,7 @@
  * `strict` and without skipLibCheck, and with neither DOM nor `@types/node`.
  */
 
+import { readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { createProject, ROOT, runProgram, succeed, TIMEOUT_MS, tool, write } from './project.ts'
@@ -147,6 +148,25 @@ for (const { name, path, modes } of COMPILERS) {
     }
   })
 }
+
+t.test('types follow from validators, and each mistake has a message that names it', async (t) => {
+  const program = readFileSync(join(ROOT, 'test/package/validators.ts'), 'utf8')
+  write(project, { 'validators.mts': program })
+  for (const name of ['zod', 'valibot', 'arktype']) {
+    symlinkSync(tool(name), join(project, 'node_modules', name), 'junction')
+  }
+  const options = { ...BARE, module: 'node16', skipLibCheck: true }
+  const { stdout } = await compile(TYPESCRIPT, options, ['validators.mts'])
+  const expected = program.split('\n').flatMap((line, index) => {
+    const [, part] = line.split('// Error: ')
+    return part === undefined ? [] : [[`validators.mts(${index + 2},`, part]]
+  })
+  const errors = stdout.split(/^(?=\S)/m)
+  t.equal(errors.length, expected.length, 'all other lines compile', { stdout })
+  for (const [index, parts] of expected.entries()) {
+    for (const part of parts) t.match(errors[index], part)
+  }
+})
 
 t.test('import and require give the same types', async (t) => {
   write(project, { 'meeting.mts': MEETING })

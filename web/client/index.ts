@@ -16,7 +16,7 @@ export { type LyreEvent, text } from '../../src/base/events.ts'
 export { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
 export { CallError } from '../../src/libraries/calls/errors.ts'
 export { methodOf } from '../../src/libraries/calls/remote.ts'
-export { defineService, service } from '../../src/libraries/calls/service.ts'
+export { defineService, inferService, service } from '../../src/libraries/calls/service.ts'
 export type { BrowserEvents, BrowserLyre, JoinOptions } from './browser-lyre.ts'
 
 const ALL_OPTIONS = { timeoutMs: true, findMs: true, signal: true }
@@ -60,9 +60,9 @@ export function all<Methods extends object>(
  * Lets peers call the methods of `handlers` in this tab. Without `onError`, their errors go to the console.
  * @throws UsageError if it serves the service already, or can only read.
  */
-export function serve<Methods extends object>(
+export function serve<Methods extends object, Called extends object = Methods>(
   lyre: BrowserLyre,
-  service: ServiceDefinition<Methods>,
+  service: ServiceDefinition<Called, Methods>,
   handlers: Implementation<Methods>,
   options?: ServeOptions,
 ): Serving

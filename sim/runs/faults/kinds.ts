@@ -3,6 +3,7 @@
 import * as clocks from './clocks.ts'
 import * as disks from './disks.ts'
 import type { NamedKind, ScheduledKind } from './kind.ts'
+import { FAULT_NAMES } from './names.ts'
 import * as network from './network.ts'
 import * as processes from './processes.ts'
 import type { ScheduledFault } from './schedule.ts'
@@ -10,13 +11,6 @@ import type { ScheduledFault } from './schedule.ts'
 const ALL = { ...network, ...processes, ...clocks, ...disks }
 
 // biome-ignore format: one line for each name would hide the order.
-const NAMED = [
-  'loss', 'burst', 'duplicate', 'reorder', 'damage', 'deaf', 'latency', 'bandwidth', 'window', 'split', 'stall', 'reset', 'partition',
-  'swizzle', 'pause', 'crash', 'portreuse', 'sameuuid', 'move', 'drift', 'descriptors', 'powersave', 'stutter', 'throws', 'reader',
-  'brownout', 'blackout', 'sleep', 'clock', 'full', 'readonly', 'restore', 'clone', 'corrupt', 'mtu', 'breaks', 'slowsync',
-] as const
-
-// biome-ignore format: as above.
 const SCHEDULED = [
   'crash', 'pause', 'stutter', 'sleep', 'partition', 'stall', 'reset', 'deaf', 'move', 'links', 'machine', 'clock', 'full', 'readonly',
   'restore', 'clone', 'corrupt',
@@ -24,7 +18,7 @@ const SCHEDULED = [
 
 /** The kinds that a list of faults can name. */
 export const NAMED_KINDS: ReadonlyMap<string, NamedKind> = new Map(
-  NAMED.map((name) => [name, ALL[name]]),
+  FAULT_NAMES.map((name) => [name, ALL[name]]),
 )
 
 /** The kinds that a schedule can contain. */

@@ -10,11 +10,20 @@ export type { SchemaIssue, SchemaResult, StandardSchema } from '../kit.ts'
 export type { Server } from './announcements.ts'
 export { CallError } from './errors.ts'
 export type { CallContext, FailedCall, ServeOptions } from './handlers.ts'
+export type {
+  CalledMethods,
+  MethodSchemas,
+  OptionsOfMethod,
+  ServedMethods,
+  ServiceSchemas,
+  ValidatorOf,
+} from './method-types.ts'
 export { methodOf, type RemoteMethod } from './remote.ts'
 export type { Handler, Handlers, Implementation, Served, Serving } from './serve.ts'
 export {
   type AnyService,
   defineService,
+  inferService,
   type MethodOptions,
   type Service,
   type ServiceDefinition,
@@ -39,9 +48,9 @@ const contexts: ContextStore = createAsyncStore<CallContext>()
  * @param handlers all their methods can be called, also those that the interface does not have.
  * @throws UsageError if this node serves the service already, or 1,024 others.
  */
-export function serve<Methods extends object>(
+export function serve<Methods extends object, Called extends object = Methods>(
   lyre: Lyre,
-  service: ServiceDefinition<Methods>,
+  service: ServiceDefinition<Called, Methods>,
   handlers: Implementation<Methods>,
   options?: ServeOptions,
 ): Serving

@@ -12,6 +12,12 @@ import {
   warnOfUnknownOptions,
 } from '../kit.ts'
 import { CallError } from './errors.ts'
+import type {
+  CalledMethods,
+  OptionsOfMethod,
+  ServedMethods,
+  ServiceSchemas,
+} from './method-types.ts'
 
 /** Options of one method of a service. */
 export interface MethodOptions {
@@ -33,8 +39,14 @@ interface Definition<Methods extends object> {
   readonly '~methods'?: Methods
 }
 
-/** A service: its name, and an interface with its methods. Create it with defineService(). */
-export interface ServiceDefinition<Methods extends object> extends Definition<Methods> {
+/**
+ * A service: its name, and an interface with its methods. Create it with defineService() or inferService().
+ * @typeParam Served the methods as their handlers see them. They differ from those of callers if a validator transforms its value.
+ */
+export interface ServiceDefinition<Methods extends object, Served extends object = Methods>
+  extends Definition<Methods> {
+  /** Only for the compiler. */
+  readonly '~served'?: Served
   /** Handlers get exactly the arguments of their callers, and data arrives as what it is. */
   readonly isExact: true
 }
@@ -44,21 +56,39 @@ export interface Service<Methods extends object> extends Definition<Methods> {
   readonly isExact?: false | undefined
 }
 
-/** A result of defineService() or service(). */
+/** A result of defineService(), inferService() or service(). */
 export type AnyService<Methods extends object = object> =
-  | ServiceDefinition<Methods>
-  | Service<Methods>
+  // biome-ignore lint/suspicious/noExplicitAny: callers do not depend on the types of handlers.
+  ServiceDefinition<Methods, any> | Service<Methods>
 
 /**
  * Defines a service: `defineService<Lamp>('lamp', { set: { idempotent: true } })`.
- * @param methods options for single methods.
+ * @param methods options for single methods. The compiler refuses a validator that contradicts its method.
  * @throws UsageError if the name is wrong.
  */
 export function defineService<Methods extends object>(
   name: string,
-  methods: { readonly [Name in keyof Methods]?: MethodOptions } = {},
+  methods: { readonly [Name in keyof Methods]?: OptionsOfMethod<Methods[Name]> } = {},
 ): ServiceDefinition<Methods> {
-  return { ...service(name, methods), isExact: true }
+  return { ...define<Methods>(name, methods, METHOD_OPTIONS), isExact: true }
+}
+
+/**
+ * Defines a service whose types follow from its validators:
+ * `inferService('door', { open: { arguments: z.tuple([z.string()]), result: z.boolean() } })`.
+ * @param methods all methods of the service, with their options.
+ * @throws UsageError if the name is wrong.
+ */
+export function inferService<Schemas extends ServiceSchemas<Schemas>>(
+  name: string,
+  methods: Schemas,
+): ServiceDefinition<CalledMethods<Schemas>, ServedMethods<Schemas>> {
+  if (typeof methods !== 'object' || methods === null) {
+    throw new UsageError(
+      'inferService() takes a name, and an object with the options of each method',
+    )
+  }
+  return { ...define<CalledMethods<Schemas>>(name, methods, INFERRED_OPTIONS), isExact: true }
 }
 
 /**
@@ -70,14 +100,22 @@ export function service<Methods extends object>(
   name: string,
   methods: { readonly [Name in keyof Methods]?: MethodOptions } = {},
 ): Service<Methods> {
+  return define(name, methods, METHOD_OPTIONS)
+}
+
+function define<Methods extends object>(
+  name: string,
+  methods: object,
+  known: typeof METHOD_OPTIONS,
+): Definition<Methods> {
   if (typeof name !== 'string' || name === '' || !fits(name, NAME_BYTES_MAX)) {
     throw new UsageError(`the name of a service is a text of 1 to ${NAME_BYTES_MAX} bytes of UTF-8`)
   }
   const entries = entriesOf(methods)
   for (const [method, options] of entries) {
-    warnOfUnknownOptions(undefined, `the method ${name}.${method}`, options, METHOD_OPTIONS)
+    warnOfUnknownOptions(undefined, `the method ${name}.${method}`, options, known)
   }
-  return { name, methods: Object.fromEntries(entries) as typeof methods }
+  return { name, methods: Object.fromEntries(entries) as Definition<Methods>['methods'] }
 }
 
 /** The options of methods by their names, also those of a Map, of getters and of prototypes. */
@@ -105,6 +143,7 @@ export function optionsOf({ methods }: AnyService, method: string): MethodOption
 }
 
 const METHOD_OPTIONS = { idempotent: true, oneAtATime: true, arguments: true, result: true }
+const INFERRED_OPTIONS = { ...METHOD_OPTIONS, stream: true }
 const NO_OPTIONS: MethodOptions = {}
 
 /**

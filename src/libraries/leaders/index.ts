@@ -9,6 +9,7 @@ export type {
   Leadership,
   Lease,
   RoleStatus,
+  VotedLeadership,
   VoteOptions,
 } from './types.ts'
 export { listRoles, watchLeader } from './watch.ts'

@@ -6,7 +6,7 @@ import { Campaign } from './campaign.ts'
 import { intendedVoterOf } from './eligibility.ts'
 import { charterOf, checkRole } from './options.ts'
 import { Role } from './role.ts'
-import type { LeaderOptions, Leadership, VoteOptions } from './types.ts'
+import type { LeaderOptions, Leadership, VotedLeadership, VoteOptions } from './types.ts'
 
 /**
  * Contends for a role, and runs `work` in each term that this node wins, never twice at a time. A node that `voters` names also
@@ -16,10 +16,23 @@ import type { LeaderOptions, Leadership, VoteOptions } from './types.ts'
  * `options.signal` is aborted or the node stops, the node keeps the role until `work` has ended, and the promise resolves to undefined.
  * @throws UsageError if an argument is wrong, or if start() is not called within 10 seconds.
  */
-export async function whileLeader<Result>(
+export function whileLeader<Result>(
+  lyre: Lyre,
+  role: string,
+  work: (leadership: VotedLeadership) => Result | PromiseLike<Result>,
+  options: VoteOptions,
+): Promise<Result | undefined>
+/** The same for `voters` that may be `'none'`. Then `term` is undefined. */
+export function whileLeader<Result>(
   lyre: Lyre,
   role: string,
   work: (leadership: Leadership) => Result | PromiseLike<Result>,
+  options: LeaderOptions,
+): Promise<Result | undefined>
+export async function whileLeader<Result>(
+  lyre: Lyre,
+  role: string,
+  work: (leadership: VotedLeadership) => Result | PromiseLike<Result>,
   options: LeaderOptions,
 ): Promise<Result | undefined> {
   checkRole(role)
@@ -30,7 +43,7 @@ export async function whileLeader<Result>(
   const scope = new Scope(lyre, options.signal)
   return await takePart(scope, role, charter, async (entered) => {
     try {
-      return await new Campaign(scope, entered).run(work)
+      return await new Campaign(scope, entered).run((term) => work(term as VotedLeadership))
     } finally {
       if (!scope.signal.aborted) entered.linger(options.signal)
     }

@@ -40,6 +40,12 @@ export interface Leadership {
   readonly onRenew: (listener: (lease: Lease) => void) => () => void
 }
 
+/** One term of this node as the leader of a role with named voters. */
+export interface VotedLeadership extends Leadership {
+  /** Higher than the term of each earlier leader, unless all running nodes have lost that. */
+  readonly term: number
+}
+
 /** The node that holds a role. */
 export interface Leader {
   readonly name: string

@@ -10,6 +10,7 @@ import {
   all,
   callContext,
   defineService,
+  inferService,
   serve,
   servers,
   service,
@@ -401,4 +402,19 @@ t.test('a value of a stream is parsed only when a loop waits for it', async (t) 
     t.equal(readCount, count)
     await run(levels.next())
   }
+})
+
+t.test('an inferred service validates, and its streams need no further option', async (t) => {
+  const { ada, bob, run } = await connect(t)
+  const doubled = schema((value) => ({ value: value * 2 }))
+  const counter = inferService('counter', { count: { result: doubled, stream: true } })
+  const warnings = []
+  bob.on('warning', ({ text }) => warnings.push(text))
+  serve(bob, counter, {
+    async *count(...args) {
+      yield args.length
+    },
+  })
+  t.same([await run(collect(use(ada, counter).count('one'))), warnings], [[2], []])
+  t.throws(() => inferService('counter'), { name: 'UsageError' })
 })

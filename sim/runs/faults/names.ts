@@ -1,0 +1,35 @@
+// The names in a list of faults, and how the compiler checks them.
+
+/** Plans, schedules and digests depend on their order, so a new kind goes at the end. */
+// biome-ignore format: one line for each name would hide the order.
+export const FAULT_NAMES = [
+  'loss', 'burst', 'duplicate', 'reorder', 'damage', 'deaf', 'latency', 'bandwidth', 'window', 'split', 'stall', 'reset', 'partition',
+  'swizzle', 'pause', 'crash', 'portreuse', 'sameuuid', 'move', 'drift', 'descriptors', 'powersave', 'stutter', 'throws', 'reader',
+  'brownout', 'blackout', 'sleep', 'clock', 'full', 'readonly', 'restore', 'clone', 'corrupt', 'mtu', 'breaks', 'slowsync',
+] as const
+
+/** The names in a literal list that are no faults. A name that is only known at run time passes, and so does one in quotes. */
+export type UnknownFaults<List extends string> = List extends `${infer First},${infer Rest}`
+  ? UnknownFaults<First> | UnknownFaults<Rest>
+  : List extends `${infer Name}=${string}`
+    ? UnknownFaults<Name>
+    : List extends ` ${infer Name}`
+      ? UnknownFaults<Name>
+      : List extends `${infer Name} `
+        ? UnknownFaults<Name>
+        : List extends
+              | (typeof FAULT_NAMES)[number]
+              | 'none'
+              | 'swarm'
+              | 'everyday'
+              | ''
+              | `${string}${'"' | "'" | '\n' | '\t'}${string}`
+          ? never
+          : Record<never, never> extends Record<List, true>
+            ? never
+            : List
+
+/** A list of faults, or else the message for the compiler. */
+export type CheckedFaults<List extends string> = [UnknownFaults<List>] extends [never]
+  ? List
+  : `there is no fault ${UnknownFaults<List>}`

@@ -1,0 +1,204 @@
+// typedValues(): the live values of a node, behind the validators and the types of their keys.
+
+import type { PeerValue } from '../../protocol/values/peer-values.ts'
+import { decodeValue, encodeValueOrThrow } from '../../protocol/values/values.ts'
+import { isWanted } from '../../protocol/values/wishes.ts'
+import { shown } from '../base/checks.ts'
+import type { ValueEvent } from '../base/events.ts'
+import {
+  type InputAt,
+  type KeyOf,
+  type KeySchemas,
+  type KeysMatching,
+  KeyValidators,
+  type OutputAt,
+  type PatternOf,
+  type PatternsAt,
+} from '../base/key-schemas.ts'
+import { listen } from '../base/library-listeners.ts'
+import type { SchemaOutput } from '../base/standard-schema.ts'
+import { Warnings } from '../base/warnings.ts'
+import { UsageError } from '../errors.ts'
+import type { ValueOptions } from '../values/values.ts'
+import type { Lyre } from './lyre.ts'
+
+/** A valid value of a peer. A comparison of `key` narrows the type of `value`. */
+export type TypedValue<Keys, Pattern = '*'> = {
+  [Name in keyof Keys]: Omit<PeerValue, 'key' | 'value'> & {
+    readonly key: KeysMatching<Name>
+    readonly value: SchemaOutput<Keys[Name]>
+  }
+}[PatternsAt<Keys, Pattern> & keyof Keys]
+
+/** A valid value of a peer changed. A comparison of `key` narrows the types of `value` and `previous`. */
+export type TypedValueEvent<Keys> = {
+  [Name in keyof Keys]: Omit<ValueEvent, 'key' | 'value' | 'previous'> & {
+    readonly key: KeysMatching<Name>
+    /** Undefined if the value is gone, or if an invalid one has replaced it. */
+    readonly value: OutputAt<Keys, Name> | undefined
+    /** Undefined if the value is new, or was invalid. */
+    readonly previous: OutputAt<Keys, Name> | undefined
+  }
+}[keyof Keys & string]
+
+/** The result of typedValues(). Its methods are those of the node, for the keys that have a validator. */
+export interface TypedValues<Keys> {
+  /** Undefined deletes the value. @throws UsageError if the key has no validator, or if the value is invalid. */
+  set<Key extends KeyOf<Keys>>(
+    key: Key,
+    value: InputAt<Keys, Key> | undefined,
+    options?: ValueOptions,
+  ): void
+  /** The valid values of peers: those of a key, of a pattern such as `room/*`, or all. @throws UsageError if the key has no validator. */
+  values<Pattern extends PatternOf<Keys> = '*'>(key?: Pattern): TypedValue<Keys, Pattern>[]
+  /**
+   * Asks peers for these values. Default: for all that have a validator.
+   * @returns a function that withdraws the wish.
+   * @throws UsageError if a key has no validator.
+   */
+  want(keys?: PatternOf<Keys> | readonly PatternOf<Keys>[]): () => void
+  on(type: 'value', handler: (event: TypedValueEvent<Keys>) => void): this
+  off(type: 'value', handler: (event: TypedValueEvent<Keys>) => void): this
+}
+
+/**
+ * The live values of a node with types: `typedValues(lyre, { limit: z.number(), 'room/*': z.string() })`. A value of a peer that
+ * fails its validator is hidden, and the node warns with `value-invalid`.
+ * @throws UsageError if a pattern or a validator is wrong.
+ */
+export function typedValues<Keys extends KeySchemas>(lyre: Lyre, keys: Keys): TypedValues<Keys> {
+  if (typeof lyre?.ownValues !== 'function') {
+    throw new UsageError('typedValues() takes the node and the validators of its keys')
+  }
+  return new ValidatedValues(lyre, new KeyValidators(keys)) as unknown as TypedValues<Keys>
+}
+
+type Listener = (event: ValueEvent) => void
+
+class ValidatedValues {
+  readonly #lyre: Lyre
+  readonly #validators: KeyValidators
+  /** For each handler of the program, the one that the node calls. */
+  readonly #listeners = new WeakMap<Listener, Listener>()
+
+  constructor(lyre: Lyre, validators: KeyValidators) {
+    this.#lyre = lyre
+    this.#validators = validators
+  }
+
+  set(key: string, value: unknown, options?: ValueOptions): void {
+    if (value === undefined) this.#validators.checkKey(key)
+    else this.#validators.check(key, asReceived(value))
+    this.#lyre.set(key, value, options)
+  }
+
+  values(pattern = '*'): PeerValue[] {
+    const known = this.#lyre.values(this.#isKey(pattern) ? pattern : undefined)
+    return known.flatMap((found) => {
+      const value = isWanted([pattern], found.key) ? this.#read(found) : undefined
+      return value === undefined ? [] : [{ ...found, value }]
+    })
+  }
+
+  want(keys: string | readonly string[] = this.#validators.patterns): () => void {
+    for (const key of [keys].flat()) this.#isKey(key)
+    return this.#lyre.want(keys)
+  }
+
+  on(type: 'value', handler: Listener): this {
+    if (type !== 'value' || typeof handler !== 'function') {
+      throw new UsageError(`typed values have only on('value', handler), not on(${shown(type)})`)
+    }
+    const listener: Listener =
+      this.#listeners.get(handler) ??
+      ((event) => {
+        const value = this.#read(event)
+        const previous = outputOf(this.#validators, event.key, event.previous)
+        if (value === undefined && previous === undefined) return undefined
+        return handler({ ...event, value, previous })
+      })
+    this.#listeners.set(handler, listener)
+    this.#lyre.on(type, listener)
+    return this
+  }
+
+  off(type: 'value', handler: Listener): this {
+    const listener = this.#listeners.get(handler)
+    if (listener !== undefined) this.#lyre.off(type, listener)
+    return this
+  }
+
+  /** False for a pattern. @throws UsageError if it is a key without a validator. */
+  #isKey(pattern: string): boolean {
+    if (typeof pattern === 'string' && pattern.endsWith('*')) return false
+    this.#validators.checkKey(pattern)
+    return true
+  }
+
+  /** Undefined if the value is hidden. */
+  #read(found: ValueEvent | PeerValue): unknown {
+    const { key, value } = found
+    if (value === undefined || this.#validators.schemaOf(key) === undefined) return undefined
+    const result = this.#validators.validate(key, value)
+    if (result.failure === undefined) return result.value
+    InvalidValues.of(this.#lyre).add(found, this.#validators, result.failure)
+    return undefined
+  }
+}
+
+/** Peers validate what JSON has made of a value, such as the text of a Date. */
+function asReceived(value: unknown): unknown {
+  try {
+    return decodeValue(encodeValueOrThrow(value))
+  } catch {
+    // set() of the node says what is wrong with it.
+    return value
+  }
+}
+
+function outputOf(validators: KeyValidators, key: string, value: unknown): unknown {
+  if (value === undefined) return undefined
+  const result = validators.validate(key, value)
+  return result.failure === undefined ? result.value : undefined
+}
+
+/** The hidden values of one node. Each is a problem until it is valid or gone. */
+class InvalidValues {
+  static readonly #ofNodes = new WeakMap<Lyre, InvalidValues>()
+  readonly #warnings: Warnings
+  /** The validators that have refused a value, by its topic. */
+  readonly #refusers = new Map<string, KeyValidators>()
+
+  static of(lyre: Lyre): InvalidValues {
+    const invalid = InvalidValues.#ofNodes.get(lyre) ?? new InvalidValues(lyre)
+    InvalidValues.#ofNodes.set(lyre, invalid)
+    return invalid
+  }
+
+  constructor(lyre: Lyre) {
+    this.#warnings = new Warnings(lyre)
+    listen(lyre, 'value', (event) => this.#handleChange(event))
+  }
+
+  add(found: ValueEvent | PeerValue, validators: KeyValidators, failure: string): void {
+    const { peer, key } = found
+    const topic = topicOf(found)
+    this.#refusers.set(topic, validators)
+    const text = `a value of ${peer.name} is hidden, because ${failure}`
+    this.#warnings.raise('value-invalid', text, { topic, subject: `${peer.name} ${key}` })
+  }
+
+  #handleChange(event: ValueEvent): void {
+    const topic = topicOf(event)
+    const validators = this.#refusers.get(topic)
+    if (validators === undefined) return
+    const { key, value } = event
+    if (value !== undefined && validators.validate(key, value).failure !== undefined) return
+    this.#refusers.delete(topic)
+    this.#warnings.end('value-invalid', topic)
+  }
+}
+
+function topicOf({ peer, key }: ValueEvent | PeerValue): string {
+  return `${peer.uuid} ${key}`
+}

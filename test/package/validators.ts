@@ -1,0 +1,147 @@
+/** A program with the validators of Zod, Valibot and ArkType. Above each mistake stands a part of the message that the compiler gives. */
+
+import { type } from 'arktype'
+import { createLyre, typedValues } from 'lyre'
+import { type LeaderOptions, whileLeader } from 'lyre/leaders'
+import {
+  type AnyService,
+  defineService,
+  inferService,
+  type MethodOptions,
+  type ServiceDefinition,
+  type StandardSchema,
+  serve,
+  use,
+} from 'lyre/services'
+import { type ScenarioOptions, scenario } from 'lyre/sim'
+import * as v from 'valibot'
+import { z } from 'zod'
+
+const lyre = createLyre()
+declare const text: string
+
+const values = typedValues(lyre, {
+  limit: z.number(),
+  'card/*': v.string(),
+  'card/count': type('number'),
+  'seen/*': z.string().transform((at) => new Date(at)),
+})
+values.set('limit', 20)
+values.set(`card/${text}`, 'Ada')
+values.set('card/17', undefined)
+values.set('seen/ada', '2030-01-01')
+values.want(['limit', 'card/*'])
+export const limits: number[] = values.values('limit').map(({ value }) => value)
+export const dates: Date[] = values.values('seen/*').map(({ value }) => value)
+export const all = values.values().map(({ key, value }) => key === 'limit' && value.toFixed())
+values.on('value', ({ key, value, previous }) => key === 'limit' && (value ?? previous)?.toFixed())
+// Error: Argument of type '"limt"' is not assignable
+values.set('limt', 20)
+// Error: is not assignable to parameter of type 'number
+values.set('limit', '20')
+// Error: is not assignable to parameter of type 'number
+values.set('card/count', 'Ada')
+// Error: Argument of type '"limt"' is not assignable
+values.want('limt')
+// Error: Property 'toFixed' does not exist on type 'string'
+values.values('card/17').map(({ value }) => value.toFixed())
+
+const inferred = inferService('door', {
+  open: { arguments: z.tuple([z.string().transform(Number)]), result: z.boolean() },
+  name: { arguments: v.tuple([v.string()]), result: v.pipe(v.number(), v.transform(String)) },
+  watch: { arguments: type(['boolean']), result: type('number'), stream: true },
+  lock: { idempotent: true },
+})
+const handlers = { name: (name: string) => name.length, async *watch() {}, lock() {} }
+serve(lyre, inferred, { ...handlers, open: (card) => card.toFixed() === '1' })
+export const opened: Promise<boolean> = use(lyre, inferred).open('17')
+export const named: Promise<string> = use(lyre, inferred).name('Ada')
+export const watched: AsyncIterable<number> = use(lyre, inferred).watch(true)
+export const locked: Promise<void> = use(lyre, inferred).lock()
+// Error: Argument of type 'number' is not assignable to parameter of type 'string'
+use(lyre, inferred).open(17)
+// Error: Expected 0 arguments
+use(lyre, inferred).lock(true)
+// Error: Type 'string' is not assignable to type
+serve(lyre, inferred, { ...handlers, open: () => text })
+// Error: there is no option reslt
+inferService('door', { open: { reslt: z.boolean() } })
+// Error: Type 'string' is not assignable to type 'readonly unknown[]'
+inferService('door', { open: { arguments: z.string() } })
+
+type Json = string | number | Json[] | { [key: string]: Json }
+interface Door {
+  open(card: string): boolean
+  set(side: 'in' | 'out', rule: { name: string; until?: Date }): Promise<void>
+  watch(): AsyncIterable<number>
+  store?(data: Json): Json
+}
+declare const untyped: StandardSchema
+declare const options: MethodOptions
+const byHand = {
+  '~standard': { version: 1, vendor: 'me', validate: (value: unknown) => ({ value }) },
+} as const
+const rule = z.object({ name: z.enum(['day', 'night']), until: z.date().nullish() })
+export const fitting: ServiceDefinition<Door>[] = [
+  defineService<Door>('same', {
+    open: { arguments: z.tuple([z.string()]), result: v.boolean() },
+    watch: { result: type('number') },
+  }),
+  defineService<Door>('narrower', {
+    open: { arguments: type(["'a' | 'b'"]), result: z.literal(true) },
+  }),
+  defineService<Door>('wider', {
+    open: { arguments: z.array(z.unknown()), result: v.nullable(v.boolean()) },
+    watch: { result: type('number | string') },
+  }),
+  defineService<Door>('both', {
+    set: { arguments: z.tuple([z.string(), rule]), result: z.void() },
+  }),
+  defineService<Door>('transforming', {
+    open: { arguments: z.tuple([z.coerce.string()]), result: z.boolean().transform(String) },
+  }),
+  defineService<Door>('recursive', {
+    store: { arguments: z.tuple([z.json()]), result: z.string() },
+  }),
+  defineService<Door>('untyped', {
+    open: { arguments: untyped, result: z.any() },
+    set: options,
+    watch: { result: byHand },
+  }),
+]
+export const withoutInterface: AnyService = defineService('door', {
+  open: { arguments: z.tuple([z.number()]) },
+})
+export function generic<Methods extends object>(
+  methods: { [Name in keyof Methods]?: MethodOptions },
+): ServiceDefinition<Methods> {
+  return defineService<Methods>('door', methods)
+}
+// Error: Type 'number' is not assignable to type 'string'
+defineService<Door>('door', { open: { arguments: z.tuple([z.number()]) } })
+// Error: Type 'number' is not assignable to type 'string'
+defineService<Door>('door', { open: { arguments: v.tuple([v.number()]) } })
+// Error: Type 'number' is not assignable to type 'string'
+defineService<Door>('door', { open: { arguments: type(['number']) } })
+// Error: ValidatorOf<[card: string]>
+defineService<Door>('door', { open: { arguments: z.string() } })
+// Error: ValidatorOf<boolean>
+defineService<Door>('door', { open: { result: z.string() } })
+// Error: ValidatorOf<number>
+defineService<Door>('door', { watch: { result: z.string() } })
+
+declare const anyVoters: LeaderOptions
+whileLeader(lyre, 'pump', ({ term }) => term.toFixed(), { voters: ['a', 'b', 'c'] })
+whileLeader(lyre, 'pump', ({ term }) => term?.toFixed(), anyVoters)
+// Error: 'term' is possibly 'undefined'
+whileLeader(lyre, 'pump', ({ term }) => term.toFixed(), { voters: 'none' })
+
+declare const anyFaults: ScenarioOptions
+scenario(() => {})
+scenario(() => {}, anyFaults)
+scenario(() => {}, { faults: text, stormMs: 1 })
+scenario(() => {}, { faults: 'everyday, full,clock=0,loss=0.1' })
+scenario(() => {}, { faults: `crash,${text}` })
+scenario(() => {}, { faults: text === '' ? 'none' : undefined })
+// Error: there is no fault crahs
+scenario(() => {}, { faults: 'everyday,crahs=3s,full' })
