@@ -7,7 +7,7 @@
 const ORDER = {
   '': 'protocol < src < sim < web < cli < test < tools',
   'protocol/':
-    'base < zre < zmtp, channels, calls, feeds, files, leaders, logging, status < devices < mqtt, security, peers, sockets < discovery, values < former-names.ts < index.ts',
+    'base < zre < zmtp, channels, calls, feeds, files, leaders, logging, status < devices < mqtt, security, peers, sockets < discovery, values < maps < former-names.ts < index.ts',
   'src/':
     'host.ts + socket-host.ts + socket-node.ts + errors.ts + base < disk < system, security, sockets < transport < discovery < channels < log, values < observation < problems < node < collector, pairing, prometheus, libraries < devices < index.ts, zeromq < json',
   'sim/':

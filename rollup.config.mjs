@@ -22,6 +22,7 @@ const LIBRARIES = {
   'src/services/index': 'src/libraries/calls/index.ts',
   'src/services/files/index': 'src/libraries/files/index.ts',
   'src/services/feeds/index': 'src/libraries/feeds/index.ts',
+  'src/services/maps/index': 'src/libraries/maps/index.ts',
   'src/services/leaders/index': 'src/libraries/leaders/index.ts',
   'src/services/mqtt/index': 'src/libraries/mqtt/index.ts',
   'src/devices/index': 'src/devices/index.ts',

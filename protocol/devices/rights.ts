@@ -9,6 +9,7 @@ export const RIGHTS = [
   'shout',
   'append',
   'keep',
+  'write',
   'lead',
   'share',
   'update',

@@ -37,6 +37,10 @@ export interface WarningEvent {
    * entries, because it is full of unread ones. `feed-shrunk`: a full disk has made a feed delete entries. `feed-dropped`: a keeper
    * has deleted all entries of a writer, and some were unread.
    *
+   * Of `lyre/maps`: `map-conflict`: two nodes changed a key without knowing of each other. `map-full`: a map has reached a limit.
+   * `map-unwritten`: the disk refuses a map. `map-damaged`: its file was damaged. `map-invalid`: a value fails its validator, a peer sent
+   * something unreadable, or the signers of entries lack the right.
+   *
    * Of `lyre/leaders`: `no-majority`: too many voters of a role are missing. `no-failover`: a role has two voters, and needs both.
    * `voters-differ`: nodes have different voters or leases for a role, or two voters have one name. `vote-unsaved`: the disk of a
    * voter fails. `work-failed`: the work of a leader threw after its signal was aborted, or outlasts its term. `no-leader`: a role has
@@ -87,6 +91,11 @@ export interface WarningEvent {
     | 'feed-dropped'
     | 'feed-unwritten'
     | 'feed-refused'
+    | 'map-conflict'
+    | 'map-full'
+    | 'map-unwritten'
+    | 'map-damaged'
+    | 'map-invalid'
     | 'no-majority'
     | 'no-leader'
     | 'no-failover'

@@ -41,9 +41,10 @@ export {
   refuseUnknownOptions,
   warnOfUnknownOptions,
 } from '../base/unknown-options.ts'
-export { Waiters } from '../base/waiters.ts'
+export { Waiters, type WaitLimits } from '../base/waiters.ts'
 export type { WarningCode, WarningOptions } from '../base/warnings.ts'
 export type { Channel, ChannelMessage } from '../channels/channel.ts'
+export { peerChannelsOf } from '../channels/peer-channels.ts'
 export { NetworkError, TimeoutError, UsageError } from '../errors.ts'
 export type { Disk, DiskFile, DiskFlags, DiskStats, Host, Storage } from '../host.ts'
 export type { MetricSource } from '../observation/library-metrics.ts'

@@ -42,6 +42,7 @@ import { warnOfUnknownOptions } from '../base/unknown-options.ts'
 import { Waiters, type WaitLimits } from '../base/waiters.ts'
 import type { Channel, Withdrawal } from '../channels/channel.ts'
 import { Channels } from '../channels/channels.ts'
+import { offerPeerGroups } from '../channels/peer-channels.ts'
 import { UsageError } from '../errors.ts'
 import type { Disk, Host } from '../host.ts'
 import { LogExchange } from '../log/exchange.ts'
@@ -194,6 +195,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const values = () => this.#openValues()
     const homes = () => this.#pump.homes
     offerToSockets(this, () => openSocketDoor(this, { membership, values, homes, woke }))
+    offerPeerGroups(this, () => harmony.peerGroups())
     this.#teller = this.#createTeller()
   }
 

@@ -70,6 +70,11 @@ export class Rights {
     return this.#gate?.standing.isEnforced ?? false
   }
 
+  /** The key of this node, listed or not. Undefined without a device key. */
+  get holder(): Holder {
+    return this.#gate?.holder
+  }
+
   /** The ids of the listed devices, and of the revoked ones. */
   get deviceIds(): string[] {
     const standing = this.#gate?.standing
@@ -83,8 +88,13 @@ export class Rights {
     return standing.isEnforced ? standing.allows(device, right, name) : !standing.isRevoked(device)
   }
 
+  /** Whether an actor will be allowed something once the list is enforced. */
+  hasRule({ device }: Actor, right: Right, name: string): boolean {
+    return this.#gate?.standing.allows(device, right, name) ?? true
+  }
+
   /**
-   * The same for something that an actor tries. A missing right is the warning and the problem `forbidden`, or `would-refuse` until
+   * Like allows(), for something that an actor tries. A missing right is the warning and the problem `forbidden`, or `would-refuse` until
    * the list is enforced.
    * @returns undefined if it may; otherwise a text that names the missing rule, and the command that adds it.
    */
@@ -134,7 +144,12 @@ export class Rights {
    * @returns undefined without a device key, and for a tab or a proxy.
    */
   sign(label: string, data: Uint8Array): Signed | undefined {
-    if (this.#gate === undefined || this.#gate.via !== undefined) return undefined
+    return this.#gate?.via === undefined ? this.signAsHolder(label, data) : undefined
+  }
+
+  /** Also signs for a tab or a proxy. So `data` has to cover the `via` of `holder`, and receivers have to check the rights with it. */
+  signAsHolder(label: string, data: Uint8Array): Signed | undefined {
+    if (this.#gate === undefined) return undefined
     const { device } = this.#gate
     return { signer: device.id, signature: toHex(device.notary.sign(device.pair(), label, data)) }
   }

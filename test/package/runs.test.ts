@@ -16,6 +16,7 @@ const ENTRIES = [
   'lyre/services',
   'lyre/files',
   'lyre/feeds',
+  'lyre/maps',
   'lyre/leaders',
   'lyre/devices',
   'lyre/mqtt',

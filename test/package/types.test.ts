@@ -263,6 +263,7 @@ t.test('each value that require() returns has a type', async (t) => {
     'lyre/services',
     'lyre/files',
     'lyre/feeds',
+    'lyre/maps',
     'lyre/leaders',
     'lyre/devices',
     'lyre/mqtt',

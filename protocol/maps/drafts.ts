@@ -1,0 +1,88 @@
+// The writes of this node that are not on its disk yet. A later write follows them, and they count for the limits.
+// Spec: maps.md 2 and 8.
+
+import {
+  createEntry,
+  DELETES_MAX,
+  type Entry,
+  type Head,
+  hasValue,
+  headOf,
+  outranks,
+  SEEN_MAX,
+  valueBytesOf,
+} from './entry.ts'
+import type { Table } from './table.ts'
+
+/** What a program writes, and who it is. */
+export interface Change extends Pick<Head, 'writer' | 'writtenAt' | 'expiresMs' | 'signer'> {
+  readonly key: string
+  /** From encodeValue(). Undefined deletes the key. */
+  readonly value: Uint8Array | undefined
+}
+
+/** The limit that a write would exceed. */
+export type Excess = 'keys' | 'bytes' | 'counters'
+
+const FIRST = { deletes: 0, writes: 0, seen: [] } as const
+
+/** Makes the entries of one run. */
+export class Drafts {
+  readonly run: string
+  readonly #table: Table
+  readonly #sign: (digest: Uint8Array) => Uint8Array
+  readonly #latest = new Map<string, Entry>()
+  /** By how much each draft lets the map grow. */
+  readonly #growth = new Map<Entry, { readonly keys: number; readonly bytes: number }>()
+  #keys = 0
+  #bytes = 0
+
+  constructor(table: Table, run: string, sign: (digest: Uint8Array) => Uint8Array) {
+    this.#table = table
+    this.run = run
+    this.#sign = sign
+  }
+
+  /** Makes an entry that wins against all that this node knows of its key. Call release() when it is saved or given up. */
+  draft({ key, value, ...said }: Change, now: number): Entry | Excess {
+    const [present, latest] = [this.#table.get(key), this.#latest.get(key)]
+    const basis = latest && (present === undefined || outranks(latest, present)) ? latest : present
+    const keys = Number(basis === undefined)
+    const bytes = (value === undefined ? 0 : value.length - 1) - valueBytesOf(basis)
+    const excess = this.#table.excessOf(
+      keys && this.#keys + keys,
+      bytes > 0 ? this.#bytes + bytes : 0,
+    )
+    if (excess !== undefined) return excess
+    const before = this.#countersOf(basis)
+    if (before === undefined) return 'counters'
+    const deletes = before.deletes + Number(value === undefined)
+    const head = { ...said, run: this.run, deletes, writes: before.writes + 1, seen: before.seen }
+    const entry = createEntry(this.#table.hash, { key, head, value }, now, this.#sign)
+    this.#latest.set(key, entry)
+    this.#growth.set(entry, { keys, bytes })
+    this.#keys += keys
+    this.#bytes += bytes
+    return entry
+  }
+
+  release(entry: Entry): void {
+    const { keys = 0, bytes = 0 } = this.#growth.get(entry) ?? {}
+    this.#growth.delete(entry)
+    this.#keys -= keys
+    this.#bytes -= bytes
+    if (this.#latest.get(entry.key) === entry) this.#latest.delete(entry.key)
+  }
+
+  /** What a write copies from the entry that it replaces. Undefined if a counter is used up. */
+  #countersOf(basis: Entry | undefined): Pick<Head, 'deletes' | 'writes' | 'seen'> | undefined {
+    if (basis === undefined) return FIRST
+    const { deletes, writes, run, seen } = headOf(basis)
+    if (deletes === DELETES_MAX || writes === Number.MAX_SAFE_INTEGER) {
+      // Any allowed entry replaces a value whose signer has lost the right.
+      return hasValue(basis) && this.#table.stranded.has(basis.id) ? FIRST : undefined
+    }
+    const others = [{ run, writes }, ...seen].filter((write) => write.run !== this.run)
+    return { deletes, writes, seen: others.slice(0, SEEN_MAX) }
+  }
+}

@@ -1,0 +1,244 @@
+// One write to a key: its format, its id, and which of two writes wins.
+// Spec: maps.md 1 and 2.
+
+import { fromHex, fromUtf8, isEqual, Reader, toHex, utf8, Writer } from '../base/bytes.ts'
+import { WireError } from '../base/errors.ts'
+import { NEVER } from '../base/time.ts'
+import { numberOfVia, VIAS, type Via } from '../devices/device.ts'
+import { ID_BYTES, SIGNATURE_BYTES } from '../devices/signatures.ts'
+import { decodeValue } from '../values/values.ts'
+
+/** SHA-256. */
+export type Hash = (bytes: Uint8Array) => Uint8Array
+
+/** Bytes as a string with one character for each. It takes 200 bytes less memory than a Uint8Array. */
+export type Packed = string
+
+export const KEY_BYTES_MAX = 255
+export const VALUE_BYTES_MAX = 65_536
+export const RUN_BYTES = 8
+export const ENTRY_ID_BYTES = 20
+/** An id begins with so many bytes of the hash of its key. */
+export const SLOT_BYTES = 4
+export const SEEN_MAX = 8
+export const DELETES_MAX = 0xffff_ffff
+
+const RULE = 'maps.md 1.1'
+const HASH_BYTES = 32
+const PACK_BYTES = 8_192
+const DELETED = 0
+const VALUE = 1
+const EXPIRED = 2
+
+/** The last write of one opening of a map to a key. */
+export interface Write {
+  /** 16 hexadecimal digits. */
+  readonly run: string
+  readonly writes: number
+}
+
+/** What the writer of an entry says about it. */
+export interface Head extends Write {
+  readonly deletes: number
+  readonly writtenAt: number
+  /** 0: it does not expire. */
+  readonly expiresMs: number
+  readonly writer: string
+  /** The last other runs that wrote the key, the latest first. */
+  readonly seen: readonly Write[]
+  readonly signer: { readonly id: string; readonly via: Via | undefined } | undefined
+}
+
+/** A value or a tombstone. */
+export interface Entry {
+  readonly key: string
+  readonly id: Packed
+  /** The head and its signature. */
+  readonly head: Packed
+  readonly form: typeof DELETED | typeof VALUE | typeof EXPIRED
+  /** The value. The expired form has its hash, and a deletion has nothing. */
+  readonly data: Packed
+  /** On the clock of the map. */
+  expiresAt: number
+  /** Whether this node has checked the signature. */
+  isChecked: boolean
+}
+
+export function pack(bytes: Uint8Array): Packed {
+  if (bytes.length <= PACK_BYTES) return Reflect.apply(String.fromCharCode, undefined, bytes)
+  const parts: Packed[] = []
+  for (let at = 0; at < bytes.length; at += PACK_BYTES) {
+    parts.push(pack(bytes.subarray(at, at + PACK_BYTES)))
+  }
+  return parts.join('')
+}
+
+export function unpack(packed: Packed): Uint8Array {
+  const bytes = new Uint8Array(packed.length)
+  for (let index = 0; index < bytes.length; index++) bytes[index] = packed.charCodeAt(index)
+  return bytes
+}
+
+/** Whether it can be a key. A `*` would make it a pattern. */
+export function isKey(key: unknown): key is string {
+  return typeof key === 'string' && /^[^*\p{Cc}\p{Cs}]+$/u.test(key) && fitsKey(key)
+}
+
+export function hasValue(entry: Entry | undefined): boolean {
+  return entry?.form === VALUE
+}
+
+export function isExpired(entry: Entry): boolean {
+  return entry.form === EXPIRED
+}
+
+/** The size that counts for the limits: that of the JSON text, or of the bytes. */
+export function valueBytesOf(entry: Entry | undefined): number {
+  return entry?.form === VALUE ? entry.data.length - 1 : 0
+}
+
+/** A new copy of the value, or undefined for a tombstone. */
+export function decodedOf(entry: Entry): unknown {
+  return hasValue(entry) ? decodeValue(unpack(entry.data)) : undefined
+}
+
+export function headOf(entry: Entry): Head {
+  return readHead(new Reader(unpack(entry.head), RULE))
+}
+
+/**
+ * Makes an entry.
+ * @param value from encodeValue(). Undefined: the key is deleted.
+ * @param sign gets the digest, if the head has a signer.
+ */
+export function createEntry(
+  hash: Hash,
+  { key, head, value }: { key: string; head: Head; value: Uint8Array | undefined },
+  now: number,
+  sign: (digest: Uint8Array) => Uint8Array,
+): Entry {
+  const writer = new Writer().u32(head.deletes).u64(head.writes).bytes(fromHex(head.run))
+  writer.u64(head.writtenAt).u64(head.expiresMs).text1(head.writer).u8(head.seen.length)
+  for (const { run, writes } of head.seen) writer.bytes(fromHex(run)).u64(writes)
+  if (head.signer === undefined) writer.u8(0)
+  else writer.u8(1 + numberOfVia(head.signer.via)).bytes(fromHex(head.signer.id))
+  const form = value === undefined ? DELETED : VALUE
+  const digest = digestOf(hash, key, writer.octets.subarray(0, writer.size), form, value)
+  if (head.signer !== undefined) writer.bytes(sign(digest))
+  const id = idOf(hash, key, digest, form)
+  const expiresAt = head.expiresMs === 0 ? NEVER : now + head.expiresMs
+  const data = value === undefined ? '' : pack(value)
+  return { key, id, head: pack(writer.finish()), form, data, expiresAt, isChecked: true }
+}
+
+/** The form of an entry after its time. It keeps the signature, and wins only against what the entry wins against. */
+export function expiredFormOf(hash: Hash, { key, id, head, data, isChecked }: Entry): Entry {
+  const bytes = unpack(id)
+  bytes[ENTRY_ID_BYTES - 1] = EXPIRED
+  const rest = pack(hash(unpack(data)))
+  return { key, id: pack(bytes), head, form: EXPIRED, data: rest, expiresAt: NEVER, isChecked }
+}
+
+/** The signature of an entry that has a signer, and the digest that it signs. */
+export function signedOf(hash: Hash, entry: Entry): { digest: Uint8Array; signature: Uint8Array } {
+  const head = unpack(entry.head)
+  const signed = head.subarray(0, -SIGNATURE_BYTES)
+  const digest = digestOf(hash, entry.key, signed, entry.form, unpack(entry.data))
+  return { digest, signature: head.subarray(-SIGNATURE_BYTES) }
+}
+
+/** @param since the instant from which the time of expiry counts. */
+export function writeEntry(writer: Writer, entry: Entry, since: number): Writer {
+  writer.text1(entry.key).bytes(unpack(entry.head)).u8(entry.form)
+  if (entry.form === VALUE) writer.u32(entry.data.length)
+  writer.bytes(unpack(entry.data))
+  if (entry.expiresAt === NEVER) return writer
+  return writer.u64(
+    Math.min(Math.max(0, Math.ceil(entry.expiresAt - since)), Number.MAX_SAFE_INTEGER),
+  )
+}
+
+/** About how many bytes an entry takes in a message or a file. */
+export function sizeOf({ key, head, data }: Entry): number {
+  return 24 + key.length + head.length + data.length
+}
+
+/** Reads an entry from a reader of `bytes` that ends with them. @throws WireError unless it matches the grammar. */
+export function readEntry(hash: Hash, bytes: Uint8Array, reader: Reader, since: number): Entry {
+  const keyBytes = reader.bytes(reader.u8())
+  const key = fromUtf8(keyBytes)
+  if (!isKey(key) || !isEqual(utf8(key), keyBytes)) throw new WireError(RULE, 'a wrong key')
+  const start = bytes.length - reader.left
+  const { signer, expiresMs } = readHead(reader)
+  const signed = bytes.subarray(start, bytes.length - reader.left)
+  if (signer !== undefined) reader.skip(SIGNATURE_BYTES)
+  const head = pack(bytes.subarray(start, bytes.length - reader.left))
+  const form = reader.u8()
+  if (form !== VALUE && form !== DELETED && form !== EXPIRED) {
+    throw new WireError(RULE, `an entry of the unknown form ${form}`)
+  }
+  if (form !== VALUE && (form === EXPIRED) !== expiresMs > 0) {
+    throw new WireError(RULE, 'only a value can expire, and only with a time')
+  }
+  const data = reader.bytes(form === VALUE ? reader.u32() : form === EXPIRED ? HASH_BYTES : 0)
+  if (data.length > 1 + VALUE_BYTES_MAX) throw new WireError(RULE, 'a value is too large')
+  if (form === VALUE) decodeValue(data)
+  const expiresAt = form === VALUE && expiresMs > 0 ? since + reader.u64() : NEVER
+  const id = idOf(hash, key, digestOf(hash, key, signed, form, data), form)
+  return { key, id, head, form, data: pack(data), expiresAt, isChecked: false }
+}
+
+/** Whether an entry wins against another one of its key. */
+export function outranks(entry: Entry, other: Entry): boolean {
+  const [one, two] = [headOf(entry), headOf(other)]
+  const lead = one.deletes - two.deletes || one.writes - two.writes || one.writtenAt - two.writtenAt
+  return lead === 0 ? entry.id > other.id : lead > 0
+}
+
+/** Whether the writer of an entry knew another one. Undefined if its list of runs does not reach back so far. */
+export function hasSeen(entry: Entry, other: Entry): boolean | undefined {
+  const [{ run, writes, seen }, earlier] = [headOf(entry), headOf(other)]
+  const listed = [{ run, writes }, ...seen].find((write) => write.run === earlier.run)
+  if (listed !== undefined) return listed.writes >= earlier.writes
+  const isCutOff = seen.length === SEEN_MAX && seen.every((write) => write.writes > earlier.writes)
+  return isCutOff ? undefined : false
+}
+
+function fitsKey(key: string): boolean {
+  return 3 * key.length <= KEY_BYTES_MAX || utf8(key).length <= KEY_BYTES_MAX
+}
+
+function readHead(reader: Reader): Head {
+  const [deletes, writes, run] = [reader.u32(), reader.u64(), toHex(reader.bytes(RUN_BYTES))]
+  const [writtenAt, expiresMs, writer] = [reader.u64(), reader.u64(), reader.text1()]
+  const count = reader.u8()
+  if (count > SEEN_MAX) throw new WireError(RULE, `an entry lists ${count} runs`)
+  const seen: Write[] = []
+  while (seen.length < count) {
+    seen.push({ run: toHex(reader.bytes(RUN_BYTES)), writes: reader.u64() })
+  }
+  const kind = reader.u8()
+  if (kind > 1 + VIAS.length) throw new WireError(RULE, `a signer of the unknown kind ${kind}`)
+  const signer = kind === 0 ? undefined : { id: toHex(reader.bytes(ID_BYTES)), via: VIAS[kind - 2] }
+  return { deletes, writes, run, writtenAt, expiresMs, writer, seen, signer }
+}
+
+function digestOf(
+  hash: Hash,
+  key: string,
+  head: Uint8Array,
+  form: Entry['form'],
+  data: Uint8Array | undefined,
+): Uint8Array {
+  const writer = new Writer().text1(key).bytes(head)
+  if (data !== undefined && form !== DELETED) writer.bytes(form === VALUE ? hash(data) : data)
+  return hash(writer.finish())
+}
+
+function idOf(hash: Hash, key: string, digest: Uint8Array, form: Entry['form']): Packed {
+  const id = new Uint8Array(ENTRY_ID_BYTES)
+  id.set(hash(utf8(key)).subarray(0, SLOT_BYTES))
+  id.set(digest.subarray(0, ENTRY_ID_BYTES - SLOT_BYTES - 1), SLOT_BYTES)
+  id[ENTRY_ID_BYTES - 1] = form
+  return pack(id)
+}

@@ -1,0 +1,209 @@
+// The names, the limits and the messages of maps.
+// Spec: maps.md.
+
+import { fromHex, Reader, toHex, type Uuid, utf8, Writer } from '../base/bytes.ts'
+import { WireError } from '../base/errors.ts'
+import type { Frames } from '../zre/zre.ts'
+import {
+  ENTRY_ID_BYTES,
+  type Entry,
+  type Hash,
+  type Packed,
+  pack,
+  readEntry,
+  SLOT_BYTES,
+  unpack,
+  writeEntry,
+} from './entry.ts'
+import { BRANCHES, LEAF_LEVEL, TREE_HASH_BYTES } from './tree.ts'
+
+/** The channel of a map is this and its name. */
+export const MAP_PREFIX = 'lyre/maps/'
+export const NAME_BYTES_MAX = 128
+/** What a writer may fill a map with. Tombstones count as keys. */
+export const KEYS_MAX = 50_000
+export const TOTAL_BYTES_MAX = 8 * 2 ** 20
+/** Receivers take so many times as much, because both sides of a partition may have filled the map. */
+export const MERGE_FACTOR = 2
+/** A message takes no further entry or leaf once it has this size. */
+export const PIECE_BYTES = 65_536
+/** The ids of a map that has all its keys in one leaf fit into this. */
+export const MESSAGE_BYTES_MAX = 2 ** 21 + 2 * PIECE_BYTES
+/** Of the branches in a COMPARE, and of the slots in a GET. */
+export const ASKED_MAX = 256
+
+const VERSION = 1
+const RULE = 'maps.md 4.1'
+const TAG_BYTES = 4
+const TYPES = [
+  'state',
+  'push',
+  'compare',
+  'hashes',
+  'ids',
+  'get',
+  'entries',
+  'confirm',
+  'confirmed',
+] as const
+
+/** The beginning of a uuid, with which a node lists its peers. */
+export type Tag = string
+
+interface Numbered {
+  /** An answer has the number of its request. */
+  readonly number: number
+}
+
+/** Asks for a part of a tree. */
+export type Request = Numbered & {
+  /** Whether it means the entries whose signers lack the right to write them. */
+  readonly isStranded: boolean
+} & (
+    | { readonly type: 'compare'; readonly level: number; readonly indexes: readonly number[] }
+    | { readonly type: 'get'; readonly slots: readonly Packed[] }
+  )
+
+/** It answers the first items of a request, at least one. */
+export type Answer = Numbered &
+  (
+    | {
+        readonly type: 'hashes'
+        readonly peers: readonly Tag[]
+        readonly branches: readonly (readonly Packed[])[]
+      }
+    | { readonly type: 'ids'; readonly leaves: readonly (readonly Packed[])[] }
+    | { readonly type: 'entries'; readonly count: number; readonly entries: readonly Entry[] }
+  )
+
+export type MapMessage =
+  | {
+      readonly type: 'state'
+      /** Whether the sender keeps the map on its disk. */
+      readonly isHolder: boolean
+      /** Whether it has caught up, or has found no other holder. */
+      readonly isOpen: boolean
+      readonly root: Packed
+    }
+  | { readonly type: 'push'; readonly peers: readonly Tag[]; readonly entries: readonly Entry[] }
+  | (Numbered & { readonly type: 'confirm' | 'confirmed'; readonly root: Packed })
+  | Request
+  | Answer
+
+/** Whether it can name a map. Rules name keys as `MAP/KEY`, with `*` for any text. */
+export function isMapName(name: unknown): name is string {
+  const isPlain = typeof name === 'string' && /^[^/*\p{Cc}\p{Cs}]+$/u.test(name)
+  return isPlain && utf8(name).length <= NAME_BYTES_MAX
+}
+
+export function tagOf(uuid: Uuid): Tag {
+  return uuid.slice(0, 2 * TAG_BYTES)
+}
+
+/** @param now on the clock of the map. */
+export function encodeMapMessage(message: MapMessage, now: number): Uint8Array {
+  const writer = new Writer().u8(VERSION).u8(TYPES.indexOf(message.type) + 1)
+  const writeAll = (parts: readonly Packed[]) => writer.bytes(unpack(parts.join('')))
+  if ('number' in message) writer.u64(message.number)
+  if ('isStranded' in message) writer.u8(Number(message.isStranded))
+  if ('isHolder' in message) writer.u8(Number(message.isHolder) + 2 * Number(message.isOpen))
+  if ('root' in message) writeAll([message.root])
+  if ('peers' in message) writer.u32(message.peers.length).bytes(fromHex(message.peers.join('')))
+  if ('count' in message) writer.u16(message.count)
+  if ('entries' in message) for (const entry of message.entries) writeEntry(writer, entry, now)
+  if ('slots' in message) writeAll(message.slots)
+  if ('branches' in message) writeAll(message.branches.flat())
+  if (message.type === 'compare') {
+    writer.u8(message.level)
+    for (const index of message.indexes) writer.u16(index)
+  } else if (message.type === 'ids') {
+    for (const ids of message.leaves) writer.u32(ids.length).bytes(unpack(ids.join('')))
+  }
+  return writer.finish()
+}
+
+/** @returns undefined for a type of a later version. @throws WireError unless it matches the grammar. */
+export function decodeMapMessage(
+  hash: Hash,
+  [frame, ...others]: Frames,
+  now: number,
+): MapMessage | undefined {
+  if (frame === undefined || others.length > 0 || frame.length > MESSAGE_BYTES_MAX) {
+    throw new WireError(RULE, 'a message of a map is one frame of limited size')
+  }
+  const reader = new Reader(frame, RULE)
+  const version = reader.u8()
+  if (version !== VERSION) throw new WireError(RULE, `a message of version ${version}`)
+  const type = TYPES[reader.u8() - 1]
+  const entries = () =>
+    reader.left === 0 ? [] : untilEnd(reader, () => readEntry(hash, frame, reader, now))
+  const message = type && readMessage(type, reader, entries)
+  if (message !== undefined) reader.end()
+  return message
+}
+
+function readMessage(type: MapMessage['type'], reader: Reader, entries: () => Entry[]): MapMessage {
+  const readHash = () => pack(reader.bytes(TREE_HASH_BYTES))
+  const peers = () => times(reader.u32(), () => toHex(reader.bytes(TAG_BYTES)))
+  if (type === 'push') return { type, peers: peers(), entries: entries() }
+  if (type === 'state') {
+    const flags = reader.u8()
+    return { type, isHolder: (flags & 1) > 0, isOpen: (flags & 2) > 0, root: readHash() }
+  }
+  const number = reader.u64()
+  switch (type) {
+    case 'confirm':
+    case 'confirmed':
+      return { type, number, root: readHash() }
+    case 'hashes':
+      return {
+        type,
+        number,
+        peers: peers(),
+        branches: asked(reader, () => times(BRANCHES, readHash)),
+      }
+    case 'ids': {
+      const readId = () => pack(reader.bytes(ENTRY_ID_BYTES))
+      return { type, number, leaves: asked(reader, () => times(reader.u32(), readId)) }
+    }
+    case 'entries':
+      return { type, number, count: reader.u16(), entries: entries() }
+    case 'get': {
+      const isStranded = reader.u8() > 0
+      return {
+        type,
+        number,
+        isStranded,
+        slots: asked(reader, () => pack(reader.bytes(SLOT_BYTES))),
+      }
+    }
+    case 'compare': {
+      const [isStranded, level] = [reader.u8() > 0, reader.u8()]
+      const indexes = asked(reader, () => reader.u16())
+      if (level > LEAF_LEVEL || indexes.some((index) => index >= BRANCHES ** level)) {
+        throw new WireError(RULE, 'a branch that the tree does not have')
+      }
+      return { type, number, isStranded, level, indexes }
+    }
+  }
+}
+
+function times<Item>(count: number, read: () => Item): Item[] {
+  const items: Item[] = []
+  while (items.length < count) items.push(read())
+  return items
+}
+
+function untilEnd<Item>(
+  reader: Reader,
+  read: () => Item,
+  countMax = Number.POSITIVE_INFINITY,
+): Item[] {
+  const items = [read()]
+  while (reader.left > 0 && items.length < countMax) items.push(read())
+  return items
+}
+
+function asked<Item>(reader: Reader, read: () => Item): Item[] {
+  return untilEnd(reader, read, ASKED_MAX)
+}

@@ -1,0 +1,442 @@
+// The machine of one map at one node. It pushes writes, compares with peers, fetches what it lacks, and confirms what is on its disk.
+// Spec: maps.md 4 to 6.
+
+import type { Uuid } from '../base/bytes.ts'
+import { NEVER } from '../base/time.ts'
+import type { Frames } from '../zre/zre.ts'
+import type { Entry } from './entry.ts'
+import {
+  type Answer,
+  decodeMapMessage,
+  encodeMapMessage,
+  type MapMessage,
+  type Tag,
+  tagOf,
+} from './maps.ts'
+import { Partner, type Said } from './partner.ts'
+import { answerOf, Pull, piecesOf } from './pull.ts'
+import type { Table } from './table.ts'
+import { EMPTY } from './tree.ts'
+
+/** A STATE waits so long after a change, so that the PUSH has arrived everywhere. */
+const TELL_MS = 1_000
+/** So many random peers learn of a repair. */
+const GOSSIP_COUNT = 3
+
+export interface ReplicaOptions {
+  readonly uuid: Uuid
+  /** Whether the node keeps the map on its disk. */
+  readonly isHolder: boolean
+  readonly findMs: number
+  /** How many peers have the map open. Some of them may not have entered its channel yet. */
+  readonly peerCount: () => number
+  /** From 0 to below 1. */
+  readonly random: () => number
+}
+
+/** A message to send. A PUSH may be left out for a slow peer, if handleRoom() follows. */
+export interface Sending {
+  readonly to: readonly Uuid[]
+  readonly frame: Uint8Array
+  readonly isPush: boolean
+}
+
+/** The one descent that is under way. */
+interface Descent {
+  readonly partner: Partner
+  readonly pull: Pull
+  readonly said: Said
+  readonly beganAt: number
+  movedAt: number
+}
+
+/** All instants are on the clock of the map. */
+export class Replica {
+  readonly #table: Table
+  readonly #options: ReplicaOptions
+  readonly #partners = new Map<Uuid, Partner>()
+  /** The peers that may have something new, in the order of their turns. */
+  readonly #wanted = new Set<Partner>()
+  /** Those that get the next STATE beside the ring. */
+  readonly #untold = new Set<Partner>()
+  #sendings: Sending[] = []
+  #descent: Descent | undefined
+  /** The peer from which the last change has come. */
+  #source: Uuid | undefined
+  #number = 0
+  #now: number
+  #tellAt = NEVER
+  /** NEVER once it has passed. */
+  #foundAt: number
+  #isOpen = false
+  #isCaughtUp = false
+  #isRepaired = false
+  #progressCount = 0
+  #savedCount = -1
+  /** The bytes of the values when an entry was last refused for a limit. */
+  #fullBytes: number | undefined
+
+  constructor(table: Table, options: ReplicaOptions, now: number) {
+    this.#table = table
+    this.#options = options
+    this.#now = now
+    this.#foundAt = now + options.findMs
+  }
+
+  /** Whether it has caught up with a holder whose map is open, or has found none in time. */
+  get isOpen(): boolean {
+    return this.#isOpen
+  }
+
+  /** Whether it has had everything of a holder at some time. */
+  get isCaughtUp(): boolean {
+    return this.#isCaughtUp
+  }
+
+  /** How many answers have brought a descent forward. */
+  get progressCount(): number {
+    return this.#progressCount
+  }
+
+  /** Whether a peer may have entries that this node lacks. */
+  get isBehind(): boolean {
+    return this.#descent !== undefined || this.#wanted.size > 0
+  }
+
+  /** Whether a limit keeps entries of peers out. */
+  get isFull(): boolean {
+    return this.#fullBytes !== undefined
+  }
+
+  /** The peers that keep the map on their disks. */
+  holders(): Readonly<Partner>[] {
+    return [...this.#partners.values()].filter(({ isHolder }) => isHolder)
+  }
+
+  handleEnter(uuid: Uuid): void {
+    if (this.#partners.has(uuid)) return
+    const partner = new Partner(uuid)
+    this.#partners.set(uuid, partner)
+    this.#tell(partner)
+  }
+
+  handleExit(uuid: Uuid, now: number): void {
+    const partner = this.#partners.get(uuid)
+    if (partner === undefined) return
+    this.#now = now
+    this.#partners.delete(uuid)
+    this.#wanted.delete(partner)
+    this.#untold.delete(partner)
+    if (this.#descent?.partner === partner) this.#descent = undefined
+    this.#tellSoon()
+    this.#advance()
+  }
+
+  /** @throws WireError if the message is unreadable, or does not fit its request. */
+  handleMessage(uuid: Uuid, frames: Frames, now: number): void {
+    const partner = this.#partners.get(uuid)
+    const message = partner && decodeMapMessage(this.#table.hash, frames, now)
+    if (partner === undefined || message === undefined) return
+    this.#now = now
+    this.#handle(partner, message)
+    this.#advance()
+  }
+
+  /** The disk has the table as it was at this `changeCount`. */
+  handleSaved(changeCount: number): void {
+    this.#savedCount = changeCount
+    for (const partner of this.#partners.values()) this.#pay(partner)
+  }
+
+  /** A peer that has missed a PUSH reads again. */
+  handleRoom(uuid: Uuid): void {
+    const partner = this.#partners.get(uuid)
+    if (partner !== undefined) this.#tell(partner)
+  }
+
+  /** The rights have changed. */
+  handleRights(now: number): void {
+    this.#now = now
+    this.#table.reconsider()
+    this.#retryRefused()
+    this.#tellSoon()
+    this.#advance()
+  }
+
+  handleTimeout(now: number): void {
+    this.#now = now
+    if (this.#table.handleTimeout(now)) this.#tellSoon()
+    if (now >= this.#foundAt) this.#foundAt = NEVER
+    const descent = this.#descent
+    if (descent !== undefined && now >= this.#deadlineOf(descent)) {
+      const { partner } = descent
+      partner.isSilent ||= now >= descent.movedAt + partner.patienceMs
+      partner.setPatience(false)
+      this.#descent = undefined
+      this.#wanted.delete(partner)
+      this.#wanted.add(partner)
+    }
+    this.#advance()
+  }
+
+  /** Applies and sends the writes of this node. A holder has saved them before. */
+  publish(entries: readonly Entry[], now: number): void {
+    this.#now = now
+    const isAlone = !this.holders().some(({ isCaughtUp }) => isCaughtUp)
+    for (const entry of entries) {
+      this.#table.commit(entry)
+      if (isAlone) this.#table.unshared.add(entry.key)
+    }
+    const to = [...this.#partners.keys()]
+    const kept = entries.filter((entry) => this.#table.get(entry.key) === entry)
+    for (const piece of to.length === 0 ? [] : piecesOf(kept)) {
+      this.#send(to, { type: 'push', peers: to.map(tagOf), entries: piece })
+    }
+    this.#tellSoon()
+  }
+
+  /** Asks a holder to confirm all that this node has now. @param number higher than those before the last change. */
+  ask(uuid: Uuid, number: number): void {
+    this.#send([uuid], { type: 'confirm', number, root: this.#table.allowed.root })
+  }
+
+  /** Also fetches the stranded entries of all holders. */
+  review(now: number): void {
+    this.#now = now
+    for (const partner of this.#partners.values()) {
+      if (!partner.isHolder) continue
+      partner.isUnderReview = true
+      this.#wanted.add(partner)
+    }
+    this.#advance()
+  }
+
+  /** What has to be sent since the last call. */
+  takeSendings(): Sending[] {
+    const sendings = this.#sendings
+    this.#sendings = []
+    return sendings
+  }
+
+  pollTimeout(): number {
+    const at = this.#descent === undefined ? this.#tellAt : this.#deadlineOf(this.#descent)
+    return Math.min(at, this.#foundAt, this.#table.pollTimeout())
+  }
+
+  #handle(partner: Partner, message: MapMessage): void {
+    const { said } = partner
+    switch (message.type) {
+      case 'state':
+        partner.isHolder = message.isHolder
+        partner.isOpen = message.isOpen
+        // A peer that still catches up tells its state again, and then has little that this node lacks.
+        if (!message.isHolder || (this.#isOpen && !message.isOpen)) return
+        this.#want(partner, { ...said, root: message.root })
+        break
+      case 'push':
+        this.#receive(partner, message.entries, message.peers)
+        break
+      case 'confirm':
+        if (!this.#options.isHolder) return
+        this.#want(partner, { ...said, root: message.root, asked: message.number })
+        break
+      case 'confirmed':
+        this.#want(partner, { ...said, root: message.root, answered: message.number })
+        break
+      case 'compare':
+      case 'get': {
+        const tree = message.isStranded ? this.#table.stranded : this.#table.allowed
+        const peers = () => [...this.#partners.keys()].map(tagOf)
+        this.#send([partner.uuid], answerOf(tree, message, peers))
+        break
+      }
+      default:
+        this.#handleAnswer(partner, message)
+    }
+  }
+
+  #handleAnswer(partner: Partner, answer: Answer): void {
+    const descent = this.#descent
+    if (descent?.partner !== partner || !descent.pull.handleAnswer(answer)) return
+    descent.movedAt = this.#now
+    this.#progressCount++
+    if (answer.type === 'entries')
+      this.#receive(partner, answer.entries, descent.pull.peers, descent)
+    this.#request(descent)
+  }
+
+  /** @param reached the peers of the sender. The others hear of new entries only from this node. */
+  #receive(
+    partner: Partner,
+    entries: readonly Entry[],
+    reached: readonly Tag[],
+    descent?: Descent,
+  ): void {
+    const isReview = descent?.pull.isStranded ?? false
+    let isChanged = false
+    for (const entry of entries) {
+      const result = this.#table.receive(entry, this.#now, isReview)
+      if (result === 'new') isChanged = true
+      else if (result !== 'known' && !isReview) partner.isRefused = true
+      if (result === 'full') this.#fullBytes = this.#table.valueBytes
+    }
+    if (!isChanged) return
+    const tags = new Set(reached)
+    for (const other of this.#partners.values()) {
+      if (other !== partner && !tags.has(tagOf(other.uuid))) this.#untold.add(other)
+    }
+    this.#source = partner.uuid
+    this.#isRepaired ||= descent !== undefined
+    this.#tellSoon()
+  }
+
+  #want(partner: Partner, said: Said): void {
+    partner.said = said
+    if (!this.#settleIfKnown(partner)) this.#wanted.add(partner)
+  }
+
+  /** Needs no descent if the root of the peer shows that it has nothing new. */
+  #settleIfKnown(partner: Partner): boolean {
+    const { root } = partner.said
+    if (root === EMPTY || root === this.#table.allowed.root) partner.isRefused = false
+    else if (root !== partner.pulledRoot) return false
+    this.#settle(partner, partner.said)
+    return true
+  }
+
+  #settle(partner: Partner, { root, asked, answered }: Said): void {
+    partner.pulledRoot = root
+    partner.isCaughtUp = true
+    partner.isSilent = false
+    partner.confirmed = Math.max(partner.confirmed, answered)
+    if (partner.isHolder) {
+      this.#isCaughtUp = true
+      this.#table.unshared.clear()
+    }
+    if (partner.said.asked === asked) partner.said = { ...partner.said, asked: 0 }
+    if (asked > 0 && !partner.isRefused) {
+      partner.owe({ number: asked, changeCount: this.#table.changeCount })
+      this.#pay(partner)
+    }
+    if (root === this.#table.allowed.root) return
+    // The peer may lack something too.
+    this.#untold.add(partner)
+    this.#tellSoon()
+  }
+
+  #pay(partner: Partner): void {
+    const number = partner.pay(this.#savedCount)
+    if (number === 0) return
+    this.#send([partner.uuid], { type: 'confirmed', number, root: this.#table.allowed.root })
+  }
+
+  /** Does what is due while no descent is under way. */
+  #advance(): void {
+    if (
+      this.#fullBytes !== undefined &&
+      this.#table.valueBytes < this.#fullBytes &&
+      !this.isBehind
+    ) {
+      this.#fullBytes = undefined
+      this.#retryRefused()
+    }
+    if (this.#descent === undefined && this.#now >= this.#tellAt) this.#tellRing()
+    for (const partner of this.#wanted) {
+      if (this.#descent !== undefined) break
+      const isKnown = this.#settleIfKnown(partner)
+      this.#wanted.delete(partner)
+      if (!isKnown || partner.isUnderReview) this.#begin(partner, isKnown)
+    }
+    if (this.#isOpen || !this.#canOpen()) return
+    this.#isOpen = true
+    this.#foundAt = NEVER
+    if (this.#options.isHolder) for (const partner of this.#partners.values()) this.#tell(partner)
+  }
+
+  #canOpen(): boolean {
+    const holders = this.holders()
+    if (!holders.every(({ isCaughtUp, isSilent }) => isCaughtUp || isSilent)) return false
+    if (this.#foundAt === NEVER) return true
+    const heard = [...this.#partners.values()].filter(({ isHolder }) => isHolder !== undefined)
+    if (heard.length < this.#options.peerCount()) return false
+    return holders.some((one) => one.isOpen && one.pulledRoot === one.said.root)
+  }
+
+  #begin(partner: Partner, isStranded: boolean): void {
+    const pull = new Pull(isStranded ? this.#table.stranded : this.#table.allowed, isStranded)
+    if (!isStranded) {
+      partner.isRefused = false
+      partner.pulledRoot = undefined
+    }
+    this.#descent = { partner, pull, said: partner.said, beganAt: this.#now, movedAt: this.#now }
+    this.#request(this.#descent)
+  }
+
+  #request({ partner, pull, said }: Descent): void {
+    const request = pull.next(++this.#number)
+    if (request !== undefined) {
+      this.#send([partner.uuid], request)
+      return
+    }
+    this.#descent = undefined
+    partner.setPatience(true)
+    if (pull.isStranded) partner.isUnderReview = false
+    else this.#settle(partner, said)
+    if (partner.isUnderReview) this.#wanted.add(partner)
+  }
+
+  /** A slow peer must not keep the others waiting. */
+  #deadlineOf({ partner, beganAt, movedAt }: Descent): number {
+    const isAwaited = this.#wanted.size > Number(this.#wanted.has(partner))
+    return (isAwaited ? beganAt : movedAt) + partner.patienceMs
+  }
+
+  #retryRefused(): void {
+    for (const partner of this.#partners.values()) {
+      partner.pulledRoot = undefined
+      if (!partner.isRefused || !partner.isHolder) continue
+      // A refused PUSH has left the root of the peer unknown.
+      partner.said = { ...partner.said, root: '' }
+      this.#wanted.add(partner)
+    }
+  }
+
+  #tellSoon(): void {
+    if (this.#options.isHolder) this.#tellAt = Math.min(this.#tellAt, this.#now + TELL_MS)
+  }
+
+  /** Tells the next holder by uuid, and the nodes without a disk before it. */
+  #tellRing(): void {
+    const { uuid, random } = this.#options
+    const sorted = [...this.#partners.values()].sort((one, other) =>
+      one.uuid < other.uuid ? -1 : 1,
+    )
+    const ring = [
+      ...sorted.filter((one) => one.uuid > uuid),
+      ...sorted.filter((one) => one.uuid < uuid),
+    ]
+    // The source may have died while it sent, and so may a holder that still catches up.
+    const next = ring.findIndex((one) => one.isHolder && one.isOpen && one.uuid !== this.#source)
+    const others = next < 0 ? [] : ring.splice(next + 1)
+    for (let count = 0; this.#isRepaired && count < GOSSIP_COUNT; count++) {
+      ring.push(...others.splice(Math.floor(random() * others.length), 1))
+    }
+    for (const partner of [...ring, ...this.#untold]) this.#tell(partner)
+    this.#untold.clear()
+    this.#isRepaired = false
+    this.#tellAt = NEVER
+  }
+
+  #tell(partner: Partner): void {
+    const [{ root }, isOpen] = [this.#table.allowed, this.#isOpen]
+    const told = `${isOpen} ${root}`
+    if (partner.told === told) return
+    partner.told = told
+    this.#send([partner.uuid], { type: 'state', isHolder: this.#options.isHolder, isOpen, root })
+  }
+
+  #send(to: readonly Uuid[], message: MapMessage): void {
+    const frame = encodeMapMessage(message, this.#now)
+    this.#sendings.push({ to, frame, isPush: message.type === 'push' })
+  }
+}

@@ -1,0 +1,234 @@
+// The entries of a map at one node: which entry of each key stays, what conflicts, what expires, and what the limits refuse.
+// Spec: maps.md 2, 7 and 8.
+
+import { RecentMap } from '../base/recent-map.ts'
+import { NEVER } from '../base/time.ts'
+import {
+  type Entry,
+  expiredFormOf,
+  type Hash,
+  hasSeen,
+  hasValue,
+  headOf,
+  isExpired,
+  outranks,
+  type Packed,
+  sizeOf,
+  valueBytesOf,
+} from './entry.ts'
+import { KEYS_MAX, MERGE_FACTOR, TOTAL_BYTES_MAX } from './maps.ts'
+import { Tree } from './tree.ts'
+
+/** The least time between two searches for expired entries. */
+const SWEEP_MS = 250
+const CONFLICTS_MAX = 1_024
+
+/** What the list of devices says about entries. */
+export interface Judge {
+  /** Whether the signature is right, or cannot be checked. */
+  isGenuine(entry: Entry): boolean
+  /** Whether its signer may write its key. */
+  allows(entry: Entry): boolean
+  /** The same for an entry that arrives. A refusal is reported. */
+  admits(entry: Entry): boolean
+}
+
+/** Why an entry was refused. `blocked`: a tombstone whose signer has lost the right is in its way. */
+export type Refusal = 'full' | 'forged' | 'forbidden' | 'blocked'
+
+export type TableEvent =
+  | { readonly type: 'change'; readonly entry: Entry; readonly isSaved: boolean }
+  | { readonly type: 'conflict'; readonly kept: Entry; readonly lost: Entry }
+  | { readonly type: 'refusal'; readonly entry: Entry; readonly cause: Refusal }
+
+/** One entry for each key. */
+export class Table {
+  readonly hash: Hash
+  /** The entries that this node passes on. */
+  readonly allowed: Tree
+  /** Those whose signers lack the right. */
+  readonly stranded: Tree
+  /** Keys that this node has written since it last caught up with a holder, while it was alone. */
+  readonly unshared = new Set<string>()
+  readonly #judge: Judge
+  readonly #entries = new Map<string, Entry>()
+  readonly #expiring = new Set<Entry>()
+  readonly #conflicts = new RecentMap<Packed, true>(CONFLICTS_MAX)
+  #events: TableEvent[] = []
+  #valueBytes = 0
+  #entryBytes = 0
+  #changeCount = 0
+  #sweepAt = NEVER
+
+  constructor(hash: Hash, judge: Judge) {
+    this.hash = hash
+    this.#judge = judge
+    this.allowed = new Tree(hash)
+    this.stranded = new Tree(hash)
+  }
+
+  /** With tombstones. */
+  get keyCount(): number {
+    return this.#entries.size
+  }
+
+  get valueBytes(): number {
+    return this.#valueBytes
+  }
+
+  /** About how many bytes all entries take in a file. */
+  get entryBytes(): number {
+    return this.#entryBytes
+  }
+
+  /** How many changes had to be saved so far. */
+  get changeCount(): number {
+    return this.#changeCount
+  }
+
+  get canExpire(): boolean {
+    return this.#expiring.size > 0
+  }
+
+  get(key: string): Entry | undefined {
+    return this.#entries.get(key)
+  }
+
+  entries(): Iterable<Entry> {
+    return this.#entries.values()
+  }
+
+  /** Takes an entry from the disk of this node. */
+  restore(entry: Entry, now: number): void {
+    const present = this.#entries.get(entry.key)
+    if (present !== undefined && !this.#replaces(entry, present)) return
+    if (entry.isChecked || this.#judge.isGenuine(entry)) this.#put(clamp(entry, now))
+  }
+
+  /** Takes an entry that this node has written, and saved if it has a disk. */
+  commit(entry: Entry): void {
+    const present = this.#entries.get(entry.key)
+    if (present === undefined || this.#replaces(entry, present)) this.#change(entry, true)
+    else this.#compare(present, entry)
+  }
+
+  /**
+   * Takes an entry of a peer.
+   * @param isReview whether it is taken also if its signer lacks the right.
+   * @returns `known` if this node has it, or one that wins against it.
+   */
+  receive(entry: Entry, now: number, isReview = false): 'new' | 'known' | Refusal {
+    const present = this.#entries.get(entry.key)
+    if (present?.id === entry.id) return 'known'
+    const isWinner = present === undefined || this.#replaces(entry, present)
+    const isBlocked = !isWinner && !this.#judge.allows(present) && this.#judge.allows(entry)
+    if (!isWinner && !isBlocked && !this.#isConflict(present, entry)) return 'known'
+    if (!this.#judge.isGenuine(entry)) return this.#refuse(entry, 'forged')
+    if (!isReview && !this.#judge.admits(entry)) return this.#refuse(entry, 'forbidden')
+    if (isBlocked) return this.#refuse(entry, 'blocked')
+    if (!isWinner) {
+      if (!isReview) this.#compare(present, entry)
+      return 'known'
+    }
+    const keys = Number(present === undefined)
+    const bytes = valueBytesOf(entry) - valueBytesOf(present)
+    if (this.excessOf(keys, bytes, MERGE_FACTOR) !== undefined) return this.#refuse(entry, 'full')
+    this.#change(clamp(entry, now), false)
+    return 'new'
+  }
+
+  /** The limit that further keys and bytes would exceed. */
+  excessOf(keys: number, bytes: number, factor = 1): 'keys' | 'bytes' | undefined {
+    if (keys > 0 && this.#entries.size + keys > factor * KEYS_MAX) return 'keys'
+    return bytes > 0 && this.#valueBytes + bytes > factor * TOTAL_BYTES_MAX ? 'bytes' : undefined
+  }
+
+  /** The rights have changed. */
+  reconsider(): void {
+    for (const entry of this.#entries.values()) {
+      const isAllowed = this.#judge.allows(entry)
+      const [from, to] = isAllowed ? [this.stranded, this.allowed] : [this.allowed, this.stranded]
+      if (from.delete(entry)) to.add(entry)
+    }
+  }
+
+  /** @returns whether an entry has expired. */
+  handleTimeout(now: number): boolean {
+    if (now < this.#sweepAt) return false
+    const before = this.#changeCount
+    let nextAt = NEVER
+    for (const entry of this.#expiring) {
+      if (entry.expiresAt > now) nextAt = Math.min(nextAt, entry.expiresAt)
+      else this.#change(expiredFormOf(this.hash, entry), false)
+    }
+    this.#sweepAt = Math.max(nextAt, now + SWEEP_MS)
+    return this.#changeCount > before
+  }
+
+  pollTimeout(): number {
+    return this.#sweepAt
+  }
+
+  /** What has happened since the last call. */
+  takeEvents(): TableEvent[] {
+    const events = this.#events
+    this.#events = []
+    return events
+  }
+
+  /** A tombstone without a right still keeps out what it has deleted, so that a restored node cannot bring that back. */
+  #replaces(entry: Entry, present: Entry): boolean {
+    if (outranks(entry, present)) return true
+    if (this.#judge.allows(present) || !this.#judge.allows(entry)) return false
+    return hasValue(present) || !hasValue(entry) || hasSeen(present, entry) === false
+  }
+
+  #isConflict(kept: Entry, lost: Entry): boolean {
+    const isSame = hasValue(lost) ? hasValue(kept) && kept.data === lost.data : !hasValue(kept)
+    if (isSame || isExpired(lost) || this.#conflicts.has(lost.id)) return false
+    const isOwn = this.unshared.has(lost.key) && this.#entries.get(lost.key) === lost
+    return !(hasSeen(kept, lost) ?? !isOwn)
+  }
+
+  #compare(kept: Entry, lost: Entry): void {
+    if (!this.#isConflict(kept, lost) || !this.#judge.allows(lost)) return
+    this.#conflicts.set(lost.id, true)
+    this.#events.push({ type: 'conflict', kept, lost })
+  }
+
+  #refuse(entry: Entry, cause: Refusal): Refusal {
+    this.#events.push({ type: 'refusal', entry, cause })
+    return cause
+  }
+
+  #change(entry: Entry, isSaved: boolean): void {
+    const present = this.#entries.get(entry.key)
+    if (present !== undefined) this.#compare(entry, present)
+    this.#put(entry)
+    if (!isSaved) this.#changeCount++
+    this.#events.push({ type: 'change', entry, isSaved })
+  }
+
+  #put(entry: Entry): void {
+    const present = this.#entries.get(entry.key)
+    if (present !== undefined) {
+      if (!this.allowed.delete(present)) this.stranded.delete(present)
+      this.#expiring.delete(present)
+    }
+    const tree = this.#judge.allows(entry) ? this.allowed : this.stranded
+    tree.add(entry)
+    this.#entries.set(entry.key, entry)
+    this.#valueBytes += valueBytesOf(entry) - valueBytesOf(present)
+    this.#entryBytes += sizeOf(entry) - (present === undefined ? 0 : sizeOf(present))
+    if (entry.expiresAt === NEVER) return
+    this.#expiring.add(entry)
+    this.#sweepAt = Math.min(this.#sweepAt, entry.expiresAt)
+  }
+}
+
+/** A carrier cannot give an entry more time than its writer did. */
+function clamp(entry: Entry, now: number): Entry {
+  if (entry.expiresAt === NEVER) return entry
+  entry.expiresAt = Math.min(entry.expiresAt, now + headOf(entry).expiresMs)
+  return entry
+}

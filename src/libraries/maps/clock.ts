@@ -1,0 +1,31 @@
+// The clock of a map, by which entries expire. It goes on over restarts, and stands still while the machine is off.
+// Spec: maps.md 8.
+
+import { type Reading, resume } from '../../../protocol/maps/storage.ts'
+import type { NodeClock } from '../kit.ts'
+
+export class MapClock {
+  readonly #clock: NodeClock
+  readonly #aheadMs: number
+
+  /** @param last the reading that the file has. */
+  constructor(clock: NodeClock, last: Reading | undefined) {
+    const uptimeMs = Math.floor(clock.uptime())
+    this.#clock = clock
+    this.#aheadMs = resume(last, clock.bootId(), uptimeMs) - uptimeMs
+  }
+
+  now(): number {
+    return this.#clock.uptime() + this.#aheadMs
+  }
+
+  /** An instant of this clock as one of uptime(). */
+  uptimeAt(at: number): number {
+    return at - this.#aheadMs
+  }
+
+  reading(): Reading {
+    const uptimeMs = Math.floor(this.#clock.uptime())
+    return { bootId: this.#clock.bootId(), uptimeMs, now: Math.max(0, uptimeMs + this.#aheadMs) }
+  }
+}

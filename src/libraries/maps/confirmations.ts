@@ -1,0 +1,167 @@
+// The waits for other nodes: until they have stored what this node has, or have shown their stranded entries.
+// Spec: maps.md 6.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import type { Replica } from '../../../protocol/maps/replica.ts'
+import type { Alarm, Waiters, WaitLimits } from '../kit.ts'
+import type { MapContext } from './context.ts'
+import { MapTimeoutError } from './errors.ts'
+import type { Exchange } from './exchange.ts'
+
+/** A holder that could not confirm, or whose answer was lost, is asked again after this time. */
+const AGAIN_MS = 2_000
+
+/** One wait for confirmations. */
+interface Round {
+  readonly number: number
+  /** Undefined: the first holder that confirms is enough. */
+  readonly names: ReadonlySet<string> | undefined
+  readonly asked: Set<Uuid>
+  /** The names that have confirmed, and may have left since. */
+  readonly confirmed: Set<string>
+  /** If one holder is enough, the others are asked only when the first one is slow. */
+  isSlow: boolean
+}
+
+export class Confirmations {
+  readonly #context: MapContext
+  readonly #replica: Replica
+  readonly #exchange: Exchange
+  readonly #waiters: Waiters
+  readonly #alarm: Alarm
+  readonly #rounds = new Set<Round>()
+  #number = 0
+
+  constructor(context: MapContext, replica: Replica, exchange: Exchange, waiters: Waiters) {
+    this.#context = context
+    this.#replica = replica
+    this.#exchange = exchange
+    this.#waiters = waiters
+    this.#alarm = context.scope.alarm(() => {
+      for (const round of this.#rounds) {
+        round.asked.clear()
+        round.isSlow = true
+      }
+      this.ask()
+    })
+  }
+
+  /** The names of the present holders, sorted. */
+  holderNames(): string[] {
+    return this.#holders()
+      .map(({ name }) => name)
+      .sort()
+  }
+
+  /**
+   * Waits for some nodes.
+   * @param namesOf gives their names. Undefined: any holder.
+   * @param ready they are asked when this has resolved, which counts for the timeout.
+   */
+  async wait(
+    namesOf: () => readonly string[] | undefined,
+    limits: WaitLimits,
+    ready?: Promise<void>,
+  ): Promise<void> {
+    let round: Round | undefined
+    let isOver = false
+    const begin = () => {
+      if (isOver) return
+      const names = namesOf()
+      round = {
+        ...{ number: ++this.#number, names: names && new Set(names) },
+        ...{ asked: new Set(), confirmed: new Set(), isSlow: false },
+      }
+      this.#rounds.add(round)
+      this.ask()
+      this.#waiters.settle()
+    }
+    try {
+      const waiting = this.#waiters.wait(limits, {
+        poll: () => (round !== undefined && this.#isDone(round)) || undefined,
+        late: () => {
+          const missing = round ? this.#missingOf(round) : (namesOf() ?? [])
+          return this.#late('confirmed', limits, missing)
+        },
+      })
+      if (ready === undefined) begin()
+      else void ready.then(begin)
+      await waiting
+    } finally {
+      isOver = true
+      if (round !== undefined) this.#rounds.delete(round)
+      if (this.#rounds.size === 0) this.#alarm.clear()
+    }
+  }
+
+  /** Fetches the stranded entries of the present holders. */
+  async review(limits: WaitLimits): Promise<void> {
+    const asked = this.#holders()
+    this.#exchange.run((now) => this.#replica.review(now))
+    const missing = () =>
+      asked.filter(({ partner }) => partner.isUnderReview).map(({ name }) => name)
+    await this.#waiters.wait(limits, {
+      poll: () => missing().length === 0 || undefined,
+      late: () => this.#late('sent the entries of', limits, missing()),
+    })
+  }
+
+  /** Asks the holders that have not been asked yet. Call it whenever one may have come. */
+  ask(): void {
+    if (this.#rounds.size === 0) return
+    const holders = this.#holders()
+    const due = new Set<Uuid>()
+    for (const { number, names, asked, isSlow } of this.#rounds) {
+      const open = holders.filter(({ partner, name }) => {
+        return partner.confirmed < number && (names?.has(name) ?? true)
+      })
+      for (const { partner } of names === undefined && !isSlow ? open.slice(0, 1) : open) {
+        if (!asked.has(partner.uuid)) due.add(partner.uuid)
+        asked.add(partner.uuid)
+      }
+    }
+    this.#alarm.within(AGAIN_MS)
+    if (due.size === 0) return
+    this.#exchange.run(() => {
+      for (const uuid of due) this.#replica.ask(uuid, this.#number)
+    })
+  }
+
+  #holders() {
+    return this.#replica.holders().map((partner) => {
+      return { partner, name: this.#exchange.nameOf(partner.uuid) }
+    })
+  }
+
+  #isDone(round: Round): boolean {
+    const missing = this.#missingOf(round)
+    return round.names === undefined ? round.confirmed.size > 0 : missing.length === 0
+  }
+
+  /** Of several present nodes with one name, such as clones, all have to confirm. */
+  #missingOf({ number, names, confirmed }: Round): string[] {
+    const behind = new Set<string>()
+    for (const { partner, name } of this.#holders()) {
+      if (partner.confirmed >= number) confirmed.add(name)
+      else behind.add(name)
+    }
+    return [...(names ?? behind)].filter((name) => behind.has(name) || !confirmed.has(name)).sort()
+  }
+
+  #late(verb: string, { timeoutMs }: WaitLimits, missing: readonly string[]): MapTimeoutError {
+    const { name } = this.#context
+    if (missing.length === 0) {
+      const text = `no other node has kept the map ${name} within ${timeoutMs} ms: start one that opens it`
+      return new MapTimeoutError(text, missing)
+    }
+    const present = this.holderNames()
+    const absent = missing.filter((node) => !present.includes(node))
+    const advice =
+      absent.length > 0
+        ? `no present holder has the name ${absent.join(' or ')}`
+        : 'lyre status shows the problems there'
+    const have = missing.length === 1 ? 'has' : 'have'
+    const text = `${missing.join(', ')} ${have} not ${verb} the map ${name} within ${timeoutMs} ms: ${advice}`
+    return new MapTimeoutError(text, missing)
+  }
+}

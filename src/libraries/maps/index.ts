@@ -1,0 +1,37 @@
+// The entry `lyre/maps`: settings that outlive their writer.
+
+import { sha256 } from '../../system/hash.ts'
+import type { KeySchemas, Lyre } from '../kit.ts'
+import { openMapWith } from './open.ts'
+import type { MapOptions, SharedMap } from './types.ts'
+
+export { MapError, type MapFailure, MapTimeoutError } from './errors.ts'
+export { listMaps } from './list.ts'
+export type {
+  MapConflict,
+  MapEntry,
+  MapEvents,
+  MapOptions,
+  MapSetOptions,
+  MapStatus,
+  MapSyncOptions,
+  MapWaitOptions,
+  PeerMap,
+  ReviewedEntry,
+  SharedMap,
+} from './types.ts'
+
+/**
+ * Opens a map: keys and values that each node keeps on its disk and may change, also while it is alone. It starts the node, and resolves
+ * when it has caught up with a node whose map is open, or has found none for `findMs`. The map closes when the node stops.
+ * @param name 1 to 128 bytes of UTF-8 without `/`, `*` and control characters. Nodes with the same name share the map.
+ * @throws UsageError if an argument is wrong, the node has no `state` or stops, or the map is open; the errors of start(), and those
+ * of the disk if the file cannot be read; the reason of the signal.
+ */
+export function openMap<Keys extends KeySchemas = KeySchemas>(
+  lyre: Lyre,
+  name: string,
+  options: MapOptions<Keys> = {},
+): Promise<SharedMap<Keys>> {
+  return openMapWith(sha256, lyre, name, options) as Promise<unknown> as Promise<SharedMap<Keys>>
+}

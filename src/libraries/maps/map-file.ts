@@ -1,0 +1,137 @@
+// Reads, extends and replaces the file of one map in the state folder.
+// Spec: maps.md 9.
+
+import { concatenate } from '../../../protocol/base/bytes.ts'
+import type { Entry, Hash } from '../../../protocol/maps/entry.ts'
+import {
+  decodeLog,
+  encodeBatch,
+  encodeSeal,
+  fileNameOf,
+  isLaterFileOf,
+  type Log,
+  type Reading,
+} from '../../../protocol/maps/storage.ts'
+import { closeAfter, codeOf, isMissing, type Lyre, saveFile, UsageError } from '../kit.ts'
+
+const FOLDER = 'maps'
+/** A smaller file is not worth replacing. */
+const SLACK_BYTES = 65_536
+const NO_ROOM: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT'])
+
+/** What one sync writes. */
+export interface Batch {
+  readonly reading: Reading
+  readonly changed: readonly Entry[]
+  /** All entries, with the changed ones. */
+  readonly all: () => Iterable<Entry>
+  /** About how many bytes those take. */
+  readonly allBytes: number
+}
+
+/** Its calls must not overlap. */
+export class MapFile {
+  readonly #lyre: Lyre
+  readonly #map: string
+  readonly #name: string
+  /** Undefined while there is no file that can be extended. */
+  #end: { readonly path: string; readonly bytes: number } | undefined
+  /** After a failed sync, the system may show bytes that the disk does not have. */
+  #hasFailed = false
+  #isFolderSynced = false
+
+  constructor(lyre: Lyre, map: string) {
+    this.#lyre = lyre
+    this.#map = map
+    this.#name = fileNameOf(map)
+  }
+
+  /**
+   * @returns undefined if there is no file.
+   * @throws UsageError if a later version has written it; the errors of the disk, because a new file would replace an unreadable one.
+   */
+  async read(hash: Hash): Promise<Log | undefined> {
+    const { disk } = this.#lyre
+    const folder = await this.#lyre.stateFolder(FOLDER).catch((error: unknown) => {
+      // A full or read-only disk cannot make the folder, so there is no file.
+      if (NO_ROOM.has(codeOf(error)) || codeOf(error) === 'EROFS') return undefined
+      throw error
+    })
+    if (folder === undefined) return undefined
+    const files = await disk.readdir(folder)
+    const later = files.find((file) => isLaterFileOf(this.#map, file))
+    if (later !== undefined) {
+      const path = disk.path.join(folder, later)
+      throw new UsageError(`a later version of Lyre has written ${path}: update Lyre`)
+    }
+    if (!files.includes(this.#name)) return undefined
+    const path = disk.path.join(folder, this.#name)
+    const bytes = await disk.readFile(path)
+    const log = decodeLog(hash, this.#name, bytes)
+    if (log.isWhole) this.#end = { path, bytes: bytes.length }
+    return log
+  }
+
+  /** Resolves when the batch and everything before it would survive a power cut. @throws the errors of the disk. */
+  async save(batch: Batch): Promise<void> {
+    const isOutdated = (this.#end?.bytes ?? 0) > 2 * batch.allBytes + SLACK_BYTES
+    try {
+      if (this.#hasFailed || isOutdated) await this.#replaceIfRoom(batch)
+      else if (!(await this.#extend(batch))) await this.#replace(batch)
+      this.#hasFailed = false
+    } catch (error) {
+      this.#hasFailed = true
+      throw error
+    }
+  }
+
+  /** A disk without room for a second copy may still take the changes. */
+  async #replaceIfRoom(batch: Batch): Promise<void> {
+    try {
+      await this.#replace(batch)
+    } catch (error) {
+      if (!NO_ROOM.has(codeOf(error)) || !(await this.#extend(batch))) throw error
+    }
+  }
+
+  async #replace({ reading, all }: Batch): Promise<void> {
+    const { disk } = this.#lyre
+    const records = encodeBatch(this.#name, 0, reading, all())
+    const bytes = concatenate([records, encodeSeal(this.#name, records.length)])
+    const path = disk.path.join(await this.#lyre.stateFolder(FOLDER), this.#name)
+    await saveFile(disk, path, bytes)
+    this.#end = { path, bytes: bytes.length }
+    this.#isFolderSynced = true
+  }
+
+  /** @returns false if the file is not as this node has left it. */
+  async #extend({ reading, changed }: Batch): Promise<boolean> {
+    if (this.#end === undefined) return false
+    const { disk } = this.#lyre
+    const { path, bytes: offset } = this.#end
+    const records = encodeBatch(this.#name, offset, reading, changed)
+    const seal = encodeSeal(this.#name, offset + records.length)
+    try {
+      // The process that made the file may have died before it synced its name.
+      if (!this.#isFolderSynced) await disk.sync(disk.path.dirname(path))
+      this.#isFolderSynced = true
+      return await closeAfter(disk.open(path, 'r+'), async (file) => {
+        if ((await file.stat()).size !== offset) return false
+        try {
+          await file.write(records, 0, records.length, offset)
+          await file.datasync()
+          await file.write(seal, 0, seal.length, offset + records.length)
+        } catch (error) {
+          // A write that was rejected should not show after a restart.
+          await file.truncate(offset).catch(() => {})
+          throw error
+        }
+        this.#end = { path, bytes: offset + records.length + seal.length }
+        return true
+      })
+    } catch (error) {
+      if (isMissing(error)) return false
+      throw error
+    }
+  }
+}

@@ -1,0 +1,233 @@
+// An open map: the methods that programs call, and the ways between its parts.
+
+import { EventEmitter } from 'eventemitter3'
+import { NEVER } from '../../../protocol/base/time.ts'
+import { decodedOf, type Entry, hasValue } from '../../../protocol/maps/entry.ts'
+import { Replica } from '../../../protocol/maps/replica.ts'
+import type { TableEvent } from '../../../protocol/maps/table.ts'
+import { decodeValue } from '../../../protocol/values/values.ts'
+import { Alarm, onAbort, refuseUnknownOptions, UsageError, Waiters } from '../kit.ts'
+import { Confirmations } from './confirmations.ts'
+import type { MapContext } from './context.ts'
+import { Exchange } from './exchange.ts'
+import { peersOf } from './list.ts'
+import type { MapFile } from './map-file.ts'
+import {
+  checkKey,
+  checkPattern,
+  encodeMapValue,
+  expiresMsOf,
+  limitsOf,
+  type MapSettings,
+  nodesOf,
+} from './options.ts'
+import type {
+  MapConflict,
+  MapEntry,
+  MapEvents,
+  MapSetOptions,
+  MapStatus,
+  MapSyncOptions,
+  MapWaitOptions,
+  ReviewedEntry,
+  SharedMap,
+} from './types.ts'
+import { View } from './view.ts'
+import { Writes } from './writes.ts'
+
+/** So many conflicts of the opening wait for the handlers of the program. */
+const EARLY_MAX = 256
+
+export class OpenMap extends EventEmitter<MapEvents> implements SharedMap {
+  readonly name: string
+  readonly #context: MapContext
+  readonly #settings: MapSettings
+  readonly #replica: Replica
+  readonly #exchange: Exchange
+  readonly #waiters: Waiters
+  readonly #confirmations: Confirmations
+  readonly #writes: Writes
+  readonly #view: View
+  /** Undefined once the program has the map. */
+  #early: MapConflict[] | undefined = []
+  #closing: Promise<void> | undefined
+
+  constructor(context: MapContext, settings: MapSettings, file: MapFile | undefined) {
+    super()
+    const { scope, table, clock, name } = context
+    const { lyre } = scope
+    this.name = name
+    this.#context = context
+    this.#settings = settings
+    const { isHolder, findMs } = settings
+    const random = () => lyre.random()
+    const peerCount = () => peersOf(lyre, name).length
+    const options = { uuid: lyre.uuid, isHolder, findMs, peerCount, random }
+    const replica = new Replica(table, options, clock.now())
+    const exchange = new Exchange(context, replica, {
+      event: (event, from) => this.#handleEvent(event, from),
+      settled: () => this.#handleSettled(),
+    })
+    const timer = (callback: () => void) => new Alarm(lyre.clock, callback)
+    // A simulation runs the code that awaits a promise only after a callback of the clock.
+    const woke = () => lyre.clock.defer(() => {})
+    this.#waiters = new Waiters({ now: () => lyre.clock.now(), timer }, woke)
+    const confirmations = new Confirmations(context, replica, exchange, this.#waiters)
+    this.#replica = replica
+    this.#exchange = exchange
+    this.#confirmations = confirmations
+    this.#writes = new Writes(context, { replica, exchange, confirmations, file })
+    this.#view = new View(context, settings.validators)
+    scope.own(() => {
+      this.#waiters.reject(`the map ${name} was closed before other nodes answered`)
+      return this.#writes.idle()
+    })
+    scope.beforeStop(() => this.#writes.flush())
+  }
+
+  /** Resolves when the map has caught up, or has found no other holder. */
+  async open(): Promise<void> {
+    const { scope } = this.#context
+    this.#exchange.start()
+    const limits = { signal: scope.signal, timeoutMs: NEVER }
+    const poll = () => this.#replica.isOpen || undefined
+    // The first sync covers what a killed process has left in the cache of the system.
+    await Promise.all([this.#writes.flush(), this.#waiters.wait(limits, { poll, late: () => '' })])
+    await this.#writes.flush()
+    const early = this.#early ?? []
+    this.#early = undefined
+    for (const conflict of early) this.#emitConflict(conflict)
+    const { signal } = this.#settings
+    scope.own(onAbort(signal, () => void this.close()))
+  }
+
+  get(key: string): unknown {
+    this.#checkKey(key)
+    return this.#view.get(key)
+  }
+
+  entries(pattern = '*'): MapEntry[] {
+    return this.#view.entries(this.#checkPattern(pattern))
+  }
+
+  watch(pattern: string, listener: (entry: MapEntry) => void): () => void {
+    this.#checkPattern(pattern)
+    if (typeof listener !== 'function')
+      throw new UsageError('watch() takes a pattern and a function')
+    return this.#view.watch(pattern, listener)
+  }
+
+  async set(key: string, value: unknown, options: MapSetOptions = {}): Promise<void> {
+    this.#checkKey(key)
+    const expiresMs = expiresMsOf(options)
+    const data = encodeMapValue(key, value)
+    // Readers get what JSON has made of the value.
+    this.#settings.validators?.check(key, decodeValue(data))
+    await this.#writes.write(key, data, expiresMs)
+  }
+
+  async delete(key: string): Promise<void> {
+    this.#checkKey(key)
+    await this.#writes.write(key, undefined, 0)
+  }
+
+  async synced(options: MapSyncOptions = {}): Promise<void> {
+    this.#checkOpen()
+    refuseUnknownOptions('synced()', options, { nodes: true, timeoutMs: true, signal: true })
+    const [nodes, limits] = [nodesOf(options), limitsOf(options)]
+    await this.#confirmations.wait(() => this.#namesOf(nodes), limits, this.#writes.idle())
+    this.#writes.checkLosses()
+  }
+
+  async review(options: MapWaitOptions = {}): Promise<ReviewedEntry[]> {
+    this.#checkOpen()
+    refuseUnknownOptions('review()', options, { timeoutMs: true, signal: true })
+    const limits = limitsOf(options)
+    if (!this.#settings.isHolder) await this.#confirmations.review(limits)
+    return this.#view.review()
+  }
+
+  status(): MapStatus {
+    const { table, scope } = this.#context
+    let keys = 0
+    for (const entry of table.entries()) keys += Number(hasValue(entry))
+    return {
+      ...{ name: this.name, keys, tombstones: table.keyCount - keys, bytes: table.valueBytes },
+      stranded: table.stranded.size,
+      holders: scope.isClosed ? [] : this.#confirmations.holderNames(),
+      isCaughtUp: this.#replica.isCaughtUp,
+      isSaved: this.#writes.saver?.isSaved ?? false,
+    }
+  }
+
+  close(): Promise<void> {
+    const { scope } = this.#context
+    this.#closing ??= this.#writes.flush().then(() => {
+      scope.close()
+      return scope.undone()
+    })
+    return this.#closing
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  /** The nodes that have to confirm. Undefined: the first holder that comes. */
+  #namesOf(nodes: readonly string[] | undefined): readonly string[] | undefined {
+    const present = this.#confirmations.holderNames()
+    if (nodes === undefined) return present.length > 0 ? present : undefined
+    const own = this.#context.scope.lyre.name
+    // One list can serve all nodes on it. A clone with this name is asked too.
+    const isDone = this.#writes.saver?.isSaved && !present.includes(own)
+    return nodes.filter((name) => name !== own || !isDone)
+  }
+
+  #handleEvent(event: TableEvent, from: string | undefined): void {
+    const { reports } = this.#context
+    if (event.type === 'refusal') reports.handleRefusal(event.cause, event.entry.key, from)
+    else if (event.type === 'conflict') this.#handleConflict(event.kept, event.lost)
+    else {
+      if (!event.isSaved) this.#writes.saver?.handleChange(event.entry.key)
+      this.#view.handleChange(event.entry)
+    }
+  }
+
+  #handleConflict(winner: Entry, loser: Entry): void {
+    const describe = (entry: Entry) => this.#view.describe(entry, decodedOf(entry))
+    const conflict = { key: loser.key, kept: describe(winner), lost: describe(loser) }
+    this.#writes.handleConflict(loser)
+    this.#context.reports.handleConflict(conflict)
+    if (this.#early === undefined) this.#emitConflict(conflict)
+    else if (this.#early.length < EARLY_MAX) this.#early.push(conflict)
+  }
+
+  #emitConflict(conflict: MapConflict): void {
+    this.#context.scope.defer(() => this.emit('conflict', conflict))
+  }
+
+  #handleSettled(): void {
+    const { table, reports } = this.#context
+    if (this.#settings.isHolder) reports.handleStranded(table.stranded.size)
+    reports.handleSize(this.#replica.isFull ? 'refusing' : table.excessOf(1, 1))
+    this.#confirmations.ask()
+    this.#waiters.settle()
+  }
+
+  #checkOpen(): void {
+    if (this.#closing === undefined && !this.#context.scope.isClosed) return
+    throw new UsageError(`the map ${this.name} is closed, or its node has stopped: open it again`)
+  }
+
+  #checkKey(key: string): void {
+    this.#checkOpen()
+    checkKey(key)
+    this.#settings.validators?.checkKey(key)
+  }
+
+  #checkPattern(pattern: string): string {
+    this.#checkOpen()
+    if (!checkPattern(pattern).includes('*')) this.#checkKey(pattern)
+    return pattern
+  }
+}

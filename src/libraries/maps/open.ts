@@ -1,0 +1,81 @@
+// Opens a map: starts the node, reads the file, and waits until the map has caught up.
+
+import { toHex } from '../../../protocol/base/bytes.ts'
+import { Drafts } from '../../../protocol/maps/drafts.ts'
+import { type Hash, RUN_BYTES } from '../../../protocol/maps/entry.ts'
+import { Table } from '../../../protocol/maps/table.ts'
+import { type Lyre, onAbort, perNode, Scope, UsageError } from '../kit.ts'
+import { Authority } from './authority.ts'
+import { MapClock } from './clock.ts'
+import { OpenMap } from './map.ts'
+import { MapFile } from './map-file.ts'
+import { type MapSettings, settingsOf } from './options.ts'
+import { Reports } from './reports.ts'
+import type { MapOptions, SharedMap } from './types.ts'
+
+const scopesOf = perNode(() => new Map<string, Scope>())
+
+/** See `openMap()`. */
+export async function openMapWith(
+  hash: Hash,
+  lyre: Lyre,
+  name: string,
+  options: MapOptions,
+): Promise<SharedMap> {
+  const settings = settingsOf(lyre, name, options)
+  const { signal } = settings
+  const scopes = scopesOf(lyre)
+  // A map that has closed may still write its file.
+  if (scopes.get(name)?.isClosed) await scopes.get(name)?.undone()
+  signal?.throwIfAborted()
+  const stopping = () => new UsageError(`the map ${name} cannot be opened, because the node stops`)
+  if (lyre.state === 'stopping') throw stopping()
+  // The program may restart the node meanwhile.
+  do await lyre.start()
+  while (lyre.state === 'starting')
+  if (scopes.get(name)?.isClosed === false) {
+    throw new UsageError(`the map ${name} is open on this node: share it, or close() it first`)
+  }
+  const scope = new Scope(lyre)
+  scopes.set(name, scope)
+  const forget = () => scopes.get(name) === scope && scopes.delete(name)
+  scope.own(() => void scope.undone().then(forget))
+  const unlisten = onAbort(signal, () => scope.close())
+  try {
+    signal?.throwIfAborted()
+    if (lyre.state !== 'started') throw stopping()
+    const map = await load(hash, scope, name, settings)
+    await map.open()
+    scope.signal.throwIfAborted()
+    return map
+  } catch (error) {
+    const hasEnded = scope.signal.aborted
+    scope.close()
+    signal?.throwIfAborted()
+    throw hasEnded ? stopping() : error
+  } finally {
+    unlisten()
+  }
+}
+
+async function load(
+  hash: Hash,
+  scope: Scope,
+  name: string,
+  settings: MapSettings,
+): Promise<OpenMap> {
+  const { lyre } = scope
+  const reports = new Reports(scope, name)
+  const file = settings.isHolder ? new MapFile(lyre, name) : undefined
+  const log = file && (await reports.watchDisk().watch(file.read(hash)))
+  scope.signal.throwIfAborted()
+  const authority = new Authority(lyre, name, hash)
+  const clock = new MapClock(lyre.clock, log?.reading)
+  const table = new Table(hash, authority)
+  const now = clock.now()
+  for (const entry of log?.entries ?? []) table.restore(entry, now)
+  if (log !== undefined && log.damageCount > 0) reports.handleDamage(log.damageCount)
+  const run = toHex(lyre.randomBytes(RUN_BYTES))
+  const drafts = new Drafts(table, run, (digest) => authority.sign(digest))
+  return new OpenMap({ scope, name, table, drafts, clock, authority, reports }, settings, file)
+}

@@ -1,0 +1,124 @@
+// The warnings and problems of one map.
+
+import { NEVER } from '../../../protocol/base/time.ts'
+import { KEYS_MAX, TOTAL_BYTES_MAX } from '../../../protocol/maps/maps.ts'
+import type { Refusal } from '../../../protocol/maps/table.ts'
+import { type Progress, quoted, type Scope } from '../kit.ts'
+import type { MapConflict } from './types.ts'
+
+/** What the limits of a map are, for messages. */
+export const LIMITS = {
+  keys: `${KEYS_MAX} keys, with the deleted ones: copy it to a new name`,
+  bytes: `${TOTAL_BYTES_MAX / 2 ** 20} MiB of values: delete some`,
+} as const
+
+export class Reports {
+  readonly #scope: Scope
+  readonly #name: string
+  /** The keys whose values fail their validators. */
+  readonly #invalid = new Set<string>()
+  #strandedCount = 0
+  #fullness: keyof typeof LIMITS | 'refusing' | undefined
+
+  constructor(scope: Scope, name: string) {
+    this.#scope = scope
+    this.#name = name
+  }
+
+  watchDisk(): Progress {
+    const text = `the disk does not answer, so the map ${this.#name} is not saved: check the disk`
+    return this.#scope.progress({ code: 'map-unwritten', subject: this.#name, text })
+  }
+
+  watchPeers(): Progress {
+    const text = `a peer does not send its entries of the map ${this.#name}, so this node may show old ones: check the connections with lyre status`
+    return this.#scope.progress({ code: 'map-behind', subject: this.#name, text })
+  }
+
+  handleUnwritten(error: unknown): void {
+    const reason = error instanceof Error ? error.message : String(error)
+    const text = `the map ${this.#name} cannot be saved, so this node refuses its own writes and confirms none of others: ${reason}`
+    this.#scope.raise('map-unwritten', text, { ...this.#about('disk'), quietMs: NEVER, error })
+  }
+
+  handleWritten(): void {
+    this.#scope.clear('map-unwritten', this.#about('disk').topic)
+  }
+
+  handleDamage(count: number): void {
+    const text = `the file of the map ${this.#name} was damaged, so this node may show old entries until it meets another holder: check the disk`
+    this.#scope.tell('map-damaged', text)
+    this.#scope.lose('map-damaged', count, () => text, { subject: this.#name, severity: 'warning' })
+  }
+
+  handleConflict({ key, kept, lost }: MapConflict): void {
+    const text = `${kept.writer} and ${lost.writer} changed ${key} in the map ${this.#name} without knowing of each other, and the change of ${lost.writer} is lost: check the key`
+    this.#scope.tell('map-conflict', text)
+    this.#scope.lose('map-conflict', 1, () => text, { subject: this.#name, severity: 'warning' })
+  }
+
+  /** @param failure undefined if the key has no invalid value. */
+  handleValidity(key: string, failure: string | undefined): void {
+    if (failure !== undefined) {
+      this.#invalid.add(key)
+      const text = `the map ${this.#name} hides a value, because ${failure}`
+      this.#scope.tell('map-invalid', text)
+    } else if (!this.#invalid.delete(key)) return
+    const [first] = this.#invalid
+    const about = this.#about('values')
+    if (first === undefined) {
+      this.#scope.clear('map-invalid', about.topic)
+      return
+    }
+    const which = this.#invalid.size === 1 ? first : `${this.#invalid.size} keys, such as ${first},`
+    const text = `the map ${this.#name} hides ${which} because the option keys refuses the value: set a valid one`
+    this.#scope.note('map-invalid', text, about)
+  }
+
+  handleUnreadable(peer: string, { message }: Error): void {
+    const text = `${peer} sent an unreadable message about the map ${this.#name}, and may run another version of Lyre: ${message}`
+    this.#scope.warn('map-invalid', text, this.#about(`peer ${peer}`))
+  }
+
+  /** The rights report `forbidden` themselves, and handleSize() reports `full`. */
+  handleRefusal(cause: Refusal, key: string, peer = 'a peer'): void {
+    if (cause === 'forged') {
+      const text = `${peer} sent an entry of the map ${this.#name} with a wrong signature, which was ignored`
+      this.#scope.warn('map-invalid', text, this.#about(`peer ${peer}`))
+    } else if (cause === 'blocked') {
+      const text = `${key} stays deleted in the map ${this.#name}, but ${peer} still has a value, and the device that deleted it has lost the right: delete or set the key again`
+      this.#scope.warn('map-conflict', text, this.#about('blocked'))
+    }
+  }
+
+  handleStranded(count: number): void {
+    if (count === this.#strandedCount) return
+    this.#strandedCount = count
+    const about = this.#about('signers')
+    if (count === 0) {
+      this.#scope.clear('map-invalid', about.topic)
+      return
+    }
+    const text = `the writers of ${count} entries of the map ${this.#name} lack the right write, so other nodes do not get these: write them again, or let an owner run lyre allow ROLE write ${quoted(`${this.#name}/*`)}`
+    this.#scope.raise('map-invalid', text, { ...about, severity: 'warning', quietMs: NEVER })
+  }
+
+  /** @param fullness the limit that the map has reached. `refusing`: it keeps out entries of peers. */
+  handleSize(fullness: keyof typeof LIMITS | 'refusing' | undefined): void {
+    if (fullness === this.#fullness) return
+    this.#fullness = fullness
+    const about = this.#about('size')
+    this.#scope.clear('map-full', about.topic)
+    if (fullness === undefined) return
+    const text =
+      fullness === 'refusing'
+        ? `the map ${this.#name} has twice its limits, so this node refuses entries of peers: delete values, or copy the map to a new name`
+        : `the map ${this.#name} has reached its limit of ${LIMITS[fullness]}`
+    const severity = fullness === 'refusing' ? 'problem' : 'warning'
+    this.#scope.raise('map-full', text, { ...about, severity })
+  }
+
+  #about(topic: string): { readonly subject: string; readonly topic: string } {
+    return { subject: this.#name, topic: `${this.#name} ${topic}` }
+  }
+}

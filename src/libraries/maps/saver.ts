@@ -1,0 +1,81 @@
+// Keeps the file of a map up to date, and tries again after a failure. Changes that overlap share one sync.
+// Spec: maps.md 9.
+
+import { type Entry, sizeOf } from '../../../protocol/maps/entry.ts'
+import type { Alarm, Progress } from '../kit.ts'
+import type { MapContext } from './context.ts'
+import type { MapFile } from './map-file.ts'
+
+/** While entries can expire, the file gets the time so often. */
+const READING_MS = 60_000
+const RETRY_MS = { first: 1_000, max: 60_000 } as const
+
+export interface SaverHandlers {
+  /** save() should be called. */
+  readonly due: () => void
+  /** The disk has the table as it was at this `changeCount`. */
+  readonly saved: (changeCount: number) => void
+}
+
+export class Saver {
+  readonly #context: MapContext
+  readonly #file: MapFile
+  readonly #handlers: SaverHandlers
+  readonly #alarm: Alarm
+  readonly #progress: Progress
+  /** The keys whose entries are not in the file yet. */
+  #unsaved = new Set<string>()
+  #savedCount = -1
+  /** 0 unless the last attempt has failed. */
+  #retryMs = 0
+
+  constructor(context: MapContext, file: MapFile, handlers: SaverHandlers) {
+    this.#context = context
+    this.#file = file
+    this.#handlers = handlers
+    this.#alarm = context.scope.alarm(handlers.due)
+    this.#progress = context.reports.watchDisk()
+  }
+
+  get isSaved(): boolean {
+    return this.#savedCount === this.#context.table.changeCount
+  }
+
+  /** An entry has come from a peer, or has expired. */
+  handleChange(key: string): void {
+    this.#unsaved.add(key)
+    if (this.#retryMs === 0) this.#handlers.due()
+  }
+
+  /** Saves the changes so far, and these writes of this node. Calls must not overlap. @throws the errors of the disk. */
+  async save(own: readonly Entry[]): Promise<void> {
+    const { table, clock, reports } = this.#context
+    const { changeCount } = table
+    const keys = this.#unsaved
+    this.#unsaved = new Set()
+    this.#alarm.clear()
+    try {
+      const saving = this.#file.save({
+        reading: clock.reading(),
+        changed: [...[...keys].flatMap((key) => table.get(key) ?? []), ...own],
+        all: () => [...table.entries(), ...own],
+        allBytes: own.reduce((sum, entry) => sum + sizeOf(entry), table.entryBytes),
+      })
+      await this.#progress.watch(saving)
+    } catch (error) {
+      for (const key of keys) this.#unsaved.add(key)
+      this.#retryMs = Math.min(Math.max(2 * this.#retryMs, RETRY_MS.first), RETRY_MS.max)
+      this.#alarm.within(this.#retryMs)
+      reports.handleUnwritten(error)
+      throw error
+    }
+    this.#retryMs = 0
+    this.#savedCount = changeCount
+    reports.handleWritten()
+    if (this.#unsaved.size > 0) this.#handlers.due()
+    if (table.canExpire || own.some(({ expiresAt }) => Number.isFinite(expiresAt))) {
+      this.#alarm.within(READING_MS)
+    }
+    this.#handlers.saved(changeCount)
+  }
+}

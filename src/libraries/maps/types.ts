@@ -1,0 +1,150 @@
+// What programs pass to `lyre/maps`, and what they get from it.
+
+import type { EventEmitter } from 'eventemitter3'
+import type { Via } from '../../../protocol/devices/device.ts'
+import type { InputAt, KeyOf, KeySchemas, OutputAt, PatternOf } from '../kit.ts'
+
+/** Options of openMap(). */
+export interface MapOptions<Keys extends KeySchemas = KeySchemas> {
+  /**
+   * A synchronous validator for each key or pattern: `{ limit: z.number(), 'card/*': z.string() }`. The program then sees only
+   * these keys, and only valid values. Default: all keys, with any value.
+   */
+  readonly keys?: Keys | undefined
+  /** Whether the node does without a disk. Its writes then resolve when another node has stored them. Default: false. */
+  readonly memory?: boolean | undefined
+  /** How long openMap() looks for a node that has the map open. Default: 3,000. */
+  readonly findMs?: number | undefined
+  /** Ends the opening, or closes the map. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** Options of `map.set()`. */
+export interface MapSetOptions {
+  /** The key is deleted after this time. Time does not count while all holders are off. Default: never. */
+  readonly expiresMs?: number | undefined
+}
+
+/** When a wait ends. */
+export interface MapWaitOptions {
+  /** Default: 30,000. It may be Infinity. */
+  readonly timeoutMs?: number | undefined
+  readonly signal?: AbortSignal | undefined
+}
+
+/** Options of `map.synced()`. */
+export interface MapSyncOptions extends MapWaitOptions {
+  /** The names of the nodes that have to confirm. Default: all present holders, and at least one. */
+  readonly nodes?: readonly string[] | undefined
+}
+
+/** The last write to a key. */
+export interface MapEntry<Value = unknown> {
+  readonly key: string
+  readonly value: Value
+  /** The name of the node that wrote it. It is verified only in a network that enforces its list of devices. */
+  readonly writer: string
+  /** Milliseconds since 1970 by the clock of the writer, which may be wrong. */
+  readonly writtenAt: number
+  /** How much time the value has left. Missing if it does not expire. */
+  readonly expiresInMs?: number
+}
+
+/** An entry with its signer. `value` is not validated, and is undefined for a deleted or expired key. */
+export interface ReviewedEntry extends MapEntry {
+  /** The key of the device that signed it, which may be revoked. Undefined if the writer had no device key. */
+  readonly signer: { readonly id: string; readonly via: Via | undefined } | undefined
+  /** Whether the rules let the signer write this key, also if the list of devices is not enforced yet. */
+  readonly isAllowed: boolean
+}
+
+/** Two nodes wrote a key without knowing of each other. Values are not validated, and are undefined for a deletion. */
+export interface MapConflict {
+  readonly key: string
+  readonly kept: MapEntry
+  readonly lost: MapEntry
+}
+
+/** The handler of each event, for `map.on(type, handler)`. */
+export interface MapEvents {
+  conflict: (conflict: MapConflict) => void
+}
+
+/** The state of a map at this node. */
+export interface MapStatus {
+  readonly name: string
+  /** The keys with a value. */
+  readonly keys: number
+  /** The deleted and expired keys, which also count for the limit. */
+  readonly tombstones: number
+  /** The bytes of all values. */
+  readonly bytes: number
+  /** The entries that this node does not pass on, because their signers lack the right. */
+  readonly stranded: number
+  /** The names of the present peers that keep the map on their disks, sorted. */
+  readonly holders: readonly string[]
+  /** Whether this node has caught up with a holder since it opened the map. If not, it may show an old state. */
+  readonly isCaughtUp: boolean
+  /** Whether this node has all its entries on its disk. With `memory`, it is false. */
+  readonly isSaved: boolean
+}
+
+/** A map that peers have open. */
+export interface PeerMap {
+  readonly name: string
+  /** The names of these peers, sorted. Some may have no disk. */
+  readonly nodes: readonly string[]
+}
+
+/** An open map. After close(), and after its node has stopped, its methods fail with a UsageError, except status() and close(). */
+export interface SharedMap<Keys extends KeySchemas = KeySchemas>
+  extends EventEmitter<MapEvents>,
+    AsyncDisposable {
+  readonly name: string
+  /** A copy of the value of a key, or undefined. @throws UsageError if the key is wrong. */
+  get<Key extends KeyOf<Keys>>(key: Key): OutputAt<Keys, Key> | undefined
+  /** The keys with a value that match a pattern, sorted. A `*` stands for any text. Default: all. */
+  entries<Pattern extends PatternOf<Keys> = '*'>(
+    pattern?: Pattern,
+  ): MapEntry<OutputAt<Keys, Pattern>>[]
+  /**
+   * Calls back soon for each present entry that matches a pattern, and then for each change. The value of a key that is deleted, has
+   * expired or has become invalid is undefined.
+   * @returns a function that ends this.
+   */
+  watch<Pattern extends PatternOf<Keys>>(
+    pattern: Pattern,
+    listener: (entry: MapEntry<OutputAt<Keys, Pattern> | undefined>) => void,
+  ): () => void
+  /**
+   * Writes a key. It resolves when the value is on the disk of this node, and get() shows it from then on. With `memory`, it resolves
+   * when a holder has stored it.
+   * @param key 1 to 255 bytes of UTF-8, without `*` and control characters.
+   * @param value a Uint8Array, or data that JSON can hold, of up to 64 KiB.
+   * @throws UsageError if an argument is wrong; MapError; the errors of the disk. With `memory`, a MapTimeoutError after 30 seconds: the
+   * value may still arrive while the map is open.
+   */
+  set<Key extends KeyOf<Keys>>(
+    key: Key,
+    value: InputAt<Keys, Key>,
+    options?: MapSetOptions,
+  ): Promise<void>
+  /** Deletes a key, also one that this node does not know yet. It resolves and fails as set() does. */
+  delete(key: KeyOf<Keys>): Promise<void>
+  /**
+   * Resolves when other nodes have the entries of this node on their disks, and this node has theirs.
+   * @throws MapTimeoutError with the `missing` nodes; MapError with the reason `conflict` if a write of this node has lost since the
+   * last call; UsageError if an option is wrong; the reason of the signal.
+   */
+  synced(options?: MapSyncOptions): Promise<void>
+  /**
+   * All entries with their signers, also tombstones, sorted. With `memory`, it first fetches from the present holders the entries that
+   * they do not pass on, because their signers have lost the right. The map shows those from then on. To keep one, write it again
+   * with set() or delete().
+   * @throws MapTimeoutError with the `missing` nodes; UsageError if an option is wrong; the reason of the signal.
+   */
+  review(options?: MapWaitOptions): Promise<ReviewedEntry[]>
+  status(): MapStatus
+  /** Closes the map after the writes that have begun. It is idempotent. */
+  close(): Promise<void>
+}

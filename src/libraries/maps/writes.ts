@@ -1,0 +1,145 @@
+// The way of this node's writes: to its disk and then to its peers, or without a disk to a holder. It remembers which have lost.
+// Spec: maps.md 2 and 6.
+
+import { NEVER } from '../../../protocol/base/time.ts'
+import type { Excess } from '../../../protocol/maps/drafts.ts'
+import { type Entry, headOf } from '../../../protocol/maps/entry.ts'
+import type { Replica } from '../../../protocol/maps/replica.ts'
+import { UsageError } from '../kit.ts'
+import { Batches } from './batches.ts'
+import type { Confirmations } from './confirmations.ts'
+import type { MapContext } from './context.ts'
+import { MapError } from './errors.ts'
+import type { Exchange } from './exchange.ts'
+import type { MapFile } from './map-file.ts'
+import { WAIT_MS } from './options.ts'
+import { LIMITS } from './reports.ts'
+import { Saver } from './saver.ts'
+
+/** So many keys stand in the message of an error. */
+const NAMED_MAX = 5
+
+export interface WriteParts {
+  readonly replica: Replica
+  readonly exchange: Exchange
+  readonly confirmations: Confirmations
+  /** Undefined: the node does without a disk. */
+  readonly file: MapFile | undefined
+}
+
+export class Writes {
+  readonly saver: Saver | undefined
+  readonly #context: MapContext
+  readonly #parts: WriteParts
+  readonly #batches = new Batches((entries) => this.#store(entries))
+  /** The keys whose last write has lost, and which no error has named yet. */
+  readonly #lost = new Set<string>()
+  #isRetrying = false
+
+  constructor(context: MapContext, parts: WriteParts) {
+    const { file, exchange, replica } = parts
+    this.#context = context
+    this.#parts = parts
+    this.saver =
+      file &&
+      new Saver(context, file, {
+        due: () => void this.#batches.add(),
+        saved: (changeCount) => exchange.run(() => replica.handleSaved(changeCount)),
+      })
+  }
+
+  /** @param value undefined deletes the key. */
+  async write(key: string, value: Uint8Array | undefined, expiresMs: number): Promise<void> {
+    const { scope, name, authority, drafts, clock } = this.#context
+    const refusal = authority.ownRefusal(key)
+    if (refusal !== undefined) throw new MapError('forbidden', refusal, [key])
+    if (this.saver === undefined && this.#parts.replica.holders().length === 0) {
+      const text = `no present node keeps the map ${name}, so ${key} was not written: start one that opens it`
+      throw new MapError('no-holder', text, [key])
+    }
+    const { lyre } = scope
+    const writtenAt = Math.max(0, Math.floor(lyre.clock.wall()))
+    const said = { writer: lyre.name, writtenAt, expiresMs, signer: authority.rights.holder }
+    const entry = drafts.draft({ key, value, ...said }, clock.now())
+    if (typeof entry === 'string') throw this.#excessError(key, entry)
+    this.#lost.delete(key)
+    await this.#batches.add(entry)
+    if (this.saver === undefined && this.#lost.delete(key)) throw this.#conflictError([key])
+  }
+
+  handleConflict(lost: Entry): void {
+    const { table, drafts } = this.#context
+    const isOwn = (entry: Entry | undefined) => entry && headOf(entry).run === drafts.run
+    if (isOwn(lost) && !isOwn(table.get(lost.key))) this.#lost.add(lost.key)
+  }
+
+  /** @throws MapError if a write has lost. Calls that end together all get that error. */
+  checkLosses(): void {
+    if (this.#lost.size === 0) return
+    const keys = [...this.#lost].sort()
+    this.#context.scope.defer(() => {
+      for (const key of keys) this.#lost.delete(key)
+    })
+    throw this.#conflictError(keys)
+  }
+
+  /** Resolves when the writes so far have ended. */
+  idle(): Promise<void> {
+    return this.#batches.idle()
+  }
+
+  /** Also saves the entries of peers, and the time. It reports a failure as a problem. */
+  async flush(): Promise<void> {
+    const { saver } = this
+    if (saver !== undefined && (!saver.isSaved || this.#context.table.canExpire))
+      void this.#batches.add()
+    await this.idle()
+  }
+
+  async #store(entries: readonly Entry[]): Promise<void> {
+    const { exchange, replica } = this.#parts
+    const { scope, drafts, name } = this.#context
+    try {
+      // The node may no longer have its state folder.
+      if (scope.isClosed) throw new UsageError(`the map ${name} was closed before it was written`)
+      await this.saver?.save(entries)
+    } finally {
+      for (const entry of entries) drafts.release(entry)
+    }
+    if (entries.length === 0) return
+    exchange.run((now) => replica.publish(entries, now))
+    if (this.saver === undefined) await this.#deliver()
+  }
+
+  /** After a timeout it goes on trying, because this node shows the entries, and holders fetch from it only when it asks. */
+  async #deliver(): Promise<void> {
+    const wait = (timeoutMs: number) =>
+      this.#parts.confirmations.wait(() => undefined, { timeoutMs, signal: undefined })
+    try {
+      await wait(WAIT_MS)
+    } catch (error) {
+      if (this.#isRetrying || this.#context.scope.isClosed) throw error
+      this.#isRetrying = true
+      const end = () => {
+        this.#isRetrying = false
+      }
+      wait(NEVER).then(end, end)
+      throw error
+    }
+  }
+
+  #excessError(key: string, excess: Excess): MapError {
+    const { name } = this.#context
+    const text =
+      excess === 'counters'
+        ? `a writer has used up the counters of ${key} in the map ${name}: use another key`
+        : `${key} was not written, because the map ${name} has at most ${LIMITS[excess]}`
+    return new MapError('full', text, [key])
+  }
+
+  #conflictError(keys: readonly string[]): MapError {
+    const more = keys.length > NAMED_MAX ? ` and ${keys.length - NAMED_MAX} more keys` : ''
+    const text = `another node has also changed ${keys.slice(0, NAMED_MAX).join(', ')}${more} in the map ${this.#context.name}, and its change has won: look at it, and write again if needed`
+    return new MapError('conflict', text, keys)
+  }
+}

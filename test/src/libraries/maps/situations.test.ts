@@ -1,0 +1,296 @@
+/** Maps when power, disks and neighbours fail. */
+
+import t from 'tap'
+import { openMap } from '../../../../src/libraries/maps/index.ts'
+import { Building } from './building.ts'
+
+const DAY_MS = 86_400_000
+
+t.test('doors keep their cards through a power cut while the laptop is away', async (t) => {
+  const building = new Building(t)
+  const doors = await building.openAll('door-1', 'door-2')
+  const laptop = await building.open('laptop', { memory: true })
+  await laptop.set('card/17', 'Ada')
+  await laptop.synced({ nodes: ['door-1', 'door-2'] })
+  for (const node of [laptop, ...doors]) node.cut()
+  const door = await building.open('door-2')
+  t.match(door.map.entries(), [{ key: 'card/17', value: 'Ada', writer: 'laptop' }])
+  t.match(door.map.status(), { keys: 1, holders: [], isCaughtUp: false, isSaved: true })
+  t.same(door.warnings, [])
+})
+
+t.test(
+  'a restored door learns of a deletion before it opens, and alone shows its old state',
+  async (t) => {
+    const building = new Building(t)
+    const [one, two] = await building.openAll('door-1', 'door-2')
+    await one.set('card/9', 'Eve')
+    await one.synced()
+    const backup = building.disk('door-2').snapshot()
+    await one.delete('card/9')
+    await one.synced()
+    two.cut()
+    building.disk('door-2').restore(backup)
+    building.simulation.setWallClock('door-2', 365 * DAY_MS)
+    const heal = building.simulation.partition([['door-2']])
+    const alone = await building.open('door-2')
+    t.same(alone.all(), { 'card/9': 'Eve' })
+    alone.cut()
+    heal()
+    const restored = await building.open('door-2')
+    t.same(restored.all(), {})
+    await building.run(5_000)
+    t.same([one.all(), one.warnings, restored.warnings], [{}, [], []])
+  },
+)
+
+t.test('the writes of a card and of its clone both arrive', async (t) => {
+  const building = new Building(t)
+  const [hall, door] = await building.openAll('hall', 'door')
+  await door.set('before', 0)
+  building.disk('clone').restore(building.disk('door').snapshot())
+  const clone = await building.open('clone', {}, { name: 'door' })
+  await door.set('original', 1)
+  await clone.set('clone', 2)
+  await hall.synced({ nodes: ['door'] })
+  for (const node of [hall, door, clone]) t.same(node.all(), { before: 0, clone: 2, original: 1 })
+})
+
+t.test('a blank card that writes while alone loses with a conflict', async (t) => {
+  const building = new Building(t)
+  // So many runs push the first ones out of the list of an entry.
+  for (let run = 1; run <= 10; run++) {
+    const hall = await building.open('hall', { findMs: 0 })
+    await hall.set('limit', run)
+    await hall.stop()
+  }
+  const blank = await building.open('blank')
+  await blank.set('limit', 'default')
+  await building.open('hall')
+  await t.rejects(blank.synced(), { name: 'MapError', reason: 'conflict', keys: ['limit'] })
+  await building.run(0)
+  t.match(blank.conflicts, [
+    { key: 'limit', kept: { value: 10, writer: 'hall' }, lost: { value: 'default' } },
+  ])
+  t.same(
+    [blank.all(), blank.warnings, blank.problems()],
+    [{ limit: 10 }, ['map-conflict'], ['map-conflict']],
+  )
+  await t.resolves(blank.synced(), 'the loss is reported once')
+})
+
+t.test('a conflict that the opening finds reaches the handler of the program', async (t) => {
+  const building = new Building(t)
+  for (const machine of ['a', 'b']) {
+    const node = await building.open(machine)
+    await (machine === 'a' ? node.delete('card/1') : node.set('card/1', 'Eve'))
+    await node.stop()
+  }
+  await building.open('a')
+  const b = await building.open('b')
+  await building.run(0)
+  t.match(b.conflicts, [{ key: 'card/1', kept: { value: undefined }, lost: { value: 'Eve' } }])
+})
+
+t.test('nodes that got a change spread it when its writer dies', async (t) => {
+  const building = new Building(t)
+  const [writer, first, ...others] = await building.openAll('writer', 'a', 'b', 'c', 'd')
+  await building.run(2_000)
+  building.simulation.partition([['writer'], ['b', 'c', 'd']])
+  await writer.set('limit', 20)
+  await building.until(() => first.map.get('limit') === 20)
+  writer.cut()
+  await t.resolves(building.until(() => others.every(({ map }) => map.get('limit') === 20), 15_000))
+})
+
+for (const fault of ['isFull', 'isReadOnly']) {
+  t.test(
+    `with a disk that ${fault}, own writes reject, and foreign ones apply unconfirmed`,
+    async (t) => {
+      const building = new Building(t)
+      const [hall, door] = await building.openAll('hall', 'door')
+      building.disk('door')[fault] = true
+      await t.rejects(door.set('own', 1), { code: fault === 'isFull' ? 'ENOSPC' : 'EROFS' })
+      await hall.set('foreign', 2)
+      await t.rejects(hall.synced(), { name: 'TimeoutError', missing: ['door'] })
+      t.same([door.all(), hall.all()], [{ foreign: 2 }, { foreign: 2 }])
+      t.same([door.warnings, door.problems()], [['map-unwritten'], ['map-unwritten']])
+      building.disk('door')[fault] = false
+      await hall.synced({ timeoutMs: 70_000 })
+      t.same(door.problems(), [])
+      for (const node of [hall, door]) node.cut()
+      t.same((await building.open('door')).all(), { foreign: 2 })
+    },
+  )
+
+  t.test(`a map opens on a disk that ${fault}`, async (t) => {
+    const building = new Building(t)
+    const before = await building.open('door')
+    await before.set('card/1', 'Ada')
+    await before.stop()
+    building.disk('door')[fault] = true
+    const door = await building.open('door')
+    t.same([door.all(), door.problems()], [{ 'card/1': 'Ada' }, ['map-unwritten']])
+  })
+}
+
+t.test('a damaged record is reported, and a peer supplies it', async (t) => {
+  const building = new Building(t)
+  const [hall, door] = await building.openAll('hall', 'door')
+  for (const holder of ['Ada', 'Bob']) {
+    await hall.set('card/1', holder)
+    await hall.synced()
+  }
+  for (const node of [hall, door]) await node.stop()
+  const [disk, path] = [building.disk('door'), building.fileOf('door')]
+  const bytes = disk.readFile(path)
+  bytes[Buffer.from(bytes).indexOf('Bob')] ^= 1
+  disk.writeFile(path, bytes)
+  const damaged = await building.open('door')
+  t.same([damaged.all(), damaged.warnings], [{ 'card/1': 'Ada' }, ['map-damaged']])
+  t.same(damaged.problems(), ['map-damaged'])
+  await building.open('hall')
+  await building.until(() => damaged.map.get('card/1') === 'Bob')
+})
+
+t.test('a value that fails its validator is stored and passed on, but hidden', async (t) => {
+  const building = new Building(t)
+  const validate = (value) =>
+    typeof value === 'number' ? { value: 2 * value } : { issues: [{ message: 'no number' }] }
+  const keys = { limit: { '~standard': { version: 1, vendor: 'test', validate } } }
+  const [hall, door] = [await building.open('hall'), await building.open('door', { keys })]
+  const seen = []
+  door.map.watch('*', ({ value }) => seen.push(value))
+  await t.rejects(door.set('limit', 'high'), { name: 'UsageError', message: /limit is invalid/ })
+  t.throws(() => door.map.get('limt'), /there is no key "limt"/)
+  await door.set('limit', 10)
+  await door.synced()
+  await hall.set('other', 'is meant for another program')
+  await hall.set('limit', 'high')
+  await hall.synced()
+  t.same([door.all(), seen], [{}, [20, undefined]])
+  t.same([door.warnings, door.problems()], [['map-invalid'], ['map-invalid']])
+  await hall.stop()
+  const late = await building.open('late')
+  t.equal(late.map.get('limit'), 'high')
+  await late.set('limit', 11)
+  await late.synced()
+  t.same([door.all(), door.problems()], [{ limit: 22 }, []])
+})
+
+t.test('synced() lists a named node that has no maps as missing', async (t) => {
+  const building = new Building(t)
+  const [hall] = await building.openAll('hall', 'door-1')
+  await building.node('door-2').start()
+  await t.rejects(hall.synced({ nodes: ['hall', 'door-1', 'door-2'] }), {
+    name: 'TimeoutError',
+    missing: ['door-2'],
+    message:
+      /door-2 has not confirmed the map doors within 30000 ms: no present holder has the name door-2/,
+  })
+})
+
+t.test('synced() waits for a first holder', async (t) => {
+  const building = new Building(t)
+  const hall = await building.open('hall')
+  await t.rejects(hall.synced({ timeoutMs: 1_000 }), {
+    message: /no other node has kept/,
+    missing: [],
+  })
+  void hall.map.set('limit', 20)
+  const syncing = hall.map.synced()
+  const door = await building.open('door')
+  await building.until(syncing)
+  for (const node of [hall, door]) node.cut()
+  t.same((await building.open('door')).all(), { limit: 20 })
+})
+
+t.test('an entry expires by uptime, never early, and its expiry spreads', async (t) => {
+  const building = new Building(t)
+  const [hall, door] = await building.openAll('hall', 'door')
+  await hall.set('guest', 'Ada', { expiresMs: 300_000 })
+  await hall.synced()
+  building.simulation.setWallClock('hall', DAY_MS)
+  await building.run(130_000)
+  door.cut()
+  await building.run(100_000)
+  const heal = building.simulation.partition([['door']])
+  const rebooted = await building.open('door')
+  const seen = []
+  rebooted.map.watch('guest', ({ value }) => seen.push(value))
+  const [{ expiresInMs }] = rebooted.map.entries()
+  t.ok(expiresInMs > 170_000 && expiresInMs < 180_000, 'the door has saved two minutes')
+  heal()
+  await building.run(65_000)
+  t.same([hall.all(), rebooted.all()], [{ guest: 'Ada' }, { guest: 'Ada' }])
+  await building.run(5_000)
+  t.same([hall.all(), rebooted.all(), seen], [{}, {}, ['Ada', undefined]])
+})
+
+t.test('a program that cron starts each minute counts the time between its runs', async (t) => {
+  const building = new Building(t)
+  await building.node('pi', { state: undefined }).start()
+  const first = await building.open('pi')
+  await first.set('guest', 'Ada', { expiresMs: 50_000 })
+  await first.stop()
+  await building.run(60_000)
+  t.same((await building.open('pi')).all(), {})
+})
+
+t.test(
+  'a node in the middle passes changes between nodes that cannot reach each other',
+  async (t) => {
+    const building = new Building(t)
+    const leaves = ['a', 'b', 'c', 'd', 'e', 'f', 'g']
+    for (const leaf of leaves) building.disk(leaf)
+    building.simulation.partition(leaves.map((leaf) => [leaf]))
+    const alone = await building.open('a')
+    await alone.set('repaired', 1)
+    await alone.stop()
+    const [, first, ...others] = await building.openAll('hub', ...leaves.slice(1))
+    await first.set('pushed', 2)
+    await building.open('a')
+    await building.run(5_000)
+    for (const node of others) t.same(node.all(), { pushed: 2, repaired: 1 })
+  },
+)
+
+t.test('the file stays small, and comes back after somebody has removed it', async (t) => {
+  const building = new Building(t)
+  const door = await building.open('door')
+  await door.set('card/1', 'Ada')
+  for (let count = 0; count < 40; count++) await door.set('picture', new Uint8Array(10_000))
+  const path = building.fileOf('door')
+  t.ok(building.disk('door').readFile(path).length < 130_000)
+  await building.until(door.lyre.disk.rm('/state/maps', { recursive: true }))
+  await door.delete('picture')
+  door.cut()
+  t.same((await building.open('door')).all(), { 'card/1': 'Ada' })
+})
+
+t.test('a disk without room for a second copy still takes writes', async (t) => {
+  const building = new Building(t)
+  const door = await building.open('door')
+  await door.setMany(4, () => new Uint8Array(60_000))
+  building.disk('door').bytesMax = 260_000
+  await t.rejects(door.set('large', new Uint8Array(60_000)), { code: 'ENOSPC' })
+  await door.delete('card/0')
+  door.cut()
+  const after = await building.open('door')
+  t.same([Object.keys(after.all()), after.warnings], [['card/1', 'card/2', 'card/3'], []])
+})
+
+t.test('a file that cannot be read, or is of a later version, is left alone', async (t) => {
+  const building = new Building(t)
+  const before = await building.open('door')
+  await building.until(before.map.close())
+  const [disk, path] = [building.disk('door'), building.fileOf('door')]
+  disk.isBroken = true
+  await t.rejects(building.until(openMap(before.lyre, 'doors')), { code: 'EIO' })
+  disk.isBroken = false
+  disk.writeFile(path.replace(/1$/, '2'), 'later')
+  await t.rejects(
+    building.until(openMap(before.lyre, 'doors')),
+    /a later version of Lyre has written/,
+  )
+})
