@@ -79,7 +79,7 @@ export class Drafts {
     if (basis === undefined) return FIRST
     const { deletes, writes, run, seen } = headOf(basis)
     if (deletes === DELETES_MAX || writes === Number.MAX_SAFE_INTEGER) {
-      // Any allowed entry replaces a value whose signer has lost the right.
+      // A stranded value also yields to entries with lower counters.
       return hasValue(basis) && this.#table.stranded.has(basis.id) ? FIRST : undefined
     }
     const others = [{ run, writes }, ...seen].filter((write) => write.run !== this.run)

@@ -33,7 +33,7 @@ export interface Judge {
   admits(entry: Entry): boolean
 }
 
-/** Why an entry was refused. `blocked`: a tombstone whose signer has lost the right is in its way. */
+/** Why an entry was refused. `blocked`: a stranded entry says that it was deleted. */
 export type Refusal = 'full' | 'forged' | 'forbidden' | 'blocked'
 
 export type TableEvent =
@@ -176,11 +176,12 @@ export class Table {
     return events
   }
 
-  /** A tombstone without a right still keeps out what it has deleted, so that a restored node cannot bring that back. */
+  /** A stranded entry still keeps out values that were deleted before it, so that a restored node cannot bring them back. */
   #replaces(entry: Entry, present: Entry): boolean {
     if (outranks(entry, present)) return true
     if (this.#judge.allows(present) || !this.#judge.allows(entry)) return false
-    return hasValue(present) || !hasValue(entry) || hasSeen(present, entry) === false
+    if (!hasValue(entry) || hasSeen(present, entry) === false) return true
+    return hasValue(present) && headOf(present).deletes === headOf(entry).deletes
   }
 
   #isConflict(kept: Entry, lost: Entry): boolean {

@@ -86,7 +86,7 @@ export class Reports {
       const text = `${peer} sent an entry of the map ${this.#name} with a wrong signature, which was ignored`
       this.#scope.warn('map-invalid', text, this.#about(`peer ${peer}`))
     } else if (cause === 'blocked') {
-      const text = `${key} stays deleted in the map ${this.#name}, but ${peer} still has a value, and the device that deleted it has lost the right: delete or set the key again`
+      const text = `${peer} still has a deleted value of ${key} in the map ${this.#name}, and the last writer of that key has lost the right: delete or set the key again`
       this.#scope.warn('map-conflict', text, this.#about('blocked'))
     }
   }
