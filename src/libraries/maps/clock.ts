@@ -19,9 +19,9 @@ export class MapClock {
     return this.#clock.uptime() + this.#aheadMs
   }
 
-  /** An instant of this clock as one of uptime(). */
+  /** An instant of this clock as one of uptime(). It is whole, so that no rounding lets now() lie before it then. */
   uptimeAt(at: number): number {
-    return at - this.#aheadMs
+    return Math.ceil(at) - this.#aheadMs
   }
 
   reading(): Reading {

@@ -117,7 +117,7 @@ export class Storm {
       change()
       machine.stored = []
     }
-    const file = disk.paths().find((path) => /maps\/doors.*v1$/.test(path))
+    const file = () => disk.paths().find((path) => /maps\/doors.*v1$/.test(path))
     const fail = (fault) => {
       disk[fault] = true
       forAWhile(() => Object.assign(disk, { [fault]: false }))
@@ -132,7 +132,7 @@ export class Storm {
       () => Object.assign(machine, { backup: disk.snapshot() }),
       () => machine.backup && replace(() => disk.restore(machine.backup)),
       () => this.#network || replace(() => disk.restore(simulation.disk(this.#other(machine).name).snapshot())),
-      () => file && replace(() => disk.damage(file)),
+      () => replace(() => file() && disk.damage(file())),
       () => fail('isFull'),
       () => fail('isReadOnly'),
       () => {
