@@ -241,3 +241,16 @@ export function follow(lyre: Lyre, group: string): void {
     if (!(error instanceof UsageError)) throw error
   }
 }
+
+/** Resolves with undefined at the signal. Promise.race() with a lasting promise would keep each result in memory. */
+export function unlessAborted<Result>(
+  promise: Promise<Result>,
+  signal: AbortSignal,
+): Promise<Result | undefined> {
+  return new Promise((resolve, reject) => {
+    const abort = () => resolve(undefined)
+    if (signal.aborted) abort()
+    signal.addEventListener('abort', abort)
+    promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort))
+  })
+}

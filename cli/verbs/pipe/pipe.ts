@@ -23,7 +23,7 @@ import {
 import { type JsonLimitSettings, limitsOf, withJsonLimit } from '../../shared/json-limit.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import type { Verb } from '../../shared/verb.ts'
-import { REAL_NETWORK } from '../../shared/visit.ts'
+import { REAL_NETWORK, unlessAborted } from '../../shared/visit.ts'
 import { JsonOutput } from '../../terminal/json-output.ts'
 import { readByteLines } from '../../terminal/lines.ts'
 import type { ProgramOutput } from './outgoing-calls.ts'
@@ -69,13 +69,17 @@ Commands: {"join":"G"}  {"leave":"G"}  {"shout":"G","content":C}
           {"cancel":1}
           {"serve":"lamp","methods":["set"]}  {"withdraw":"lamp"}
           {"answer":7,"value":V}  {"answer":7,"error":"why"}
+          {"mapGet":"doors","key":"card/*"}  {"mapWatch":"doors","key":"card/*"}
+          {"mapSet":"doors","key":"card/17","value":V,"expiresMs":60000}
+          {"mapDelete":"doors","key":"card/9"}  {"mapClose":"doors"}
+          {"mapSynced":"doors","nodes":["door-1"],"timeoutMs":5000}
 C is a text, an array of texts, or {"base64":"..."} in place of a text.
 V is any JSON or {"base64":"..."}; set without "value" deletes the value.
 waitForPeers delays the next commands until N peers are there. Its group and
 timeoutMs can be left out. The last reply to a call has "done":true. A served
 call is an event "call" with the id for its answer; each value of a stream is an
 answer with "done":false. At the end of input, the node waits for its calls,
-sends what is queued and stops.
+sends what is queued and stops. With --state, it keeps its maps on the disk.
 
 Examples:
   lyre pipe --group CHAT
@@ -163,17 +167,4 @@ async function obey(input: Readable, { lyre, session, replies, signal }: Pipe): 
     // A peer that does not read its messages exits after a while, which ends this wait.
     await unlessAborted(lyre.drained(), signal)
   }
-}
-
-/** Resolves with undefined at the signal. Promise.race() with a lasting promise would keep each result in memory. */
-function unlessAborted<Result>(
-  promise: Promise<Result>,
-  signal: AbortSignal,
-): Promise<Result | undefined> {
-  return new Promise((resolve, reject) => {
-    const abort = () => resolve(undefined)
-    if (signal.aborted) abort()
-    signal.addEventListener('abort', abort)
-    promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort))
-  })
 }

@@ -9,6 +9,7 @@ import { Room } from '../../../src/json/room.ts'
 import { type Command, checkCommand, TRUE } from '../../../src/json/shapes.ts'
 import { servers, watchServers } from '../../../src/libraries/calls/index.ts'
 import { IncomingCalls, SERVER_COMMANDS } from './incoming-calls.ts'
+import { MAP_COMMANDS, PipeMaps } from './maps.ts'
 import { CALLER_COMMANDS, OutgoingCalls, type ProgramOutput } from './outgoing-calls.ts'
 import { PROBLEM_COMMANDS, report } from './reports.ts'
 
@@ -18,6 +19,7 @@ const COMMANDS = {
   ...CALLER_COMMANDS,
   ...SERVER_COMMANDS,
   ...PROBLEM_COMMANDS,
+  ...MAP_COMMANDS,
 }
 const SPACE = 0x20
 /** Longer bad lines are cut in error messages. */
@@ -34,6 +36,7 @@ export class PipeSession {
   readonly #jsonBytesMax: number
   readonly #outgoing: OutgoingCalls
   readonly #incoming: IncomingCalls
+  readonly #maps: PipeMaps
   #unwatch: (() => void) | undefined
 
   /** @param signal ends a wait for peers. */
@@ -44,6 +47,7 @@ export class PipeSession {
     this.#jsonBytesMax = lyre.limits.jsonBytesMax
     this.#outgoing = new OutgoingCalls(lyre, output)
     this.#incoming = new IncomingCalls(lyre, output)
+    this.#maps = new PipeMaps(lyre, output)
   }
 
   /** Executes a line of UTF-8, and writes its reply or its error. */
@@ -80,6 +84,7 @@ export class PipeSession {
   /** Fails the own calls. Resolves when each has its last reply. */
   async stop(): Promise<void> {
     this.#unwatch?.()
+    this.#maps.stop()
     this.#outgoing.stop()
     await this.#outgoing.ended()
   }
@@ -95,6 +100,7 @@ export class PipeSession {
 
   #run(command: Command): CommandReply | Promise<CommandReply> {
     const { verb, fields } = command
+    if (Object.hasOwn(MAP_COMMANDS, verb)) return this.#maps.run(command)
     switch (verb) {
       case 'services':
         this.#unwatch ??= this.#watchServers()

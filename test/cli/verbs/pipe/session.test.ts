@@ -11,6 +11,7 @@ import {
   servers,
   use,
 } from '../../../../src/libraries/calls/index.ts'
+import { openMap } from '../../../../src/libraries/maps/index.ts'
 import { skipDigest } from '../../../support/digest.ts'
 import { startNodes } from '../../../support/simulation.ts'
 
@@ -345,4 +346,35 @@ t.test('a program begins and ends a problem of its own', async (t) => {
   t.same(await send({ ...probe, text: null }, { problems: true }), [
     { reply: 'problems', problems: [] },
   ])
+})
+
+t.test('a program reads, watches and changes a map, and each command has a reply', async (t) => {
+  const { simulation, send } = await start(t)
+  t.match(await send({ mapGet: 'doors' }), [{ reply: 'mapGet', error: { code: 'no-holder' } }])
+  const door = simulation.createLyre({ name: 'door', state: '/state' })
+  const map = await simulation.runUntil(openMap(door, 'doors'))
+  const bytes = { base64: '/w==' }
+  const lines = await send(
+    { mapWatch: 'doors', key: 'card/*' },
+    { mapSet: 'doors', key: 'card/1', value: bytes, expiresMs: 60_000 },
+    { mapSet: 'doors', key: 'limit', value: null },
+    { mapDelete: 'doors', key: 'card/1' },
+    { mapGet: 'doors' },
+    { mapSynced: 'doors', nodes: ['door', 'hall'], timeoutMs: 1_000 },
+    { mapDelete: 'doors', key: '*' },
+    { mapClose: 'doors' },
+  )
+  t.match(lines, [
+    { reply: 'mapWatch', holders: ['door'] },
+    { event: 'map', map: 'doors', key: 'card/1', value: bytes, writer: 'pipe' },
+    { reply: 'mapSet', key: 'card/1', error: undefined },
+    { reply: 'mapSet', key: 'limit', error: undefined },
+    { event: 'map', key: 'card/1', value: undefined },
+    { reply: 'mapDelete', error: undefined },
+    { reply: 'mapGet', entries: [{ key: 'limit' }] },
+    { reply: 'mapSynced', error: { code: 'timeout', missing: ['hall'] } },
+    { reply: 'mapDelete', error: { code: 'usage' } },
+    { reply: 'mapClose' },
+  ])
+  t.equal(map.get('limit'), null)
 })

@@ -1,0 +1,114 @@
+// The maps that a program behind `lyre pipe` uses. Each opens at its first command.
+// The format is documented in docs/guide/pipe.md.
+
+import type { Lyre } from '../../../src/index.ts'
+import type { JsonLine } from '../../../src/json/json.ts'
+import {
+  changeMap,
+  conflictToJson,
+  entryToJson,
+  failureToJson,
+  followMap,
+  MAP_CHANGES,
+} from '../../../src/json/maps.ts'
+import { Room } from '../../../src/json/room.ts'
+import { type Command, NAME, TEXT } from '../../../src/json/shapes.ts'
+import { MapError, openMap, type SharedMap } from '../../../src/libraries/maps/index.ts'
+import type { ProgramOutput } from './outgoing-calls.ts'
+
+/** The commands about maps. */
+export const MAP_COMMANDS = {
+  mapGet: { needed: { mapGet: NAME }, optional: { key: TEXT } },
+  mapWatch: { needed: { mapWatch: NAME }, optional: { key: TEXT } },
+  ...MAP_CHANGES,
+  mapClose: { needed: { mapClose: NAME } },
+}
+
+/** The memory of unread events of maps. */
+const UNREAD_BYTES_MAX = 1_048_576
+
+interface OpenMap {
+  readonly map: SharedMap
+  /** For each watched pattern, the function that ends this. */
+  readonly watches: Map<string, () => void>
+}
+
+/** Executes one command at a time. */
+export class PipeMaps {
+  readonly #lyre: Lyre
+  readonly #output: ProgramOutput
+  readonly #open = new Map<string, OpenMap>()
+  readonly #unread = new Room(UNREAD_BYTES_MAX)
+
+  constructor(lyre: Lyre, output: ProgramOutput) {
+    this.#lyre = lyre
+    this.#output = output
+  }
+
+  /** Executes one of MAP_COMMANDS. @returns its reply, which has `error` if it has failed. */
+  async run(command: Command): Promise<JsonLine> {
+    const { [command.verb]: map, key } = command.fields
+    const head = { reply: command.verb, map, key }
+    try {
+      return { ...head, ...(await this.#execute(map as string, command)) }
+    } catch (error) {
+      return { ...head, error: failureToJson(error) }
+    }
+  }
+
+  /** Ends all events. The maps close with the node. */
+  stop(): void {
+    for (const name of this.#open.keys()) this.#forget(name)
+  }
+
+  /** Without a state folder, the node keeps no map. */
+  get #isMemory(): boolean {
+    return this.#lyre.stableId === undefined
+  }
+
+  async #execute(name: string, command: Command): Promise<object | undefined> {
+    const { verb, fields } = command
+    if (verb === 'mapClose') return void (await this.#forget(name)?.close())
+    const { map, watches } = this.#open.get(name) ?? (await this.#openMap(name))
+    const { key: pattern = '*' } = fields as { readonly key?: string }
+    if (verb !== 'mapGet' && verb !== 'mapWatch') return void (await changeMap(map, command))
+    const { holders, isCaughtUp } = map.status()
+    if (verb === 'mapWatch') {
+      watches.get(pattern)?.()
+      watches.set(pattern, this.#watch(map, pattern))
+      return { holders, isCaughtUp }
+    }
+    if (this.#isMemory && !isCaughtUp) {
+      const text = `no present node keeps the map ${name}: start one that opens it, or add --state`
+      throw new MapError('no-holder', text, [])
+    }
+    return { entries: map.entries(pattern).map(entryToJson), holders, isCaughtUp }
+  }
+
+  async #openMap(name: string): Promise<OpenMap> {
+    const map = await openMap(this.#lyre, name, { memory: this.#isMemory })
+    map.on('conflict', (conflict) => {
+      // The warning map-conflict reports it also to a program that is behind.
+      if (this.#unread.isFull) return
+      this.#output.write(conflictToJson(name, conflict, Date.now()), this.#unread)
+    })
+    const open = { map, watches: new Map() }
+    this.#open.set(name, open)
+    return open
+  }
+
+  #watch(map: SharedMap, pattern: string): () => void {
+    return followMap(map, pattern, (entry) => {
+      const line = { event: 'map', time: Date.now(), map: map.name, ...entryToJson(entry) }
+      this.#output.write(line, this.#unread)
+      return this.#unread.ready()
+    })
+  }
+
+  #forget(name: string): SharedMap | undefined {
+    const { map, watches } = this.#open.get(name) ?? {}
+    this.#open.delete(name)
+    for (const end of watches?.values() ?? []) end()
+    return map?.removeAllListeners()
+  }
+}

@@ -1,0 +1,126 @@
+// The entries of maps and the commands that change them, as JSON, for `lyre map`, `lyre pipe` and browsers.
+// The format is documented in docs/guide/pipe.md.
+
+import { type Lyre, UsageError } from '../index.ts'
+import {
+  type MapConflict,
+  type MapEntry,
+  MapError,
+  type MapSetOptions,
+  type MapSyncOptions,
+  MapTimeoutError,
+  openMap,
+  type ReviewedEntry,
+  type SharedMap,
+} from '../libraries/maps/index.ts'
+import { bytesFromJson, valueToJson } from './data.ts'
+import type { JsonLine } from './json.ts'
+import { ANY, type Command, DURATION, field, isName, NAME, type Shape, TEXT } from './shapes.ts'
+
+const NAMES = field('an array of names', (value) => Array.isArray(value) && value.every(isName))
+
+/** The commands of changeMap(). The value of each verb is the name of the map. */
+export const MAP_CHANGES: Readonly<Record<string, Shape>> = {
+  mapSet: { needed: { mapSet: NAME, key: TEXT, value: ANY }, optional: { expiresMs: DURATION } },
+  mapDelete: { needed: { mapDelete: NAME, key: TEXT } },
+  mapSynced: { needed: { mapSynced: NAME }, optional: { nodes: NAMES, timeoutMs: DURATION } },
+}
+
+interface ChangeFields extends MapSetOptions, MapSyncOptions {
+  readonly key: string
+  readonly value?: unknown
+}
+
+/** Executes one of MAP_CHANGES. It fails as the method of the map does. */
+export async function changeMap(map: SharedMap, { verb, fields }: Command): Promise<void> {
+  const { key, value, expiresMs, nodes, timeoutMs } = fields as JsonLine & ChangeFields
+  if (verb === 'mapSynced') return map.synced({ nodes, timeoutMs })
+  if (verb === 'mapDelete') return map.delete(key)
+  const bytes = bytesFromJson(value, 'the value of "base64" is no base64')
+  return map.set(key, bytes ?? value, { expiresMs })
+}
+
+/** An open map without a disk. */
+export interface ViewedMap {
+  readonly map: SharedMap
+  /** The entries whose signers have no rule that lets them write these keys. */
+  readonly stranded: readonly ReviewedEntry[]
+}
+
+/**
+ * Opens a map without a disk, with all that its holders show to their programs. That includes the entries of signers that have lost the
+ * right, which holders do not pass on by themselves.
+ * @throws the errors of openMap() and review().
+ */
+export async function viewMap(
+  lyre: Lyre,
+  name: string,
+  options: { readonly findMs?: number; readonly signal?: AbortSignal } = {},
+): Promise<ViewedMap> {
+  const map = await openMap(lyre, name, { ...options, memory: true })
+  try {
+    const entries = lyre.device === undefined ? [] : await map.review({ signal: options.signal })
+    return { map, stranded: entries.filter(({ isAllowed }) => !isAllowed) }
+  } catch (error) {
+    await map.close()
+    throw error
+  }
+}
+
+/**
+ * Like `map.watch()`, for a reader that may be slow. While it is, only the last change of each key waits.
+ * @param write returns a promise if the next entry has to wait.
+ */
+export function followMap(
+  map: SharedMap,
+  pattern: string,
+  write: (entry: MapEntry) => Promise<void> | undefined,
+): () => void {
+  const due = new Map<string, MapEntry>()
+  let isWriting = false
+  const writeAll = async (): Promise<void> => {
+    isWriting = true
+    for (const [key, entry] of due) {
+      due.delete(key)
+      const ready = write(entry)
+      if (ready !== undefined) await ready
+    }
+    isWriting = false
+  }
+  const unwatch = map.watch(pattern, (entry) => {
+    due.set(entry.key, entry)
+    if (!isWriting) void writeAll()
+  })
+  return () => {
+    unwatch()
+    due.clear()
+  }
+}
+
+/** An entry. That of a deleted key has no `value`. */
+export function entryToJson<Entry extends MapEntry>(entry: Entry): Entry {
+  return { ...entry, value: valueToJson(entry.value) }
+}
+
+/** The event `conflict` of a map. @param time milliseconds since the epoch. */
+export function conflictToJson(map: string, conflict: MapConflict, time: number): JsonLine {
+  const { key, kept, lost } = conflict
+  return { event: 'conflict', time, map, key, kept: entryToJson(kept), lost: entryToJson(lost) }
+}
+
+/** Why a command of a map has failed. */
+export interface MapFailureJson {
+  /** The `reason` of a MapError, `timeout`, `usage`, or the code of an error of the disk. */
+  readonly code: string
+  readonly message: string
+  readonly keys?: readonly string[]
+  readonly missing?: readonly string[]
+}
+
+/** Describes an error of a map. */
+export function failureToJson(error: unknown): MapFailureJson {
+  const { code = 'failed', message } = error as NodeJS.ErrnoException
+  if (error instanceof MapError) return { code: error.reason, message, keys: error.keys }
+  if (error instanceof MapTimeoutError) return { code: 'timeout', message, missing: error.missing }
+  return { code: error instanceof UsageError ? 'usage' : code, message }
+}
