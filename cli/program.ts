@@ -61,6 +61,10 @@ const TASKS: Readonly<Record<string, Readonly<Record<string, VerbEntry>>>> = {
   'Read sensors and control devices:': {
     values: { what: 'list the live values of the peers', load: () => import('./verbs/values.ts') },
     set: { what: 'set a live value that all peers see', load: () => import('./verbs/set.ts') },
+    map: {
+      what: 'read and change settings that nodes keep',
+      load: () => import('./verbs/map/map.ts'),
+    },
     services: { what: 'list what the peers serve', load: () => import('./verbs/services.ts') },
     call: { what: 'call a method that a peer serves', load: () => import('./verbs/call.ts') },
   },

@@ -250,7 +250,7 @@ export function formatTime({ at, now }: { readonly at: number; readonly now: num
 }
 
 /** A duration in its largest unit, rounded down. */
-function formatAge(ms: number): string {
+export function formatAge(ms: number): string {
   const minutes = Math.floor(ms / 60_000)
   if (minutes < 1) return `${Math.floor(ms / 1_000)} s`
   if (minutes < 120) return `${minutes} min`

@@ -5,11 +5,12 @@ import type { DeviceListing, Right } from '../../../src/devices/index.ts'
 import { splitList } from '../../../src/node/text-options.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import type { Verb } from '../../shared/verb.ts'
+import { type DecisionSettings, reviewAfterChange, withDecision } from '../map/stranded.ts'
 import { report, visitDevices } from './change.ts'
 import { type ListSettings, withList } from './flags.ts'
 
 /** The flags of `lyre allow`. */
-interface AllowSettings extends ListSettings {
+interface AllowSettings extends ListSettings, DecisionSettings {
   readonly remove?: true
 }
 
@@ -22,7 +23,7 @@ export function declare(verb: Verb): void {
     .argument('<right>', 'one of the rights below, or several with commas')
     .argument('[pattern...]', 'the names for which it holds; * stands for any text')
     .option('--remove', 'take the rule back')
-  withList(verb).addHelpText(
+  withList(withDecision(verb)).addHelpText(
     'after',
     `
 Rights, and what their patterns name:
@@ -30,6 +31,7 @@ Rights, and what their patterns name:
   set              the key of a value  shout            a group
   append, keep     a feed              lead             a leader role
   share, update    an offer of files   bind, connect    a socket
+  write            MAP/KEY
   join             nothing; it lets in nodes with only the network key
 
 Only an owner can do this. Rules only allow. A new list lets everyone set, shout
@@ -68,7 +70,8 @@ function allow(
       ? doubtOfRemoval(list.list(), role, rights)
       : doubtOfRole(list.list(), role)
     if (doubt !== undefined) warn(doubt)
-    return code
+    if (!remove || !rights.includes('write')) return code
+    return Math.max(code, await reviewAfterChange(stage, settings, surroundings))
   })
 }
 

@@ -15,6 +15,7 @@ import type { Surroundings } from '../../shared/surroundings.ts'
 import type { Verb } from '../../shared/verb.ts'
 import { perform } from '../../shared/visit.ts'
 import { tableOf } from '../../terminal/table.ts'
+import { type DecisionSettings, reviewAfterChange, withDecision } from '../map/stranded.ts'
 import { report, visitDevices } from './change.ts'
 import { declareEnforce } from './enforce.ts'
 import {
@@ -44,7 +45,7 @@ interface InviteSettings extends FileSettings, DescriptionSettings {
   readonly as?: string
 }
 
-interface SetSettings extends ListSettings, DescriptionSettings {
+interface SetSettings extends ListSettings, DescriptionSettings, DecisionSettings {
   readonly rename?: string
   readonly remove?: true
 }
@@ -84,7 +85,7 @@ Examples:
   withDescription(set.argument('<device>', 'its name, or eight digits of its id'))
     .option('--remove', 'take these roles and names away')
     .option('--rename <name>', 'new name of the device', parseText)
-  withList(set)
+  withList(withDecision(set))
   set.performs(change)
   const invite = verb
     .command('invite')
@@ -232,7 +233,8 @@ function change(settings: SetSettings, surroundings: Surroundings, word: string)
     const changing = list.set(before.id, { name, roles, nodes }, waiting)
     const code = await report(stage, changing, { done, reply: 'set' })
     for (const doubt of doubtsOf(list.list(), { roles, nodes })) stage.warn(doubt)
-    return code
+    if (!remove || role === undefined) return code
+    return Math.max(code, await reviewAfterChange(stage, settings, surroundings))
   })
 }
 

@@ -3,45 +3,58 @@
 import type { PeerStatus } from '../../../src/index.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import type { Verb } from '../../shared/verb.ts'
-import { Questions } from '../../terminal/questions.ts'
+import type { Questions } from '../../terminal/questions.ts'
+import { type DecisionSettings, reviewMaps, withDecision, withQuestions } from '../map/stranded.ts'
 import { ignoreTimeout, type ListVisit, report, visitDevices } from './change.ts'
 import { type ListSettings, withList } from './flags.ts'
 
-interface EnforceSettings extends ListSettings {
+interface EnforceSettings extends ListSettings, DecisionSettings {
   readonly force?: true
 }
 
 export function declareEnforce(verb: Verb): void {
   verb.option('--force', 'do it although something would break')
-  withList(verb).addHelpText(
+  withList(withDecision(verb)).addHelpText(
     'after',
     `
 This cannot be undone. It first lists what nodes would have refused in the last
-day, so let your programs do all their work once before.`,
+day, so let your programs do all their work once before. Then it shows the entries
+of maps that no rule allows, and asks which to write again.`,
   )
   verb.performs(enforce)
 }
 
 function enforce(settings: EnforceSettings, surroundings: Surroundings): Promise<number> {
-  return visitDevices(settings, surroundings, async (stage) => {
-    const { list, lyre, waiting, say, tell, complain } = stage
-    const isDue = !list.list().isEnforced && lyre.device?.roles.includes('owner')
-    const breaks = isDue ? await findBreaks(stage, settings.wait) : []
-    if (breaks.length > 0) {
-      tell({ event: 'would-break', time: Date.now(), texts: breaks })
-      say(
-        ['This would break, or could not be checked:', ...breaks.map((text) => `- ${text}`)].join(
-          '\n',
-        ),
-      )
-      if (!settings.force && !(await isWanted(surroundings, stage.signal))) {
-        complain('nothing has changed: mend this first, or add --force', [])
-        return 1
-      }
+  return visitDevices(settings, surroundings, (stage) =>
+    withQuestions(surroundings, stage.signal, (questions) =>
+      enforceList(stage, settings, questions),
+    ),
+  )
+}
+
+async function enforceList(
+  stage: ListVisit,
+  settings: EnforceSettings,
+  questions: Questions,
+): Promise<number> {
+  const { list, lyre, waiting, say, tell, complain } = stage
+  const isDue = !list.list().isEnforced && lyre.device?.roles.includes('owner')
+  const breaks = isDue ? await findBreaks(stage, settings.wait) : []
+  if (breaks.length > 0) {
+    tell({ event: 'would-break', time: Date.now(), texts: breaks })
+    say(
+      ['This would break, or could not be checked:', ...breaks.map((text) => `- ${text}`)].join(
+        '\n',
+      ),
+    )
+    if (!settings.force && !(await isWanted(questions))) {
+      complain('nothing has changed: mend this first, or add --force', [])
+      return 1
     }
-    const done = 'The list is enforced: nodes refuse what no rule allows, and verify names.'
-    return report(stage, list.enforce(waiting), { done, reply: 'enforce' })
-  })
+  }
+  const done = 'The list is enforced: nodes refuse what no rule allows, and verify names.'
+  const code = await report(stage, list.enforce(waiting), { done, reply: 'enforce' })
+  return Math.max(code, await reviewMaps(stage, { ...settings, questions }))
 }
 
 async function findBreaks(
@@ -86,14 +99,9 @@ function linesOf({ peer, state, problems, omittedCount }: PeerStatus, mayJoin: b
   return isPartial ? [...texts, `${peer.name} has not told all its problems`] : texts
 }
 
-async function isWanted(surroundings: Surroundings, signal: AbortSignal): Promise<boolean> {
-  const questions = new Questions(surroundings, signal)
-  try {
-    return (
-      questions.isPerson &&
-      /^y(es)?$/i.test(await questions.ask('Enforce the list all the same? (y/n) '))
-    )
-  } finally {
-    questions.close()
-  }
+async function isWanted(questions: Questions): Promise<boolean> {
+  return (
+    questions.isPerson &&
+    /^y(es)?$/i.test(await questions.ask('Enforce the list all the same? (y/n) '))
+  )
 }

@@ -10,10 +10,11 @@ import { commaSeparated, type Verb } from '../../shared/verb.ts'
 import { perform, type VisitHooks } from '../../shared/visit.ts'
 import { asVisitor } from '../../shared/visitors.ts'
 import { Questions } from '../../terminal/questions.ts'
-import { report } from './change.ts'
+import { type DecisionSettings, reviewMaps, withDecision } from '../map/stranded.ts'
+import { report, visitDevices } from './change.ts'
 import { type ListSettings, machineName, withList } from './flags.ts'
 
-interface RecoverSettings extends ListSettings {
+interface RecoverSettings extends ListSettings, DecisionSettings {
   readonly without?: readonly string[]
   readonly drop?: readonly string[]
   readonly keep?: readonly string[]
@@ -45,13 +46,14 @@ export function declareRecover(verb: Verb): void {
     )
     .option('--keep <change>', 'the exceptions from --drop', commaSeparated(parseText))
     .option('--name <name>', 'name of this machine in the list (default its host name)', parseText)
-  withList(verb, GATHER_MS).addHelpText(
+  withList(withDecision(verb), GATHER_MS).addHelpText(
     'after',
     `
 It asks for the recovery key, gathers the list from the devices, and shows all
 that the lost owner has signed. You say which of these changes are not yours.
 Without --without, it adds this machine as a further owner. Without a terminal,
-it reads the key from standard input.
+it reads the key from standard input. At the end, it shows the entries of maps
+that the lost owner has written, and asks which to write again.
 
 A new machine first needs the network key: run lyre pair on any device, and lyre
 pair --join here.
@@ -105,11 +107,16 @@ function recover(settings: RecoverSettings, surroundings: Surroundings): Promise
           `No longer revoked: ${names}. If you have revoked one of them yourself, do that again now.`,
         )
       }
-      if (without.length > 0)
-        say(
-          `Publish your updates again from here: those of a removed owner stay installed, but spread no further.`,
-        )
-      return code
+      if (without.length === 0) return code
+      say(
+        `Publish your updates again from here: those of a removed owner stay installed, but spread no further.`,
+      )
+      await recovery.close()
+      const { name: _, ...unnamed } = settings
+      const reviewed = await visitDevices({ ...unnamed, key: networkKey }, surroundings, (visit) =>
+        reviewMaps(visit, { ...settings, questions }),
+      )
+      return Math.max(code, reviewed)
     } catch (error) {
       if (!(error instanceof TimeoutError)) throw error
       stage.complain(error.message)

@@ -2,18 +2,20 @@
 
 import type { Surroundings } from '../../shared/surroundings.ts'
 import type { Verb } from '../../shared/verb.ts'
+import { type DecisionSettings, reviewAfterChange, withDecision } from '../map/stranded.ts'
 import { report, visitDevices } from './change.ts'
 import { type ListSettings, withList } from './flags.ts'
 
 /** Adds the flags of `lyre revoke`, and what it does. */
 export function declare(verb: Verb): void {
   verb.argument('<device>', 'its name, or eight digits of its id')
-  withList(verb).addHelpText(
+  withList(withDecision(verb)).addHelpText(
     'after',
     `
 Only an owner can do this, and it cannot be undone: the machine needs a new
 pairing. It succeeds once another device has saved the change, which then
-spreads without this machine.
+spreads without this machine. If the device has written to maps, it shows these
+entries, and asks which to write again, as lyre map review does.
 
 Example:
   lyre revoke bed-7`,
@@ -22,7 +24,7 @@ Example:
 }
 
 function revoke(
-  settings: ListSettings,
+  settings: ListSettings & DecisionSettings,
   surroundings: Surroundings,
   device: string,
 ): Promise<number> {
@@ -40,6 +42,6 @@ function revoke(
     if (!isEnforced) warn(`${back}, with all rights: run lyre devices enforce`)
     else if (mayJoin)
       warn(`${back}, because key-only may join: remove that rule, or run lyre secure rotate --now`)
-    return code
+    return Math.max(code, await reviewAfterChange(stage, settings, surroundings))
   })
 }

@@ -3,6 +3,7 @@
 import { copyFileSync, cpSync, existsSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
+import { openMap } from '../../../src/libraries/maps/index.ts'
 import { callCommand, ended, lyre } from '../../support/command.ts'
 import { realDevices } from '../../support/devices.ts'
 import { newFolder } from '../../support/folders.ts'
@@ -19,12 +20,18 @@ async function begin(t: Test) {
   const found = async (enforce = true) => {
     const network = await realDevices(folder, { enforce })
     const start = async (machine: string, name = machine) => {
-      const node = network.node(machine, { name, interface: '127.0.0.1', beaconPort })
+      const node = network.node(machine, {
+        name,
+        interface: '127.0.0.1',
+        beaconPort,
+        state: join(folder, 'state', name),
+      })
       t.teardown(() => node.stop())
       await node.start()
       return node
     }
-    return { ...network, start }
+    const hold = async (machine: string) => openMap(await start(machine), 'doors', { findMs: 0 })
+    return { ...network, start, hold }
   }
   return { folder, flags, key, on, found }
 }
@@ -108,12 +115,15 @@ t.test('enforce lists what would break, and changes nothing without --force', as
   network.admit('door')
   network.giveKey('old')
   const [door] = await Promise.all([network.start('door', 'front'), network.start('old')])
+  const map = await openMap(door, 'doors', { findMs: 0 })
+  await map.set('limit', 20)
   await door.waitForPeers(1)
   const refused = await on('laptop', 'devices enforce')
   t.match(refused, { code: 1, text: 'lyre devices set door --node front' })
   t.match(refused.text, 'old has only the network key, and would be locked out')
   t.equal(door.name, 'front')
-  t.match(await on('laptop', 'devices enforce --force'), { code: 0 })
+  t.match(await on('laptop', 'devices enforce --force --keep-entries all'), { code: 0 })
+  t.match([map.get('limit'), map.status()], [20, { stranded: 0 }])
   t.equal(door.name, 'door/front')
 })
 
@@ -137,6 +147,8 @@ t.test('recover shows the changes of the lost owner, and needs a decision', asyn
   network.admit('door')
   network.giveKey('new')
   const door = await network.start('door')
+  const map = await openMap(door, 'doors', { findMs: 0 })
+  await on('laptop', 'map set doors eve 1')
   const recover = (more: string) =>
     on(
       'new',
@@ -147,11 +159,54 @@ t.test('recover shows the changes of the lost owner, and needs a decision', asyn
   t.match(undecided, { code: 1, text: 'Not reached: thief.', errors: 'nothing has changed' })
   const [, id] = /(\w{8}) {2}admits thief/.exec(undecided.text) ?? []
   t.match(await on('new', 'devices recover --drop all'), { code: 2, errors: 'with --without' })
-  t.match(await recover(` --drop ${id},door --keep door`), { code: 0, text: 'Saved on door.' })
+  t.match(await recover(` --drop ${id},door --keep door --drop-entries all`), {
+    code: 0,
+    text: /Saved on door.*eve +1 +laptop/s,
+  })
+  t.same(map.entries(), [])
   await door.stop()
   const { devices, revoked } = JSON.parse((await on('door', 'devices --json --wait 10ms')).text)
   t.match(
     [devices, revoked],
     [[{ name: 'door' }, { name: 'new', roles: ['owner'] }], [{ name: 'laptop' }]],
   )
+})
+
+t.test('the entries of a writer that loses its right are shown, and then decided', async (t) => {
+  const { on, found } = await begin(t)
+  const network = await found()
+  network.allow('clerk', 'write', 'doors/*')
+  for (const name of ['desk', 'till']) network.admit(name, { roles: ['clerk'] })
+  network.admit('door')
+  const [door, desk, till] = await Promise.all(['door', 'desk', 'till'].map(network.hold))
+  await Promise.all([
+    desk.set('ada', 1, { expiresMs: 1e6 }),
+    desk.set('eve', 2),
+    till.set('bob', 3),
+  ])
+  await Promise.all(
+    [desk, till].map((map) => map.synced({ nodes: ['door'] }).then(() => map.close())),
+  )
+  t.match(await on('laptop', 'revoke desk'), {
+    code: 1,
+    text: /desk is revoked.*\nada +1 +desk .*\neve +2 +desk [^\n]*$/s,
+    errors: 'still has 2 such keys',
+  })
+  t.match(await on('laptop', 'map review --keep-entries doors/aad --drop-entries all'), {
+    code: 1,
+    errors: 'doors/aad names no key, so the map doors is unchanged',
+  })
+  t.match(await on('laptop', 'map review --keep-entries doors/ada --drop-entries all'), {
+    code: 0,
+    text: 'Written again: 1. Deleted: 1. Saved on door.',
+  })
+  t.match(await on('laptop', 'allow clerk write doors/* --remove --keep-entries all'), {
+    code: 0,
+    text: /bob +3 +till/,
+  })
+  t.match(door.entries(), [
+    { key: 'ada', writer: /^laptop/, expiresInMs: Number },
+    { key: 'bob', writer: /^laptop/ },
+  ])
+  t.match(door.status(), { keys: 2, stranded: 0 })
 })

@@ -1,0 +1,25 @@
+// The entries of a map as a person reads them.
+
+import type { MapEntry } from '../../../src/libraries/maps/index.ts'
+import { formatAge, formatTime, showValue } from '../../shared/words.ts'
+import { clean } from '../../terminal/controls.ts'
+import { tableOf } from '../../terminal/table.ts'
+
+/** Longer values and names are cut. Keys are not, because people copy them. */
+const CELL_LENGTH_MAX = 60
+const HEADS = ['KEY', 'VALUE', 'WRITER', 'WRITTEN', 'EXPIRES']
+/** The latest instant of a Date. The clock of a writer can say anything. */
+const TIME_MAX = 8.64e15
+
+/** A table with a row for each entry. */
+export function tableOfEntries(entries: readonly MapEntry[]): string {
+  const now = Date.now()
+  const rows = entries.map(({ key, value, writer, writtenAt, expiresInMs }) => [
+    clean(key),
+    clean(value === undefined ? '(deleted)' : showValue(value), CELL_LENGTH_MAX),
+    clean(writer, CELL_LENGTH_MAX),
+    formatTime({ at: Math.min(writtenAt, TIME_MAX), now }),
+    expiresInMs === undefined ? '' : `in ${formatAge(expiresInMs)}`,
+  ])
+  return tableOf(HEADS, rows)
+}

@@ -1,0 +1,110 @@
+// `lyre map get`: prints the entries of a map, or each change.
+
+import { conflictToJson, entryToJson, followMap } from '../../../src/json/maps.ts'
+import type { SharedMap } from '../../../src/libraries/maps/index.ts'
+import { parseText } from '../../shared/flags.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { createFlag, type Verb } from '../../shared/verb.ts'
+import type { Visit } from '../../shared/visit.ts'
+import { counted, listNames, showValue } from '../../shared/words.ts'
+import { clean } from '../../terminal/controls.ts'
+import { tableOfEntries } from './entries.ts'
+import {
+  PREFIX,
+  reachMap,
+  type SearchSettings,
+  visitMaps,
+  withoutState,
+  withSearch,
+} from './holders.ts'
+
+/** The flags of `lyre map get`. */
+interface GetSettings extends SearchSettings {
+  readonly watch?: true
+}
+
+/** How often --watch looks whether a holder is here. */
+const CHECK_MS = 1_000
+
+/** Adds the flags of `lyre map get`, and what it does. */
+export function declareGet(verb: Verb): void {
+  verb
+    .argument('<map>', 'the name of the map', parseText)
+    .argument('[key]', 'a key, or a pattern in which * stands for any text', parseText)
+    .addOption(createFlag('--watch', 'print each entry and then each change, until Ctrl-C', PREFIX))
+  withSearch(verb).addHelpText(
+    'after',
+    `
+For one key, it prints only the value, and ends with 1 if there is none. Put
+quotes around a pattern with *. The table cuts long values, and --json does not.
+
+Examples:
+  lyre map get doors
+  lyre map get doors limit
+  lyre map get doors "card/*" --watch`,
+  )
+  verb.performs(get)
+}
+
+function get(
+  settings: GetSettings,
+  surroundings: Surroundings,
+  name: string,
+  pattern = '*',
+): Promise<number> {
+  return visitMaps(withoutState(settings), surroundings, async (stage) => {
+    const { output, say, tell, warn, complain } = stage
+    const { map, stranded } = await reachMap(stage, name, settings.wait)
+    if (stranded.length > 0) {
+      const keys = clean(listNames(stranded.map(({ key }) => key)))
+      warn(
+        `no rule lets the writers of ${keys} write them, so holders may differ: run lyre map review`,
+      )
+    }
+    if (settings.watch) return watch(stage, map, pattern)
+    const entries = map.entries(pattern)
+    const { holders, keys } = map.status()
+    tell({ reply: 'get', map: name, entries: entries.map(entryToJson), holders })
+    const [first] = entries
+    const isKey = !pattern.includes('*')
+    if (first === undefined) {
+      const text = clean(`the map ${name} has ${counted(keys, 'key')}, and none is ${pattern}`)
+      if (isKey) complain(text, [])
+      else warn(keys === 0 ? `the map ${clean(name)} is empty` : text)
+      return isKey ? 1 : 0
+    }
+    if (!isKey) say(tableOfEntries(entries))
+    else if (!settings.json) output.write(`${wholeValue(first.value)}\n`)
+    return 0
+  })
+}
+
+/** Scripts read it, so it is neither cut nor wrapped. */
+function wholeValue(value: unknown): string {
+  if (value instanceof Uint8Array) return `{"base64":"${Buffer.from(value).toString('base64')}"}`
+  return typeof value === 'string' ? value : JSON.stringify(value)
+}
+
+/** It ends only with the signal. */
+async function watch(stage: Visit, map: SharedMap, pattern: string): Promise<never> {
+  const { output, say, tell, warn, pause } = stage
+  map.on('conflict', (conflict) => tell(conflictToJson(map.name, conflict, Date.now())))
+  const end = followMap(map, pattern, (entry) => {
+    say(`${clean(entry.key)}  ${showValue(entry.value)}`)
+    tell({ event: 'map', time: Date.now(), map: map.name, ...entryToJson(entry) })
+    return output.ready()
+  })
+  try {
+    for (let hadHolder = true; ; ) {
+      await pause(CHECK_MS)
+      const { holders } = map.status()
+      if (hadHolder === holders.length > 0) continue
+      hadHolder = !hadHolder
+      tell({ event: 'holders', time: Date.now(), map: map.name, holders })
+      const who = hadHolder ? listNames(holders) : 'no present node'
+      warn(clean(`${who} keeps the map ${map.name} now`))
+    }
+  } finally {
+    end()
+  }
+}

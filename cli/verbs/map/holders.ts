@@ -1,0 +1,84 @@
+// What the verbs of `lyre map` share: their flags, their node, and the search for the holders of a map.
+
+import type { Command } from 'commander'
+import { TimeoutError } from '../../../src/index.ts'
+import { type ViewedMap, viewMap } from '../../../src/json/maps.ts'
+import { listMaps, MapError } from '../../../src/libraries/maps/index.ts'
+import {
+  type NodeSettings,
+  type WaitSettings,
+  withJson,
+  withName,
+  withNetwork,
+  withWait,
+} from '../../shared/flags.ts'
+import { hintsOfSearch } from '../../shared/peer-flags.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { type Visit, visit } from '../../shared/visit.ts'
+import { listNames } from '../../shared/words.ts'
+import { clean } from '../../terminal/controls.ts'
+import { ignoreTimeout } from '../devices/change.ts'
+
+/** The flags of withSearch(). */
+export type SearchSettings = NodeSettings & WaitSettings
+
+/** The variables of all verbs begin with LYRE_MAP. */
+export const PREFIX: readonly string[] = ['map']
+
+const SEARCH_MS = 5_000
+
+/** Adds the flags of a verb that looks for holders, after its own. @param name what --name means. */
+export function withSearch(command: Command, name?: string): Command {
+  withWait(command, 'how long to look for holders', { ms: SEARCH_MS, prefix: PREFIX })
+  return withNetwork(withJson(withName(command, name)))
+}
+
+/** Runs a verb with a node that can open maps. It shows their warnings, and ends with 1 if a map refuses or a wait ends. */
+export function visitMaps(
+  settings: NodeSettings,
+  surroundings: Surroundings,
+  act: (visit: Visit) => Promise<number>,
+): Promise<number> {
+  return visit({ ...settings, options: { want: [] } }, surroundings, async (stage) => {
+    const { lyre, signal, warn, complain } = stage
+    lyre.on('warning', ({ code, text }) => code.startsWith('map-') && warn(clean(text)))
+    try {
+      await lyre.start({ signal })
+      return await act(stage)
+    } catch (error) {
+      signal.throwIfAborted()
+      if (!(error instanceof MapError || error instanceof TimeoutError)) throw error
+      const isAlone = error instanceof MapError && error.reason === 'no-holder'
+      complain(clean(error.message), isAlone ? hintsOfSearch(lyre) : [])
+      return 1
+    }
+  })
+}
+
+/** The flags without the state folder, which may belong to a running program. */
+export function withoutState<Settings extends NodeSettings>(settings: Settings): Settings {
+  return { ...settings, state: undefined, remember: undefined }
+}
+
+/** Opens a map without a disk, when all holders have had the time to answer. @throws MapError if there is none. */
+export async function reachMap(stage: Visit, name: string, waitMs: number): Promise<ViewedMap> {
+  const { lyre, signal, network } = stage
+  const endsAt = network.now + waitMs
+  const names = (): string[] => listMaps(lyre).map((map) => map.name)
+  const poll = (): true | undefined => names().includes(name) || undefined
+  await stage.find({ timeoutMs: waitMs, poll }).catch(ignoreTimeout)
+  const leftMs = Math.max(0, endsAt - network.now)
+  const viewed = await viewMap(lyre, name, { findMs: poll() ? Math.max(leftMs, 1_000) : 0, signal })
+  const { holders, isCaughtUp } = viewed.map.status()
+  if (isCaughtUp) return viewed
+  const others = names().filter((other) => other !== name)
+  const advice =
+    others.length > 0
+      ? `. The maps here are: ${listNames(others)}`
+      : ': start a program that opens it, or lyre map keep'
+  const text =
+    holders.length > 0
+      ? `${listNames(holders)} did not send the map ${name}: try again with a longer --wait`
+      : `no present node keeps the map ${name}${advice}`
+  throw new MapError('no-holder', text, [])
+}

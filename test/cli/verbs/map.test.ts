@@ -1,0 +1,78 @@
+/** `lyre map`, in virtual time. */
+
+import t from 'tap'
+import { Simulation } from '../../../sim/index.ts'
+import { openMap } from '../../../src/libraries/maps/index.ts'
+import { callCommand, lyre } from '../../support/command.ts'
+
+async function simulate(t) {
+  const simulation = new Simulation({ seed: 1 })
+  t.teardown(() => simulation.stop())
+  const run = (promise) => simulation.runUntil(promise)
+  const hold = async (name) => {
+    const node = simulation.createLyre({ name, state: '/state' })
+    return { node, map: await run(openMap(node, 'doors')) }
+  }
+  const map = (words, input = '') => lyre(['map', ...words.split(' ')], { simulation, input })
+  return { simulation, run, hold, map, door: await hold('door-1') }
+}
+
+t.test('a person sets, reads and deletes keys, and learns who has saved them', async (t) => {
+  const { hold, map, door } = await simulate(t)
+  await hold('door-2')
+  t.match(await map('set doors card/17 Ada --expires 24h --name laptop --state /unused'), {
+    code: 0,
+    lines: ['card/17 is Ada for 24h.', 'Saved on door-1, door-2.'],
+  })
+  t.match(await map('set doors plan -', '{\r\n "from": 8\r\n}\r\n'), { code: 0 })
+  t.same(door.map.get('plan'), { from: 8 })
+  t.match(await map('get doors card/*'), { lines: [/^KEY/, /^card\/17 +Ada +laptop .* in 23 h$/] })
+  t.match(await map('get doors plan'), { code: 0, text: /^{"from":8}$/ })
+  t.match(await map('set doors plan 1,5'), { errors: /not JSON.*\n.*from object to string/ })
+  t.match(JSON.parse((await map('delete doors card/17 --json')).text), {
+    ...{ reply: 'delete', key: 'card/17', previous: 'Ada' },
+    ...{ saved: ['door-1', 'door-2'], missing: { length: 0 } },
+  })
+  t.match(await map('get doors card/17'), { code: 1, errors: 'has 1 key, and none is card/17' })
+  t.match(await map('delete doors card/71'), { code: 0, errors: 'card/71 had no value' })
+  t.match(await map('list'), { lines: [/^MAP/, /^doors +door-1, door-2$/] })
+})
+
+t.test('a verb fails unless all of it has worked', async (t) => {
+  const { simulation, map, door } = await simulate(t)
+  const failures = [
+    ['get dors', 1, 'no present node keeps the map dors. The maps here are: doors'],
+    ['set doors a 1 --confirm door-1,door-9', 1, /door-9 did not confirm.*holders are: door-1/s],
+    [`set doors a ${'x'.repeat(70_000)}`, 1, 'the limit is 65536'],
+    ['set doors a -', 2, 'standard input is empty'],
+    ['set doors a 1 --expires 0s', 2, 'from 1ms'],
+    ['delete doors card/*', 2, 'one key, without *'],
+    ['keep doors', 2, 'add --state FOLDER'],
+  ]
+  for (const [words, code, errors] of failures) t.match(await map(words), { code, errors })
+  simulation.disk(door.node).isReadOnly = true
+  t.match(await map('set doors b 1'), { code: 1, text: /^$/, errors: 'door-1 has not confirmed' })
+})
+
+t.test('keep serves a map while its programs are off, and --watch follows it', async (t) => {
+  const { simulation, run, map, door } = await simulate(t)
+  await run(door.map.set('limit', 20))
+  const lines = []
+  const start = async (words) => {
+    const command = callCommand(t, ['map', ...words.split(' ')], {
+      network: simulation,
+    })
+    command.process.stdout.on('data', (text) => lines.push(String(text).trim()))
+    await new Promise(setImmediate)
+    return command
+  }
+  const keeper = await start('keep doors --state /copies --name nas')
+  await run(() => lines.includes('keeping doors: 1 key, also on door-1'))
+  await run(door.node.stop())
+  const watcher = await start('get doors --watch')
+  await run(() => lines.includes('limit  20'))
+  t.match(await map('delete doors limit'), { code: 0, text: 'Saved on nas.' })
+  await run(() => lines.includes('limit  is gone'))
+  keeper.process.kill('SIGINT')
+  await run(() => watcher.errors.includes('no present node keeps the map doors now'))
+})
