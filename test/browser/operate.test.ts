@@ -9,6 +9,7 @@ import { whileLeader } from '../../src/libraries/leaders/index.ts'
 import { serveWeb } from '../../web/server/index.ts'
 import { barriersOf } from '../support/barriers.ts'
 import { openSite, shows } from '../support/browser.ts'
+import { startHolder } from '../support/holders.ts'
 
 const MARKUP = '<img src=x onerror=alert(1)>'
 
@@ -77,3 +78,34 @@ t.test('a person operates the network', async (t) => {
     await t.resolves(shows(page, 'Services', 'The method may have run or not'))
   })
 })
+
+t.test(
+  'a person changes a setting, after a question about its type, and deletes one',
+  async (t) => {
+    const { server, open, beaconPort } = await openSite(t)
+    const map = await startHolder(t, beaconPort, MARKUP)
+    await map.set(MARKUP, 20)
+    const page = await open(server.url)
+    await page.setViewportSize({ width: 320, height: 640 })
+    const button = (name) => page.getByRole('button', { name })
+    await button('Operate').click()
+    const field = (name) => page.getByRole('textbox', { name, exact: true })
+    await button(/^Maps/).click()
+    await page.locator('summary', { hasText: 'on door' }).click()
+    await button(`Change ${MARKUP}`).click()
+    await field('Value').fill(MARKUP)
+    await button('Save').click()
+    await shows(page, 'Maps', 'changes its type from number to string')
+    t.equal(map.get(MARKUP), 20)
+    await button('Save anyway').click()
+    await shows(page, 'Maps', 'is saved on door.')
+    t.equal(map.get(MARKUP), MARKUP)
+    await map.set('limit', 1)
+    page.once('dialog', (dialog) => dialog.accept())
+    await button('Delete limit').click()
+    await shows(page, 'Maps', 'limit is deleted on door.')
+    t.equal(map.get('limit'), undefined)
+    t.same(await barriersOf(page), [])
+    t.equal(await page.locator('.operations img').count(), 0)
+  },
+)

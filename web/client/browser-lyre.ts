@@ -50,6 +50,9 @@ export type BrowserEvents = Omit<LyreEvents, 'start'> & {
 /** A tab has no public clock, which warnings need. */
 const warningNodes = new WeakMap<BrowserLyre, WarningNode>()
 
+/** For the maps of a tab, which give commands of their own. */
+export const requestsOf = new WeakMap<BrowserLyre, Connection['request']>()
+
 /** Lets a tab warn of unknown options, as a node does. */
 export function warnInTab<Options extends object>(
   lyre: BrowserLyre,
@@ -85,6 +88,7 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
     this.#options = options
     this.#groups = new Set(options.groups)
     callsOf.set(this, this.#calls)
+    requestsOf.set(this, (command, isBackground) => this.#connection.request(command, isBackground))
     warningNodes.set(this, {
       clock: { now: () => performance.now(), defer: (callback) => void setTimeout(callback) },
       emit: (type, warning) => this.emit(type, warning),
@@ -305,7 +309,7 @@ function toJson(value: unknown): unknown {
 }
 
 /** A copy, because the value is said again after a long sleep. @throws UsageError if JSON would lose a part of it. */
-function valueToJson(value: unknown): unknown {
+export function valueToJson(value: unknown): unknown {
   if (typeof value === 'object' && value !== null && isBytes(value))
     return { base64: toBase64(value) }
   try {

@@ -77,8 +77,8 @@ export class Connection {
     return this.#session.clock
   }
 
-  /** Sends a command, after all earlier ones. */
-  request<Result>(command: TabLine): Promise<Result> {
+  /** Sends a command, after all earlier ones. @param isBackground whether settled() does not wait for it. */
+  request<Result>(command: TabLine, isBackground = false): Promise<Result> {
     const reply = new Promise<Result>((resolve, reject) => {
       this.#closing.signal.throwIfAborted()
       const { commands, replies, first } = this.#session
@@ -97,7 +97,7 @@ export class Connection {
       commands.push(json)
       void this.#post()
     })
-    this.#open.add(reply)
+    if (!isBackground) this.#open.add(reply)
     return reply.finally(() => this.#open.delete(reply))
   }
 

@@ -17,7 +17,9 @@ export { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
 export { CallError } from '../../src/libraries/calls/errors.ts'
 export { methodOf } from '../../src/libraries/calls/remote.ts'
 export { defineService, inferService, service } from '../../src/libraries/calls/service.ts'
+export { MapError, MapTimeoutError } from '../../src/libraries/maps/errors.ts'
 export type { BrowserEvents, BrowserLyre, JoinOptions } from './browser-lyre.ts'
+export { type BrowserMap, openMap } from './browser-map.ts'
 
 const ALL_OPTIONS = { timeoutMs: true, findMs: true, signal: true }
 

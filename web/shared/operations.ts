@@ -1,6 +1,7 @@
 // What the view Operate and its server exchange.
 
 import type { RoleStatus } from '../../src/libraries/leaders/types.ts'
+import type { PeerMap } from '../../src/libraries/maps/types.ts'
 
 /** A ticket follows this path. It is relative to the page. */
 export const DOWNLOAD_PATH = 'lyre/download/'
@@ -68,6 +69,7 @@ export interface Overview {
   readonly offers: readonly OfferRow[] | string
   readonly roles: readonly RoleStatus[] | string
   readonly feeds: readonly FeedRow[] | string
+  readonly maps: readonly PeerMap[]
   /** Whether the server has just begun to look, so that an empty list means nothing yet. */
   readonly isEarly: boolean
 }

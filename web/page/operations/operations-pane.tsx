@@ -1,4 +1,4 @@
-// The view in which a person operates the network: services, files, leaders and feeds.
+// The view in which a person operates the network: services, maps, files, leaders and feeds.
 
 import type { ComponentChildren, VNode } from 'preact'
 import { useLayoutEffect } from 'preact/hooks'
@@ -6,6 +6,7 @@ import type { Overview } from '../../shared/operations.ts'
 import type { PaneProps } from '../parts.tsx'
 import { plain } from '../words.ts'
 import { Feeds, troubleOfFeed } from './feeds.tsx'
+import { Maps } from './maps.tsx'
 import { Offers, troubleOfOffer, WithdrawnOffer, withdrawnOf } from './offers.tsx'
 import { rowsOf, TOPICS, type Topic, useOperator } from './operator.ts'
 import { Roles, troubleOfRole } from './roles.tsx'
@@ -14,6 +15,7 @@ import { Caller, ServiceList } from './services.tsx'
 
 const TITLES: Readonly<Record<Topic, string>> = {
   services: 'Services',
+  maps: 'Maps',
   roles: 'Leaders',
   feeds: 'Feeds',
   offers: 'Files',
@@ -21,6 +23,7 @@ const TITLES: Readonly<Record<Topic, string>> = {
 /** What is missing, and the code that makes it. */
 const EMPTY: Readonly<Record<Topic, readonly [text: string, code: string]>> = {
   services: ['No node serves anything. Programs offer methods with', 'lyre/services'],
+  maps: ['No node has a map open. Programs keep their settings with', 'lyre/maps'],
   roles: ['No node takes part in a leader role. Programs elect a leader with', 'lyre/leaders'],
   feeds: ['No node has a feed open. Programs keep entries for absent readers with', 'lyre/feeds'],
   offers: ['No files are offered in the groups of this node. Try', 'lyre share FILE --group GROUP'],
@@ -39,9 +42,11 @@ export function OperationsPane(props: PaneProps): VNode {
   const { canAct } = props.scene
   const [services, offers] = [rowsOf(overview?.services), rowsOf(overview?.offers)]
   const [roles, feeds] = [rowsOf(overview?.roles), rowsOf(overview?.feeds)]
+  const maps = rowsOf(overview?.maps)
   const withdrawn = overview ? withdrawnOf(props.scene, offers) : []
   const troubles: Readonly<Record<Topic, readonly Trouble[]>> = {
     services: services.map(() => undefined),
+    maps: maps.map(() => undefined),
     roles: roles.map(troubleOfRole),
     feeds: feeds.map(troubleOfFeed),
     offers: [...withdrawn.map((): Trouble => 'bad'), ...offers.map(troubleOfOffer)],
@@ -54,6 +59,7 @@ export function OperationsPane(props: PaneProps): VNode {
     ) : (
       services.length > 0 && <ServiceList {...props} rows={services} />
     ),
+    maps: maps.length > 0 && <Maps {...props} rows={maps} />,
     roles: roles.length > 0 && <Roles rows={roles} />,
     feeds: feeds.length > 0 && <Feeds rows={feeds} />,
     offers: troubles.offers.length > 0 && (

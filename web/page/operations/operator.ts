@@ -7,7 +7,7 @@ import { CallForm, type ChosenNode } from './call-form.ts'
 import { CallLog } from './call-log.ts'
 
 /** A small screen shows one topic at a time. */
-export const TOPICS = ['services', 'roles', 'feeds', 'offers'] as const
+export const TOPICS = ['services', 'maps', 'roles', 'feeds', 'offers'] as const
 export type Topic = (typeof TOPICS)[number]
 
 const REFRESH_MS = 500

@@ -187,7 +187,8 @@ function Choice(props: {
   )
 }
 
-function Literal(props: {
+/** A field that a phone neither corrects nor capitalizes. */
+export function Literal(props: {
   readonly id?: string
   readonly name?: string
   readonly value: string

@@ -1,9 +1,11 @@
-// Reads the arguments that a person has typed, and writes results for that person.
+// Reads the arguments and values that a person has typed, and writes results for that person.
 
 import { parseArguments } from '../../../src/json/calls.ts'
 import { valueToJson } from '../../../src/json/data.ts'
 import { encodeJson, piecesOf } from '../../../src/json/json-writer.ts'
 import { parseData, type TypedData } from '../../../src/json/typed-data.ts'
+import { parseDuration } from '../../../src/node/text-options.ts'
+import type { TypedValue } from '../../shared/maps.ts'
 import type { ShownValue } from '../../shared/operations.ts'
 
 const SHOWN_LENGTH_MAX = 10_000
@@ -28,6 +30,13 @@ export function readArguments(words: readonly string[], bytesMax: number): Typed
       warning === undefined ? [] : `argument ${index + 1} ${warning.replace(ABOUT_SHELLS, '')}`,
     ),
   }
+}
+
+/** Reads the fields of the form of a map. @param expires a duration, or empty. @throws UsageError if one is wrong. */
+export function readValue(word: string, expires: string, bytesMax: number): TypedValue {
+  const { value, warning } = readWord(word, bytesMax)
+  const expiresMs = expires === '' ? undefined : parseDuration(expires.replaceAll(' ', ''))
+  return { value, expiresMs, doubt: warning?.replace(ABOUT_SHELLS, '') }
 }
 
 /** Phones turn quotes into curly ones. They are turned back only if that makes JSON of a word that was none. */

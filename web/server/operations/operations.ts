@@ -1,6 +1,7 @@
 // The commands of the view Operate, and which of them a server allows.
 
 import { type Lyre, UsageError } from '../../../src/index.ts'
+import { MAP_CHANGES } from '../../../src/json/maps.ts'
 import {
   BOOLEAN,
   COUNT,
@@ -15,7 +16,9 @@ import {
 import type { Invocation, OfferKey } from '../../shared/operations.ts'
 import type { Point, PointsQuery } from '../../shared/values.ts'
 import { Changes } from '../changes.ts'
+import { MAP_QUESTION, type TabMaps } from '../maps/tab-maps.ts'
 import { POINTS_QUERY } from '../scenes/scene-query.ts'
+import { readValue } from './call-texts.ts'
 import type { Downloads } from './downloads.ts'
 import { OfferedFiles } from './offered-files.ts'
 import { membersOf, Overviews } from './overview.ts'
@@ -37,6 +40,7 @@ const QUESTIONS: Readonly<Record<string, Shape>> = {
   offerFiles: { needed: { offerFiles: OFFER }, optional: { search: TEXT } },
   offerMembers: { needed: { offerMembers: OFFER } },
   points: { needed: { points: POINTS_QUERY } },
+  mapChanges: MAP_QUESTION,
 }
 
 /** For checkCommand(). web/shared/operations.ts has their replies. */
@@ -54,6 +58,8 @@ export const OPERATION_COMMANDS: Readonly<Record<string, Shape>> = {
   cancelCall: { needed: { cancelCall: COUNT } },
   download: { needed: { download: OFFER }, optional: { file: TEXT, timeZone: TEXT } },
   dismiss: { needed: { dismiss: TEXT } },
+  readValue: { needed: { readValue: TEXT, expires: TEXT } },
+  ...MAP_CHANGES,
 }
 
 /** What the tabs of a server operate. */
@@ -61,6 +67,7 @@ export interface OperationsOptions {
   readonly lyre: Lyre
   readonly canAct: boolean
   readonly downloads: Downloads
+  readonly maps: TabMaps
   /** Removes a node that is gone from the page. `*` removes all of them. */
   readonly dismiss: ((id: string) => void) | undefined
   /** The history of a row of values. */
@@ -77,7 +84,7 @@ export interface TabOperations {
 
 /** @returns a function that gives a new tab its operations. */
 export function createOperations(options: OperationsOptions): () => TabOperations {
-  const { lyre, canAct, downloads, dismiss, points } = options
+  const { lyre, canAct, downloads, maps, dismiss, points } = options
   const overviews = new Overviews(lyre)
   const offers = new OfferedFiles(lyre)
   const ownCaller = new OwnCaller(lyre)
@@ -90,7 +97,7 @@ export function createOperations(options: OperationsOptions): () => TabOperation
           'this page only shows, because its server has readOnly (--read-only), or peersMax (--peers-max) is 0',
         )
       }
-      const { [verb]: value, search, file, timeZone } = fields
+      const { [verb]: value, search, file, timeZone, expires } = fields
       switch (verb) {
         case 'overview':
           return changes.of(overviews.get())
@@ -100,6 +107,13 @@ export function createOperations(options: OperationsOptions): () => TabOperation
           return membersOf(offers.find(value as OfferKey))
         case 'points':
           return points?.(value as PointsQuery)
+        case 'readValue':
+          return readValue(value as string, expires as string, lyre.limits.jsonBytesMax)
+        case 'mapChanges':
+        case 'mapSet':
+        case 'mapDelete':
+        case 'mapSynced':
+          return maps.run({ verb, fields })
         case 'invoke':
           return calls.invoke(value as Invocation)
         case 'nextOf':

@@ -1,4 +1,4 @@
-// Lists the services, offers, roles and feeds of a network for the view Operate.
+// Lists the services, offers, roles, feeds and maps of a network for the view Operate.
 
 import { FEED_PREFIX } from '../../../protocol/feeds/feeds.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
@@ -9,6 +9,7 @@ import { listFeeds } from '../../../src/libraries/feeds/status.ts'
 import type { FeedStatus } from '../../../src/libraries/feeds/types.ts'
 import { listOffers, type Offer } from '../../../src/libraries/files/index.ts'
 import { listRoles } from '../../../src/libraries/leaders/watch.ts'
+import { listMaps } from '../../../src/libraries/maps/index.ts'
 import type {
   FeedRow,
   MemberRow,
@@ -53,6 +54,7 @@ export class Overviews {
       offers: orWhyNot(() => listOffers(lyre).map(rowOf)),
       roles: orWhyNot(() => listRoles(lyre)),
       feeds: orWhyNot(() => feedsOf(lyre)),
+      maps: listMaps(lyre),
       isEarly: at - this.#firstAt < EARLY_MS,
     }
     this.#last = { at, overview }

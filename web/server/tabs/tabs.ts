@@ -5,6 +5,7 @@ import type { NodeClock } from '../../../src/base/node-clock.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
 import { BEAT_MS, type TabPost } from '../../shared/exchange.ts'
 import { LiveLog } from '../log/live-log.ts'
+import { TabMaps } from '../maps/tab-maps.ts'
 import { Downloads } from '../operations/downloads.ts'
 import { createOperations, type OperationsOptions } from '../operations/operations.ts'
 import { Refusal } from '../refusal.ts'
@@ -38,6 +39,7 @@ export class Tabs {
   readonly #nodeClock: NodeClock
   readonly #services: TabServices
   readonly #log: LiveLog | undefined
+  readonly #maps: TabMaps | undefined
   readonly #keepMs: number
   readonly #tabs = new Map<string, Tab>()
   readonly #streams = new Map<string, BrowserStream>()
@@ -50,6 +52,8 @@ export class Tabs {
     this.#nodeClock = lyre?.clock ?? clock
     this.#keepMs = (lyre?.timeouts.expiredTimeoutMs ?? 0) + GRACE_MS
     this.#log = lyre && new LiveLog(lyre)
+    const maps = lyre && new TabMaps(lyre)
+    this.#maps = maps
     this.#services = {
       scene,
       readLog: (query) => {
@@ -60,7 +64,15 @@ export class Tabs {
       now: () => clock.now(),
       createOperations:
         lyre &&
-        createOperations({ lyre, canAct: peersMax > 0 && !isReadOnly, downloads, dismiss, points }),
+        maps &&
+        createOperations({
+          lyre,
+          canAct: peersMax > 0 && !isReadOnly,
+          downloads,
+          maps,
+          dismiss,
+          points,
+        }),
       isEarly: () => lyre !== undefined && lyre.state !== 'started',
       createGuest: (options, lines) => {
         if (lyre === undefined) throw new UsageError('a browser cannot join a simulation')
@@ -110,7 +122,10 @@ export class Tabs {
   async close(): Promise<void> {
     this.#cancelBeat()
     this.#log?.close()
-    await Promise.all([...this.#tabs.keys()].map((id) => this.#remove(id)))
+    await Promise.all([
+      this.#maps?.close(),
+      ...[...this.#tabs.keys()].map((id) => this.#remove(id)),
+    ])
   }
 
   async #remove(id: string): Promise<void> {

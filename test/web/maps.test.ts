@@ -1,0 +1,74 @@
+/** Maps in a tab. The client runs in Node.js here, beside a real server. */
+
+import t from 'tap'
+import { join, openMap } from '../../web/client/index.ts'
+import { serveWeb } from '../../web/server/index.ts'
+import { startHolder } from '../support/holders.ts'
+import { createNodes, freePort } from '../support/nodes.ts'
+import { pretendBrowser } from '../support/pretended-browser.ts'
+
+const NUMBER = {
+  '~standard': {
+    version: 1,
+    vendor: 'test',
+    validate: (value) =>
+      Number.isFinite(value) ? { value } : { issues: [{ message: 'no number' }] },
+  },
+} as const
+
+async function start(t, options = {}) {
+  const beaconPort = await freePort()
+  const [{ lyre }] = await createNodes(t, ['host'], { beaconPort })
+  const door = await startHolder(t, beaconPort)
+  await door.set('limit', 20)
+  await lyre.waitForPeers(1)
+  pretendBrowser(t, await serveWeb(lyre, { port: 0, ...options }))
+  const tab = await join({ name: 'panel' })
+  t.teardown(() => tab.stop())
+  return { door, tab }
+}
+
+function changeOf(map, key, value) {
+  return new Promise((resolve) =>
+    map.watch(key, (entry) => entry.value === value && resolve(entry)),
+  )
+}
+
+t.test('a tab reads, follows and changes a map that needs several replies', async (t) => {
+  const { door, tab } = await start(t)
+  const large = 'x'.repeat(60_000)
+  await Promise.all([1, 2, 3, 4, 5, 6].map((number) => door.set(`plan/${number}`, large)))
+  const map = await openMap(tab, 'doors')
+  t.equal(map.entries('plan/*').length, 6)
+  t.match(map.status(), { holders: ['door'], isCaughtUp: true })
+  await map.set('card/1', Uint8Array.of(255), { expiresMs: 60_000 })
+  t.strictSame([door.get('card/1'), map.get('card/1')], [Uint8Array.of(255), Uint8Array.of(255)])
+  t.match(door.entries('card/*'), [{ writer: 'page', expiresInMs: Number }])
+  await map.delete('plan/1')
+  t.equal(door.get('plan/1'), undefined)
+  await Promise.all([changeOf(map, 'limit', undefined), door.delete('limit')])
+  await t.rejects(map.set('plan/2', large + large), { name: 'MapError', reason: 'too-large' })
+  await t.rejects(map.synced({ nodes: ['hall'], timeoutMs: 1 }), { missing: ['hall'] })
+  await t.rejects(map.delete('card/*'), { name: 'UsageError' })
+  await tab.stop()
+  t.throws(() => map.get('limit'), /closed/)
+})
+
+t.test('validators hide and refuse values in a tab', async (t) => {
+  const { door, tab } = await start(t)
+  const warnings = []
+  tab.on('warning', ({ code }) => warnings.push(code))
+  const map = await openMap(tab, 'doors', { keys: { limit: NUMBER } })
+  await t.rejects(map.set('limit', '30'), /no number/)
+  await Promise.all([changeOf(map, 'limit', undefined), door.set('limit', 'high')])
+  t.same([map.entries(), warnings], [[], ['map-invalid']])
+})
+
+t.test('a server with readOnly refuses changes, also from a changed client', async (t) => {
+  const { door, tab } = await start(t, { readOnly: true })
+  const map = await openMap(tab, 'doors')
+  await t.rejects(map.set('limit', 0), /can only read/)
+  Object.defineProperty(tab, 'isReadOnly', { value: false })
+  await t.rejects(map.delete('limit'), /only shows/)
+  t.same([map.get('limit'), door.get('limit')], [20, 20])
+})

@@ -1,0 +1,197 @@
+// A map in a tab: the methods of `lyre/maps` above a copy, with the validators of the option `keys`.
+
+import { matches } from '../../protocol/devices/rights.ts'
+import { type KeySchemas, KeyValidators } from '../../src/base/key-schemas.ts'
+import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
+import { UsageError } from '../../src/errors.ts'
+import type {
+  MapEntry,
+  MapOptions,
+  MapSetOptions,
+  MapStatus,
+  MapSyncOptions,
+  SharedMap,
+} from '../../src/libraries/maps/types.ts'
+import { READ_ONLY } from '../shared/exchange.ts'
+import { type BrowserLyre, requestsOf, valueToJson } from './browser-lyre.ts'
+import { MapCopy } from './map-copy.ts'
+
+/** A map in a tab. It has no disk, so its writes resolve when a holder has stored them. It closes when the tab stops. */
+export interface BrowserMap<Keys extends KeySchemas = KeySchemas>
+  extends Pick<
+    SharedMap<Keys>,
+    'name' | 'get' | 'entries' | 'watch' | 'set' | 'delete' | 'status' | 'close'
+  > {
+  /** Resolves when the named holders, or all present ones, have the writes on their disks. @throws MapTimeoutError */
+  synced(options?: Pick<MapSyncOptions, 'nodes' | 'timeoutMs'>): Promise<void>
+}
+
+/**
+ * Opens a map in this tab. It resolves when the tab has all entries, or when the server has found no holder for three seconds:
+ * `status().isCaughtUp` tells which.
+ * @throws UsageError if an argument is wrong, or if the server has no room for the map.
+ */
+export async function openMap<Keys extends KeySchemas = KeySchemas>(
+  lyre: BrowserLyre,
+  name: string,
+  options: Pick<MapOptions<Keys>, 'keys'> = {},
+): Promise<BrowserMap<Keys>> {
+  if (!requestsOf.has(lyre))
+    throw new UsageError('openMap() takes the result of join(), and a name')
+  refuseUnknownOptions('openMap() in a tab', options, { keys: true })
+  const map = new TabMap(lyre, name, options.keys && new KeyValidators(options.keys))
+  await map.open()
+  return map as unknown as BrowserMap<Keys>
+}
+
+interface Watcher {
+  readonly pattern: string
+  readonly listener: (entry: MapEntry) => void
+  /** The keys for which it was last given a value. */
+  readonly shown: Set<string>
+}
+
+class TabMap implements BrowserMap {
+  readonly name: string
+  readonly #lyre: BrowserLyre
+  readonly #validators: KeyValidators | undefined
+  readonly #copy: MapCopy
+  readonly #watchers = new Set<Watcher>()
+  /** Why the copy is not up to date. */
+  #failure: string | undefined
+
+  constructor(lyre: BrowserLyre, name: string, validators: KeyValidators | undefined) {
+    this.name = name
+    this.#lyre = lyre
+    this.#validators = validators
+    this.#copy = new MapCopy(name, {
+      request: requestsOf.get(lyre)!,
+      change: (entry) => this.#handleChange(entry),
+      answered: (error) => {
+        const text = error && `the map ${name} may show old entries: ${error.message}`
+        if (text !== undefined && text !== this.#failure) console.warn(text)
+        this.#failure = text
+      },
+    })
+  }
+
+  async open(): Promise<void> {
+    await this.#copy.update()
+    this.#lyre.on('stop', this.close, this)
+    void this.#copy.follow()
+  }
+
+  get(key: string): unknown {
+    this.#check(key)
+    return this.#visibleOf(this.#copy.get(key))?.value
+  }
+
+  entries(pattern = '*'): MapEntry[] {
+    this.#check(pattern)
+    const keys = this.#copy.keys().filter((key) => matches(pattern, key))
+    return keys.flatMap((key) => this.#visibleOf(this.#copy.get(key)) ?? [])
+  }
+
+  watch(pattern: string, listener: (entry: MapEntry) => void): () => void {
+    this.#check(pattern)
+    if (typeof listener !== 'function') throw new UsageError('watch() needs a function')
+    const watcher = { pattern, listener, shown: new Set<string>() }
+    this.#watchers.add(watcher)
+    for (const key of this.#copy.keys()) this.#show(watcher, this.#copy.get(key))
+    return () => void this.#watchers.delete(watcher)
+  }
+
+  async set(key: string, value: unknown, options: MapSetOptions = {}): Promise<void> {
+    this.#checkWritable(key)
+    refuseUnknownOptions('set()', options, { expiresMs: true })
+    if (value === undefined) throw new UsageError(`the value of ${key} is undefined: use delete()`)
+    const json = valueToJson(value)
+    this.#validators?.check(
+      key,
+      value instanceof Uint8Array ? value : JSON.parse(JSON.stringify(json)),
+    )
+    const expiresMs = numberToJson(options.expiresMs)
+    await this.#copy.change({ mapSet: this.name, key, value: json, expiresMs })
+  }
+
+  async delete(key: string): Promise<void> {
+    this.#checkWritable(key)
+    await this.#copy.change({ mapDelete: this.name, key })
+  }
+
+  async synced(options: Pick<MapSyncOptions, 'nodes' | 'timeoutMs'> = {}): Promise<void> {
+    this.#checkWritable('*')
+    refuseUnknownOptions('synced() in a tab', options, { nodes: true, timeoutMs: true })
+    const { nodes, timeoutMs } = options
+    await this.#copy.change({ mapSynced: this.name, nodes, timeoutMs: numberToJson(timeoutMs) })
+  }
+
+  status(): MapStatus {
+    return this.#copy.status as MapStatus
+  }
+
+  async close(): Promise<void> {
+    this.#lyre.off('stop', this.close, this)
+    this.#copy.close()
+    this.#watchers.clear()
+  }
+
+  #check(pattern: string): void {
+    if (this.#copy.isClosed) {
+      throw new UsageError(`the map ${this.name} is closed, or its tab has stopped: open it again`)
+    }
+    if (typeof pattern !== 'string' || pattern === '')
+      throw new UsageError('a key of a map is a text')
+    if (!pattern.includes('*')) this.#validators?.checkKey(pattern)
+  }
+
+  #checkWritable(key: string): void {
+    this.#check(key)
+    if (this.#lyre.isReadOnly) throw new UsageError(READ_ONLY)
+  }
+
+  #visibleOf(entry: MapEntry | undefined): MapEntry | undefined {
+    if (entry?.value === undefined) return undefined
+    const value = structuredClone(entry.value)
+    const result = this.#validators?.validate(entry.key, value) ?? { value }
+    return result.failure === undefined ? { ...entry, value: result.value } : undefined
+  }
+
+  #handleChange(entry: MapEntry): void {
+    const { key, value } = entry
+    if (value !== undefined && this.#validators?.schemaOf(key) !== undefined) {
+      const { failure } = this.#validators.validate(key, value)
+      if (failure) this.#warnInvalid(`the map ${this.name} hides a value, because ${failure}`)
+    }
+    for (const watcher of this.#watchers) this.#show(watcher, entry)
+  }
+
+  /** Each call has a turn of its own, because a listener may throw. */
+  #show(watcher: Watcher, entry: MapEntry | undefined): void {
+    if (entry === undefined || !matches(watcher.pattern, entry.key)) return
+    queueMicrotask(() => {
+      if (!this.#watchers.has(watcher)) return
+      const visible = this.#visibleOf(entry)
+      if (visible !== undefined) watcher.shown.add(entry.key)
+      else if (!watcher.shown.delete(entry.key)) return
+      watcher.listener(visible ?? { ...entry, value: undefined })
+    })
+  }
+
+  #warnInvalid(text: string): void {
+    queueMicrotask(() => {
+      const isHeard = this.#lyre.emit('warning', {
+        type: 'warning',
+        code: 'map-invalid',
+        text,
+        causes: [],
+      })
+      if (!isHeard) console.warn(text)
+    })
+  }
+}
+
+/** JSON would turn Infinity and NaN into null, which means the default. */
+function numberToJson(ms: number | undefined): number | string | undefined {
+  return typeof ms === 'number' && !Number.isFinite(ms) ? String(ms) : ms
+}

@@ -1,0 +1,174 @@
+// The form with which a person changes and deletes the keys of a map.
+
+import type { RefObject, VNode } from 'preact'
+import { useRef, useState } from 'preact/hooks'
+import { NetworkError } from '../../../src/errors.ts'
+import { MapTimeoutError } from '../../../src/libraries/maps/errors.ts'
+import type { MapEntry } from '../../../src/libraries/maps/types.ts'
+import type { MapCopy } from '../../client/map-copy.ts'
+import { toBase64 } from '../../shared/data.ts'
+import type { TabLine } from '../../shared/exchange.ts'
+import type { TypedValue } from '../../shared/maps.ts'
+import type { Viewer } from '../viewer.ts'
+import { counted, label, plain } from '../words.ts'
+import { Literal } from './services.tsx'
+
+/** How long the page waits until all present holders have saved a change. */
+const CONFIRM_MS = 10_000
+
+/** What a person has typed. */
+interface Draft {
+  readonly key: string
+  readonly text: string
+  readonly expires: string
+}
+
+/** How the last change has ended. After a `doubt`, nothing was written, and the same button writes it. */
+interface Outcome {
+  readonly kind: 'waiting' | 'done' | 'doubt' | 'failed'
+  readonly text: string
+}
+
+const EMPTY: Draft = { key: '', text: '', expires: '' }
+
+/** The state of the form, and what its buttons and those of the entries do. */
+export interface Editor {
+  readonly draft: Draft
+  readonly outcome: Outcome | undefined
+  readonly form: RefObject<HTMLFormElement>
+  edit(changes: Partial<Draft>): void
+  save(event: Event): void
+  remove(key: string): void
+  /** Copies an entry into the form. */
+  take(entry: MapEntry): void
+}
+
+export function useEditor(viewer: Viewer, copy: MapCopy): Editor {
+  const { name } = copy
+  const [draft, setDraft] = useState(EMPTY)
+  const [outcome, setOutcome] = useState<Outcome>()
+  const form = useRef<HTMLFormElement>(null)
+  const isBusy = useRef(false)
+  /** A double tap acts once. */
+  const act = async (work: () => Promise<Outcome>): Promise<void> => {
+    if (isBusy.current) return
+    isBusy.current = true
+    setOutcome({ kind: 'waiting', text: 'Saving…' })
+    setOutcome(await work().catch(failureOf))
+    isBusy.current = false
+  }
+  const edit = (changes: Partial<Draft>): void => {
+    setDraft({ ...draft, ...changes })
+    if (!isBusy.current) setOutcome(undefined)
+  }
+  const save = (event: Event): void => {
+    event.preventDefault()
+    const isConfirmed = outcome?.kind === 'doubt'
+    void act(async () => {
+      const key = draft.key.trim()
+      const read = { readValue: draft.text, expires: draft.expires.trim() }
+      const {
+        value,
+        expiresMs,
+        doubt = doubtOf(value, copy.get(key)?.value),
+      } = await viewer.request<TypedValue>(read)
+      if (doubt !== undefined && !isConfirmed) return { kind: 'doubt', text: `The value ${doubt}.` }
+      const saved = await write(
+        copy,
+        { mapSet: name, key, value, expiresMs },
+        `${label(key)} is saved`,
+      )
+      setDraft((present) => (present === draft ? EMPTY : present))
+      return saved
+    })
+  }
+  const remove = (key: string): void => {
+    if (!confirm(`Delete ${label(key, 255)} on all nodes?`)) return
+    void act(() => write(copy, { mapDelete: name, key }, `${label(key)} is deleted`))
+  }
+  const take = ({ key, value, expiresInMs }: MapEntry): void => {
+    const expires = expiresInMs === undefined ? '' : `${Math.ceil(expiresInMs / 1_000)}s`
+    edit({ key, text: textOf(value), expires })
+    form.current?.querySelectorAll('input')[2]?.focus()
+  }
+  return { draft, outcome, form, edit, save, remove, take }
+}
+
+export function EntryForm({ editor }: { readonly editor: Editor }): VNode {
+  const { draft, outcome, form, edit, save } = editor
+  return (
+    <form ref={form} class="entry-form" onSubmit={save}>
+      <div class="choices">
+        <Field name="Key" value={draft.key} example="card/17" onInput={(key) => edit({ key })} />
+        <Field
+          name="Expires"
+          value={draft.expires}
+          example="Never, or such as 24h"
+          onInput={(expires) => edit({ expires })}
+        />
+        <Field
+          name="Value"
+          value={draft.text}
+          example="JSON or text"
+          onInput={(text) => edit({ text })}
+        />
+      </div>
+      <button type="submit" class="primary" disabled={draft.key.trim() === '' || draft.text === ''}>
+        {outcome?.kind === 'doubt' ? 'Save anyway' : 'Save'}
+      </button>
+      <p
+        role="status"
+        class={outcome?.kind === 'failed' || outcome?.kind === 'doubt' ? 'failure' : ''}
+      >
+        {plain(outcome?.text ?? '')}
+      </p>
+    </form>
+  )
+}
+
+function Field(props: {
+  readonly name: string
+  readonly value: string
+  readonly example: string
+  readonly onInput: (value: string) => void
+}): VNode {
+  const { name, value, example, onInput } = props
+  return (
+    // biome-ignore lint/a11y/noLabelWithoutControl: Literal is an input.
+    <label>
+      {name}
+      <Literal name={name} value={value} placeholder={example} onInput={onInput} />
+    </label>
+  )
+}
+
+/** Resolves once a holder has the change, and says whether all have. */
+async function write(copy: MapCopy, command: TabLine, done: string): Promise<Outcome> {
+  await copy.change(command)
+  try {
+    await copy.change({ mapSynced: copy.name, timeoutMs: CONFIRM_MS })
+    const holders = copy.status?.holders ?? []
+    const where = holders.length > 5 ? counted(holders.length, 'node') : holders.join(', ')
+    return { kind: 'done', text: `${done} on ${where}.` }
+  } catch (error) {
+    if (!(error instanceof MapTimeoutError)) throw error
+    return { kind: 'failed', text: `${done}, but ${error.message}.` }
+  }
+}
+
+function failureOf(error: Error): Outcome {
+  const isOpen = error instanceof NetworkError || error instanceof MapTimeoutError
+  const result = isOpen ? 'The change may have been saved or not' : 'Not saved'
+  return { kind: 'failed', text: `${result}: ${error.message}` }
+}
+
+/** The page cannot know the validators of programs, so it points out what is often a mistake. */
+function doubtOf(value: unknown, previous: unknown): string | undefined {
+  if (previous === undefined || typeof value === typeof previous) return undefined
+  return `changes its type from ${typeof previous} to ${typeof value}, which programs may refuse`
+}
+
+/** As JSON, so that the text "17" stays a text when it is saved again. */
+export function textOf(value: unknown): string {
+  return JSON.stringify(value instanceof Uint8Array ? { base64: toBase64(value) } : value) ?? ''
+}

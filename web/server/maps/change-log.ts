@@ -1,0 +1,93 @@
+// The order in which the keys of one map have changed. All tabs read from it, each at its own pace, so a tab costs no memory.
+
+import { randomUUID } from 'node:crypto'
+import type { Lyre } from '../../../src/index.ts'
+import { bytesOfData } from '../../../src/json/data.ts'
+import { entryToJson } from '../../../src/json/maps.ts'
+import type { MapEntry, SharedMap } from '../../../src/libraries/maps/index.ts'
+import type { ChangedEntry, MapChanges, MapCursor } from '../../shared/maps.ts'
+
+/** A reply ends after about so many bytes. */
+const REPLY_BYTES = 262_144
+/** After this time without a change, a reply brings the status. */
+const WAIT_MS = 3_000
+
+/** The last change of a key, without its value, which the map has. */
+interface Change extends Pick<MapEntry, 'writer' | 'writtenAt'> {
+  readonly count: number
+  /** On `clock.uptime()`. */
+  readonly expiresAt: number | undefined
+}
+
+export class ChangeLog {
+  readonly map: SharedMap
+  readonly #clock: Lyre['clock']
+  readonly #opening = randomUUID()
+  /** The latest is last. */
+  readonly #changes = new Map<string, Change>()
+  readonly #waiters = new Set<() => void>()
+  #count = 0
+
+  constructor(map: SharedMap, clock: Lyre['clock']) {
+    this.map = map
+    this.#clock = clock
+    map.watch('*', ({ key, writer, writtenAt, expiresInMs }) => {
+      const expiresAt = expiresInMs === undefined ? undefined : clock.uptime() + expiresInMs
+      this.#changes.delete(key)
+      this.#changes.set(key, { count: ++this.#count, writer, writtenAt, expiresAt })
+      this.wake()
+    })
+  }
+
+  /** @param waits whether to wait a while if nothing has changed. @throws UsageError if the map is closed. */
+  async read(after: MapCursor | undefined, waits: boolean): Promise<MapChanges> {
+    const isKnown = after?.opening === this.#opening
+    let count = isKnown ? after.count : 0
+    if (waits && isKnown && count >= this.#count) await this.#changed()
+    const status = this.map.status()
+    // watch() reports in a later turn what the status already counts.
+    await new Promise<void>((resolve) => this.#clock.defer(resolve))
+    const entries: ChangedEntry[] = []
+    let bytes = 0
+    for (const [key, change] of count < this.#count ? this.#changes : []) {
+      if (change.count <= count) continue
+      if (bytes >= REPLY_BYTES) break
+      const entry = this.#entryOf(key, change)
+      bytes += bytesOfData(entry)
+      entries.push(entryToJson(entry))
+      count = change.count
+    }
+    return {
+      cursor: { opening: this.#opening, count },
+      entries,
+      hasMore: count < this.#count,
+      status,
+    }
+  }
+
+  /** Ends the waits of all readers. */
+  wake(): void {
+    for (const wake of this.#waiters) wake()
+  }
+
+  #changed(): Promise<void> {
+    return new Promise((resolve) => {
+      const wake = (): void => {
+        cancel()
+        this.#waiters.delete(wake)
+        resolve()
+      }
+      const cancel = this.#clock.schedule(WAIT_MS, wake)
+      this.#waiters.add(wake)
+    })
+  }
+
+  #entryOf(key: string, { writer, writtenAt, expiresAt }: Change): ChangedEntry {
+    const value = this.map.get(key)
+    return {
+      ...{ key, value, writer, writtenAt },
+      ...(value instanceof Uint8Array && { isBytes: true }),
+      ...(expiresAt !== undefined && { expiresInMs: expiresAt - this.#clock.uptime() }),
+    }
+  }
+}

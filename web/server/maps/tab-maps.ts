@@ -1,0 +1,122 @@
+// The maps that the page and tabs use. One node without a disk has each of them once, for all tabs, and has only the rights of a tab.
+
+import { BROWSER_HEADER, VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
+import { type Lyre, UsageError } from '../../../src/index.ts'
+import { changeMap, failureToJson, viewMap } from '../../../src/json/maps.ts'
+import {
+  BOOLEAN,
+  COUNT,
+  type Command,
+  NAME,
+  objectOf,
+  type Shape,
+} from '../../../src/json/shapes.ts'
+import { MapError, MapTimeoutError } from '../../../src/libraries/maps/index.ts'
+import type { MapChanges, MapCursor, MapRefusal } from '../../shared/maps.ts'
+import { ChangeLog } from './change-log.ts'
+
+/** The command with which a tab reads a map. */
+export const MAP_QUESTION: Shape = {
+  needed: { mapChanges: NAME },
+  optional: { after: objectOf({ needed: { opening: NAME, count: COUNT } }), waits: BOOLEAN },
+}
+
+/** A map closes when no tab has used it for so long. */
+const IDLE_MS = 10_000
+const MAPS_MAX = 32
+/** No further map opens while the open ones have as much as two full ones. */
+const TOTAL_MAX = { keys: 100_000, bytes: 16_777_216 }
+
+interface Use {
+  readonly opened: Promise<ChangeLog>
+  log?: ChangeLog
+  /** The commands that are under way. */
+  count: number
+  cancelIdle?: () => void
+}
+
+export class TabMaps {
+  readonly #parent: Lyre
+  readonly #uses = new Map<string, Use>()
+  /** It runs while a map is open. */
+  #node: Lyre | undefined
+
+  constructor(parent: Lyre) {
+    this.#parent = parent
+  }
+
+  /** Runs MAP_QUESTION or one of MAP_CHANGES. @throws UsageError if it is wrong, or exceeds a limit. */
+  async run(command: Command): Promise<MapChanges | MapRefusal | undefined> {
+    const { [command.verb]: given, after, waits } = command.fields
+    const name = given as string
+    const use = this.#uses.get(name) ?? this.#open(name)
+    use.count++
+    use.cancelIdle?.()
+    try {
+      const log = await use.opened
+      if (command.verb !== 'mapChanges') return void (await changeMap(log.map, command))
+      return await log.read(after as MapCursor | undefined, waits === true)
+    } catch (error) {
+      if (!(error instanceof MapError || error instanceof MapTimeoutError)) throw error
+      return { failure: failureToJson(error) }
+    } finally {
+      if (--use.count === 0 && this.#uses.get(name) === use) {
+        if (use.log === undefined) this.#close(name)
+        else use.cancelIdle = this.#parent.clock.schedule(IDLE_MS, () => this.#close(name))
+      }
+    }
+  }
+
+  /** Closes all maps, and stops their node. */
+  async close(): Promise<void> {
+    const node = this.#node
+    this.#node = undefined
+    for (const { cancelIdle, log } of this.#uses.values()) {
+      cancelIdle?.()
+      log?.wake()
+    }
+    this.#uses.clear()
+    await node?.stop()
+  }
+
+  #open(name: string): Use {
+    this.#checkRoom(name)
+    this.#node ??= this.#createNode()
+    const { clock } = this.#node
+    const opened = viewMap(this.#node, name).then(({ map }) => {
+      use.log = new ChangeLog(map, clock)
+      return use.log
+    })
+    const use: Use = { opened, count: 0 }
+    this.#uses.set(name, use)
+    return use
+  }
+
+  #checkRoom(name: string): void {
+    if (this.#parent.state !== 'started') {
+      throw new UsageError(
+        `the map ${name} cannot be opened, because the node of the server does not run`,
+      )
+    }
+    const statuses = [...this.#uses.values()].flatMap(({ log }) => log?.map.status() ?? [])
+    const keys = statuses.reduce((sum, { keys, tombstones }) => sum + keys + tombstones, 0)
+    const bytes = statuses.reduce((sum, { bytes }) => sum + bytes, 0)
+    if (this.#uses.size < MAPS_MAX && keys < TOTAL_MAX.keys && bytes < TOTAL_MAX.bytes) return
+    throw new UsageError(
+      `the server has no room for the map ${name} beside the ${this.#uses.size} that tabs use: close one of these`,
+    )
+  }
+
+  #createNode(): Lyre {
+    const headers = { [BROWSER_HEADER]: this.#parent.uuid, [VISITOR_HEADER]: 'yes' }
+    const node = this.#parent.createSibling({ name: 'page', headers, via: 'tab' })
+    // It also stops with its parent, which may start again.
+    return node.on('stop', () => this.#node === node && void this.close())
+  }
+
+  #close(name: string): void {
+    const { log } = this.#uses.get(name) ?? {}
+    this.#uses.delete(name)
+    void (this.#uses.size === 0 ? this.close() : log?.map.close())
+  }
+}
