@@ -1,11 +1,25 @@
-// Waters from below 35 % of moisture up to 60 %. Two controllers run, and only the leader acts.
+// Waters from below the moisture `dry` up to `wet`. Two controllers run, and only the leader acts.
 import { whileLeader } from 'lyre/leaders'
+import { openMap } from 'lyre/maps'
 import { use } from 'lyre/services'
 import { pumpService, voters } from './shared.mjs'
+
+/** A validator without a library. With Zod, it is z.number().min(0).max(100). @type {import('lyre/services').StandardSchema<number>} */
+const percentage = {
+  '~standard': {
+    version: 1,
+    vendor: 'greenhouse',
+    validate: (value) =>
+      typeof value === 'number' && value >= 0 && value <= 100
+        ? { value }
+        : { issues: [{ message: 'it has to be a number from 0 to 100' }] },
+  },
+}
 
 /** @param {import('lyre').Lyre} lyre */
 export default async function controller(lyre) {
   const pump = use(lyre, pumpService, { timeoutMs: 2_000 })
+  const limits = await openMap(lyre, 'limits', { keys: { dry: percentage, wet: percentage } })
 
   /** The median of the fresh readings, so that one broken sensor of three floods nothing. */
   function moisture() {
@@ -20,7 +34,8 @@ export default async function controller(lyre) {
     let isDry = false
     async function decide() {
       const percent = moisture()
-      isDry = percent !== undefined && percent < (isDry ? 60 : 35)
+      const [dry, wet] = [limits.get('dry') ?? 35, limits.get('wet') ?? 60]
+      isDry = percent !== undefined && percent < (isDry ? Math.max(dry, wet) : dry)
       if (isDry && isLeader()) await pump.water(term)
     }
     return lyre.every(1_000, decide, { signal })

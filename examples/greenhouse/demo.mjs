@@ -109,6 +109,7 @@ Type a name and Enter to kill that program for ${RESTART_MS / 1_000} seconds:
   the controller that leads   the other one takes over
   logger                      the sensors keep its readings, and it catches up
   pump                        the soil dries out, and the controller warns
+Under Operate, set dry and wet in the map limits: 35 and 60 are the defaults.
 Call pump.water under Operate, or in another terminal:
   npx lyre call pump.water --interface 127.0.0.1 --port ${beaconPort} --key "${networkKey}"
 The same flags work for lyre status, lyre devices, and lyre revoke pi-1.

@@ -10,6 +10,7 @@ export const rules = [
   ['voter', 'lead', 'gardener'],
   ['logger', 'share', 'readings'],
   ['tab', 'call', 'pump.water'],
+  ['tab', 'write', 'limits/dry', 'limits/wet'],
 ]
 
 /** A new list gives these rights to everyone. @type {import('lyre/devices').Right[]} */

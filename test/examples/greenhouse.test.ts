@@ -4,6 +4,7 @@ import { spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { openMap } from 'lyre/maps'
 import { Simulation } from 'lyre/sim'
 import t from 'tap'
 import controller from '../../examples/greenhouse/controller.mjs'
@@ -67,6 +68,33 @@ t.test(
     t.equal(switches.at(-1), false, 'and a pump that stops is off')
   },
 )
+
+t.test('the controller obeys its map, also after a restart without the writer', async (t) => {
+  t.capture(console, 'log')
+  const simulation = new Simulation({ seed: 1 })
+  const switches = []
+  const hardware = { readMoisture: async () => 40, switchPump: (isOn) => switches.push(isOn) }
+  const start = async (name, program) => {
+    const lyre = simulation.createLyre({ name, state: 'state' })
+    await lyre.start()
+    void program(lyre, hardware)
+    return lyre
+  }
+  for (const [name, program] of Object.entries({ sensor, pump, voter })) await start(name, program)
+  const node = await start('controller-1', controller)
+  await simulation.run(20_000)
+  t.notOk(switches.includes(true))
+  const laptop = simulation.createLyre({ name: 'laptop' })
+  const limits = await simulation.runUntil(openMap(laptop, 'limits', { memory: true }))
+  await simulation.runUntil(limits.set('dry', 45))
+  await simulation.runUntil(Promise.all([laptop.stop(), node.stop()]))
+  await simulation.run(5_000)
+  switches.length = 0
+  await node.start()
+  void controller(node)
+  await simulation.runUntil(() => switches.includes(true))
+  await simulation.stop()
+})
 
 t.test('the tutorial shows each program whole, and no other code than the example', async (t) => {
   const page = read('../../docs/guide/greenhouse.md')
