@@ -62,8 +62,14 @@ export class Partner {
     return due.at(-1)?.number ?? 0
   }
 
-  /** A descent has ended, or was given up. */
-  setPatience(hasEnded: boolean): void {
-    this.patienceMs = hasEnded ? PATIENCE_MS : Math.min(2 * this.patienceMs, PATIENCE_MAX_MS)
+  /** A descent has ended. */
+  resetPatience(): void {
+    this.patienceMs = PATIENCE_MS
+  }
+
+  /** A descent was given up. @param stillMs how long ago its last answer came. */
+  giveUp(stillMs: number): void {
+    this.isSilent ||= stillMs >= PATIENCE_MS
+    this.patienceMs = Math.min(2 * this.patienceMs, PATIENCE_MAX_MS)
   }
 }

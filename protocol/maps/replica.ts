@@ -170,8 +170,7 @@ export class Replica {
     const descent = this.#descent
     if (descent !== undefined && now >= this.#deadlineOf(descent)) {
       const { partner } = descent
-      partner.isSilent ||= now >= descent.movedAt + partner.patienceMs
-      partner.setPatience(false)
+      partner.giveUp(now - descent.movedAt)
       this.#descent = undefined
       this.#wanted.delete(partner)
       this.#wanted.add(partner)
@@ -379,7 +378,7 @@ export class Replica {
       return
     }
     this.#descent = undefined
-    partner.setPatience(true)
+    partner.resetPatience()
     if (pull.isStranded) partner.isUnderReview = false
     else this.#settle(partner, said)
     if (partner.isUnderReview) this.#wanted.add(partner)

@@ -10,6 +10,7 @@ const MACHINES = ['a', 'b', 'c', 'd', 'e', 'f']
 const KEYS = ['k0', 'k1', 'k2', 'k3', 'k4', 'k5']
 const REVOKED = 'f'
 const STEP_COUNT = 60
+const REVOKE_STEP = 40
 const FAULT_MAX_MS = 20_000
 const YEAR_MS = 31_536_000_000
 const EXPECTED = new Set(['ENOSPC', 'EROFS', 'ERR_LYRE_TIMEOUT', 'ERR_LYRE_MAP'])
@@ -46,7 +47,7 @@ export class Storm {
       for (let step = 0; step < STEP_COUNT; step++) {
         await simulation.run(this.#pick([1, 5, 20, 300, 1_000, 3_000]))
         await this.#check()
-        if (step === STEP_COUNT / 2 && this.#network) await this.#revoke()
+        if (step === REVOKE_STEP && this.#network) await this.#revoke()
         const machine = this.#pick(this.#machines)
         if (this.#random.below(5) < 3) this.#watch(this.#write(machine))
         else this.#hit(machine, noise)
@@ -76,7 +77,13 @@ export class Storm {
     for (const name of [...MACHINES, 'noise']) this.#network.admit(name, { roles: ['writer'] })
   }
 
+  /** The writer is busy until then, so that some of its entries are the last ones of their keys. */
   async #revoke() {
+    const writer = this.#machines.find(({ name }) => name === REVOKED)
+    for (const _ of KEYS) {
+      this.#watch(this.#write(writer))
+      await this.#simulation.run(20)
+    }
     this.owner = this.#node('laptop')
     await this.owner.start()
     this.#watch(devices(this.owner).revoke(REVOKED))
