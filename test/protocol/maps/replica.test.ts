@@ -1,0 +1,304 @@
+/** How nodes tell each other about a map, fetch what they lack, and confirm it. */
+
+import t from 'tap'
+import { KEYS_MAX, PIECE_BYTES } from '../../../protocol/maps/maps.ts'
+import { Pull } from '../../../protocol/maps/pull.ts'
+import { Tree } from '../../../protocol/maps/tree.ts'
+import { entryOf, hash, Network } from './copies.ts'
+
+const LARGE = new Uint8Array(65_536)
+
+/** An open holder with a key that no other node has. */
+function holderWithKey(network, name) {
+  const node = network.add(name)
+  node.write(name, 1)
+  return node
+}
+
+const confirmedBy = (node) => node.replica.holders().map(({ confirmed }) => confirmed)
+
+t.test(
+  'a write costs a PUSH to each peer and a STATE along the ring (maps.md 4.2, 4.4)',
+  async (t) => {
+    const network = new Network()
+    const [a, ...others] = network.addAll('a', 'b', 'c', 'd')
+    network.publish(a, 'k', 1)
+    t.same(network.ways(), ['a>b', 'a>c', 'a>d'])
+    for (const node of others) t.same(node.all(), { k: 1 })
+    network.run(999)
+    t.same(network.ways(), [])
+    network.run(1)
+    t.same(network.ways(), ['a>b', 'b>c', 'c>d', 'd>a', 'd>b'], 'the ring goes past the source')
+    network.remove(others.pop())
+    network.run(60_000)
+    t.same(network.ways(), ['c>a', 'c>b'], 'an exit closes the ring, and no STATE is repeated')
+  },
+)
+
+t.test('large writes go in pieces, and a slow peer gets a STATE later (maps.md 4.2)', async (t) => {
+  const network = new Network()
+  const [a, b] = network.addAll('a', 'b')
+  network.drops = ({ type }) => type === 'push'
+  a.replica.publish([a.draft('one', LARGE), a.draft('two', 2), a.draft('three', 3)], network.now)
+  network.deliver()
+  t.same(
+    network.take().map(({ entries }) => entries.length),
+    [1, 2],
+  )
+  a.replica.handleRoom(b.uuid)
+  network.deliver()
+  t.same(b.all(), a.all())
+})
+
+t.test(
+  'nodes without a disk, and those that the source missed, are told (maps.md 4.4)',
+  async (t) => {
+    const network = new Network()
+    const [a, b, c] = network.addAll('a', 'b', 'c')
+    const [viewer, far] = [network.add('b1', { isHolder: false }), network.add('e')]
+    network.meet(viewer, a, b, c)
+    network.meet(far, b)
+    network.drops = ({ type, to }) => type === 'push' && to === viewer.name
+    network.publish(a, 'k', 1)
+    network.run(1_000)
+    t.same([viewer.all(), far.all()], [{ k: 1 }, { k: 1 }])
+  },
+)
+
+t.test('after a repair, three further peers are told (maps.md 4.4)', async (t) => {
+  const network = new Network()
+  const [first] = network.addAll(...'1234567')
+  network.drops = ({ type }) => type === 'push'
+  network.publish(first, 'k', 1)
+  network.run(1_000)
+  network.take()
+  network.run(1_000)
+  t.same(network.ways('state'), ['2>3', '2>4', '2>5', '2>6'])
+})
+
+t.test(
+  'holders that meet fetch only what differs, in pieces (maps.md 4.3, 5.1, 5.2)',
+  async (t) => {
+    const network = new Network()
+    const [a, b] = [network.add('a'), network.add('b')]
+    for (let at = 0; at < 400; at++) a.write(`k${at}`, 'x'.repeat(400))
+    network.meet(a, b)
+    t.equal(b.table.allowed.root, a.table.allowed.root)
+    t.ok(network.take().every(({ bytes }) => bytes < PIECE_BYTES + 1_000))
+    t.ok(b.replica.progressCount > 4)
+    a.write('k1', 'changed')
+    b.write('other', 1)
+    a.replica.handleRoom(b.uuid)
+    network.run(1_000)
+    const fetched = network.take('entries').flatMap(({ entries }) => entries.map(({ key }) => key))
+    t.same(fetched, ['k1', 'other'], 'the peer hears that it lacks something too')
+    t.equal(b.table.allowed.root, a.table.allowed.root)
+  },
+)
+
+t.test('an expiry spreads like a change (maps.md 8.2)', async (t) => {
+  const network = new Network()
+  const [a, b] = network.addAll('a', 'b')
+  const entry = entryOf('k', 1, { expiresMs: 60_000 })
+  a.table.restore({ ...entry, expiresAt: network.now + 500 }, network.now)
+  b.table.restore(entry, network.now)
+  network.run(1_500)
+  t.same([a.all(), b.all()], [{}, {}])
+})
+
+t.test('an answer has to fit its request (maps.md 5.2)', async (t) => {
+  const branches = [Array(16).fill('x'.repeat(16))]
+  const pullAt = (level) => {
+    const pull = new Pull(new Tree(hash), false)
+    while (pull.next(1).level < level) {
+      pull.handleAnswer({ type: 'hashes', number: 1, peers: [], branches })
+    }
+    return pull
+  }
+  const refuses = (pull, answer) =>
+    t.throws(() => pull.handleAnswer({ number: 1, ...answer }), { rule: 'maps.md 5.2' })
+  t.equal(pullAt(0).handleAnswer({ type: 'ids', number: 2, leaves: [[]] }), false)
+  refuses(pullAt(0), { type: 'ids', leaves: [[]] })
+  refuses(pullAt(0), { type: 'hashes', branches: [...branches, ...branches] })
+  const pull = pullAt(3)
+  const id = 'i'.repeat(20)
+  refuses(pull, { type: 'hashes', branches })
+  refuses(pull, { type: 'ids', leaves: [Array(2 * KEYS_MAX + 1).fill(id)] })
+  pull.handleAnswer({ type: 'ids', number: 1, leaves: [[id, id]] })
+  t.has(pull.next(1), { type: 'get', slots: { length: 1 } })
+  refuses(pull, { type: 'ids', leaves: [[]] })
+  refuses(pull, { type: 'entries', count: 0, entries: [] })
+})
+
+t.test('strangers, unknown messages and answers without a request change nothing', async (t) => {
+  const network = new Network()
+  const [a, b] = network.addAll('a', 'b')
+  const [stranger, entries] = [network.add('c'), [entryOf('k', 1)]]
+  network.say(stranger, a, { type: 'push', peers: [], entries })
+  network.say(b, a, { type: 'entries', number: 1, count: 1, entries })
+  a.replica.handleMessage(b.uuid, [Uint8Array.of(1, 99)], network.now)
+  a.replica.handleRoom(stranger.uuid)
+  a.replica.handleExit(stranger.uuid, network.now)
+  a.replica.handleEnter(b.uuid)
+  network.run(2_000)
+  t.same([a.all(), network.ways()], [{}, []])
+})
+
+t.test('a descent that stands still goes to the end of the line (maps.md 5.1, 5.3)', async (t) => {
+  const network = new Network()
+  const [a, b] = [holderWithKey(network, 'a'), holderWithKey(network, 'b')]
+  const node = network.add('c')
+  network.drops = ({ from, type }) => from === 'a' && type === 'hashes'
+  network.meet(node, a, b)
+  t.same([node.all(), node.replica.isBehind], [{}, true])
+  network.run(2_000_000)
+  t.same(node.all(), { b: 1 })
+  const asked = network.take('compare').filter(({ from, to }) => from === 'c' && to === 'a')
+  t.same(
+    asked.map(({ at }) => at / 1_000),
+    [0, 10, 30, 70, 150, 310, 630, 1_270, 1_910],
+  )
+  network.remove(a)
+  t.equal(node.replica.isBehind, false)
+})
+
+t.test('a node opens when it has caught up with an open holder (maps.md 4.3, 5.4)', async (t) => {
+  const network = new Network()
+  const [a, b] = ['a', 'b'].map((name) => network.add(name, { findMs: 3_000 }))
+  a.write('a', 1)
+  network.meet(a, b)
+  network.run(2_999)
+  t.same(
+    [b.replica.isCaughtUp, b.replica.isOpen],
+    [true, false],
+    'two restored nodes go on looking',
+  )
+  network.run(1)
+  t.same([a.replica.isOpen, b.replica.isOpen], [true, true])
+  const late = network.add('c', { findMs: 3_000, peerCount: 2 })
+  network.meet(late, a)
+  t.equal(late.replica.isOpen, false, 'a peer has not spoken yet')
+  network.meet(late, b)
+  t.same([late.replica.isOpen, late.all()], [true, { a: 1 }])
+  t.ok(a.replica.holders().every(({ isOpen }) => isOpen))
+})
+
+t.test(
+  'holders that stop in the middle do not keep a node from opening (maps.md 5.4)',
+  async (t) => {
+    const network = new Network()
+    const holders = [holderWithKey(network, 'a'), holderWithKey(network, 'b')]
+    const node = network.add('c', { findMs: 3_000, peerCount: 2 })
+    network.drops = ({ type }) => type === 'hashes'
+    network.meet(node, ...holders)
+    while (!node.replica.isOpen && network.now < 600_000) {
+      // Each answers the first request of its turn, a moment later.
+      const first = network.take('hashes').find(({ peers }) => peers.length > 0)
+      network.run(1)
+      if (first) network.say(holders[first.from === 'a' ? 0 : 1], node, first)
+      network.run(999)
+    }
+    t.same([network.now, node.replica.isCaughtUp], [60_000, false])
+  },
+)
+
+t.test('a holder confirms when it has caught up and synced (maps.md 6.1)', async (t) => {
+  const network = new Network()
+  const [a, b] = network.addAll('a', 'b')
+  const ask = (number) => {
+    a.write('k', number)
+    a.replica.ask(b.uuid, number)
+    network.deliver()
+  }
+  ask(1)
+  const { changeCount } = b.table
+  ask(2)
+  ask(3)
+  t.same([b.all(), confirmedBy(a)], [{ k: 3 }, [0]])
+  b.replica.handleSaved(changeCount)
+  network.deliver()
+  t.same(confirmedBy(a), [1], 'a slow disk still answers a peer that keeps asking')
+  network.save(b)
+  t.same(confirmedBy(a), [3])
+})
+
+t.test('the asker learns from a confirmation that its write has lost (maps.md 6.2)', async (t) => {
+  const network = new Network()
+  const [holder, writer] = [network.add('a'), network.add('b', { isHolder: false })]
+  network.meet(holder, writer)
+  holder.write('k', undefined)
+  network.save(holder)
+  network.publish(writer, 'k', 'late')
+  network.drops = ({ type, to }) => type === 'entries' && to === 'b'
+  writer.replica.ask(holder.uuid, 1)
+  holder.replica.ask(writer.uuid, 1)
+  network.save(writer)
+  t.same([network.ways('confirmed'), confirmedBy(writer)], [['a>b'], [0]])
+  network.drops = () => false
+  network.run(10_000)
+  t.same([confirmedBy(writer), writer.conflicts()], [[1], [[undefined, 'late']]])
+})
+
+t.test('a write is unshared until a holder has been met (maps.md 2.4)', async (t) => {
+  const network = new Network()
+  const [a, b] = [network.add('a'), network.add('b')]
+  network.publish(a, 'alone', 1)
+  t.same([...a.table.unshared], ['alone'])
+  network.meet(a, b)
+  network.publish(a, 'together', 1)
+  t.same([...a.table.unshared], [])
+})
+
+t.test(
+  'a holder that refuses an entry confirms only after a new right (maps.md 6.1)',
+  async (t) => {
+    const network = new Network()
+    const [a, b] = network.addAll('a', 'b', 'c')
+    const ask = () => {
+      a.replica.ask(b.uuid, 1)
+      network.deliver()
+      network.save(b)
+      return confirmedBy(a)[0]
+    }
+    b.banned.add('a')
+    network.publish(a, 'k', 1)
+    t.same([ask(), b.all()], [0, {}])
+    network.take()
+    t.same([ask(), network.ways('compare')], [0, []], 'it does not fetch the same again')
+    b.banned.clear()
+    b.replica.handleRights(network.now)
+    network.deliver()
+    t.same([b.all(), ask()], [{ k: 1 }, 1])
+  },
+)
+
+t.test('a full node fetches what it has refused once it has room (maps.md 8.3)', async (t) => {
+  const network = new Network()
+  const [a, b] = network.addAll('a', 'b')
+  const filler = entryOf('filler', LARGE)
+  for (let at = 0; at < 256; at++) b.table.restore({ ...filler, key: `filler${at}` }, 0)
+  network.drops = ({ from, type }) => from === 'b' && type === 'state'
+  network.publish(a, 'k', 1)
+  t.same([b.table.get('k'), b.replica.isFull], [undefined, true])
+  network.publish(b, 'filler0', undefined)
+  network.run(1_000)
+  t.same([b.table.get('k')?.key, b.replica.isFull], ['k', false])
+})
+
+t.test('stranded entries reach only a node that reviews them (maps.md 7.3)', async (t) => {
+  const network = new Network()
+  const [a, b] = [network.add('a'), network.add('b')]
+  const [owner, viewer] = ['c', 'd'].map((name) => network.add(name, { isHolder: false }))
+  for (const node of [a, b, owner, viewer]) node.banned.add('eve')
+  a.table.restore(entryOf('k', 1, { writer: 'eve' }), 0)
+  network.meet(a, b, owner)
+  network.meet(owner, viewer)
+  network.run(2_000)
+  t.same([b.all(), owner.all()], [{}, {}])
+  a.write('new', 2)
+  network.say(a, owner, { type: 'state', isHolder: true, isOpen: true, root: a.table.allowed.root })
+  owner.replica.review(network.now)
+  network.run(2_000)
+  t.same([owner.all(), owner.table.stranded.size, viewer.all()], [{ k: 1, new: 2 }, 1, {}])
+  t.has(owner.replica.holders(), [{ isUnderReview: false }])
+})

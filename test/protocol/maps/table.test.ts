@@ -1,0 +1,179 @@
+/** Which entry of a key a node keeps, and what it says about the others. */
+
+import fc from 'fast-check'
+import t from 'tap'
+import { DELETES_MAX, headOf, isExpired, sizeOf } from '../../../protocol/maps/entry.ts'
+import { KEYS_MAX } from '../../../protocol/maps/maps.ts'
+import { holds } from '../../support/holds.ts'
+import { Copy, entryOf, runOf } from './copies.ts'
+
+function copyWith(...entries) {
+  const copy = new Copy()
+  for (const entry of entries) copy.table.receive(entry, 0)
+  return copy
+}
+
+/** A copy that has these entries of the writer `eve`, who has then lost the right. */
+function stranding(...entries) {
+  const copy = copyWith(...entries)
+  copy.banned.add('eve')
+  copy.table.reconsider()
+  return copy
+}
+
+/** The last entry after so many runs have written the key of an entry, one after the other. */
+function afterRuns(entry, count) {
+  return count === 0 ? entry : afterRuns(copyWith(entry).write(entry.key, count), count - 1)
+}
+
+t.test('a write raises the counters of the entry that it replaces (maps.md 2.1)', async (t) => {
+  const copy = copyWith(entryOf('k', 0, { deletes: 3, writes: 7 }))
+  const drafts = [copy.draft('k', 1), copy.draft('k', undefined), copy.draft('k', 2)]
+  t.has(drafts.map(headOf), [
+    { deletes: 3, writes: 8 },
+    { deletes: 4, writes: 9 },
+    { deletes: 4, writes: 10 },
+  ])
+  t.same(copy.all(), { k: 0 }, 'a draft does not show before it is saved (maps.md 2.5)')
+  copy.table.receive(entryOf('k', 3, { deletes: 5, writes: 1 }), 0)
+  t.has(headOf(copy.draft('k', 4)), { deletes: 5, writes: 2 })
+  copy.conflicts()
+  copy.table.commit(drafts[0])
+  t.same([copy.all(), copy.conflicts()], [{ k: 3 }, [[3, 1]]], 'it can lose while it is saved')
+})
+
+t.test('deletes decide, then writes, then the clock (maps.md 2.2)', async (t) => {
+  const rising = [
+    entryOf('k', 1, { writes: 1, writtenAt: 8 }),
+    entryOf('k', 2, { writes: 1, writtenAt: 9 }),
+    entryOf('k', 3, { writes: 900 }),
+    entryOf('k', undefined, { deletes: 1, writes: 2 }),
+    entryOf('k', 5, { deletes: 1, writes: 3 }),
+  ]
+  for (let at = 1; at < rising.length; at++) {
+    const [loser, winner] = rising.slice(at - 1)
+    t.equal(copyWith(loser, winner).table.get('k'), winner)
+    t.equal(copyWith(winner, loser).table.get('k'), winner)
+  }
+  const small = fc.nat(1)
+  const entry = fc
+    .tuple(fc.constantFrom('a', 'b'), fc.option(small, { nil: undefined }), small, small)
+    .map(([key, value, deletes, writes]) => entryOf(key, value, { deletes, writes }))
+  holds(t, 'the order of arrival does not matter', fc.array(entry), (entries) => {
+    const [one, two] = [copyWith(...entries), copyWith(...entries.toReversed())]
+    return one.table.allowed.root === two.table.allowed.root
+  })
+})
+
+t.test('a file is applied by the same rules, and counts as saved (maps.md 9.2)', async (t) => {
+  const { table } = new Copy()
+  const kept = entryOf('k', 2, { writes: 2 })
+  const forged = { ...entryOf('k', 3, { writes: 3, writer: 'forger' }), isChecked: false }
+  for (const entry of [entryOf('k', 0), kept, entryOf('k', 1), forged]) table.restore(entry, 0)
+  t.same([[...table.entries()], table.takeEvents(), table.changeCount], [[kept], [], 0])
+  t.same([table.keyCount, table.valueBytes, table.entryBytes], [1, 1, sizeOf(kept)])
+})
+
+t.test('an entry lists the last eight other runs (maps.md 2.3)', async (t) => {
+  const copy = copyWith(afterRuns(entryOf('k', 0), 9))
+  copy.write('k', 'once')
+  const { seen } = headOf(copy.write('k', 'twice'))
+  t.same(
+    seen.map(({ writes }) => writes),
+    [10, 9, 8, 7, 6, 5, 4, 3],
+  )
+})
+
+t.test('a loser is a conflict once, unless its winner knew it (maps.md 2.4)', async (t) => {
+  const first = entryOf('k', 'first')
+  const rival = (value) => entryOf('k', value, { run: runOf(2), writes: 2 })
+  t.same(copyWith(first, rival('rival'), first).conflicts(), [['rival', 'first']])
+  t.same(copyWith(rival(undefined), first, first).conflicts(), [[undefined, 'first']])
+  t.same(copyWith(first, rival('first')).conflicts(), [], 'the same value is none')
+  t.same(copyWith(entryOf('k', undefined), rival(undefined)).conflicts(), [])
+  t.same(copyWith(first, afterRuns(first, 8)).conflicts(), [])
+  const second = entryOf('k', 'second', { writes: 2 })
+  t.same(copyWith(second, afterRuns(first, 2)).conflicts(), [[1, 'second']])
+  const late = afterRuns(first, 9)
+  t.same(copyWith(first, late).conflicts(), [], 'a full list may have covered it')
+  const alone = new Copy()
+  alone.write('k', 'default')
+  alone.table.unshared.add('k')
+  alone.table.receive(late, 0)
+  t.same(alone.conflicts(), [[1, 'default']], 'but not a write that no peer has had')
+})
+
+t.test('a forged or forbidden entry is refused (maps.md 7.2)', async (t) => {
+  const { table } = stranding()
+  t.equal(table.receive(entryOf('k', 1, { writer: 'forger' }), 0, true), 'forged')
+  t.equal(table.receive(entryOf('k', 1, { writer: 'eve' }), 0), 'forbidden')
+  t.has(table.takeEvents(), [{ cause: 'forged' }, { cause: 'forbidden' }])
+  t.equal(table.keyCount, 0)
+})
+
+t.test('a stranded entry stays, in a tree of its own (maps.md 7.3)', async (t) => {
+  const copy = stranding(entryOf('k', 1, { writer: 'eve' }))
+  const { allowed, stranded } = copy.table
+  t.same([copy.all(), allowed.size, stranded.size], [{ k: 1 }, 0, 1])
+  copy.banned.clear()
+  copy.table.reconsider()
+  t.same([allowed.size, stranded.size], [1, 0])
+})
+
+t.test(
+  'an allowed entry replaces a stranded one, unless it was deleted (maps.md 7.4)',
+  async (t) => {
+    const old = entryOf('k', 'old')
+    const seen = [{ run: runOf(1), writes: 1 }]
+    const eve = (value, deletes) =>
+      entryOf('k', value, { writer: 'eve', run: runOf(2), writes: 9, deletes, seen })
+    const receive = (present, entry) => stranding(present).table.receive(entry, 0)
+    t.equal(receive(eve('later', 0), old), 'new')
+    t.equal(receive(eve(undefined, 1), old), 'blocked')
+    t.equal(receive(eve('later', 1), old), 'blocked')
+    t.equal(receive(eve('later', 1), entryOf('k', undefined)), 'new')
+    t.equal(receive(eve(undefined, 1), entryOf('k', 'new', { writes: 2 })), 'new')
+  },
+)
+
+t.test('used counters block a key, unless a stranded value has them', async (t) => {
+  for (const used of [{ deletes: DELETES_MAX }, { writes: Number.MAX_SAFE_INTEGER }]) {
+    const entry = entryOf('k', 1, { writer: 'eve', ...used })
+    t.equal(copyWith(entry).draft('k', 2), 'counters')
+    const copy = stranding(entry)
+    copy.write('k', 2)
+    t.same([copy.all(), copy.table.stranded.size], [{ k: 2 }, 0])
+  }
+})
+
+t.test('a value expires on time, and a carrier cannot prolong it (maps.md 8.2)', async (t) => {
+  const entry = entryOf('k', 1, { expiresMs: 1_000 })
+  const copy = copyWith({ ...entry, expiresAt: 9_000 }, entryOf('later', 2, { expiresMs: 2_000 }))
+  const { table } = copy
+  t.same([table.pollTimeout(), table.handleTimeout(999)], [1_000, false])
+  t.same([table.handleTimeout(1_000), copy.all(), table.pollTimeout()], [true, { later: 2 }, 2_000])
+  t.equal(table.receive(entry, 1_000), 'known', 'the value does not come back')
+  const other = copyWith(entry, table.get('k'))
+  t.same([isExpired(other.table.get('k')), other.table.canExpire], [true, false])
+  table.receive(entryOf('k', 3, { run: runOf(2), writes: 2 }), 1_000)
+  t.same([copy.conflicts(), other.conflicts()], [[], []])
+})
+
+t.test('a writer stops at 8 MiB, and a receiver at twice that (maps.md 8.3)', async (t) => {
+  const copy = new Copy()
+  const large = new Uint8Array(65_536)
+  const drafts = Array.from({ length: 128 }, (_, at) => copy.draft(`k${at}`, large))
+  t.equal(copy.draft('more', 1), 'bytes', 'drafts count')
+  copy.drafts.release(drafts[0])
+  t.match(copy.draft('more', 1), { key: 'more' })
+  const results = Array.from({ length: 257 }, (_, at) =>
+    copy.table.receive({ ...drafts[0], key: `k${at}` }, 0),
+  )
+  t.equal(results.indexOf('full'), 256)
+  t.match(copy.draft('k0', undefined), { key: 'k0' }, 'a full map can shrink')
+})
+
+t.test('tombstones count as keys (maps.md 8.3)', async (t) => {
+  const { table } = copyWith(entryOf('k', undefined))
+  t.same([table.excessOf(KEYS_MAX - 1, 0), table.excessOf(KEYS_MAX, 0)], [undefined, 'keys'])
+})
