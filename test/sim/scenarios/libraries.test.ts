@@ -6,7 +6,7 @@ import libraries from '../../fixtures/scenarios/libraries.ts'
 import { fault } from '../../support/scenarios.ts'
 
 t.test(
-  'values, documents, streams and files work, also after all programs are killed',
+  'values, maps, documents, streams and files work, also after all programs are killed',
   async (t) => {
     const schedule = [fault('kill', 3_000, 500, { machines: ['kitchen', 'guest-1', 'guest-2'] })]
     const plan = { seed: 1, stormMs: 7_000, calmMs: 2_000, schedule }

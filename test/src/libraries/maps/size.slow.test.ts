@@ -23,28 +23,34 @@ async function costOf(building, act) {
   return cost
 }
 
-t.test('among 50 nodes, idling is free, a change is cheap, and it outlives its writer', async (t) => {
-  const building = new Building(t, { fidelity: 'message' })
-  const names = Array.from({ length: 50 }, (_, index) => `door-${index}`)
-  const opening = names.map((name) => openMap(building.node(name), 'doors'))
-  const maps = await building.until(Promise.all(opening))
-  await building.run(3_000)
-  t.equal((await costOf(building, () => building.run(10_000))).messages, 0)
-  const change = await costOf(building, () => building.until(maps[0].set('limit', 20)))
-  t.ok(change.messages >= 49 && change.messages <= 150, `a change takes ${change.messages} messages`)
-  const laptop = await building.open('laptop', { memory: true })
-  await building.run(3_000)
-  const visit = await costOf(building, () => laptop.set('limit', 21))
-  t.ok(visit.messages <= 150, `one from a node without a disk takes ${visit.messages}`)
-  building.simulation.partition([['door-0'], ['laptop', ...names.slice(2)]])
-  await building.until(maps[0].set('limit', 22))
-  await building.until(() => maps[1].get('limit') === 22)
-  building.simulation.cutPower('door-0')
-  const diedAt = building.simulation.now
-  await building.until(() => maps.every((map) => map.get('limit') === 22))
-  const ms = Math.round(building.simulation.now - diedAt)
-  t.ok(ms <= 15_000, `it spreads in ${ms} ms`)
-})
+t.test(
+  'among 50 nodes, idling is free, a change is cheap, and it outlives its writer',
+  async (t) => {
+    const building = new Building(t, { fidelity: 'message' })
+    const names = Array.from({ length: 50 }, (_, index) => `door-${index}`)
+    const opening = names.map((name) => openMap(building.node(name), 'doors'))
+    const maps = await building.until(Promise.all(opening))
+    await building.run(3_000)
+    t.equal((await costOf(building, () => building.run(10_000))).messages, 0)
+    const change = await costOf(building, () => building.until(maps[0].set('limit', 20)))
+    t.ok(
+      change.messages >= 49 && change.messages <= 150,
+      `a change takes ${change.messages} messages`,
+    )
+    const laptop = await building.open('laptop', { memory: true })
+    await building.run(3_000)
+    const visit = await costOf(building, () => laptop.set('limit', 21))
+    t.ok(visit.messages <= 150, `one from a node without a disk takes ${visit.messages}`)
+    building.simulation.partition([['door-0'], ['laptop', ...names.slice(2)]])
+    await building.until(maps[0].set('limit', 22))
+    await building.until(() => maps[1].get('limit') === 22)
+    building.simulation.cutPower('door-0')
+    const diedAt = building.simulation.now
+    await building.until(() => maps.every((map) => map.get('limit') === 22))
+    const ms = Math.round(building.simulation.now - diedAt)
+    t.ok(ms <= 15_000, `it spreads in ${ms} ms`)
+  },
+)
 
 t.test('with 5,000 keys, catching up costs little more than what is missing', async (t) => {
   skipDigest(t)
@@ -63,14 +69,20 @@ t.test('with 5,000 keys, catching up costs little more than what is missing', as
   t.ok(one.bytes < 20_000, `one key takes ${one.bytes} bytes`)
 })
 
-t.test('a map with all its keys and bytes takes under 40 MiB, and refuses a further key', async (t) => {
-  skipDigest(t)
-  const building = new Building(t, { fidelity: 'message' })
-  const before = memory('heapUsed')
-  const door = await building.open('door')
-  await door.setMany(50_000, (index) => String(index).padEnd(165, '.'))
-  const mebibytes = (memory('heapUsed') - before) / 2 ** 20
-  t.ok(mebibytes < 40, `it takes ${mebibytes.toFixed(1)} MiB`)
-  await t.rejects(door.set('more', 1), { reason: 'full', message: /50000 keys, with the deleted ones/ })
-  await t.resolves(door.delete('card/0'))
-})
+t.test(
+  'a map with all its keys and bytes takes under 40 MiB, and refuses a further key',
+  async (t) => {
+    skipDigest(t)
+    const building = new Building(t, { fidelity: 'message' })
+    const before = memory('heapUsed')
+    const door = await building.open('door')
+    await door.setMany(50_000, (index) => String(index).padEnd(165, '.'))
+    const mebibytes = (memory('heapUsed') - before) / 2 ** 20
+    t.ok(mebibytes < 40, `it takes ${mebibytes.toFixed(1)} MiB`)
+    await t.rejects(door.set('more', 1), {
+      reason: 'full',
+      message: /50000 keys, with the deleted ones/,
+    })
+    await t.resolves(door.delete('card/0'))
+  },
+)

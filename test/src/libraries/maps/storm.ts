@@ -102,7 +102,8 @@ export class Storm {
     if (machine.lyre !== undefined) return
     const disk = this.#simulation.disk(machine.name)
     // A node needs a writable disk for its first start.
-    if (!disk.paths().some((path) => path.startsWith('/state'))) disk.isFull = disk.isReadOnly = false
+    if (!disk.paths().some((path) => path.startsWith('/state')))
+      disk.isFull = disk.isReadOnly = false
     machine.lyre = this.#node(machine.name, { state: '/state' })
     this.#watch(openMap(machine.lyre, 'doors').then((map) => Object.assign(machine, { map })))
   }
@@ -138,14 +139,22 @@ export class Storm {
       () => simulation.setWallClock(machine.name, this.#random.below(2 * YEAR_MS) - YEAR_MS),
       () => Object.assign(machine, { backup: disk.snapshot() }),
       () => machine.backup && replace(() => disk.restore(machine.backup)),
-      () => this.#network || replace(() => disk.restore(simulation.disk(this.#other(machine).name).snapshot())),
+      () =>
+        this.#network ||
+        replace(() => disk.restore(simulation.disk(this.#other(machine).name).snapshot())),
       () => replace(() => file() && disk.damage(file())),
       () => fail('isFull'),
       () => fail('isReadOnly'),
       () => {
         const frame = this.#pick(this.#frames) ?? Uint8Array.of(1, 1)
         noise.shout(frame.slice(0, this.#pick([frame.length, this.#random.below(frame.length)])))
-        noise.shout(Uint8Array.of(1, 3 + this.#random.below(7), ...this.#random.bytes(this.#random.below(40))))
+        noise.shout(
+          Uint8Array.of(
+            1,
+            3 + this.#random.below(7),
+            ...this.#random.bytes(this.#random.below(40)),
+          ),
+        )
       },
     ])()
   }
@@ -161,7 +170,10 @@ export class Storm {
     const before = (await map.review()).find((entry) => entry.key === key)
     const replaced = before && this.#writes.get(idOf(before))
     const id = idOf({ key, writer: lyre.name, writtenAt: Math.max(0, lyre.clock.wall()) })
-    const [isDelete, expiresMs] = [this.#random.below(3) === 0, this.#pick([undefined, undefined, 15_000])]
+    const [isDelete, expiresMs] = [
+      this.#random.below(3) === 0,
+      this.#pick([undefined, undefined, 15_000]),
+    ]
     const endsAt = isDelete ? 0 : this.#simulation.now + (expiresMs ?? Number.POSITIVE_INFINITY)
     const write = { key, id, endsAt, replaces: replaced ? [replaced.id, ...replaced.replaces] : [] }
     // A clock that stands before 1970 gives two writes the same id.
