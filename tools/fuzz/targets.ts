@@ -13,6 +13,7 @@ import { jsonTarget, wordsTarget } from './json.ts'
 import { leadersTarget } from './leaders.ts'
 import { logTarget } from './log.ts'
 import { logBatchesTarget } from './log-batches.ts'
+import { mapFilesTarget, mapsTarget } from './maps.ts'
 import { mdnsTarget } from './mdns.ts'
 import { mqttTarget } from './mqtt.ts'
 import { nodeTarget } from './node.ts'
@@ -57,6 +58,8 @@ export const TARGETS: readonly Target[] = [
   zapTarget,
   patternsTarget,
   socketsTarget,
+  mapsTarget,
+  mapFilesTarget,
 ]
 
 /** The most runs for reducing one failure. */
