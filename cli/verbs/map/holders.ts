@@ -48,8 +48,10 @@ export function visitMaps(
     } catch (error) {
       signal.throwIfAborted()
       if (!(error instanceof MapError || error instanceof TimeoutError)) throw error
-      const isAlone = error instanceof MapError && error.reason === 'no-holder'
-      complain(clean(error.message), isAlone ? hintsOfSearch(lyre) : [])
+      const reason = error instanceof MapError ? error.reason : undefined
+      // The warning forbidden has the same text.
+      const text = reason === 'forbidden' && !settings.json ? 'nothing has changed' : error.message
+      complain(clean(text), reason === 'no-holder' ? hintsOfSearch(lyre) : [])
       return 1
     }
   })

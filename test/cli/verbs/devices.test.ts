@@ -187,6 +187,10 @@ t.test('the entries of a writer that loses its right are shown, and then decided
   await Promise.all(
     [desk, till].map((map) => map.synced({ nodes: ['door'] }).then(() => map.close())),
   )
+  t.match(await on('door', 'map set doors eve 1'), {
+    code: 1,
+    errors: /^lyre: door may not write doors\/eve.*\nlyre: nothing has changed/,
+  })
   t.match(await on('laptop', 'revoke desk'), {
     code: 1,
     text: /desk is revoked.*\nada +1 +desk .*\neve +2 +desk [^\n]*$/s,
