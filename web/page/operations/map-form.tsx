@@ -1,7 +1,7 @@
 // The form with which a person changes and deletes the keys of a map.
 
 import type { RefObject, VNode } from 'preact'
-import { useRef, useState } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import { NetworkError } from '../../../src/errors.ts'
 import { MapTimeoutError } from '../../../src/libraries/maps/errors.ts'
 import type { MapEntry } from '../../../src/libraries/maps/types.ts'
@@ -96,6 +96,10 @@ export function useEditor(viewer: Viewer, copy: MapCopy): Editor {
 
 export function EntryForm({ editor }: { readonly editor: Editor }): VNode {
   const { draft, outcome, form, edit, save } = editor
+  // A phone shows neither the line below the button, nor the form below a long list.
+  useEffect(() => {
+    if (outcome !== undefined) form.current?.lastElementChild?.scrollIntoView({ block: 'nearest' })
+  }, [outcome, form])
   return (
     <form ref={form} class="entry-form" onSubmit={save}>
       <div class="choices">
