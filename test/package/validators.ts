@@ -3,6 +3,7 @@
 import { type } from 'arktype'
 import { createLyre, typedValues } from 'lyre'
 import { type LeaderOptions, whileLeader } from 'lyre/leaders'
+import { openMap } from 'lyre/maps'
 import {
   type AnyService,
   defineService,
@@ -45,6 +46,20 @@ values.set('card/count', 'Ada')
 values.want('limt')
 // Error: Property 'toFixed' does not exist on type 'string'
 values.values('card/17').map(({ value }) => value.toFixed())
+
+const map = await openMap(lyre, 'doors', {
+  keys: { limit: z.number(), 'card/*': v.string(), 'seen/*': type('string.date.parse') },
+})
+await map.set('seen/ada', '2030-01-01')
+export const limit: number | undefined = map.get('limit')
+export const seen: Date[] = map.entries('seen/*').map(({ value }) => value)
+map.watch('card/*', ({ value }) => value?.trim())
+// Error: Argument of type '"limt"' is not assignable
+map.get('limt')
+// Error: Argument of type 'number' is not assignable to parameter of type 'string'
+await map.set('card/17', 17)
+// Error: 'value' is possibly 'undefined'
+map.watch('limit', ({ value }) => value.toFixed())
 
 const inferred = inferService('door', {
   open: { arguments: z.tuple([z.string().transform(Number)]), result: z.boolean() },
