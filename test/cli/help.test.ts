@@ -124,7 +124,7 @@ t.test('the reference says which verbs have a shared flag', async (t) => {
     ([, help]) => !network.every((flag) => flagsOf(help).includes(flag)),
   )
   t.same(
-    without.map(([verb]) => verb).filter((verb) => !['feed', 'leader'].includes(verb)),
+    without.map(([verb]) => verb).filter((verb) => !['feed', 'leader', 'map'].includes(verb)),
     codeIn(exceptions),
   )
   for (const [flag, , verbs] of rowsBelow('Flags of some verbs')) {

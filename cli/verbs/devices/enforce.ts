@@ -18,8 +18,8 @@ export function declareEnforce(verb: Verb): void {
     'after',
     `
 This cannot be undone. It first lists what nodes would have refused in the last
-day, so let your programs do all their work once before. Then it shows the entries
-of maps that no rule allows, and asks which to write again.`,
+day, so let your programs do all their work once before. Then it shows the
+entries of maps that no rule allows, and asks which to write again.`,
   )
   verb.performs(enforce)
 }

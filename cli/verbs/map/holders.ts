@@ -50,8 +50,8 @@ export function visitMaps(
       if (!(error instanceof MapError || error instanceof TimeoutError)) throw error
       const reason = error instanceof MapError ? error.reason : undefined
       // The warning forbidden has the same text.
-      const text = reason === 'forbidden' && !settings.json ? 'nothing has changed' : error.message
-      complain(clean(text), reason === 'no-holder' ? hintsOfSearch(lyre) : [])
+      if (reason === 'forbidden' && !settings.json) return 1
+      complain(clean(error.message), reason === 'no-holder' ? hintsOfSearch(lyre) : [])
       return 1
     }
   })

@@ -189,7 +189,7 @@ t.test('the entries of a writer that loses its right are shown, and then decided
   )
   t.match(await on('door', 'map set doors eve 1'), {
     code: 1,
-    errors: /^lyre: door may not write doors\/eve.*\nlyre: nothing has changed/,
+    errors: /^lyre: door may not write doors\/eve.*\n$/,
   })
   t.match(await on('laptop', 'revoke desk'), {
     code: 1,
