@@ -1,8 +1,10 @@
 /** Maps in a tab. The client runs in Node.js here, beside a real server. */
 
 import t from 'tap'
+import { Simulation } from '../../sim/index.ts'
 import { join, openMap } from '../../web/client/index.ts'
 import { serveWeb } from '../../web/server/index.ts'
+import { TabMaps } from '../../web/server/maps/tab-maps.ts'
 import { startHolder } from '../support/holders.ts'
 import { createNodes, freePort } from '../support/nodes.ts'
 import { pretendBrowser } from '../support/pretended-browser.ts'
@@ -52,6 +54,24 @@ t.test('a tab reads, follows and changes a map that needs several replies', asyn
   await t.rejects(map.delete('card/*'), { name: 'UsageError' })
   await tab.stop()
   t.throws(() => map.get('limit'), /closed/)
+})
+
+t.test('the server opens a limited number of maps, and has room again after a rest', async (t) => {
+  const simulation = new Simulation({ seed: 1 })
+  t.teardown(() => simulation.stop())
+  const lyre = simulation.createLyre()
+  await lyre.start()
+  const maps = new TabMaps(lyre)
+  const read = (name) =>
+    simulation.runUntil(maps.run({ verb: 'mapChanges', fields: { mapChanges: name } }))
+  const opening = Array.from({ length: 32 }, (_, number) =>
+    maps.run({ verb: 'mapChanges', fields: { mapChanges: `map-${number}` } }),
+  )
+  await simulation.runUntil(Promise.all(opening))
+  await t.rejects(read('doors'), /no room for the map doors/)
+  await simulation.run(15_000)
+  t.same(lyre.peers(), [], 'its node has left')
+  t.match(await read('doors'), { status: { isCaughtUp: false } })
 })
 
 t.test('validators hide and refuse values in a tab', async (t) => {
