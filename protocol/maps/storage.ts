@@ -3,7 +3,7 @@
 
 import { fromHex, Reader, toHex, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
-import { recordsIn, writeRecord } from '../feeds/records.ts'
+import { recordsIn, type StoredRecord, writeRecord } from '../feeds/records.ts'
 import { folderNameOf } from '../feeds/storage.ts'
 import { type Entry, type Hash, readEntry, writeEntry } from './entry.ts'
 
@@ -22,16 +22,44 @@ export interface Reading {
   readonly now: number
 }
 
-/** What a file has. */
-export interface Log {
+/** What a file has. It is read in steps, because a full map takes seconds. */
+export class Log {
   /** In the order of the file. */
-  readonly entries: readonly Entry[]
+  readonly entries: Entry[] = []
   /** The last one. */
-  readonly reading: Reading | undefined
-  /** In how many places something is missing that had been synced. */
-  readonly damageCount: number
+  reading: Reading | undefined
+  /** In how many places something is missing that had been synced. Each file begins with a sealed batch. */
+  damageCount = 1
+  readonly #hash: Hash
+  readonly #records: Iterator<StoredRecord>
+  readonly #bytes: number
+  #end = 0
+  #gapCount = 0
+
+  constructor(hash: Hash, file: string, bytes: Uint8Array) {
+    this.#hash = hash
+    this.#records = recordsIn(file, 0, bytes)[Symbol.iterator]()
+    this.#bytes = bytes.length
+  }
+
   /** Whether all its bytes are records, so that more can follow. */
-  readonly isWhole: boolean
+  get isWhole(): boolean {
+    return this.#gapCount === 0 && this.damageCount === 0 && this.#end === this.#bytes
+  }
+
+  /** Reads the next whole record, and skips other bytes. @returns false at the end of the file. */
+  advance(): boolean {
+    const { done, value: record } = this.#records.next()
+    if (done) return false
+    const content = readRecord(this.#hash, record.body)
+    if (content === undefined) return true
+    if (record.offset > this.#end) this.#gapCount++
+    this.#end = record.end
+    if (content === SEAL) this.damageCount = this.#gapCount
+    else if ('key' in content) this.entries.push(content)
+    else this.reading = content
+    return true
+  }
 }
 
 /** The version stands in the name, where a damaged byte cannot imitate a later one. */
@@ -75,26 +103,6 @@ export function encodeBatch(
 /** Says that everything before `offset` was synced. */
 export function encodeSeal(file: string, offset: number): Uint8Array {
   return writeRecord(new Writer(), file, offset, Uint8Array.of(SEAL)).finish()
-}
-
-/** Reads all whole records, and skips the rest. */
-export function decodeLog(hash: Hash, file: string, bytes: Uint8Array): Log {
-  const entries: Entry[] = []
-  let reading: Reading | undefined
-  let [end, gapCount] = [0, 0]
-  // Each file begins with a sealed batch.
-  let damageCount = 1
-  for (const record of recordsIn(file, 0, bytes)) {
-    const content = readRecord(hash, record.body)
-    if (content === undefined) continue
-    if (record.offset > end) gapCount++
-    end = record.end
-    if (content === SEAL) damageCount = gapCount
-    else if ('key' in content) entries.push(content)
-    else reading = content
-  }
-  const isWhole = gapCount === 0 && damageCount === 0 && end === bytes.length
-  return { entries, reading, damageCount, isWhole }
 }
 
 function readRecord(hash: Hash, body: Uint8Array): Entry | Reading | typeof SEAL | undefined {

@@ -22,7 +22,7 @@ import {
 } from '../../protocol/maps/maps.ts'
 import { answerOf } from '../../protocol/maps/pull.ts'
 import { Replica } from '../../protocol/maps/replica.ts'
-import { decodeLog, encodeBatch, encodeSeal } from '../../protocol/maps/storage.ts'
+import { encodeBatch, encodeSeal, Log } from '../../protocol/maps/storage.ts'
 import { type Judge, Table } from '../../protocol/maps/table.ts'
 import { encodeValue } from '../../protocol/values/values.ts'
 import { sha256 } from '../../src/system/hash.ts'
@@ -52,7 +52,7 @@ export const mapsTarget: Target = {
 export const mapFilesTarget = statelessTarget('map-files', (random, tally) => {
   const entry = entryOf(random)
   const file = fileOf([entry])
-  const { entries } = decodeLog(sha256, 'f', inputOf(random, tally, file))
+  const { entries } = logOf(inputOf(random, tally, file))
   expect(idsOf([entry]).includes(idsOf(entries)), 'a changed record does not count')
 
   const changed = new Writer()
@@ -60,7 +60,7 @@ export const mapFilesTarget = statelessTarget('map-files', (random, tally) => {
     writeRecord(changed, 'f', changed.size, inputOf(random, tally, body))
   }
   const table = new Table(sha256, TRUSTING)
-  for (const read of decodeLog(sha256, 'f', changed.finish()).entries) table.restore(read, 0)
+  for (const read of logOf(changed.finish()).entries) table.restore(read, 0)
   checkTable(table)
 })
 
@@ -169,8 +169,14 @@ function checkTable(table: Table): void {
   const bytes = entries.reduce((sum, entry) => sum + valueBytesOf(entry), 0)
   expect(table.valueBytes === bytes, 'the limit counts all values')
   expect(table.allowed.size + table.stranded.size === entries.length, 'each entry is in one tree')
-  const log = decodeLog(sha256, 'f', fileOf(entries))
+  const log = logOf(fileOf(entries))
   expect(log.isWhole && idsOf(log.entries) === idsOf(entries), 'the file gives the same entries')
+}
+
+function logOf(file: Uint8Array): Log {
+  const log = new Log(sha256, 'f', file)
+  while (log.advance());
+  return log
 }
 
 function fileOf(entries: readonly Entry[]): Uint8Array {

@@ -4,12 +4,11 @@
 import { concatenate } from '../../../protocol/base/bytes.ts'
 import type { Entry, Hash } from '../../../protocol/maps/entry.ts'
 import {
-  decodeLog,
   encodeBatch,
   encodeSeal,
   fileNameOf,
   isLaterFileOf,
-  type Log,
+  Log,
   type Reading,
 } from '../../../protocol/maps/storage.ts'
 import { closeAfter, codeOf, isMissing, type Lyre, saveFile, UsageError } from '../kit.ts'
@@ -67,9 +66,13 @@ export class MapFile {
     if (!files.includes(this.#name)) return undefined
     const path = disk.path.join(folder, this.#name)
     const bytes = await disk.readFile(path)
-    const log = decodeLog(hash, this.#name, bytes)
-    if (log.isWhole) this.#end = { path, bytes: bytes.length }
-    return log
+    this.#end = { path, bytes: bytes.length }
+    return new Log(hash, this.#name, bytes)
+  }
+
+  /** The file has other bytes than records, so the next save() replaces it. */
+  abandon(): void {
+    this.#end = undefined
   }
 
   /** Resolves when the batch and everything before it would survive a power cut. @throws the errors of the disk. */

@@ -4,7 +4,7 @@ import { toHex } from '../../../protocol/base/bytes.ts'
 import { Drafts } from '../../../protocol/maps/drafts.ts'
 import { type Hash, RUN_BYTES } from '../../../protocol/maps/entry.ts'
 import { Table } from '../../../protocol/maps/table.ts'
-import { type Lyre, onAbort, perNode, Scope, UsageError } from '../kit.ts'
+import { type Lyre, onAbort, pause, perNode, Scope, UsageError } from '../kit.ts'
 import { Authority } from './authority.ts'
 import { MapClock } from './clock.ts'
 import { OpenMap } from './map.ts'
@@ -12,6 +12,9 @@ import { MapFile } from './map-file.ts'
 import { type MapSettings, settingsOf } from './options.ts'
 import { Reports } from './reports.ts'
 import type { MapOptions, SharedMap } from './types.ts'
+
+/** The node answers its peers after so many records of a file. */
+const SLICE_RECORDS = 1_000
 
 const scopesOf = perNode(() => new Map<string, Scope>())
 
@@ -69,13 +72,25 @@ async function load(
   const file = settings.isHolder ? new MapFile(lyre, name) : undefined
   const log = file && (await reports.watchDisk().watch(file.read(hash)))
   scope.signal.throwIfAborted()
+  for (let count = 1; log?.advance(); count++) {
+    if (count % SLICE_RECORDS === 0) await endSlice(scope)
+  }
+  if (log?.isWhole === false) file?.abandon()
   const authority = new Authority(lyre, name, hash)
   const clock = new MapClock(lyre.clock, log?.reading)
   const table = new Table(hash, authority)
   const now = clock.now()
-  for (const entry of log?.entries ?? []) table.restore(entry, now)
+  for (const [index, entry] of (log?.entries ?? []).entries()) {
+    table.restore(entry, now)
+    if ((index + 1) % SLICE_RECORDS === 0) await endSlice(scope)
+  }
   if (log !== undefined && log.damageCount > 0) reports.handleDamage(log.damageCount)
   const run = toHex(lyre.randomBytes(RUN_BYTES))
   const drafts = new Drafts(table, run, (digest) => authority.sign(digest))
   return new OpenMap({ scope, name, table, drafts, clock, authority, reports }, settings, file)
+}
+
+async function endSlice({ lyre, signal }: Scope): Promise<void> {
+  await pause(lyre.clock, 0, signal)
+  signal.throwIfAborted()
 }

@@ -20,11 +20,11 @@ import {
   MESSAGE_BYTES_MAX,
 } from '../../../protocol/maps/maps.ts'
 import {
-  decodeLog,
   encodeBatch,
   encodeSeal,
   fileNameOf,
   isLaterFileOf,
+  Log,
   resume,
 } from '../../../protocol/maps/storage.ts'
 import { EMPTY, Tree } from '../../../protocol/maps/tree.ts'
@@ -131,7 +131,12 @@ t.test('a wrong message is refused, and an unknown one ignored (maps.md 4.1)', a
 })
 
 const { bytes: FILE, decoded: SAVED } = vector('file')
-const logOf = (...parts) => decodeLog(hash, SAVED.name, concat(...parts))
+
+function logOf(...parts) {
+  const log = new Log(hash, SAVED.name, concat(...parts))
+  while (log.advance());
+  return { ...log, isWhole: log.isWhole }
+}
 
 t.test('a file has the name and the bytes of the vector (maps.md 9.1, 9.2)', async (t) => {
   const { entries, ...log } = logOf(FILE)

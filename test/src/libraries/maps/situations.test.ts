@@ -151,6 +151,8 @@ t.test('a damaged record is reported, and a peer supplies it', async (t) => {
   t.same(damaged.problems(), ['map-damaged'])
   await building.open('hall')
   await building.until(() => damaged.map.get('card/1') === 'Bob')
+  await damaged.stop()
+  t.same((await building.open('door')).warnings, [], 'the file has been replaced')
 })
 
 t.test('a value that fails its validator is stored and passed on, but hidden', async (t) => {

@@ -67,6 +67,9 @@ t.test('with 5,000 keys, catching up costs little more than what is missing', as
   await hall.set('card/new', 'Ada')
   const one = await costOf(building, open)
   t.ok(one.bytes < 20_000, `one key takes ${one.bytes} bytes`)
+  await hall.stop()
+  const alone = await building.open('door')
+  t.equal(alone.map.status().keys, 5_001, 'a file that is read in slices is whole')
 })
 
 t.test(
