@@ -32,6 +32,7 @@ const BENCHMARKS = new Map<string, Benchmark>(
       command: [join(ROOT, 'test/network/run'), process.execPath],
     },
     loss: { about: 'how lost packets delay whispers in the simulator' },
+    maps: { about: 'a full map, with and without signatures' },
     mqtt: { about: 'the bridge, with mosquitto', takes: OPTIONS, program: 'bridge' },
     web: { about: 'the frames of the page with 200 nodes', takes: '[PATH OF CHROMIUM]' },
     sim: {

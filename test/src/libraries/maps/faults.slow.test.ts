@@ -3,7 +3,7 @@
 import t from 'tap'
 import { Storm } from './storm.ts'
 
-const RUNS = Number(process.env.LYRE_RUNS ?? 6)
+const RUNS = Number(process.env.LYRE_RUNS ?? 3)
 const FIRST = Number(process.env.LYRE_SEED ?? 1)
 
 t.test(

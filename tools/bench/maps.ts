@@ -1,0 +1,76 @@
+/**
+ * A full map on loopback and a real disk, with and without signatures: how long it takes to write, to fetch and to open again, and
+ * its heap. Both nodes share this process. `npm run bench -- maps` runs it.
+ */
+
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { monitorEventLoopDelay } from 'node:perf_hooks'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+import { createLyre } from 'lyre'
+import { initDevices } from 'lyre/devices'
+import { openMap } from 'lyre/maps'
+
+const KEYS = 50_000
+/** Together they have almost 8 MiB. */
+const VALUE_LENGTH = 165
+const IN_FLIGHT = 500
+const LOOPBACK = { interface: '127.0.0.1', beacon: false, lonelyAfterMs: 0 }
+
+setFlagsFromString('--expose-gc')
+const gc = runInNewContext('gc') as () => void
+
+for (const isSigned of [false, true]) {
+  const folder = mkdtempSync(join(tmpdir(), 'lyre-bench-'))
+  try {
+    console.log(`${KEYS} keys ${isSigned ? 'with' : 'without'} signatures`)
+    await measure(folder, isSigned ? join(folder, 'key') : undefined)
+  } finally {
+    rmSync(folder, { recursive: true })
+  }
+}
+
+async function measure(folder: string, networkKey: string | undefined): Promise<void> {
+  if (networkKey !== undefined) await initDevices({ networkKey, name: 'bench' })
+  const nodeOf = (name: string) =>
+    createLyre({ ...LOOPBACK, networkKey, state: join(folder, name) })
+  const [writer, newcomer] = [nodeOf('writer'), nodeOf('newcomer')]
+  try {
+    const written = await openMap(writer, 'doors', { findMs: 0 })
+    await time('write', async () => {
+      const set = (at: number) => written.set(`card/${at}`, `${at}`.padEnd(VALUE_LENGTH, '.'))
+      for (let first = 0; first < KEYS; first += IN_FLIGHT) {
+        await Promise.all(Array.from({ length: IN_FLIGHT }, (_, at) => set(first + at)))
+      }
+    })
+    await newcomer.start()
+    newcomer.requirePeer({ uuid: writer.uuid, endpoint: writer.endpoint as string })
+    const before = heapMiB()
+    const fetched = await time('fetch', () => openMap(newcomer, 'doors', { findMs: 60_000 }))
+    console.log(`  heap: ${(heapMiB() - before).toFixed(1)} MiB for ${fetched.status().keys} keys`)
+    await Promise.all([written.close(), fetched.close()])
+    await time('open from the disk', () => openMap(newcomer, 'doors', { findMs: 0 }))
+  } finally {
+    await Promise.all([writer.stop(), newcomer.stop()])
+  }
+}
+
+async function time<Result>(name: string, act: () => Promise<Result>): Promise<Result> {
+  const delay = monitorEventLoopDelay()
+  const [startedAt, before] = [performance.now(), process.cpuUsage()]
+  delay.enable()
+  const result = await act()
+  delay.disable()
+  const { user, system } = process.cpuUsage(before)
+  const [ms, cpuMs] = [performance.now() - startedAt, (user + system) / 1_000].map(Math.round)
+  const pauseMs = Math.round(delay.max / 1e6)
+  console.log(`  ${name}: ${ms} ms, ${cpuMs} ms of processor time, longest pause ${pauseMs} ms`)
+  return result
+}
+
+function heapMiB(): number {
+  gc()
+  return process.memoryUsage().heapUsed / 2 ** 20
+}
