@@ -36,6 +36,7 @@ function buildPage() {
     '/lyre/page.js': bundle({ entryPoints: ['web/page/main.tsx'], format: 'esm' }),
     '/lyre/plot.js': bundle({ entryPoints: ['web/page/values/chart.ts'], format: 'esm' }),
     '/lyre/log.js': bundle({ entryPoints: ['web/page/log/log-view.tsx'], format: 'esm' }),
+    '/lyre/maps.js': bundle({ entryPoints: ['web/page/operations/map-view.tsx'], format: 'esm' }),
     '/lyre/log.css': bundle({ entryPoints: ['web/page/log/log.css'] }),
     '/lyre/page.css': bundle({ entryPoints: ['web/page/styles/index.css'] }),
     '/lyre/icon.svg': readFileSync('web/page/icon.svg', 'utf8'),

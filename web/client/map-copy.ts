@@ -1,6 +1,5 @@
 // The copy of a map in a browser. It follows the map at the server, also over sleeps and restarts.
 
-import { NetworkError } from '../../src/errors.ts'
 import { MapError, type MapFailure, MapTimeoutError } from '../../src/libraries/maps/errors.ts'
 import type { MapEntry, MapStatus } from '../../src/libraries/maps/types.ts'
 import { bytesIn } from '../shared/data.ts'
@@ -76,8 +75,8 @@ export class MapCopy {
         await this.update(true)
       } catch (error) {
         if (this.#isClosed) return
-        // The tab reports a lost connection itself.
-        if (!(error instanceof NetworkError)) this.#handlers.answered(error as Error)
+        // The tab reports a lost connection itself. The page has another copy of the class.
+        if ((error as Error).name !== 'NetworkError') this.#handlers.answered(error as Error)
         this.#retry = setTimeout(() => void this.follow(), RETRY_MS)
         return
       }

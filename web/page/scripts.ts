@@ -3,11 +3,13 @@
 import type * as client from '../client/index.ts'
 import { ROOT } from '../client/server-link.ts'
 import type * as log from './log/log-view.tsx'
+import type * as maps from './operations/map-view.tsx'
 import type * as chart from './values/chart.ts'
 
 interface Scripts {
   'lyre.js': typeof client
   'lyre/log.js': typeof log
+  'lyre/maps.js': typeof maps
   'lyre/plot.js': typeof chart
 }
 

@@ -2,7 +2,6 @@
 
 import type { RefObject, VNode } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { NetworkError } from '../../../src/errors.ts'
 import { MapTimeoutError } from '../../../src/libraries/maps/errors.ts'
 import type { MapEntry } from '../../../src/libraries/maps/types.ts'
 import type { MapCopy } from '../../client/map-copy.ts'
@@ -161,7 +160,8 @@ async function write(copy: MapCopy, command: TabLine, done: string): Promise<Out
 }
 
 function failureOf(error: Error): Outcome {
-  const isOpen = error instanceof NetworkError || error instanceof MapTimeoutError
+  // The page has another copy of the class NetworkError.
+  const isOpen = error.name === 'NetworkError' || error instanceof MapTimeoutError
   const result = isOpen ? 'The change may have been saved or not' : 'Not saved'
   return { kind: 'failed', text: `${result}: ${error.message}` }
 }

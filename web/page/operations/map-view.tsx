@@ -1,0 +1,145 @@
+// The keys of one map. It is a script of its own, with its own copy of Preact, because a first visit does not need it.
+
+import { render, type VNode } from 'preact'
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
+import type { MapEntry } from '../../../src/libraries/maps/types.ts'
+import { MapCopy } from '../../client/map-copy.ts'
+import type { Viewer } from '../viewer.ts'
+import { age, counted, dayTime, inOrder, label, plain } from '../words.ts'
+import { type Editor, EntryForm, textOf, useEditor } from './map-form.tsx'
+import { Name, numberOf, Search } from './rows.tsx'
+
+const SHORT_LIST = 8
+const MORE_ROWS = 50
+const SHOWN_LENGTH_MAX = 200
+
+/** Which map the view shows. */
+interface ViewProps {
+  readonly name: string
+  readonly viewer: Viewer
+  readonly canAct: boolean
+}
+
+/** Draws the view into an element, or removes it if there are no props. */
+export function draw(element: Element, props: ViewProps | undefined): void {
+  render(props && <OpenMap {...props} />, element)
+}
+
+/** Follows a map while the component is there. `version` grows with each change. */
+function useCopy(
+  viewer: Viewer,
+  name: string,
+): { copy: MapCopy; version: number; error: Error | undefined } {
+  const changeCount = useRef(0)
+  const [state, setState] = useState({ version: 0, error: undefined as Error | undefined })
+  const copy = useMemo(
+    () =>
+      new MapCopy(name, {
+        request: (command) => viewer.request(command),
+        change: () => changeCount.current++,
+        answered: (error) => setState({ version: changeCount.current, error }),
+      }),
+    [viewer, name],
+  )
+  useEffect(() => {
+    void copy.follow()
+    return () => copy.close()
+  }, [copy])
+  return { copy, ...state }
+}
+
+function OpenMap({ name, viewer, canAct }: ViewProps): VNode {
+  const { copy, version, error } = useCopy(viewer, name)
+  const [search, setSearch] = useState('')
+  const [countMax, setCountMax] = useState(SHORT_LIST)
+  const editor = useEditor(viewer, copy)
+  const keys = useMemo(() => copy.keys().sort(inOrder), [copy, version])
+  const found = useMemo(() => {
+    const wanted = search.trim().toLowerCase()
+    const has = (key: string) =>
+      `${key} ${textOf(copy.get(key)?.value)}`.toLowerCase().includes(wanted)
+    return wanted === '' ? keys : keys.filter(has)
+  }, [copy, keys, search])
+
+  const { status } = copy
+  if (status === undefined && error === undefined) return <p>Looking…</p>
+  return (
+    <>
+      {error !== undefined && <p class="failure sentence">{plain(error.message)}</p>}
+      {status?.holders.length === 0 && (
+        <p class="failure">
+          No node that keeps this map is here, so it may be old, and cannot be changed.
+        </p>
+      )}
+      {status !== undefined && status.stranded > 0 && (
+        <p class="failure">
+          The writers of {counted(status.stranded, 'key')} have lost the right. An owner decides
+          with <code>lyre map review</code>.
+        </p>
+      )}
+      {(keys.length > SHORT_LIST || search !== '') && (
+        <Search name="Find a key or a value" value={search} onInput={setSearch} />
+      )}
+      <ul class="cards entries">
+        {found
+          .slice(0, countMax)
+          .flatMap((key) => copy.get(key) ?? [])
+          .map((entry) => (
+            <Entry key={entry.key} entry={entry} actions={canAct ? editor : undefined} />
+          ))}
+      </ul>
+      {found.length === 0 && status?.isCaughtUp && (
+        <p>{keys.length === 0 ? 'This map has no keys.' : 'Nothing matches this search.'}</p>
+      )}
+      {found.length > countMax && (
+        <button type="button" onClick={() => setCountMax(countMax + MORE_ROWS)}>
+          Show more ({numberOf(found.length - countMax)})
+        </button>
+      )}
+      {canAct && <EntryForm editor={editor} />}
+    </>
+  )
+}
+
+function Entry(props: { readonly entry: MapEntry; readonly actions: Editor | undefined }): VNode {
+  const { entry, actions } = props
+  const { key, value, writer, writtenAt, expiresInMs } = entry
+  return (
+    <li class="spread">
+      <div>
+        <b>
+          <Name of={key} />
+        </b>{' '}
+        <code>
+          <bdi>
+            {value instanceof Uint8Array
+              ? counted(value.length, 'byte')
+              : plain(textOf(value), SHOWN_LENGTH_MAX)}
+          </bdi>
+        </code>
+        <p>
+          <Name of={writer} /> · {dayTime(writtenAt)}
+          {expiresInMs !== undefined && ` · expires in ${age(expiresInMs)}`}
+        </p>
+      </div>
+      {actions && (
+        <span class="tags">
+          <button
+            type="button"
+            aria-label={`Change ${label(key)}`}
+            onClick={() => actions.take(entry)}
+          >
+            Change
+          </button>
+          <button
+            type="button"
+            aria-label={`Delete ${label(key)}`}
+            onClick={() => actions.remove(key)}
+          >
+            Delete
+          </button>
+        </span>
+      )}
+    </li>
+  )
+}
