@@ -17,22 +17,28 @@ const CHANGE_BYTES_MAX = 4_194_304
 /** Decides which entries count under a base. */
 class Jury {
   readonly base: Entry<Base> | undefined
-  readonly #owners: ReadonlySet<string>
+  readonly owners: ReadonlySet<string>
   readonly #kept: ReadonlySet<string>
   /** By signer. */
   readonly #counts = new Map<string, { all: number; changes: number; bytes: number }>()
 
-  constructor(base: Entry<Base> | undefined) {
+  /** @param entries of these, the revocations by the recovery key remove owners. */
+  constructor(base: Entry<Base> | undefined, entries: Iterable<Entry> = []) {
     this.base = base
-    this.#owners = new Set(base?.content.owners)
+    const owners = new Set(base?.content.owners)
+    for (const { signer, content } of entries) {
+      if (content.type === 'revoke' && signer === base?.signer) owners.delete(content.device)
+    }
+    this.owners = owners
     this.#kept = new Set(base?.content.kept)
   }
 
   /** Whether an entry counts. If so, it takes one of the places of its signer. */
   take({ id, signer, content, bytes }: Entry): boolean {
     if (content.type === 'base') return id === this.base?.id
-    if (this.#kept.has(id)) return true
-    if (!this.#owners.has(signer)) return false
+    if (this.#kept.has(id) || (content.type === 'revoke' && signer === this.base?.signer))
+      return true
+    if (!this.owners.has(signer)) return false
     const count = { all: 0, changes: 0, bytes: 0, ...this.#counts.get(signer) }
     count.all++
     if (content.type !== 'revoke') {
@@ -95,17 +101,18 @@ export class DeviceList {
       (best, entry) => (this.outranks(entry, best) ? entry : best),
       this.#base,
     )
-    const jury = new Jury(base)
-    const entries = new Map<string, Entry>(base && [[base.id, base]])
     // The entries that we have come first, so that none is evicted.
-    for (const entry of [...this.#entries.values(), ...fresh]) {
+    const all = [...this.#entries.values(), ...fresh]
+    const jury = new Jury(base, all)
+    const entries = new Map<string, Entry>(base && [[base.id, base]])
+    for (const entry of all) {
       if (!entries.has(entry.id) && jury.take(entry)) entries.set(entry.id, entry)
     }
-    if (base === this.#base && entries.size === this.#entries.size) return false
+    if (!fresh.some(({ id }) => entries.has(id))) return false
     const sorted = [...entries.values()].sort((one, other) => (one.id < other.id ? -1 : 1))
     this.#entries = entries
     this.#base = base
-    this.#standing = new Standing(base?.content, sorted)
+    this.#standing = new Standing(base && { ...base.content, owners: [...jury.owners] }, sorted)
     this.#hash = this.#hashOf(sorted)
     this.onChange()
     return true
@@ -113,7 +120,7 @@ export class DeviceList {
 
   /** Whether an entry that is no base counts, or would if it were added. */
   hasRoomFor(entry: Entry): boolean {
-    const jury = new Jury(this.#base)
+    const jury = new Jury(this.#base, this.#entries.values())
     return (
       this.#entries.has(entry.id) ||
       [...this.#entries.values(), entry].every((one) => jury.take(one))

@@ -139,8 +139,10 @@ export async function confirm(
   const lacking = [...spread.unsaved, ...spread.behind, ...spread.absent]
   if (spread.saved.length > 0 || lacking.length === 0) return spread
   const names = lacking.slice(0, 20).join(', ') + (lacking.length > 20 ? ', ...' : '')
+  const why =
+    spread.unsaved.length > 0 ? `. ${spread.unsaved[0]} obeys it, but cannot write its disk` : ''
   throw new TimeoutError(
-    `the change is saved on this machine only, and not on ${names}. To pass it on, run lyre devices here while a program runs on one of them`,
+    `the change is saved on this machine only, and not on ${names}${why}. To pass it on, run lyre devices here while a program runs on one of them`,
   )
 }
 

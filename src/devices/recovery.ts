@@ -3,11 +3,13 @@
 
 import { toHex } from '../../protocol/base/bytes.ts'
 import {
+  type Entry,
   KEPT_BYTES_MAX,
   KEPT_MAX,
   type Statement,
   signEntry,
 } from '../../protocol/devices/entries.ts'
+import { DeviceList } from '../../protocol/devices/list.ts'
 import type { SigningPair } from '../../protocol/devices/signatures.ts'
 import { type Granted, SHORT_ID_DIGITS } from '../../protocol/devices/standing.ts'
 import { checkInteger, checkSignal } from '../base/checks.ts'
@@ -24,13 +26,13 @@ import {
   writeDeviceKey,
 } from '../security/device-key.ts'
 import { readKeyFile } from '../security/key-file.ts'
-import { checkDeviceName, findDevice, isCalled } from '../security/list-editor.ts'
+import { checkDeviceName } from '../security/list-editor.ts'
 import { keyOfDevice } from '../security/membership.ts'
 import { OwnDevice } from '../security/own-device.ts'
 import { checkSpreadOptions, confirm } from './devices.ts'
 import type { KeyFiles } from './founding.ts'
 import { byName, type DeviceListing, listingOf } from './listing.ts'
-import { type LostChange, lostChangesOf } from './lost-changes.ts'
+import { findLost, type LostChange, lostChangesOf, type Named, undoingsOf } from './lost-changes.ts'
 import { parseRecoveryKey } from './recovery-key.ts'
 import { SPREAD_MS, type Spread, type SpreadOptions } from './spread.ts'
 
@@ -49,9 +51,9 @@ export interface RecoveryOptions extends KeyFiles {
   readonly signal?: AbortSignal | undefined
 }
 
-type Named = Pick<Granted, 'id' | 'name'>
-
 const LOOK_MS = 250
+/** A recovery that removes an owner beats those that only add one, and have not heard of it. */
+const REMOVAL_STEP = 1_024
 
 /** A recovery that has gathered the list, and has changed nothing yet. Close it when you are done. */
 export class Recovery {
@@ -81,7 +83,7 @@ export class Recovery {
     this.#lyre = lyre
     this.#node = node
     this.#recovery = recovery
-    this.#lost = without.flatMap((word) => findLost(device, word))
+    this.#lost = without.flatMap((word) => findLost(device.list, device.id, word))
     this.#former =
       formerId === undefined ? [] : [{ id: formerId, name: standing.revoked.get(formerId) ?? name }]
     this.#name = standing.devices.get(device.id)?.name ?? name
@@ -115,10 +117,18 @@ export class Recovery {
       throw new UsageError(`${String(unknown).slice(0, SHORT_ID_DIGITS)} is none of the changes`)
     const { device } = this.#node.gate
     const { list, notary } = device
-    const entries = [
-      signEntry(notary, this.#recovery, this.#baseWithout(drop)),
-      ...this.#ownStatements().map((statement) => signEntry(notary, device.pair(), statement)),
-    ].map((bytes) => list.decode(bytes))
+    const sign = (pair: SigningPair, statement: Statement): Entry =>
+      list.decode(signEntry(notary, pair, statement))
+    const revocations = [...this.#lost, ...this.#former].map(
+      (gone): Statement => ({ type: 'revoke', device: gone.id, name: gone.name }),
+    )
+    const entries = [this.#baseWithout(drop), ...revocations].map((one) =>
+      sign(this.#recovery, one),
+    )
+    const after = new DeviceList(this.#lyre.host.prove, list.network)
+    after.add([...list.entries.values(), ...entries])
+    const own = [this.#ownGrant(), ...undoingsOf(list, after, drop)]
+    entries.push(...own.map((one) => sign(device.pair(), one)))
     device.folder.write([...list.entries.values(), ...entries])
     writeDeviceKey(this.#lyre.host.storage, device.path, {
       ...device.pair(),
@@ -171,27 +181,25 @@ export class Recovery {
         `a recovery keeps at most ${KEPT_MAX} changes and ${KEPT_BYTES_MAX} bytes: drop more of them, or begin a new list`,
       )
     }
-    const { generation = 0, owners = [] } = list.base?.content ?? {}
+    const generation = (list.base?.content.generation ?? 0) + (lost.length > 0 ? REMOVAL_STEP : 1)
+    const owners = [...list.standing.devices.values()]
+      .filter(({ isOwner }) => isOwner)
+      .map(({ id }) => id)
     return {
-      ...{ type: 'base', generation: generation + 1, isEnforced: list.standing.isEnforced },
+      ...{ type: 'base', generation, isEnforced: list.standing.isEnforced },
       owners: [...new Set([...owners.filter((id) => !lost.includes(id)), own])],
       kept: kept.map(({ id }) => id),
     }
   }
 
-  #ownStatements(): Statement[] {
+  #ownGrant(): Statement {
     const { list, id } = this.#node.gate.device
     const { roles = [], nodes = [], invitation = '' } = list.standing.devices.get(id) ?? {}
     const earlier = [...list.entries.values()].filter(
       ({ content }) => content.type === 'grant' && content.device === id,
     )
     const replaces = earlier.slice(-100).map((entry) => entry.id)
-    return [
-      { type: 'grant', device: id, name: this.#name, roles, nodes, invitation, replaces },
-      ...[...this.#lost, ...this.#former].map(
-        (gone): Statement => ({ type: 'revoke', device: gone.id, name: gone.name }),
-      ),
-    ]
+    return { type: 'grant', device: id, name: this.#name, roles, nodes, invitation, replaces }
   }
 }
 
@@ -255,24 +263,6 @@ export async function openRecoveryAt(
     return gatherAs(renewed, device.id)
   }
   return gatherAs(new OwnDevice(host, path, key, network))
-}
-
-/** A present owner, or else those removed ones that have this name. @throws UsageError if there is none. */
-function findLost({ list, id: own }: OwnDevice, word: string): Named[] {
-  const { devices, revoked } = list.standing
-  const signers = new Set([...list.entries.values()].map(({ signer }) => signer))
-  const removed = [...revoked]
-    .map(([id, name]) => ({ id, name }))
-    .filter((one) => signers.has(one.id) && isCalled(one, word))
-  const isPresent = [...devices.values()].some(
-    (one) => one.isOwner && one.id !== own && isCalled(one, word),
-  )
-  if (removed.length > 0 && !isPresent) return removed
-  const found = findDevice(list.standing, word)
-  if (!found.isOwner) throw new UsageError(`${found.name} is no owner: lyre revoke locks it out`)
-  if (found.id === own)
-    throw new UsageError(`${found.name} is this machine: remove it from another one`)
-  return [found]
 }
 
 /** Each handshake brings the list of a device, also if the list then refuses this machine. */

@@ -15,9 +15,16 @@ import { PairingError, TimeoutError, UsageError } from '../errors.ts'
 import type { Host } from '../host.ts'
 import type { Lyre } from '../node/lyre.ts'
 import type { LyreOptions } from '../node/options.ts'
+import { findDevicePath, readDeviceKey } from '../security/device-key.ts'
 import { readKeyFile, writeKeyFile } from '../security/key-file.ts'
 import { checkDeviceName, checkNodes, checkRoles } from '../security/list-editor.ts'
-import { formatForNewcomer, NetworkKey, parseAsNewcomer } from '../security/network-key.ts'
+import {
+  copyOfKey,
+  formatForNewcomer,
+  NetworkKey,
+  needsDeviceKey,
+  parseAsNewcomer,
+} from '../security/network-key.ts'
 import {
   type Admitted,
   Admitter,
@@ -356,7 +363,12 @@ export async function pairAt(
   if (outcome instanceof NetworkKey) return outcome
   const key = parseAsNewcomer(textIn(outcome, from), formerKey)
   if (keyPath === undefined) return key
-  writeKeyFile(host.storage, keyPath, key)
+  // A device that only gets a rotated key stays one.
+  const isDevice =
+    formerKey !== undefined &&
+    needsDeviceKey(formerKey) &&
+    readDeviceKey(host.storage, deviceKey ?? findDevicePath(host.storage, keyPath)) !== undefined
+  writeKeyFile(host.storage, keyPath, copyOfKey(key, isDevice))
   return readKeyFile(host, keyPath) ?? key
 }
 

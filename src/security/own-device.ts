@@ -79,14 +79,14 @@ export class OwnDevice {
   }
 
   /**
-   * Why the list may lack a revocation that this machine once had, and what to do. A single device cannot end that doubt, because it
-   * may be the revoked one.
+   * Why the list may lack a revocation that this machine once had, and what to do. A few devices cannot end that doubt, because they
+   * may be the revoked ones.
    */
   get doubt(): string | undefined {
     if (this.#isVouchedFor) return undefined
     const [damaged] = this.#folders.flatMap((folder) => [...folder.damaged])
     const wait =
-      'so this machine accepts nobody until it has compared the list with an owner or with two devices. Run lyre devices on an owner'
+      'so this machine accepts nobody until it has compared the list with an owner or with most devices. Run lyre devices on an owner'
     if (damaged !== undefined) {
       return `${damaged} is damaged and may have had a revocation, ${wait}, or delete that file and its twin to go on without them`
     }
@@ -96,11 +96,12 @@ export class OwnDevice {
 
   /** This list contains that of another machine now, which has no doubt itself. */
   handleCompared(id: string): void {
-    const { devices, revoked } = this.list.standing
-    if (this.#isVouchedFor || id === this.id || !(devices.has(id) || revoked.has(id))) return
+    const { devices } = this.list.standing
+    if (this.#isVouchedFor || id === this.id || !devices.has(id)) return
     this.#witnesses.add(id)
-    const isOnlyOther = devices.size === 2 && devices.has(id) && devices.has(this.id)
-    if (devices.get(id)?.isOwner || isOnlyOther || this.#witnesses.size > 1) this.vouch()
+    const count = [...this.#witnesses].filter((witness) => devices.has(witness)).length
+    const otherCount = devices.size - Number(devices.has(this.id))
+    if (devices.get(id)?.isOwner || 2 * count > otherCount) this.vouch()
   }
 
   /** The list is whole, whatever the disk has. */

@@ -152,7 +152,8 @@ function notesOf(listing: DeviceListing, keyOnly: readonly string[]): string[] {
   const notes = [
     twice.size > 0 &&
       `Several devices have the name ${[...twice].join(', ')}, and the table shows the worst state for all. Revoke or rename one by its id.`,
-    revoked.length > 0 && `Revoked: ${revoked.map(({ name }) => name).join(', ')}.`,
+    revoked.length > 0 &&
+      `Revoked: ${revoked.map(({ name }) => (devices.some((one) => one.name === name) ? `an earlier key of ${name}` : name)).join(', ')}.`,
     keyOnly.length > 0 && `Here with only the network key: ${keyOnly.join(', ')}.`,
     contested.length > 0 &&
       `Two owners changed these without knowing of each other, so only what both allowed holds: ${contested.join(', ')}. Add what is missing.`,

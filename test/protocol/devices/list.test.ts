@@ -270,3 +270,25 @@ t.test('the messages of an admission are read as they were written (device.md 9.
   for (const bytes of [[], [9], [1, 2]])
     t.throws(() => decodeAdmission(Uint8Array.from(bytes)), { rule: 'device.md 9.1' })
 })
+
+t.test(
+  'no base brings back an owner that the recovery key has revoked (device.md 3.4)',
+  async (t) => {
+    const removal = entryOf(PAPER, { type: 'revoke', device: LAPTOP.id, name: 'laptop' })
+    const [grant, later] = [
+      grantOf(DOOR, 'door'),
+      baseOf({ generation: 2, owners: [LAPTOP, DESKTOP] }),
+    ]
+    for (const entries of [
+      [BASE, grant, removal, later],
+      [later, removal, grant],
+    ]) {
+      const list = listOf()
+      for (const entry of entries) list.add([entry])
+      t.same(
+        [[...list.standing.devices.keys()], [...list.standing.revoked.keys()]],
+        [[DESKTOP.id], [LAPTOP.id]],
+      )
+    }
+  },
+)

@@ -12,6 +12,7 @@ import {
   type PairWithOptions,
   pairAt,
 } from '../../../src/pairing/pairing.ts'
+import { findKey } from '../../../src/security/key-file.ts'
 import { simulatedDevices } from '../../support/devices.ts'
 
 const KEY = '/etc/lyre/network.key'
@@ -84,6 +85,14 @@ t.test('a device that is refused under another name keeps its key', async (t) =>
   network.admit('door')
   t.match(await pair('pi', { as: 'door' }), [{ status: 'rejected' }, { status: 'rejected' }])
   t.equal(network.node('pi').device?.id, id)
+})
+
+t.test('the key file of a device still needs the device key after a plain pairing', async (t) => {
+  const { network, at, pair } = await begin(t)
+  await pair('pi', { as: 'pi' })
+  await pair('pi', {}, { saveTo: KEY, formerKey: findKey(at('pi').host, KEY) })
+  const networkKey = findKey(at('pi').host, KEY).format()
+  t.throws(() => network.node('other', { networkKey }), /a key for each device/)
 })
 
 t.test('a card that has lost its list gets through its boot, to repair it', async (t) => {

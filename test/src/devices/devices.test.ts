@@ -282,6 +282,59 @@ t.test('a device whose grant a recovery drops hears of that, too', async (t) => 
   t.equal(door.device, undefined)
 })
 
+t.test('a recovery takes back what later changes have repeated of dropped ones', async (t) => {
+  const world = await begin(t, { fidelity: 'message' })
+  const { simulation, network, start, node } = world
+  network.allow('key-only', 'join')
+  const [door] = await start(node('door'), node('laptop'))
+  network.giveKey('new')
+  await recoverOn(world, 'new', ['laptop'])
+  const owner = devices((await start(node('new')))[0])
+  await simulation.runUntil(owner.allow('key-only', 'shout', 'NEWS'))
+  await simulation.runUntil(owner.set('reader', { nodes: ['gate'] }))
+  for (const name of ['key-only', 'reader']) await recoverOn(world, 'new', ['laptop'], name)
+  const { roles, revoked } = devices(door).list()
+  t.same(roles.find(({ name }) => name === 'key-only')?.rules, [
+    { right: 'shout', pattern: 'NEWS' },
+  ])
+  t.same(
+    revoked.map(({ name }) => name),
+    ['laptop', 'reader'],
+  )
+})
+
+t.test('a thief cannot turn a recovery against another owner by swapping names', async (t) => {
+  const world = await begin(t, { fidelity: 'message' })
+  const [thief] = await world.start(world.node('laptop'), world.node('door'))
+  for (const machine of ['desk', 'new']) world.network.giveKey(machine)
+  await recoverOn(world, 'desk', [])
+  for (const [from, name] of [
+    ['laptop', 'x'],
+    ['desk', 'laptop'],
+  ]) {
+    await world.simulation.runUntil(devices(thief).set(from, { name }))
+  }
+  await t.rejects(recoverOn(world, 'new', ['laptop']), /several owners.*began as laptop/)
+})
+
+t.test('a removal beats a recovery that has not heard of it', async (t) => {
+  const world = await begin(t, { fidelity: 'message' })
+  for (const machine of ['desk', 'new']) world.network.giveKey(machine)
+  const [door] = await world.start(world.node('door'))
+  await recoverOn(world, 'new', ['laptop'])
+  await world.simulation.runUntil(door.stop())
+  const [reader] = await world.start(world.node('reader'))
+  for (const _ of [1, 2]) await recoverOn(world, 'desk', [])
+  await world.start(door)
+  const owners = devices(reader)
+    .list()
+    .devices.filter(({ roles }) => roles.includes('owner'))
+  t.same(
+    owners.map(({ name }) => name),
+    ['new'],
+  )
+})
+
 t.test('a recovery on a revoked machine does not make its key an owner', async (t) => {
   const world = await begin(t, { fidelity: 'message' })
   const [laptop, door] = await world.start(world.node('laptop'), world.node('door'))

@@ -55,17 +55,19 @@ t.test('a program on another port obeys a revocation that its machine has saved'
   t.same(apart?.peers(), [])
 })
 
-/** The machines are off. The reader is revoked, and only the door, the gate and the lamp know that. */
+/** The machines are off. The reader is revoked, and all others know that. */
 async function afterRevocation(t: Test) {
   const { simulation, network } = await begin(t)
-  for (const name of ['lamp', 'gate']) network.admit(name)
+  for (const name of ['lamp', 'gate', 'bell', 'horn']) network.admit(name)
   const boot = async (name: string) => {
     const node = network.node(name)
     await node.start()
     await simulation.run(3_000)
     return node
   }
-  const nodes = [await boot('laptop'), await boot('door'), await boot('gate'), await boot('lamp')]
+  const nodes = []
+  for (const name of ['laptop', 'door', 'gate', 'lamp', 'bell', 'horn'])
+    nodes.push(await boot(name))
   const before = simulation.disk('door').paths()
   await simulation.runUntil(devices(nodes[0]).revoke('reader'))
   for (const node of nodes) await simulation.runUntil(node.stop())
@@ -78,7 +80,7 @@ async function afterRevocation(t: Test) {
   const damage = (paths: string[], name = 'door') => {
     for (const path of paths) simulation.disk(name).damage(path)
   }
-  return { simulation, boot, twins, remove, damage }
+  return { simulation, network, boot, twins, remove, damage }
 }
 
 t.test('a missing or damaged file of the list is repaired from its twin', async (t) => {
@@ -105,22 +107,24 @@ const LOSSES = {
 }
 
 for (const [loss, lose] of Object.entries(LOSSES)) {
-  t.test(`a door that ${loss} believes neither the revoked device nor one in doubt`, async (t) => {
+  t.test(`a door that ${loss} believes only most devices, with whole lists`, async (t) => {
     const world = await afterRevocation(t)
     const { simulation, boot } = world
     await lose(world)
     world.damage(world.twins, 'gate')
-    const [thief, gate] = [await boot('reader'), await boot('gate')]
+    const thief = await boot('reader')
+    for (const name of ['gate', 'lamp', 'bell']) await boot(name)
     const first = await boot('door')
     await simulation.runUntil(first.stop())
     const second = await boot('door')
     t.same([second.peers(), thief.peers()], [[], []], 'also after a restart')
-    t.match(second.problems(), [{ code: 'device-refused', text: /an owner or with two devices/ }])
-    await simulation.runUntil(gate.stop())
-    await boot('lamp')
-    t.match([second.peers().length, second.peers()], [1, [{ name: 'lamp' }]])
+    t.match(second.problems(), [{ code: 'device-refused', text: /an owner or with most devices/ }])
+    await boot('horn')
+    t.notSame(second.peers(), [])
     await simulation.runUntil(second.stop())
-    t.match((await boot('door')).peers(), [{ name: 'lamp' }], 'its disk is whole again')
+    const host = world.network.hostOf('door')
+    const { doubt } = OwnDevice.find(host, findKey(host, KEY), undefined)
+    t.equal(doubt, undefined, 'its disk is whole again')
   })
 }
 
