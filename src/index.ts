@@ -19,7 +19,14 @@ import {
   pairAt,
 } from './pairing/pairing.ts'
 import { findKey, placeOf, readKeyFile, writeKeyFile } from './security/key-file.ts'
-import { drawNetworkKey, FORMER_MAX_MS, type NetworkKey, succeed } from './security/network-key.ts'
+import {
+  copyOfKey,
+  drawNetworkKey,
+  FORMER_MAX_MS,
+  type NetworkKey,
+  needsDeviceKey,
+  succeed,
+} from './security/network-key.ts'
 import { systemHost } from './system/index.ts'
 import { LineStream } from './system/line-stream.ts'
 import { startAsProgram } from './system/program.ts'
@@ -241,9 +248,10 @@ export async function replaceNetworkKey(
   if (!(acceptFormerMs >= 0 && acceptFormerMs <= FORMER_MAX_MS)) {
     throw new UsageError(`acceptFormerMs has to be from 0 to 604,800,000, not ${acceptFormerMs}`)
   }
-  if (acceptFormerMs === 0) return createNetworkKey()
+  const isOfDevice = needsDeviceKey(key)
+  if (acceptFormerMs === 0) return copyOfKey(await createNetworkKey(), isOfDevice)
   const { ciphers, clock } = systemHost
-  return succeed(await ciphers(), key, clock.wall() + acceptFormerMs)
+  return copyOfKey(succeed(await ciphers(), key, clock.wall() + acceptFormerMs), isOfDevice)
 }
 
 /**

@@ -3,6 +3,7 @@
 import t, { type Test } from 'tap'
 import { Simulation } from '../../../sim/index.ts'
 import { devices } from '../../../src/devices/index.ts'
+import { replaceNetworkKey } from '../../../src/index.ts'
 import { findKey } from '../../../src/security/key-file.ts'
 import { ListEditor } from '../../../src/security/list-editor.ts'
 import { OwnDevice } from '../../../src/security/own-device.ts'
@@ -128,12 +129,18 @@ for (const [loss, lose] of Object.entries(LOSSES)) {
   })
 }
 
-t.test('a copy of the network key, in any form, needs the device key too', async (t) => {
-  const { network } = await begin(t)
-  const text = findKey(network.hostOf('laptop'), KEY).format()
-  for (const networkKey of [text, text.replaceAll('\n', ' '), btoa(text)]) {
-    t.throws(() => network.node('door', { networkKey }), /a key for each device.*deviceKey/)
-    const node = network.node('door', { networkKey, deviceKey: `${KEY}.device` })
-    t.equal(node.device?.name, 'door')
-  }
-})
+t.test(
+  'a copy of the network key, in any form and after a rotation, needs the device key too',
+  async (t) => {
+    const { network } = await begin(t)
+    const rotated = await replaceNetworkKey(findKey(network.hostOf('laptop'), KEY), {
+      acceptFormerMs: 0,
+    })
+    const text = rotated.format()
+    for (const networkKey of [text, text.replaceAll('\n', ' '), btoa(text)]) {
+      t.throws(() => network.node('door', { networkKey }), /a key for each device.*deviceKey/)
+      const node = network.node('door', { networkKey, deviceKey: `${KEY}.device` })
+      t.equal(node.device?.name, 'door')
+    }
+  },
+)
