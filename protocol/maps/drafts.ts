@@ -12,7 +12,7 @@ import {
   SEEN_MAX,
   valueBytesOf,
 } from './entry.ts'
-import type { Table } from './table.ts'
+import { type Counters, isAhead, type Table } from './table.ts'
 
 /** What a program writes, and who it is. */
 export interface Change extends Pick<Head, 'writer' | 'writtenAt' | 'expiresMs' | 'signer'> {
@@ -54,7 +54,7 @@ export class Drafts {
       bytes > 0 ? this.#bytes + bytes : 0,
     )
     if (excess !== undefined) return excess
-    const before = this.#countersOf(basis)
+    const before = this.#countersOf(key, basis)
     if (before === undefined) return 'counters'
     const deletes = before.deletes + Number(value === undefined)
     const head = { ...said, run: this.run, deletes, writes: before.writes + 1, seen: before.seen }
@@ -74,11 +74,13 @@ export class Drafts {
     if (this.#latest.get(entry.key) === entry) this.#latest.delete(entry.key)
   }
 
-  /** What a write copies from the entry that it replaces. Undefined if a counter is used up. */
-  #countersOf(basis: Entry | undefined): Pick<Head, 'deletes' | 'writes' | 'seen'> | undefined {
-    if (basis === undefined) return FIRST
-    const { deletes, writes, run, seen } = headOf(basis)
-    if (deletes === DELETES_MAX || writes === Number.MAX_SAFE_INTEGER) {
+  /** What a write copies from the entry that it replaces, here or at a peer. Undefined if a counter is used up. */
+  #countersOf(key: string, basis: Entry | undefined): Omit<Counters, 'run'> | undefined {
+    const [own, floor] = [basis && headOf(basis), this.#table.floorOf(key)]
+    const highest = floor && isAhead(floor, own) ? floor : own
+    if (highest === undefined) return FIRST
+    const { deletes, writes, run, seen } = highest
+    if (basis && (deletes === DELETES_MAX || writes === Number.MAX_SAFE_INTEGER)) {
       // A stranded value also yields to entries with lower counters.
       return hasValue(basis) && this.#table.stranded.has(basis.id) ? FIRST : undefined
     }

@@ -84,6 +84,8 @@ export type MapMessage =
       /** Whether it has caught up, or has found no other holder. */
       readonly isOpen: boolean
       readonly root: Packed
+      /** The root of its stranded entries, if it has any. */
+      readonly stranded?: Packed
     }
   | { readonly type: 'push'; readonly peers: readonly Tag[]; readonly entries: readonly Entry[] }
   | (Numbered & { readonly type: 'confirm' | 'confirmed'; readonly root: Packed })
@@ -108,6 +110,7 @@ export function encodeMapMessage(message: MapMessage, now: number): Uint8Array {
   if ('isStranded' in message) writer.u8(Number(message.isStranded))
   if ('isHolder' in message) writer.u8(Number(message.isHolder) + 2 * Number(message.isOpen))
   if ('root' in message) writeAll([message.root])
+  if ('stranded' in message) writeAll([message.stranded as Packed])
   if ('peers' in message) writer.u32(message.peers.length).bytes(fromHex(message.peers.join('')))
   if ('count' in message) writer.u16(message.count)
   if ('entries' in message) for (const entry of message.entries) writeEntry(writer, entry, now)
@@ -148,7 +151,8 @@ function readMessage(type: MapMessage['type'], reader: Reader, entries: () => En
   if (type === 'push') return { type, peers: peers(), entries: entries() }
   if (type === 'state') {
     const flags = reader.u8()
-    return { type, isHolder: (flags & 1) > 0, isOpen: (flags & 2) > 0, root: readHash() }
+    const state = { type, isHolder: (flags & 1) > 0, isOpen: (flags & 2) > 0, root: readHash() }
+    return reader.left === 0 ? state : { ...state, stranded: readHash() }
   }
   const number = reader.u64()
   switch (type) {

@@ -39,6 +39,8 @@ export class Partner {
   isSilent = false
   /** Whether this node still has to fetch its stranded entries. */
   isUnderReview = false
+  /** The root of its stranded entries, while this node lacks their counters. */
+  strandedRoot: Packed | undefined
   patienceMs = PATIENCE_MS
   /** The last STATE that it got. */
   told = ''

@@ -2,9 +2,10 @@
 // Spec: maps.md 4 to 6.
 
 import type { Uuid } from '../base/bytes.ts'
+import { RecentMap } from '../base/recent-map.ts'
 import { NEVER } from '../base/time.ts'
 import type { Frames } from '../zre/zre.ts'
-import type { Entry } from './entry.ts'
+import type { Entry, Packed } from './entry.ts'
 import {
   type Answer,
   decodeMapMessage,
@@ -22,6 +23,7 @@ import { EMPTY } from './tree.ts'
 const TELL_MS = 1_000
 /** So many random peers learn of a repair. */
 const GOSSIP_COUNT = 3
+const STRANDED_ROOTS_MAX = 64
 
 export interface ReplicaOptions {
   readonly uuid: Uuid
@@ -46,6 +48,9 @@ interface Descent {
   readonly partner: Partner
   readonly pull: Pull
   readonly said: Said
+  /** For a descent that fetches stranded entries: their root, and whether they are for a review. */
+  readonly strandedRoot: Packed | undefined
+  readonly isReview: boolean
   readonly beganAt: number
   movedAt: number
 }
@@ -59,6 +64,8 @@ export class Replica {
   readonly #wanted = new Set<Partner>()
   /** Those that get the next STATE beside the ring. */
   readonly #untold = new Set<Partner>()
+  /** The roots of stranded entries whose counters this node has. */
+  readonly #strandedRoots = new RecentMap<Packed, true>(STRANDED_ROOTS_MAX)
   #sendings: Sending[] = []
   #descent: Descent | undefined
   /** The peer from which the last change has come. */
@@ -230,7 +237,9 @@ export class Replica {
         partner.isOpen = message.isOpen
         // A peer that still catches up tells its state again, and then has little that this node lacks.
         if (!message.isHolder || (this.#isOpen && !message.isOpen)) return
+        partner.strandedRoot = message.stranded
         this.#want(partner, { ...said, root: message.root })
+        if (this.#lacksCounters(partner)) this.#wanted.add(partner)
         break
       case 'push':
         this.#receive(partner, message.entries, message.peers)
@@ -259,8 +268,10 @@ export class Replica {
     if (descent?.partner !== partner || !descent.pull.handleAnswer(answer)) return
     descent.movedAt = this.#now
     this.#progressCount++
-    if (answer.type === 'entries')
-      this.#receive(partner, answer.entries, descent.pull.peers, descent)
+    const entries = answer.type === 'entries' ? answer.entries : []
+    if (descent.pull.isStranded) for (const entry of entries) this.#table.noteFloor(entry)
+    if (!descent.pull.isStranded || descent.isReview)
+      this.#receive(partner, entries, descent.pull.peers, descent)
     this.#request(descent)
   }
 
@@ -271,12 +282,12 @@ export class Replica {
     reached: readonly Tag[],
     descent?: Descent,
   ): void {
-    const isReview = descent?.pull.isStranded ?? false
+    const isReview = descent?.isReview ?? false
     let isChanged = false
     for (const entry of entries) {
       const result = this.#table.receive(entry, this.#now, isReview)
       if (result === 'new') isChanged = true
-      else if (result !== 'known' && !isReview) partner.isRefused = true
+      else if (result !== 'known' && result !== 'blocked' && !isReview) partner.isRefused = true
       if (result === 'full') this.#fullBytes = this.#table.valueBytes
     }
     if (!isChanged) return
@@ -301,6 +312,12 @@ export class Replica {
     else if (root !== partner.pulledRoot) return false
     this.#settle(partner, partner.said)
     return true
+  }
+
+  #lacksCounters({ strandedRoot: root }: Partner): boolean {
+    return (
+      root !== undefined && root !== this.#table.stranded.root && !this.#strandedRoots.has(root)
+    )
   }
 
   #settle(partner: Partner, { root, asked, answered }: Said): void {
@@ -344,7 +361,8 @@ export class Replica {
       if (this.#descent !== undefined) break
       const isKnown = this.#settleIfKnown(partner)
       this.#wanted.delete(partner)
-      if (!isKnown || partner.isUnderReview) this.#begin(partner, isKnown)
+      if (!isKnown || partner.isUnderReview || this.#lacksCounters(partner))
+        this.#begin(partner, isKnown)
     }
     if (this.#isOpen || !this.#canOpen()) return
     this.#isOpen = true
@@ -354,7 +372,8 @@ export class Replica {
 
   #canOpen(): boolean {
     const holders = this.holders()
-    if (!holders.every(({ isCaughtUp, isSilent }) => isCaughtUp || isSilent)) return false
+    const isDone = (one: Partner): boolean => one.isCaughtUp && !this.#lacksCounters(one)
+    if (!holders.every((one) => isDone(one) || one.isSilent)) return false
     if (this.#foundAt === NEVER) return true
     const heard = [...this.#partners.values()].filter(({ isHolder }) => isHolder !== undefined)
     if (heard.length < this.#options.peerCount()) return false
@@ -367,11 +386,21 @@ export class Replica {
       partner.isRefused = false
       partner.pulledRoot = undefined
     }
-    this.#descent = { partner, pull, said: partner.said, beganAt: this.#now, movedAt: this.#now }
+    const { said, strandedRoot } = partner
+    const isReview = isStranded && partner.isUnderReview
+    this.#descent = {
+      partner,
+      pull,
+      said,
+      strandedRoot,
+      isReview,
+      beganAt: this.#now,
+      movedAt: this.#now,
+    }
     this.#request(this.#descent)
   }
 
-  #request({ partner, pull, said }: Descent): void {
+  #request({ partner, pull, said, strandedRoot, isReview }: Descent): void {
     const request = pull.next(++this.#number)
     if (request !== undefined) {
       this.#send([partner.uuid], request)
@@ -379,9 +408,10 @@ export class Replica {
     }
     this.#descent = undefined
     partner.resetPatience()
-    if (pull.isStranded) partner.isUnderReview = false
-    else this.#settle(partner, said)
-    if (partner.isUnderReview) this.#wanted.add(partner)
+    if (isReview) partner.isUnderReview = false
+    if (!pull.isStranded) this.#settle(partner, said)
+    else if (strandedRoot !== undefined) this.#strandedRoots.set(strandedRoot, true)
+    if (partner.isUnderReview || this.#lacksCounters(partner)) this.#wanted.add(partner)
   }
 
   /** A slow peer must not keep the others waiting. */
@@ -428,10 +458,18 @@ export class Replica {
 
   #tell(partner: Partner): void {
     const [{ root }, isOpen] = [this.#table.allowed, this.#isOpen]
-    const told = `${isOpen} ${root}`
+    const { isHolder } = this.#options
+    const stranded = isHolder ? this.#table.stranded.root : EMPTY
+    const told = `${isOpen} ${root} ${stranded}`
     if (partner.told === told) return
     partner.told = told
-    this.#send([partner.uuid], { type: 'state', isHolder: this.#options.isHolder, isOpen, root })
+    this.#send([partner.uuid], {
+      type: 'state',
+      isHolder,
+      isOpen,
+      root,
+      ...(stranded !== EMPTY && { stranded }),
+    })
   }
 
   #send(to: readonly Uuid[], message: MapMessage): void {

@@ -47,6 +47,11 @@ export class Log {
     return this.#gapCount === 0 && this.damageCount === 0 && this.#end === this.#bytes
   }
 
+  /** How many bytes follow the last record that was read. */
+  get tailBytes(): number {
+    return this.#bytes - this.#end
+  }
+
   /** Reads the next whole record, and skips other bytes. @returns false at the end of the file. */
   advance(): boolean {
     const { done, value: record } = this.#records.next()

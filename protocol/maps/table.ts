@@ -4,9 +4,11 @@
 import { RecentMap } from '../base/recent-map.ts'
 import { NEVER } from '../base/time.ts'
 import {
+  DELETES_MAX,
   type Entry,
   expiredFormOf,
   type Hash,
+  type Head,
   hasSeen,
   hasValue,
   headOf,
@@ -37,9 +39,23 @@ export interface Judge {
 export type Refusal = 'full' | 'forged' | 'forbidden' | 'blocked'
 
 export type TableEvent =
-  | { readonly type: 'change'; readonly entry: Entry; readonly isSaved: boolean }
+  /** `isLower`: it has replaced a stranded entry that outranks it. */
+  | {
+      readonly type: 'change'
+      readonly entry: Entry
+      readonly isSaved: boolean
+      readonly isLower: boolean
+    }
   | { readonly type: 'conflict'; readonly kept: Entry; readonly lost: Entry }
   | { readonly type: 'refusal'; readonly entry: Entry; readonly cause: Refusal }
+
+/** What a write copies from an entry. */
+export type Counters = Pick<Head, 'deletes' | 'writes' | 'run' | 'seen'>
+
+/** Whether counters are ahead of others. */
+export function isAhead(one: Counters, other: Counters | undefined): boolean {
+  return other === undefined || (one.deletes - other.deletes || one.writes - other.writes) > 0
+}
 
 /** One entry for each key. */
 export class Table {
@@ -52,6 +68,8 @@ export class Table {
   readonly unshared = new Set<string>()
   readonly #judge: Judge
   readonly #entries = new Map<string, Entry>()
+  /** By key, the highest counters of the entries that are stranded at peers. */
+  readonly #floors = new Map<string, Counters>()
   readonly #expiring = new Set<Entry>()
   readonly #conflicts = new RecentMap<Packed, true>(CONFLICTS_MAX)
   #events: TableEvent[] = []
@@ -96,6 +114,19 @@ export class Table {
 
   entries(): Iterable<Entry> {
     return this.#entries.values()
+  }
+
+  floorOf(key: string): Counters | undefined {
+    return this.#floors.get(key)
+  }
+
+  /** Notes the counters of an entry that is stranded at a peer. Nobody vouches for them, so they cannot use up those of a key. */
+  noteFloor(entry: Entry): void {
+    const { deletes, writes, run, seen } = headOf(entry)
+    const [floor, before] = [{ deletes, writes, run, seen }, this.#floors.get(entry.key)]
+    if (2 * deletes > DELETES_MAX || 2 * writes > Number.MAX_SAFE_INTEGER) return
+    if (before === undefined && this.#floors.size >= MERGE_FACTOR * KEYS_MAX) return
+    if (isAhead(floor, before)) this.#floors.set(entry.key, floor)
   }
 
   /** Takes an entry from the disk of this node. */
@@ -207,7 +238,8 @@ export class Table {
     if (present !== undefined) this.#compare(entry, present)
     this.#put(entry)
     if (!isSaved) this.#changeCount++
-    this.#events.push({ type: 'change', entry, isSaved })
+    const isLower = present !== undefined && outranks(present, entry)
+    this.#events.push({ type: 'change', entry, isSaved, isLower })
   }
 
   #put(entry: Entry): void {

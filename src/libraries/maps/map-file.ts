@@ -26,6 +26,10 @@ export interface Batch {
   readonly all: () => Iterable<Entry>
   /** About how many bytes those take. */
   readonly allBytes: number
+  /** Whether the earlier records have to go. */
+  readonly mustReplace: boolean
+  /** Whether there is nothing to write, unless somebody has removed or changed the file. */
+  readonly isIdle: boolean
 }
 
 /** Its calls must not overlap. */
@@ -34,7 +38,7 @@ export class MapFile {
   readonly #map: string
   readonly #name: string
   /** Undefined while there is no file that can be extended. */
-  #end: { readonly path: string; readonly bytes: number } | undefined
+  #end: { readonly path: string; readonly bytes: number; readonly tailBytes?: number } | undefined
   /** After a failed sync, the system may show bytes that the disk does not have. */
   #hasFailed = false
   #isFolderSynced = false
@@ -70,22 +74,30 @@ export class MapFile {
     return new Log(hash, this.#name, bytes)
   }
 
-  /** The file has other bytes than records, so the next save() replaces it. */
-  abandon(): void {
-    this.#end = undefined
+  /** The file has other bytes than records, so the next save() replaces it. Without room for that, it writes over the tail. */
+  abandon(tailBytes: number): void {
+    this.#end &&= { ...this.#end, tailBytes }
+    this.#hasFailed = true
   }
 
   /** Resolves when the batch and everything before it would survive a power cut. @throws the errors of the disk. */
   async save(batch: Batch): Promise<void> {
     const isOutdated = (this.#end?.bytes ?? 0) > 2 * batch.allBytes + SLACK_BYTES
     try {
-      if (this.#hasFailed || isOutdated) await this.#replaceIfRoom(batch)
+      if (batch.isIdle && (await this.#isAsLeft())) return
+      if (this.#hasFailed || isOutdated || batch.mustReplace) await this.#replaceIfRoom(batch)
       else if (!(await this.#extend(batch))) await this.#replace(batch)
       this.#hasFailed = false
     } catch (error) {
       this.#hasFailed = true
       throw error
     }
+  }
+
+  async #isAsLeft(): Promise<boolean> {
+    const end = this.#end
+    const stats = end && (await this.#lyre.disk.stat(end.path).catch(() => undefined))
+    return stats !== undefined && stats.size === end?.bytes
   }
 
   /** A disk without room for a second copy may still take the changes. */
@@ -111,7 +123,8 @@ export class MapFile {
   async #extend({ reading, changed }: Batch): Promise<boolean> {
     if (this.#end === undefined) return false
     const { disk } = this.#lyre
-    const { path, bytes: offset } = this.#end
+    const { path, bytes, tailBytes = 0 } = this.#end
+    const offset = bytes - tailBytes
     const records = encodeBatch(this.#name, offset, reading, changed)
     const seal = encodeSeal(this.#name, offset + records.length)
     try {
@@ -119,8 +132,10 @@ export class MapFile {
       if (!this.#isFolderSynced) await disk.sync(disk.path.dirname(path))
       this.#isFolderSynced = true
       return await closeAfter(disk.open(path, 'r+'), async (file) => {
-        if ((await file.stat()).size !== offset) return false
+        if ((await file.stat()).size !== bytes) return false
+        this.#end = { path, bytes: offset }
         try {
+          if (tailBytes > 0) await file.truncate(offset)
           await file.write(records, 0, records.length, offset)
           await file.datasync()
           await file.write(seal, 0, seal.length, offset + records.length)

@@ -188,7 +188,8 @@ export class OpenMap extends EventEmitter<MapEvents> implements SharedMap {
     if (event.type === 'refusal') reports.handleRefusal(event.cause, event.entry.key, from)
     else if (event.type === 'conflict') this.#handleConflict(event.kept, event.lost)
     else {
-      if (!event.isSaved) this.#writes.saver?.handleChange(event.entry.key)
+      if (!event.isSaved || event.isLower)
+        this.#writes.saver?.handleChange(event.entry.key, event.isLower)
       this.#view.handleChange(event.entry)
     }
   }

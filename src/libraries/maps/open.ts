@@ -75,7 +75,7 @@ async function load(
   for (let count = 1; log?.advance(); count++) {
     if (count % SLICE_RECORDS === 0) await endSlice(scope)
   }
-  if (log?.isWhole === false) file?.abandon()
+  if (log?.isWhole === false) file?.abandon(log.tailBytes)
   const authority = new Authority(lyre, name, hash)
   const clock = new MapClock(lyre.clock, log?.reading)
   const table = new Table(hash, authority)

@@ -6,7 +6,7 @@ import type { Alarm, Progress } from '../kit.ts'
 import type { MapContext } from './context.ts'
 import type { MapFile } from './map-file.ts'
 
-/** While entries can expire, the file gets the time so often. */
+/** So often the node looks whether its file is still there. While entries can expire, the file also gets the time. */
 const READING_MS = 60_000
 const RETRY_MS = { first: 1_000, max: 60_000 } as const
 
@@ -26,6 +26,8 @@ export class Saver {
   /** The keys whose entries are not in the file yet. */
   #unsaved = new Set<string>()
   #savedCount = -1
+  /** Whether the file has an entry that would win again if its signer got the right back. */
+  #hasOutdone = false
   /** 0 unless the last attempt has failed. */
   #retryMs = 0
 
@@ -41,8 +43,9 @@ export class Saver {
     return this.#savedCount === this.#context.table.changeCount
   }
 
-  /** An entry has come from a peer, or has expired. */
-  handleChange(key: string): void {
+  /** An entry has come from a peer, or has expired. @param isLower whether it has replaced one that outranks it. */
+  handleChange(key: string, isLower: boolean): void {
+    this.#hasOutdone ||= isLower
     this.#unsaved.add(key)
     if (this.#retryMs === 0) this.#handlers.due()
   }
@@ -51,11 +54,15 @@ export class Saver {
   async save(own: readonly Entry[]): Promise<void> {
     const { table, clock, reports } = this.#context
     const { changeCount } = table
-    const keys = this.#unsaved
+    const [keys, mustReplace] = [this.#unsaved, this.#hasOutdone]
+    const isIdle =
+      own.length + keys.size === 0 && this.isSaved && this.#retryMs === 0 && !table.canExpire
     this.#unsaved = new Set()
+    this.#hasOutdone = false
     this.#alarm.clear()
     try {
       const saving = this.#file.save({
+        ...{ mustReplace, isIdle },
         reading: clock.reading(),
         changed: [...[...keys].flatMap((key) => table.get(key) ?? []), ...own],
         all: () => [...table.entries(), ...own],
@@ -64,6 +71,7 @@ export class Saver {
       await this.#progress.watch(saving)
     } catch (error) {
       for (const key of keys) this.#unsaved.add(key)
+      this.#hasOutdone ||= mustReplace
       this.#retryMs = Math.min(Math.max(2 * this.#retryMs, RETRY_MS.first), RETRY_MS.max)
       this.#alarm.within(this.#retryMs)
       reports.handleUnwritten(error)
@@ -73,9 +81,7 @@ export class Saver {
     this.#savedCount = changeCount
     reports.handleWritten()
     if (this.#unsaved.size > 0) this.#handlers.due()
-    if (table.canExpire || own.some(({ expiresAt }) => Number.isFinite(expiresAt))) {
-      this.#alarm.within(READING_MS)
-    }
+    this.#alarm.within(READING_MS)
     this.#handlers.saved(changeCount)
   }
 }

@@ -90,9 +90,7 @@ export class Writes {
 
   /** Also saves the entries of peers, and the time. It reports a failure as a problem. */
   async flush(): Promise<void> {
-    const { saver } = this
-    if (saver !== undefined && (!saver.isSaved || this.#context.table.canExpire))
-      void this.#batches.add()
+    if (this.saver !== undefined) void this.#batches.add()
     await this.idle()
   }
 

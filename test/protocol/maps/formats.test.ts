@@ -181,3 +181,9 @@ t.test('the clock of a map counts uptime only within one boot (maps.md 8.1)', as
   t.equal(resume(reading, reading.bootId, 0), 4_000)
   t.equal(resume(reading, 'another boot', 10_000), 4_000)
 })
+
+t.test('a file tells how many bytes follow its last record (maps.md 9.3)', async (t) => {
+  const log = new Log(hash, 'doors.v1', Uint8Array.of(...encodeSeal('doors.v1', 0), 1, 2, 3))
+  while (log.advance());
+  t.equal(log.tailBytes, 3)
+})

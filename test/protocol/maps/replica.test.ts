@@ -1,6 +1,7 @@
 /** How nodes tell each other about a map, fetch what they lack, and confirm it. */
 
 import t from 'tap'
+import { headOf } from '../../../protocol/maps/entry.ts'
 import { KEYS_MAX, PIECE_BYTES } from '../../../protocol/maps/maps.ts'
 import { Pull } from '../../../protocol/maps/pull.ts'
 import { Tree } from '../../../protocol/maps/tree.ts'
@@ -302,3 +303,24 @@ t.test('stranded entries reach only a node that reviews them (maps.md 7.3)', asy
   t.same([owner.all(), owner.table.stranded.size, viewer.all()], [{ k: 1, new: 2 }, 1, {}])
   t.has(owner.replica.holders(), [{ isUnderReview: false }])
 })
+
+t.test(
+  'a writer starts from the counters of stranded entries, fetched once (maps.md 7.5)',
+  async (t) => {
+    const network = new Network()
+    const [a, b] = [network.add('a'), network.add('b')]
+    const heads = { k: { deletes: 2, writes: 7 }, blocked: { deletes: 0xffff_ffff } }
+    for (const node of [a, b]) {
+      node.banned.add('eve')
+      for (const [key, head] of Object.entries(heads))
+        node.table.restore(entryOf(key, 1, { writer: 'eve', ...head }), 0)
+    }
+    const writer = network.add('c', { isHolder: false, findMs: 3_000, peerCount: 2 })
+    network.meet(writer, a, b)
+    t.same([writer.replica.isOpen, writer.all(), network.ways('get')], [true, {}, ['c>a']])
+    t.has([writer.draft('k', 2), writer.draft('blocked', 2)].map(headOf), [
+      { deletes: 2, writes: 8 },
+      { deletes: 0, writes: 1 },
+    ])
+  },
+)

@@ -86,6 +86,7 @@ t.test(
     const old = await building.open('door-2')
     await building.run(5_000)
     t.same([one.all(), one.problems().sort()], [{}, ['map-conflict', 'map-invalid']])
+    await t.resolves(old.synced({ nodes: ['door-1'] }), 'other keys are still confirmed')
     await laptop.delete('card/9')
     await laptop.synced()
     t.same(old.all(), {})
@@ -130,4 +131,44 @@ t.test('a signature counts for one map only', async (t) => {
   await building.until(lockers.set('card/1', 'Eve'))
   await building.run(1_000)
   t.same([door.all(), door.warnings], [{}, ['map-invalid']])
+})
+
+/** The desk has written `card/9` last, and has lost its right. Door 2 is off, and has the card as the owner had written it. */
+async function afterDesk(t) {
+  const { building } = await office(t)
+  const [laptop, one, two, desk] = await building.openAll('laptop', 'door-1', 'door-2', 'desk')
+  await laptop.delete('card/9')
+  await laptop.set('card/9', 'Bob')
+  await laptop.synced()
+  two.cut()
+  await desk.set('card/9', 'Di')
+  await desk.synced({ nodes: ['door-1'] })
+  await building.until(devices(laptop.lyre).disallow('desk', 'write', 'doors/card/*'))
+  for (const node of [desk, laptop]) await node.stop()
+  return { building, one }
+}
+
+t.test(
+  'maps.md 7.5: a writer that never had a stranded entry still beats all before it',
+  async (t) => {
+    const { building, one } = await afterDesk(t)
+    const laptop = await building.open('laptop', { memory: true })
+    t.same(laptop.all(), {})
+    await laptop.delete('card/9')
+    const two = await building.open('door-2')
+    await building.run(5_000)
+    t.same([one.all(), two.all()], [{}, {}])
+  },
+)
+
+t.test('a replaced entry does not return from the file with the right of its signer', async (t) => {
+  const { building, one } = await afterDesk(t)
+  await one.stop()
+  const laptop = await building.open('laptop', {}, { state: '/blank' })
+  await laptop.delete('card/9')
+  const door = await building.open('door-1')
+  await laptop.synced({ nodes: ['door-1'] })
+  await building.until(devices(laptop.lyre).allow('desk', 'write', 'doors/card/*'))
+  for (const node of [door, laptop]) await node.stop()
+  t.same((await building.open('door-1')).all(), {})
 })

@@ -270,17 +270,26 @@ t.test('the file stays small, and comes back after somebody has removed it', asy
   t.same((await building.open('door')).all(), { 'card/1': 'Ada' })
 })
 
-t.test('a disk without room for a second copy still takes writes', async (t) => {
-  const building = new Building(t)
-  const door = await building.open('door')
-  await door.setMany(4, () => new Uint8Array(60_000))
-  building.disk('door').bytesMax = 260_000
-  await t.rejects(door.set('large', new Uint8Array(60_000)), { code: 'ENOSPC' })
-  await door.delete('card/0')
-  door.cut()
-  const after = await building.open('door')
-  t.same([Object.keys(after.all()), after.warnings], [['card/1', 'card/2', 'card/3'], []])
-})
+t.test(
+  'a disk without room for a second copy still takes writes, also behind a torn end',
+  async (t) => {
+    const building = new Building(t)
+    const door = await building.open('door')
+    await door.setMany(4, () => new Uint8Array(60_000))
+    building.disk('door').bytesMax = 260_000
+    await t.rejects(door.set('large', new Uint8Array(60_000)), { code: 'ENOSPC' })
+    await door.delete('card/0')
+    await door.stop()
+    const path = building.fileOf('door')
+    const torn = Uint8Array.from([...building.disk('door').readFile(path), 1, 2, 3])
+    building.disk('door').writeFile(path, torn)
+    const after = await building.open('door')
+    await after.delete('card/1')
+    after.cut()
+    const last = await building.open('door')
+    t.same([Object.keys(last.all()), after.warnings, last.warnings], [['card/2', 'card/3'], [], []])
+  },
+)
 
 t.test('a file that cannot be read, or is of a later version, is left alone', async (t) => {
   const building = new Building(t)
@@ -295,4 +304,16 @@ t.test('a file that cannot be read, or is of a later version, is left alone', as
     building.until(openMap(before.lyre, 'doors')),
     /a later version of Lyre has written/,
   )
+})
+
+t.test('a file that somebody removes is written again', async (t) => {
+  const building = new Building(t)
+  const door = await building.open('door-1')
+  await door.set('card/1', 'Ada')
+  const remove = () => building.until(door.lyre.disk.unlink(building.fileOf('door-1')))
+  await remove()
+  await building.run(61_000)
+  await remove()
+  await door.stop()
+  t.same((await building.open('door-1')).all(), { 'card/1': 'Ada' })
 })
