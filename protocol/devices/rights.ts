@@ -1,6 +1,8 @@
 // The rights that a role can have, and the roles that no grant gives.
 // Spec: device.md 7.
 
+import { matches } from '../base/patterns.ts'
+
 /** All rights. */
 export const RIGHTS = [
   'call',
@@ -34,22 +36,6 @@ export const OWNER = 'owner'
 export const EVERYONE = 'everyone'
 /** The role of nodes that have only the network key. */
 export const KEY_ONLY = 'key-only'
-
-/** Whether a name matches a pattern. It takes linear time for each `*`. */
-export function matches(pattern: string, name: string): boolean {
-  if (pattern === '*' || pattern === name) return true
-  if (!pattern.includes('*')) return false
-  const [first = '', ...others] = pattern.split('*')
-  const last = others.pop() ?? ''
-  if (!name.startsWith(first)) return false
-  let at = first.length
-  for (const part of others) {
-    const found = name.indexOf(part, at)
-    if (found < 0) return false
-    at = found + part.length
-  }
-  return name.length - last.length >= at && name.endsWith(last)
-}
 
 /** Whether one of the rules allows a right for a name. */
 export function covers(rules: readonly Rule[], right: string, name: string): boolean {

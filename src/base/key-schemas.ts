@@ -21,8 +21,19 @@ export type KeysMatching<Pattern> = Pattern extends `${infer Start}*`
   ? `${Start}${string}`
   : Pattern
 
+/** The validators by the texts of their names, because the name in `{ 17: z.string() }` has the type of a number. */
+export type SchemasByText<Keys> = {
+  [Name in keyof Keys as `${Name & (string | number)}`]: Keys[Name]
+}
+
+/** The keys and patterns that `keys` names. */
+export type NamesOf<Keys> = `${keyof Keys & (string | number)}`
+
+/** The validator of one of these names. */
+export type SchemaNamed<Keys, Name> = SchemasByText<Keys>[Name & keyof SchemasByText<Keys>]
+
 /** The keys that have a validator. */
-export type KeyOf<Keys> = KeysMatching<keyof Keys & string>
+export type KeyOf<Keys> = KeysMatching<NamesOf<Keys>>
 
 /** A key that has a validator, or a pattern. */
 export type PatternOf<Keys> = KeyOf<Keys> | `${string}*`
@@ -50,19 +61,33 @@ export type NarrowestPattern<Pattern, All = Pattern> = Pattern extends unknown
 
 /** The pattern whose validator applies to a key. */
 export type PatternAt<Keys, Key> = Key extends unknown
-  ? NarrowestPattern<PatternsAround<keyof Keys & string, Key>>
+  ? NarrowestPattern<PatternsAround<NamesOf<Keys>, Key>>
   : never
 
 /** The patterns whose validators may apply to the keys of a key or a pattern. */
 export type PatternsAt<Keys, Pattern> =
   | PatternAt<Keys, KeysMatching<Pattern>>
-  | PatternsWithin<keyof Keys & string, KeysMatching<Pattern>>
+  | PatternsWithin<NamesOf<Keys>, KeysMatching<Pattern>>
 
-/** The type that a program writes to a key. */
-export type InputAt<Keys, Key> = SchemaInput<Keys[PatternAt<Keys, Key> & keyof Keys]>
+/** The type that a program writes to a key. For a union of keys, it has to fit each of them. */
+export type InputAt<Keys, Key> = (
+  Key extends unknown
+    ? (value: SchemaInput<SchemaNamed<Keys, PatternAt<Keys, Key>>>) => void
+    : never
+) extends (value: infer Input) => void
+  ? Input
+  : never
 
 /** The type that a program reads from a key, or from the keys of a pattern. */
-export type OutputAt<Keys, Pattern> = SchemaOutput<Keys[PatternsAt<Keys, Pattern> & keyof Keys]>
+export type OutputAt<Keys, Pattern> = SchemaOutput<SchemaNamed<Keys, PatternsAt<Keys, Pattern>>>
+
+/** For each of these names, an object with its keys and the type of their values. A comparison of `key` narrows `value`. */
+export type KeyedValue<Keys, Name, Missing = never> = Name extends unknown
+  ? {
+      readonly key: KeysMatching<Name>
+      readonly value: SchemaOutput<SchemaNamed<Keys, Name>> | Missing
+    }
+  : never
 
 /** The value that a validator returned, or why there is none. */
 export type Validated =

@@ -1,6 +1,8 @@
 // The entries of maps and the commands that change them, as JSON, for `lyre map`, `lyre pipe` and browsers.
 // The format is documented in docs/guide/pipe.md.
 
+import { matches } from '../../protocol/base/patterns.ts'
+import { type DeviceListing, devices } from '../devices/index.ts'
 import { type Lyre, UsageError } from '../index.ts'
 import {
   type MapConflict,
@@ -9,19 +11,33 @@ import {
   type MapSetOptions,
   type MapSyncOptions,
   MapTimeoutError,
+  type MapWaitOptions,
   openMap,
   type ReviewedEntry,
   type SharedMap,
 } from '../libraries/maps/index.ts'
 import { bytesFromJson, valueToJson } from './data.ts'
 import type { JsonLine } from './json.ts'
-import { ANY, type Command, DURATION, field, isName, NAME, type Shape, TEXT } from './shapes.ts'
+import {
+  ANY,
+  BOOLEAN,
+  type Command,
+  DURATION,
+  field,
+  isName,
+  NAME,
+  type Shape,
+  TEXT,
+} from './shapes.ts'
 
 const NAMES = field('an array of names', (value) => Array.isArray(value) && value.every(isName))
 
 /** The commands of changeMap(). The value of each verb is the name of the map. */
 export const MAP_CHANGES: Readonly<Record<string, Shape>> = {
-  mapSet: { needed: { mapSet: NAME, key: TEXT, value: ANY }, optional: { expiresMs: DURATION } },
+  mapSet: {
+    needed: { mapSet: NAME, key: TEXT, value: ANY },
+    optional: { expiresMs: DURATION, isBytes: BOOLEAN },
+  },
   mapDelete: { needed: { mapDelete: NAME, key: TEXT } },
   mapSynced: { needed: { mapSynced: NAME }, optional: { nodes: NAMES, timeoutMs: DURATION } },
 }
@@ -29,14 +45,17 @@ export const MAP_CHANGES: Readonly<Record<string, Shape>> = {
 interface ChangeFields extends MapSetOptions, MapSyncOptions {
   readonly key: string
   readonly value?: unknown
+  /** False: a value such as `{ base64 }` stays an object. */
+  readonly isBytes?: boolean
 }
 
 /** Executes one of MAP_CHANGES. It fails as the method of the map does. */
 export async function changeMap(map: SharedMap, { verb, fields }: Command): Promise<void> {
-  const { key, value, expiresMs, nodes, timeoutMs } = fields as JsonLine & ChangeFields
+  const { key, value, isBytes, expiresMs, nodes, timeoutMs } = fields as JsonLine & ChangeFields
   if (verb === 'mapSynced') return map.synced({ nodes, timeoutMs })
   if (verb === 'mapDelete') return map.delete(key)
-  const bytes = bytesFromJson(value, 'the value of "base64" is no base64')
+  const bytes =
+    isBytes === false ? undefined : bytesFromJson(value, 'the value of "base64" is no base64')
   return map.set(key, bytes ?? value, { expiresMs })
 }
 
@@ -44,12 +63,11 @@ export async function changeMap(map: SharedMap, { verb, fields }: Command): Prom
 export interface ViewedMap {
   readonly map: SharedMap
   /** The entries whose signers have no rule that lets them write these keys. */
-  readonly stranded: readonly ReviewedEntry[]
+  readonly unruled: readonly ReviewedEntry[]
 }
 
 /**
- * Opens a map without a disk, with all that its holders show to their programs. That includes the entries of signers that have lost the
- * right, which holders do not pass on by themselves.
+ * Opens a map without a disk, and fetches the entries of signers without the right, which holders use but do not pass on.
  * @throws the errors of openMap() and review().
  */
 export async function viewMap(
@@ -59,12 +77,37 @@ export async function viewMap(
 ): Promise<ViewedMap> {
   const map = await openMap(lyre, name, { ...options, memory: true })
   try {
-    const entries = lyre.device === undefined ? [] : await map.review({ signal: options.signal })
-    return { map, stranded: entries.filter(({ isAllowed }) => !isAllowed) }
+    if (lyre.device === undefined) return { map, unruled: [] }
+    return { map, unruled: await fetchUnruled(lyre, map, { signal: options.signal }) }
   } catch (error) {
     await map.close()
     throw error
   }
+}
+
+/** The entries whose signers have no rule that lets them write these keys. Their `writer` names the device. @throws the errors of review(). */
+export async function fetchUnruled(
+  lyre: Lyre,
+  map: SharedMap,
+  options: MapWaitOptions = {},
+): Promise<ReviewedEntry[]> {
+  const entries = (await map.review(options)).filter(({ isAllowed }) => !isAllowed)
+  if (entries.length === 0) return []
+  const list = devices(lyre).list()
+  return entries.map((entry) => ({ ...entry, writer: signerOf(list, entry) }))
+}
+
+/** The stranded ones of the entries that match a pattern. */
+export function strandedOf(entries: readonly ReviewedEntry[], pattern: string): ReviewedEntry[] {
+  return entries.filter(({ key, isStranded }) => isStranded && matches(pattern, key))
+}
+
+/** The name of a node says little once its device is revoked. */
+function signerOf(list: DeviceListing, { signer, writer }: ReviewedEntry): string {
+  const hasSigned = ({ id }: { readonly id: string }) => id === signer?.id
+  const device = list.devices.find(hasSigned) ?? list.revoked.find(hasSigned)
+  if (device === undefined) return writer
+  return signer?.via === undefined ? device.name : `a ${signer.via} of ${device.name}`
 }
 
 /**

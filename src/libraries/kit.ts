@@ -11,12 +11,14 @@ export { text, type ValueEvent, type WarningEvent } from '../base/events.ts'
 export { closeAfter, codeOf, forEachAtOnce, isMissing } from '../base/files.ts'
 export {
   type InputAt,
+  type KeyedValue,
   type KeyOf,
   type KeySchemas,
   type KeysMatching,
   KeyValidators,
   type OutputAt,
   type PatternOf,
+  type PatternsAt,
 } from '../base/key-schemas.ts'
 export { listen } from '../base/library-listeners.ts'
 export type { NodeClock } from '../base/node-clock.ts'

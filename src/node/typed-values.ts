@@ -7,39 +7,36 @@ import { shown } from '../base/checks.ts'
 import type { ValueEvent } from '../base/events.ts'
 import {
   type InputAt,
+  type KeyedValue,
   type KeyOf,
   type KeySchemas,
   type KeysMatching,
   KeyValidators,
+  type NamesOf,
   type OutputAt,
   type PatternOf,
   type PatternsAt,
 } from '../base/key-schemas.ts'
 import { listen } from '../base/library-listeners.ts'
-import type { SchemaOutput } from '../base/standard-schema.ts'
 import { Warnings } from '../base/warnings.ts'
 import { UsageError } from '../errors.ts'
 import type { ValueOptions } from '../values/values.ts'
 import type { Lyre } from './lyre.ts'
 
 /** A valid value of a peer. A comparison of `key` narrows the type of `value`. */
-export type TypedValue<Keys, Pattern = '*'> = {
-  [Name in keyof Keys]: Omit<PeerValue, 'key' | 'value'> & {
-    readonly key: KeysMatching<Name>
-    readonly value: SchemaOutput<Keys[Name]>
-  }
-}[PatternsAt<Keys, Pattern> & keyof Keys]
+export type TypedValue<Keys, Pattern = '*'> = Omit<PeerValue, 'key' | 'value'> &
+  KeyedValue<Keys, PatternsAt<Keys, Pattern>>
 
 /** A valid value of a peer changed. A comparison of `key` narrows the types of `value` and `previous`. */
 export type TypedValueEvent<Keys> = {
-  [Name in keyof Keys]: Omit<ValueEvent, 'key' | 'value' | 'previous'> & {
+  [Name in NamesOf<Keys>]: Omit<ValueEvent, 'key' | 'value' | 'previous'> & {
     readonly key: KeysMatching<Name>
     /** Undefined if the value is gone, or if an invalid one has replaced it. */
     readonly value: OutputAt<Keys, Name> | undefined
     /** Undefined if the value is new, or was invalid. */
     readonly previous: OutputAt<Keys, Name> | undefined
   }
-}[keyof Keys & string]
+}[NamesOf<Keys>]
 
 /** The result of typedValues(). Its methods are those of the node, for the keys that have a validator. */
 export interface TypedValues<Keys> {

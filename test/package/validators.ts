@@ -54,6 +54,16 @@ await map.set('seen/ada', '2030-01-01')
 export const limit: number | undefined = map.get('limit')
 export const seen: Date[] = map.entries('seen/*').map(({ value }) => value)
 map.watch('card/*', ({ value }) => value?.trim())
+for (const { key } of map.entries('card/*')) await map.delete(key)
+export const fixed = map.entries().map(({ key, value }) => key === 'limit' && value.toFixed())
+map.watch('*', ({ key, value }) => key === 'limit' && value?.toFixed())
+const floors = await openMap(lyre, 'floors', { keys: { 17: z.string() } })
+export const floor: string | undefined = floors.get('17')
+for (const { key, value } of floors.entries()) await floors.set(key, value.trim())
+const anyKeys = await openMap(lyre, 'any')
+for (const { key, value } of anyKeys.entries('card/*')) await anyKeys.set(key.trim(), value)
+// Error: is not assignable to parameter of type 'never'
+await map.set(text === '' ? 'limit' : 'card/1', 'Ada')
 // Error: Argument of type '"limt"' is not assignable
 map.get('limt')
 // Error: Argument of type 'number' is not assignable to parameter of type 'string'
@@ -79,6 +89,9 @@ use(lyre, inferred).open(17)
 use(lyre, inferred).lock(true)
 // Error: Type 'string' is not assignable to type
 serve(lyre, inferred, { ...handlers, open: () => text })
+const widened = { result: z.string(), stream: true }
+// Error: write stream: true as const
+inferService('door', { watch: widened })
 // Error: there is no option reslt
 inferService('door', { open: { reslt: z.boolean() } })
 // Error: Type 'string' is not assignable to type 'readonly unknown[]'

@@ -46,6 +46,10 @@ t.test('a tab reads, follows and changes a map that needs several replies', asyn
   await map.set('card/1', Uint8Array.of(255), { expiresMs: 60_000 })
   t.strictSame([door.get('card/1'), map.get('card/1')], [Uint8Array.of(255), Uint8Array.of(255)])
   t.match(door.entries('card/*'), [{ writer: 'page', expiresInMs: Number }])
+  for (const base64 of ['aGk=', 'no base64', large]) {
+    await map.set('object', { base64 })
+    t.strictSame([door.get('object'), map.get('object')], [{ base64 }, { base64 }])
+  }
   await map.delete('plan/1')
   t.equal(door.get('plan/1'), undefined)
   await Promise.all([changeOf(map, 'limit', undefined), door.delete('limit')])

@@ -1,6 +1,7 @@
 // A map in a tab: the methods of `lyre/maps` above a copy, with the validators of the option `keys`.
 
-import { matches } from '../../protocol/devices/rights.ts'
+import { matches } from '../../protocol/base/patterns.ts'
+import { isBytes } from '../../protocol/base/plain-data.ts'
 import { type KeySchemas, KeyValidators } from '../../src/base/key-schemas.ts'
 import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
@@ -111,7 +112,8 @@ class TabMap implements BrowserMap {
       value instanceof Uint8Array ? value : JSON.parse(JSON.stringify(json)),
     )
     const expiresMs = numberToJson(options.expiresMs)
-    await this.#copy.change({ mapSet: this.name, key, value: json, expiresMs })
+    const fields = { key, value: json, isBytes: isBytes(Object(value)), expiresMs }
+    await this.#copy.change({ mapSet: this.name, ...fields })
   }
 
   async delete(key: string): Promise<void> {

@@ -90,6 +90,11 @@ export class MapCopy {
     await this.update().catch(() => {})
   }
 
+  /** The first stranded values of the holders. They never enter the copy, because any device can offer such entries. */
+  async fetchStranded(): Promise<MapEntry[]> {
+    return (await this.#ask<ChangedEntry[]>({ mapStranded: this.name }, true)).map(entryOf)
+  }
+
   close(): void {
     this.#isClosed = true
     clearTimeout(this.#retry)
@@ -114,9 +119,9 @@ export class MapCopy {
     for (const key of this.#doubtful) this.#put({ key, value: undefined, writer: '', writtenAt: 0 })
   }
 
-  #put({ isBytes, expiresInMs = Number.POSITIVE_INFINITY, ...given }: ChangedEntry): void {
+  #put({ expiresInMs = Number.POSITIVE_INFINITY, ...given }: ChangedEntry): void {
     const { key } = given
-    const entry = { ...given, value: isBytes ? bytesIn(given.value, 'base64') : given.value }
+    const entry = entryOf(given)
     const before = this.#entries.get(key)
     const isRepeated = this.#doubtful.delete(key) && before?.writtenAt === entry.writtenAt
     if (entry.value === undefined) {
@@ -127,4 +132,8 @@ export class MapCopy {
     if (isRepeated && JSON.stringify(before.value) === JSON.stringify(entry.value)) return
     this.#handlers.change(this.get(key) ?? entry)
   }
+}
+
+function entryOf({ isBytes, ...entry }: ChangedEntry): MapEntry {
+  return { ...entry, value: isBytes ? bytesIn(entry.value, 'base64') : entry.value }
 }

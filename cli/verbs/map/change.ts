@@ -4,6 +4,7 @@ import type { Command } from 'commander'
 import { UsageError } from '../../../src/index.ts'
 import { valueToJson } from '../../../src/json/data.ts'
 import { valueFromJson } from '../../../src/json/json.ts'
+import { strandedOf } from '../../../src/json/maps.ts'
 import { parseData } from '../../../src/json/typed-data.ts'
 import { MapTimeoutError, type SharedMap } from '../../../src/libraries/maps/index.ts'
 import {
@@ -17,7 +18,7 @@ import { defaultName } from '../../shared/person.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import { commaSeparated, createFlag, type Verb } from '../../shared/verb.ts'
 import { unlessAborted, type Visit } from '../../shared/visit.ts'
-import { listNames, showValue } from '../../shared/words.ts'
+import { formatAge, listNames, showValue } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
 import { readLines } from '../../terminal/lines.ts'
 import {
@@ -34,7 +35,7 @@ interface ChangeSettings extends SearchSettings {
   readonly confirm?: readonly string[]
   /** Milliseconds. */
   readonly timeout?: number
-  /** Milliseconds. */
+  /** Milliseconds. Infinity: never. */
   readonly expires?: number
 }
 
@@ -56,7 +57,11 @@ that --confirm names. The others get it from the first holder that they meet.`
 /** Adds the flags of `lyre map set`, and what it does. */
 export function declareSet(verb: Verb): void {
   withKey(verb).argument('<value>', 'JSON, or else a text; - reads it from standard input')
-  const expires = createFlag('--expires <duration>', 'delete the key after this time', PREFIX)
+  const expires = createFlag(
+    '--expires <duration>',
+    'delete the key after this time, or never',
+    PREFIX,
+  )
   withConfirmation(verb.addOption(expires.argParser(parseExpiry))).addHelpText(
     'after',
     `
@@ -107,9 +112,10 @@ function parseKey(text: string): string {
 }
 
 function parseExpiry(text: string): number {
+  if (text === 'never') return Number.POSITIVE_INFINITY
   const ms = parseDuration(text)
   if (ms >= 1 && ms <= parseDuration('876000h')) return ms
-  throw new UsageError('It has to be from 1ms to 876000h.')
+  throw new UsageError('It has to be from 1ms to 876000h, or never.')
 }
 
 function set(
@@ -174,13 +180,22 @@ async function change(
 ): Promise<number> {
   const { signal, say, tell, warn, complain } = stage
   const { confirm: nodes, timeout: timeoutMs = TIMEOUT_MS, expires: expiresMs } = settings
-  const { map } = await reachMap(stage, name, settings.wait)
-  const previous = map.get(key)
+  const { map, unruled } = await reachMap(stage, name, settings.wait)
+  const [[entry], [stranded]] = [map.entries(key), strandedOf(unruled, key)]
+  const previous = entry?.value
+  const leftMs = entry?.expiresInMs ?? stranded?.expiresInMs
+  if (value !== undefined && expiresMs === undefined && leftMs !== undefined) {
+    complain(clean(`${key} expires in ${formatAge(leftMs)}, so it was not changed`), [
+      `add --expires ${Math.ceil(leftMs / 1_000)}s to keep that, another duration, or --expires never`,
+    ])
+    return 1
+  }
   const writing = value === undefined ? map.delete(key) : map.set(key, value, { expiresMs })
   await unlessAborted(writing.catch(explainDoubt), signal)
   signal.throwIfAborted()
   say(sentenceOf({ map: name, key, value }, previous, expiresMs))
-  const doubt = doubtOf(value, previous)
+  if (stranded !== undefined) say('This replaces a stranded entry.')
+  const doubt = doubtOf(value, (entry ?? stranded)?.value)
   if (doubt !== undefined) warn(`${clean(key)} ${doubt}`)
   const asked = [...new Set(nodes ?? map.status().holders)]
   const missing = await missingOf(map, { nodes, timeoutMs, signal })
@@ -219,9 +234,13 @@ async function missingOf(
   }
 }
 
-function sentenceOf({ key, value }: Change, previous: unknown, expiresMs?: number): string {
+function sentenceOf(
+  { key, value }: Change,
+  previous: unknown,
+  expiresMs = Number.POSITIVE_INFINITY,
+): string {
   const shown = (some: unknown): string => clean(showValue(some), SHOWN_LENGTH_MAX)
-  const lasting = expiresMs === undefined ? '' : ` for ${formatDuration(expiresMs)}`
+  const lasting = Number.isFinite(expiresMs) ? ` for ${formatDuration(expiresMs)}` : ''
   const now = value === undefined ? 'deleted' : shown(value) + lasting
   return `${clean(key)} is ${now}${previous === undefined ? '' : `, and was ${shown(previous)}`}.`
 }

@@ -8,8 +8,6 @@ import { tableOf } from '../../terminal/table.ts'
 /** Longer values and names are cut. Keys are not, because people copy them. */
 const CELL_LENGTH_MAX = 60
 const HEADS = ['KEY', 'VALUE', 'WRITER', 'WRITTEN', 'EXPIRES']
-/** The latest instant of a Date. The clock of a writer can say anything. */
-const TIME_MAX = 8.64e15
 
 /** A table with a row for each entry. */
 export function tableOfEntries(entries: readonly MapEntry[]): string {
@@ -18,7 +16,7 @@ export function tableOfEntries(entries: readonly MapEntry[]): string {
     clean(key),
     clean(value === undefined ? '(deleted)' : showValue(value), CELL_LENGTH_MAX),
     clean(writer, CELL_LENGTH_MAX),
-    formatTime({ at: Math.min(writtenAt, TIME_MAX), now }),
+    formatTime({ at: writtenAt, now }),
     expiresInMs === undefined ? '' : `in ${formatAge(expiresInMs)}`,
   ])
   return tableOf(HEADS, rows)

@@ -1,6 +1,6 @@
 // `lyre map get`: prints the entries of a map, or each change.
 
-import { conflictToJson, entryToJson, followMap } from '../../../src/json/maps.ts'
+import { conflictToJson, entryToJson, followMap, strandedOf } from '../../../src/json/maps.ts'
 import type { SharedMap } from '../../../src/libraries/maps/index.ts'
 import { parseText } from '../../shared/flags.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
@@ -25,6 +25,7 @@ interface GetSettings extends SearchSettings {
 
 /** How often --watch looks whether a holder is here. */
 const CHECK_MS = 1_000
+const STRANDED = 'Stranded entries, which a holder offers although their writers lack the right:'
 
 /** Adds the flags of `lyre map get`, and what it does. */
 export function declareGet(verb: Verb): void {
@@ -54,27 +55,48 @@ function get(
 ): Promise<number> {
   return visitMaps(withoutState(settings), surroundings, async (stage) => {
     const { output, say, tell, warn, complain } = stage
-    const { map, stranded } = await reachMap(stage, name, settings.wait)
-    if (stranded.length > 0) {
-      const keys = clean(listNames(stranded.map(({ key }) => key)))
+    const { map, unruled } = await reachMap(stage, name, settings.wait)
+    if (unruled.length > 0) {
+      const keys = clean(listNames(unruled.map(({ key }) => key)))
       warn(
         `no rule lets the writers of ${keys} write them, so holders may differ: run lyre map review`,
       )
     }
-    if (settings.watch) return watch(stage, map, pattern)
+    const stranded = strandedOf(unruled, pattern)
+    const sayStranded = () => stranded.length > 0 && say(`${STRANDED}\n${tableOfEntries(stranded)}`)
+    if (settings.watch) {
+      sayStranded()
+      const entries = stranded.map(entryToJson)
+      if (entries.length > 0) tell({ event: 'stranded', time: Date.now(), map: name, entries })
+      return watch(stage, map, pattern)
+    }
     const entries = map.entries(pattern)
     const { holders, keys } = map.status()
-    tell({ reply: 'get', map: name, entries: entries.map(entryToJson), holders })
+    tell({
+      reply: 'get',
+      map: name,
+      entries: entries.map(entryToJson),
+      stranded: stranded.map(entryToJson),
+      holders,
+    })
     const [first] = entries
     const isKey = !pattern.includes('*')
+    if (!isKey && first !== undefined) say(tableOfEntries(entries))
+    if (!isKey && stranded.length > 0) {
+      sayStranded()
+      return 0
+    }
+    if (first === undefined && stranded.length > 0) {
+      complain(clean(`the entry of ${pattern} is stranded`), ['lyre map review shows it'])
+      return 1
+    }
     if (first === undefined) {
       const text = clean(`the map ${name} has ${counted(keys, 'key')}, and none is ${pattern}`)
       if (isKey) complain(text, [])
       else warn(keys === 0 ? `the map ${clean(name)} is empty` : text)
       return isKey ? 1 : 0
     }
-    if (!isKey) say(tableOfEntries(entries))
-    else if (!settings.json) output.write(`${wholeValue(first.value)}\n`)
+    if (isKey && !settings.json) output.write(`${wholeValue(first.value)}\n`)
     return 0
   })
 }

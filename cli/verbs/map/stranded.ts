@@ -2,7 +2,7 @@
 // entries, but do not pass them on, so a new or restored holder would differ from the others.
 
 import type { Command } from 'commander'
-import { type DeviceListing, devices } from '../../../src/devices/index.ts'
+import { devices } from '../../../src/devices/index.ts'
 import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
 import { entryToJson, viewMap } from '../../../src/json/maps.ts'
 import {
@@ -84,12 +84,18 @@ export function reviewAfterChange(
 
 /** Reviews one map after the other, because each may take much memory. @returns the exit code: 1 if such entries remain, or may. */
 export async function reviewMaps(stage: Visit, review: Review): Promise<number> {
-  const { lyre, signal, complain } = stage
+  const { lyre, signal, warn, complain } = stage
+  const names = review.maps ?? listMaps(lyre).map((map) => map.name)
+  if (names.length === 0) {
+    warn(
+      `no present node keeps a map, so no entries were reviewed. If you use maps, run ${ownCommand()} map review when their holders are on`,
+    )
+  }
   let code = 0
-  for (const name of review.maps ?? listMaps(lyre).map((map) => map.name)) {
+  for (const name of names) {
     try {
-      const { map, stranded } = await viewMap(lyre, name, { signal })
-      if (!(await reviewMap(stage, review, map, stranded).finally(() => map.close()))) code = 1
+      const { map, unruled } = await viewMap(lyre, name, { signal })
+      if (!(await reviewMap(stage, review, map, unruled).finally(() => map.close()))) code = 1
     } catch (error) {
       signal.throwIfAborted()
       if (!(error instanceof MapError || error instanceof TimeoutError)) throw error
@@ -118,7 +124,7 @@ async function reviewMap(
   const name = clean(map.name)
   tell({ event: 'stranded', time: Date.now(), map: map.name, entries: entries.map(entryToJson) })
   say(`No rule lets their writers write these keys of the map ${name}:`)
-  say(tableOfEntries(entries.map((entry) => ({ ...entry, writer: signerOf(list, entry) }))))
+  say(tableOfEntries(entries))
   const { keepEntries = [], dropEntries = [] } = await decide(stage, review, map.name, entries)
   // An allowed writer may have changed a key while the person was reading.
   const shown = new Map(entries.map((entry) => [entry.key, versionOf(entry)]))
@@ -226,11 +232,4 @@ async function rewrite(
 function versionOf({ signer, writtenAt, value }: ReviewedEntry): string {
   const data = value instanceof Uint8Array ? Buffer.from(value).toString('base64') : [value]
   return JSON.stringify([signer?.id, writtenAt, data])
-}
-
-/** The name of a node says little once its device is revoked. */
-function signerOf(list: DeviceListing, { signer, writer }: ReviewedEntry): string {
-  const device = [...list.devices, ...list.revoked].find(({ id }) => id === signer?.id)
-  if (device === undefined) return writer
-  return signer?.via === undefined ? device.name : `a ${signer.via} of ${device.name}`
 }

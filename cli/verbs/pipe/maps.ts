@@ -8,12 +8,19 @@ import {
   conflictToJson,
   entryToJson,
   failureToJson,
+  fetchUnruled,
   followMap,
   MAP_CHANGES,
+  strandedOf,
 } from '../../../src/json/maps.ts'
 import { Room } from '../../../src/json/room.ts'
 import { type Command, NAME, TEXT } from '../../../src/json/shapes.ts'
-import { MapError, openMap, type SharedMap } from '../../../src/libraries/maps/index.ts'
+import {
+  MapError,
+  openMap,
+  type ReviewedEntry,
+  type SharedMap,
+} from '../../../src/libraries/maps/index.ts'
 import type { ProgramOutput } from './outgoing-calls.ts'
 
 /** The commands about maps. */
@@ -26,11 +33,15 @@ export const MAP_COMMANDS = {
 
 /** The memory of unread events of maps. */
 const UNREAD_BYTES_MAX = 1_048_576
+/** How long a question waits for the stranded entries of holders. */
+const FETCH_MS = 10_000
 
 interface OpenMap {
   readonly map: SharedMap
   /** For each watched pattern, the function that ends this. */
   readonly watches: Map<string, () => void>
+  /** The holders that were present at the last question. */
+  asked: readonly string[]
 }
 
 /** Executes one command at a time. */
@@ -69,20 +80,34 @@ export class PipeMaps {
   async #execute(name: string, command: Command): Promise<object | undefined> {
     const { verb, fields } = command
     if (verb === 'mapClose') return void (await this.#forget(name)?.close())
-    const { map, watches } = this.#open.get(name) ?? (await this.#openMap(name))
+    const open = this.#open.get(name) ?? (await this.#openMap(name))
+    const { map, watches } = open
     const { key: pattern = '*' } = fields as { readonly key?: string }
     if (verb !== 'mapGet' && verb !== 'mapWatch') return void (await changeMap(map, command))
-    const { holders, isCaughtUp } = map.status()
+    const stranded = strandedOf(await this.#unruledOf(open), pattern).map(entryToJson)
+    const status = map.status()
+    const { holders } = status
+    const isCaughtUp = status.isCaughtUp && (holders.length > 0 || !this.#isMemory)
     if (verb === 'mapWatch') {
       watches.get(pattern)?.()
       watches.set(pattern, this.#watch(map, pattern))
-      return { holders, isCaughtUp }
+      return { stranded, holders, isCaughtUp }
     }
     if (this.#isMemory && !isCaughtUp) {
       const text = `no present node keeps the map ${name}: start one that opens it, or add --state`
       throw new MapError('no-holder', text, [])
     }
-    return { entries: map.entries(pattern).map(entryToJson), holders, isCaughtUp }
+    return { entries: map.entries(pattern).map(entryToJson), stranded, holders, isCaughtUp }
+  }
+
+  /** It asks only if there may be some. The question also catches up with a new holder. */
+  async #unruledOf(open: OpenMap): Promise<ReviewedEntry[]> {
+    const { holders, stranded } = open.map.status()
+    const hasNews = this.#isMemory && holders.some((name) => !open.asked.includes(name))
+    const isDue = hasNews || stranded > 0
+    const entries = isDue ? await fetchUnruled(this.#lyre, open.map, { timeoutMs: FETCH_MS }) : []
+    open.asked = holders
+    return entries
   }
 
   async #openMap(name: string): Promise<OpenMap> {
@@ -92,7 +117,7 @@ export class PipeMaps {
       if (this.#unread.isFull) return
       this.#output.write(conflictToJson(name, conflict, Date.now()), this.#unread)
     })
-    const open = { map, watches: new Map() }
+    const open = { map, watches: new Map(), asked: [] }
     this.#open.set(name, open)
     return open
   }

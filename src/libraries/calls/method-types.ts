@@ -89,11 +89,17 @@ export interface MethodSchemas extends MethodOptions {
   readonly stream?: boolean | undefined
 }
 
-/** The methods of inferService(). The compiler names an option that does not exist. */
+/** The methods of inferService(). The compiler names an option that does not exist, and a `stream` whose value it does not know. */
 export type ServiceSchemas<Schemas> = {
   readonly [Name in keyof Schemas]: MethodSchemas & {
     readonly [Option in Exclude<keyof Schemas[Name], keyof MethodSchemas> &
       string]: `there is no option ${Option}`
+  } & {
+    readonly [Option in keyof Schemas[Name] & 'stream' as Schemas[Name][Option] extends boolean
+      ? boolean extends Schemas[Name][Option]
+        ? 'in a variable, write stream: true as const'
+        : never
+      : never]: true
   }
 }
 

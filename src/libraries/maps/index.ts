@@ -19,6 +19,7 @@ export type {
   PeerMap,
   ReviewedEntry,
   SharedMap,
+  TypedMapEntry,
 } from './types.ts'
 
 /**

@@ -2,7 +2,7 @@
 
 import { EventEmitter } from 'eventemitter3'
 import { NEVER } from '../../../protocol/base/time.ts'
-import { decodedOf, type Entry, hasValue } from '../../../protocol/maps/entry.ts'
+import { type Entry, hasValue } from '../../../protocol/maps/entry.ts'
 import { Replica } from '../../../protocol/maps/replica.ts'
 import type { TableEvent } from '../../../protocol/maps/table.ts'
 import { decodeValue } from '../../../protocol/values/values.ts'
@@ -77,7 +77,7 @@ export class OpenMap extends EventEmitter<MapEvents> implements SharedMap {
     this.#exchange = exchange
     this.#confirmations = confirmations
     this.#writes = new Writes(context, { replica, exchange, confirmations, file })
-    this.#view = new View(context, settings.validators)
+    this.#view = new View(context, settings)
     scope.own(() => {
       this.#waiters.reject(`the map ${name} was closed before other nodes answered`)
       return this.#writes.idle()
@@ -195,10 +195,10 @@ export class OpenMap extends EventEmitter<MapEvents> implements SharedMap {
   }
 
   #handleConflict(winner: Entry, loser: Entry): void {
-    const describe = (entry: Entry) => this.#view.describe(entry, decodedOf(entry))
-    const conflict = { key: loser.key, kept: describe(winner), lost: describe(loser) }
+    const conflict = this.#view.conflictOf(winner, loser)
     this.#writes.handleConflict(loser)
     this.#context.reports.handleConflict(conflict)
+    if (!this.#view.isShown(winner)) return
     if (this.#early === undefined) this.#emitConflict(conflict)
     else if (this.#early.length < EARLY_MAX) this.#early.push(conflict)
   }

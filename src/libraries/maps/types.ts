@@ -2,7 +2,15 @@
 
 import type { EventEmitter } from 'eventemitter3'
 import type { Via } from '../../../protocol/devices/device.ts'
-import type { InputAt, KeyOf, KeySchemas, OutputAt, PatternOf } from '../kit.ts'
+import type {
+  InputAt,
+  KeyedValue,
+  KeyOf,
+  KeySchemas,
+  OutputAt,
+  PatternOf,
+  PatternsAt,
+} from '../kit.ts'
 
 /** Options of openMap(). */
 export interface MapOptions<Keys extends KeySchemas = KeySchemas> {
@@ -21,7 +29,7 @@ export interface MapOptions<Keys extends KeySchemas = KeySchemas> {
 
 /** Options of `map.set()`. */
 export interface MapSetOptions {
-  /** The key is deleted after this time. Time does not count while all holders are off. Default: never. */
+  /** The key is deleted after this time. Time does not count while all holders are off. Default: never, also if the key had an expiry. */
   readonly expiresMs?: number | undefined
 }
 
@@ -44,21 +52,27 @@ export interface MapEntry<Value = unknown> {
   readonly value: Value
   /** The name of the node that wrote it. It is verified only in a network that enforces its list of devices. */
   readonly writer: string
-  /** Milliseconds since 1970 by the clock of the writer, which may be wrong. */
+  /** Milliseconds since 1970 by the clock of the writer, which may be wrong. A Date can hold it. */
   readonly writtenAt: number
   /** How much time the value has left. Missing if it does not expire. */
   readonly expiresInMs?: number
 }
 
-/** An entry with its signer. `value` is not validated, and is undefined for a deleted or expired key. */
+/** An entry of the keys of a pattern. A comparison of `key` narrows the type of `value`. */
+export type TypedMapEntry<Keys, Pattern = '*', Missing = never> = Omit<MapEntry, 'key' | 'value'> &
+  KeyedValue<Keys, PatternsAt<Keys, Pattern>, Missing>
+
+/** An entry with its signer. `value` is undefined for a deleted or expired key. */
 export interface ReviewedEntry extends MapEntry {
   /** The key of the device that signed it, which may be revoked. Undefined if the writer had no device key. */
   readonly signer: { readonly id: string; readonly via: Via | undefined } | undefined
   /** Whether the rules let the signer write this key, also if the list of devices is not enforced yet. */
   readonly isAllowed: boolean
+  /** Whether nodes refuse it, because its signer lacks the right. A device may have signed it without ever having had that. */
+  readonly isStranded: boolean
 }
 
-/** Two nodes wrote a key without knowing of each other. Values are not validated, and are undefined for a deletion. */
+/** Two nodes wrote a key without knowing of each other. A value is undefined for a deletion, and if it is invalid. */
 export interface MapConflict {
   readonly key: string
   readonly kept: MapEntry
@@ -104,9 +118,7 @@ export interface SharedMap<Keys extends KeySchemas = KeySchemas>
   /** A copy of the value of a key, or undefined. @throws UsageError if the key is wrong. */
   get<Key extends KeyOf<Keys>>(key: Key): OutputAt<Keys, Key> | undefined
   /** The keys with a value that match a pattern, sorted. A `*` stands for any text. Default: all. */
-  entries<Pattern extends PatternOf<Keys> = '*'>(
-    pattern?: Pattern,
-  ): MapEntry<OutputAt<Keys, Pattern>>[]
+  entries<Pattern extends PatternOf<Keys> = '*'>(pattern?: Pattern): TypedMapEntry<Keys, Pattern>[]
   /**
    * Calls back soon for each present entry that matches a pattern, and then for each change. The value of a key that is deleted, has
    * expired or has become invalid is undefined.
@@ -114,7 +126,7 @@ export interface SharedMap<Keys extends KeySchemas = KeySchemas>
    */
   watch<Pattern extends PatternOf<Keys>>(
     pattern: Pattern,
-    listener: (entry: MapEntry<OutputAt<Keys, Pattern> | undefined>) => void,
+    listener: (entry: TypedMapEntry<Keys, Pattern, undefined>) => void,
   ): () => void
   /**
    * Writes a key. It resolves when the value is on the disk of this node, and get() shows it from then on. With `memory`, it resolves
@@ -139,8 +151,8 @@ export interface SharedMap<Keys extends KeySchemas = KeySchemas>
   synced(options?: MapSyncOptions): Promise<void>
   /**
    * All entries with their signers, also tombstones, sorted. With `memory`, it first fetches from the present holders the entries that
-   * they do not pass on, because their signers have lost the right. The map shows those from then on. To keep one, write it again
-   * with set() or delete().
+   * they do not pass on, because their signers lack the right. No other method shows those. To keep one, write it again with set() or
+   * delete(). With `keys`, it leaves out other keys and invalid values.
    * @throws MapTimeoutError with the `missing` nodes; UsageError if an option is wrong; the reason of the signal.
    */
   review(options?: MapWaitOptions): Promise<ReviewedEntry[]>

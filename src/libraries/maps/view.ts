@@ -1,10 +1,14 @@
 // What a program sees of a map: decoded and validated values, and their changes.
 
-import { matches } from '../../../protocol/devices/rights.ts'
+import { matches } from '../../../protocol/base/patterns.ts'
 import { decodedOf, type Entry, hasValue, headOf } from '../../../protocol/maps/entry.ts'
 import type { KeyValidators } from '../kit.ts'
 import type { MapContext } from './context.ts'
-import type { MapEntry, ReviewedEntry } from './types.ts'
+import type { MapSettings } from './options.ts'
+import type { MapConflict, MapEntry, ReviewedEntry } from './types.ts'
+
+/** The latest instant of a Date. The clock of a writer can say anything. */
+const TIME_MAX = 8.64e15
 
 interface Watcher {
   readonly pattern: string
@@ -17,34 +21,57 @@ export class View {
   readonly #context: MapContext
   readonly #validators: KeyValidators | undefined
   readonly #watchers = new Set<Watcher>()
+  /**
+   * For a node without a disk, the last entry of each key that came with the right. Its table also has what review() has fetched, and
+   * any device can offer such entries.
+   */
+  readonly #admitted: Map<string, Entry> | undefined
 
-  constructor(context: MapContext, validators: KeyValidators | undefined) {
+  constructor(context: MapContext, { validators, isHolder }: MapSettings) {
     this.#context = context
     this.#validators = validators
     context.scope.own(() => this.#watchers.clear())
+    const { rights } = context.authority
+    this.#admitted = isHolder || !rights.hasDevices ? undefined : new Map()
+    if (this.#admitted !== undefined) context.scope.own(rights.watch(() => this.#handleRights()))
     if (validators !== undefined) for (const entry of context.table.entries()) this.#check(entry)
   }
 
   get(key: string): unknown {
-    const entry = this.#context.table.get(key)
+    const entry = (this.#admitted ?? this.#context.table).get(key)
     return entry && this.#visibleOf(entry)
   }
 
   entries(pattern: string): MapEntry[] {
     return this.#matching(pattern).flatMap((entry) => {
       const value = this.#visibleOf(entry)
-      return value === undefined ? [] : this.describe(entry, value)
+      return value === undefined ? [] : this.#describe(entry, value)
     })
   }
 
-  /** Also tombstones, and invalid values. */
+  /** Also tombstones, and fetched entries. */
   review(): ReviewedEntry[] {
-    const { authority } = this.#context
-    return this.#matching('*').map((entry) => ({
-      ...this.describe(entry, this.#isLive(entry) ? decodedOf(entry) : undefined),
-      signer: headOf(entry).signer,
-      isAllowed: authority.hasRuleFor(entry),
-    }))
+    const { authority, table } = this.#context
+    return this.#matching('*', table.entries()).flatMap((entry) => {
+      const value = this.#visibleOf(entry)
+      if (value === undefined && (this.#isLive(entry) || this.#isForeign(entry))) return []
+      return {
+        ...this.#describe(entry, value),
+        signer: headOf(entry).signer,
+        isAllowed: authority.hasRuleFor(entry),
+        isStranded: !authority.allows(entry),
+      }
+    })
+  }
+
+  conflictOf(kept: Entry, lost: Entry): MapConflict {
+    const describe = (entry: Entry) => this.#describe(entry, this.#validOf(entry))
+    return { key: lost.key, kept: describe(kept), lost: describe(lost) }
+  }
+
+  /** Whether the program learns of the conflicts that an entry wins. */
+  isShown(entry: Entry): boolean {
+    return !this.#isForeign(entry) && !this.#isFetched(entry)
   }
 
   watch(pattern: string, listener: Watcher['listener']): () => void {
@@ -54,18 +81,27 @@ export class View {
     return () => void this.#watchers.delete(watcher)
   }
 
-  handleChange(entry: Entry): void {
+  handleChange(changed: Entry): void {
+    if (!this.#isFetched(changed)) this.#admitted?.set(changed.key, changed)
+    const entry = this.#admitted === undefined ? changed : this.#admitted.get(changed.key)
+    // A value also expires if its signer has lost the right since it came.
+    if (entry === undefined || (entry !== changed && this.#isLive(entry))) return
     this.#check(entry)
     for (const watcher of this.#watchers) {
       if (matches(watcher.pattern, entry.key)) this.#show(watcher, entry)
     }
   }
 
-  describe(entry: Entry, value: unknown): MapEntry {
+  #describe(entry: Entry, value: unknown): MapEntry {
     const { authority, clock } = this.#context
     const { writer, writtenAt, signer } = headOf(entry)
     const name = authority.rights.nameOf({ device: signer }, writer)
-    const described = { key: entry.key, value, writer: name, writtenAt }
+    const described = {
+      key: entry.key,
+      value,
+      writer: name,
+      writtenAt: Math.min(writtenAt, TIME_MAX),
+    }
     if (value === undefined || !Number.isFinite(entry.expiresAt)) return described
     return { ...described, expiresInMs: Math.max(1, Math.ceil(entry.expiresAt - clock.now())) }
   }
@@ -77,12 +113,32 @@ export class View {
       const value = this.#visibleOf(entry)
       if (value !== undefined) watcher.shown.add(entry.key)
       else if (!watcher.shown.delete(entry.key)) return
-      watcher.listener(this.describe(entry, value))
+      watcher.listener(this.#describe(entry, value))
     })
   }
 
-  #matching(pattern: string): Entry[] {
-    const found = [...this.#context.table.entries()].filter(({ key }) => matches(pattern, key))
+  /** The signer of a fetched entry may have got the right. */
+  #handleRights(): void {
+    for (const entry of this.#context.table.entries()) {
+      const isNew = this.#admitted?.get(entry.key) !== entry
+      if (isNew && !this.#isFetched(entry)) this.handleChange(entry)
+    }
+  }
+
+  #isFetched(entry: Entry): boolean {
+    if (this.#admitted === undefined || this.#admitted.get(entry.key) === entry) return false
+    return !this.#context.authority.allows(entry)
+  }
+
+  #isForeign({ key }: Entry): boolean {
+    return this.#validators !== undefined && this.#validators.schemaOf(key) === undefined
+  }
+
+  #matching(
+    pattern: string,
+    entries: Iterable<Entry> = this.#admitted?.values() ?? this.#context.table.entries(),
+  ): Entry[] {
+    const found = [...entries].filter(({ key }) => matches(pattern, key))
     return found.sort((one, other) => (one.key < other.key ? -1 : 1))
   }
 
@@ -93,7 +149,11 @@ export class View {
   }
 
   #visibleOf(entry: Entry): unknown {
-    if (!this.#isLive(entry)) return undefined
+    return this.#isLive(entry) ? this.#validOf(entry) : undefined
+  }
+
+  #validOf(entry: Entry): unknown {
+    if (!hasValue(entry)) return undefined
     if (this.#validators === undefined) return decodedOf(entry)
     const result = this.#validators.validate(entry.key, decodedOf(entry))
     return result.failure === undefined ? result.value : undefined

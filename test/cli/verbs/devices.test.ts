@@ -92,6 +92,7 @@ t.test('a change succeeds only once another device has saved it', async (t) => {
   t.match(await on('laptop', 'revoke reader'), {
     code: 0,
     text: /Saved on door\.\nNot here.*: hall\./,
+    errors: /no present node keeps a map.*map review/,
   })
   t.match(await on('laptop', 'devices set door --role a,b --node front'), { code: 0 })
   t.match(await on('laptop', 'devices set door --role a --remove'), { code: 0 })
@@ -195,6 +196,11 @@ t.test('the entries of a writer that loses its right are shown, and then decided
     code: 1,
     text: /desk is revoked.*\nada +1 +desk .*\neve +2 +desk [^\n]*$/s,
     errors: 'still has 2 such keys',
+  })
+  t.match(await on('laptop', 'map get doors'), { text: /bob +3 .*\nStranded.*\neve +2 +desk /s })
+  t.match(await on('laptop', 'map get doors eve'), { code: 1, text: /^$/, errors: 'stranded' })
+  t.match(await on('laptop', 'map review --json'), {
+    text: /"key":"eve","value":2,"writer":"desk"/,
   })
   t.match(await on('laptop', 'map review --keep-entries doors/aad --drop-entries all'), {
     code: 1,

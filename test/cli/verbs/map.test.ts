@@ -38,6 +38,15 @@ t.test('a person sets, reads and deletes keys, and learns who has saved them', a
   t.match(await map('list'), { lines: [/^MAP/, /^doors +door-1, door-2$/] })
 })
 
+t.test('a key that expires becomes permanent only with --expires never', async (t) => {
+  const { run, map, door } = await simulate(t)
+  await run(door.map.set('card/17', 'Ada', { expiresMs: 86_400_000 }))
+  t.match(await map('set doors card/17 Eve'), { code: 1, errors: /in 23 h.*--expires never/s })
+  t.equal(door.map.get('card/17'), 'Ada')
+  t.match(await map('set doors card/17 Eve --expires never'), { code: 0, text: 'is Eve, and was' })
+  t.match(door.map.entries(), [{ value: 'Eve', expiresInMs: undefined }])
+})
+
 t.test('a verb fails unless all of it has worked', async (t) => {
   const { simulation, map, door } = await simulate(t)
   const failures = [

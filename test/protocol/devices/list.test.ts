@@ -3,13 +3,13 @@
 import fc from 'fast-check'
 import t from 'tap'
 import { concatenate, utf8 } from '../../../protocol/base/bytes.ts'
+import { matches } from '../../../protocol/base/patterns.ts'
 import {
   type AdmissionMessage,
   decodeAdmission,
   encodeAdmission,
 } from '../../../protocol/devices/admission.ts'
 import { isGenuine } from '../../../protocol/devices/entries.ts'
-import { matches } from '../../../protocol/devices/rights.ts'
 import { Notary } from '../../../protocol/devices/signatures.ts'
 import {
   baseOf,

@@ -9,7 +9,7 @@ import { toBase64 } from '../../shared/data.ts'
 import type { TabLine } from '../../shared/exchange.ts'
 import type { TypedValue } from '../../shared/maps.ts'
 import type { Viewer } from '../viewer.ts'
-import { counted, label, plain } from '../words.ts'
+import { age, counted, label, plain } from '../words.ts'
 import { Literal } from './services.tsx'
 
 /** How long the page waits until all present holders have saved a change. */
@@ -20,6 +20,8 @@ interface Draft {
   readonly key: string
   readonly text: string
   readonly expires: string
+  /** The entry that was copied into the form. */
+  readonly taken?: MapEntry
 }
 
 /** How the last change has ended. After a `doubt`, nothing was written, and the same button writes it. */
@@ -34,7 +36,7 @@ const EMPTY: Draft = { key: '', text: '', expires: '' }
 export interface Editor {
   readonly draft: Draft
   readonly outcome: Outcome | undefined
-  readonly form: RefObject<HTMLFormElement>
+  readonly form: RefObject<HTMLFormElement | null>
   edit(changes: Partial<Draft>): void
   save(event: Event): void
   remove(key: string): void
@@ -42,7 +44,7 @@ export interface Editor {
   take(entry: MapEntry): void
 }
 
-export function useEditor(viewer: Viewer, copy: MapCopy): Editor {
+export function useEditor(viewer: Viewer, copy: MapCopy, stranded: readonly MapEntry[]): Editor {
   const { name } = copy
   const [draft, setDraft] = useState(EMPTY)
   const [outcome, setOutcome] = useState<Outcome>()
@@ -64,17 +66,20 @@ export function useEditor(viewer: Viewer, copy: MapCopy): Editor {
     event.preventDefault()
     const isConfirmed = outcome?.kind === 'doubt'
     void act(async () => {
-      const key = draft.key.trim()
+      // Phones add spaces, but a key of the map may have some.
+      const isKnown = draft.key === draft.taken?.key || copy.get(draft.key) !== undefined
+      const key = isKnown ? draft.key : draft.key.trim()
+      const previous = copy.get(key) ?? stranded.find((entry) => entry.key === key)
       const read = { readValue: draft.text, expires: draft.expires.trim() }
-      const {
-        value,
-        expiresMs,
-        doubt = doubtOf(value, copy.get(key)?.value),
-      } = await viewer.request<TypedValue>(read)
-      if (doubt !== undefined && !isConfirmed) return { kind: 'doubt', text: `The value ${doubt}.` }
+      const typed = await viewer.request<TypedValue>(read)
+      const doubts = doubtsOf(typed, previous).map((doubt) => `The value ${doubt}.`)
+      if (doubts.length > 0 && !isConfirmed) return { kind: 'doubt', text: doubts.join(' ') }
+      const { value, expiresMs } = typed
+      // The form shows bytes and such an object alike.
+      const isObject = Object.hasOwn(Object((draft.taken ?? previous)?.value), 'base64')
       const saved = await write(
         copy,
-        { mapSet: name, key, value, expiresMs },
+        { mapSet: name, key, value, expiresMs, ...(isObject && { isBytes: false }) },
         `${label(key)} is saved`,
       )
       setDraft((present) => (present === draft ? EMPTY : present))
@@ -85,9 +90,10 @@ export function useEditor(viewer: Viewer, copy: MapCopy): Editor {
     if (!confirm(`Delete ${label(key, 255)} on all nodes?`)) return
     void act(() => write(copy, { mapDelete: name, key }, `${label(key)} is deleted`))
   }
-  const take = ({ key, value, expiresInMs }: MapEntry): void => {
+  const take = (taken: MapEntry): void => {
+    const { key, value, expiresInMs } = taken
     const expires = expiresInMs === undefined ? '' : `${Math.ceil(expiresInMs / 1_000)}s`
-    edit({ key, text: textOf(value), expires })
+    edit({ key, text: textOf(value), expires, taken })
     form.current?.querySelectorAll('input')[2]?.focus()
   }
   return { draft, outcome, form, edit, save, remove, take }
@@ -116,7 +122,7 @@ export function EntryForm({ editor }: { readonly editor: Editor }): VNode {
           onInput={(text) => edit({ text })}
         />
       </div>
-      <button type="submit" class="primary" disabled={draft.key.trim() === '' || draft.text === ''}>
+      <button type="submit" class="primary" disabled={draft.key === '' || draft.text === ''}>
         {outcome?.kind === 'doubt' ? 'Save anyway' : 'Save'}
       </button>
       <p
@@ -167,9 +173,18 @@ function failureOf(error: Error): Outcome {
 }
 
 /** The page cannot know the validators of programs, so it points out what is often a mistake. */
-function doubtOf(value: unknown, previous: unknown): string | undefined {
-  if (previous === undefined || typeof value === typeof previous) return undefined
-  return `changes its type from ${typeof previous} to ${typeof value}, which programs may refuse`
+function doubtsOf({ value, expiresMs, doubt }: TypedValue, previous?: MapEntry): string[] {
+  const doubts = doubt === undefined ? [] : [doubt]
+  if (previous === undefined) return doubts
+  if (doubt === undefined && typeof value !== typeof previous.value) {
+    doubts.push(
+      `changes its type from ${typeof previous.value} to ${typeof value}, which programs may refuse`,
+    )
+  }
+  if (expiresMs === undefined && previous.expiresInMs !== undefined) {
+    doubts.push(`would never expire, while the present one expires in ${age(previous.expiresInMs)}`)
+  }
+  return doubts
 }
 
 /** As JSON, so that the text "17" stays a text when it is saved again. */

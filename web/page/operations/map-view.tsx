@@ -48,11 +48,29 @@ function useCopy(
   return { copy, ...state }
 }
 
+/** The stranded values of the holders, fetched again when their number or the holders change. */
+function useStranded(copy: MapCopy): readonly MapEntry[] {
+  const [entries, setEntries] = useState<readonly MapEntry[]>([])
+  const { stranded: count = 0, holders = [] } = copy.status ?? {}
+  useEffect(() => {
+    if (count === 0) return setEntries([])
+    let isCurrent = true
+    const show = (fetched: readonly MapEntry[]) => isCurrent && setEntries(fetched)
+    // The view still says how many there are, and where to see them.
+    copy.fetchStranded().then(show, () => show([]))
+    return () => {
+      isCurrent = false
+    }
+  }, [copy, count, holders.join()])
+  return entries
+}
+
 function OpenMap({ name, viewer, canAct }: ViewProps): VNode {
   const { copy, version, error } = useCopy(viewer, name)
   const [search, setSearch] = useState('')
   const [countMax, setCountMax] = useState(SHORT_LIST)
-  const editor = useEditor(viewer, copy)
+  const stranded = useStranded(copy)
+  const editor = useEditor(viewer, copy, stranded)
   const keys = useMemo(() => copy.keys().sort(inOrder), [copy, version])
   const found = useMemo(() => {
     const wanted = search.trim().toLowerCase()
@@ -73,9 +91,16 @@ function OpenMap({ name, viewer, canAct }: ViewProps): VNode {
       )}
       {status !== undefined && status.stranded > 0 && (
         <p class="failure">
-          The writers of {counted(status.stranded, 'key')} have lost the right. An owner decides
-          with <code>lyre map review</code>.
+          The writers of {counted(status.stranded, 'key')} lack the right, so holders may differ. An
+          owner decides with <code>lyre map review</code>.
         </p>
+      )}
+      {stranded.length > 0 && (
+        <ul class="cards entries" aria-label="Stranded entries">
+          {stranded.slice(0, MORE_ROWS).map((entry) => (
+            <Entry key={entry.key} entry={entry} actions={canAct ? editor : undefined} isStranded />
+          ))}
+        </ul>
       )}
       {(keys.length > SHORT_LIST || search !== '') && (
         <Search name="Find a key or a value" value={search} onInput={setSearch} />
@@ -88,7 +113,7 @@ function OpenMap({ name, viewer, canAct }: ViewProps): VNode {
             <Entry key={entry.key} entry={entry} actions={canAct ? editor : undefined} />
           ))}
       </ul>
-      {found.length === 0 && status?.isCaughtUp && (
+      {found.length + stranded.length === 0 && status?.isCaughtUp && (
         <p>{keys.length === 0 ? 'This map has no keys.' : 'Nothing matches this search.'}</p>
       )}
       {found.length > countMax && (
@@ -101,8 +126,8 @@ function OpenMap({ name, viewer, canAct }: ViewProps): VNode {
   )
 }
 
-function Entry(props: { readonly entry: MapEntry; readonly actions: Editor | undefined }): VNode {
-  const { entry, actions } = props
+function Entry(props: { readonly entry: MapEntry; readonly actions: Editor | undefined; readonly isStranded?: boolean }): VNode {
+  const { entry, actions, isStranded } = props
   const { key, value, writer, writtenAt, expiresInMs } = entry
   return (
     <li class="spread">
@@ -118,6 +143,7 @@ function Entry(props: { readonly entry: MapEntry; readonly actions: Editor | und
           </bdi>
         </code>
         <p>
+          {isStranded && <span class="failure">stranded · </span>}
           <Name of={writer} /> · {dayTime(writtenAt)}
           {expiresInMs !== undefined && ` · expires in ${age(expiresInMs)}`}
         </p>

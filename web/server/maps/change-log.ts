@@ -91,3 +91,19 @@ export class ChangeLog {
     }
   }
 }
+
+/** As many of the entries with a value as fit into one reply. */
+export function firstToJson(entries: readonly MapEntry[]): ChangedEntry[] {
+  const first: ChangedEntry[] = []
+  let bytes = 0
+  for (const entry of entries) {
+    if (bytes >= REPLY_BYTES) break
+    if (entry.value === undefined) continue
+    bytes += bytesOfData(entry)
+    first.push({
+      ...entryToJson(entry),
+      ...(entry.value instanceof Uint8Array && { isBytes: true }),
+    })
+  }
+  return first
+}

@@ -2,7 +2,13 @@
 
 import { BROWSER_HEADER, VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
-import { changeMap, failureToJson, viewMap } from '../../../src/json/maps.ts'
+import {
+  changeMap,
+  failureToJson,
+  fetchUnruled,
+  strandedOf,
+  viewMap,
+} from '../../../src/json/maps.ts'
 import {
   BOOLEAN,
   COUNT,
@@ -12,14 +18,17 @@ import {
   type Shape,
 } from '../../../src/json/shapes.ts'
 import { MapError, MapTimeoutError } from '../../../src/libraries/maps/index.ts'
-import type { MapChanges, MapCursor, MapRefusal } from '../../shared/maps.ts'
-import { ChangeLog } from './change-log.ts'
+import type { ChangedEntry, MapChanges, MapCursor, MapRefusal } from '../../shared/maps.ts'
+import { ChangeLog, firstToJson } from './change-log.ts'
 
 /** The command with which a tab reads a map. */
 export const MAP_QUESTION: Shape = {
   needed: { mapChanges: NAME },
   optional: { after: objectOf({ needed: { opening: NAME, count: COUNT } }), waits: BOOLEAN },
 }
+
+/** The command with which the page reads the stranded entries of a map. */
+export const STRANDED_QUESTION: Shape = { needed: { mapStranded: NAME } }
 
 /** A map closes when no tab has used it for so long. */
 const IDLE_MS = 10_000
@@ -45,8 +54,8 @@ export class TabMaps {
     this.#parent = parent
   }
 
-  /** Runs MAP_QUESTION or one of MAP_CHANGES. @throws UsageError if it is wrong, or exceeds a limit. */
-  async run(command: Command): Promise<MapChanges | MapRefusal | undefined> {
+  /** Runs MAP_QUESTION, STRANDED_QUESTION or one of MAP_CHANGES. @throws UsageError if it is wrong, or exceeds a limit. */
+  async run(command: Command): Promise<MapChanges | ChangedEntry[] | MapRefusal | undefined> {
     const { [command.verb]: given, after, waits } = command.fields
     const name = given as string
     const use = this.#uses.get(name) ?? this.#open(name)
@@ -54,6 +63,9 @@ export class TabMaps {
     use.cancelIdle?.()
     try {
       const log = await use.opened
+      if (command.verb === 'mapStranded') {
+        return firstToJson(strandedOf(await fetchUnruled(this.#parent, log.map), '*'))
+      }
       if (command.verb !== 'mapChanges') return void (await changeMap(log.map, command))
       return await log.read(after as MapCursor | undefined, waits === true)
     } catch (error) {

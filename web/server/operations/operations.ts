@@ -16,7 +16,7 @@ import {
 import type { Invocation, OfferKey } from '../../shared/operations.ts'
 import type { Point, PointsQuery } from '../../shared/values.ts'
 import { Changes } from '../changes.ts'
-import { MAP_QUESTION, type TabMaps } from '../maps/tab-maps.ts'
+import { MAP_QUESTION, STRANDED_QUESTION, type TabMaps } from '../maps/tab-maps.ts'
 import { POINTS_QUERY } from '../scenes/scene-query.ts'
 import { readValue } from './call-texts.ts'
 import type { Downloads } from './downloads.ts'
@@ -41,6 +41,7 @@ const QUESTIONS: Readonly<Record<string, Shape>> = {
   offerMembers: { needed: { offerMembers: OFFER } },
   points: { needed: { points: POINTS_QUERY } },
   mapChanges: MAP_QUESTION,
+  mapStranded: STRANDED_QUESTION,
 }
 
 /** For checkCommand(). web/shared/operations.ts has their replies. */
@@ -110,6 +111,7 @@ export function createOperations(options: OperationsOptions): () => TabOperation
         case 'readValue':
           return readValue(value as string, expires as string, lyre.limits.jsonBytesMax)
         case 'mapChanges':
+        case 'mapStranded':
         case 'mapSet':
         case 'mapDelete':
         case 'mapSynced':

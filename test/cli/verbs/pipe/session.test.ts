@@ -377,4 +377,11 @@ t.test('a program reads, watches and changes a map, and each command has a reply
     { reply: 'mapClose' },
   ])
   t.equal(map.get('limit'), null)
+  await send({ mapGet: 'doors' })
+  await simulation.runUntil(door.stop())
+  await simulation.run(1_000)
+  t.match(await send({ mapGet: 'doors' }, { mapWatch: 'doors', key: 'none' }), [
+    { error: { code: 'no-holder' }, entries: undefined },
+    { reply: 'mapWatch', isCaughtUp: false },
+  ])
 })

@@ -172,3 +172,33 @@ t.test('a replaced entry does not return from the file with the right of its sig
   for (const node of [door, laptop]) await node.stop()
   t.same((await building.open('door-1')).all(), {})
 })
+
+t.test('only review() shows what it has fetched, until the signer has the right', async (t) => {
+  const { building } = await office(t)
+  const [laptop, desk] = await building.openAll('laptop', 'desk')
+  await laptop.set('card/1', 'Ada')
+  await laptop.synced()
+  await building.until(laptop.map.close())
+  const panel = await building.open('door-1', { memory: true })
+  await building.until(desk.map.close())
+  await desk.stop()
+  const alone = await building.open('desk', {}, { beaconPort: 5679 })
+  await alone.set('card/1', 'Eve')
+  await alone.set('card/2', 'Eve')
+  await alone.stop()
+  const owner = devices(laptop.lyre)
+  await building.until(owner.disallow('desk', 'write', 'doors/card/*'))
+  await building.open('desk')
+  const seen = []
+  panel.map.watch('*', ({ value }) => seen.push(value))
+  await building.run(5_000)
+  t.match(
+    await building.until(panel.map.review()),
+    Array(2).fill({ value: 'Eve', isStranded: true }),
+  )
+  await building.run(1)
+  t.same([panel.all(), panel.map.get('card/2'), seen], [{ 'card/1': 'Ada' }, undefined, ['Ada']])
+  await building.until(owner.allow('desk', 'write', 'doors/card/*'))
+  await building.run(5_000)
+  t.same([panel.map.get('card/2'), seen], ['Eve', ['Ada', 'Eve', 'Eve']])
+})

@@ -180,6 +180,40 @@ t.test('a value that fails its validator is stored and passed on, but hidden', a
   t.same([door.all(), door.problems()], [{ limit: 22 }, []])
 })
 
+t.test('conflicts and review() show only the keys and the values that are valid', async (t) => {
+  const building = new Building(t)
+  const validate = (value) => (value === 'bad' ? { issues: [{ message: 'bad' }] } : { value })
+  const keys = { 'card/*': { '~standard': { version: 1, vendor: 'test', validate } } }
+  for (const [machine, value] of Object.entries({ door: 'good', hall: 'bad' })) {
+    const node = await building.open(machine)
+    for (const key of ['card/1', 'foreign']) await node.set(key, value)
+    await node.delete(`card/${machine}`)
+    await node.stop()
+  }
+  await building.open('hall')
+  const door = await building.open('door', { keys })
+  await building.run(0)
+  t.same(
+    door.conflicts.map(({ key, kept, lost }) => [key, kept.value, lost.value]),
+    [['card/1', undefined, 'good']],
+  )
+  t.same(
+    (await door.map.review()).map(({ key }) => key),
+    ['card/door', 'card/hall'],
+  )
+})
+
+t.test('a Date can hold the time of an entry, whatever the clock of its writer says', async (t) => {
+  const building = new Building(t)
+  const [hall, door] = await building.openAll('hall', 'door')
+  const restore = t.capture(hall.lyre.clock, 'wall', () => Number.MAX_SAFE_INTEGER).restore
+  const writing = hall.set('limit', 20)
+  restore()
+  await writing
+  await hall.synced()
+  t.match(new Date(door.map.entries()[0].writtenAt).toISOString(), /^\+275760/)
+})
+
 t.test('synced() lists a named node that has no maps as missing', async (t) => {
   const building = new Building(t)
   const [hall] = await building.openAll('hall', 'door-1')
