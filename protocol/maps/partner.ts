@@ -19,7 +19,7 @@ export interface Debt {
 }
 
 /** How long a descent may stand still at first, or keep others waiting. It doubles with each one that is given up. */
-const PATIENCE_MS = 10_000
+export const PATIENCE_MS = 10_000
 const PATIENCE_MAX_MS = 640_000
 
 /** The record of one peer. Only the replica changes it. */

@@ -14,7 +14,7 @@ import {
   type Tag,
   tagOf,
 } from './maps.ts'
-import { Partner, type Said } from './partner.ts'
+import { PATIENCE_MS, Partner, type Said } from './partner.ts'
 import { answerOf, Pull, piecesOf } from './pull.ts'
 import type { Table } from './table.ts'
 import { EMPTY } from './tree.ts'
@@ -75,6 +75,8 @@ export class Replica {
   #tellAt = NEVER
   /** NEVER once it has passed. */
   #foundAt: number
+  /** Until then, the opening waits for peers that have the map open and have not spoken. NEVER afterwards. */
+  #heardAt: number
   #isOpen = false
   #isCaughtUp = false
   #isRepaired = false
@@ -88,6 +90,7 @@ export class Replica {
     this.#options = options
     this.#now = now
     this.#foundAt = now + options.findMs
+    this.#heardAt = this.#foundAt + PATIENCE_MS
   }
 
   /** Whether it has caught up with a holder whose map is open, or has found none in time. */
@@ -174,6 +177,7 @@ export class Replica {
     this.#now = now
     if (this.#table.handleTimeout(now)) this.#tellSoon()
     if (now >= this.#foundAt) this.#foundAt = NEVER
+    if (now >= this.#heardAt) this.#heardAt = NEVER
     const descent = this.#descent
     if (descent !== undefined && now >= this.#deadlineOf(descent)) {
       const { partner } = descent
@@ -226,7 +230,7 @@ export class Replica {
 
   pollTimeout(): number {
     const at = this.#descent === undefined ? this.#tellAt : this.#deadlineOf(this.#descent)
-    return Math.min(at, this.#foundAt, this.#table.pollTimeout())
+    return Math.min(at, this.#foundAt, this.#heardAt, this.#table.pollTimeout())
   }
 
   #handle(partner: Partner, message: MapMessage): void {
@@ -287,7 +291,7 @@ export class Replica {
     for (const entry of entries) {
       const result = this.#table.receive(entry, this.#now, isReview)
       if (result === 'new') isChanged = true
-      else if (result !== 'known' && result !== 'blocked' && !isReview) partner.isRefused = true
+      else if (result !== 'known' && !isReview) partner.isRefused = true
       if (result === 'full') this.#fullBytes = this.#table.valueBytes
     }
     if (!isChanged) return
@@ -367,6 +371,7 @@ export class Replica {
     if (this.#isOpen || !this.#canOpen()) return
     this.#isOpen = true
     this.#foundAt = NEVER
+    this.#heardAt = NEVER
     if (this.#options.isHolder) for (const partner of this.#partners.values()) this.#tell(partner)
   }
 
@@ -374,9 +379,9 @@ export class Replica {
     const holders = this.holders()
     const isDone = (one: Partner): boolean => one.isCaughtUp && !this.#lacksCounters(one)
     if (!holders.every((one) => isDone(one) || one.isSilent)) return false
-    if (this.#foundAt === NEVER) return true
     const heard = [...this.#partners.values()].filter(({ isHolder }) => isHolder !== undefined)
-    if (heard.length < this.#options.peerCount()) return false
+    if (heard.length < this.#options.peerCount() && this.#heardAt !== NEVER) return false
+    if (this.#foundAt === NEVER) return true
     return holders.some((one) => one.isOpen && one.pulledRoot === one.said.root)
   }
 

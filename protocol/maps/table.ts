@@ -156,7 +156,11 @@ export class Table {
     if (!isWinner && !isBlocked && !this.#isConflict(present, entry)) return 'known'
     if (!this.#judge.isGenuine(entry)) return this.#refuse(entry, 'forged')
     if (!isReview && !this.#judge.admits(entry)) return this.#refuse(entry, 'forbidden')
-    if (isBlocked) return this.#refuse(entry, 'blocked')
+    if (isBlocked) {
+      this.#refuse(entry, 'blocked')
+      // Nobody may take a write for confirmed that has lost in silence.
+      return hasSeen(present, entry) ? 'known' : 'blocked'
+    }
     if (!isWinner) {
       if (!isReview) this.#compare(present, entry)
       return 'known'
@@ -211,8 +215,9 @@ export class Table {
   #replaces(entry: Entry, present: Entry): boolean {
     if (outranks(entry, present)) return true
     if (this.#judge.allows(present) || !this.#judge.allows(entry)) return false
-    if (!hasValue(entry) || hasSeen(present, entry) === false) return true
-    return hasValue(present) && headOf(present).deletes === headOf(entry).deletes
+    if (!hasValue(entry)) return true
+    if (!hasValue(present)) return false
+    return hasSeen(present, entry) === false || headOf(present).deletes === headOf(entry).deletes
   }
 
   #isConflict(kept: Entry, lost: Entry): boolean {

@@ -23,3 +23,16 @@ t.test('after a restart of the server, keys go only when it has the whole map', 
   await answer('second', true, ['kept'])
   t.same(changes, [['deleted', undefined]])
 })
+
+t.test('a tab hears only of conflicts about keys that it has written', async (t) => {
+  const failure = { code: 'conflict', message: 'limit has lost', keys: ['limit'] }
+  const copy = new MapCopy('doors', {
+    request: async (command) => ('mapSynced' in command ? { failure } : undefined),
+    change() {},
+    answered() {},
+  })
+  await copy.change({ mapDelete: 'doors', key: 'card/9' })
+  await t.resolves(copy.change({ mapSynced: 'doors' }))
+  await copy.change({ mapDelete: 'doors', key: 'limit' })
+  await t.rejects(copy.change({ mapSynced: 'doors' }), { reason: 'conflict' })
+})

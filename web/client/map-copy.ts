@@ -28,6 +28,8 @@ export class MapCopy {
   #cursor: MapCursor | undefined
   /** The keys from before a restart of the server that it has not sent again. They go when it has the whole map. */
   #doubtful = new Set<string>()
+  /** The keys that this copy has changed since its last confirmation. */
+  readonly #written = new Set<unknown>()
   #isClosed = false
   #retry: ReturnType<typeof setTimeout> | undefined
 
@@ -85,7 +87,15 @@ export class MapCopy {
 
   /** Gives a command that changes the map. When it resolves, the copy has the change. @throws the errors of the map. */
   async change(command: TabLine): Promise<void> {
-    await this.#ask(command, false)
+    const { key } = command
+    const earlier = 'mapSynced' in command ? new Set(this.#written) : undefined
+    if (earlier === undefined) this.#written.add(key)
+    await this.#ask(command, false).catch((error: unknown) => {
+      const isConflict = error instanceof MapError && error.reason === 'conflict'
+      // All tabs write through one node, which also reports the conflicts of the others.
+      if (!isConflict || !earlier || error.keys.some((lost) => earlier.has(lost))) throw error
+    })
+    for (const one of earlier ?? []) this.#written.delete(one)
     // The change is stored, and follow() brings it if this fails.
     await this.update().catch(() => {})
   }

@@ -2,7 +2,7 @@
 
 import { EventEmitter } from 'eventemitter3'
 import { NEVER } from '../../../protocol/base/time.ts'
-import { type Entry, hasValue } from '../../../protocol/maps/entry.ts'
+import { type Entry, hasValue, isKey } from '../../../protocol/maps/entry.ts'
 import { Replica } from '../../../protocol/maps/replica.ts'
 import type { TableEvent } from '../../../protocol/maps/table.ts'
 import { decodeValue } from '../../../protocol/values/values.ts'
@@ -102,6 +102,9 @@ export class OpenMap extends EventEmitter<MapEvents> implements SharedMap {
   }
 
   get(key: string): unknown {
+    this.#checkOpen()
+    // Programs look up what a scanner or a keypad has given them. No entry has such a key.
+    if (typeof key === 'string' && !isKey(key)) return undefined
     this.#checkKey(key)
     return this.#view.get(key)
   }

@@ -203,6 +203,15 @@ t.test(
   },
 )
 
+t.test('a peer that has not spoken gets 10 s more than the search (maps.md 5.4)', async (t) => {
+  const network = new Network()
+  const { replica } = network.add('a', { findMs: 3_000, peerCount: 1 })
+  network.run(12_999)
+  t.equal(replica.isOpen, false)
+  network.run(1)
+  t.equal(replica.isOpen, true)
+})
+
 t.test('a holder confirms when it has caught up and synced (maps.md 6.1)', async (t) => {
   const network = new Network()
   const [a, b] = network.addAll('a', 'b')

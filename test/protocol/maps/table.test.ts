@@ -129,10 +129,11 @@ t.test(
       entryOf('k', value, { writer: 'eve', run: runOf(2), writes: 9, deletes, seen })
     const receive = (present, entry) => stranding(present).table.receive(entry, 0)
     t.equal(receive(eve('later', 0), old), 'new')
-    t.equal(receive(eve(undefined, 1), old), 'blocked')
-    t.equal(receive(eve('later', 1), old), 'blocked')
+    t.equal(receive(eve(undefined, 1), old), 'known')
+    t.equal(receive(eve('later', 1), old), 'known')
     t.equal(receive(eve('later', 1), entryOf('k', undefined)), 'new')
-    t.equal(receive(eve(undefined, 1), entryOf('k', 'new', { writes: 2 })), 'new')
+    t.equal(receive(eve('later', 1), entryOf('k', 'new', { writes: 2 })), 'new')
+    t.equal(receive(eve(undefined, 1), entryOf('k', 'new', { writes: 2 })), 'blocked')
   },
 )
 

@@ -160,8 +160,7 @@ async function write(copy: MapCopy, command: TabLine, done: string): Promise<Out
     const where = holders.length > 5 ? counted(holders.length, 'node') : holders.join(', ')
     return { kind: 'done', text: `${done} on ${where}.` }
   } catch (error) {
-    if (!(error instanceof MapTimeoutError)) throw error
-    return { kind: 'failed', text: `${done}, but ${error.message}.` }
+    return { kind: 'failed', text: `${done}, but ${(error as Error).message}.` }
   }
 }
 

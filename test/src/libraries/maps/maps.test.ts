@@ -206,3 +206,8 @@ t.test(
     t.same(door.problems(), [])
   },
 )
+
+t.test('a text that cannot be a key has no value', async (t) => {
+  const { map } = await new Building(t).open('door')
+  for (const key of ['card/17\r', 'card/12*', 'x'.repeat(300)]) t.equal(map.get(key), undefined)
+})
