@@ -34,6 +34,8 @@ export class Drafts {
   readonly #latest = new Map<string, Entry>()
   /** By how much each draft lets the map grow. */
   readonly #growth = new Map<Entry, { readonly keys: number; readonly bytes: number }>()
+  /** By key, the `writes` of the last draft. They never fall within a run, because `seen` relies on that. */
+  readonly #writes = new Map<string, number>()
   #keys = 0
   #bytes = 0
 
@@ -57,7 +59,10 @@ export class Drafts {
     const before = this.#countersOf(key, basis)
     if (before === undefined) return 'counters'
     const deletes = before.deletes + Number(value === undefined)
-    const head = { ...said, run: this.run, deletes, writes: before.writes + 1, seen: before.seen }
+    const writes = Math.max(before.writes, this.#writes.get(key) ?? 0) + 1
+    if (!Number.isSafeInteger(writes)) return 'counters'
+    this.#writes.set(key, writes)
+    const head = { ...said, run: this.run, deletes, writes, seen: before.seen }
     const entry = createEntry(this.#table.hash, { key, head, value }, now, this.#sign)
     this.#latest.set(key, entry)
     this.#growth.set(entry, { keys, bytes })

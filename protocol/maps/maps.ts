@@ -98,6 +98,11 @@ export function isMapName(name: unknown): name is string {
   return isPlain && utf8(name).length <= NAME_BYTES_MAX
 }
 
+/** Whether a message is a STATE, without reading it. */
+export function isState([frame]: Frames): boolean {
+  return frame?.[1] === TYPES.indexOf('state') + 1
+}
+
 export function tagOf(uuid: Uuid): Tag {
   return uuid.slice(0, 2 * TAG_BYTES)
 }

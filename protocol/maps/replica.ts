@@ -113,6 +113,13 @@ export class Replica {
     return this.#descent !== undefined || this.#wanted.size > 0
   }
 
+  /** Whether this node has no disk, and entries that no present holder has, as after a holder was restored. */
+  get isAhead(): boolean {
+    if (this.#options.isHolder || this.isBehind) return false
+    const holders = this.holders()
+    return holders.length > 0 && holders.every(({ said }) => said.root !== this.#table.allowed.root)
+  }
+
   /** Whether a limit keeps entries of peers out. */
   get isFull(): boolean {
     return this.#fullBytes !== undefined

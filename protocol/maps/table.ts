@@ -35,7 +35,7 @@ export interface Judge {
   admits(entry: Entry): boolean
 }
 
-/** Why an entry was refused. `blocked`: a stranded entry says that it was deleted. */
+/** Why an entry was refused. `blocked`: a stranded entry keeps it out. */
 export type Refusal = 'full' | 'forged' | 'forbidden' | 'blocked'
 
 export type TableEvent =
@@ -211,17 +211,19 @@ export class Table {
     return events
   }
 
-  /** A stranded entry still keeps out values that were deleted before it, so that a restored node cannot bring them back. */
+  /** A stranded entry still keeps out the values before it, so that a restored node cannot bring them back. */
   #replaces(entry: Entry, present: Entry): boolean {
     if (outranks(entry, present)) return true
     if (this.#judge.allows(present) || !this.#judge.allows(entry)) return false
-    if (!hasValue(entry)) return true
-    if (!hasValue(present)) return false
-    return hasSeen(present, entry) === false || headOf(present).deletes === headOf(entry).deletes
+    return !hasValue(entry) || (hasValue(present) && hasSeen(present, entry) === false)
   }
 
   #isConflict(kept: Entry, lost: Entry): boolean {
-    const isSame = hasValue(lost) ? hasValue(kept) && kept.data === lost.data : !hasValue(kept)
+    const isSame = hasValue(lost)
+      ? hasValue(kept) &&
+        kept.data === lost.data &&
+        headOf(kept).expiresMs === headOf(lost).expiresMs
+      : !hasValue(kept)
     if (isSame || isExpired(lost) || this.#conflicts.has(lost.id)) return false
     const isOwn = this.unshared.has(lost.key) && this.#entries.get(lost.key) === lost
     return !(hasSeen(kept, lost) ?? !isOwn)

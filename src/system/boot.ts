@@ -45,13 +45,23 @@ function describeBoot(): string | undefined {
     if (process.platform !== 'win32') {
       // The uptime of such a container begins with its first process, while the kernel keeps its id.
       if (hasOwnUptime()) return startOf(1)
-      return fs.readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
+      return fs.readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim() + timeOffsets()
     }
     // Windows only counts its boots.
     const count = /0x[\da-f]+/i.exec(run('reg', 'query', WINDOWS_KEY, '/v', 'BootId'))?.[0]
     return count && `${os.hostname()} ${count}`
   } catch {
     return undefined
+  }
+}
+
+/** A time namespace shifts the uptime, while the kernel keeps its id. Empty if nothing is shifted. */
+function timeOffsets(): string {
+  try {
+    const offsets = fs.readFileSync('/proc/self/timens_offsets', 'utf8')
+    return /[a-z] +(?!0 +0$)-?\d/m.test(offsets) ? offsets : ''
+  } catch {
+    return ''
   }
 }
 

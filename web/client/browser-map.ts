@@ -83,7 +83,8 @@ class TabMap implements BrowserMap {
   }
 
   get(key: string): unknown {
-    this.#check(key)
+    // No entry has the empty key.
+    this.#check(key === '' ? '*' : key)
     return this.#visibleOf(this.#copy.get(key))?.value
   }
 

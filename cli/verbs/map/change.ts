@@ -97,7 +97,7 @@ function withConfirmation(verb: Command): Command {
     'holders that have to save it, with commas',
     PREFIX,
   )
-  const what = `how long to wait for them (default ${TIMEOUT_MS / 1_000}s)`
+  const what = `how long to wait after the first (default ${TIMEOUT_MS / 1_000}s)`
   verb
     .addOption(confirm.argParser(commaSeparated(parseText)))
     .addOption(createFlag('--timeout <duration>', what, PREFIX).argParser(parsePatience))

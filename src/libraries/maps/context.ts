@@ -5,6 +5,7 @@ import type { Table } from '../../../protocol/maps/table.ts'
 import type { Scope } from '../kit.ts'
 import type { Authority } from './authority.ts'
 import type { MapClock } from './clock.ts'
+import type { Lobby } from './lobby.ts'
 import type { Reports } from './reports.ts'
 
 export interface MapContext {
@@ -15,4 +16,5 @@ export interface MapContext {
   readonly clock: MapClock
   readonly authority: Authority
   readonly reports: Reports
+  readonly lobby: Lobby
 }

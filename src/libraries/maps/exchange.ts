@@ -3,7 +3,6 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
-import { MAP_PREFIX } from '../../../protocol/maps/maps.ts'
 import type { Replica } from '../../../protocol/maps/replica.ts'
 import type { TableEvent } from '../../../protocol/maps/table.ts'
 import type { Alarm, Channel, ChannelMessage, Progress, SlowPeers } from '../kit.ts'
@@ -30,14 +29,14 @@ export class Exchange {
   #isBehind = false
 
   constructor(context: MapContext, replica: Replica, handlers: ExchangeHandlers) {
-    const { scope, name, reports } = context
+    const { scope, lobby, reports } = context
     this.#context = context
     this.#replica = replica
     this.#handlers = handlers
     this.#alarm = scope.alarm(() => this.run((now) => replica.handleTimeout(now)), 'uptime')
     this.#slow = scope.slowPeers((uuid) => this.run(() => replica.handleRoom(uuid)))
     this.#progress = reports.watchPeers()
-    this.#channel = scope.channel(MAP_PREFIX + name)
+    this.#channel = lobby.channel
   }
 
   start(): void {
@@ -52,6 +51,7 @@ export class Exchange {
       if (authority.rights.hasDevices) replica.handleRights(now)
       for (const { uuid } of channel.peers()) replica.handleEnter(uuid)
     })
+    for (const message of this.#context.lobby.leave()) this.#read(message)
   }
 
   /** Gives the machine an input, and does what follows from it. */

@@ -37,6 +37,8 @@ import { Writes } from './writes.ts'
 
 /** So many conflicts of the opening wait for the handlers of the program. */
 const EARLY_MAX = 256
+/** Holders tell their state a second after a change. */
+const AHEAD_MS = 10_000
 
 export class OpenMap extends EventEmitter<MapEvents> implements SharedMap {
   readonly name: string
@@ -50,6 +52,9 @@ export class OpenMap extends EventEmitter<MapEvents> implements SharedMap {
   readonly #view: View
   /** Undefined once the program has the map. */
   #early: MapConflict[] | undefined = []
+  /** Whether this node has had entries for a while that no present holder has. */
+  #isAhead = false
+  readonly #aheadAlarm: Alarm
   #closing: Promise<void> | undefined
 
   constructor(context: MapContext, settings: MapSettings, file: MapFile | undefined) {
@@ -73,6 +78,7 @@ export class OpenMap extends EventEmitter<MapEvents> implements SharedMap {
     const woke = () => lyre.clock.defer(() => {})
     this.#waiters = new Waiters({ now: () => lyre.clock.now(), timer }, woke)
     const confirmations = new Confirmations(context, replica, exchange, this.#waiters)
+    this.#aheadAlarm = scope.alarm(() => this.#setAhead(true))
     this.#replica = replica
     this.#exchange = exchange
     this.#confirmations = confirmations
@@ -158,7 +164,7 @@ export class OpenMap extends EventEmitter<MapEvents> implements SharedMap {
       ...{ name: this.name, keys, tombstones: table.keyCount - keys, bytes: table.valueBytes },
       stranded: table.stranded.size,
       holders: scope.isClosed ? [] : this.#confirmations.holderNames(),
-      isCaughtUp: this.#replica.isCaughtUp,
+      isCaughtUp: this.#replica.isCaughtUp && !this.#isAhead,
       isSaved: this.#writes.saver?.isSaved ?? false,
     }
   }
@@ -214,8 +220,19 @@ export class OpenMap extends EventEmitter<MapEvents> implements SharedMap {
     const { table, reports } = this.#context
     if (this.#settings.isHolder) reports.handleStranded(table.stranded.size)
     reports.handleSize(this.#replica.isFull ? 'refusing' : table.excessOf(1, 1))
+    if (this.#replica.isAhead) {
+      if (!this.#isAhead) this.#aheadAlarm.within(AHEAD_MS)
+    } else {
+      this.#aheadAlarm.clear()
+      if (this.#isAhead) this.#setAhead(false)
+    }
     this.#confirmations.ask()
     this.#waiters.settle()
+  }
+
+  #setAhead(isAhead: boolean): void {
+    this.#isAhead = isAhead
+    this.#context.reports.handleAhead(isAhead ? this.#confirmations.holderNames() : [])
   }
 
   #checkOpen(): void {

@@ -7,6 +7,7 @@ import { Table } from '../../../protocol/maps/table.ts'
 import { type Lyre, onAbort, pause, perNode, Scope, UsageError } from '../kit.ts'
 import { Authority } from './authority.ts'
 import { MapClock } from './clock.ts'
+import { Lobby } from './lobby.ts'
 import { OpenMap } from './map.ts'
 import { MapFile } from './map-file.ts'
 import { type MapSettings, settingsOf } from './options.ts'
@@ -69,6 +70,7 @@ async function load(
 ): Promise<OpenMap> {
   const { lyre } = scope
   const reports = new Reports(scope, name)
+  const lobby = new Lobby(scope, name)
   const file = settings.isHolder ? new MapFile(lyre, name) : undefined
   const log = file && (await reports.watchDisk().watch(file.read(hash)))
   scope.signal.throwIfAborted()
@@ -87,7 +89,11 @@ async function load(
   if (log !== undefined && log.damageCount > 0) reports.handleDamage(log.damageCount)
   const run = toHex(lyre.randomBytes(RUN_BYTES))
   const drafts = new Drafts(table, run, (digest) => authority.sign(digest))
-  return new OpenMap({ scope, name, table, drafts, clock, authority, reports }, settings, file)
+  return new OpenMap(
+    { scope, name, table, drafts, clock, authority, reports, lobby },
+    settings,
+    file,
+  )
 }
 
 async function endSlice({ lyre, signal }: Scope): Promise<void> {

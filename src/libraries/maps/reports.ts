@@ -35,6 +35,14 @@ export class Reports {
     return this.#scope.progress({ code: 'map-behind', subject: this.#name, text })
   }
 
+  /** @param holders the present ones, which all lack something that this node shows. None: that has ended. */
+  handleAhead(holders: readonly string[]): void {
+    const about = this.#about('ahead')
+    const text = `this node shows changes of the map ${this.#name} that ${holders.slice(0, 5).join(', ')} no longer has, as after restoring a backup: change any key from here to pass them on, or restart this node to see what the holders have`
+    if (holders.length === 0) this.#scope.clear('map-behind', about.topic)
+    else this.#scope.raise('map-behind', text, about)
+  }
+
   handleUnwritten(error: unknown): void {
     const reason = error instanceof Error ? error.message : String(error)
     const text = `the map ${this.#name} cannot be saved, so this node refuses its own writes and confirms none of others: ${reason}`
@@ -86,7 +94,7 @@ export class Reports {
       const text = `${peer} sent an entry of the map ${this.#name} with a wrong signature, which was ignored`
       this.#scope.warn('map-invalid', text, this.#about(`peer ${peer}`))
     } else if (cause === 'blocked') {
-      const text = `${peer} still has a deleted value of ${key} in the map ${this.#name}, and the last writer of that key has lost the right: delete or set the key again`
+      const text = `${peer} still has an older value of ${key} in the map ${this.#name}, and the last writer of that key has lost the right: delete or set the key again`
       this.#scope.warn('map-conflict', text, this.#about('blocked'))
     }
   }

@@ -17,6 +17,7 @@ import {
   decodeMapMessage,
   encodeMapMessage,
   isMapName,
+  isState,
   MESSAGE_BYTES_MAX,
 } from '../../../protocol/maps/maps.ts'
 import {
@@ -186,4 +187,8 @@ t.test('a file tells how many bytes follow its last record (maps.md 9.3)', async
   const log = new Log(hash, 'doors.v1', Uint8Array.of(...encodeSeal('doors.v1', 0), 1, 2, 3))
   while (log.advance());
   t.equal(log.tailBytes, 3)
+})
+
+t.test('a STATE is known by its second octet', async (t) => {
+  t.same([[vector('state').bytes], [Uint8Array.of(1, 2)], []].map(isState), [true, false, false])
 })

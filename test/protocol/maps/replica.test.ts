@@ -333,3 +333,13 @@ t.test(
     ])
   },
 )
+
+t.test('a node without a disk notices that no holder has what it has', async (t) => {
+  const network = new Network()
+  const [holder, viewer] = [holderWithKey(network, 'a'), network.add('b', { isHolder: false })]
+  network.meet(holder, viewer)
+  t.same([holder.replica.isAhead, viewer.replica.isAhead], [false, false])
+  network.remove(holder)
+  network.meet(network.add('c'), viewer)
+  t.equal(viewer.replica.isAhead, true)
+})

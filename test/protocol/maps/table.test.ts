@@ -36,7 +36,7 @@ t.test('a write raises the counters of the entry that it replaces (maps.md 2.1)'
   ])
   t.same(copy.all(), { k: 0 }, 'a draft does not show before it is saved (maps.md 2.5)')
   copy.table.receive(entryOf('k', 3, { deletes: 5, writes: 1 }), 0)
-  t.has(headOf(copy.draft('k', 4)), { deletes: 5, writes: 2 })
+  t.has(headOf(copy.draft('k', 4)), { deletes: 5, writes: 11 }, 'the writes of a run never fall')
   copy.conflicts()
   copy.table.commit(drafts[0])
   t.same([copy.all(), copy.conflicts()], [{ k: 3 }, [[3, 1]]], 'it can lose while it is saved')
@@ -121,14 +121,14 @@ t.test('a stranded entry stays, in a tree of its own (maps.md 7.3)', async (t) =
 })
 
 t.test(
-  'an allowed entry replaces a stranded one, unless it was deleted (maps.md 7.4)',
+  'an allowed entry replaces a stranded one, unless it is an earlier value (maps.md 7.4)',
   async (t) => {
     const old = entryOf('k', 'old')
     const seen = [{ run: runOf(1), writes: 1 }]
     const eve = (value, deletes) =>
       entryOf('k', value, { writer: 'eve', run: runOf(2), writes: 9, deletes, seen })
     const receive = (present, entry) => stranding(present).table.receive(entry, 0)
-    t.equal(receive(eve('later', 0), old), 'new')
+    t.equal(receive(eve('later', 0), old), 'known')
     t.equal(receive(eve(undefined, 1), old), 'known')
     t.equal(receive(eve('later', 1), old), 'known')
     t.equal(receive(eve('later', 1), entryOf('k', undefined)), 'new')
@@ -177,4 +177,11 @@ t.test('a writer stops at 8 MiB, and a receiver at twice that (maps.md 8.3)', as
 t.test('tombstones count as keys (maps.md 8.3)', async (t) => {
   const { table } = copyWith(entryOf('k', undefined))
   t.same([table.excessOf(KEYS_MAX - 1, 0), table.excessOf(KEYS_MAX, 0)], [undefined, 'keys'])
+})
+
+t.test('the same value with another expiry is a conflict (maps.md 2.4)', async (t) => {
+  const [one, other] = [new Copy(), new Copy()]
+  one.write('k', 1, { expiresMs: 1_000 })
+  one.table.receive(other.write('k', 1), 0)
+  t.same(one.conflicts(), [[1, 1]])
 })

@@ -42,6 +42,25 @@ t.test(
   },
 )
 
+t.test(
+  'a time namespace that shifts the uptime has its own id',
+  { skip: process.platform !== 'linux' },
+  async (t) => {
+    const { readFileSync } = fs
+    t.teardown(() => Object.assign(fs, { readFileSync }))
+    const idWith = async (seconds) => {
+      const { bootId } = await import(`../../../src/system/boot.ts?offset${seconds}`)
+      const offsets = `monotonic 0 0\nboottime ${seconds} 0\n`
+      fs.readFileSync = (path, ...rest) =>
+        String(path).endsWith('timens_offsets') ? offsets : readFileSync(path, ...rest)
+      return bootId()
+    }
+    const { bootId } = await import('../../../src/system/boot.ts')
+    const own = bootId()
+    t.same([(await idWith(0)) === own, (await idWith(172_800)) === own], [true, false])
+  },
+)
+
 /** The id that a new process finds if /proc/uptime is on a file system of this type. */
 async function idOn(type, processName) {
   const { bootId } = await import(`../../../src/system/boot.ts?${processName}`)

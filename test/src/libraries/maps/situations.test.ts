@@ -351,3 +351,40 @@ t.test('a file that somebody removes is written again', async (t) => {
   await door.stop()
   t.same((await building.open('door-1')).all(), { 'card/1': 'Ada' })
 })
+
+t.test('a viewer says that the restored holder lacks what it shows', async (t) => {
+  const building = new Building(t)
+  const door = await building.open('door')
+  const viewer = await building.open('page', { memory: true })
+  await door.set('card/9', 'Eve')
+  await building.run(15_000)
+  t.same(viewer.warnings, [])
+  await door.stop()
+  await building.open('door', {}, { state: '/restored' })
+  await building.run(15_000)
+  t.same([viewer.problems(), viewer.map.status().isCaughtUp], [['map-behind'], false])
+  await viewer.synced()
+  t.same([viewer.problems(), viewer.map.status().isCaughtUp], [[], true])
+})
+
+t.test('a restored door waits for a holder that still reads its file', async (t) => {
+  const building = new Building(t)
+  const [one, two] = await building.openAll('door-1', 'door-2')
+  await two.set('card/9', 'Eve')
+  await two.synced()
+  await two.stop()
+  await one.delete('card/9')
+  await one.stop()
+  const slow = building.node('door-1')
+  const { readFile } = slow.disk
+  const disk = {
+    ...slow.disk,
+    readFile: async (...args) => {
+      await new Promise((resolve) => slow.clock.schedule(6_000, resolve))
+      return readFile(...args)
+    },
+  }
+  Object.defineProperty(slow, 'disk', { value: disk })
+  void openMap(slow, 'doors')
+  t.same((await building.open('door-2')).all(), {})
+})
