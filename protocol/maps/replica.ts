@@ -325,10 +325,13 @@ export class Replica {
     return true
   }
 
-  #lacksCounters({ strandedRoot: root }: Partner): boolean {
-    return (
-      root !== undefined && root !== this.#table.stranded.root && !this.#strandedRoots.has(root)
-    )
+  /** Once this is false, it stays so until the next STATE of the peer, also if the own stranded entries change. */
+  #lacksCounters(partner: Partner): boolean {
+    const root = partner.strandedRoot
+    if (root === undefined) return false
+    if (root !== this.#table.stranded.root && !this.#strandedRoots.has(root)) return true
+    partner.strandedRoot = undefined
+    return false
   }
 
   #settle(partner: Partner, { root, asked, answered }: Said): void {

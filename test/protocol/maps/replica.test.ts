@@ -343,3 +343,17 @@ t.test('a node without a disk notices that no holder has what it has', async (t)
   network.meet(network.add('c'), viewer)
   t.equal(viewer.replica.isAhead, true)
 })
+
+t.test('a node opens although its stranded entries change meanwhile (maps.md 7.5)', async (t) => {
+  const network = new Network()
+  const [a, b] = ['a', 'b'].map((name) => network.add(name, { findMs: 3_000 }))
+  for (const node of [a, b]) {
+    node.banned.add('eve')
+    node.table.restore(entryOf('k', 1, { writer: 'eve' }), 0)
+  }
+  network.meet(a, b)
+  b.write('k', 2)
+  network.drops = ({ from }) => from === 'a'
+  network.run(3_000)
+  t.equal(b.replica.isOpen, true)
+})

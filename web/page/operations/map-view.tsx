@@ -126,7 +126,11 @@ function OpenMap({ name, viewer, canAct }: ViewProps): VNode {
   )
 }
 
-function Entry(props: { readonly entry: MapEntry; readonly actions: Editor | undefined; readonly isStranded?: boolean }): VNode {
+function Entry(props: {
+  readonly entry: MapEntry
+  readonly actions: Editor | undefined
+  readonly isStranded?: boolean
+}): VNode {
   const { entry, actions, isStranded } = props
   const { key, value, writer, writtenAt, expiresInMs } = entry
   return (
