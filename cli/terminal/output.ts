@@ -8,6 +8,7 @@ export class Output {
   readonly #stream: Writable
   #blocked: Promise<void> | undefined
   #broken = false
+  #hasFailed = false
 
   /**
    * @param broken called once when nothing can be written any more. The reason is written to `errors`, unless the reader has just
@@ -19,6 +20,7 @@ export class Output {
       if (this.#broken) return
       this.#broken = true
       if (error.code !== 'EPIPE') {
+        this.#hasFailed = true
         errors.write(`lyre: the output cannot be written: ${error.message}\n`)
       }
       broken()
@@ -28,6 +30,11 @@ export class Output {
   /** Whether the reader has gone away. */
   get broken(): boolean {
     return this.#broken
+  }
+
+  /** Whether it broke for another reason than a reader that has left, such as a full disk. */
+  get hasFailed(): boolean {
+    return this.#hasFailed
   }
 
   /** Writes at once, or queues the text. */

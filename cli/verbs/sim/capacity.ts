@@ -17,7 +17,7 @@ import type { Surroundings } from '../../shared/surroundings.ts'
 import { clean } from '../../terminal/controls.ts'
 import { Output } from '../../terminal/output.ts'
 import { SimProgress } from './progress.ts'
-import { CODES } from './runner.ts'
+import { exitCodeOf } from './runner.ts'
 import { firstFlag, type SimSettings, scenarioSettingsOf } from './settings.ts'
 import { describeAirtime, instant, percent } from './words.ts'
 
@@ -84,14 +84,13 @@ export class CapacityRunner {
     const search = new CapacitySearch((count) => this.#measure(lane, count))
     try {
       this.#tellResult(await search.find(SHARES[0]), await search.find(SHARES[1]))
-      return this.#output.broken ? CODES.died : CODES.passed
+      return exitCodeOf('passed', [this.#output], signal)
     } catch (error) {
       if (!(error instanceof NoFigure)) throw error
       const { ending, message: reason } = error
       const word = ending === 'interrupted' ? 'INTERRUPTED' : WORDS[ending]
       this.#tell([`${word}  ${clean(reason, TEXT_LENGTH_MAX)}`], { verdict: ending, reason })
-      if (ending !== 'interrupted') return CODES[ending]
-      return this.#output.broken ? CODES.died : Number(signal.reason ?? 0)
+      return exitCodeOf(ending, [this.#output], signal)
     } finally {
       this.#progress.clear()
       await pool.end()

@@ -30,7 +30,7 @@ import { barOf, describeTotals, totalsJson } from './summary.ts'
 import { instant, speedOf } from './words.ts'
 
 /** Exit codes, besides 2 for wrong use and those of signals. */
-export const CODES: Readonly<Record<Exclude<Ending, 'interrupted'>, number>> = {
+const CODES: Readonly<Record<Exclude<Ending, 'interrupted'>, number>> = {
   passed: 0,
   stopped: 0,
   failed: 1,
@@ -38,6 +38,19 @@ export const CODES: Readonly<Record<Exclude<Ending, 'interrupted'>, number>> = {
   died: 4,
 }
 const UNWRITTEN = 4
+/** As after SIGPIPE. */
+const UNREAD = 141
+
+/** The exit code of a command that wrote to these outputs. A reader that leaves after the runs changes nothing. */
+export function exitCodeOf(
+  ending: Ending,
+  outputs: readonly (Output | undefined)[],
+  signal: AbortSignal,
+): number {
+  if (outputs.some((output) => output?.hasFailed)) return UNWRITTEN
+  if (ending !== 'interrupted') return CODES[ending]
+  return outputs.some((output) => output?.broken) ? UNREAD : Number(signal.reason ?? 0)
+}
 
 /** Plays the runs of one command, and reports their results. */
 export class SimRunner {
@@ -270,10 +283,8 @@ export class SimRunner {
 
   #code(ending: Ending): number {
     const isLost = this.#archive !== undefined && this.#archive.counts.lost > 0
-    if (isLost || this.#output.broken || this.#trace?.broken || this.#capture?.broken) {
-      return UNWRITTEN
-    }
-    return ending === 'interrupted' ? Number(this.#leaving.signal.reason) : CODES[ending]
+    if (isLost) return UNWRITTEN
+    return exitCodeOf(ending, [this.#output, this.#trace, this.#capture], this.#leaving.signal)
   }
 }
 

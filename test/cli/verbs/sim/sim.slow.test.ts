@@ -362,11 +362,11 @@ t.test('Ctrl-C reports the progress', NEEDS_SIGNALS, async (t) => {
   t.match(text, /INTERRUPTED {2}0 of 9 seeds ran/)
 })
 
-t.test('a closed output is not reported as a broken invariant', async (t) => {
+t.test('a closed output is not reported as a broken invariant or a death', async (t) => {
   const command = startCommand(t, ['sim', '--hours', '1000', '--trace'])
   await command.lines.next('a line', () => true)
   command.process.stdout?.destroy()
-  t.equal(await command.exited, 4)
+  t.equal(await command.exited, 141)
 })
 
 t.test('the progress bar fits the terminal and is removed at the end', async (t) => {
