@@ -93,6 +93,7 @@ export { type MachineOrNode, Simulation, type Statistics } from './simulation.ts
 export { check } from './sweeps/check.ts'
 export type { CheckOptions, CheckResult } from './sweeps/check-types.ts'
 export type { DiskSnapshot, SimulatedDisk } from './world/disk/controls.ts'
+export type { FileLoss } from './world/disk/losses.ts'
 export type {
   ActionRecord,
   ConnectionRecord,
@@ -104,6 +105,7 @@ export type {
   HistoryObserver,
   MessageRecord,
   OctetsRecord,
+  PowerCutRecord,
   SimulatedNode,
 } from './world/history.ts'
 export type { LinkSettings } from './world/links.ts'

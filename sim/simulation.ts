@@ -161,6 +161,7 @@ export class Simulation {
       fault: true,
       message: true,
       octets: true,
+      powerCut: true,
     })
     return this.#history.observe(observer)
   }
@@ -675,7 +676,7 @@ export class Simulation {
   #turnOff(machine: SimulatedMachine): void {
     machine.isOn = false
     machine.clock.cutPower()
-    volumeOf(machine, this.#network).cutPower()
+    this.#history.powerCut(machine, volumeOf(machine, this.#network).cutPower())
   }
 
   #plug(place: MachineOrNode, subnet: string | undefined, isUp: boolean): void {

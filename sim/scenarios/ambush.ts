@@ -48,8 +48,6 @@ export class Ambushes implements HistoryObserver {
   readonly #counts: Map<Crash, number>
   /** When each machine last made each call. */
   readonly #madeAt = new Map<string, number>()
-  /** The last open() of each machine, until a close(). Calls on an open file name no path. */
-  readonly #opened = new Map<string, string>()
 
   constructor(simulation: Simulation, crashes: readonly Crash[], strike: (crash: Crash) => void) {
     this.#simulation = simulation
@@ -57,14 +55,11 @@ export class Ambushes implements HistoryObserver {
     this.#counts = new Map(crashes.map((crash) => [crash, 0]))
   }
 
-  disk({ at, machine, call, paths }: DiskRecord): void {
+  disk({ at, machine, call, paths, file }: DiskRecord): void {
     if (this.#counts.size === 0) return
     const words = `${call}(${paths})`
     const restedMs = at - (this.#madeAt.get(`${machine} ${words}`) ?? Number.NEGATIVE_INFINITY)
     this.#madeAt.set(`${machine} ${words}`, at)
-    const opened = paths === '' ? this.#opened.get(machine) : undefined
-    if (call === 'open') this.#opened.set(machine, words)
-    else if (call === 'close') this.#opened.delete(machine)
     for (const [crash, count] of this.#counts) {
       const { diskCalls = 1, restedMs: restMs = 0, ...plain } = crash
       if (at < crash.at || !crash.machines.includes(machine)) continue
@@ -72,7 +67,7 @@ export class Ambushes implements HistoryObserver {
       this.#counts.set(crash, count + 1)
       if (count + 1 >= diskCalls) {
         this.#counts.delete(crash)
-        const after = opened === undefined ? words : `${opened} and ${words}`
+        const after = `${call}(${file ?? paths})`
         const simulation = this.#simulation
         simulation.schedule(STRIKE_MS, () => this.#strike({ ...plain, at: simulation.now, after }))
       }

@@ -9,12 +9,19 @@ import os from 'node:os'
 import timers, { type TimerOptions } from 'node:timers'
 import promises from 'node:timers/promises'
 import zlib from 'node:zlib'
+import { watchWorkWith } from '../../src/base/begun-work.ts'
 import { findCallersWith } from '../../src/socket-node.ts'
+import { replaceKeys } from './keys.ts'
 import { currentRealm, outside, type Realm } from './realm.ts'
 import { Timeout, ticks, wait } from './timers.ts'
 
 type AnyFunction = (...args: never[]) => unknown
 type Callback = (...args: unknown[]) => void
+
+const FILE_CHANGES = [
+  ...['writeFile', 'appendFile', 'truncate', 'copyFile', 'cp', 'rename'],
+  ...['link', 'symlink', 'unlink', 'mkdir', 'rmdir', 'rm', 'fsync', 'fdatasync'],
+]
 
 let isInstalled = false
 
@@ -30,9 +37,14 @@ export function installVirtualGlobals(): void {
   replaceClocks()
   replaceRandomness()
   replaceThreadWork()
+  replaceKeys(replace)
   replaceProcess()
   noticeRealWork()
   findCallersWith(() => currentRealm()?.lyre)
+  watchWorkWith((...work) => {
+    const realm = currentRealm()
+    if (realm?.isOver === false) realm.handlers.begin(realm, ...work)
+  })
   syncBuiltinESMExports()
 }
 
@@ -312,7 +324,7 @@ function replaceProcess(): void {
  */
 function noticeRealWork(): void {
   for (const [owner, keys, what] of [
-    [fs, ['writeFileSync', 'appendFileSync', 'renameSync'], 'files'],
+    [fs, FILE_CHANGES.map((name) => `${name}Sync`), 'files'],
     [zlib, Object.keys(zlib).filter((key) => key.startsWith('create')), 'zlib streams'],
   ] as const) {
     for (const key of keys) {
@@ -322,4 +334,10 @@ function noticeRealWork(): void {
       })
     }
   }
+  replace(fs, 'openSync', (realm, [, flags = 'r']: [unknown, (string | number)?], real) => {
+    const { O_WRONLY, O_RDWR } = fs.constants
+    const writes = typeof flags === 'number' ? flags & (O_WRONLY | O_RDWR) : /[wa+]/.test(flags)
+    if (writes) realm.handlers.leave(realm, 'files')
+    return real()
+  })
 }

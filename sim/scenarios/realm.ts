@@ -2,6 +2,7 @@
 // AsyncLocalStorage carries the realm through every `await`. The body and the checks of a scenario have a realm too.
 
 import { AsyncLocalStorage } from 'node:async_hooks'
+import type { WorkWatcher } from '../../src/base/begun-work.ts'
 import type { NodeClock } from '../../src/base/node-clock.ts'
 import { UsageError } from '../../src/errors.ts'
 import type { Random } from '../world/random.ts'
@@ -20,6 +21,10 @@ export interface RealmHandlers {
   note(realm: Realm, text: () => string): void
   /** The realm began real I/O. @param what for example `files`. */
   leave(realm: Realm, what: string): void
+  /** The realm used random numbers that the seed does not decide. @param call for example `generatePrime()`. */
+  drawReal(realm: Realm, call: string): void
+  /** The realm began an append or a call. */
+  begin(realm: Realm, ...work: Parameters<WorkWatcher>): void
   /** Holds virtual time until real work is done. Then the run calls `done`, in the order of these calls. */
   hold(work: Promise<unknown>, done: () => void): void
 }

@@ -9,6 +9,7 @@ import type {
   FaultRecord,
   HistoryObserver,
   OctetsRecord,
+  PowerCutRecord,
 } from '../world/history.ts'
 import type { ScenarioRecord } from './verdict.ts'
 
@@ -46,9 +47,14 @@ export class Recorder implements HistoryObserver {
     this.#report(`${sender.machine} sent ${quote([bytes])} to ${receiver?.machine ?? 'a peer'}`)
   }
 
-  disk({ machine, call, paths, written }: DiskRecord): void {
-    const what = written === undefined ? `called ${call}(${paths})` : `wrote ${quote([written])}`
+  disk({ machine, call, paths, file = paths, written }: DiskRecord): void {
+    const what =
+      written === undefined ? `called ${call}(${file})` : `wrote ${quote([written])} to ${file}`
     this.#report(`${machine} ${what} on its disk`)
+  }
+
+  powerCut({ machine, losses }: PowerCutRecord): void {
+    for (const { path, text } of losses) this.#report(`${machine} lost power, and ${path} ${text}`)
   }
 
   fault({ fault }: FaultRecord): void {

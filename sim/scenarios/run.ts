@@ -1,5 +1,6 @@
 // One run of one scenario in this thread: its programs live through a schedule of faults and a calm, while its checks watch them.
 
+import { checkType } from '../../src/base/checks.ts'
 import { isOptionWarning, refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
 import { drawSchedule } from '../runs/draw.ts'
@@ -16,6 +17,7 @@ import { Ambushes, addAmbushes, isAmbush } from './ambush.ts'
 import { Cast } from './cast.ts'
 import type { Broken } from './checks.ts'
 import type { Copy } from './copy.ts'
+import { Deaths } from './deaths.ts'
 import { installVirtualGlobals } from './globals.ts'
 import { describeRealIo, watchRealIo } from './real-io.ts'
 import { outside, Realm, type RealmClock, type RealmHandlers } from './realm.ts'
@@ -65,6 +67,7 @@ export function planScenario(
     stormMs: true,
     calmMs: true,
     wifi: true,
+    strict: true,
     capacity: true,
   })
   const { seed, capacity } = options
@@ -74,12 +77,14 @@ export function planScenario(
   if (typeof faults !== 'string') {
     throw new UsageError(`faults has to be a text such as 'crash,partition', not ${String(faults)}`)
   }
+  const strict = checkType('strict', options.strict ?? scenario.options.strict, 'boolean')
   const plan = {
     seed,
     stormMs,
     calmMs,
     schedule: [],
     ...planWifi(options.wifi ?? scenario.options.wifi),
+    ...(strict === true && { strict }),
   }
   if (capacity !== undefined) {
     if (plan.wifi === undefined) throw new UsageError('--capacity needs a WiFi: add --wifi n')
@@ -126,6 +131,8 @@ class ScenarioRun {
   readonly #startsAt: readonly number[]
   readonly #played: ScheduledFault[] = []
   readonly #warnings = new Map<string, string>()
+  readonly #realRandomness = new Map<string, string>()
+  readonly #deaths = new Deaths()
   /** Real work for which virtual time waits. */
   #held: { readonly work: Promise<unknown>; readonly done: () => void }[] = []
   /** Whether code of a program may have run since the checks were evaluated. */
@@ -144,6 +151,7 @@ class ScenarioRun {
     this.#plan = plan
     this.#simulation = simulation
     this.#reporter = new Reporter(simulation, watch)
+    simulation.observe(this.#deaths)
     const random = simulation.random.fork('scenario')
     this.#realm = new Realm({ name: 'scenario', clock: trueClock(simulation), random }, handlers)
     const calm = () => simulation.now >= this.#calmAt
@@ -313,14 +321,17 @@ class ScenarioRun {
     if (broken === undefined || this.#failure !== undefined) return
     // The function of the scenario can fail before there is a cast.
     const problems = this.#cast?.problems() ?? []
+    const deaths = this.#deaths.harmful
     this.#failure = {
       ...broken,
       at: this.#simulation.now,
       ...(problems.length > 0 && { problems }),
+      ...(deaths.length > 0 && { deaths }),
     }
   }
 
   #handlers(): RealmHandlers {
+    const programOf = (name: string) => this.#cast?.copies.get(name)?.settings.program ?? name
     return {
       threw: ({ name }, error) => {
         const program = this.#cast.copies.get(name)?.settings.program
@@ -343,10 +354,19 @@ class ScenarioRun {
       },
       note: ({ name }, describe) => this.#reporter.record(() => `${name} ${describe()}`),
       leave: ({ name }, what) => {
-        const who = this.#cast?.copies.get(name)?.settings.program ?? name
+        const who = programOf(name)
         if (this.#warnings.has(`${who} ${what}`)) return
-        this.#warnings.set(`${who} ${what}`, describeRealIo(who, what, userSite()))
+        const warning = describeRealIo(who, what, userSite())
+        this.#warnings.set(`${who} ${what}`, warning)
+        if (this.#plan.strict && !this.#isOver) this.#refusal = new UsageError(warning)
       },
+      drawReal: ({ name }, call) => {
+        const text = `${programOf(name)} calls ${call}`
+        if (this.#realRandomness.has(text)) return
+        const site = userSite()
+        this.#realRandomness.set(text, site === undefined ? text : `${text} at ${site}`)
+      },
+      begin: ({ name }, ...work) => this.#deaths.workOf(name).add(...work),
       hold: (work, done) => this.#held.push({ work, done }),
     }
   }
@@ -365,6 +385,7 @@ class ScenarioRun {
     const simulation = this.#simulation
     const { checks, copies } = this.#cast
     const failure = this.#failure
+    const realRandomness = [...this.#realRandomness.values()]
     return {
       verdict: failure !== undefined ? 'failed' : isStopped ? 'stopped' : 'passed',
       seed: this.#plan.seed,
@@ -377,6 +398,7 @@ class ScenarioRun {
       checks: checks.names,
       sometimes: checks.hits,
       warnings: [...this.#warnings.values()],
+      ...(realRandomness.length > 0 && { realRandomness }),
       played: this.#played,
       plan: this.#plan,
     }

@@ -22,6 +22,8 @@ export interface ScenarioOptions<List extends string = string> {
   readonly calmMs?: number | undefined
   /** The WiFi that all machines share: `'g'`, `'n'`, its settings, or `'none'` for cables. Default: `'none'`. */
   readonly wifi?: RunWifi | undefined
+  /** Whether real files, sockets and other real I/O end the run with an error, in place of a warning. Default: false. */
+  readonly strict?: boolean | undefined
 }
 
 /** What a program gets at each start. */
@@ -151,6 +153,7 @@ export function scenario<List extends string = string>(
     stormMs: true,
     calmMs: true,
     wifi: true,
+    strict: true,
   })
   return Object.assign({ define, options }, { [BRAND]: true })
 }

@@ -2,6 +2,7 @@
 
 import type { Moment } from '../../src/observation/moments.ts'
 import type { Schedule } from '../runs/faults/schedule.ts'
+import type { FileLoss } from '../world/disk/losses.ts'
 import type { Airtime } from '../world/wifi/airtime.ts'
 import type { WifiSettings } from '../world/wifi/settings.ts'
 import type { ProgramProblem } from './scenario.ts'
@@ -22,6 +23,8 @@ export interface ScenarioPlan {
   readonly schedule: Schedule
   /** Missing if machines have cables. */
   readonly wifi?: WifiSettings
+  /** Whether real I/O ends the run. Missing if it is only a warning. */
+  readonly strict?: true
   /** With it, `stormMs` is the time that is measured. */
   readonly capacity?: CapacityTrial
 }
@@ -42,6 +45,29 @@ export interface ScenarioFailure {
   readonly stack?: string
   /** The problems that nodes had at that time, if there were any. */
   readonly problems?: readonly ProgramProblem[]
+  /** The latest crashes that took something, if there were any. */
+  readonly deaths?: readonly ProgramDeath[]
+}
+
+/** What a crash took from a copy of a program. */
+export interface ProgramDeath {
+  /** Virtual milliseconds. */
+  readonly at: number
+  /** The name of the copy. */
+  readonly name: string
+  readonly by: 'power' | 'kill'
+  readonly files: readonly FileLoss[]
+  readonly unfinished: readonly UnfinishedWork[]
+}
+
+/** An append or a call that was under way when its program died. */
+export interface UnfinishedWork {
+  /** For example `append() to the feed sales`. */
+  readonly text: string
+  /** The line of the program that began it. */
+  readonly site: string
+  /** Whether any code waited for its result. */
+  readonly isAwaited: boolean
 }
 
 /** The result of one run. */
@@ -63,6 +89,8 @@ export interface ScenarioVerdict {
   readonly sometimes: Readonly<Record<string, boolean>>
   /** What the programs did that a simulation cannot repeat, such as real I/O, and their misspelt options. */
   readonly warnings: readonly string[]
+  /** The calls whose random numbers the seed does not decide, each as a sentence. Missing if there were none. */
+  readonly realRandomness?: readonly string[]
   /** The faults that had an effect before the run ended. A plan with only these repeats the run. */
   readonly played: Schedule
   readonly plan: ScenarioPlan

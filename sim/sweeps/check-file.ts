@@ -34,7 +34,8 @@ export async function checkFile(file: unknown, options: CheckOptions): Promise<C
   const wifi = options.wifi !== undefined && {
     wifi: planWifi(options.wifi).wifi ?? ('none' as const),
   }
-  const settingsOf = (seed: number) => ({ seed, faults, stormMs, calmMs, ...wifi })
+  const strict = options.strict !== undefined && { strict: options.strict }
+  const settingsOf = (seed: number) => ({ seed, faults, stormMs, calmMs, ...wifi, ...strict })
   const report = new ScenarioReport({
     scenario,
     folder: repro,
@@ -83,8 +84,10 @@ function checkOptions(options: CheckOptions): void {
     ...NUMBERS,
     ...TEXTS,
     wifi: true,
+    strict: true,
     signal: true,
   })
+  checkType('strict', options.strict, 'boolean')
   for (const [key, min] of Object.entries(NUMBERS) as [keyof typeof NUMBERS, number][]) {
     checkInteger(key, options[key] ?? min, { min })
   }

@@ -18,6 +18,8 @@ export interface CheckOptions {
   readonly calmMs?: number | undefined
   /** Replaces the option of the scenario. */
   readonly wifi?: RunWifi | undefined
+  /** Replaces the option of the scenario. */
+  readonly strict?: boolean | undefined
   /** The folder for repro files. Default: the working folder. */
   readonly repro?: string | undefined
   /** A file for a JUnit report. Default: none. */

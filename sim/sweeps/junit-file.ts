@@ -50,10 +50,15 @@ export class JunitFile {
       const type = totals.missed.includes(name) ? 'failure' : 'skipped'
       return { name, problem: { type, text: describeSometimes(totals, name) } }
     })
+    // CI services show skipped tests, while most hide the output of those that passed.
+    const warnings = [...totals.warnings].map(
+      (text): TestCase => ({ name: `warning: ${text}`, problem: { type: 'skipped', text } }),
+    )
     const isCompared = totals.twice > 0
     this.#write([
       ...[...totals.checks].map(([name, seeds]) => this.#case(totals, name, seeds)),
       ...sometimes,
+      ...warnings,
       ...(isCompared ? [this.#case(totals, REPEAT, totals.seedsOf('nondeterministic'))] : []),
       reason === undefined
         ? this.#case(totals, FINISH, totals.seedsOf('died'))

@@ -34,6 +34,8 @@ export interface ScenarioSettings {
   readonly calmMs?: number | undefined
   /** Left out if it is not given, because earlier copies of Lyre refuse the key. */
   readonly wifi?: RunWifi
+  /** Left out if it is not given, for the same reason. */
+  readonly strict?: boolean
   readonly capacity?: CapacityTrial
 }
 

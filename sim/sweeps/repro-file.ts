@@ -95,7 +95,14 @@ export function readRun(
   const { scenario, check, digest, version, seed, stormMs, calmMs, schedule } = repro
   return {
     scenario: given ?? findScenario(file, scenario),
-    plan: { seed, stormMs, calmMs, schedule, ...wifi },
+    plan: {
+      seed,
+      stormMs,
+      calmMs,
+      schedule,
+      ...wifi,
+      ...(repro.strict === true && { strict: true }),
+    },
     recorded: { check, digest, version },
   }
 }

@@ -80,7 +80,7 @@ export function commandLine(command: string, words: readonly (string | number)[]
 /** The arguments of `lyre sim` that play one seed of a scenario. */
 export function seedArguments(
   scenario: string,
-  { seed, faults, stormMs, calmMs, wifi }: ScenarioSettings & { readonly seed: number },
+  { seed, faults, stormMs, calmMs, wifi, strict }: ScenarioSettings & { readonly seed: number },
 ): (string | number)[] {
   return [
     ...[scenario, '--seed', seed],
@@ -88,5 +88,6 @@ export function seedArguments(
     ...(stormMs === undefined ? [] : ['--minutes', stormMs / 60_000]),
     ...(calmMs === undefined ? [] : ['--calm', `${calmMs}ms`]),
     ...(wifi === undefined ? [] : ['--wifi', wifiLine(wifi)]),
+    ...(strict ? ['--strict'] : []),
   ]
 }

@@ -3,7 +3,7 @@
 import { describeFault, type Schedule } from '../runs/faults/schedule.ts'
 import { describeInstant } from '../runs/faults/words.ts'
 import type { ProgramProblem } from '../scenarios/scenario.ts'
-import type { ScenarioVerdict } from '../scenarios/verdict.ts'
+import type { ProgramDeath, ScenarioVerdict } from '../scenarios/verdict.ts'
 import type { AnyVerdict } from './messages.ts'
 import {
   type Difference,
@@ -31,6 +31,8 @@ export const WORDS: Readonly<Record<Ending, string>> = {
 
 const FAULTS_SHOWN_MAX = 10
 const PROBLEMS_SHOWN_MAX = 10
+const DEATHS_SHOWN_MAX = 10
+const LOSSES_SHOWN_MAX = 6
 const SEEDS_SHOWN_MAX = 12
 const TEXT_LENGTH_MAX = 2_000
 
@@ -42,6 +44,7 @@ const CAUSES: Readonly<Record<Difference['cause'], readonly string[]>> = {
   outside: [
     'The program uses something that is not simulated: real I/O such as node:fs or sockets,',
     'import() in a program, or variables of modules, which survive crashes and seeds.',
+    'Random numbers and keys are real if a module makes them while it is imported, as with generateKeyPairSync().',
   ],
 }
 
@@ -96,7 +99,7 @@ export function storyOf(ended: Ended<ScenarioVerdict>): string[] {
   return [
     `${WORDS.nondeterministic}  seed ${verdict.seed}: two runs of the same seed differ`,
     ...indent(difference?.where === undefined ? [] : [difference.where]),
-    ...indent(difference === undefined ? [] : CAUSES[difference.cause]),
+    ...indent(difference === undefined ? [] : causeLines(difference, verdict)),
     ...indent(failed === undefined ? [] : ['a run also failed:', ...indent(failureLines(failed))]),
   ]
 }
@@ -161,21 +164,49 @@ function playedOf(verdict: AnyVerdict): Schedule {
   return (isOfScenario(verdict) ? verdict.played : verdict.schedule) ?? []
 }
 
+function causeLines({ cause }: Difference, verdict: ScenarioVerdict): readonly string[] {
+  const { realRandomness = [], warnings } = verdict
+  if (cause === 'modules' || realRandomness.length === 0) return CAUSES[cause]
+  return [
+    'The seed does not decide the random numbers of these calls:',
+    ...indent(realRandomness),
+    'Use Ed25519 or X25519 keys from generateKeyPairSync(), a fixed key, or a stand-in in the scenario.',
+    ...(warnings.length > 0 ? CAUSES[cause] : []),
+  ]
+}
+
 function failureLines(verdict: ScenarioVerdict): string[] {
-  const { at = 0, text = '', stack = '', problems = [] } = verdict.failure ?? {}
+  const { at = 0, text = '', stack = '', problems = [], deaths = [] } = verdict.failure ?? {}
   const frames = stack.split('\n').flatMap((line) => (line.trim() === '' ? [] : line.trim()))
   return [
     ...faultLines(verdict),
     `at ${describeInstant(at)} ${text.slice(0, TEXT_LENGTH_MAX)}`,
     ...indent(frames),
+    ...deaths.slice(-DEATHS_SHOWN_MAX).flatMap(deathLines),
     ...problemLines(problems),
   ]
 }
 
+function deathLines({ at, name, by, files, unfinished }: ProgramDeath): string[] {
+  const work = unfinished.map(
+    ({ text, site, isAwaited }) =>
+      `${text} at ${site} ${isAwaited ? '' : 'was not awaited, and '}had not finished`,
+  )
+  const lost = files.map(({ path, text }) => `${path} ${text}`)
+  return [
+    `when ${name} ${by === 'power' ? 'lost power' : 'was killed'} at ${describeInstant(at)}:`,
+    ...indent(firstLines([...new Set(work)], LOSSES_SHOWN_MAX, 'more call')),
+    ...indent(firstLines(lost, LOSSES_SHOWN_MAX, 'more file')),
+  ]
+}
+
 function problemLines(problems: readonly ProgramProblem[]): string[] {
-  const hidden = problems.length - PROBLEMS_SHOWN_MAX
-  const lines = problems
-    .slice(0, PROBLEMS_SHOWN_MAX)
-    .map(({ name, code, text }) => `${name} had the problem ${code}: ${text}`)
-  return hidden > 0 ? [...lines, `and ${counted(hidden, 'more problem')}`] : lines
+  const lines = problems.map(({ name, code, text }) => `${name} had the problem ${code}: ${text}`)
+  return firstLines(lines, PROBLEMS_SHOWN_MAX, 'more problem')
+}
+
+/** The first lines of a list, and a count of the others. */
+function firstLines(lines: string[], countMax: number, noun: string): string[] {
+  const hidden = lines.length - countMax
+  return hidden > 0 ? [...lines.slice(0, countMax), `and ${counted(hidden, noun)}`] : lines
 }

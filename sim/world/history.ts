@@ -8,6 +8,7 @@ import type { Address } from '../../src/host.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { Action } from '../../src/node/simulation-hooks.ts'
 import { HistoryDigest } from './digest.ts'
+import type { FileLoss } from './disk/losses.ts'
 import { carriesValues } from './value-traffic.ts'
 
 /** A node in a simulation, and its machine. */
@@ -108,8 +109,18 @@ export interface DiskRecord {
   readonly call: string
   /** The paths of the call, with a space between them. Empty for calls on an open file. */
   readonly paths: string
+  /** For a call on an open file: the path with which it was opened. */
+  readonly file?: string | undefined
   /** Do not change these bytes, and copy them if you keep them. */
   readonly written: Uint8Array | undefined
+}
+
+/** A machine has lost its power. */
+export interface PowerCutRecord {
+  readonly at: number
+  readonly machine: string
+  /** The files that it has changed, because they were not synced. */
+  readonly losses: readonly FileLoss[]
 }
 
 /** A change that the test made: it created a node, or caused or ended a fault. */
@@ -179,6 +190,7 @@ export interface HistoryObserver {
   event?(record: EventRecord): void
   action?(record: ActionRecord): void
   disk?(record: DiskRecord): void
+  powerCut?(record: PowerCutRecord): void
   fault?(record: FaultRecord): void
 }
 
@@ -346,12 +358,19 @@ export class HistoryRecorder {
     call: string,
     paths = '',
     written?: Uint8Array,
+    file?: string,
   ): void {
     const { trace } = this
     trace.add(this.#clock.nowUs, DISK, machine.index, trace.name(paths, call))
     if (written !== undefined) trace.addBytes(written)
-    const record = { at: this.#clock.now, machine: machine.name, call, paths, written }
+    const record = { at: this.#clock.now, machine: machine.name, call, paths, file, written }
     for (const observer of this.#observers) observer.disk?.(record)
+  }
+
+  /** It is not in the digest, because the losses follow from the calls and the crash, which are. */
+  powerCut({ name }: { readonly name: string }, losses: readonly FileLoss[]): void {
+    const record = { at: this.#clock.now, machine: name, losses }
+    for (const observer of this.#observers) observer.powerCut?.(record)
   }
 
   fault(fault: Fault): void {

@@ -1,5 +1,6 @@
 // The disk that programs use, made from the calls of a file system.
 
+import { noteWork } from '../base/begun-work.ts'
 import { bulkWritersOf } from '../base/bulk-writer.ts'
 import { bytesOf, closeAfter, codeOf, forEachAtOnce, isMissing } from '../base/files.ts'
 import { drawOf } from '../base/save-file.ts'
@@ -51,11 +52,11 @@ export function createDisk(fs: FileSystem): Disk {
   const disk: Disk = {
     path: fs.path,
     readFile: readFile as Disk['readFile'],
-    writeFile: writer('writeFile()', 'w'),
-    appendFile: writer('appendFile()', 'a'),
+    writeFile: noted('writeFile', writer('writeFile()', 'w')),
+    appendFile: noted('appendFile', writer('appendFile()', 'a')),
     truncate: (path, bytes) => closeAfter(open(path, 'r+'), (file) => file.truncate(bytes)),
     open,
-    sync,
+    sync: noted('sync', sync),
     async syncAll(paths) {
       for (const path of paths) checkPath(path)
       if (paths.length >= MANY && (await fs.syncVolumes?.(paths))) return
@@ -81,7 +82,7 @@ export function createDisk(fs: FileSystem): Disk {
     },
     unlink: async (path) => await request('unlink', checkPath(path)),
     rmdir: atPath(fs, 'rmdir'),
-    rename: async (from, to) => await request('rename', checkPath(from), checkPath(to)),
+    rename: noted('rename', renaming(fs)),
     link: async (existing, path) => await request('link', checkPath(existing), checkPath(path)),
     symlink: async (target, path) => await request('symlink', checkPath(target), checkPath(path)),
     readlink: atPath(fs, 'readlink'),
@@ -99,6 +100,19 @@ export function createDisk(fs: FileSystem): Disk {
   drawOf.set(disk, () => fs.draw())
   if (fs.startBulkWriter !== undefined) bulkWritersOf.set(disk, fs.startBulkWriter)
   return disk
+}
+
+function noted<Args extends [path: string, ...unknown[]]>(
+  name: string,
+  act: (...args: Args) => Promise<void>,
+): (...args: Args) => Promise<void> {
+  const method = (...args: Args): Promise<void> =>
+    noteWork(act(...args), method, () => `${name}(${args[0]})`)
+  return method
+}
+
+function renaming({ request }: FileSystem): Disk['rename'] {
+  return async (from, to) => await request('rename', checkPath(from), checkPath(to))
 }
 
 function cloningOf({ cloneFile }: FileSystem): Pick<Disk, 'cloneFile'> {

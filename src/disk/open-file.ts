@@ -1,5 +1,6 @@
 // An open file of a disk.
 
+import { noteWork } from '../base/begun-work.ts'
 import { bytesOf, codeOf } from '../base/files.ts'
 import { isOn } from '../base/switches.ts'
 import { Turns } from '../base/turns.ts'
@@ -37,7 +38,16 @@ export class OpenFile implements DiskFile {
     return { bytesRead: await this.#inTurn((file) => this.#fill(file, part, at)), buffer }
   }
 
-  async write(
+  write(
+    data: DiskData,
+    offset?: number | null,
+    length?: number,
+    position?: number | null,
+  ): Promise<{ bytesWritten: number }> {
+    return this.#noted('write', this.#write(data, offset, length, position))
+  }
+
+  async #write(
     data: DiskData,
     offset?: number | null,
     length?: number,
@@ -69,16 +79,20 @@ export class OpenFile implements DiskFile {
     })
   }
 
-  async writeFile(data: DiskData, options?: DiskWriteOptions | 'utf8'): Promise<void> {
+  writeFile(data: DiskData, options?: DiskWriteOptions | 'utf8'): Promise<void> {
+    return this.#noted('writeFile', this.#writeFile(data, options))
+  }
+
+  async #writeFile(data: DiskData, options?: DiskWriteOptions | 'utf8'): Promise<void> {
     isText(options)
     warnOfIgnored('an open file', options)
-    const written = this.write(data)
+    const written = this.#write(data)
     // The sync takes its turn now, before a close() that the program does not delay.
     await Promise.all([written, typeof options === 'object' && isOn(options?.flush) && this.sync()])
   }
 
   appendFile(data: DiskData, options?: DiskWriteOptions | 'utf8'): Promise<void> {
-    return this.writeFile(data, options)
+    return this.#noted('appendFile', this.#writeFile(data, options))
   }
 
   async truncate(bytes = 0): Promise<void> {
@@ -104,11 +118,11 @@ export class OpenFile implements DiskFile {
   }
 
   sync(): Promise<void> {
-    return this.#sync('fsync')
+    return this.#noted('sync', this.#sync('fsync'))
   }
 
   datasync(): Promise<void> {
-    return this.#sync('fdatasync')
+    return this.#noted('datasync', this.#sync('fdatasync'))
   }
 
   async close(): Promise<void> {
@@ -120,6 +134,10 @@ export class OpenFile implements DiskFile {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
+  }
+
+  #noted<Result>(name: keyof OpenFile & string, result: Result): Result {
+    return noteWork(result, OpenFile.prototype[name], () => `${name}(${this.#path})`)
   }
 
   #sync(how: 'fsync' | 'fdatasync'): Promise<void> {

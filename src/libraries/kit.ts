@@ -3,6 +3,7 @@
 import type { Lyre } from '../node/lyre.ts'
 
 export { Alarm } from '../base/alarm.ts'
+export { noteWork } from '../base/begun-work.ts'
 export { type BulkWriter, bulkWritersOf } from '../base/bulk-writer.ts'
 export { type CallSite, captureSite, withSite } from '../base/call-site.ts'
 export { checkInteger, checkNumber, checkSignal, checkType, shown } from '../base/checks.ts'

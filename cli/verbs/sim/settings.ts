@@ -60,6 +60,7 @@ export interface SimSettings {
   readonly shrink?: number
   /** A file for a JUnit report. */
   readonly junit?: string
+  readonly strict?: true
   /** Milliseconds of processor time. */
   readonly hang?: number
   /** The scenario of a replay, in place of the one that the file names. */
@@ -160,6 +161,7 @@ export function withPlan(command: Command): Command {
       integer(0),
     )
     .option('--junit <file>', 'write a JUnit report, with a test for each check')
+    .option('--strict', 'with a file: end with 2 if a program uses real files or sockets')
 }
 
 /** Adds the flags that a run from a seed and a repeated run have in common. */
@@ -206,9 +208,9 @@ export function firstFlag(
 
 /** What the flags replace in the options of a scenario. */
 export function scenarioSettingsOf(settings: SimSettings): ScenarioSettings {
-  const { faults, calm, wifi } = settings
+  const { faults, calm, wifi, strict } = settings
   const times = { stormMs: timeOf(settings).ms, calmMs: calm && Math.round(calm) }
-  return { faults, ...times, ...(wifi !== undefined && { wifi }) }
+  return { faults, ...times, ...(wifi !== undefined && { wifi }), ...(strict && { strict }) }
 }
 
 /**

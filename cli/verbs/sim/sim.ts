@@ -53,7 +53,7 @@ Examples:
 
 Exit codes: 0: no fault was found; 1: a check failed, or Lyre broke a promise;
 2: wrong usage, or a wrong scenario; 3: the same seed gave another run;
-4: a run could not be finished; 130: Ctrl-C.`,
+4: a run could not be finished; 130: Ctrl-C; 141: the output was closed early.`,
     )
   verb.performs(simulate)
   const again = verb
@@ -88,6 +88,9 @@ function simulate(
     }
     refuseWorkloadFlags(settings)
     return new CapacityRunner(file, settings, surroundings).search()
+  }
+  if (settings.strict && file === undefined) {
+    throw new UsageError('--strict needs a scenario: lyre sim shop.mjs --strict')
   }
   const alone = firstFlag(settings, ALONE_FLAGS)
   if (settings.seeds !== undefined && alone !== undefined) {

@@ -11,6 +11,7 @@ const USER = 1_000
 
 interface Descriptor extends ReturnType<typeof meaningOf> {
   readonly entry: Entry
+  readonly path: string
   position: number
 }
 
@@ -43,7 +44,7 @@ export class SimulatedCalls implements FileCalls {
       if ((entry.mode & needed) !== needed) throw new DiskError('EACCES')
       if (meaning.empties) volume.truncate(entry as FileEntry, 0)
     }
-    this.#open.set(++this.#descriptorCount, { ...meaning, entry, position: 0 })
+    this.#open.set(++this.#descriptorCount, { ...meaning, entry, path, position: 0 })
     return this.#descriptorCount
   }
 
@@ -182,6 +183,11 @@ export class SimulatedCalls implements FileCalls {
 
   lutimes(path: string, _atimeSeconds: number, mtimeSeconds: number): void {
     this.#date(this.#existing(path, false).entry, mtimeSeconds)
+  }
+
+  /** The path with which a file was opened. Undefined if this is no descriptor. */
+  pathOf(file: unknown): string | undefined {
+    return this.#open.get(file as number)?.path
   }
 
   /** @throws DiskError unless there is a folder at the path. */

@@ -62,7 +62,13 @@ export function createFileSystem(process: Process): FileSystem {
         return await new Promise<never>((done, failed) => {
           after(isSync ? syncUs() : CALL_US, () => {
             const written = name === 'write' ? (args[1] as Uint8Array) : undefined
-            network.history.disk(machine, name, pathsIn(args).join(' '), written)
+            network.history.disk(
+              machine,
+              name,
+              pathsIn(args).join(' '),
+              written,
+              calls.pathOf(args[0]),
+            )
             try {
               done(call(name, ...all))
             } catch (error) {

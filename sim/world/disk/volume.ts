@@ -5,6 +5,7 @@ import type { MachineClock } from '../machines.ts'
 import type { Random } from '../random.ts'
 import { copyOf, type Entry, FileEntry, FolderEntry, filesIn, type Place } from './entries.ts'
 import { Journal, type Naming } from './journal.ts'
+import { type FileLoss, watchLosses } from './losses.ts'
 import { DiskError } from './paths.ts'
 
 /** Systems write changes back without being asked. Linux does so within 35 seconds. */
@@ -138,11 +139,13 @@ export class Volume {
   }
 
   /** Loses some of what is not synced. */
-  cutPower(): void {
+  cutPower(): FileLoss[] {
     this.#writeBack()
+    const losses = watchLosses(this.root)
     for (const file of this.#unsynced) file.cutPower(this.random)
     this.#unsynced.clear()
     this.#journal.cutPower(this.random)
+    return losses()
   }
 
   /** A copy of all entries, and the function that puts it on a disk in place of what that has. */

@@ -3,7 +3,7 @@
 import type { CallRequest } from '../../../protocol/calls/caller.ts'
 import { NAME_BYTES_MAX } from '../../../protocol/calls/calls.ts'
 import { fits } from '../../../protocol/zre/zre.ts'
-import { type CallSite, captureSite, checkSignal, UsageError } from '../kit.ts'
+import { type CallSite, captureSite, checkSignal, noteWork, UsageError } from '../kit.ts'
 import { type AnyService, type MethodOptions, optionsOf } from './service.ts'
 
 /** What to call. All calls of a method share it. */
@@ -51,9 +51,10 @@ export function createRemote(service: AnyService, options: SharedOptions, start:
     const { idempotent: isIdempotent = false } = options
     const request = { service: service.name, method, isIdempotent, isExact: service.isExact }
     const target: CallTarget = { ...request, uuid, name, timeoutMs, findMs, options, signal }
+    const describeCall = (): string => `the call ${service.name}.${method}()`
     const call = (...args: readonly unknown[]): unknown => {
       probedCount = 0
-      return start(target, args, captureSite(call))
+      return noteWork(start(target, args, captureSite(call)), call, describeCall)
     }
     return call
   }

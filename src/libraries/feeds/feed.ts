@@ -4,7 +4,7 @@ import { EventEmitter } from 'eventemitter3'
 import type { Range } from '../../../protocol/feeds/ranges.ts'
 import type { SavedPeers, SavedPosition } from '../../../protocol/feeds/saved.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
-import { Alarm, onAbort, UsageError, Waiters, warnOfUnknownOptions } from '../kit.ts'
+import { Alarm, noteWork, onAbort, UsageError, Waiters, warnOfUnknownOptions } from '../kit.ts'
 import { Confirmations } from './confirmations.ts'
 import type { FeedContext, HandlerCalls } from './context.ts'
 import { Exchange } from './exchange.ts'
@@ -99,7 +99,12 @@ export class OpenFeed extends EventEmitter<FeedEvents> implements Feed {
     this.#exchange.handleChange()
   }
 
-  async append(value: unknown, options: AppendOptions = {}): Promise<string> {
+  append(value: unknown, options: AppendOptions = {}): Promise<string> {
+    const describe = (): string => `append() to the feed ${this.name}`
+    return noteWork(this.#append(value, options), OpenFeed.prototype.append, describe)
+  }
+
+  async #append(value: unknown, options: AppendOptions): Promise<string> {
     this.#checkOpen()
     const entry = entryOf(value, options)
     const { scope, authority, store } = this.#context

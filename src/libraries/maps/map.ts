@@ -6,7 +6,7 @@ import { type Entry, hasValue, isKey } from '../../../protocol/maps/entry.ts'
 import { Replica } from '../../../protocol/maps/replica.ts'
 import type { TableEvent } from '../../../protocol/maps/table.ts'
 import { decodeValue } from '../../../protocol/values/values.ts'
-import { Alarm, onAbort, refuseUnknownOptions, UsageError, Waiters } from '../kit.ts'
+import { Alarm, noteWork, onAbort, refuseUnknownOptions, UsageError, Waiters } from '../kit.ts'
 import { Confirmations } from './confirmations.ts'
 import type { MapContext } from './context.ts'
 import { Exchange } from './exchange.ts'
@@ -126,7 +126,12 @@ export class OpenMap extends EventEmitter<MapEvents> implements SharedMap {
     return this.#view.watch(pattern, listener)
   }
 
-  async set(key: string, value: unknown, options: MapSetOptions = {}): Promise<void> {
+  set(key: string, value: unknown, options: MapSetOptions = {}): Promise<void> {
+    const describe = (): string => `set(${key}) of the map ${this.name}`
+    return noteWork(this.#set(key, value, options), OpenMap.prototype.set, describe)
+  }
+
+  async #set(key: string, value: unknown, options: MapSetOptions): Promise<void> {
     this.#checkKey(key)
     const expiresMs = expiresMsOf(options)
     const data = encodeMapValue(key, value)
@@ -135,7 +140,12 @@ export class OpenMap extends EventEmitter<MapEvents> implements SharedMap {
     await this.#writes.write(key, data, expiresMs)
   }
 
-  async delete(key: string): Promise<void> {
+  delete(key: string): Promise<void> {
+    const describe = (): string => `delete(${key}) of the map ${this.name}`
+    return noteWork(this.#delete(key), OpenMap.prototype.delete, describe)
+  }
+
+  async #delete(key: string): Promise<void> {
     this.#checkKey(key)
     await this.#writes.write(key, undefined, 0)
   }

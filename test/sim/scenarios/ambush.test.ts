@@ -27,6 +27,16 @@ t.test('a crash waits for a rare call, and the story names it', async (t) => {
   t.equal((await playProgram(keep, [...played, LATE])).digest, digest)
 })
 
+t.test('the story names the file of a call, also if another was opened later', async (t) => {
+  const main = async ({ disk }) => {
+    const log = await disk.open('audit.log', 'a')
+    await disk.open('cards.json', 'w')
+    setTimeout(() => log.datasync(), 2_000)
+  }
+  const { played } = await playProgram(main, [fault('kill', 1_000, 100, { diskCalls: 1 }), LATE])
+  t.equal(played[0].after, 'fdatasync(audit.log)')
+})
+
 t.test('a crash that has waited until the calm does not come', async (t) => {
   const { played } = await playProgram(keep, [fault('kill', 500, 100, { diskCalls: 1 })])
   t.same(played, [])

@@ -1,11 +1,11 @@
 /** The life of programs: how they start, crash, pause and fail. */
 
-import { writeFileSync } from 'node:fs'
+import fs, { writeFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createGzip, gzip, gzipSync } from 'node:zlib'
 import t from 'tap'
-import { planScenario } from '../../../sim/scenarios/run.ts'
+import { planScenario, runScenario } from '../../../sim/scenarios/run.ts'
 import { scenario } from '../../../sim/scenarios/scenario.ts'
 import { defineService, serve, use } from '../../../src/libraries/calls/index.ts'
 import { fault, play, playProgram, seenBy } from '../../support/scenarios.ts'
@@ -175,6 +175,29 @@ t.test('a program that uses real I/O is told so', async (t) => {
     const { warnings } = await playProgram(main)
     t.match(warnings, [/^ada uses real files at .*programs\.test\.ts:\d+.*Use the `disk`/])
   }
+})
+
+t.test('each blocking change of the real disk is noticed, and reading is not', async (t) => {
+  const folder = t.testdir({ old: '' })
+  const warningsOf = async (main) => (await playProgram(main)).warnings.length
+  t.equal(await warningsOf(() => fs.closeSync(fs.openSync(`${folder}/old`, 'r'))), 0)
+  t.equal(await warningsOf(() => fs.closeSync(fs.openSync(`${folder}/new`, 'a'))), 1)
+  t.equal(await warningsOf(() => fs.copyFileSync(`${folder}/old`, `${folder}/copy`)), 1)
+  t.equal(await warningsOf(() => fs.unlinkSync(`${folder}/old`)), 1)
+})
+
+t.test('with strict, real I/O ends the run, also if the program catches errors', async (t) => {
+  const define = ({ program, always }) => {
+    program('ada', () => readFile('package.json').catch(() => {}))
+    always('nothing', () => true)
+  }
+  const run = (one, options) => runScenario(one, planScenario(one, { seed: 1, ...options }))
+  const refusal = { name: 'UsageError', message: /^ada uses real files at .*Use the `disk`/ }
+  const short = { faults: 'none', stormMs: 0, calmMs: 1_000 }
+  await t.rejects(run(scenario(define, { ...short, strict: true })), refusal)
+  await t.rejects(run(scenario(define, short), { strict: true }), refusal)
+  await t.resolves(run(scenario(define, { ...short, strict: true }), { strict: false }))
+  await t.rejects(async () => run(scenario(define, { strict: 'no' })), /strict has to be/)
 })
 
 t.test('a program that compresses a stream is told that this takes real time', async (t) => {

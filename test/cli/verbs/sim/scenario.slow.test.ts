@@ -121,3 +121,18 @@ t.test('wrong usage ends with 2 and advice', async (t) => {
     t.match(await sim(...args), { code: 2, errors: message })
   }
 })
+
+t.test('real files are in the JUnit report and the JSON, and fail with --strict', async (t) => {
+  const junit = join(newFolder(t), 'report.xml')
+  const file = scenarioFile(t, {
+    top: "import { writeFileSync } from 'node:fs'",
+    main: `writeFileSync(${JSON.stringify(`${junit}.note`)}, '')`,
+  })
+  const args = [file, '--seeds', '1', '--faults', 'none', '--junit', junit]
+  const { code, lines } = await sim(...args, '--json')
+  t.equal(code, 0)
+  t.match(JSON.parse(lines.at(-1)).warnings, [/^node uses real files/])
+  t.match(readFileSync(junit, 'utf8'), /<skipped message="node uses real files/)
+  t.match(await sim(...args, '--strict'), { code: 2 })
+  t.match(readFileSync(junit, 'utf8'), /<error message="[^"]*node uses real files/)
+})

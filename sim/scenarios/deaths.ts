@@ -1,0 +1,49 @@
+// Remembers what each crash of a run has taken: the work that was under way, and what the disk had not synced.
+
+import { LOCK } from '../../src/disk/lock.ts'
+import type { FaultRecord, HistoryObserver, PowerCutRecord } from '../world/history.ts'
+import { OpenWork } from './open-work.ts'
+import type { ProgramDeath } from './verdict.ts'
+
+/** A long run has many crashes. The cause of a failure is nearly always among the last. */
+const DEATHS_MAX = 100
+
+/** Observes a simulation. */
+export class Deaths implements HistoryObserver {
+  readonly #work = new Map<string, OpenWork>()
+  #deaths: ProgramDeath[] = []
+
+  /** The work of the present process of a copy. */
+  workOf(name: string): OpenWork {
+    const work = this.#work.get(name) ?? new OpenWork()
+    this.#work.set(name, work)
+    return work
+  }
+
+  /** The latest crashes that took something, in their order. */
+  get harmful(): ProgramDeath[] {
+    return this.#deaths.filter(({ files, unfinished }) => files.length + unfinished.length > 0)
+  }
+
+  fault({ at, fault }: FaultRecord): void {
+    if (fault.type !== 'crash') return
+    const name = fault.node.machine
+    const unfinished = this.#work.get(name)?.unfinished() ?? []
+    this.#work.delete(name)
+    this.#add({ at, name, by: 'kill', files: [], unfinished })
+  }
+
+  /** The processes of the machine have crashed just before, if it had any. */
+  powerCut({ at, machine: name, losses }: PowerCutRecord): void {
+    // A lock ends with its process, so Lyre does not sync it.
+    const files = losses.filter(({ path }) => !path.includes(`/${LOCK}`))
+    const last = this.#deaths.at(-1)
+    const hasCrashed = last?.at === at && last.name === name && last.by === 'kill'
+    const unfinished = (hasCrashed && this.#deaths.pop()?.unfinished) || []
+    this.#add({ at, name, by: 'power', files, unfinished })
+  }
+
+  #add(death: ProgramDeath): void {
+    this.#deaths = [...this.harmful.slice(1 - DEATHS_MAX), death]
+  }
+}

@@ -1,0 +1,22 @@
+// Tells a simulation which appends and calls a program begins, so that it can name those that a crash has cut off.
+
+/** Learns of work. It has the arguments of noteWork(). */
+export type WorkWatcher = (result: unknown, method: unknown, describe: () => string) => void
+
+let watcher: WorkWatcher | undefined
+
+/** Lets a simulation learn of all later work. */
+export function watchWorkWith(watch: WorkWatcher): void {
+  watcher = watch
+}
+
+/**
+ * Does nothing outside of a simulation.
+ * @param result the promise that the program gets.
+ * @param method the function that the program has called, and that runs now.
+ * @param describe names the work: `append() to the feed sales`.
+ */
+export function noteWork<Result>(result: Result, method: unknown, describe: () => string): Result {
+  watcher?.(result, method, describe)
+  return result
+}
