@@ -20,6 +20,9 @@ const LIBRARY_ENTRIES = 'src/libraries/*/index.ts src/devices/index.ts'
 /** These give a node the real machine, or need Node.js. */
 const REAL = `src/index.ts src/system/ src/json/ src/zeromq/ ${LIBRARY_ENTRIES}`
 
+/** Gives the entries to programs that are files, with a simulated machine in place of the real one (docs/adr/0029). */
+const PROGRAM_ENTRIES = 'sim/scenarios/files/lyre-entries.ts'
+
 /** The options of a node with their flags and variables. */
 const TEXT_OPTIONS = 'src/node/text-options.ts'
 
@@ -32,6 +35,7 @@ const IMPORTS_ONLY = {
   'src/json/': `protocol/base/ src/index.ts ${LIBRARY_ENTRIES}`,
   'sim/world/disk/': 'protocol/ src/host.ts src/errors.ts src/base/ src/disk/ sim/world/',
   'sim/world/wifi/': 'src/errors.ts src/base/copy-options.ts sim/world/',
+  [PROGRAM_ENTRIES]: `protocol/index.ts src/index.ts ${LIBRARY_ENTRIES} src/zeromq/ src/system/program.ts src/host.ts src/base/ src/node/ src/security/ sim/scenarios/files/`,
   // What the command cannot do through the entries is a gap in the API.
   'cli/': `src/index.ts ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} src/json/ sim/index.ts sim/sweeps/ web/server/index.ts`,
   'cli/shared/': `src/index.ts ${TEXT_OPTIONS} src/json/ cli/terminal/`,
@@ -50,7 +54,7 @@ const IMPORTED_ONLY_BY = {
   'protocol/index.ts': 'sim/ web/',
   'src/disk/': 'src/system/ sim/',
   'src/sockets/': 'src/zeromq/ sim/',
-  'src/system/': `src/index.ts src/zeromq/ ${LIBRARY_ENTRIES} web/server/`,
+  'src/system/': `src/index.ts src/zeromq/ ${LIBRARY_ENTRIES} web/server/ ${PROGRAM_ENTRIES}`,
 }
 
 /** The packages that a folder may import. Other folders of the source import none. docs/adr/0001 has the reasons. */
@@ -61,7 +65,7 @@ const PACKAGES = {
   'src/libraries/': 'eventemitter3 ignore mqtt yjs y-protocols @automerge/automerge-repo',
   'src/json/ src/zeromq/': 'node:*',
   'sim/world/digest.ts': 'node:*',
-  'sim/scenarios/ sim/sweeps/': 'node:*',
+  'sim/scenarios/ sim/sweeps/': 'node:* esbuild',
   'web/server/': 'node:* mrmime uqr',
   'web/shared/ web/client/ web/page/': 'eventemitter3 preact d3-force uplot',
   'cli/terminal/': 'node:* get-east-asian-width',
@@ -122,7 +126,11 @@ export default {
       ),
     ),
     ...Object.entries(IMPORTS_NONE).map(([folders, list]) =>
-      forbid(`${folders} imports none of ${list}`, { path: paths(folders) }, { path: paths(list) }),
+      forbid(
+        `${folders} imports none of ${list}`,
+        { path: paths(folders), pathNot: paths(PROGRAM_ENTRIES) },
+        { path: paths(list) },
+      ),
     ),
     ...Object.entries(IMPORTED_ONLY_BY).map(([files, list]) =>
       forbid(

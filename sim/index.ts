@@ -78,6 +78,14 @@ export {
 } from './runs/run.ts'
 export type { RunWifi } from './runs/wifi.ts'
 export { WORKLOADS, type WorkloadName } from './runs/workloads.ts'
+export type {
+  FileContext,
+  OfCopy,
+  ProgramFileCopy,
+  ProgramFileOptions,
+  ProgramFiles,
+  RunningFile,
+} from './scenarios/files/types.ts'
 export {
   type ProgramContext,
   type ProgramCopy,

@@ -22,6 +22,8 @@ import { SimulatedNodeRecord } from './world/simulated-node.ts'
 /** A function that gets each event of any node. */
 export type Program = (node: SimulatedNode, event: LyreEvent) => void
 
+const creators = new WeakMap<SimulatedNetwork, NodeCreator>()
+
 /** Creates everything that runs on the machines of a simulation, and keeps the records. */
 export class NodeCreator {
   readonly nodes = new Map<Lyre, SimulatedNodeRecord>()
@@ -36,6 +38,11 @@ export class NodeCreator {
   readonly #fidelity: 'wire' | 'message'
   #nodeCount = 0
 
+  /** The creator of a process. */
+  static of({ network }: Process): NodeCreator {
+    return creators.get(network) as NodeCreator
+  }
+
   constructor(
     network: SimulatedNetwork,
     loop: SimulationLoop,
@@ -45,20 +52,25 @@ export class NodeCreator {
     this.#loop = loop
     this.#random = random
     this.#fidelity = fidelity
+    creators.set(network, this)
   }
 
   /** Creates a node. @param uuid its uuid. Default: a random one. */
   createLyre(options: LyreOptions, machine: SimulatedMachine, uuid?: Uuid): Lyre {
     const process = this.#createProcess(machine)
-    const record = new SimulatedNodeRecord({ index: this.#nodeCount++ }, process, options)
-    const host = this.#createHost(process, `node ${record.index}`)
-    const born = uuid === undefined ? host : { ...host, random: reborn(host, uuid) }
     try {
-      return this.#start(record, born)
+      return this.#createNode(process, options, uuid).lyre as Lyre
     } catch (error) {
       process.vanish()
       throw error
     }
+  }
+
+  /** Creates a further node in a process. Faults reach it through the first node, so it is not among `nodes`. */
+  createIn(process: Process, options: LyreOptions, uuid?: Uuid): SimulatedNodeRecord {
+    const record = this.#createNode(process, options, uuid)
+    this.nodes.delete(record.lyre as Lyre)
+    return record
   }
 
   /** Creates a collector, which creates a node at each start. */
@@ -90,6 +102,13 @@ export class NodeCreator {
     process.awaited = 'all'
     this.#network.history.fault({ type: 'create', node })
     return this.#createHost(process, `host ${node.index}`)
+  }
+
+  #createNode(process: Process, options: LyreOptions, uuid: Uuid | undefined): SimulatedNodeRecord {
+    const record = new SimulatedNodeRecord({ index: this.#nodeCount++ }, process, options)
+    const host = this.#createHost(process, `node ${record.index}`)
+    this.#start(record, uuid === undefined ? host : { ...host, random: reborn(host, uuid) })
+    return record
   }
 
   /** @param purpose gives the host random numbers of its own. */

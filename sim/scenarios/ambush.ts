@@ -48,6 +48,8 @@ export class Ambushes implements HistoryObserver {
   readonly #counts: Map<Crash, number>
   /** When each machine last made each call. */
   readonly #madeAt = new Map<string, number>()
+  /** Brings the crash forward that has waited for the latest call. */
+  #due: (() => void) | undefined
 
   constructor(simulation: Simulation, crashes: readonly Crash[], strike: (crash: Crash) => void) {
     this.#simulation = simulation
@@ -55,7 +57,13 @@ export class Ambushes implements HistoryObserver {
     this.#counts = new Map(crashes.map((crash) => [crash, 0]))
   }
 
+  /** Call this right after a blocking call. It takes no virtual time, so its crash cannot wait for a timer. */
+  strikeNow(): void {
+    this.#due?.()
+  }
+
   disk({ at, machine, call, paths, file }: DiskRecord): void {
+    this.#due = undefined
     if (this.#counts.size === 0) return
     const words = `${call}(${paths})`
     const restedMs = at - (this.#madeAt.get(`${machine} ${words}`) ?? Number.NEGATIVE_INFINITY)
@@ -69,7 +77,12 @@ export class Ambushes implements HistoryObserver {
         this.#counts.delete(crash)
         const after = `${call}(${file ?? paths})`
         const simulation = this.#simulation
-        simulation.schedule(STRIKE_MS, () => this.#strike({ ...plain, at: simulation.now, after }))
+        const strike = () => this.#strike({ ...plain, at: simulation.now, after })
+        const cancel = simulation.schedule(STRIKE_MS, strike)
+        this.#due = () => {
+          cancel()
+          strike()
+        }
       }
       // The others wait for their turn, or they would all hit the same moment.
       return

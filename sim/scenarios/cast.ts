@@ -6,6 +6,9 @@ import { UsageError } from '../../src/errors.ts'
 import type { SparedFault } from '../runs/faults/schedule.ts'
 import { type Broken, Checks } from './checks.ts'
 import { Copy, type CopySettings, type Surroundings } from './copy.ts'
+import { FileCopy } from './files/file-copy.ts'
+import { FILE_OPTIONS, fileOf, replacedOf } from './files/options.ts'
+import type { ProgramFileOptions } from './files/types.ts'
 import type { Realm } from './realm.ts'
 import type {
   ProgramOptions,
@@ -21,11 +24,14 @@ import type { CapacityTrial } from './verdict.ts'
 /** The most copies of one program. */
 export const COUNT_MAX = 1_000
 
+/** A copy of a program that is a function or a file. */
+export type AnyCopy = Copy | FileCopy
+
 /** The programs and checks of one run. */
 export class Cast {
   readonly checks = new Checks()
   /** By their names, in the order in which they start. */
-  readonly copies = new Map<string, Copy>()
+  readonly copies = new Map<string, AnyCopy>()
   /** The programs whose `running` was read. If they do not return, a check may pass because it sees nothing. */
   readonly #watched = new Set<string>()
   readonly #surroundings: Surroundings
@@ -76,10 +82,18 @@ export class Cast {
     }
   }
 
+  /** Loads the programs that are files. @throws UsageError if one cannot be loaded. */
+  load(): Promise<void> {
+    return FileCopy.load([...this.copies.values()].filter((copy) => copy instanceof FileCopy))
+  }
+
   /** What is not yet as it should be after the calm. A check of `running` may be true only because a program is missing there. */
   judgeEnd(): Broken | undefined {
     const broken = this.checks.judgeEnd()
-    for (const { name, status, obstacle, settings } of this.copies.values()) {
+    for (const copy of this.copies.values()) {
+      // A file may end by itself, and runs a second after its start.
+      if (copy instanceof FileCopy && copy.obstacle === undefined) continue
+      const { name, status, obstacle, settings } = copy
       const { program } = settings
       const failure = { kind: 'error', check: `${program} starts`, program: name } as const
       if (status === 'down') {
@@ -99,8 +113,8 @@ export class Cast {
 
   /** The problems of all copies that are not down. */
   problems(): ProgramProblem[] {
-    return [...this.copies.values()].flatMap(({ name, lyre }) =>
-      (lyre?.problems() ?? []).map((problem) => ({ name, ...problem })),
+    return [...this.copies.values()].flatMap(({ name, nodes }) =>
+      nodes.flatMap((lyre) => lyre.problems()).map((problem) => ({ name, ...problem })),
     )
   }
 
@@ -131,27 +145,27 @@ export class Cast {
     }
   }
 
-  #add(
-    program: string,
-    main: CopySettings['main'],
-    options: ProgramOptions = {},
-  ): Programs<unknown> {
-    if (typeof program !== 'string' || program === '' || typeof main !== 'function') {
+  #add(program: string, main: unknown, options: ProgramFileOptions = {}): Programs<unknown> {
+    const file = typeof main === 'function' ? undefined : fileOf(main)
+    if (typeof program !== 'string' || program === '' || (typeof main !== 'function' && !file)) {
       throw new UsageError(
-        "program() needs a name and a function: program('name', ({ lyre }) => ...)",
+        "program() needs a name and a function or a file: program('name', ({ lyre }) => ...), or program('name', new URL('./main.mjs', import.meta.url))",
       )
     }
-    refuseUnknownOptions('a program', options, {
+    refuseUnknownOptions<ProgramOptions>('a program', options, {
       count: true,
       node: true,
       roles: true,
       nodes: true,
       spare: true,
+      ...(file !== undefined && FILE_OPTIONS),
     })
+    const replaced = replacedOf(options)
     const spared = sparedOf(options)
     const copies = namesOf(program, program === this.#trial?.program ? this.#trial : options).map(
       (name, index) => {
-        const isTaken = (other: Copy) => other.name === name || other.settings.program === program
+        const isTaken = (other: AnyCopy) =>
+          other.name === name || other.settings.program === program
         if (index === 0 ? [...this.copies.values()].some(isTaken) : this.copies.has(name)) {
           const taken = this.copies.has(name) ? name : program
           throw new UsageError(`two programs have the name ${taken}: give each its own`)
@@ -162,7 +176,11 @@ export class Cast {
           throw new UsageError(`node has to be the options of createLyre(), not ${String(node)}`)
         }
         this.#surroundings.admission.addCopy(name, node, options)
-        const copy = new Copy({ program, name, index, main, node, spared }, this.#surroundings)
+        const settings = { program, name, index, node, spared }
+        const copy =
+          file === undefined
+            ? new Copy({ ...settings, main: main as CopySettings['main'] }, this.#surroundings)
+            : new FileCopy({ ...settings, file, replaced, options }, this.#surroundings)
         this.copies.set(name, copy)
         return copy
       },

@@ -31,6 +31,8 @@ export interface Surroundings {
   readonly admission: Admission
   readonly handlers: RealmHandlers
   calm(): boolean
+  /** A program has made a disk call that blocks. A crash that has waited for it comes now. */
+  blocked(): void
 }
 
 /** One process of a copy. */
@@ -82,9 +84,13 @@ export class Copy implements ProgramCopy<unknown> {
     return this.#life?.result?.view
   }
 
-  /** Undefined while it is down. */
+  /** The node through which faults reach the process. Undefined while it is down. */
   get lyre(): Lyre | undefined {
     return this.#life?.lyre
+  }
+
+  get nodes(): readonly Lyre[] {
+    return this.#life === undefined ? [] : [this.#life.lyre]
   }
 
   /** Starts a new process. */

@@ -14,9 +14,8 @@ import { Random } from '../world/random.ts'
 import { turn } from '../world/turn.ts'
 import { Admission } from './admission.ts'
 import { Ambushes, addAmbushes, isAmbush } from './ambush.ts'
-import { Cast } from './cast.ts'
+import { type AnyCopy, Cast } from './cast.ts'
 import type { Broken } from './checks.ts'
-import type { Copy } from './copy.ts'
 import { Deaths } from './deaths.ts'
 import { installVirtualGlobals } from './globals.ts'
 import { describeRealIo, watchRealIo } from './real-io.ts'
@@ -127,6 +126,7 @@ class ScenarioRun {
   readonly #admission: Admission
   readonly #cast: Cast
   #calmAt: number
+  #ambushes: Ambushes | undefined
   /** When each copy starts in a trial of the capacity. */
   readonly #startsAt: readonly number[]
   readonly #played: ScheduledFault[] = []
@@ -155,11 +155,12 @@ class ScenarioRun {
     const random = simulation.random.fork('scenario')
     this.#realm = new Realm({ name: 'scenario', clock: trueClock(simulation), random }, handlers)
     const calm = () => simulation.now >= this.#calmAt
+    const blocked = () => outside(() => this.#ambushes?.strikeNow())
     const admission = new Admission(simulation)
     this.#admission = admission
     this.#cast = new Cast(
       scenario,
-      { simulation, admission, handlers, calm },
+      { simulation, admission, handlers, calm, blocked },
       this.#realm,
       plan.capacity,
     )
@@ -168,7 +169,7 @@ class ScenarioRun {
     this.#calmAt = Math.max(stormAt + plan.stormMs, endOf(plan.schedule))
   }
 
-  get copies(): Copy[] {
+  get copies(): AnyCopy[] {
     return [...this.#cast.copies.values()]
   }
 
@@ -177,6 +178,7 @@ class ScenarioRun {
     const unwatch = watchRealIo()
     try {
       checkSchedule(schedule, [...this.#cast.copies.keys()])
+      await this.#cast.load()
       if (this.#admission.isWanted) await this.#admission.install([...this.#cast.copies.keys()])
       if (this.#plan.capacity !== undefined) await this.#playTrial()
       else for (const copy of this.copies) copy.start()
@@ -206,7 +208,8 @@ class ScenarioRun {
     const strike = (crash: ScheduledFault) => {
       if (crash.at + crash.ms <= this.#calmAt) player.play([crash])
     }
-    simulation.observe(new Ambushes(simulation, schedule.filter(isAmbush), strike))
+    this.#ambushes = new Ambushes(simulation, schedule.filter(isAmbush), strike)
+    simulation.observe(this.#ambushes)
     player.play(schedule.filter((fault) => !isAmbush(fault)))
   }
 
@@ -377,7 +380,7 @@ class ScenarioRun {
     return {
       simulation,
       nodeOf: (machine) => copies.get(machine)?.lyre,
-      crash: (machine, by, comeback) => (copies.get(machine) as Copy).crash(by, comeback),
+      crash: (machine, by, comeback) => (copies.get(machine) as AnyCopy).crash(by, comeback),
     }
   }
 

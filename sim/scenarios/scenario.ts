@@ -11,6 +11,7 @@ import type { NetworkKey } from '../../src/security/network-key.ts'
 import type { CheckedFaults } from '../runs/faults/names.ts'
 import type { SparedFault } from '../runs/faults/schedule.ts'
 import type { RunWifi } from '../runs/wifi.ts'
+import type { ProgramFileOptions, ProgramFiles } from './files/types.ts'
 
 /** The faults of a scenario, and how long it runs. Flags of `lyre sim` and options of check() replace these. */
 export interface ScenarioOptions<List extends string = string> {
@@ -107,6 +108,16 @@ export interface ScenarioTools {
     main: (context: ProgramContext) => State,
     options?: ProgramOptions,
   ): Programs<Awaited<State>>
+  /**
+   * Adds a program that is a file: an ES module, CommonJS or TypeScript. Each start has fresh modules, its own `process`, simulated nodes,
+   * and the simulated disk behind `node:fs`. What cannot be simulated fails the run. It needs the package esbuild.
+   * @param file a URL such as `new URL('./main.mjs', import.meta.url)`, or an absolute path.
+   */
+  program<Exports = Readonly<Record<string, unknown>>>(
+    name: string,
+    file: string | { readonly href: string },
+    options?: ProgramFileOptions,
+  ): ProgramFiles<Exports>
   /** Gives a role of devices a right, as `lyre allow` does. @param pattern names, in which `*` stands for any text. `join` needs none. */
   allow(role: string, right: Right, pattern?: string): void
   /** Removes a rule, such as `set *` of the role `everyone`. */
@@ -137,7 +148,7 @@ const BRAND = Symbol.for('lyre.scenario')
 /**
  * Describes programs and their checks, for `lyre sim FILE` and check(). Inside, timers, clocks and random numbers are virtual.
  * @param define called again for each run. Its variables outlive the crashes of programs, so checks can keep their records there.
- * Variables of modules outlive crashes and also runs, so programs must not keep their state in them.
+ * Variables of modules outlive crashes and also runs, so programs that are functions must not keep their state in them.
  * @param options the compiler checks the names in a literal `faults`.
  * @throws UsageError if an argument is wrong.
  */

@@ -91,7 +91,7 @@ export interface ScenarioVerdict {
   readonly warnings: readonly string[]
   /** The calls whose random numbers the seed does not decide, each as a sentence. Missing if there were none. */
   readonly realRandomness?: readonly string[]
-  /** The faults that had an effect before the run ended. A plan with only these repeats the run. */
+  /** The faults that had an effect before the run ended. A plan with only these repeats the run, unless a crash came between two blocking calls. */
   readonly played: Schedule
   readonly plan: ScenarioPlan
 }

@@ -18,11 +18,13 @@ const REPEAT_MS = 1_000
 /**
  * Starts the node. Whenever it runs, a signal stops it and ends the process.
  * @param listen adds a listener that the handlers of the program cannot disturb.
+ * @param own the process of the program. In a simulation it is not the real one.
  * @throws the errors of start().
  */
 export async function startAsProgram(
   node: ProgramNode,
   listen: (type: 'start' | 'stop', listener: () => void) => unknown,
+  own: Pick<NodeJS.Process, 'on' | 'off' | 'exit'> = process,
 ): Promise<void> {
   node.on('warning', ({ text }) => {
     // Peers choose parts of the text, which must not control the terminal.
@@ -30,17 +32,17 @@ export async function startAsProgram(
     if (node.listenerCount('warning') === 1) console.error(line)
   })
   const unlisten = () => {
-    for (const signal of SIGNALS) process.off(signal, stop)
+    for (const signal of SIGNALS) own.off(signal, stop)
   }
   const stop = () => {
     // Without a handler, the next signal ends the process at once, also if a disk hangs.
     setTimeout(unlisten, REPEAT_MS).unref()
     // The timer fires only if something else keeps the process alive, such as an interval of the program.
-    void node.stop().finally(() => setTimeout(process.exit, EXIT_MS).unref())
+    void node.stop().finally(() => setTimeout(own.exit, EXIT_MS).unref())
   }
   // Before this, a signal ends the process at once, also while start() waits for an interface.
   listen('start', () => {
-    for (const signal of SIGNALS) process.on(signal, stop)
+    for (const signal of SIGNALS) own.on(signal, stop)
   })
   listen('stop', unlisten)
   await node.start()

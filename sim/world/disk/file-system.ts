@@ -24,8 +24,14 @@ export function volumeOf(machine: SimulatedMachine, { clock }: SimulatedNetwork)
   return volume
 }
 
+/** The file system of a simulated process. */
+export interface SimulatedFileSystem extends FileSystem {
+  /** Adds a call to the history, before it is made. request() does this itself. */
+  record(name: keyof FileCalls, args: readonly unknown[]): void
+}
+
 /** Creates the file system of a process. */
-export function createFileSystem(process: Process): FileSystem {
+export function createFileSystem(process: Process): SimulatedFileSystem {
   const { machine, network } = process
   const volume = volumeOf(machine, network)
   const { random } = volume
@@ -39,6 +45,10 @@ export function createFileSystem(process: Process): FileSystem {
     } catch (error) {
       throw error instanceof DiskError ? explain(error, name, args) : error
     }
+  }
+  const record: SimulatedFileSystem['record'] = (name, args) => {
+    const written = name === 'write' ? (args[1] as Uint8Array) : undefined
+    network.history.disk(machine, name, pathsIn(args).join(' '), written, calls.pathOf(args[0]))
   }
   const after = ([minUs, maxUs]: readonly [number, number], act: () => void) => {
     if (process.state === 'crashed') return
@@ -55,20 +65,14 @@ export function createFileSystem(process: Process): FileSystem {
   }
   return {
     call,
+    record,
     async request(name, ...args): Promise<never> {
       const isSync = name === 'fsync' || name === 'fdatasync'
       const all = isSync ? [...args, network.clock.nowUs] : args
       try {
         return await new Promise<never>((done, failed) => {
           after(isSync ? syncUs() : CALL_US, () => {
-            const written = name === 'write' ? (args[1] as Uint8Array) : undefined
-            network.history.disk(
-              machine,
-              name,
-              pathsIn(args).join(' '),
-              written,
-              calls.pathOf(args[0]),
-            )
+            record(name, args)
             try {
               done(call(name, ...all))
             } catch (error) {

@@ -13,13 +13,43 @@ const ROOT = fileURLToPath(new URL('../../../..', import.meta.url))
 
 const sim = (...args) => lyre(['sim', ...args])
 
-t.test('the first scenario of the guide finds its bug, and passes with the fix', async (t) => {
-  const guide = readFileSync(join(ROOT, 'docs/guide/testing.md'), 'utf8')
-  const [, shop] = /```js\n(.*?)```/s.exec(guide)
-  const [, fix] = /With ``(.*?)`` all seeds pass/.exec(guide)
+const guide = readFileSync(join(ROOT, 'docs/guide/testing.md'), 'utf8')
+
+/** The block of code on a page that begins with this text. */
+function blockOf(page, start) {
+  return page.split(/```(?:js\n)?/).find((block) => block.startsWith(start))
+}
+
+function newProject(t) {
   const folder = newFolder(t)
   mkdirSync(join(folder, 'node_modules'))
   symlinkSync(ROOT, join(folder, 'node_modules/lyre'), 'junction')
+  return folder
+}
+
+t.test(
+  'the guide finds a bug in the programs of the README, and they pass with the fix',
+  async (t) => {
+    const readme = readFileSync(join(ROOT, 'README.md'), 'utf8')
+    const folder = newProject(t)
+    const write = (name, text) => writeFileSync(join(folder, name), text)
+    const play = () => sim(join(folder, 'garden.mjs'), '--seeds', '2', '--repro', folder)
+    const counting = blockOf(guide, 'import { existsSync')
+    const pump = blockOf(readme, '// pump.mjs').replace(/^const water = .*/m, counting)
+    write('garden.mjs', blockOf(guide, '// garden.mjs'))
+    write('sensor.mjs', blockOf(readme, '// sensor.mjs'))
+    write('pump.mjs', pump)
+    t.match(await play(), { code: 1, text: /pump threw SyntaxError.*\n +at .*pump\.mjs:8:/ })
+    const [, fix] = /With `(saveFile.*?)` in place/.exec(guide)
+    write('pump.mjs', `import { saveFile } from 'lyre'\n${pump.replace(/writeFileSync\(.*/, fix)}`)
+    t.match(await play(), { code: 0 })
+  },
+)
+
+t.test('the shop of the guide has its bug, and passes with the fix', async (t) => {
+  const shop = blockOf(guide, '// shop.mjs')
+  const [, fix] = /With ``(.*?)`` all seeds pass/.exec(guide)
+  const folder = newProject(t)
   const file = join(folder, 'shop.mjs')
   const play = () => sim(file, '--seeds', '1..10', '--repro', folder)
   writeFileSync(file, shop)

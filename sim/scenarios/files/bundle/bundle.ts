@@ -1,0 +1,155 @@
+// Turns a program and its packages into one function, with esbuild. Each call of it has fresh modules (docs/adr/0029).
+
+import { createRequire } from 'node:module'
+import { join, relative, resolve } from 'node:path'
+import { Script } from 'node:vm'
+import type * as Esbuild from 'esbuild'
+import { UsageError } from '../../../../src/errors.ts'
+import { Project } from '../project.ts'
+import { ENTRY, LOADER, programPlugin } from './plugin.ts'
+import { nameWithSources } from './source-lines.ts'
+
+/** The globals that each process has its own of. */
+export const OWN_GLOBALS = [
+  ...['process', 'console', 'require', 'globalThis', 'global'],
+  ...['fetch', 'WebSocket', 'EventSource', 'BroadcastChannel'],
+] as const
+
+export type OwnGlobals = Readonly<Record<(typeof OWN_GLOBALS)[number], unknown>>
+
+/** What the bundle asks of its process. */
+export interface Loader {
+  /** A module of Node.js or of Lyre. */
+  module(name: string): unknown
+  /** @param name its key in the option `modules`. */
+  replacement(name: string): unknown
+  /** The program loads a native addon. */
+  addon(path: string): never
+  /** Called first. @param read returns the namespace of the program's file, or undefined while its imports load. */
+  expose(read: () => Readonly<Record<string, unknown>> | undefined): void
+}
+
+/** A program that is ready to start. */
+export interface Bundle {
+  readonly project: Project
+  /** The path of its file, as it sees it. */
+  readonly main: string
+  /** The paths of all its files that are not part of a package. */
+  readonly sources: ReadonlySet<string>
+  /** The modules of Node.js and of Lyre that it may load. */
+  readonly modules: readonly string[]
+  readonly isCommonJs: boolean
+  /** Runs the top level of the program. */
+  start(loader: Loader, globals: OwnGlobals): Promise<void>
+}
+
+/** A program, and the keys of its option `modules`. */
+export interface BundleOrder {
+  readonly file: string
+  readonly replaced: readonly string[]
+}
+
+const bundles = new Map<string, Bundle>()
+
+/** Bundles the programs that this thread has not bundled yet. @throws UsageError if esbuild is missing, or refuses a file. */
+export async function bundleAll(orders: readonly BundleOrder[]): Promise<Bundle[]> {
+  const used = new Set<typeof Esbuild>()
+  try {
+    const all: Bundle[] = []
+    for (const order of orders) {
+      const key = JSON.stringify([order.file, order.replaced])
+      if (!bundles.has(key)) {
+        const esbuild = findEsbuild(order.file)
+        used.add(esbuild)
+        bundles.set(key, await bundle(esbuild, order))
+      }
+      all.push(bundles.get(key) as Bundle)
+    }
+    return all
+  } finally {
+    // Each thread has its own process of esbuild. Earlier versions have no stop().
+    for (const esbuild of used) await esbuild.stop?.()
+  }
+}
+
+/** It may be installed for the program, in the working folder, or beside Lyre. */
+function findEsbuild(file: string): typeof Esbuild {
+  const besideLyre = typeof __filename === 'string' ? [__filename] : []
+  for (const from of [file, resolve('package.json'), ...besideLyre]) {
+    try {
+      return createRequire(from)('esbuild')
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'MODULE_NOT_FOUND') throw error
+    }
+  }
+  throw new UsageError(
+    'a program that is a file needs the package esbuild: npm install --save-dev esbuild',
+  )
+}
+
+async function bundle(esbuild: typeof Esbuild, order: BundleOrder): Promise<Bundle> {
+  const project = new Project(order.file)
+  const { folder } = project
+  const modules = new Set<string>()
+  const { outputFiles, metafile } = await esbuild
+    .build({
+      entryPoints: [ENTRY],
+      absWorkingDir: folder,
+      outfile: 'program.js',
+      plugins: [programPlugin(order, project, modules)],
+      bundle: true,
+      write: false,
+      metafile: true,
+      format: 'esm',
+      platform: 'node',
+      target: `node${process.versions.node}`,
+      // Node.js does not know the condition `module`, which esbuild has by default.
+      conditions: [],
+      // An import() of a computed name becomes a require(), which the process answers.
+      supported: { 'dynamic-import': false },
+      keepNames: true,
+      sourcemap: 'external',
+      sourcesContent: false,
+      logLevel: 'silent',
+    })
+    .catch((error: unknown) => {
+      throw explain(error, order.file, folder)
+    })
+  const textOf = (ending: string) => outputFiles.find(({ path }) => path.endsWith(ending))?.text
+  const files = Object.keys(metafile.inputs).filter((path) => !/^\w{2,}:/.test(path))
+  const input = metafile.inputs[relative(folder, order.file).replaceAll('\\', '/')]
+  const isCommonJs = input?.format === 'cjs'
+  const head = `(async function (${LOADER}, { ${OWN_GLOBALS.join(', ')} }) {`
+  const code = `${isCommonJs ? '' : "'use strict';"}${head}\n${textOf('.js')}\n})`
+  const filename = nameWithSources(textOf('.map') as string, folder)
+  return {
+    project,
+    main: project.simulatedPathOf(order.file),
+    sources: new Set(
+      files
+        .filter((path) => !path.includes('node_modules/'))
+        .map((path) => project.simulatedPathOf(join(folder, path))),
+    ),
+    modules: [...modules],
+    isCommonJs,
+    start: compile(code, filename, order.file),
+  }
+}
+
+function compile(code: string, filename: string, file: string): Bundle['start'] {
+  try {
+    return new Script(code, { filename, lineOffset: -1 }).runInThisContext()
+  } catch (error) {
+    throw new UsageError(`${file} cannot be loaded: ${String(error)}`, { cause: error })
+  }
+}
+
+function explain(error: unknown, file: string, folder: string): UsageError {
+  const [first] = (error as Partial<Esbuild.BuildFailure>).errors ?? []
+  const { location, text = String(error) } = first ?? {}
+  const at =
+    location?.namespace === '' || location?.namespace === 'file'
+      ? ` at ${join(folder, location.file)}:${location.line}:${location.column + 1}`
+      : ''
+  return new UsageError(`${file} cannot be loaded: ${text}${at}`, { cause: error })
+}

@@ -1,0 +1,139 @@
+// One copy of a program file on its machine. Each start is a new process with fresh modules.
+
+import { UsageError } from '../../../src/errors.ts'
+import type { Lyre } from '../../../src/node/lyre.ts'
+import type { CrashKind } from '../../runs/faults/faults.ts'
+import type { Comeback, Repair } from '../../runs/player.ts'
+import type { SimulatedDisk } from '../../world/disk/controls.ts'
+import type { CopySettings, Surroundings } from '../copy.ts'
+import { describeError } from '../stacks.ts'
+import { type Bundle, type BundleOrder, bundleAll } from './bundle/bundle.ts'
+import { ProjectFiles } from './fs/project-files.ts'
+import { Life } from './life.ts'
+import { loadEntries } from './lyre-entries.ts'
+import { filesOf } from './options.ts'
+import type { ProgramFileCopy, ProgramFileOptions, RunningFile } from './types.ts'
+
+/** What a scenario says about one copy of a program file. */
+export interface FileCopySettings extends Omit<CopySettings, 'main'>, BundleOrder {
+  readonly options: ProgramFileOptions
+}
+
+/** The pause before a program that has ended by itself starts again. */
+const RESTART_MS = 1_000
+
+/** A copy of a program file, over all its starts. */
+export class FileCopy implements ProgramFileCopy<unknown> {
+  readonly settings: FileCopySettings
+  readonly name: string
+  readonly index: number
+  readonly output: string[] = []
+  restarts = -1
+  /** Why its last process ended, if that is because its node did not start. */
+  obstacle: unknown
+  readonly #surroundings: Surroundings
+  #code: { readonly bundle: Bundle; readonly projectFiles: ProjectFiles } | undefined
+  #life: Life | undefined
+  #last: Life | undefined
+
+  /** Loads the code of these copies. Call it before they start. @throws UsageError if a file cannot be loaded. */
+  static async load(copies: readonly FileCopy[]): Promise<void> {
+    const bundles = await bundleAll(copies.map(({ settings }) => settings))
+    await loadEntries(bundles.flatMap(({ modules }) => modules))
+    for (const [index, copy] of copies.entries()) {
+      const bundle = bundles[index] as Bundle
+      copy.#code = { bundle, projectFiles: new ProjectFiles(bundle, () => copy.disk) }
+    }
+  }
+
+  constructor(settings: FileCopySettings, surroundings: Surroundings) {
+    this.settings = settings
+    this.name = settings.name
+    this.index = settings.index
+    this.#surroundings = surroundings
+  }
+
+  get status(): ProgramFileCopy<unknown>['status'] {
+    if (this.#life === undefined) return 'down'
+    if (this.#life.isPaused) return 'paused'
+    return this.#life.state === undefined ? 'starting' : 'running'
+  }
+
+  get state(): RunningFile<unknown> | undefined {
+    return this.#life?.state
+  }
+
+  get disk(): SimulatedDisk {
+    return this.#surroundings.simulation.disk(this.name)
+  }
+
+  /** The node through which faults reach the process. Undefined while it is down. */
+  get lyre(): Lyre | undefined {
+    return this.#life?.anchor
+  }
+
+  /** The nodes that the program has created. */
+  get nodes(): readonly Lyre[] {
+    return this.#life?.nodes ?? []
+  }
+
+  kill(signal = 'SIGTERM'): boolean {
+    const life = this.#life
+    life?.signal(signal)
+    return life !== undefined
+  }
+
+  /** Starts a new process. */
+  start(kept?: Comeback): void {
+    if (this.#code === undefined) throw new Error('FileCopy.load() has to come before start()')
+    const { simulation } = this.#surroundings
+    const { name, index, node, options } = this.settings
+    const last = this.#last
+    const life = new Life(
+      {
+        ...{ name, index, node, options, ...this.#code },
+        restarts: ++this.restarts,
+        output: this.output,
+        anchor: last
+          ? simulation.restart(last.anchor)
+          : simulation.createLyre({ name }, { machine: name }),
+        kept: last?.keptBy(kept) ?? {},
+        ended: (obstacle) => this.#restart(obstacle),
+      },
+      this.#surroundings,
+    )
+    const { projectFiles } = this.#code
+    if (last === undefined) {
+      life.ask(() => projectFiles.install(life.files.raw, filesOf(options, life.context)))
+    }
+    this.#life = life
+    this.#last = life
+    this.obstacle = undefined
+    life.start()
+  }
+
+  /** Ends the process without a goodbye. @returns a function that starts the next one. */
+  crash(by: CrashKind, kept?: Comeback): Repair {
+    const { simulation } = this.#surroundings
+    simulation.crash(this.lyre as Lyre, { by })
+    this.end()
+    return () => void simulation.schedule(0, () => this.start(kept))
+  }
+
+  /** Makes sure that nothing more comes of the present process. */
+  end(): void {
+    const life = this.#life
+    this.#life = undefined
+    life?.end()
+  }
+
+  /** Starts again later, as a service manager does. If a node does not start before any fault, its options have to be the cause. */
+  #restart(obstacle: unknown): void {
+    const { simulation, handlers } = this.#surroundings
+    simulation.schedule(RESTART_MS, this.crash('kill'))
+    this.obstacle = obstacle
+    if (obstacle === undefined || simulation.now > 0) return
+    const text = `the node of ${this.name} cannot start: ${describeError(obstacle)}`
+    handlers.refuse(new UsageError(text, { cause: obstacle }))
+  }
+}

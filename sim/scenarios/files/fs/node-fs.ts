@@ -1,0 +1,148 @@
+// The module node:fs of a program file: each function in its blocking form, with a callback and with a promise, and the streams.
+
+import realFs from 'node:fs'
+import { buffer } from 'node:stream/consumers'
+import { promisify } from 'node:util'
+import { noteWork } from '../../../../src/base/begun-work.ts'
+import type { FileSystem } from '../../../../src/disk/file-system.ts'
+import { type Machine, refusingMembers } from '../machine.ts'
+import { optionsOf, pathOf, wrongType } from './arguments.ts'
+import { descriptorFunctions } from './descriptors.ts'
+import { createHandle, readArguments } from './handle.ts'
+import { nameFunctions } from './names.ts'
+import { runBlocking, runInBackground, type Steps } from './steps.ts'
+import { wholeFileFunctions } from './whole-files.ts'
+
+export type NodeFs = typeof realFs
+type Functions = Record<string, (...args: unknown[]) => unknown>
+type Stepper = (...args: unknown[]) => Steps<unknown>
+
+/** Their callbacks also get the buffer. */
+const WITH_BUFFER = ['read', 'write', 'writev']
+/** The functions of the real module that use no disk. */
+const HARMLESS = /^(Stats|Dirent|_toUnixTimestamp)$/
+
+/** Creates the module. Functions that the simulated disk does not have fail the run. */
+export function createNodeFs(machine: Machine, files: FileSystem): NodeFs {
+  const descriptors = descriptorFunctions(machine)
+  const functions = {
+    ...descriptors,
+    ...wholeFileFunctions(descriptors),
+    ...nameFunctions(machine),
+  }
+  const fs = refusingMembers(machine, 'node:fs', realFs, (key) => !HARMLESS.test(key)) as Functions
+  const promises = refusingMembers(machine, 'node:fs/promises', realFs.promises, () => true)
+  /** Also the functions of descriptors, which only handles have as promises. */
+  const promised: Record<string, (...args: unknown[]) => Promise<unknown>> = {}
+  for (const [name, steps] of Object.entries(functions) as [string, Stepper][]) {
+    const start = (...args: unknown[]) => runInBackground(files, steps(...args))
+    promised[name] = async (...args) => {
+      if (/^(write|append)File$/.test(name) && isChunked(args[1])) args[1] = await buffer(args[1])
+      return await start(...args)
+    }
+    if (name in promises) promises[name] = noted(name, promised[name])
+    fs[name] = withCallback(machine, name, start)
+    fs[`${name}Sync`] = function blocking(...args) {
+      try {
+        return runBlocking(files, steps(...args))
+      } catch (error) {
+        // The frames of the generators would push the program out of the stack.
+        Error.captureStackTrace(error as Error, blocking)
+        throw error
+      }
+    }
+  }
+  const { constants, Stats, Dirent } = realFs
+  const module = Object.assign(fs, { constants, Stats, Dirent, promises }) as unknown as NodeFs
+  Object.assign(fs, existenceOf(machine, module), streamsOf(module))
+  for (const key of ['realpath', 'realpathSync']) Object.assign(fs[key] ?? {}, { native: fs[key] })
+  Object.assign(promises, {
+    constants,
+    open: async (...args: unknown[]) =>
+      createHandle(
+        machine,
+        module,
+        promised,
+        await runInBackground(files, Reflect.apply(descriptors.open, null, args) as Steps<number>),
+      ),
+  })
+  return module
+}
+
+/** Lets the story of a crash name a change that was under way. */
+function noted(name: string, act: Functions[string]): Functions[string] {
+  if (!/^(writeFile|appendFile|copyFile|rename)$/.test(name)) return act
+  const method = (...args: unknown[]): unknown =>
+    noteWork(act(...args), method, () => `${name}(${String(args[0])})`)
+  return method
+}
+
+/** writeFile() with a promise also takes a stream or another iterable. */
+function isChunked(data: unknown): data is AsyncIterable<Uint8Array> {
+  if (typeof data !== 'object' || data === null || ArrayBuffer.isView(data)) return false
+  return Symbol.asyncIterator in data || Symbol.iterator in data
+}
+
+function withCallback(
+  machine: Machine,
+  name: string,
+  start: (...args: unknown[]) => Promise<unknown>,
+): Functions[string] {
+  function call(...given: unknown[]): void {
+    const at = given.findLastIndex((arg) => typeof arg === 'function')
+    if (at < 0 && name !== 'close') throw wrongType('cb', 'a function', given.at(-1))
+    const callback = given[at] as ((...results: unknown[]) => void) | undefined
+    const [first, ...rest] = at < 0 ? given : given.slice(0, at)
+    const args = name === 'read' ? readArguments(rest) : rest
+    const answer = (...results: unknown[]) => machine.realm.enter(() => callback?.(...results))
+    const more = WITH_BUFFER.includes(name) ? [args[0]] : []
+    start(first, ...args).then((result) => answer(null, result, ...more), answer)
+  }
+  // A symbol tells util.promisify() the names of several results.
+  const real = Reflect.get(realFs, name) as object
+  for (const key of Object.getOwnPropertySymbols(real)) {
+    if (key !== promisify.custom) Reflect.set(call, key, Reflect.get(real, key))
+  }
+  return call
+}
+
+function existenceOf(machine: Machine, { accessSync, promises }: NodeFs): object {
+  const { access } = promises
+  const check = (path: string) =>
+    access(path).then(
+      () => true,
+      () => false,
+    )
+  const exists = (path: string, callback: (exists: boolean) => void) =>
+    void check(path).then((answer) => machine.realm.enter(() => callback(answer)))
+  return {
+    exists: Object.assign(exists, { [promisify.custom]: check }),
+    existsSync(path: string) {
+      try {
+        accessSync(path)
+        return true
+      } catch {
+        machine.checkAlive()
+        return false
+      }
+    },
+  }
+}
+
+/** The streams of Node.js take the functions that they call as an option. */
+function streamsOf({ open, close, read, write, fsync }: NodeFs): object {
+  const streams: Record<string, unknown> = {}
+  for (const name of ['ReadStream', 'WriteStream'] as const) {
+    const real = realFs[name]
+    // graceful-fs calls these classes without `new`.
+    function create(this: unknown, path: unknown, given: unknown): unknown {
+      const options = { fs: { open, close, read, write, fsync }, ...optionsOf(given) }
+      const fd: unknown = Object(options).fd?.fd ?? Object(options).fd
+      const args = [fd === undefined || fd === null ? pathOf(path) : undefined, { ...options, fd }]
+      return this instanceof real ? Reflect.apply(real, this, args) : Reflect.construct(real, args)
+    }
+    streams[name] = Object.assign(create, { prototype: real.prototype })
+    streams[`create${name}`] = (path: unknown, options: unknown) => create.call(null, path, options)
+  }
+  return streams
+}

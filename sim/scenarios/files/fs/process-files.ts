@@ -1,0 +1,54 @@
+// The file system as the code of a program file uses it. Blocking calls take no virtual time, so a crash between two of them has to
+// unwind the program.
+
+import type { FileCalls, FileSystem } from '../../../../src/disk/file-system.ts'
+import { createFileSystem } from '../../../world/disk/file-system.ts'
+import type { Process } from '../../../world/network.ts'
+import type { Machine } from '../machine.ts'
+import type { ProjectFiles } from './project-files.ts'
+
+/** The files of one process. */
+export class ProcessFiles {
+  /** For the program: its paths are checked, and its blocking calls are part of the history. */
+  readonly system: FileSystem
+  /** For the simulator itself. */
+  readonly raw: FileSystem
+  #pendingCount = 0
+
+  /** @param blocked lets a crash strike that has waited for the blocking call just made. */
+  constructor(machine: Machine, process: Process, project: ProjectFiles, blocked: () => void) {
+    const raw = createFileSystem(process)
+    const check = (name: keyof FileCalls, args: readonly unknown[]) => {
+      machine.checkAlive()
+      project.check(machine, raw, name, args)
+    }
+    this.raw = raw
+    this.system = {
+      ...raw,
+      call: (name, ...args) => {
+        check(name, args)
+        raw.record(name, args)
+        try {
+          return raw.call(name, ...args)
+        } finally {
+          blocked()
+          machine.checkAlive()
+        }
+      },
+      request: async (name, ...args): Promise<never> => {
+        if (!machine.realm.isOver) check(name, args)
+        this.#pendingCount++
+        try {
+          return (await raw.request(name, ...args)) as never
+        } finally {
+          this.#pendingCount--
+        }
+      },
+    }
+  }
+
+  /** Whether the program waits for its disk. */
+  get isBusy(): boolean {
+    return this.#pendingCount > 0
+  }
+}

@@ -1,0 +1,95 @@
+// What the disk of a copy has of its project. A file of the project that is missing there would make the program take its defaults
+// in silence, so the scenario has to say what the file holds.
+
+import { readFileSync, statSync } from 'node:fs'
+import { posix } from 'node:path'
+import type { FileCalls, FileSystem, Opening } from '../../../../src/disk/file-system.ts'
+import { exists, makeFolder } from '../../../../src/disk/steps.ts'
+import type { SimulatedDisk } from '../../../world/disk/controls.ts'
+import type { Bundle } from '../bundle/bundle.ts'
+import { type Machine, REPLACE } from '../machine.ts'
+import { isOfPackage } from '../project.ts'
+
+const DEVICES = /^\/(dev|sys|proc)(\/|$)/
+/** The calls that find out what a file holds, or whether it exists. */
+const LOOKS: ReadonlySet<string> = new Set(['stat', 'lstat', 'realpath', 'readdir', 'readlink'])
+/** The calls that give a name, with the position of that argument. */
+const NAMES: ReadonlyMap<string, number> = new Map([
+  ['open', 0],
+  ['mkdir', 0],
+  ['rename', 1],
+  ['link', 1],
+  ['symlink', 1],
+])
+
+/** Guards the paths that one copy uses, over all its starts. */
+export class ProjectFiles {
+  readonly #bundle: Bundle
+  readonly #disk: () => SimulatedDisk
+  /** The paths that `files` names, and those of the project that the program has created or got. */
+  readonly #settled = new Set<string>()
+
+  constructor(bundle: Bundle, disk: () => SimulatedDisk) {
+    this.#bundle = bundle
+    this.#disk = disk
+  }
+
+  /** Fills a new disk: with the folders that each machine has, those of the program's code, and the option `files`. */
+  install(fs: FileSystem, files: readonly (readonly [string, string | Uint8Array | null])[]): void {
+    const folders = new Set(['/home', '/tmp', ...[...this.#bundle.sources].map(posix.dirname)])
+    for (const folder of [...folders].sort()) makeFolder(fs, folder)
+    for (const [given, content] of files) {
+      const path = posix.resolve('/', given)
+      this.#settled.add(path)
+      if (content === null) continue
+      if (given.endsWith('/')) makeFolder(fs, path)
+      else this.#disk().writeFile(path, content)
+    }
+  }
+
+  /** Call this before each call of the program. It copies the code that the call needs to the disk, or fails the run. */
+  check(machine: Machine, fs: FileSystem, call: keyof FileCalls, args: readonly unknown[]): void {
+    const given = args[NAMES.get(call) ?? 0]
+    if (typeof given !== 'string') return
+    const path = posix.resolve('/', given)
+    if (this.#settled.has(path) || exists(fs, path)) return
+    if (DEVICES.test(path)) {
+      const advice = `${REPLACE}, or give the file a content with the option \`files\``
+      machine.refuse(`uses ${path}`, advice)
+    }
+    const isRead = call === 'open' ? (args[1] as Opening).flags[0] === 'r' : LOOKS.has(call)
+    if (isRead) this.#checkRead(machine, path, call)
+    else if (NAMES.has(call)) this.#checkNew(machine, fs, path, call)
+  }
+
+  #checkRead(machine: Machine, path: string, call: keyof FileCalls): void {
+    const { project, sources } = this.#bundle
+    const real = project.realPathOf(path)
+    if (real === undefined) return
+    if (statSync(real).isDirectory()) {
+      // Programs often look whether a folder exists, and then create it.
+      if (call === 'readdir') refuseUnnamed(machine, `${path}/`)
+    } else if (sources.has(path) || isOfPackage(path) || path === '/package.json') {
+      this.#disk().writeFile(path, readFileSync(real))
+      this.#settled.add(path)
+    } else refuseUnnamed(machine, path)
+  }
+
+  #checkNew(machine: Machine, fs: FileSystem, path: string, call: keyof FileCalls): void {
+    const { project } = this.#bundle
+    const folder = posix.dirname(path)
+    if (project.realPathOf(path) !== undefined) this.#settled.add(path)
+    // A recursive mkdir() tries the innermost folder first.
+    if (call === 'mkdir' || this.#settled.has(folder) || exists(fs, folder)) return
+    if (project.realPathOf(folder) !== undefined) refuseUnnamed(machine, `${folder}/`)
+  }
+}
+
+function refuseUnnamed(machine: Machine, path: string): never {
+  const name = path.slice(1)
+  const content = name.endsWith('/') ? "''" : "'its content'"
+  return machine.refuse(
+    `uses ${name} of the project, which is not on its disk,`,
+    `Give program() the option files: { '${name}': ${content} }, or null in place of the content if a new machine does not have it`,
+  )
+}

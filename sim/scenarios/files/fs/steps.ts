@@ -1,0 +1,69 @@
+// The functions of node:fs are written once, as generators of system calls. These drivers make the calls blocking or in the background.
+
+import { constants } from 'node:os'
+import { codeOf } from '../../../../src/base/files.ts'
+import type { FileCalls, FileSystem } from '../../../../src/disk/file-system.ts'
+
+type Call = readonly [name: keyof FileCalls, ...args: unknown[]]
+
+/** A function that makes system calls. It gets the result or the error of each. */
+export type Steps<Result> = Generator<Call, Result, unknown>
+
+/** One system call. */
+export function* call<Name extends keyof FileCalls>(
+  name: Name,
+  ...args: Parameters<FileCalls[Name]>
+): Steps<ReturnType<FileCalls[Name]>> {
+  return (yield [name, ...args]) as ReturnType<FileCalls[Name]>
+}
+
+/** @returns undefined if the steps fail with one of these codes. */
+export function* unless<Result>(
+  codes: readonly string[],
+  steps: Steps<Result>,
+): Steps<Result | undefined> {
+  try {
+    return yield* steps
+  } catch (error) {
+    if (codes.includes(codeOf(error) as string)) return undefined
+    throw error
+  }
+}
+
+export function runBlocking<Result>(fs: FileSystem, steps: Steps<Result>): Result {
+  let step = steps.next()
+  while (!step.done) {
+    let result: unknown
+    try {
+      result = Reflect.apply(fs.call, fs, step.value)
+    } catch (error) {
+      step = steps.throw(withErrno(error))
+      continue
+    }
+    step = steps.next(result)
+  }
+  return step.value
+}
+
+export async function runInBackground<Result>(
+  fs: FileSystem,
+  steps: Steps<Result>,
+): Promise<Result> {
+  let step = steps.next()
+  while (!step.done) {
+    let result: unknown
+    try {
+      result = await Reflect.apply(fs.request, fs, step.value)
+    } catch (error) {
+      step = steps.throw(withErrno(error))
+      continue
+    }
+    step = steps.next(result)
+  }
+  return step.value
+}
+
+function withErrno(error: unknown): unknown {
+  const number: unknown = Reflect.get(constants.errno, String(codeOf(error)))
+  return typeof number === 'number' ? Object.assign(error as Error, { errno: -number }) : error
+}

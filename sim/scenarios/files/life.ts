@@ -1,0 +1,322 @@
+// One process of a program file, from its start to its end.
+
+import { constants } from 'node:os'
+import { UsageError } from '../../../src/errors.ts'
+import type { Host } from '../../../src/host.ts'
+import type { Lyre } from '../../../src/node/lyre.ts'
+import type { LyreOptions } from '../../../src/node/options.ts'
+import { copyNodeOptions } from '../../../src/node/settings.ts'
+import type { NetworkKey } from '../../../src/security/network-key.ts'
+import { NodeCreator } from '../../node-creator.ts'
+import type { Comeback } from '../../runs/player.ts'
+import type { SimulatedNodeRecord } from '../../world/simulated-node.ts'
+import type { Surroundings } from '../copy.ts'
+import { outside, Realm, type RealmHandlers } from '../realm.ts'
+import { userSite } from '../stacks.ts'
+import { viewOf } from '../view.ts'
+import type { Bundle } from './bundle/bundle.ts'
+import { ProcessFiles } from './fs/process-files.ts'
+import type { ProjectFiles } from './fs/project-files.ts'
+import { type Machine, REPLACE } from './machine.ts'
+import { Modules } from './modules.ts'
+import { argsOf, envOf } from './options.ts'
+import type { FileContext, ProgramFileOptions, RunningFile } from './types.ts'
+
+/** How long the top level of a file may take before its copy counts as running. */
+const LOAD_MS = 1_000
+/** Without a listener, these signals do not end a process of Node.js. */
+const HARMLESS = /^SIG(CHLD|CONT|PIPE|URG|USR1|WINCH)$/
+
+/** What a process needs of its copy. */
+export interface LifeSettings {
+  readonly name: string
+  readonly index: number
+  readonly restarts: number
+  readonly node: LyreOptions
+  readonly options: ProgramFileOptions
+  readonly bundle: Bundle
+  readonly projectFiles: ProjectFiles
+  /** The lines of standard output, which it adds to. */
+  readonly output: string[]
+  /** A node that never starts. Faults reach the process through it, also before the program has created one. */
+  readonly anchor: Lyre
+  /** What its first node keeps of that of the process before. */
+  readonly kept: { readonly uuid?: string | undefined; readonly port?: number | undefined }
+  /** The process ends by itself. @param obstacle the error with which its node did not start, if that is the cause. */
+  ended(obstacle?: unknown): void
+}
+
+/** One process. */
+export class Life implements Machine {
+  readonly realm: Realm
+  readonly host: Host
+  readonly anchor: Lyre
+  readonly nodes: Lyre[] = []
+  readonly context: FileContext
+  readonly files: ProcessFiles
+  /** Undefined while the top level of the file runs. */
+  state: RunningFile<unknown> | undefined
+  readonly #settings: LifeSettings
+  readonly #surroundings: Surroundings
+  readonly #record: SimulatedNodeRecord
+  readonly #aborter = new AbortController()
+  #first: SimulatedNodeRecord | undefined
+  #modules: Modules | undefined
+  #readExports: () => Readonly<Record<string, unknown>> | undefined = () => undefined
+  /** Why its node did not start at the last try. */
+  #obstacle: unknown
+  #hasTimer = false
+  #isExiting = false
+  #openLine = ''
+
+  constructor(settings: LifeSettings, surroundings: Surroundings) {
+    const { simulation, calm } = surroundings
+    const { name, index, restarts, anchor } = settings
+    const random = simulation.random.fork(`start ${restarts} of ${name}`)
+    this.#settings = settings
+    this.#surroundings = surroundings
+    this.#record = simulation.node(anchor) as SimulatedNodeRecord
+    this.anchor = anchor
+    this.host = anchor.host
+    this.realm = new Realm({ name, clock: anchor.clock, random, lyre: anchor }, this.#handlers())
+    this.context = { name, index, restarts, calm, signal: this.#aborter.signal }
+    const { process } = this.#record
+    process.application = this.realm
+    this.files = new ProcessFiles(this, process, settings.projectFiles, surroundings.blocked)
+  }
+
+  get isPaused(): boolean {
+    return this.#record.state === 'asleep'
+  }
+
+  /** Runs the file. It begins in a step of its own, so that a crash can wait for its first disk calls. */
+  start(): void {
+    const { clock } = this.realm
+    clock.defer(() => {
+      clock.schedule(LOAD_MS, () => this.#look())
+      const modules = this.#createModules()
+      const loader = {
+        module: (name: string) => modules.module(name),
+        replacement: (name: string) => modules.replacement(name),
+        addon: (path: string) => modules.addon(path),
+        expose: (read: () => Readonly<Record<string, unknown>> | undefined) => {
+          this.#readExports = read
+        },
+      }
+      // As a method, it would give its name to the top level of the program in stacks.
+      const { start } = this.#settings.bundle
+      start(loader, modules.globals).then(
+        () => this.#show(),
+        (error) => this.realm.fail(error),
+      )
+    })
+  }
+
+  /** Makes sure that nothing more comes of the process. */
+  end(): void {
+    if (this.#openLine !== '') this.print('\n', true)
+    this.realm.isOver = true
+    this.realm.run(() => this.#aborter.abort())
+  }
+
+  /** What the first node of the next process keeps. */
+  keptBy({ keepUuid = false, keepPort = false }: Partial<Comeback> = {}): LifeSettings['kept'] {
+    const { uuid, port } = this.#first ?? {}
+    return { uuid: keepUuid ? uuid : undefined, port: keepPort ? port : undefined }
+  }
+
+  refuse(what: string, advice: string): never {
+    this.checkAlive()
+    throw this.#refusal(what, advice, userSite())
+  }
+
+  checkAlive(): void {
+    if (this.realm.isOver) throw new Error(`the process of ${this.realm.name} has ended`)
+  }
+
+  exit(code: number): never {
+    this.checkAlive()
+    if (!this.#isExiting) {
+      this.#isExiting = true
+      this.#modules?.process.emit('exit', code)
+    }
+    const error = new Error(`the process ended with exit code ${code}`)
+    if (code === 0) this.#die()
+    else this.realm.fail(error)
+    throw error
+  }
+
+  signal(name: string): void {
+    if (!Object.hasOwn(constants.signals, name) || /^SIG(STOP|TSTP|TTIN|TTOU)$/.test(name)) {
+      throw new UsageError(`kill() needs a signal such as SIGTERM or SIGKILL, not ${String(name)}`)
+    }
+    const deliver = () => {
+      const isHandled = this.#modules?.process.emit(name as NodeJS.Signals, name as NodeJS.Signals)
+      if (!isHandled && !HARMLESS.test(name)) this.#die()
+    }
+    if (name === 'SIGKILL') this.#die()
+    else this.realm.clock.defer(deliver)
+  }
+
+  run(act: () => void): void {
+    this.#record.process.run(act)
+  }
+
+  print(text: string, isOutput: boolean): void {
+    if (this.realm.isOver) return
+    this.realm.handlers.print(this.realm, text)
+    if (!isOutput) return
+    const lines = `${this.#openLine}${text}`.split(/\r?\n/)
+    this.#openLine = lines.pop() ?? ''
+    for (const line of lines) this.#settings.output.push(line)
+  }
+
+  createLyre(given: LyreOptions, complete = (options: LyreOptions) => options): Lyre {
+    this.checkAlive()
+    const { admission } = this.#surroundings
+    const { name, node, kept } = this.#settings
+    const { uuid, port } = this.#first === undefined ? kept : {}
+    try {
+      const key = admission.keyOf(name, node)
+      const options = {
+        ...complete({ ...copyNodeOptions(given), ...copyNodeOptions(node), ...key }),
+        ...key,
+        ...(port !== undefined && { mailboxPort: port }),
+      }
+      this.#checkInterface(options)
+      const { process } = this.#record
+      const record = NodeCreator.of(process).createIn(process, options, uuid)
+      const lyre = record.lyre as Lyre
+      this.#first ??= record
+      this.nodes.push(lyre)
+      this.#watchStarts(lyre)
+      return lyre
+    } catch (error) {
+      this.#obstacle = error
+      throw error
+    }
+  }
+
+  networkKey(): NetworkKey | string {
+    const { admission } = this.#surroundings
+    const { name, node } = this.#settings
+    return admission.keyOf(name, node).networkKey ?? node.networkKey ?? admission.networkKey
+  }
+
+  #createModules(): Modules {
+    const { options, bundle } = this.#settings
+    const { context } = this
+    const replacements = new Map(
+      Object.entries(options.modules ?? {}).map(([name, given]) => [
+        name,
+        () => (typeof given === 'function' ? given(context) : given),
+      ]),
+    )
+    const launch = this.ask(() => ({
+      args: argsOf(options, context),
+      env: envOf(options, context),
+    }))
+    const { main } = bundle
+    this.#modules = new Modules(this, { ...launch, main, replacements, files: this.files.system })
+    return this.#modules
+  }
+
+  /** Reads options of the program. If that fails, the scenario is to blame. */
+  ask<Result>(read: () => Result): Result {
+    try {
+      return this.realm.run(read)
+    } catch (cause) {
+      const text = `the scenario is wrong for ${this.realm.name}: ${(cause as Error)?.message}`
+      const error = new UsageError(text, { cause })
+      this.realm.handlers.refuse(error)
+      throw error
+    }
+  }
+
+  /** Each copy has a machine of its own, so nodes on loopback would meet no peer, and checks would pass in vain. */
+  #checkInterface(options: LyreOptions): void {
+    const chosen = [options.interface ?? []].flat()
+    const isLoopback = (name: unknown) => /^(127\.|localhost$|lo0?$|::1$)/.test(String(name))
+    if (chosen.length === 0 || !chosen.every(isLoopback)) return
+    this.refuse(
+      `has a node on the interface ${chosen.join(', ')}`,
+      "There it meets no other program. Give program() the option env: { LYRE_INTERFACE: 'eth0' }, " +
+        "or for createLyre(), node: { interface: 'eth0' }",
+    )
+  }
+
+  /** Notes why a node does not start. A program that ends for this reason is started again, as by a service manager. */
+  #watchStarts(lyre: Lyre): void {
+    const start = lyre.start.bind(lyre)
+    const value: Lyre['start'] = async (...args) => {
+      try {
+        await start(...args)
+        this.#obstacle = undefined
+      } catch (error) {
+        this.#obstacle = error
+        throw error
+      }
+    }
+    Object.defineProperty(lyre, 'start', { value, configurable: true, writable: true })
+  }
+
+  #show(): void {
+    const { realm, nodes } = this
+    const { isCommonJs } = this.#settings.bundle
+    const readExports = () => this.#readExports()
+    this.state ??= {
+      get lyre() {
+        return viewOf(nodes[0], realm)
+      },
+      get nodes() {
+        return nodes.map((node) => viewOf(node, realm))
+      },
+      get exports() {
+        const all = readExports() ?? {}
+        return viewOf(isCommonJs ? (Reflect.get(all, 'default') ?? {}) : all, realm)
+      },
+    }
+  }
+
+  /** A file that does nothing, for example because it only exports a function, would pass each check. */
+  #look(): void {
+    this.#show()
+    const isBusy = this.nodes.length > 0 || this.#hasTimer || this.#modules?.hasSockets
+    if (isBusy || this.#settings.restarts > 0) return
+    if (this.files.isBusy) this.realm.clock.schedule(LOAD_MS, () => this.#look())
+    else {
+      const advice = 'Give program() the file that you run with `node`, and its `args` and `env`'
+      this.#refusal('starts no node and no timer within a second', advice)
+    }
+  }
+
+  #refusal(what: string, advice: string, site?: string): UsageError {
+    const error = new UsageError(
+      `${this.realm.name} cannot be simulated: it ${what}${site === undefined ? '' : ` at ${site}`}. ${advice}`,
+    )
+    this.realm.handlers.refuse(error)
+    return error
+  }
+
+  #die(obstacle?: unknown): void {
+    if (!this.realm.isOver) outside(() => this.#settings.ended(obstacle))
+  }
+
+  #handlers(): RealmHandlers {
+    const { handlers } = this.#surroundings
+    return {
+      ...handlers,
+      threw: (realm, error) => {
+        const obstacle = this.#obstacle
+        if (obstacle !== undefined && (error === obstacle || this.#isExiting)) this.#die(obstacle)
+        else handlers.threw(realm, error)
+      },
+      note: (realm, text) => {
+        this.#hasTimer = true
+        handlers.note(realm, text)
+      },
+      leave: (realm, what) =>
+        void (realm.isOver || this.#refusal(`uses real ${what}`, REPLACE, userSite())),
+    }
+  }
+}

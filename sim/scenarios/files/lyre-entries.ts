@@ -1,0 +1,97 @@
+// The entries of Lyre as a program file gets them: what would use the real machine uses the simulated one, or fails the run. This is
+// the only file of the simulator that imports the entries, so that programs get the same copy of Lyre as their nodes are from.
+
+import { listen } from '../../../src/base/library-listeners.ts'
+import type { Disk } from '../../../src/host.ts'
+import type * as Main from '../../../src/index.ts'
+import { readVariable } from '../../../src/node/text-options.ts'
+import { withVariables } from '../../../src/node/variables.ts'
+import { findKey, placeOf, readKeyFile, writeKeyFile } from '../../../src/security/key-file.ts'
+import { drawNetworkKey } from '../../../src/security/network-key.ts'
+import { startAsProgram } from '../../../src/system/program.ts'
+import { type Machine, refusing, refusingMembers, withMembers } from './machine.ts'
+
+const ENTRIES: Readonly<Record<string, () => Promise<object>>> = {
+  lyre: () => import('../../../src/index.ts'),
+  'lyre/protocol': () => import('../../../protocol/index.ts'),
+  'lyre/services': () => import('../../../src/libraries/calls/index.ts'),
+  'lyre/files': () => import('../../../src/libraries/files/index.ts'),
+  'lyre/feeds': () => import('../../../src/libraries/feeds/index.ts'),
+  'lyre/maps': () => import('../../../src/libraries/maps/index.ts'),
+  'lyre/leaders': () => import('../../../src/libraries/leaders/index.ts'),
+  'lyre/devices': () => import('../../../src/devices/index.ts'),
+  'lyre/zeromq': () => import('../../../src/zeromq/index.ts'),
+  'lyre/zeromq/v5-compat': () => import('../../../src/zeromq/v5-compat/index.ts'),
+}
+
+/** The functions that need the real machine. */
+const REFUSED: ReadonlyMap<string, RegExp> = new Map([
+  ['lyre', /^(createCollector|openPairing|pairWith|replaceNetworkKey)$/],
+  ['lyre/devices', /^(initDevices|createInvitation|admitInvited|acceptInvitation|openRecovery)$/],
+])
+
+const loaded = new Map<string, object>()
+
+/** The parts of a process that the main entry uses. */
+export interface EntryParts {
+  readonly process: NodeJS.Process
+  readonly disk: Disk
+}
+
+/** Imports the entries among these modules, because a program gets them without waiting. */
+export async function loadEntries(names: Iterable<string>): Promise<void> {
+  const wanted = new Set(names)
+  for (const [name, load] of Object.entries(ENTRIES)) {
+    if (wanted.has(name) && !loaded.has(name)) loaded.set(name, { ...(await load()) })
+  }
+}
+
+/** An entry of Lyre. Each export of one that cannot be simulated, such as `lyre/web`, fails the run when it is called. */
+export function createEntry(name: string, machine: Machine, parts: EntryParts): object {
+  const real = loaded.get(name)
+  if (real === undefined) {
+    const get = (_: object, key: string | symbol) =>
+      typeof key === 'string' && /^(?!then$|__)/.test(key)
+        ? refusing(machine, `${key}() of ${name}`)
+        : undefined
+    // esbuild copies the exports of a module, and keeps its prototype.
+    return Object.create(new Proxy({}, { get }))
+  }
+  return withMembers(real, {
+    ...refusingMembers(machine, name, real, (key) => REFUSED.get(name)?.test(key) === true),
+    ...(name === 'lyre' && onMachine(real as typeof Main, machine, parts)),
+  })
+}
+
+function onMachine(real: typeof Main, machine: Machine, parts: EntryParts): Partial<typeof Main> {
+  const { host } = machine
+  const userKeyFile = (variables: Main.Variables = parts.process.env) =>
+    real.userKeyFile(variables)?.replaceAll('\\', '/')
+  const userKey = () => {
+    const file = userKeyFile()
+    return file === undefined ? undefined : readKeyFile(host, file)
+  }
+  return {
+    disk: parts.disk,
+    userKeyFile,
+    createLyre: (options = {}) => machine.createLyre(options),
+    async startLyre(options = {}) {
+      const { process } = parts
+      const lyre = machine.createLyre(options, (all) => withVariables(all, process.env, userKey))
+      await startAsProgram(lyre, (type, listener) => listen(lyre, type, listener), process)
+      return lyre
+    },
+    savedNetworkKey() {
+      const key =
+        readVariable(parts.process.env, 'LYRE_KEY_FILE') ?? userKey() ?? machine.networkKey()
+      return typeof key === 'string' ? findKey(host, key) : key
+    },
+    createNetworkKey: async () => drawNetworkKey(await host.ciphers()),
+    readNetworkKey: (path) => readKeyFile(host, path),
+    saveNetworkKey: (path, key) => writeKeyFile(host.storage, path, key),
+    savePrivateFile(path, text) {
+      const { folder, name } = placeOf(host.storage, path)
+      folder.write(name, text, { isSecret: true })
+    },
+  }
+}

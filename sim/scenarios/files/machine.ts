@@ -1,0 +1,64 @@
+// What the modules of a program file need of its simulated process.
+
+import type { Host } from '../../../src/host.ts'
+import type { Lyre } from '../../../src/node/lyre.ts'
+import type { LyreOptions } from '../../../src/node/options.ts'
+import type { NetworkKey } from '../../../src/security/network-key.ts'
+import type { Realm } from '../realm.ts'
+
+/** One process of a program file, as its modules see it. */
+export interface Machine {
+  readonly realm: Realm
+  readonly host: Host
+  /** Fails the run because the process does something that cannot be simulated. @param what such as `uses fetch()`. */
+  refuse(what: string, advice: string): never
+  /** Unwinds the code of a process that has ended. @throws Error then. */
+  checkAlive(): void
+  /** Ends the process, and unwinds its code. */
+  exit(code: number): never
+  /** Sends a signal to the process. */
+  signal(name: string): void
+  /** Calls into the process from outside, as soon as it is not paused. */
+  run(act: () => void): void
+  /** @param isOutput false for standard error. */
+  print(text: string, isOutput: boolean): void
+  /** @param complete gets the options as the scenario has changed them, and returns the final ones. */
+  createLyre(options: LyreOptions, complete?: (options: LyreOptions) => LyreOptions): Lyre
+  /** The key that the scenario gives to this machine, or the path of its file. */
+  networkKey(): NetworkKey | string
+}
+
+/** The way out for most of what cannot be simulated. */
+export const REPLACE = 'Replace the module that does this with the option `modules` of program()'
+
+/** A function or class that fails the run when it is used. Importing and extending it is allowed. */
+export function refusing(machine: Machine, name: string, prototype: unknown = {}): () => never {
+  function refused(): never {
+    return machine.refuse(`uses ${name}`, REPLACE)
+  }
+  return Object.assign(refused, { prototype })
+}
+
+/** A copy of a module with some other members. */
+export function withMembers<Module extends object>(real: Module, members: object): Module {
+  const descriptors = {
+    ...Object.getOwnPropertyDescriptors(real),
+    ...Object.getOwnPropertyDescriptors(members),
+  }
+  return Object.create(Object.getPrototypeOf(real), descriptors)
+}
+
+/** Refusing members for the functions of a module. Getters may load other modules or warn, so they are not read. */
+export function refusingMembers(
+  machine: Machine,
+  name: string,
+  real: object,
+  isRefused: (key: string) => boolean,
+): Record<string, unknown> {
+  const members: Record<string, unknown> = {}
+  for (const [key, { value }] of Object.entries(Object.getOwnPropertyDescriptors(real))) {
+    if (typeof value !== 'function' || !isRefused(key)) continue
+    members[key] = refusing(machine, `${key}() of ${name}`, value.prototype)
+  }
+  return members
+}

@@ -1,0 +1,127 @@
+// The modules and globals of one process of a program file.
+
+import { Console } from 'node:console'
+import { isBuiltin } from 'node:module'
+import { posix } from 'node:path'
+import util from 'node:util'
+import { createDisk } from '../../../src/disk/disk.ts'
+import type { FileSystem } from '../../../src/disk/file-system.ts'
+import { Border } from './border.ts'
+import { createBuiltin } from './builtins.ts'
+import type { Loader, OwnGlobals } from './bundle/bundle.ts'
+import { nameOf } from './bundle/plugin.ts'
+import { createNodeFs, type NodeFs } from './fs/node-fs.ts'
+import { createGlobalObject } from './global-object.ts'
+import { createEntry } from './lyre-entries.ts'
+import { type Machine, REPLACE, refusing } from './machine.ts'
+import { createProcess, type Launch } from './process.ts'
+
+/** What the modules of a process are made from. */
+export interface ModuleSources extends Launch {
+  readonly files: FileSystem
+  /** The functions that return the replacements, by the keys of the option `modules`. */
+  readonly replacements: ReadonlyMap<string, () => unknown>
+}
+
+/** Creates each module when the process first asks for it. */
+export class Modules implements Omit<Loader, 'expose'> {
+  readonly process: NodeJS.Process
+  readonly globals: OwnGlobals
+  readonly #machine: Machine
+  readonly #sources: ModuleSources
+  readonly #console: Console
+  readonly #border: Border
+  readonly #made = new Map<string, unknown>()
+
+  constructor(machine: Machine, sources: ModuleSources) {
+    this.#machine = machine
+    this.#sources = sources
+    this.#border = new Border(machine)
+    const process = createProcess(machine, sources, {
+      getBuiltinModule: (name: string) => (isBuiltin(name) ? this.#require(name, '/') : undefined),
+      loadEnvFile: (path = '.env') => {
+        const variables = util.parseEnv(this.#fs.readFileSync(path, 'utf8'))
+        Object.assign(process.env, { ...variables, ...process.env })
+      },
+    })
+    const { stdout, stderr } = process
+    this.process = process
+    this.#console = Object.assign(new Console({ stdout, stderr, colorMode: false }), { Console })
+    const own = {
+      process,
+      console: this.#console,
+      fetch: refusing(machine, 'fetch()'),
+      WebSocket: refusing(machine, 'WebSocket'),
+      EventSource: refusing(machine, 'EventSource'),
+      BroadcastChannel: refusing(machine, 'BroadcastChannel'),
+    }
+    const global = createGlobalObject(machine.realm, own)
+    Object.assign(own, { global, globalThis: global })
+    this.globals = { ...own, global, globalThis: global, require: this.#requireFrom(sources.main) }
+  }
+
+  /** Whether it has loaded the sockets of ZeroMQ, with which a program works without a node. */
+  get hasSockets(): boolean {
+    return [...this.#made.keys()].some((name) => name.startsWith('lyre/zeromq'))
+  }
+
+  module(name: string): unknown {
+    return this.#once(name, () => {
+      const [machine, { files }, { process }] = [this.#machine, this.#sources, this]
+      if (name === 'node:fs') return createNodeFs(machine, files)
+      if (name === 'node:fs/promises') return this.#fs.promises
+      if (!isBuiltin(name)) return createEntry(name, machine, { process, disk: createDisk(files) })
+      const requireFrom = (path: string) => this.#requireFrom(path)
+      return createBuiltin(name, machine, { process, console: this.#console, requireFrom })
+    })
+  }
+
+  replacement(name: string): unknown {
+    return this.#once(`replacement of ${name}`, () => {
+      const exports = this.#sources.replacements.get(name)?.()
+      if (Object(exports) === exports && !util.types.isPromise(exports)) {
+        return this.#border.wrap(exports as object)
+      }
+      const advice = 'A function in `modules` has to return the exports, without a promise'
+      return this.#machine.refuse(`gets ${util.inspect(exports)} for ${name}`, advice)
+    })
+  }
+
+  addon(path: string): never {
+    return this.#machine.refuse(`loads the native addon ${path}`, REPLACE)
+  }
+
+  get #fs(): NodeFs {
+    return this.module('node:fs') as NodeFs
+  }
+
+  #once(name: string, create: () => unknown): unknown {
+    if (!this.#made.has(name)) this.#made.set(name, create())
+    return this.#made.get(name)
+  }
+
+  /** The require() that gets the names which esbuild could not see. */
+  #requireFrom(file: string): unknown {
+    const folder = posix.dirname(file)
+    const resolve = (name: string) => (name.startsWith('.') ? posix.join(folder, name) : name)
+    return Object.assign((name: unknown) => this.#require(String(name), folder), {
+      resolve,
+      cache: {},
+    })
+  }
+
+  #require(name: string, folder: string): unknown {
+    const key = [...this.#sources.replacements.keys()].find((one) => nameOf(one) === nameOf(name))
+    if (key !== undefined) return this.replacement(key)
+    if (isBuiltin(name)) return this.module(nameOf(name))
+    if (name.endsWith('.node')) return this.addon(posix.basename(name))
+    if (/^[./].*\.json$/.test(name)) {
+      const path = posix.resolve(folder, name)
+      return this.#once(path, () => JSON.parse(this.#fs.readFileSync(path, 'utf8')))
+    }
+    return this.#machine.refuse(
+      `loads ${name} by a computed name`,
+      `Write the name into the import, or a pattern such as \`./parts/\${name}.mjs\`. ${REPLACE}`,
+    )
+  }
+}

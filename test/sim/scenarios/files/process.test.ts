@@ -1,0 +1,111 @@
+/** The process of a program file: its surroundings, its nodes, and its end. */
+
+import t from 'tap'
+import { playFile, printedBy, writeProject } from '../../../support/program-files.ts'
+import { fault } from '../../../support/scenarios.ts'
+
+const IDLE = 'setInterval(() => {}, 1_000)'
+const START = "import { createLyre, savedNetworkKey, startLyre } from 'lyre'"
+
+t.test(
+  'a process has its own arguments and variables, and only standard output is kept',
+  async (t) => {
+    const main = `import { parseArgs } from 'node:util'; import { homedir } from 'node:os'
+    const { values } = parseArgs({ options: { bed: { type: 'string' } } })
+    console.log(values.bed, JSON.stringify(process.env), homedir())
+    console.error('a warning'); process.env.CHANGED = '1'; process.stdout.write('half'); ${IDLE}`
+    const printed = await printedBy(t, main, {
+      args: ({ restarts }) => ['--bed', `${restarts}`],
+      env: { A: 'b', C: undefined },
+      schedule: [fault('kill', 2_000, 500)],
+    })
+    const rest = '{"HOME":"/home","A":"b"} /home'
+    t.same(printed, [`0 ${rest}`, 'half', `1 ${rest}`, 'half'])
+  },
+)
+
+t.test('all nodes of a program crash together', async (t) => {
+  const main = `${START}; await startLyre({ name: 'one' }); await createLyre({ name: 'two' }).start()`
+  const seen = []
+  const more = ({ program }, ada) => {
+    setTimeout(() => seen.push(ada.running[0].lyre.name, ada.running[0].nodes.length), 1_500)
+    program('bob', ({ lyre }) => void lyre.on('exit', ({ peer }) => seen.push(peer.name)))
+  }
+  await playFile(writeProject(t, main), { more, schedule: [fault('kill', 2_000, 60_000)] })
+  t.same(
+    [seen.slice(0, 2), seen.slice(2).sort()],
+    [
+      ['one', 2],
+      ['one', 'two'],
+    ],
+  )
+})
+
+t.test(
+  'node replaces the options of the program, variables replace both, and a saved key exists',
+  async (t) => {
+    const main = `${START}; const networkKey = savedNetworkKey()
+    const lyre = await startLyre({ name: 'own', interface: '127.0.0.1', headers: { A: 'own' }, networkKey })
+    lyre.on('enter', ({ peer }) => console.log(lyre.name, lyre.headers.A, peer.name))`
+    const printed = await printedBy(t, main, {
+      node: { name: 'node', headers: { A: 'node' } },
+      env: { LYRE_NAME: 'variable', LYRE_INTERFACE: 'eth0' },
+      more: ({ program, networkKey }) => program('bob', () => {}, { node: { networkKey } }),
+    })
+    t.same(printed, ['variable node bob'])
+  },
+)
+
+t.test(
+  'a program starts again a second after exit code 0, and another code fails the run',
+  async (t) => {
+    const main = `process.on('exit', (code) => console.log(code, Math.round(performance.now() / 100)))
+    setTimeout(() => { try { eval(process.argv[2]) } finally { console.log('goes on') } }, 2_000)`
+    const file = writeProject(t, main)
+    const passed = await playFile(file, { args: ['process.exit()'] })
+    t.same([passed.failure, passed.output], [undefined, ['0 20', '0 50']])
+    for (const code of ['process.exit(3)', 'process.exitCode = 3']) {
+      const { failure } = await playFile(file, { args: [code] })
+      t.match(failure, { text: /the process ended with exit code 3/, stack: /main\.mjs:2/ })
+    }
+  },
+)
+
+t.test(
+  'a signal reaches its listeners, stops the node of startLyre(), or ends the process',
+  async (t) => {
+    const file = writeProject(
+      t,
+      `${START}; console.log('starts'); process.on('SIGUSR2', console.log)
+    const lyre = await startLyre(); lyre.on('stop', () => console.log('stops'))`,
+    )
+    for (const [signal, ...lines] of [
+      ['SIGUSR2', 'SIGUSR2'],
+      [undefined, 'stops', 'starts'],
+      ['SIGQUIT', 'starts'],
+      ['SIGKILL', 'starts'],
+    ]) {
+      const more = (_, { copies }) => setTimeout(() => copies[0].kill(signal), 1_000)
+      t.same((await playFile(file, { more })).output, ['starts', ...lines], signal)
+    }
+    const more = (_, { copies }) => setTimeout(() => copies[0].kill('TERM'), 1_000)
+    t.match((await playFile(file, { more })).failure.text, /kill\(\) needs a signal/)
+  },
+)
+
+t.test('a node that does not start is tried again, except before any fault', async (t) => {
+  const file = writeProject(t, `${START}; await startLyre(); console.log('runs')`)
+  const schedule = [fault('kill', 1_000, 500)]
+  const env = ({ restarts }) => ({ LYRE_INTERFACE: restarts % 3 === 0 ? 'eth0' : 'eth9' })
+  const { failure, output, copy } = await playFile(file, { schedule, env })
+  t.same([failure, output, copy.restarts], [undefined, ['runs', 'runs'], 3])
+  await t.rejects(playFile(file, { env: { LYRE_PORT: 'x' } }), /ada cannot start: .*LYRE_PORT/)
+})
+
+t.test('the sockets of ZeroMQ are simulated without a node', async (t) => {
+  const main = `import { Pull, Push } from 'lyre/zeromq'
+    const [pull, push] = [new Pull(), new Push()]
+    await pull.bind('tcp://127.0.0.1:5555'); push.connect('tcp://127.0.0.1:5555')
+    await push.send('hello'); console.log(String(await pull.receive()))`
+  t.same(await printedBy(t, main, { schedule: [fault('kill', 2_000, 500)] }), ['hello', 'hello'])
+})

@@ -1,0 +1,64 @@
+/** What a program file does that cannot be simulated. */
+
+import t from 'tap'
+import { playFile, writeProject } from '../../../support/program-files.ts'
+
+const CASES = [
+  ["net.connect(1, '127.0.0.1')", 'uses connect() of node:net'],
+  ['new (class extends net.Socket {})()', 'uses Socket() of node:net'],
+  ["await fetch('http://127.0.0.1:1')", 'uses fetch()'],
+  ["await globalThis.fetch('http://127.0.0.1:1')", 'uses fetch()'],
+  ["await promisify(execFile)('absent')", 'uses execFile() of node:child_process'],
+  ["new Worker('./absent.js')", 'uses Worker() of node:worker_threads'],
+  ["require('./gpio.node')", 'loads the native addon gpio.node'],
+  ["process.stdin.on('data', () => {})", 'reads standard input'],
+  ['fs.readFileSync(0)', 'reads standard input'],
+  ["fs.existsSync('/sys/class/gpio')", 'uses /sys/class/gpio'],
+  ["fs.watch('.')", 'uses watch() of node:fs'],
+  ["await fs.promises.statfs('.')", 'uses statfs() of node:fs/promises'],
+  ['createGzip()', 'uses real zlib streams'],
+  ['serveWeb()', 'uses serveWeb() of lyre/web'],
+  ["await pairWith('123456')", 'uses pairWith() of lyre'],
+  ['await import(process.title)', 'loads node by a computed name'],
+  [
+    "await startLyre({ interface: '127.0.0.1' })",
+    'has a node on the interface 127.0.0.1',
+    'LYRE_INTERFACE',
+  ],
+  ["fs.existsSync('config.json')", 'uses config.json of the project', "files: { 'config.json':"],
+  ["await disk.readFile('config.json')", 'uses config.json of the project', 'files:'],
+  ["await fs.promises.writeFile('data/new', '')", 'uses data/ of the project', "files: { 'data/':"],
+]
+const HEAD = `import fs from 'node:fs'; import net from 'net'; import { execFile } from 'node:child_process'
+  import { Worker } from 'node:worker_threads'; import { promisify } from 'node:util'; import { createGzip } from 'node:zlib'
+  import { disk, pairWith, startLyre } from 'lyre'; import { serveWeb } from 'lyre/web'; setInterval(() => {}, 1_000)`
+
+t.test(
+  'it fails the run although the program catches it, and names the line and the way out',
+  async (t) => {
+    const lines = CASES.map(
+      ([code], index) => `if (process.argv[2] === '${index}') try { ${code} } catch {}`,
+    )
+    const main = [HEAD, ...lines].join('\n')
+    const file = writeProject(t, {
+      'main.mjs': main,
+      'config.json': '',
+      'data/old': '',
+      'gpio.node': '',
+    })
+    for (const [index, [code, what, advice = '`modules`']] of CASES.entries()) {
+      const { name, message } = await playFile(file, { args: [`${index}`] }).catch((error) => error)
+      const parts = [`ada cannot be simulated: it ${what}`, ` at ${file}:${index + 4}:`, advice]
+      t.ok(
+        name === 'UsageError' && parts.every((part) => message.includes(part)),
+        `${code}: ${message}`,
+      )
+    }
+    t.equal((await playFile(file)).verdict, 'passed', 'importing is allowed')
+  },
+)
+
+t.test('a file that does nothing fails the run', async (t) => {
+  const file = writeProject(t, 'export function main() {}')
+  await t.rejects(playFile(file), /it starts no node and no timer within a second\. Give/)
+})
