@@ -2,23 +2,21 @@
 import { openFeed } from 'lyre/feeds'
 import { callContext, use } from 'lyre/services'
 import { scenario } from 'lyre/sim'
-import controller from './controller.mjs'
-import logger from './logger.mjs'
-import pump from './pump.mjs'
 import { rules, withdrawn } from './rules.mjs'
-import sensor from './sensor.mjs'
 import { pumpService } from './shared.mjs'
-import voter from './voter.mjs'
+
+const main = new URL('./main.mjs', import.meta.url)
+/** Each machine runs `node main.mjs NAME`. @param {{ name: string }} copy */
+const args = ({ name }) => [name]
 
 export default scenario(
   (tools) => {
     for (const right of withdrawn) tools.disallow('everyone', right, '*')
     for (const [role, right, ...names] of rules)
       for (const name of names) tools.allow(role, right, name)
-    const node = { networkKey: tools.networkKey, state: 'state' }
-    const roles = ['controller', 'voter']
-    tools.program('controller', ({ lyre }) => controller(lyre), { node, roles, count: 2 })
-    tools.program('voter', ({ lyre }) => voter(lyre), { node, roles: ['voter'] })
+    tools.program('controller', main, { args, roles: ['controller', 'voter'], count: 2 })
+    tools.program('voter', main, { args, roles: ['voter'] })
+    const node = { networkKey: tools.networkKey, state: 'state' } // for the programs that only the test has
     testWatering(tools, node)
     testLog(tools, node)
     tools.always('no rule is missing', () =>
@@ -44,15 +42,19 @@ function testWatering({ program, always, eventually, sometimes, now }, node) {
       if (isOn) truth.callers.add(callContext().peer.name)
     },
   }
-  program('sensor', ({ lyre }) => sensor(lyre, hardware), { node, roles: ['sensor'], count: 2 })
-  program(
-    'pump',
-    ({ lyre, signal }) => {
-      signal.onabort = () => hardware.switchPump(false)
-      pump(lyre, hardware)
+  const modules = { './hardware.mjs': { connectHardware: () => hardware } }
+  program('sensor', main, { args, modules, roles: ['sensor'], count: 2 })
+  program('pump', main, {
+    args,
+    modules: {
+      './hardware.mjs': ({ signal }) => {
+        signal.onabort = () => hardware.switchPump(false)
+        return { connectHardware: () => hardware }
+      },
     },
-    { node, roles: ['pump', 'voter'], spare: ['pause'] }, // only hardware can stop the pump of a frozen process
-  )
+    roles: ['pump', 'voter'],
+    spare: ['pause'], // only hardware can stop the pump of a frozen process
+  })
   const blindMs = () => now() - Math.max(truth.readAt, truth.switchedAt)
   always('the pump stops without fresh readings', () => !truth.isOn || blindMs() < 18_000)
   eventually('dry soil is watered', () => truth.isOn)
@@ -88,17 +90,11 @@ function testLog({ program, always, eventually, sometimes }, node) {
 
   /** @type {string[]} */
   let logged = []
-  const loggers = program(
-    'logger',
-    async ({ lyre, disk }) => {
-      await logger(lyre)
-      lyre.every(2_000, async () => {
-        const lines = await disk.readFile('state/readings/00000001.ndjson', 'utf8')
-        logged = lines.match(/(?<="id":")[^"]+(?=".*\n)/g) ?? []
-      })
-    },
-    { node, roles: ['logger'] },
-  )
+  const loggers = program('logger', main, { args, roles: ['logger'] })
+  setInterval(() => {
+    const lines = loggers.copies[0]?.disk.readFile('state/logger/readings/00000001.ndjson', 'utf8')
+    logged = lines?.match(/(?<="id":")[^"]+(?=".*\n)/g) ?? []
+  }, 2_000)
   always('no reading is logged twice', () => new Set(logged).size === logged.length)
   eventually('each reading is logged', () => [...appended].every((id) => logged.includes(id)))
   sometimes('the logger restarts with a log', () => logged.length > 0 && !loggers.running.length)
