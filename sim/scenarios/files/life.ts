@@ -21,6 +21,7 @@ import { type Machine, REPLACE } from './machine.ts'
 import { Modules } from './modules.ts'
 import { argsOf, envOf } from './options.ts'
 import type { FileContext, ProgramFileOptions, RunningFile } from './types.ts'
+import { unwindingError } from './unwinding.ts'
 
 /** How long the top level of a file may take before its copy counts as running. */
 const LOAD_MS = 1_000
@@ -99,6 +100,7 @@ export class Life implements Machine {
         module: (name: string) => modules.module(name),
         replacement: (name: string) => modules.replacement(name),
         addon: (path: string) => modules.addon(path),
+        checkAlive: () => this.checkAlive(),
         expose: (read: () => Readonly<Record<string, unknown>> | undefined) => {
           this.#readExports = read
         },
@@ -131,7 +133,7 @@ export class Life implements Machine {
   }
 
   checkAlive(): void {
-    if (this.realm.isOver) throw new Error(`the process of ${this.realm.name} has ended`)
+    if (this.realm.isOver) throw unwindingError(this.realm)
   }
 
   exit(code: number): never {

@@ -24,7 +24,7 @@ export interface ModuleSources extends Launch {
 }
 
 /** Creates each module when the process first asks for it. */
-export class Modules implements Omit<Loader, 'expose'> {
+export class Modules implements Omit<Loader, 'expose' | 'checkAlive'> {
   readonly process: NodeJS.Process
   readonly globals: OwnGlobals
   readonly #machine: Machine

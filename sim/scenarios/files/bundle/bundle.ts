@@ -1,11 +1,12 @@
 // Turns a program and its packages into one function, with esbuild. Each call of it has fresh modules (docs/adr/0029).
 
-import { createRequire } from 'node:module'
+import { createRequire, SourceMap } from 'node:module'
 import { join, relative, resolve } from 'node:path'
 import { Script } from 'node:vm'
 import type * as Esbuild from 'esbuild'
 import { UsageError } from '../../../../src/errors.ts'
 import { Project } from '../project.ts'
+import { guardCatchBlocks } from '../unwinding.ts'
 import { ENTRY, LOADER, programPlugin } from './plugin.ts'
 import { nameWithSources } from './source-lines.ts'
 
@@ -25,6 +26,8 @@ export interface Loader {
   replacement(name: string): unknown
   /** The program loads a native addon. */
   addon(path: string): never
+  /** Called at the beginning of each catch block. @throws Error if the process has ended. */
+  checkAlive(): void
   /** Called first. @param read returns the namespace of the program's file, or undefined while its imports load. */
   expose(read: () => Readonly<Record<string, unknown>> | undefined): void
 }
@@ -119,9 +122,11 @@ async function bundle(esbuild: typeof Esbuild, order: BundleOrder): Promise<Bund
   const files = Object.keys(metafile.inputs).filter((path) => !/^\w{2,}:/.test(path))
   const input = metafile.inputs[relative(folder, order.file).replaceAll('\\', '/')]
   const isCommonJs = input?.format === 'cjs'
+  const map = new SourceMap(JSON.parse(textOf('.map') as string))
+  const body = guardCatchBlocks(textOf('.js') as string, map, `${LOADER}.checkAlive();`)
   const head = `(async function (${LOADER}, { ${OWN_GLOBALS.join(', ')} }) {`
-  const code = `${isCommonJs ? '' : "'use strict';"}${head}\n${textOf('.js')}\n})`
-  const filename = nameWithSources(textOf('.map') as string, folder)
+  const code = `${isCommonJs ? '' : "'use strict';"}${head}\n${body}\n})`
+  const filename = nameWithSources(map, folder)
   return {
     project,
     main: project.simulatedPathOf(order.file),

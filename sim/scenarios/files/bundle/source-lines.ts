@@ -1,7 +1,7 @@
 // Makes stacks name the files and lines of a program in place of those of its bundle. The source maps of Node.js would also change
 // the frames of Lyre, and have to be turned on for the whole thread.
 
-import { SourceMap, type SourceMapping } from 'node:module'
+import type { SourceMap, SourceMapping } from 'node:module'
 import { resolve } from 'node:path'
 import { WRITTEN } from './plugin.ts'
 
@@ -13,9 +13,9 @@ const bundles: { readonly map: SourceMap; readonly folder: string }[] = []
  * The file name for the script of a bundle.
  * @param folder the paths of the source map are relative to it.
  */
-export function nameWithSources(sourceMap: string, folder: string): string {
+export function nameWithSources(map: SourceMap, folder: string): string {
   if (bundles.length === 0) translateStacks()
-  return `lyre-bundle-${bundles.push({ map: new SourceMap(JSON.parse(sourceMap)), folder }) - 1}`
+  return `lyre-bundle-${bundles.push({ map, folder }) - 1}`
 }
 
 function translateStacks(): void {

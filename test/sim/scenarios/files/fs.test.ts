@@ -83,7 +83,7 @@ t.test(
   async (t) => {
     const main = `import fs from 'node:fs'; import { note } from 'relay'; ${IDLE}
     console.log(JSON.stringify(fs.readFileSync('state', 'utf8')), fs.existsSync('rescued'))
-    const attempt = (act) => { try { act() } catch {} }
+    const attempt = (act) => new Promise(() => act())
     if (process.argv[2] === '0') setTimeout(() => {
       try { fs.writeFileSync('state', 'new', { flush: true }) } finally {
         attempt(() => fs.writeFileSync('rescued', '')); attempt(note); console.log('rescued')
@@ -98,6 +98,24 @@ t.test(
     t.same(printed, ['"old" false', '"" false'])
   },
 )
+
+t.test('a crash also ends a loop that catches each error and tries again', async (t) => {
+  const file = writeProject(
+    t,
+    `import fs from 'node:fs'; import { setTimeout as sleep } from 'node:timers/promises'
+    console.log(\`
+    } catch {
+    \`.trim())
+    async function save() { fs.writeFileSync('state', ''); await sleep(1_000) }
+    if (process.argv[2] === 'method') for (;;) await save().catch(() => {})
+    else for (;;) try { await save() } catch {}`,
+  )
+  const schedule = [fault('kill', 2_000, 500, { diskCalls: 1 })]
+  for (const form of ['block', 'method']) {
+    const { failure, output } = await playFile(file, { args: [form], schedule })
+    t.same([failure, output], [undefined, ['} catch {', '} catch {']], form)
+  }
+})
 
 t.test('a failure names the write that the program did not await', async (t) => {
   const main = `import { writeFile } from 'node:fs/promises'

@@ -1,0 +1,46 @@
+// A process that has ended is unwound by errors. A program that catches each error and tries again would never get to its next timer,
+// and would keep the thread busy for ever.
+
+import type { SourceMap, SourceMapping } from 'node:module'
+import { currentRealm, type Realm } from '../realm.ts'
+
+/** esbuild prints the head of each catch block on a line of its own. */
+const CATCH = /^\s*\} catch\b.*\{$/
+/** The `finally` blocks of a program that does not loop cause fewer errors. */
+const THROWS_MAX = 100
+
+const throwCounts = new WeakMap<Realm, number>()
+let isCatchReplaced = false
+
+/**
+ * Begins each catch block of a bundle with a statement. Lines and columns stay where they are.
+ * @param map tells code from the lines of a template literal, whose braces have no entries.
+ */
+export function guardCatchBlocks(code: string, map: SourceMap, statement: string): string {
+  const guard = (text: string, line: number) => {
+    if (!CATCH.test(text)) return text
+    const column = text.length - 1
+    const entry: Partial<SourceMapping> = map.findEntry(line, column)
+    return entry.generatedLine === line && entry.generatedColumn === column
+      ? text + statement
+      : text
+  }
+  return code.split('\n').map(guard).join('\n')
+}
+
+/** The error that unwinds a process. After many of them, catch() of its promises never calls back. */
+export function unwindingError(realm: Realm): Error {
+  const count = (throwCounts.get(realm) ?? 0) + 1
+  throwCounts.set(realm, count)
+  if (count > THROWS_MAX && !isCatchReplaced) replaceCatch()
+  return new Error(`the process of ${realm.name} has ended`)
+}
+
+function replaceCatch(): void {
+  isCatchReplaced = true
+  const real = Promise.prototype.catch
+  Promise.prototype.catch = function (this: Promise<never>, handler) {
+    const isLooping = (throwCounts.get(currentRealm() as Realm) ?? 0) > THROWS_MAX
+    return real.call(this, isLooping ? () => new Promise(() => {}) : handler) as Promise<never>
+  }
+}
