@@ -29,6 +29,8 @@ const PLANTED = [
   ['cli/terminal/a.ts', 'sim/index.ts', /^cli\/terminal\/ imports only src\/index/],
   ['test/protocol/a.ts', 'src/node/b.ts', /^test\/protocol\/ imports only/],
   ['sim/runs/a.ts', 'src/index.ts', /^sim\/ imports none of/],
+  ['sim/scenarios/files/a.ts', 'src/index.ts', /^sim\/ imports none of/],
+  ['sim/scenarios/files/lyre-entries.ts', 'src/system/b.ts', /lyre-entries\.ts imports only/],
   ['web/page/a.ts', 'src/json/b.ts', /web\/page\/ imports none of/],
   ['src/node/c.ts', 'protocol/index.ts', /may import protocol\/index/],
   ['src/node/d.ts', 'src/disk/b.ts', /may import src\/disk\/$/],
