@@ -25,6 +25,8 @@ import { unwindingError } from './unwinding.ts'
 
 /** How long the top level of a file may take before its copy counts as running. */
 const LOAD_MS = 1_000
+/** A timer that is later than this was held up by a pause. */
+const LATE_MS = 1
 /** Without a listener, these signals do not end a process of Node.js. */
 const HARMLESS = /^SIG(CHLD|CONT|PIPE|URG|USR1|WINCH)$/
 
@@ -92,9 +94,8 @@ export class Life implements Machine {
 
   /** Runs the file. It begins in a step of its own, so that a crash can wait for its first disk calls. */
   start(): void {
-    const { clock } = this.realm
-    clock.defer(() => {
-      clock.schedule(LOAD_MS, () => this.#look())
+    this.realm.clock.defer(() => {
+      this.#awaitLoad()
       const modules = this.#createModules()
       const loader = {
         module: (name: string) => modules.module(name),
@@ -280,16 +281,23 @@ export class Life implements Machine {
     }
   }
 
+  /** Waits for the top level. A pause or a slow disk gives it more time, or checks would see a program that has not read its files. */
+  #awaitLoad(): void {
+    const { clock } = this.realm
+    const lateAt = clock.now() + LOAD_MS + LATE_MS
+    clock.schedule(LOAD_MS, () => {
+      if (clock.now() > lateAt || this.files.isBusy) return this.#awaitLoad()
+      this.#show()
+      this.#checkBusy()
+    })
+  }
+
   /** A file that does nothing, for example because it only exports a function, would pass each check. */
-  #look(): void {
-    this.#show()
+  #checkBusy(): void {
     const isBusy = this.nodes.length > 0 || this.#hasTimer || this.#modules?.hasSockets
     if (isBusy || this.#settings.restarts > 0) return
-    if (this.files.isBusy) this.realm.clock.schedule(LOAD_MS, () => this.#look())
-    else {
-      const advice = 'Give program() the file that you run with `node`, and its `args` and `env`'
-      this.#refusal('starts no node and no timer within a second', advice)
-    }
+    const advice = 'Give program() the file that you run with `node`, and its `args` and `env`'
+    this.#refusal('starts no node and no timer within a second', advice)
   }
 
   #refusal(what: string, advice: string, site?: string): UsageError {

@@ -41,6 +41,6 @@ function replaceCatch(): void {
   const real = Promise.prototype.catch
   Promise.prototype.catch = function (this: Promise<never>, handler) {
     const isLooping = (throwCounts.get(currentRealm() as Realm) ?? 0) > THROWS_MAX
-    return real.call(this, isLooping ? () => new Promise(() => {}) : handler) as Promise<never>
+    return Reflect.apply(real, this, [isLooping ? () => new Promise(() => {}) : handler])
   }
 }

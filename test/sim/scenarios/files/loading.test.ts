@@ -55,6 +55,19 @@ t.test('checks see the exports, also while the top level still waits', async (t)
   }
 })
 
+t.test('a pause does not show checks a file that is still loading', async (t) => {
+  const main = `export let isReady = false; ${IDLE}
+    for (const _ of [1, 2]) await new Promise((done) => setTimeout(done, 100))
+    isReady = true`
+  const more = ({ always }, ada) =>
+    always('ready', () => ada.running.every(({ exports }) => exports.isReady))
+  const { verdict } = await playFile(writeProject(t, main), {
+    more,
+    schedule: [fault('pause', 50, 3_000)],
+  })
+  t.equal(verdict, 'passed')
+})
+
 t.test('an error names the line of the source', async (t) => {
   const file = writeProject(t, {
     'main.ts': "import { check } from './check.js'\nsetTimeout(() => check(1), 10)",
