@@ -91,8 +91,11 @@ export class Cast {
   judgeEnd(): Broken | undefined {
     const broken = this.checks.judgeEnd()
     for (const copy of this.copies.values()) {
-      // A file may end by itself, and runs a second after its start.
-      if (copy instanceof FileCopy && copy.obstacle === undefined) continue
+      if (copy instanceof FileCopy) {
+        const lack = copy.judgeEnd()
+        if (lack !== undefined) return lack
+        continue
+      }
       const { name, status, obstacle, settings } = copy
       const { program } = settings
       const failure = { kind: 'error', check: `${program} starts`, program: name } as const

@@ -33,6 +33,8 @@ export interface Surroundings {
   calm(): boolean
   /** A program has made a disk call that blocks. A crash that has waited for it comes now. */
   blocked(): void
+  /** Whether the first fault is still to come, or the calm has begun. */
+  isUndisturbed(): boolean
 }
 
 /** One process of a copy. */

@@ -155,12 +155,13 @@ class ScenarioRun {
     const random = simulation.random.fork('scenario')
     this.#realm = new Realm({ name: 'scenario', clock: trueClock(simulation), random }, handlers)
     const calm = () => simulation.now >= this.#calmAt
+    const isUndisturbed = () => this.#played.length === 0 || calm()
     const blocked = () => outside(() => this.#ambushes?.strikeNow())
     const admission = new Admission(simulation)
     this.#admission = admission
     this.#cast = new Cast(
       scenario,
-      { simulation, admission, handlers, calm, blocked },
+      { simulation, admission, handlers, calm, isUndisturbed, blocked },
       this.#realm,
       plan.capacity,
     )

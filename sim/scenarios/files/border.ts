@@ -13,6 +13,10 @@ export class Border {
   /** What the process gets for each object of the scenario, and the other way round. */
   readonly #inner = new WeakMap<object, unknown>()
   readonly #outer = new WeakMap<object, unknown>()
+  /** What the scenario gets for each callback of the process, or object with callbacks. */
+  readonly #guarded = new WeakMap<object, object>()
+  /** Instances of the program's subclasses of replacements. Their inherited members need the real object. */
+  readonly #derived = new WeakSet<object>()
 
   constructor(machine: Machine) {
     this.#machine = machine
@@ -20,34 +24,48 @@ export class Border {
 
   /** An object of the scenario as the process gets it. */
   wrap(target: object): unknown {
-    return this.#inner.get(target) ?? this.#pair(this.#proxyOf(target), target).inner
+    const known = this.#inner.get(target)
+    if (known !== undefined) return known
+    const proxy = this.#proxyOf(target)
+    this.#inner.set(target, proxy)
+    this.#outer.set(proxy, target)
+    return proxy
   }
 
   #inward(value: unknown): unknown {
     if (types.isPromise(value)) return value.then((result) => this.#inward(result))
-    return hasBehaviour(value) ? this.wrap(value) : value
+    return this.#inner.get(value as object) ?? (hasBehaviour(value) ? this.wrap(value) : value)
   }
 
   #outward(value: unknown): unknown {
-    const known = this.#outer.get(value as object)
-    if (known !== undefined || typeof value !== 'function') return known ?? value
+    const known = this.#outer.get(value as object) ?? this.#guarded.get(value as object)
+    if (known !== undefined) return known
+    if (this.#derived.has(value as object) || !hasBehaviour(value)) return value
+    const guarded = this.#guard(value)
+    this.#guarded.set(value, guarded)
+    this.#inner.set(guarded, value)
+    return guarded
+  }
+
+  /** An object or a function of the process as the scenario gets it. */
+  #guard(object: object): object {
     const machine = this.#machine
-    const apply = (callback: AnyFunction, self: unknown, args: unknown[]) => {
+    const apply = (callback: object, self: unknown, args: unknown[]) => {
       let result: unknown
       const call = () => {
-        result = callback.apply(self, args)
+        const own = this.#inner.get(self as object) ?? self
+        const given = args.map((arg) => this.#inward(arg))
+        result = this.#outward(Reflect.apply(callback as AnyFunction, own, given))
       }
       if (currentRealm() === machine.realm && !machine.realm.isOver) call()
       else machine.run(call)
       return result
     }
-    return this.#pair(value, new Proxy(value as AnyFunction, { apply })).outer
-  }
-
-  #pair(inner: object, outer: object): { readonly inner: object; readonly outer: object } {
-    this.#inner.set(outer, inner)
-    this.#outer.set(inner, outer)
-    return { inner, outer }
+    const get = (target: object, key: string | symbol) => {
+      const value: unknown = Reflect.get(target, key)
+      return staysAsItIs(target, key, value) ? value : this.#outward(value)
+    }
+    return new Proxy(thawed(object), { apply, get })
   }
 
   #proxyOf(object: object): object {
@@ -55,40 +73,64 @@ export class Border {
     const out = (args: unknown[]) => args.map((arg) => this.#outward(arg))
     // An instance of a subclass is the program's own, and its inherited members have to see it.
     const selfOf = (receiver: unknown) => this.#outer.get(receiver as object) ?? receiver
-    return new Proxy(object, {
+    return new Proxy(thawed(object), {
       get: (target, key, receiver) => {
         machine.checkAlive()
         const value: unknown = Reflect.get(target, key, selfOf(receiver))
-        const own = Reflect.getOwnPropertyDescriptor(target, key)
-        const isFixed = own?.configurable === false && own.writable === false
-        return isFixed || key === 'prototype' || key === 'constructor' ? value : this.#inward(value)
+        return staysAsItIs(target, key, value) ? value : this.#inward(value)
       },
       set: (target, key, value, receiver) => {
         machine.checkAlive()
+        machine.noteUse()
         return Reflect.set(target, key, this.#outward(value), selfOf(receiver))
       },
       apply: (target, self, args) => {
         machine.checkAlive()
+        machine.noteUse()
         const own = typeof self === 'function' ? self : selfOf(self)
         return this.#inward(Reflect.apply(target as AnyFunction, own, out(args)))
       },
       construct: (target, args, newTarget) => {
         machine.checkAlive()
+        machine.noteUse()
         const made = selfOf(newTarget) as AnyFunction
         const instance: object = Reflect.construct(target as AnyFunction, out(args), made)
-        return made === target ? (this.wrap(instance) as object) : instance
+        if (made === target) return this.wrap(instance) as object
+        this.#derived.add(instance)
+        return instance
       },
     })
   }
 }
 
-/** Functions, and objects with methods. Node.js cannot use a proxy in place of bytes, dates and the like. */
-function hasBehaviour(value: unknown): value is object {
+/** Functions, objects with methods, and what contains them. Node.js cannot use a proxy in place of bytes, dates and the like. */
+function hasBehaviour(value: unknown, seen = new Set<unknown>()): value is object {
   if (typeof value === 'function') return true
+  if (typeof value !== 'object' || value === null || seen.has(value)) return false
+  seen.add(value)
+  if (Array.isArray(value)) return value.some((item) => hasBehaviour(item, seen))
   if (Object.prototype.toString.call(value) !== '[object Object]') return false
-  const prototype: unknown = Object.getPrototypeOf(value)
-  if (prototype !== Object.prototype && prototype !== null) return true
-  return Object.values(Object.getOwnPropertyDescriptors(value)).some(
-    (member) => typeof (member.value ?? member.get) === 'function',
+  if (!isPlain(value)) return true
+  return Object.values(Object.getOwnPropertyDescriptors(value)).some((member) =>
+    hasBehaviour(member.value ?? member.get, seen),
   )
+}
+
+function isPlain(object: object): boolean {
+  return [Object.prototype, null].includes(Object.getPrototypeOf(object))
+}
+
+/** A proxy has to give the members of a frozen object as they are, so it gets a copy. */
+function thawed(object: object): object {
+  if (!Object.isFrozen(object)) return object
+  if (Array.isArray(object)) return [...object]
+  return isPlain(object) ? { ...object } : object
+}
+
+/** The built-in methods of arrays and objects run on the proxy, so that the items which they hand out are wrapped. */
+function staysAsItIs(target: object, key: string | symbol, value: unknown): boolean {
+  if (key === 'prototype' || key === 'constructor') return true
+  if (value === Reflect.get(Array.prototype, key)) return true
+  const own = Reflect.getOwnPropertyDescriptor(target, key)
+  return own?.configurable === false && own.writable === false
 }

@@ -5,13 +5,15 @@ import type { Lyre } from '../../../src/node/lyre.ts'
 import type { CrashKind } from '../../runs/faults/faults.ts'
 import type { Comeback, Repair } from '../../runs/player.ts'
 import type { SimulatedDisk } from '../../world/disk/controls.ts'
+import type { Broken } from '../checks.ts'
 import type { CopySettings, Surroundings } from '../copy.ts'
-import { describeError } from '../stacks.ts'
+import { describeError, userStack } from '../stacks.ts'
 import { type Bundle, type BundleOrder, bundleAll } from './bundle/bundle.ts'
 import { ProjectFiles } from './fs/project-files.ts'
 import { Life } from './life.ts'
 import { loadEntries } from './lyre-entries.ts'
 import { filesOf } from './options.ts'
+import { Progress } from './progress.ts'
 import type { ProgramFileCopy, ProgramFileOptions, RunningFile } from './types.ts'
 
 /** What a scenario says about one copy of a program file. */
@@ -29,8 +31,7 @@ export class FileCopy implements ProgramFileCopy<unknown> {
   readonly index: number
   readonly output: string[] = []
   restarts = -1
-  /** Why its last process ended, if that is because its node did not start. */
-  obstacle: unknown
+  readonly #progress = new Progress()
   readonly #surroundings: Surroundings
   #code: { readonly bundle: Bundle; readonly projectFiles: ProjectFiles } | undefined
   #life: Life | undefined
@@ -83,6 +84,23 @@ export class FileCopy implements ProgramFileCopy<unknown> {
     return life !== undefined
   }
 
+  /** What is wrong after the calm: the program has not got going, or has given up. */
+  judgeEnd(): Broken | undefined {
+    const { name, settings } = this
+    const failure = { kind: 'error', program: name } as const
+    const text = this.#progress.describeLack(name)
+    if (text !== undefined) return { ...failure, check: `${settings.program} starts`, text }
+    const error = this.#life?.surrender
+    if (error === undefined) return undefined
+    const stack = userStack(error)
+    return {
+      ...failure,
+      check: `${settings.program} does not throw`,
+      text: `${name} has set process.exitCode and runs no node, so ${error.message}`,
+      ...(stack !== undefined && { stack }),
+    }
+  }
+
   /** Starts a new process. */
   start(kept?: Comeback): void {
     if (this.#code === undefined) throw new Error('FileCopy.load() has to come before start()')
@@ -94,6 +112,7 @@ export class FileCopy implements ProgramFileCopy<unknown> {
         ...{ name, index, node, options, ...this.#code },
         restarts: ++this.restarts,
         output: this.output,
+        progress: this.#progress,
         anchor: last
           ? simulation.restart(last.anchor)
           : simulation.createLyre({ name }, { machine: name }),
@@ -108,7 +127,6 @@ export class FileCopy implements ProgramFileCopy<unknown> {
     }
     this.#life = life
     this.#last = life
-    this.obstacle = undefined
     life.start()
   }
 
@@ -131,7 +149,7 @@ export class FileCopy implements ProgramFileCopy<unknown> {
   #restart(obstacle: unknown): void {
     const { simulation, handlers } = this.#surroundings
     simulation.schedule(RESTART_MS, this.crash('kill'))
-    this.obstacle = obstacle
+    this.#progress.ended(obstacle)
     if (obstacle === undefined || simulation.now > 0) return
     const text = `the node of ${this.name} cannot start: ${describeError(obstacle)}`
     handlers.refuse(new UsageError(text, { cause: obstacle }))

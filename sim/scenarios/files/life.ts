@@ -20,6 +20,7 @@ import type { ProjectFiles } from './fs/project-files.ts'
 import { type Machine, REPLACE } from './machine.ts'
 import { Modules } from './modules.ts'
 import { argsOf, envOf } from './options.ts'
+import type { Progress } from './progress.ts'
 import type { FileContext, ProgramFileOptions, RunningFile } from './types.ts'
 import { unwindingError } from './unwinding.ts'
 
@@ -39,6 +40,7 @@ export interface LifeSettings {
   readonly options: ProgramFileOptions
   readonly bundle: Bundle
   readonly projectFiles: ProjectFiles
+  readonly progress: Progress
   /** The lines of standard output, which it adds to. */
   readonly output: string[]
   /** A node that never starts. Faults reach the process through it, also before the program has created one. */
@@ -68,6 +70,9 @@ export class Life implements Machine {
   #readExports: () => Readonly<Record<string, unknown>> | undefined = () => undefined
   /** Why its node did not start at the last try. */
   #obstacle: unknown
+  /** Set while `process.exitCode` is not 0. Its stack has the line that set it. */
+  #plannedExit: Error | undefined
+  #hasStarted = false
   #hasTimer = false
   #isExiting = false
   #openLine = ''
@@ -90,6 +95,11 @@ export class Life implements Machine {
 
   get isPaused(): boolean {
     return this.#record.state === 'asleep'
+  }
+
+  /** The error of a process that has set an exit code and has no running node. An idle process does not end here, so it would pass. */
+  get surrender(): Error | undefined {
+    return this.nodes.some((node) => node.state === 'started') ? undefined : this.#plannedExit
   }
 
   /** Runs the file. It begins in a step of its own, so that a crash can wait for its first disk calls. */
@@ -117,6 +127,7 @@ export class Life implements Machine {
 
   /** Makes sure that nothing more comes of the process. */
   end(): void {
+    if (this.#isBusy) this.noteUse()
     if (this.#openLine !== '') this.print('\n', true)
     this.realm.isOver = true
     this.realm.run(() => this.#aborter.abort())
@@ -143,10 +154,24 @@ export class Life implements Machine {
       this.#isExiting = true
       this.#modules?.process.emit('exit', code)
     }
-    const error = new Error(`the process ended with exit code ${code}`)
+    const error = exitError(code)
     if (code === 0) this.#die()
     else this.realm.fail(error)
     throw error
+  }
+
+  planExit(code: number): void {
+    this.checkAlive()
+    this.#plannedExit = code === 0 ? undefined : exitError(code)
+    if (code === 0) return
+    // A program that gives up because its node did not start is started again.
+    this.realm.clock.schedule(LOAD_MS, () => {
+      if (this.#obstacle !== undefined && this.surrender !== undefined) this.#die(this.#obstacle)
+    })
+  }
+
+  noteUse(): void {
+    this.#settings.progress.worked()
   }
 
   signal(name: string): void {
@@ -195,7 +220,7 @@ export class Life implements Machine {
       this.#watchStarts(lyre)
       return lyre
     } catch (error) {
-      this.#obstacle = error
+      this.#noteObstacle(error, this.#surroundings.isUndisturbed())
       throw error
     }
   }
@@ -252,15 +277,28 @@ export class Life implements Machine {
   #watchStarts(lyre: Lyre): void {
     const start = lyre.start.bind(lyre)
     const value: Lyre['start'] = async (...args) => {
+      const wasUndisturbed = this.#surroundings.isUndisturbed()
       try {
         await start(...args)
         this.#obstacle = undefined
+        this.#hasStarted = true
+        this.#settings.progress.started()
       } catch (error) {
-        this.#obstacle = error
+        this.#noteObstacle(error, wasUndisturbed && this.#surroundings.isUndisturbed())
         throw error
       }
     }
     Object.defineProperty(lyre, 'start', { value, configurable: true, writable: true })
+  }
+
+  #noteObstacle(error: unknown, isUndisturbed: boolean): void {
+    this.#obstacle = error
+    if (isUndisturbed && !this.#hasStarted && !this.realm.isOver)
+      this.#settings.progress.failed(error)
+  }
+
+  get #isBusy(): boolean {
+    return this.nodes.length > 0 || this.#hasTimer || this.#modules?.hasSockets === true
   }
 
   #show(): void {
@@ -288,14 +326,15 @@ export class Life implements Machine {
     clock.schedule(LOAD_MS, () => {
       if (clock.now() > lateAt || this.files.isBusy) return this.#awaitLoad()
       this.#show()
+      this.#settings.progress.lasted()
+      if (this.#isBusy) this.noteUse()
       this.#checkBusy()
     })
   }
 
   /** A file that does nothing, for example because it only exports a function, would pass each check. */
   #checkBusy(): void {
-    const isBusy = this.nodes.length > 0 || this.#hasTimer || this.#modules?.hasSockets
-    if (isBusy || this.#settings.restarts > 0) return
+    if (this.#isBusy || this.#settings.restarts > 0) return
     const advice = 'Give program() the file that you run with `node`, and its `args` and `env`'
     this.#refusal('starts no node and no timer within a second', advice)
   }
@@ -329,4 +368,8 @@ export class Life implements Machine {
         void (realm.isOver || this.#refusal(`uses real ${what}`, REPLACE, userSite())),
     }
   }
+}
+
+function exitError(code: number): Error {
+  return new Error(`the process ended with exit code ${code}`)
 }

@@ -16,6 +16,10 @@ export interface Machine {
   checkAlive(): void
   /** Ends the process, and unwinds its code. */
   exit(code: number): never
+  /** The program has set `process.exitCode`. */
+  planExit(code: number): void
+  /** The program uses its disk or a replacement. */
+  noteUse(): void
   /** Sends a signal to the process. */
   signal(name: string): void
   /** Calls into the process from outside, as soon as it is not paused. */

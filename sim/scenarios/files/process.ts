@@ -29,13 +29,14 @@ export function createProcess(machine: Machine, launch: Launch, more: object): N
   const { pid } = machine.realm
   const { version, versions, release, features, config, nextTick, hrtime, uptime } = process
   const execPath = '/usr/bin/node'
+  let exitCode: unknown
   const own = Object.assign(new EventEmitter(), more, {
     ...{ version, versions, release, features, config, nextTick, hrtime, uptime },
     ...{ pid, ppid: 1, title: 'node', platform: 'linux', arch: 'arm64', execPath },
     argv: [execPath, launch.main, ...launch.args],
     argv0: 'node',
     execArgv: [],
-    env: { HOME: '/home', ...launch.env },
+    env: variablesOf(launch),
     stdout: outputOf(machine, 1),
     stderr: outputOf(machine, 2),
     stdin: inputOf(machine),
@@ -50,7 +51,7 @@ export function createProcess(machine: Machine, launch: Launch, more: object): N
     cpuUsage: () => ({ user: 0, system: 0 }),
     emitWarning: (warning: unknown) => machine.print(`Warning: ${String(warning)}\n`, false),
     setSourceMapsEnabled() {},
-    exit: (code?: number | string) => machine.exit(Number(code ?? 0)),
+    exit: (code?: number | string) => machine.exit(Number(code ?? exitCode ?? 0)),
     abort: () => machine.exit(134),
     kill(target: number, signal: string | number = 'SIGTERM') {
       if (target !== pid) throw Object.assign(new Error('kill ESRCH'), { code: 'ESRCH' })
@@ -63,12 +64,21 @@ export function createProcess(machine: Machine, launch: Launch, more: object): N
     dlopen: () => machine.refuse('loads a native addon', REPLACE),
     [Symbol.toStringTag]: 'process',
   })
-  // An idle process does not end here, so a program that has given up would pass.
   Object.defineProperty(own, 'exitCode', {
-    get: () => undefined,
-    set: (code: unknown) => void (Number(code ?? 0) !== 0 && machine.exit(Number(code))),
+    get: () => exitCode,
+    set(code: unknown) {
+      exitCode = code
+      machine.planExit(Number(code ?? 0))
+    },
   })
   return own as unknown as NodeJS.Process
+}
+
+/** Node.js turns each value into a string. */
+function variablesOf({ env }: Launch): object {
+  const set = (all: object, name: string | symbol, value: unknown) =>
+    Reflect.set(all, name, `${value}`)
+  return new Proxy({ HOME: '/home', ...env }, { set })
 }
 
 function outputOf(machine: Machine, fd: 1 | 2): Writable {

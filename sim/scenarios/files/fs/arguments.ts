@@ -11,6 +11,7 @@ export interface Options {
   readonly flag?: string | number
   readonly mode?: string | number
   readonly flush?: boolean
+  readonly signal?: AbortSignal
   readonly recursive?: boolean
   readonly force?: boolean
   readonly withFileTypes?: boolean

@@ -31,6 +31,7 @@ export function createHandle(
   machine: Machine,
   module: typeof fs,
   promised: Readonly<Record<string, (...args: unknown[]) => Promise<unknown>>>,
+  path: string,
   fd: number,
 ): object {
   const pending = new Set<unknown>()
@@ -55,6 +56,15 @@ export function createHandle(
       void close().then(() => done(), done)
     return { ...options, fd, fs: { ...module, writev: undefined, close: end } } as object
   }
+  const writer = (name: string, key: string) => {
+    const write = async (args: unknown[]) => ({
+      bytesWritten: await use(name, args),
+      [key]: args[0],
+    })
+    const method = (...args: unknown[]): unknown =>
+      noteWork(write(args), method, () => `${name}(${path})`)
+    return method
+  }
   const createReadStream = (options?: object) => module.createReadStream('', streamOptions(options))
   return {
     get fd() {
@@ -63,7 +73,7 @@ export function createHandle(
     ...Object.fromEntries(
       Object.entries(METHODS).map(([key, name]) => {
         const method = (...args: unknown[]): unknown =>
-          noteWork(use(name, args), method, () => `${key}() of an open file`)
+          noteWork(use(name, args), method, () => `${key}(${path})`)
         return [key, method]
       }),
     ),
@@ -77,14 +87,8 @@ export function createHandle(
       const args = readArguments(given)
       return { bytesRead: await use('read', args), buffer: args[0] }
     },
-    write: async (...args: unknown[]) => ({
-      bytesWritten: await use('write', args),
-      buffer: args[0],
-    }),
-    writev: async (...args: unknown[]) => ({
-      bytesWritten: await use('writev', args),
-      buffers: args[0],
-    }),
+    write: writer('write', 'buffer'),
+    writev: writer('writev', 'buffers'),
     createReadStream,
     createWriteStream: (options?: object) => module.createWriteStream('', streamOptions(options)),
     readLines: (options?: object) =>

@@ -23,7 +23,12 @@ export function nameFunctions(machine: Machine) {
   const dater = (name: 'utimes' | 'lutimes') => (path: unknown, atime: unknown, mtime: unknown) =>
     call(name, pathOf(path), secondsOf(atime), secondsOf(mtime))
   return {
-    ...{ access, readdir, opendir, mkdir, rm },
+    ...{ access, opendir, mkdir, rm },
+    *readdir(path: unknown, options?: unknown): Steps<unknown[]> {
+      const found = yield* readdir(path, options)
+      if (optionsOf(options).encoding !== 'buffer') return found
+      return found.map((one) => (typeof one === 'string' ? Buffer.from(one) : one))
+    },
     stat: statter('stat'),
     lstat: statter('lstat'),
     utimes: dater('utimes'),
@@ -81,7 +86,7 @@ function* readdir(given: unknown, options?: unknown): Steps<(string | fs.Dirent)
   for (const folder of folders) {
     const parent = folder === '' ? root : posix.join(root, folder)
     for (const name of (yield* call('readdir', parent)).sort()) {
-      const needsType = recursive || withFileTypes
+      const needsType = Boolean(recursive || withFileTypes)
       const stats = needsType && (yield* unless(MISSING, call('lstat', posix.join(parent, name))))
       if (stats === undefined) continue
       if (stats && recursive && stats.isDirectory()) folders.push(posix.join(folder, name))

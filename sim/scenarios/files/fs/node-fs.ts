@@ -10,7 +10,7 @@ import { optionsOf, pathOf, wrongType } from './arguments.ts'
 import { descriptorFunctions } from './descriptors.ts'
 import { createHandle, readArguments } from './handle.ts'
 import { nameFunctions } from './names.ts'
-import { runBlocking, runInBackground, type Steps } from './steps.ts'
+import { abortable, runBlocking, runInBackground, type Steps } from './steps.ts'
 import { wholeFileFunctions } from './whole-files.ts'
 
 export type NodeFs = typeof realFs
@@ -19,6 +19,9 @@ type Stepper = (...args: unknown[]) => Steps<unknown>
 
 /** Their callbacks also get the buffer. */
 const WITH_BUFFER = ['read', 'write', 'writev']
+/** The story of a crash names these functions if they were under way. */
+const CHANGES =
+  /^((write|append|copy)File|writev?|rename|unlink|rm|(mk|rm)dir|(sym)?link|f?truncate|f(data)?sync)$/
 /** The functions of the real module that use no disk. */
 const HARMLESS = /^(Stats|Dirent|_toUnixTimestamp)$/
 
@@ -35,7 +38,10 @@ export function createNodeFs(machine: Machine, files: FileSystem): NodeFs {
   /** Also the functions of descriptors, which only handles have as promises. */
   const promised: Record<string, (...args: unknown[]) => Promise<unknown>> = {}
   for (const [name, steps] of Object.entries(functions) as [string, Stepper][]) {
-    const start = (...args: unknown[]) => runInBackground(files, steps(...args))
+    const start = (...args: unknown[]) => {
+      const signal = signalOf(name, args)
+      return runInBackground(files, signal ? abortable(steps(...args), signal) : steps(...args))
+    }
     promised[name] = async (...args) => {
       if (/^(write|append)File$/.test(name) && isChunked(args[1])) args[1] = await buffer(args[1])
       return await start(...args)
@@ -63,6 +69,7 @@ export function createNodeFs(machine: Machine, files: FileSystem): NodeFs {
         machine,
         module,
         promised,
+        String(args[0]),
         await runInBackground(files, Reflect.apply(descriptors.open, null, args) as Steps<number>),
       ),
   })
@@ -71,10 +78,19 @@ export function createNodeFs(machine: Machine, files: FileSystem): NodeFs {
 
 /** Lets the story of a crash name a change that was under way. */
 function noted(name: string, act: Functions[string]): Functions[string] {
-  if (!/^(writeFile|appendFile|copyFile|rename)$/.test(name)) return act
+  if (!CHANGES.test(name)) return act
   const method = (...args: unknown[]): unknown =>
-    noteWork(act(...args), method, () => `${name}(${String(args[0])})`)
+    noteWork(act(...args), method, () => describe(name, args[0]))
   return method
+}
+
+function describe(name: string, file: unknown): string {
+  return typeof file === 'number' ? `${name}() of an open file` : `${name}(${String(file)})`
+}
+
+function signalOf(name: string, args: readonly unknown[]): AbortSignal | undefined {
+  if (!/^(read|write|append)File$/.test(name)) return undefined
+  return optionsOf(args[name === 'readFile' ? 1 : 2]).signal
 }
 
 /** writeFile() with a promise also takes a stream or another iterable. */
@@ -96,7 +112,9 @@ function withCallback(
     const args = name === 'read' ? readArguments(rest) : rest
     const answer = (...results: unknown[]) => machine.realm.enter(() => callback?.(...results))
     const more = WITH_BUFFER.includes(name) ? [args[0]] : []
-    start(first, ...args).then((result) => answer(null, result, ...more), answer)
+    const work = start(first, ...args)
+    if (CHANGES.test(name)) void noteWork(work, call, () => describe(name, first))
+    work.then((result) => answer(null, result, ...more), answer)
   }
   // A symbol tells util.promisify() the names of several results.
   const real = Reflect.get(realFs, name) as object

@@ -67,3 +67,25 @@ function withErrno(error: unknown): unknown {
   const number: unknown = Reflect.get(constants.errno, String(codeOf(error)))
   return typeof number === 'number' ? Object.assign(error as Error, { errno: -number }) : error
 }
+
+/** Ends the steps before their next call once the signal is aborted. They still close their file. */
+export function* abortable<Result>(steps: Steps<Result>, signal: AbortSignal): Steps<Result> {
+  let step = steps.next()
+  while (!step.done) {
+    let result: unknown
+    try {
+      if (signal.aborted && step.value[0] !== 'close') throw abortError(signal)
+      result = yield step.value
+    } catch (error) {
+      step = steps.throw(error)
+      continue
+    }
+    step = steps.next(result)
+  }
+  return step.value
+}
+
+function abortError({ reason }: AbortSignal): Error {
+  const error = new Error('The operation was aborted', { cause: reason })
+  return Object.assign(error, { name: 'AbortError', code: 'ABORT_ERR' })
+}

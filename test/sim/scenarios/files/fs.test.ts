@@ -32,6 +32,19 @@ for (const [form, get] of Object.entries(forms)) {
   say(stats.size, stats.isFile(), stats.mtime instanceof Date, await use('readFile', '/a/b/g', 'utf8'))
   say((await use('readdir', '/a', { withFileTypes: true })).map((one) => [one.name, one.isDirectory()]))
   say((await use('readdir', '/a', { recursive: true })).length, await use('rmdir', '/a'), await use('rm', '/a'))
+  say(await use('readdir', '/a'), await use('readdir', '/a', 'utf8'), await use('readdir', '/a', 'buffer'))
+  say(await use('readdir', '/none'), await use('readdir', '/a/h'), await use('readFile', '/a'))
+  const signal = AbortSignal.abort()
+  say(await use('readFile', '/a/h', { signal }), await use('writeFile', '/a/b/g', 'x', { signal }))
+  say(await use('appendFile', '/a/b/g', 'y', { signal }), await use('readFile', '/a/b/g', 'base64'))
+  say(await use('writeFile', '/a/h', 5), await use('writeFile', '/none/f', ''), await use('mkdir', '/a/h/c'))
+  say(await use('copyFile', '/a/h', form + '/a/b/g', fs.constants.COPYFILE_EXCL), await use('rename', '/none', 'x'))
+  await use('link', '/a/h', form + '/a/hard')
+  await use('chmod', '/a/h', 0o600)
+  await use('utimes', '/a/h', 1_000, new Date(2_000_000))
+  const { nlink, mode, mtimeMs } = await use('stat', '/a/hard')
+  say(nlink, mode & 0o600, mtimeMs, await use('truncate', '/none'), await use('rmdir', '/none'))
+  say((await use('mkdtemp', '/a/t-')).length - form.length, (await use('readdir', '/a')).length)
   for await (const { name } of await use('opendir', '/a/b')) say(name)
   await use('rm', '/a', { recursive: true })
   say(await use('rm', '/a', { force: true }), await use('unlink', '/a'), fs.existsSync(form + '/a'))
@@ -117,14 +130,19 @@ t.test('a crash also ends a loop that catches each error and tries again', async
   }
 })
 
-t.test('a failure names the write that the program did not await', async (t) => {
-  const main = `import { writeFile } from 'node:fs/promises'
+t.test('a failure names the changes that were under way', async (t) => {
+  const main = `import fs from 'node:fs'; const log = await fs.promises.open('log', 'a')
     if (process.argv[2] === '1') throw new Error('lost')
-    setTimeout(() => void writeFile('state', 'new'), 2_000)`
+    setTimeout(() => { fs.promises.writeFile('state', 'new'); fs.promises.rm('old', { force: true })
+      log.write('x'); fs.appendFile('more', 'x', () => {}); process.kill(process.pid, 'SIGKILL') }, 2_000)`
   const { failure } = await playFile(writeProject(t, main), {
     args: ({ restarts }) => [`${restarts}`],
-    schedule: [fault('kill', 2_000, 500, { diskCalls: 1 }), fault('pause', 4_000, 1)],
   })
-  const work = { text: 'writeFile(state)', site: /main\.mjs:3:/, isAwaited: false }
-  t.match(failure.deaths, [{ unfinished: [work] }])
+  const unfinished = [
+    { text: 'writeFile(state)', site: /main\.mjs:3:/, isAwaited: false },
+    { text: 'rm(old)' },
+    { text: 'write(log)', site: /main\.mjs:4:/, isAwaited: false },
+    { text: 'appendFile(more)', site: /main\.mjs:4:/ },
+  ]
+  t.match(failure.deaths, [{ unfinished }])
 })

@@ -64,7 +64,11 @@ t.test(
     const file = writeProject(t, main)
     const passed = await playFile(file, { args: ['process.exit()'] })
     t.same([passed.failure, passed.output], [undefined, ['0 20', '0 50']])
-    for (const code of ['process.exit(3)', 'process.exitCode = 3']) {
+    for (const code of [
+      'process.exit(3)',
+      'process.exitCode = 3',
+      'process.exitCode = 3; process.exit()',
+    ]) {
       const { failure } = await playFile(file, { args: [code] })
       t.match(failure, { text: /the process ended with exit code 3/, stack: /main\.mjs:2/ })
     }
@@ -108,4 +112,62 @@ t.test('the sockets of ZeroMQ are simulated without a node', async (t) => {
     await pull.bind('tcp://127.0.0.1:5555'); push.connect('tcp://127.0.0.1:5555')
     await push.send('hello'); console.log(String(await pull.receive()))`
   t.same(await printedBy(t, main, { schedule: [fault('kill', 2_000, 500)] }), ['hello', 'hello'])
+})
+
+t.test('exitCode can be taken back, and variables are strings', async (t) => {
+  const main = `process.exitCode = 1; await new Promise((done) => setTimeout(done, 3_000))
+    process.env.A = 1; console.log(process.exitCode, typeof process.env.A); process.exitCode = 0`
+  t.same(await printedBy(t, main), ['1 string'])
+})
+
+t.test('a program that never gets going fails the run', async (t) => {
+  const start = "startLyre({ interface: 'wlan0' })"
+  const wait = "await disk.mkdir('data', { recursive: true })"
+  for (const [main, text] of [
+    [`${wait}; await ${start}`, /could not start: .*wlan0/],
+    [`${wait}; await startLyre(); await ${start}`, /could not start: .*wlan0/],
+    [`${start}.catch(console.error)`, /could not start: .*wlan0/],
+    ["console.log('usage: pump PIN'); process.exit()", /ada ended at once at each start/],
+  ]) {
+    const file = writeProject(t, `import { disk, startLyre } from 'lyre'; ${main}`)
+    t.match((await playFile(file)).failure, { check: 'ada starts', text }, main)
+  }
+})
+
+t.test('short jobs, second tries and starts during a fault count as going', async (t) => {
+  const start = "startLyre({ interface: 'wlan0' })"
+  const modules = { relay: { toggle() {} } }
+  const schedule = [fault('kill', 1_000, 500), fault('pause', 3_000, 1)]
+  for (const main of [
+    "await disk.writeFile('report', ''); process.exit()",
+    'toggle(); process.exit()',
+    'await startLyre(); process.exit()',
+    'process.exitCode = 1; await startLyre()',
+    `await ${start}.catch(() => startLyre())`,
+    `await startLyre(); await ${start}.catch(() => {})`,
+    `await (process.argv[2] === '1' ? ${start} : startLyre()).catch(() => {})`,
+  ]) {
+    const head = "import { disk, startLyre } from 'lyre'; import { toggle } from 'relay'"
+    const file = writeProject(t, `${head}; ${main}`)
+    const args = ({ restarts }) => [`${restarts}`]
+    t.equal((await playFile(file, { modules, schedule, args })).failure, undefined, main)
+  }
+})
+
+t.test('callbacks and replacements inside objects and arrays end with the process', async (t) => {
+  const main = `import { open, board } from 'hardware'; ${IDLE}
+    const [pin] = board.pins; const id = process.argv[2]
+    class Listener { #id = id; onData(note) { note('class ' + this.#id) } }
+    open({ on: [{ onData: (note) => note('plain ' + id) }, new Listener()] })
+    if (id === '0') setTimeout(() => { try { process.exit() } finally { pin.write() } }, 1_000)`
+  const [listeners, seen] = [[], []]
+  const pins = Object.freeze([{ write: () => seen.push('written') }])
+  const hardware = { open: ({ on }) => listeners.push(...on), board: { pins } }
+  const tell = () => listeners.map((one) => one.onData((text) => seen.push(text)))
+  await printedBy(t, main, {
+    args: ({ restarts }) => [`${restarts}`],
+    modules: { hardware },
+    more: () => setTimeout(tell, 4_000),
+  })
+  t.same(seen, ['plain 1', 'class 1'])
 })
