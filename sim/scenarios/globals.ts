@@ -12,6 +12,7 @@ import zlib from 'node:zlib'
 import { watchWorkWith } from '../../src/base/begun-work.ts'
 import { findCallersWith } from '../../src/socket-node.ts'
 import { replaceKeys } from './keys.ts'
+import { replaceRareClocks } from './rare-clocks.ts'
 import { currentRealm, outside, type Realm } from './realm.ts'
 import { Timeout, ticks, wait } from './timers.ts'
 
@@ -35,6 +36,7 @@ export function installVirtualGlobals(): void {
   replaceTimers()
   replacePromisedTimers()
   replaceClocks()
+  replaceRareClocks(replace)
   replaceRandomness()
   replaceThreadWork()
   replaceKeys(replace)

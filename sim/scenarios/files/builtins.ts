@@ -1,4 +1,4 @@
-// The modules of Node.js as a program file gets them. Those that are not listed here are the real ones.
+// The modules of Node.js as a program file gets them. Each function of a module that is not listed here fails the run.
 
 import { createRequire } from 'node:module'
 import { posix } from 'node:path'
@@ -10,29 +10,38 @@ import { type Machine, refusingMembers, withMembers } from './machine.ts'
 import { USER } from './process.ts'
 import { urlOf } from './project.ts'
 
+type AnyFunction = (...args: unknown[]) => unknown
+
 const SERVERS = 'createServer|createSecureServer|Server'
 const ALL = /./
 
-/** The functions that need the real machine. */
+/** The modules that only compute, or that globals.ts has made virtual. Their parts, such as `stream/web`, count too. */
+const HARMLESS: ReadonlySet<string> = new Set([
+  ...['assert', 'async_hooks', 'buffer', 'constants', 'crypto', 'diagnostics_channel', 'events'],
+  ...['path', 'punycode', 'querystring', 'readline', 'stream', 'string_decoder', 'timers', 'url'],
+  ...['util', 'zlib'],
+])
+
+/** The modules that are harmless except for these functions. */
 const REFUSED: ReadonlyMap<string, RegExp> = new Map([
   ['node:net', RegExp(`^(${SERVERS}|connect|createConnection|Socket|Stream)$`)],
   ['node:tls', RegExp(`^(${SERVERS}|connect|TLSSocket)$`)],
   ['node:http', RegExp(`^(${SERVERS}|request|get|ClientRequest)$`)],
   ['node:https', RegExp(`^(${SERVERS}|request|get)$`)],
   ['node:http2', RegExp(`^(${SERVERS}|connect)$`)],
-  ['node:dgram', ALL],
   ['node:dns', /^(lookup|resolve|reverse|Resolver)/],
   ['node:dns/promises', /^(lookup|resolve|reverse|Resolver)/],
-  ['node:child_process', ALL],
   ['node:cluster', /^fork$/],
   ['node:worker_threads', /^(Worker|BroadcastChannel)$/],
-  ['node:inspector', /^open$/],
-  ['node:repl', ALL],
-  ['node:sqlite', ALL],
-  ['node:wasi', ALL],
+  ['node:inspector', /^(?!url$)/],
+  ['node:module', /^(?!(isBuiltin|SourceMap|findSourceMap)$)/],
+  ['node:os', /Priority$/],
+  ['node:perf_hooks', /^monitorEventLoopDelay$/],
+  ['node:v8', /^(?!(Default)?(de)?serializer?$)/i],
   ['node:tty', /Stream$/],
 ])
 
+const COMPILE_CACHE_DISABLED = 3
 const GIB = 2 ** 30
 
 /** The parts of a process that its modules of Node.js hand out. */
@@ -50,12 +59,28 @@ export function createBuiltin(name: string, machine: Machine, parts: BuiltinPart
   if (name === 'node:path' || name === 'node:path/posix') return createPath()
   // Loading a module may use real timers and files.
   const real: object = outside(() => createRequire(process.execPath)(name))
-  const refused = REFUSED.get(name)
+  const isHarmless = HARMLESS.has(name.replace(/^node:|\/.*/g, ''))
+  const refused = REFUSED.get(name) ?? ALL
   const members = {
-    ...(refused && refusingMembers(machine, name, real, (key) => refused.test(key))),
+    ...(!isHarmless && refusingMembers(machine, name, real, (key) => refused.test(key))),
     ...membersOf(name, machine, parts),
   }
-  return Object.keys(members).length === 0 ? real : withMembers(real, members)
+  const isCalled = isHarmless && typeof real === 'function'
+  return isCalled ? copyOfFunction(name, real as AnyFunction) : withMembers(real, members)
+}
+
+/** A copy of a module that is a function, so that the members which a program adds end with its process. */
+function copyOfFunction(name: string, real: AnyFunction): object {
+  function forward(this: unknown, ...args: unknown[]): unknown {
+    return new.target ? Reflect.construct(real, args, new.target) : real.apply(this, args)
+  }
+  // The message of assert() quotes its caller.
+  const copy = name.startsWith('node:assert') ? real.bind(undefined) : forward
+  const descriptors: PropertyDescriptorMap = Object.getOwnPropertyDescriptors(real)
+  for (const descriptor of Object.values(descriptors)) {
+    if (descriptor.value === real) descriptor.value = copy
+  }
+  return Object.defineProperties(copy, descriptors)
 }
 
 function membersOf(name: string, machine: Machine, parts: BuiltinParts): object | undefined {
@@ -74,7 +99,11 @@ function membersOf(name: string, machine: Machine, parts: BuiltinParts): object 
           util.parseArgs({ args: parts.process.argv.slice(2), ...config }),
       }
     case 'node:module':
-      return { createRequire: (from: string | URL) => parts.requireFrom(pathOf(from)) }
+      return {
+        createRequire: (from: string | URL) => parts.requireFrom(pathOf(from)),
+        enableCompileCache: () => ({ status: COMPILE_CACHE_DISABLED }),
+        syncBuiltinESMExports() {},
+      }
     case 'node:worker_threads':
       return { isMainThread: true, threadId: 0, parentPort: null, workerData: null }
     case 'node:tty':

@@ -9,7 +9,8 @@ import type { FileSystem } from '../../../src/disk/file-system.ts'
 import { Border } from './border.ts'
 import { createBuiltin } from './builtins.ts'
 import type { Loader, OwnGlobals } from './bundle/bundle.ts'
-import { nameOf } from './bundle/plugin.ts'
+import { isPath, META_RESOLVE, nameOf } from './bundle/names.ts'
+import { findModule } from './bundle/resolving.ts'
 import { createNodeFs, type NodeFs } from './fs/node-fs.ts'
 import { createGlobalObject } from './global-object.ts'
 import { createEntry } from './lyre-entries.ts'
@@ -68,6 +69,7 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive'> {
   module(name: string): unknown {
     return this.#once(name, () => {
       const [machine, { files }, { process }] = [this.#machine, this.#sources, this]
+      if (name === META_RESOLVE) return (given: string, from: string) => this.#urlOf(given, from)
       if (name === 'node:fs') return createNodeFs(machine, files)
       if (name === 'node:fs/promises') return this.#fs.promises
       if (!isBuiltin(name)) return createEntry(name, machine, { process, disk: createDisk(files) })
@@ -103,15 +105,35 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive'> {
   /** The require() that gets the names which esbuild could not see. */
   #requireFrom(file: string): unknown {
     const folder = posix.dirname(file)
-    const resolve = (name: string) => (name.startsWith('.') ? posix.join(folder, name) : name)
+    const resolve = (name: string) => this.#resolve(name, folder)
     return Object.assign((name: unknown) => this.#require(String(name), folder), {
       resolve,
       cache: {},
     })
   }
 
+  #keyOf(name: string): string | undefined {
+    return [...this.#sources.replacements.keys()].find((one) => nameOf(one) === nameOf(name))
+  }
+
+  #resolve(name: string, folder: string): string {
+    if (isBuiltin(name)) return name
+    const found = findModule(this.#machine.realm, name, folder)
+    if (found !== undefined) return found
+    if (this.#keyOf(name) !== undefined) return name
+    const path = posix.resolve(folder, name)
+    if (isPath(name) && this.#fs.existsSync(path)) return path
+    throw Object.assign(new Error(`Cannot find module '${name}'`), { code: 'MODULE_NOT_FOUND' })
+  }
+
+  #urlOf(name: string, from: string): string {
+    if (isBuiltin(name)) return nameOf(name)
+    if (isPath(name) || URL.canParse(name)) return new URL(name, from).href
+    return this.#machine.refuse(`uses import.meta.resolve() for the package ${name}`, REPLACE)
+  }
+
   #require(name: string, folder: string): unknown {
-    const key = [...this.#sources.replacements.keys()].find((one) => nameOf(one) === nameOf(name))
+    const key = this.#keyOf(name)
     if (key !== undefined) return this.replacement(key)
     if (isBuiltin(name)) return this.module(nameOf(name))
     if (name.endsWith('.node')) return this.addon(posix.basename(name))

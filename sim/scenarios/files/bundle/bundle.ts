@@ -7,7 +7,10 @@ import type * as Esbuild from 'esbuild'
 import { UsageError } from '../../../../src/errors.ts'
 import { Project } from '../project.ts'
 import { guardCatchBlocks } from '../unwinding.ts'
-import { ENTRY, LOADER, programPlugin } from './plugin.ts'
+import { checkImportedNames } from './import-rules.ts'
+import { LOADER, quote } from './names.ts'
+import { ENTRY, type Imported, programPlugin } from './plugin.ts'
+import { resolveIn } from './resolving.ts'
 import { nameWithSources } from './source-lines.ts'
 
 /** The globals that each process has its own of. */
@@ -52,6 +55,13 @@ export interface BundleOrder {
   readonly replaced: readonly string[]
 }
 
+/** Where the helper of esbuild creates the object `module` of CommonJS. */
+const NEW_MODULE = /(?<=\w = \{ exports: \{\})(?= \}\)\.exports)/
+/** How packages find the global object, as esbuild prints it. */
+const FINDS_GLOBAL = /(?<![\w$.])(new )?Function\("return this;?"\)\(\)|\(0, eval\)\("this"\)/g
+/** The ways to load a module that esbuild cannot follow. */
+const LOADS_LATE = /\b__require\d*\([^)]|createRequire|getBuiltinModule/
+
 const bundles = new Map<string, Bundle>()
 
 /** Bundles the programs that this thread has not bundled yet. @throws UsageError if esbuild is missing, or refuses a file. */
@@ -93,13 +103,21 @@ function findEsbuild(file: string): typeof Esbuild {
 async function bundle(esbuild: typeof Esbuild, order: BundleOrder): Promise<Bundle> {
   const project = new Project(order.file)
   const { folder } = project
-  const modules = new Set<string>()
+  const imported: Imported = {
+    modules: new Set(),
+    replacements: new Set(),
+    replacedFiles: new Set(),
+  }
+  const { modules } = imported
+  const refuse = (error: unknown): never => {
+    throw explain(error, order.file, folder)
+  }
   const { outputFiles, metafile } = await esbuild
     .build({
       entryPoints: [ENTRY],
       absWorkingDir: folder,
       outfile: 'program.js',
-      plugins: [programPlugin(order, project, modules)],
+      plugins: [programPlugin(order, project, imported)],
       bundle: true,
       write: false,
       metafile: true,
@@ -115,30 +133,50 @@ async function bundle(esbuild: typeof Esbuild, order: BundleOrder): Promise<Bund
       sourcesContent: false,
       logLevel: 'silent',
     })
-    .catch((error: unknown) => {
-      throw explain(error, order.file, folder)
-    })
+    .catch(refuse)
   const textOf = (ending: string) => outputFiles.find(({ path }) => path.endsWith(ending))?.text
   const files = Object.keys(metafile.inputs).filter((path) => !/^\w{2,}:/.test(path))
   const input = metafile.inputs[relative(folder, order.file).replaceAll('\\', '/')]
   const isCommonJs = input?.format === 'cjs'
   const map = new SourceMap(JSON.parse(textOf('.map') as string))
-  const body = guardCatchBlocks(textOf('.js') as string, map, `${LOADER}.checkAlive();`)
-  const head = `(async function (${LOADER}, { ${OWN_GLOBALS.join(', ')} }) {`
-  const code = `${isCommonJs ? '' : "'use strict';"}${head}\n${body}\n})`
-  const filename = nameWithSources(map, folder)
+  const text = textOf('.js') as string
+  const own = files.filter((path) => !path.includes('node_modules/'))
+  const isModule = (path: string) => metafile.inputs[path]?.format === 'esm'
+  const ownModules = own.filter(
+    (path) => isModule(path) && !imported.replacedFiles.has(join(folder, path)),
+  )
+  await checkImportedNames(esbuild, folder, ownModules, modules).catch(refuse)
+  const unused = order.replaced.find((key) => !imported.replacements.has(key))
+  if (unused !== undefined && !LOADS_LATE.test(text)) {
+    refuse(`\`modules\` replaces ${unused}, but the program does not import it`)
+  }
+  // Code inside a strict function is strict too, so one file that is not decides for the whole bundle.
+  const isStrict = files.every(
+    (path) => isModule(path) || path.endsWith('.json') || saysStrict(text, path),
+  )
+  const body = guardCatchBlocks(text, map, `${LOADER}.checkAlive();`)
+    .replace(NEW_MODULE, ', require: __lyreRequire')
+    .replace(FINDS_GLOBAL, (found) => '__lyreGlobal'.padEnd(found.length))
+  const head = `(async function (${LOADER}, { ${OWN_GLOBALS.join(', ')}, require: __lyreRequire, global: __lyreGlobal }) {`
+  const code = `${isStrict ? "'use strict';" : ''}${head}\n${body}\n})`
+  const start = compile(code, nameWithSources(map, folder), order.file)
   return {
     project,
     main: project.simulatedPathOf(order.file),
-    sources: new Set(
-      files
-        .filter((path) => !path.includes('node_modules/'))
-        .map((path) => project.simulatedPathOf(join(folder, path))),
-    ),
+    sources: new Set(own.map((path) => project.simulatedPathOf(join(folder, path)))),
     modules: [...modules],
     isCommonJs,
-    start: compile(code, filename, order.file),
+    start(loader, globals) {
+      resolveIn(project)
+      return start(loader, globals)
+    },
   }
+}
+
+/** Whether the function that esbuild has made of a CommonJS file begins with the directive. */
+function saysStrict(bundled: string, path: string): boolean {
+  const at = bundled.indexOf(`\n  ${quote(path)}(`)
+  return at >= 0 && /^\n.*\n\s*"use strict"/.test(bundled.slice(at))
 }
 
 function compile(code: string, filename: string, file: string): Bundle['start'] {
@@ -156,5 +194,7 @@ function explain(error: unknown, file: string, folder: string): UsageError {
     location?.namespace === '' || location?.namespace === 'file'
       ? ` at ${join(folder, location.file)}:${location.line}:${location.column + 1}`
       : ''
-  return new UsageError(`${file} cannot be loaded: ${text}${at}`, { cause: error })
+  return new UsageError(`${file} cannot be loaded: ${text.replace('"names:', '"')}${at}`, {
+    cause: error,
+  })
 }

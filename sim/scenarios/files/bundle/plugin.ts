@@ -1,36 +1,39 @@
-// Tells esbuild which modules come from the simulated process, and gives each file the place that the program sees.
+// Tells esbuild which modules come from the simulated process.
 
-import { readFileSync } from 'node:fs'
 import { isBuiltin } from 'node:module'
-import { basename, dirname, extname, isAbsolute, posix } from 'node:path'
-import type { Loader, OnLoadResult, OnResolveArgs, Plugin, PluginBuild } from 'esbuild'
-import { type Project, urlOf } from '../project.ts'
+import { basename, dirname } from 'node:path'
+import type { OnResolveArgs, Plugin, PluginBuild } from 'esbuild'
+import type { Project } from '../project.ts'
+import { errorOfImport, type LoadError } from './import-rules.ts'
+import { isPath, isTypeScript, LOADER, nameOf, quote } from './names.ts'
+import { withPlace } from './place.ts'
 
-/** The name under which the bundle knows its `Loader`. */
-export const LOADER = '__lyreLoader'
 /** The namespace of the modules that this plugin writes. Stacks show their frames as those of Node.js. */
 export const WRITTEN = 'node'
 export const ENTRY = 'lyre-program:entry'
 
-const SYNTAXES: ReadonlyMap<string, Loader> = new Map([
-  ...['.js', '.mjs', '.cjs'].map((ending) => [ending, 'js'] as const),
-  ...['.ts', '.mts', '.cts'].map((ending) => [ending, 'ts'] as const),
-])
 /** The entries of Lyre. The adapters import a package of the user, so they are bundled with it. */
 const LYRE = /^lyre($|\/(?!yjs$|automerge$|package\.json$))/
 /** An adapter imports its errors from the main entry, by a path. */
 const ADAPTER_FILE = /[\\/]services[\\/]documents[\\/](yjs|automerge)\.mjs$/
-/** esbuild follows require() only if no variable hides it. */
-const OWN_REQUIRE =
-  /(?<=\b(?:const|let|var) )require(?= = [\w.]*createRequire\(import\.meta\.url\))/
 /** Marks the questions that the plugin itself asks of esbuild. */
 const ASKED = Symbol('asked')
 
-/** @param modules gets the names of the modules of Node.js and of Lyre that the program imports. */
+/** What the plugin finds in a program. */
+export interface Imported {
+  /** The names of the modules of Node.js and of Lyre. */
+  readonly modules: Set<string>
+  /** The keys of the option `modules`. */
+  readonly replacements: Set<string>
+  /** The real paths of the replaced files that match the pattern of an import(). */
+  readonly replacedFiles: Set<string>
+}
+
+/** @param imported gets what the program imports. */
 export function programPlugin(
   { file, replaced }: { readonly file: string; readonly replaced: readonly string[] },
   project: Project,
-  modules: Set<string>,
+  { modules, replacements, replacedFiles }: Imported,
 ): Plugin {
   /** The keys of `replaced`, by the real paths of files and the names of other modules. */
   const keys = new Map<string, string>()
@@ -46,8 +49,16 @@ export function programPlugin(
     texts.set(path, text)
     return { path, namespace: WRITTEN }
   }
-  const asking = (method: string, name: string) =>
-    written(method, name, `module.exports = ${LOADER}.${method}(${quote(name)})`)
+  const asking = (method: string, name: string) => {
+    if (method === 'replacement') replacements.add(name)
+    return written(method, name, `module.exports = ${LOADER}.${method}(${quote(name)})`)
+  }
+  const failing = (path: string, { code, message }: LoadError) =>
+    written(
+      code,
+      path,
+      `module.exports = {}; throw Object.assign(new Error(${quote(message)}), ${quote({ code })})`,
+    )
   /** An import gets the `default` of a replacement that has one, and else the whole replacement. */
   const importOf = (key: string) => {
     const from = quote(asking('replacement', key).path)
@@ -71,7 +82,15 @@ export function programPlugin(
     }
     const found = await build.resolve(path, { kind, importer, resolveDir, pluginData: ASKED })
     // Packages try to load optional ones, so a missing module is an error only when it is loaded.
-    if (found.errors.length > 0) return written('missing', path, missing(path))
+    const isImport = kind !== 'require-call'
+    if (found.errors.length > 0) {
+      const code = isImport ? 'ERR_MODULE_NOT_FOUND' : 'MODULE_NOT_FOUND'
+      return failing(path, { code, message: `Cannot find module '${path}'` })
+    }
+    // What compiles or runs TypeScript has its own rules.
+    const isPlain = args.namespace === 'file' && ![file, importer].some(isTypeScript)
+    const error = isImport && isPlain ? errorOfImport(args, found.path) : undefined
+    if (error !== undefined) return failing(path, error)
     const fileKey = keys.get(found.path)
     if (fileKey !== undefined) return replacing(fileKey)
     return found.path.endsWith('.node') ? asking('addon', basename(found.path)) : undefined
@@ -91,7 +110,8 @@ export function programPlugin(
       // The files of an import() with a pattern come here without a call of onResolve().
       build.onLoad({ filter: /./, namespace: 'file' }, ({ path }) => {
         const key = keys.get(path)
-        if (key === undefined) return withPlace(build, path, project, path === file)
+        if (key === undefined) return withPlace(build.esbuild, path, project, file)
+        replacedFiles.add(path)
         return { contents: importOf(key), loader: 'js' }
       })
     },
@@ -105,50 +125,4 @@ async function targetOf(build: PluginBuild, key: string, file: string): Promise<
   const { path, errors } = await build.resolve(key, how)
   if (errors.length === 0) return path
   throw new Error(`\`modules\` replaces ${key}, but there is no such file from ${dirname(file)}`)
-}
-
-/** Compiles a file that asks where it is. @returns undefined for other files, which esbuild loads itself. */
-async function withPlace(
-  { esbuild }: PluginBuild,
-  real: string,
-  project: Project,
-  isMain: boolean,
-): Promise<OnLoadResult | undefined> {
-  const loader = SYNTAXES.get(extname(real))
-  const text = loader === undefined ? '' : readFileSync(real, 'utf8')
-  if (!/import\.meta|__dirname|__filename|require\.main/.test(text)) return undefined
-  const filename = project.simulatedPathOf(real)
-  const meta = { url: urlOf(filename), filename, dirname: posix.dirname(filename), main: isMain }
-  const { code } = await esbuild.transform(text.replace(OWN_REQUIRE, '_equire'), {
-    loader: loader as Loader,
-    sourcefile: basename(real),
-    sourcemap: 'inline',
-    define: {
-      'import.meta': quote(meta),
-      ...(!/\.m[jt]s$/.test(real) && {
-        __filename: quote(filename),
-        __dirname: quote(meta.dirname),
-        ...(isMain && { 'require.main': 'module' }),
-      }),
-    },
-  })
-  return { contents: code, loader: 'js' }
-}
-
-function missing(name: string): string {
-  const error = `new Error(${quote(`Cannot find module '${name}'`)})`
-  return `module.exports = {}; throw Object.assign(${error}, { code: 'MODULE_NOT_FOUND' })`
-}
-
-/** `fs` and `node:fs` are one module. */
-export function nameOf(name: string): string {
-  return isBuiltin(name) ? name.replace(/^(node:)?/, 'node:') : name
-}
-
-function isPath(name: string): boolean {
-  return name.startsWith('.') || isAbsolute(name)
-}
-
-function quote(value: unknown): string {
-  return JSON.stringify(value)
 }

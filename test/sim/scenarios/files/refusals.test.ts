@@ -10,12 +10,18 @@ const CASES = [
   ["await globalThis.fetch('http://127.0.0.1:1')", 'uses fetch()'],
   ["await promisify(execFile)('absent')", 'uses execFile() of node:child_process'],
   ["new Worker('./absent.js')", 'uses Worker() of node:worker_threads'],
-  ["require('./gpio.node')", 'loads the native addon gpio.node'],
+  ["createRequire(import.meta.url)('./gpio.node')", 'loads the native addon gpio.node'],
   ["process.stdin.on('data', () => {})", 'reads standard input'],
   ['fs.readFileSync(0)', 'reads standard input'],
   ["fs.existsSync('/sys/class/gpio')", 'uses /sys/class/gpio'],
   ["fs.watch('.')", 'uses watch() of node:fs'],
   ["await fs.promises.statfs('.')", 'uses statfs() of node:fs/promises'],
+  ["process.getBuiltinModule('v8').getHeapStatistics()", 'uses getHeapStatistics() of node:v8'],
+  ["import.meta.resolve('onoff')", 'uses import.meta.resolve() for the package onoff'],
+  [
+    'Atomics.waitAsync(new Int32Array(new SharedArrayBuffer(4)), 0, 1, 5)',
+    'uses real time in Atomics.waitAsync()',
+  ],
   ['createGzip()', 'uses real zlib streams'],
   ['serveWeb()', 'uses serveWeb() of lyre/web'],
   ["await pairWith('123456')", 'uses pairWith() of lyre'],
@@ -29,7 +35,7 @@ const CASES = [
   ["await disk.readFile('config.json')", 'uses config.json of the project', 'files:'],
   ["await fs.promises.writeFile('data/new', '')", 'uses data/ of the project', "files: { 'data/':"],
 ]
-const HEAD = `import fs from 'node:fs'; import net from 'net'; import { execFile } from 'node:child_process'
+const HEAD = `import { createRequire } from 'module'; import fs from 'node:fs'; import net from 'net'; import { execFile } from 'node:child_process'
   import { Worker } from 'node:worker_threads'; import { promisify } from 'node:util'; import { createGzip } from 'node:zlib'
   import { disk, pairWith, startLyre } from 'lyre'; import { serveWeb } from 'lyre/web'; setInterval(() => {}, 1_000)`
 

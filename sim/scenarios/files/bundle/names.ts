@@ -1,0 +1,29 @@
+// The names that the parts of the bundler and the modules of a process share.
+
+import { isBuiltin } from 'node:module'
+import { isAbsolute } from 'node:path'
+
+/** The name under which the bundle knows its `Loader`. */
+export const LOADER = '__lyreLoader'
+/** The bundle asks for this module to get the function behind import.meta.resolve(). */
+export const META_RESOLVE = 'import.meta.resolve'
+
+/** `fs` and `node:fs` are one module. */
+export function nameOf(name: string): string {
+  return isBuiltin(name) ? name.replace(/^(node:)?/, 'node:') : name
+}
+
+/** Whether the name of a module is a path. */
+export function isPath(name: string): boolean {
+  return name.startsWith('.') || isAbsolute(name)
+}
+
+/** Whether a file has an ending of TypeScript. */
+export function isTypeScript(path: string): boolean {
+  return /\.[cm]?tsx?$/.test(path)
+}
+
+/** A value as code. */
+export function quote(value: unknown): string {
+  return JSON.stringify(value)
+}

@@ -1,0 +1,89 @@
+/** A program file does what it does under `node`, and nothing of it reaches the real machine. */
+
+import t from 'tap'
+import { playFile, printedBy, writeProject } from '../../../support/program-files.ts'
+import { fault } from '../../../support/scenarios.ts'
+
+const IDLE = 'setInterval(() => {}, 1_000)'
+const CODE_OF =
+  'const codeOf = async (act) => { try { return await act() } catch (error) { return error.code ?? error.name } }'
+
+t.test('CommonJS has module.require, and is strict only if it says so', async (t) => {
+  const files = {
+    'main.mjs': `import './old.cjs'; import './new.cjs'; ${IDLE}`,
+    'old.cjs':
+      "const own = module; console.log(own.require('path').sep, (function () { return !this })())",
+    'new.cjs': "'use strict'; console.log((function () { return !this })())",
+  }
+  t.same(await printedBy(t, files), ['/ false', 'true'])
+})
+
+t.test('an ES module is strict, and has only what Node.js gives it', async (t) => {
+  const files = {
+    'main.js': `import data from './data.json' with { type: 'json' }; ${CODE_OF}; ${IDLE}
+      for (const act of [
+        () => { Object.freeze(data).a = 2 }, () => __dirname, () => require('path'), () => import('./part'),
+        () => import('old/part'), () => import('absent'), () => import('./data.json'),
+        async () => (await import('./data.json', { with: { type: 'json' } })).default.a,
+        () => import.meta.resolve('./a.txt'),
+      ]) console.log(await codeOf(act))`,
+    ...{ 'part.js': '', 'data.json': '{ "a": 1 }', 'node_modules/old/part.js': '' },
+  }
+  t.same(await printedBy(t, files), [
+    ...['TypeError', 'ReferenceError', 'ReferenceError', ...Array(3).fill('ERR_MODULE_NOT_FOUND')],
+    ...['ERR_IMPORT_ATTRIBUTE_MISSING', '1', 'file:///a.txt'],
+  ])
+})
+
+t.test('TypeScript keeps its tsconfig.json, and what compilers allow', async (t) => {
+  const files = {
+    'main.ts': `import './part'; class A { n = 5 }; class B extends A { n!: number }
+      console.log(new B().n, import.meta.url, __dirname); ${IDLE}`,
+    'part.ts': '',
+    'tsconfig.json': '{ "compilerOptions": { "useDefineForClassFields": false } }',
+  }
+  t.same(await printedBy(t, files), ['5 file:///main.ts /'])
+})
+
+t.test(
+  'a name that is not exported, or a replacement that nothing imports, is refused',
+  async (t) => {
+    for (const [main, modules, message] of [
+      ["import { safeFile } from 'lyre'", {}, /"lyre" for import "safeFile" at .*main\.mjs:1:10/],
+      ["import { nope } from 'fs'", {}, /"node:fs" for import "nope"/],
+      ["import 'onoff'", { onof: {} }, /replaces onof, but the program does not import it/],
+    ]) {
+      await t.rejects(playFile(writeProject(t, main), { modules }), { name: 'UsageError', message })
+    }
+  },
+)
+
+t.test('require.resolve() finds only what is there', async (t) => {
+  const files = {
+    'main.cjs': `require('./lib/a.cjs'); ${IDLE}`,
+    'lib/a.cjs': `console.log(require.resolve('./b'), require.resolve('old'), require.resolve('fs'))
+      try { require.resolve('absent') } catch ({ code }) { console.log(code) }`,
+    ...{ 'lib/b.js': '', 'node_modules/old/index.js': '' },
+  }
+  t.same(await printedBy(t, files), ['/lib/b.js /node_modules/old/index.js fs', 'MODULE_NOT_FOUND'])
+})
+
+t.test('what a program adds to modules of Node.js or the global object ends with it', async (t) => {
+  const main = `import Emitter, { EventEmitter } from 'events'; import zlib from 'zlib'; import assert from 'assert'
+    const all = [Emitter, zlib, assert, Function('return this')()]
+    assert(Emitter === EventEmitter && new (class extends Emitter {})() instanceof Emitter)
+    console.log(all.map((one) => (one.starts = (one.starts ?? 0) + 1)).join()); ${IDLE}`
+  const schedule = [fault('kill', 2_000, 500)]
+  t.same(await printedBy(t, main, { schedule }), ['1,1,1,1', '1,1,1,1'])
+})
+
+t.test('marks, events, files and Temporal have the virtual time', async (t) => {
+  const main = `const [now, wall, event] = [performance.now(), Date.now(), new Event('a')]; ${IDLE}
+    const mark = performance.mark('a')
+    await new Promise((done) => setTimeout(done, 500))
+    console.log([
+      mark.startTime - now, event.timeStamp - now, performance.measure('b', 'a').duration, new File([], 'a').lastModified - wall,
+      (globalThis.Temporal?.Now.instant().epochMilliseconds ?? Date.now()) - wall,
+    ].map(Math.round).join())`
+  t.same(await printedBy(t, main), ['0,0,500,500,500'])
+})
