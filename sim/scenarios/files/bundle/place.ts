@@ -64,7 +64,9 @@ export async function withPlace(
     define: {
       'import.meta': quote(meta),
       'import.meta.resolve': '__lyreUrlOf',
-      ...(lacksRequire ? { require: 'require_in_an_ES_module' } : { 'require.resolve': '__lyrePathOf' }),
+      ...(lacksRequire
+        ? { require: 'require_in_an_ES_module' }
+        : { 'require.resolve': '__lyrePathOf' }),
       ...(!isModule && {
         __filename: quote(filename),
         __dirname: quote(meta.dirname),
