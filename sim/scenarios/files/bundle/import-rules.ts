@@ -27,9 +27,8 @@ export function errorOfImport(args: Esbuild.OnResolveArgs, found: string): LoadE
     return { code: 'ERR_MODULE_NOT_FOUND', message }
   }
   // Earlier versions of esbuild do not tell the attributes.
-  if (!found.endsWith('.json') || args.with === undefined || args.with.type === 'json') {
-    return undefined
-  }
+  const { type } = args.with ?? { type: 'json' }
+  if (!found.endsWith('.json') || type === 'json') return undefined
   const message = `The import of '${path}' needs the attribute with { type: 'json' }`
   return { code: 'ERR_IMPORT_ATTRIBUTE_MISSING', message }
 }
