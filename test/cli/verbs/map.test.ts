@@ -67,14 +67,22 @@ t.test('keep serves a map while its programs are off, and --watch follows it', a
   const { simulation, run, map, door } = await simulate(t)
   await run(door.map.set('limit', 20))
   const lines = []
-  const start = async (words) => {
-    const command = callCommand(t, ['map', ...words.split(' ')], {
-      network: simulation,
+  // The verb is loaded in real time, so virtual time waits for its node.
+  const start = (words) =>
+    new Promise((resolve) => {
+      const network = {
+        get now() {
+          return simulation.now
+        },
+        schedule: (ms, callback) => simulation.schedule(ms, callback),
+        createLyre(options) {
+          resolve(command)
+          return simulation.createLyre(options)
+        },
+      }
+      const command = callCommand(t, ['map', ...words.split(' ')], { network })
+      command.process.stdout.on('data', (text) => lines.push(String(text).trim()))
     })
-    command.process.stdout.on('data', (text) => lines.push(String(text).trim()))
-    await new Promise(setImmediate)
-    return command
-  }
   const keeper = await start('keep doors --state /copies --name nas')
   await run(() => lines.includes('keeping doors: 1 key, also on door-1'))
   await run(door.node.stop())
