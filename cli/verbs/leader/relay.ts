@@ -46,7 +46,12 @@ export class Relay extends Writable {
       )
     if (signal.aborted) void giveUp()
     else signal.addEventListener('abort', giveUp, { signal: closed.signal })
-    await finished(this.end()).catch(() => {})
+    const gone = finished(this).catch(() => {})
+    // After end(), a late line would destroy the stream with all lines that wait.
+    while (this.writableLength > 0 && !this.destroyed) {
+      await Promise.race([gone, new Promise((resolve) => this.write('', resolve))])
+    }
+    this.destroy()
     closed.abort()
   }
 }
