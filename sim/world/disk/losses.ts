@@ -1,6 +1,6 @@
 // Compares a disk before and after a power cut, and says what each file has lost.
 
-import { type Entry, FileEntry, FolderEntry } from './entries.ts'
+import { type Entry, type FileEntry, FolderEntry } from './entries.ts'
 
 /** What a power cut did to one file. */
 export interface FileLoss {
@@ -13,12 +13,19 @@ export interface FileLoss {
 const OF_FILE = 'because the file was not synced'
 const OF_FOLDER = 'because its folder was not synced'
 
-/** Call this before the power cut. @returns a function that lists the losses after it. */
-export function watchLosses(root: FolderEntry): () => FileLoss[] {
+/**
+ * Call this before the power cut.
+ * @param unsynced the files that can lose content, also those that have no name now.
+ * @returns a function that lists the losses after it.
+ */
+export function watchLosses(root: FolderEntry, unsynced: Iterable<FileEntry>): () => FileLoss[] {
   const before = new Map(pathsIn(root))
   const contents = new Map<Entry, Uint8Array>()
-  for (const entry of before.values()) {
-    if (entry instanceof FileEntry && !entry.isSynced) contents.set(entry, entry.content.slice())
+  for (const file of unsynced) contents.set(file, file.content.slice())
+  const lossOf = (entry: Entry): string | undefined => {
+    const content = contents.get(entry)
+    const change = content && describeChange(content, (entry as FileEntry).content)
+    return change && `${change}, ${OF_FILE}`
   }
   return () => {
     const after = new Map(pathsIn(root))
@@ -26,12 +33,11 @@ export function watchLosses(root: FolderEntry): () => FileLoss[] {
     const known = new Set(before.values())
     const textOf = (path: string, entry: Entry): string | undefined => {
       const now = after.get(path)
-      if (now === entry) {
-        const content = contents.get(entry)
-        const change = content && describeChange(content, (entry as FileEntry).content)
-        return change && `${change}, ${OF_FILE}`
+      if (now === entry) return lossOf(entry)
+      if (now !== undefined) {
+        const loss = lossOf(now)
+        return `was the earlier file again, ${OF_FOLDER}${loss ? `, and that file ${loss}` : ''}`
       }
-      if (now !== undefined) return `was the earlier file again, ${OF_FOLDER}`
       const former = places.get(entry)
       const isRenamed = former !== undefined && before.get(former) !== entry
       return `${isRenamed ? `had its former name ${former} again` : 'was gone'}, ${OF_FOLDER}`

@@ -141,7 +141,7 @@ export class Volume {
   /** Loses some of what is not synced. */
   cutPower(): FileLoss[] {
     this.#writeBack()
-    const losses = watchLosses(this.root)
+    const losses = watchLosses(this.root, this.#unsynced)
     for (const file of this.#unsynced) file.cutPower(this.random)
     this.#unsynced.clear()
     this.#journal.cutPower(this.random)

@@ -43,3 +43,15 @@ t.test('a power cut blames the folder for a lost name, rename or removal', async
     `/old was the earlier file again, ${why}`,
   ])
 })
+
+t.test('a power cut also says what the earlier file has lost', async (t) => {
+  const losses = await lossesAfter(async (disk) => {
+    await disk.writeFile('data', 'abcdefghijk')
+    await disk.sync('.')
+    await disk.rename('old', 'data')
+  })
+  const text =
+    '/data was the earlier file again, because its folder was not synced, ' +
+    'and that file lost all of its 11 bytes, because the file was not synced'
+  t.ok(losses.includes(text), losses.join('\n'))
+})
