@@ -155,7 +155,7 @@ export class Cast {
         "program() needs a name and a function or a file: program('name', ({ lyre }) => ...), or program('name', new URL('./main.mjs', import.meta.url))",
       )
     }
-    refuseUnknownOptions<ProgramOptions>('a program', options, {
+    refuseUnknownOptions<Pick<ProgramFileOptions, keyof ProgramOptions>>('a program', options, {
       count: true,
       node: true,
       roles: true,
@@ -173,7 +173,7 @@ export class Cast {
           const taken = this.copies.has(name) ? name : program
           throw new UsageError(`two programs have the name ${taken}: give each its own`)
         }
-        const { node: given = {} } = options
+        const { node: given = {} } = file !== undefined && options.node === false ? {} : options
         const node = typeof given === 'function' ? given({ name, index }) : given
         if (typeof node !== 'object' || node === null) {
           throw new UsageError(`node has to be the options of createLyre(), not ${String(node)}`)
@@ -199,13 +199,13 @@ export class Cast {
   }
 }
 
-function namesOf(program: string, { count }: ProgramOptions): string[] {
+function namesOf(program: string, { count }: ProgramFileOptions): string[] {
   if (count === undefined) return [program]
   checkInteger('count', count, { min: 1, max: COUNT_MAX })
   return Array.from({ length: count }, (_, index) => `${program}-${index + 1}`)
 }
 
-function sparedOf({ spare = false }: ProgramOptions): readonly SparedFault[] {
+function sparedOf({ spare = false }: ProgramFileOptions): readonly SparedFault[] {
   if (typeof spare === 'boolean') return spare ? SPARED_FAULTS : []
   if (Array.isArray(spare) && spare.every((word) => SPARED_FAULTS.includes(word))) return spare
   throw new UsageError(

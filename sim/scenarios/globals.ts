@@ -5,6 +5,7 @@ import { AsyncResource } from 'node:async_hooks'
 import nodeCrypto from 'node:crypto'
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
+import net from 'node:net'
 import os from 'node:os'
 import timers, { type TimerOptions } from 'node:timers'
 import promises from 'node:timers/promises'
@@ -15,6 +16,7 @@ import { replaceKeys } from './keys.ts'
 import { replaceRareClocks } from './rare-clocks.ts'
 import { currentRealm, outside, type Realm } from './realm.ts'
 import { Timeout, ticks, wait } from './timers.ts'
+import { replaceCompilers } from './web-assembly.ts'
 
 type AnyFunction = (...args: never[]) => unknown
 type Callback = (...args: unknown[]) => void
@@ -39,10 +41,15 @@ export function installVirtualGlobals(): void {
   replaceRareClocks(replace)
   replaceRandomness()
   replaceThreadWork()
+  replaceCompilers(replace)
   replaceKeys(replace)
   replaceProcess()
   noticeRealWork()
-  findCallersWith(() => currentRealm()?.lyre)
+  findCallersWith(() => {
+    const realm = currentRealm()
+    realm?.handlers.useSockets?.()
+    return realm?.lyre
+  })
   watchWorkWith((...work) => {
     const realm = currentRealm()
     if (realm?.isOver === false) realm.handlers.begin(realm, ...work)
@@ -294,7 +301,7 @@ function replaceProcess(): void {
           realm.fail(error)
         }
       }
-      return real([guarded])
+      return key === 'nextTick' && realm.ticks.add(guarded) ? undefined : real([guarded])
     })
   }
   for (const stream of [process.stdout, process.stderr]) {
@@ -322,16 +329,17 @@ function replaceProcess(): void {
 
 /**
  * What real-io.ts cannot see. Synchronous calls create no resource, and what they write would outlive each power cut, and the run.
- * The resource of a zlib stream is also that of the synchronous functions.
+ * The resource of a zlib stream is also that of the synchronous functions. A connection is on its way when its resource is seen.
  */
 function noticeRealWork(): void {
   for (const [owner, keys, what] of [
     [fs, FILE_CHANGES.map((name) => `${name}Sync`), 'files'],
     [zlib, Object.keys(zlib).filter((key) => key.startsWith('create')), 'zlib streams'],
+    [net.Socket.prototype, ['connect'], 'sockets'],
   ] as const) {
     for (const key of keys) {
       replace(owner, key, (realm, _, real) => {
-        realm.handlers.leave(realm, what)
+        realm.handlers.leave(realm, what, true)
         return real()
       })
     }
@@ -339,7 +347,7 @@ function noticeRealWork(): void {
   replace(fs, 'openSync', (realm, [, flags = 'r']: [unknown, (string | number)?], real) => {
     const { O_WRONLY, O_RDWR } = fs.constants
     const writes = typeof flags === 'number' ? flags & (O_WRONLY | O_RDWR) : /[wa+]/.test(flags)
-    if (writes) realm.handlers.leave(realm, 'files')
+    if (writes) realm.handlers.leave(realm, 'files', true)
     return real()
   })
 }

@@ -3,7 +3,7 @@
 import buffer from 'node:buffer'
 import { currentRealm, type Realm } from './realm.ts'
 
-type Replace = (
+export type Replace = (
   owner: object,
   key: string,
   virtual: (realm: Realm, args: unknown[], real: (args?: unknown[]) => unknown) => unknown,
@@ -24,12 +24,14 @@ export function replaceRareClocks(replace: Replace): void {
   replaceTemporal(replace)
   replaceMarks(replace)
   replaceStamps()
-  replace(Atomics, 'waitAsync', (realm, [, , , ms], real) => {
-    if (Number.isFinite(ms) && Number(ms) > 0) {
-      realm.handlers.leave(realm, 'time in Atomics.waitAsync()')
-    }
-    return real()
-  })
+  for (const key of ['wait', 'waitAsync']) {
+    replace(Atomics, key, (realm, [, , , ms], real) => {
+      if (Number.isFinite(ms) && Number(ms) > 0) {
+        realm.handlers.leave(realm, `time in Atomics.${key}()`, true)
+      }
+      return real()
+    })
+  }
 }
 
 function replaceTemporal(replace: Replace): void {

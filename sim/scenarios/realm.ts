@@ -7,6 +7,7 @@ import type { NodeClock } from '../../src/base/node-clock.ts'
 import { UsageError } from '../../src/errors.ts'
 import type { Random } from '../world/random.ts'
 import { userSite } from './stacks.ts'
+import { Ticks } from './ticks.ts'
 
 /** The time and the timers of a realm. */
 export type RealmClock = Omit<NodeClock, 'bootId'>
@@ -19,8 +20,14 @@ export interface RealmHandlers {
   print(realm: Realm, text: string): void
   /** @param text what the realm did, such as `set a timer of 5 ms`. */
   note(realm: Realm, text: () => string): void
-  /** The realm began real I/O. @param what for example `files`. */
-  leave(realm: Realm, what: string): void
+  /**
+   * The realm begins real I/O.
+   * @param what for example `files`.
+   * @param canStop whether the handler may throw to prevent it.
+   */
+  leave(realm: Realm, what: string, canStop?: boolean): void
+  /** The realm uses a socket of `lyre/zeromq`. */
+  useSockets?(): void
   /** The realm used random numbers that the seed does not decide. @param call for example `generatePrime()`. */
   drawReal(realm: Realm, call: string): void
   /** The realm began an append or a call. */
@@ -64,6 +71,9 @@ export class Realm {
   readonly beganAt: number
   /** Whether its process has ended. Code that still runs in it has no effect. */
   isOver = false
+  readonly ticks = new Ticks()
+  /** Whether the ticks of a callback come before its promises, as in Node.js. */
+  hasTicksFirst = false
   #spinAt = Number.NaN
   #spinShare = 0
 
@@ -90,7 +100,7 @@ export class Realm {
     if (this.isOver) return
     try {
       this.countSpin('runs callbacks without a delay')
-      realms.run(this, callback)
+      realms.run(this, this.hasTicksFirst ? () => this.ticks.runAfter(callback) : callback)
     } catch (error) {
       this.fail(error)
     }

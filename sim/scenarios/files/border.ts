@@ -81,18 +81,15 @@ export class Border {
       },
       set: (target, key, value, receiver) => {
         machine.checkAlive()
-        machine.noteUse()
         return Reflect.set(target, key, this.#outward(value), selfOf(receiver))
       },
       apply: (target, self, args) => {
         machine.checkAlive()
-        machine.noteUse()
         const own = typeof self === 'function' ? self : selfOf(self)
         return this.#inward(Reflect.apply(target as AnyFunction, own, out(args)))
       },
       construct: (target, args, newTarget) => {
         machine.checkAlive()
-        machine.noteUse()
         const made = selfOf(newTarget) as AnyFunction
         const instance: object = Reflect.construct(target as AnyFunction, out(args), made)
         if (made === target) return this.wrap(instance) as object

@@ -31,7 +31,7 @@ export class FileCopy implements ProgramFileCopy<unknown> {
   readonly index: number
   readonly output: string[] = []
   restarts = -1
-  readonly #progress = new Progress()
+  readonly #progress: Progress
   readonly #surroundings: Surroundings
   #code: { readonly bundle: Bundle; readonly projectFiles: ProjectFiles } | undefined
   #life: Life | undefined
@@ -51,6 +51,7 @@ export class FileCopy implements ProgramFileCopy<unknown> {
     this.settings = settings
     this.name = settings.name
     this.index = settings.index
+    this.#progress = new Progress(settings.options.node !== false)
     this.#surroundings = surroundings
   }
 

@@ -11,7 +11,7 @@ export function createGlobalObject(realm: Realm, own: object): object {
     get: (_, key) => Reflect.get(Object.hasOwn(own, key) ? own : globalThis, key),
     has: (_, key) => Object.hasOwn(own, key) || (key in globalThis && !shared.has(key)),
     defineProperty(_, key, descriptor) {
-      if (typeof key === 'string' && !(key in globalThis)) share(key)
+      if (typeof key === 'string') share(key)
       return Reflect.defineProperty(own, key, descriptor)
     },
   })
@@ -21,7 +21,8 @@ export function createGlobalObject(realm: Realm, own: object): object {
 const shared = new Set<string | symbol>()
 
 /** Makes a name without `globalThis.` before it find the value of the process that asks. */
-function share(key: string): void {
+export function share(key: string): void {
+  if (key in globalThis) return
   const ofScenario = {}
   const holder = () => addedBy.get(currentRealm() as Realm) ?? ofScenario
   shared.add(key)

@@ -17,7 +17,7 @@ import { viewOf } from '../view.ts'
 import type { Bundle } from './bundle/bundle.ts'
 import { ProcessFiles } from './fs/process-files.ts'
 import type { ProjectFiles } from './fs/project-files.ts'
-import { type Machine, REPLACE } from './machine.ts'
+import { COMPILED_IMPORT, type Machine, REPLACE } from './machine.ts'
 import { Modules } from './modules.ts'
 import { argsOf, envOf } from './options.ts'
 import type { Progress } from './progress.ts'
@@ -30,6 +30,9 @@ const LOAD_MS = 1_000
 const LATE_MS = 1
 /** Without a listener, these signals do not end a process of Node.js. */
 const HARMLESS = /^SIG(CHLD|CONT|PIPE|URG|USR1|WINCH)$/
+
+/** The code with which an import() rejects that esbuild has not seen. */
+const IMPORT_ERROR = 'ERR_VM_DYNAMIC_IMPORT_CALLBACK_MISSING'
 
 /** What a process needs of its copy. */
 export interface LifeSettings {
@@ -74,6 +77,7 @@ export class Life implements Machine {
   #plannedExit: Error | undefined
   #hasStarted = false
   #hasTimer = false
+  #hasSockets = false
   #isExiting = false
   #openLine = ''
 
@@ -87,6 +91,7 @@ export class Life implements Machine {
     this.anchor = anchor
     this.host = anchor.host
     this.realm = new Realm({ name, clock: anchor.clock, random, lyre: anchor }, this.#handlers())
+    this.realm.hasTicksFirst = true
     this.context = { name, index, restarts, calm, signal: this.#aborter.signal }
     const { process } = this.#record
     process.application = this.realm
@@ -112,22 +117,25 @@ export class Life implements Machine {
         replacement: (name: string) => modules.replacement(name),
         addon: (path: string) => modules.addon(path),
         checkAlive: () => this.checkAlive(),
+        refuseImport: () => this.refuse(...COMPILED_IMPORT),
         expose: (read: () => Readonly<Record<string, unknown>> | undefined) => {
           this.#readExports = read
         },
       }
       // As a method, it would give its name to the top level of the program in stacks.
-      const { start } = this.#settings.bundle
-      start(loader, modules.globals).then(
-        () => this.#show(),
-        (error) => this.realm.fail(error),
-      )
+      const { start, isCommonJs } = this.#settings.bundle
+      const run = () =>
+        void start(loader, modules.globals).then(
+          () => this.#show(),
+          (error) => this.realm.fail(error),
+        )
+      if (isCommonJs) run()
+      else this.realm.ticks.runAsPromise(run)
     })
   }
 
   /** Makes sure that nothing more comes of the process. */
   end(): void {
-    if (this.#isBusy) this.noteUse()
     if (this.#openLine !== '') this.print('\n', true)
     this.realm.isOver = true
     this.realm.run(() => this.#aborter.abort())
@@ -148,12 +156,13 @@ export class Life implements Machine {
     if (this.realm.isOver) throw unwindingError(this.realm)
   }
 
-  exit(code: number): never {
+  exit(readCode: () => number): never {
     this.checkAlive()
     if (!this.#isExiting) {
       this.#isExiting = true
-      this.#modules?.process.emit('exit', code)
+      this.#modules?.process.emit('exit', readCode())
     }
+    const code = readCode()
     const error = exitError(code)
     if (code === 0) this.#die()
     else this.realm.fail(error)
@@ -168,10 +177,6 @@ export class Life implements Machine {
     this.realm.clock.schedule(LOAD_MS, () => {
       if (this.#obstacle !== undefined && this.surrender !== undefined) this.#die(this.#obstacle)
     })
-  }
-
-  noteUse(): void {
-    this.#settings.progress.worked()
   }
 
   signal(name: string): void {
@@ -298,7 +303,7 @@ export class Life implements Machine {
   }
 
   get #isBusy(): boolean {
-    return this.nodes.length > 0 || this.#hasTimer || this.#modules?.hasSockets === true
+    return this.nodes.length > 0 || this.#hasTimer || this.#hasSockets
   }
 
   #show(): void {
@@ -327,7 +332,6 @@ export class Life implements Machine {
       if (clock.now() > lateAt || this.files.isBusy) return this.#awaitLoad()
       this.#show()
       this.#settings.progress.lasted()
-      if (this.#isBusy) this.noteUse()
       this.#checkBusy()
     })
   }
@@ -358,14 +362,22 @@ export class Life implements Machine {
       threw: (realm, error) => {
         const obstacle = this.#obstacle
         if (obstacle !== undefined && (error === obstacle || this.#isExiting)) this.#die(obstacle)
+        else if (Object(error).code === IMPORT_ERROR)
+          this.#refusal(...COMPILED_IMPORT, userSite(error))
         else handlers.threw(realm, error)
       },
       note: (realm, text) => {
         this.#hasTimer = true
         handlers.note(realm, text)
       },
-      leave: (realm, what) =>
-        void (realm.isOver || this.#refusal(`uses real ${what}`, REPLACE, userSite())),
+      leave: (realm, what, canStop) => {
+        if (canStop) this.refuse(`uses real ${what}`, REPLACE)
+        if (!realm.isOver) this.#refusal(`uses real ${what}`, REPLACE, userSite())
+      },
+      useSockets: () => {
+        this.#hasSockets = true
+        this.#settings.progress.usedSocket()
+      },
     }
   }
 }

@@ -14,12 +14,10 @@ export interface Machine {
   refuse(what: string, advice: string): never
   /** Unwinds the code of a process that has ended. @throws Error then. */
   checkAlive(): void
-  /** Ends the process, and unwinds its code. */
-  exit(code: number): never
+  /** Ends the process, and unwinds its code. @param readCode is called again after the listeners of `exit`. */
+  exit(readCode: () => number): never
   /** The program has set `process.exitCode`. */
   planExit(code: number): void
-  /** The program uses its disk or a replacement. */
-  noteUse(): void
   /** Sends a signal to the process. */
   signal(name: string): void
   /** Calls into the process from outside, as soon as it is not paused. */
@@ -34,6 +32,12 @@ export interface Machine {
 
 /** The way out for most of what cannot be simulated. */
 export const REPLACE = 'Replace the module that does this with the option `modules` of program()'
+
+/** What a program does whose `eval()` or `new Function()` imports a module, and the way out. */
+export const COMPILED_IMPORT = [
+  'uses import() in code that it compiles',
+  `Write the import() into the file. ${REPLACE}`,
+] as const
 
 /** A function or class that fails the run when it is used. Importing and extending it is allowed. */
 export function refusing(machine: Machine, name: string, prototype: unknown = {}): () => never {

@@ -25,7 +25,7 @@ export interface ModuleSources extends Launch {
 }
 
 /** Creates each module when the process first asks for it. */
-export class Modules implements Omit<Loader, 'expose' | 'checkAlive'> {
+export class Modules implements Omit<Loader, 'expose' | 'checkAlive' | 'refuseImport'> {
   readonly process: NodeJS.Process
   readonly globals: OwnGlobals
   readonly #machine: Machine
@@ -59,11 +59,6 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive'> {
     const global = createGlobalObject(machine.realm, own)
     Object.assign(own, { global, globalThis: global })
     this.globals = { ...own, global, globalThis: global, require: this.#requireFrom(sources.main) }
-  }
-
-  /** Whether it has loaded the sockets of ZeroMQ, with which a program works without a node. */
-  get hasSockets(): boolean {
-    return [...this.#made.keys()].some((name) => name.startsWith('lyre/zeromq'))
   }
 
   module(name: string): unknown {

@@ -4,7 +4,8 @@ import { EventEmitter } from 'node:events'
 import { constants } from 'node:os'
 import { posix } from 'node:path'
 import { Writable } from 'node:stream'
-import { type Machine, REPLACE, refusing } from './machine.ts'
+import { inspect } from 'node:util'
+import { type Machine, REPLACE, refusing, refusingMembers } from './machine.ts'
 
 /** The user of the simulated disk. */
 export const USER = 1_000
@@ -16,6 +17,22 @@ const MEMORY = {
   external: MIB,
   arrayBuffers: 0,
 }
+
+const USAGE = [
+  ...['userCPUTime', 'systemCPUTime', 'sharedMemorySize', 'unsharedDataSize', 'unsharedStackSize'],
+  ...[
+    'minorPageFault',
+    'majorPageFault',
+    'swappedOut',
+    'fsRead',
+    'fsWrite',
+    'ipcSent',
+    'ipcReceived',
+  ],
+  ...['signalsCount', 'voluntaryContextSwitches', 'involuntaryContextSwitches'],
+]
+/** The functions of the real process that are internal, or that only a child process has. */
+const ABSENT = /^(_|(send|disconnect|reallyExit)$)/
 
 /** What a process is started with. */
 export interface Launch {
@@ -47,12 +64,17 @@ export function createProcess(machine: Machine, launch: Launch, more: object): N
     },
     umask: () => 0o022,
     ...Object.fromEntries(['uid', 'euid', 'gid', 'egid'].map((id) => [`get${id}`, () => USER])),
-    memoryUsage: Object.assign(() => ({ ...MEMORY }), { rss: () => MEMORY.rss }),
-    cpuUsage: () => ({ user: 0, system: 0 }),
+    getgroups: () => [USER],
+    allowedNodeEnvironmentFlags: new Set(process.allowedNodeEnvironmentFlags),
+    hasUncaughtExceptionCaptureCallback: () => false,
+    ...figuresOf(machine),
     emitWarning: (warning: unknown) => machine.print(`Warning: ${String(warning)}\n`, false),
     setSourceMapsEnabled() {},
-    exit: (code?: number | string) => machine.exit(Number(code ?? exitCode ?? 0)),
-    abort: () => machine.exit(134),
+    exit(code?: number | string) {
+      exitCode = code ?? exitCode
+      machine.exit(() => Number(exitCode ?? 0))
+    },
+    abort: () => machine.exit(() => 134),
     kill(target: number, signal: string | number = 'SIGTERM') {
       if (target !== pid) throw Object.assign(new Error('kill ESRCH'), { code: 'ESRCH' })
       const [name] = Object.entries(constants.signals).find((one) => one.includes(signal)) ?? []
@@ -71,14 +93,50 @@ export function createProcess(machine: Machine, launch: Launch, more: object): N
       machine.planExit(Number(code ?? 0))
     },
   })
+  const isRefused = (key: string) => !(key in own || ABSENT.test(key))
+  Object.assign(own, refusingMembers(machine, 'process', process, isRefused))
   return own as unknown as NodeJS.Process
 }
 
-/** Node.js turns each value into a string. */
+/** What an idle process says about itself. */
+function figuresOf(machine: Machine): object {
+  const cpuUsage = () => ({ user: 0, system: 0 })
+  return {
+    memoryUsage: Object.assign(() => ({ ...MEMORY }), { rss: () => MEMORY.rss }),
+    cpuUsage,
+    threadCpuUsage: cpuUsage,
+    resourceUsage: () => ({
+      ...Object.fromEntries(USAGE.map((key) => [key, 0])),
+      maxRSS: MEMORY.rss / 1_024,
+    }),
+    availableMemory: () => 512 * MIB,
+    constrainedMemory: () => 0,
+    getActiveResourcesInfo: () => [],
+    report: {
+      // Packages look here for the kind of the C library.
+      getReport: () => ({ header: { glibcVersionRuntime: '2.36' }, sharedObjects: [] }),
+      writeReport: refusing(machine, 'process.report.writeReport()'),
+    },
+  }
+}
+
+/** Node.js turns each value into a string. structuredClone() refuses a proxy, so only the prototype is one, and it sees new names. */
 function variablesOf({ env }: Launch): object {
-  const set = (all: object, name: string | symbol, value: unknown) =>
-    Reflect.set(all, name, `${value}`)
-  return new Proxy({ HOME: '/home', ...env }, { set })
+  const set = (_: object, name: string | symbol, first: unknown, all: object) => {
+    let text = `${first}`
+    return Reflect.defineProperty(all, name, {
+      configurable: true,
+      enumerable: true,
+      get: () => text,
+      set(value: unknown) {
+        text = `${value}`
+      },
+    })
+  }
+  const variables = Object.create(
+    new Proxy({ [inspect.custom]: (): object => ({ ...variables }) }, { set }),
+  )
+  return Object.assign(variables, { HOME: '/home' }, env)
 }
 
 function outputOf(machine: Machine, fd: 1 | 2): Writable {

@@ -2,22 +2,26 @@
 
 import { describeError } from '../stacks.ts'
 
-/** What the processes of one copy have achieved. */
+/** Each copy has to start a node or use a socket, unless its scenario says that it has none. */
 export class Progress {
+  #isDue: boolean
   /** Why a node did not start, if none has started since. */
   #obstacle: unknown
   /** The error of a start that ended the last process. Another of its nodes may have started. */
   #fatal: unknown
-  #hasWorked = false
-  #hasEnded = false
 
-  /** A process has used a node, a timer, a socket, its disk or a replacement. */
-  worked(): void {
-    this.#hasWorked = true
+  constructor(needsNode: boolean) {
+    this.#isDue = needsNode
   }
 
+  /** A node has started. */
   started(): void {
+    this.#isDue = false
     this.#obstacle = undefined
+  }
+
+  usedSocket(): void {
+    this.#isDue = false
   }
 
   /** A process has no node because of this error, and no fault excuses that. */
@@ -33,7 +37,6 @@ export class Progress {
   /** A process has ended by itself. @param obstacle why its node did not start, if that is the cause. */
   ended(obstacle: unknown): void {
     this.#fatal = obstacle
-    this.#hasEnded = true
   }
 
   /** Says why the copy has not got going. Undefined if it has. */
@@ -41,10 +44,10 @@ export class Progress {
     const obstacle = this.#fatal ?? this.#obstacle
     if (obstacle !== undefined)
       return `the node of ${name} could not start: ${describeError(obstacle)}`
-    if (this.#hasWorked || !this.#hasEnded) return undefined
+    if (!this.#isDue) return undefined
     return (
-      `${name} ended at once at each start, and used no node, timer, socket, file or replacement. ` +
-      'Give program() the `args` and `env` that it needs'
+      `${name} never started a node or a socket of lyre/zeromq. ` +
+      'Give program() the `args`, `env` and `files` that it needs, or `node: false` if it has no node'
     )
   }
 }

@@ -11,7 +11,9 @@ export type FileContext = Omit<ProgramContext, 'lyre' | 'disk'>
 export type OfCopy<Value> = Value | ((copy: FileContext) => Value)
 
 /** The options of a program that is a file. `node` replaces the options that it gives to startLyre() or createLyre(). */
-export interface ProgramFileOptions extends ProgramOptions {
+export interface ProgramFileOptions extends Omit<ProgramOptions, 'node'> {
+  /** The options of its nodes. `false` says that it has no node and no socket; otherwise each copy has to start one. */
+  readonly node?: ProgramOptions['node'] | false
   /** The arguments after the name of the file. A function is called at each start. */
   readonly args?: OfCopy<readonly string[]> | undefined
   /** The variables of its environment, beside `HOME`. A function is called at each start. */

@@ -5,6 +5,7 @@ import { join, relative, resolve } from 'node:path'
 import { Script } from 'node:vm'
 import type * as Esbuild from 'esbuild'
 import { UsageError } from '../../../../src/errors.ts'
+import { share } from '../global-object.ts'
 import { Project } from '../project.ts'
 import { guardCatchBlocks } from '../unwinding.ts'
 import { checkImportedNames } from './import-rules.ts'
@@ -12,6 +13,7 @@ import { LOADER, quote } from './names.ts'
 import { ENTRY, type Imported, programPlugin } from './plugin.ts'
 import { resolveIn } from './resolving.ts'
 import { nameWithSources } from './source-lines.ts'
+import { findUndeclared } from './undeclared.ts'
 
 /** The globals that each process has its own of. */
 export const OWN_GLOBALS = [
@@ -29,6 +31,8 @@ export interface Loader {
   replacement(name: string): unknown
   /** The program loads a native addon. */
   addon(path: string): never
+  /** The program calls an import() that it has compiled itself. */
+  refuseImport(): never
   /** Called at the beginning of each catch block. @throws Error if the process has ended. */
   checkAlive(): void
   /** Called first. @param read returns the namespace of the program's file, or undefined while its imports load. */
@@ -59,6 +63,8 @@ export interface BundleOrder {
 const NEW_MODULE = /(?<=\w = \{ exports: \{\})(?= \}\)\.exports)/
 /** How packages find the global object, as esbuild prints it. */
 const FINDS_GLOBAL = /(?<![\w$.])(new )?Function\("return this;?"\)\(\)|\(0, eval\)\("this"\)/g
+/** How packages hide an import() from compilers, as esbuild prints it. */
+const HIDES_IMPORT = /(?<![\w$.])(new )?Function\("\w+", "return import\(\w+\);?"\)/g
 /** The ways to load a module that esbuild cannot follow. */
 const LOADS_LATE = /\b__require\d*\([^)]|createRequire|getBuiltinModule/
 
@@ -157,9 +163,12 @@ async function bundle(esbuild: typeof Esbuild, order: BundleOrder): Promise<Bund
   const body = guardCatchBlocks(text, map, `${LOADER}.checkAlive();`)
     .replace(NEW_MODULE, ', require: __lyreRequire')
     .replace(FINDS_GLOBAL, (found) => '__lyreGlobal'.padEnd(found.length))
+    .replace(HIDES_IMPORT, (found) => `${LOADER}.refuseImport`.padEnd(found.length))
   const head = `(async function (${LOADER}, { ${OWN_GLOBALS.join(', ')}, require: __lyreRequire, global: __lyreGlobal }) {`
   const code = `${isStrict ? "'use strict';" : ''}${head}\n${body}\n})`
   const start = compile(code, nameWithSources(map, folder), order.file)
+  if (!isStrict)
+    for (const name of await findUndeclared(esbuild, `run${code}`).catch(refuse)) share(name)
   return {
     project,
     main: project.simulatedPathOf(order.file),

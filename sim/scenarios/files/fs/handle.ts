@@ -5,6 +5,9 @@ import { createInterface } from 'node:readline'
 import { noteWork } from '../../../../src/base/begun-work.ts'
 import { type Machine, refusing } from '../machine.ts'
 
+/** The method of a handle that completes the options of a stream, so that the stream closes the handle. */
+export const STREAM_OPTIONS = Symbol('stream options')
+
 const READ_BYTES = 16_384
 /** The methods of a handle that pass their arguments on, with the functions that they call. */
 const METHODS = {
@@ -94,6 +97,7 @@ export function createHandle(
     readLines: (options?: object) =>
       createInterface({ input: createReadStream(options), crlfDelay: Number.POSITIVE_INFINITY }),
     close,
+    [STREAM_OPTIONS]: streamOptions,
     [Symbol.asyncDispose]: close,
   }
 }

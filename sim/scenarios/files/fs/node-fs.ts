@@ -8,7 +8,7 @@ import type { FileSystem } from '../../../../src/disk/file-system.ts'
 import { type Machine, refusingMembers } from '../machine.ts'
 import { optionsOf, pathOf, wrongType } from './arguments.ts'
 import { descriptorFunctions } from './descriptors.ts'
-import { createHandle, readArguments } from './handle.ts'
+import { createHandle, readArguments, STREAM_OPTIONS } from './handle.ts'
 import { nameFunctions } from './names.ts'
 import { abortable, runBlocking, runInBackground, type Steps } from './steps.ts'
 import { wholeFileFunctions } from './whole-files.ts'
@@ -154,9 +154,12 @@ function streamsOf({ open, close, read, write, fsync }: NodeFs): object {
     const real = realFs[name]
     // graceful-fs calls these classes without `new`.
     function create(this: unknown, path: unknown, given: unknown): unknown {
-      const options = { fs: { open, close, read, write, fsync }, ...optionsOf(given) }
-      const fd: unknown = Object(options).fd?.fd ?? Object(options).fd
-      const args = [fd === undefined || fd === null ? pathOf(path) : undefined, { ...options, fd }]
+      const asked = Object(optionsOf(given))
+      const options = asked.fd?.[STREAM_OPTIONS]?.(asked) ?? asked
+      // Without `fs`, the stream would use the real disk.
+      const fs = options.fs || { open, close, read, write, fsync }
+      const hasFd = options.fd !== undefined && options.fd !== null
+      const args = [hasFd ? undefined : pathOf(path), { ...options, fs }]
       return this instanceof real ? Reflect.apply(real, this, args) : Reflect.construct(real, args)
     }
     streams[name] = Object.assign(create, { prototype: real.prototype })

@@ -20,7 +20,6 @@ export class ProcessFiles {
     const raw = createFileSystem(process)
     const check = (name: keyof FileCalls, args: readonly unknown[]) => {
       machine.checkAlive()
-      machine.noteUse()
       project.check(machine, raw, name, args)
     }
     this.raw = raw

@@ -1,8 +1,10 @@
 /** A program file does what it does under `node`, and nothing of it reaches the real machine. */
 
+import { readdirSync } from 'node:fs'
 import t from 'tap'
-import { playFile, printedBy, writeProject } from '../../../support/program-files.ts'
+import { newFolder } from '../../../support/folders.ts'
 import { fault } from '../../../support/scenarios.ts'
+import { playFile, printedBy, writeProject } from './without-node.ts'
 
 const IDLE = 'setInterval(() => {}, 1_000)'
 const CODE_OF =
@@ -87,3 +89,44 @@ t.test('marks, events, files and Temporal have the virtual time', async (t) => {
     ].map(Math.round).join())`
   t.same(await printedBy(t, main), ['0,0,500,500,500'])
 })
+
+t.test('virtual time does not pass while WebAssembly compiles', async (t) => {
+  const main = `const [bytes, now] = [new Uint8Array([0, 97, 115, 109, 1, 0, 0, 0]), Date.now()]; ${CODE_OF}; ${IDLE}
+    const { module, instance } = await WebAssembly.instantiate(bytes)
+    const other = await WebAssembly.instantiate(await WebAssembly.compile(bytes))
+    console.log(module instanceof WebAssembly.Module, other.constructor === instance.constructor)
+    console.log(await codeOf(() => WebAssembly.compile(bytes.slice(1))), Date.now() - now)`
+  t.same(await printedBy(t, main), ['true true', 'CompileError 0'])
+})
+
+t.test('ticks come before promises, except at the top level of an ES module', async (t) => {
+  const main = `const race = () => { Promise.resolve('promise').then(console.log); process.nextTick(console.log, 'tick') }
+    race(); setTimeout(race, 5)`
+  t.same(await printedBy(t, { 'main.cjs': main }), ['tick', 'promise', 'tick', 'promise'])
+  t.same(await printedBy(t, main), ['promise', 'tick', 'tick', 'promise'])
+})
+
+t.test('a variable that CommonJS does not declare ends with the process', async (t) => {
+  const main = `if (typeof startCount === 'undefined') startCount = 0
+    console.log(++startCount, globalThis.startCount, 'class = this = 1'); ${IDLE}`
+  const printed = await printedBy(
+    t,
+    { 'main.cjs': main },
+    { schedule: [fault('kill', 2_000, 500)] },
+  )
+  t.same(printed, Array(2).fill('1 1 class = this = 1'))
+})
+
+t.test(
+  'streams use the simulated disk with `fs: undefined`, and close the handle that they get',
+  async (t) => {
+    const main = `import fs from 'fs'; import { pipeline } from 'stream/promises'; ${IDLE}
+    const [folder] = process.argv.slice(2); fs.mkdirSync(folder, { recursive: true })
+    await pipeline(['hello'], fs.createWriteStream(folder + '/a', { fs: undefined }))
+    const [from, to] = [await fs.promises.open(folder + '/a'), await fs.promises.open('b', 'w')]
+    await pipeline(fs.createReadStream(null, { fd: from }), fs.createWriteStream(null, { fd: to }))
+    await from.close(); await to.close(); console.log(fs.readFileSync('b', 'utf8'))`
+    const folder = newFolder(t)
+    t.same([await printedBy(t, main, { args: [folder] }), readdirSync(folder)], [['hello'], []])
+  },
+)

@@ -3,8 +3,8 @@
 import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import t from 'tap'
-import { playFile, printedBy, writeProject } from '../../../support/program-files.ts'
 import { fault } from '../../../support/scenarios.ts'
+import { playFile, printedBy, writeProject } from './without-node.ts'
 
 const IDLE = 'setInterval(() => {}, 1_000)'
 const schedule = [fault('kill', 2_000, 500)]

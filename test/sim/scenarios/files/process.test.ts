@@ -1,10 +1,11 @@
 /** The process of a program file: its surroundings, its nodes, and its end. */
 
 import t from 'tap'
-import { playFile, printedBy, writeProject } from '../../../support/program-files.ts'
 import { fault } from '../../../support/scenarios.ts'
+import { playFile, printedBy, writeProject } from './without-node.ts'
 
 const IDLE = 'setInterval(() => {}, 1_000)'
+const NO_NODE = /ada never started a node .* `node: false`/
 const START = "import { createLyre, savedNetworkKey, startLyre } from 'lyre'"
 
 t.test(
@@ -67,6 +68,7 @@ t.test(
     for (const code of [
       'process.exit(3)',
       'process.exitCode = 3',
+      "process.on('exit', () => { process.exitCode = 3 }); process.exit(0)",
       'process.exitCode = 3; process.exit()',
     ]) {
       const { failure } = await playFile(file, { args: [code] })
@@ -111,7 +113,8 @@ t.test('the sockets of ZeroMQ are simulated without a node', async (t) => {
     const [pull, push] = [new Pull(), new Push()]
     await pull.bind('tcp://127.0.0.1:5555'); push.connect('tcp://127.0.0.1:5555')
     await push.send('hello'); console.log(String(await pull.receive()))`
-  t.same(await printedBy(t, main, { schedule: [fault('kill', 2_000, 500)] }), ['hello', 'hello'])
+  const schedule = [fault('kill', 2_000, 500)]
+  t.same(await printedBy(t, main, { schedule, node: {} }), ['hello', 'hello'])
 })
 
 t.test('exitCode can be taken back, and variables are strings', async (t) => {
@@ -127,30 +130,32 @@ t.test('a program that never gets going fails the run', async (t) => {
     [`${wait}; await ${start}`, /could not start: .*wlan0/],
     [`${wait}; await startLyre(); await ${start}`, /could not start: .*wlan0/],
     [`${start}.catch(console.error)`, /could not start: .*wlan0/],
-    ["console.log('usage: pump PIN'); process.exit()", /ada ended at once at each start/],
+    ["console.log('usage: pump PIN'); process.exit()", NO_NODE],
+    [`${wait}; process.exit(); await startLyre()`, NO_NODE],
+    [`${IDLE}; await new Promise(() => {}); await startLyre()`, NO_NODE],
+    [
+      `import 'lyre/zeromq'; ${IDLE}; disk.readFile('absent').then(startLyre, console.error)`,
+      NO_NODE,
+    ],
   ]) {
     const file = writeProject(t, `import { disk, startLyre } from 'lyre'; ${main}`)
-    t.match((await playFile(file)).failure, { check: 'ada starts', text }, main)
+    t.match((await playFile(file, { node: {} })).failure, { check: 'ada starts', text }, main)
   }
 })
 
 t.test('short jobs, second tries and starts during a fault count as going', async (t) => {
   const start = "startLyre({ interface: 'wlan0' })"
-  const modules = { relay: { toggle() {} } }
   const schedule = [fault('kill', 1_000, 500), fault('pause', 3_000, 1)]
   for (const main of [
-    "await disk.writeFile('report', ''); process.exit()",
-    'toggle(); process.exit()',
     'await startLyre(); process.exit()',
     'process.exitCode = 1; await startLyre()',
     `await ${start}.catch(() => startLyre())`,
     `await startLyre(); await ${start}.catch(() => {})`,
     `await (process.argv[2] === '1' ? ${start} : startLyre()).catch(() => {})`,
   ]) {
-    const head = "import { disk, startLyre } from 'lyre'; import { toggle } from 'relay'"
-    const file = writeProject(t, `${head}; ${main}`)
+    const file = writeProject(t, `${START}; ${main}`)
     const args = ({ restarts }) => [`${restarts}`]
-    t.equal((await playFile(file, { modules, schedule, args })).failure, undefined, main)
+    t.equal((await playFile(file, { node: {}, schedule, args })).failure, undefined, main)
   }
 })
 
@@ -170,4 +175,11 @@ t.test('callbacks and replacements inside objects and arrays end with the proces
     more: () => setTimeout(tell, 4_000),
   })
   t.same(seen, ['plain 1', 'class 1'])
+})
+
+t.test('a process describes an idle machine, and its variables can be cloned', async (t) => {
+  const main = `process.env.HOME = 1; process.env.A = 2; ${IDLE}
+    console.log(structuredClone({ env: process.env }).env, process.env)
+    console.log(process.resourceUsage().userCPUTime, process.getgroups(), process.report.getReport().sharedObjects)`
+  t.same(await printedBy(t, main), ["{ HOME: '1', A: '2' } { HOME: '1', A: '2' }", '0 [ 1000 ] []'])
 })

@@ -1,7 +1,9 @@
 /** What a program file does that cannot be simulated. */
 
+import { once } from 'node:events'
+import { connect, createServer } from 'node:net'
 import t from 'tap'
-import { playFile, writeProject } from '../../../support/program-files.ts'
+import { playFile, writeProject } from './without-node.ts'
 
 const CASES = [
   ["net.connect(1, '127.0.0.1')", 'uses connect() of node:net'],
@@ -22,6 +24,13 @@ const CASES = [
     'Atomics.waitAsync(new Int32Array(new SharedArrayBuffer(4)), 0, 1, 5)',
     'uses real time in Atomics.waitAsync()',
   ],
+  [
+    'Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5)',
+    'uses real time in Atomics.wait()',
+  ],
+  ["await new Function('m', 'return import(m)')('fs')", 'uses import() in code that it compiles'],
+  ['process.report.writeReport()', 'uses process.report.writeReport()'],
+  ['process.openStdin()', 'uses openStdin() of process'],
   ['createGzip()', 'uses real zlib streams'],
   ['serveWeb()', 'uses serveWeb() of lyre/web'],
   ["await pairWith('123456')", 'uses pairWith() of lyre'],
@@ -67,4 +76,25 @@ t.test(
 t.test('a file that does nothing fails the run', async (t) => {
   const file = writeProject(t, 'export function main() {}')
   await t.rejects(playFile(file), /it starts no node and no timer within a second\. Give/)
+})
+
+t.test('a real connection is refused before it is made', async (t) => {
+  const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1')
+  t.teardown(() => server.close())
+  await once(server, 'listening')
+  const { port } = server.address()
+  const ports = []
+  server.prependListener('connection', ({ remotePort }) => ports.push(remotePort))
+  const main = `import { Agent } from 'http'; new Agent().createConnection({ host: '127.0.0.1', port: ${port} }).unref()`
+  await t.rejects(playFile(writeProject(t, main)), /it uses real sockets at .*main\.mjs:1/)
+  const own = connect(port, '127.0.0.1').resume()
+  await once(own, 'connect')
+  const { localPort } = own
+  await once(own, 'close')
+  t.same(ports, [localPort])
+})
+
+t.test('an import() in eval() is refused', async (t) => {
+  const file = writeProject(t, `await eval("import('fs')")`)
+  await t.rejects(playFile(file), /it uses import\(\) in code that it compiles/)
 })

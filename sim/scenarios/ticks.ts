@@ -1,0 +1,43 @@
+// The simulation calls programs from a promise, so the real process.nextTick() would come after their promises. Node.js runs the
+// ticks of a callback first.
+
+import { AsyncResource } from 'node:async_hooks'
+
+/** The ticks that the present callback of one process has queued. */
+export class Ticks {
+  #queue: (() => void)[] | undefined
+
+  /** @returns false if no callback runs, so that the real queue has the right order. */
+  add(tick: () => void): boolean {
+    if (this.#queue === undefined) return false
+    const resource = new AsyncResource('TickObject', { requireManualDestroy: true })
+    this.#queue.push(() => resource.runInAsyncScope(tick))
+    return true
+  }
+
+  /** Calls a callback of the event loop, and then its ticks. */
+  runAfter(callback: () => void): void {
+    const queue: (() => void)[] = []
+    const run = () => {
+      callback()
+      for (const tick of queue) tick()
+    }
+    if (this.#queue === undefined) this.#runWith(queue, run)
+    else callback()
+  }
+
+  /** Calls code that Node.js runs from a promise, such as the top level of an ES module. */
+  runAsPromise(act: () => void): void {
+    this.#runWith(undefined, act)
+  }
+
+  #runWith(queue: (() => void)[] | undefined, act: () => void): void {
+    const outer = this.#queue
+    this.#queue = queue
+    try {
+      act()
+    } finally {
+      this.#queue = outer
+    }
+  }
+}

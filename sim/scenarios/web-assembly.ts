@@ -1,0 +1,26 @@
+// WebAssembly compiles in other threads, for a real time that differs from run to run. In a realm, the blocking constructors do it.
+
+import type { Replace } from './rare-clocks.ts'
+
+type Constructor = new (...args: unknown[]) => object
+
+/** @param replace replaces a method by one that is virtual in a realm. */
+export function replaceCompilers(replace: Replace): void {
+  const api: { Module: Constructor; Instance: Constructor } | undefined = Reflect.get(
+    globalThis,
+    'WebAssembly',
+  )
+  if (api === undefined) return
+  const compile = async (...args: unknown[]) => new api.Module(...args)
+  const instantiate = async (source: unknown, imports?: unknown, ...rest: unknown[]) => {
+    if (source instanceof api.Module) return new api.Instance(source, imports)
+    const module = await compile(source, ...rest)
+    return { module, instance: new api.Instance(module, imports) }
+  }
+  for (const [key, act] of Object.entries({ compile, instantiate })) {
+    replace(api, key, (_, [source, ...rest]) => act(source, ...rest))
+    replace(api, `${key}Streaming`, async (_, [response, ...rest]) =>
+      act(await ((await response) as Response).arrayBuffer(), ...rest),
+    )
+  }
+}
