@@ -1,15 +1,23 @@
 // The paths that a program sees. The folder of its project is `/`, so a run does not depend on where the project is.
 
-import { existsSync } from 'node:fs'
-import { dirname, isAbsolute, join, relative, sep } from 'node:path'
+import { existsSync, readFileSync } from 'node:fs'
+import { dirname, isAbsolute, join, posix, relative, sep } from 'node:path'
 
 const PACKAGES = '/node_modules/'
+/** The root of a workspace or of a repository has one of these, or `workspaces` in its package.json. */
+const ROOT_MARKS = ['.git', 'pnpm-workspace.yaml', 'lerna.json', 'rush.json']
 
 /** The folder with the nearest package.json above a file, or else the folder of the file. */
 export class Project {
   readonly folder: string
   /** The folders above the project whose packages it uses. */
   readonly #owners = new Set<string>()
+  /** The folders above the project, nearest first. `..` ends at `/`, so the program sees their files there too. */
+  readonly #above: readonly string[]
+  /** How many of those belong to its workspace or repository, or have some of its code. */
+  #reach: number
+  /** For its code outside of the project: the real folder that `/` stands for, by the first name in the path. */
+  readonly #neighbours = new Map<string, string>()
 
   constructor(file: string) {
     let folder = dirname(file)
@@ -17,6 +25,8 @@ export class Project {
       folder = dirname(folder)
     }
     this.folder = existsSync(join(folder, 'package.json')) ? folder : dirname(file)
+    this.#above = foldersAbove(this.folder)
+    this.#reach = Math.max(0, [this.folder, ...this.#above].findIndex(isRoot))
   }
 
   /** The path that the program sees for one of its files. */
@@ -25,15 +35,53 @@ export class Project {
     if (!inside.startsWith('../') && !isAbsolute(inside)) return `/${inside}`
     const whole = real.replaceAll(sep, '/')
     const at = whole.indexOf(PACKAGES)
-    if (at < 0) return `/${inside.replace(/^(\.\.\/)+/, '')}`
+    if (at < 0) return this.#placeOutside(inside)
     this.#owners.add(whole.slice(0, at))
     return whole.slice(at)
   }
 
   /** The real file or folder that an absolute path of the program stands for, if there is one. */
   realPathOf(path: string): string | undefined {
-    const folders = isOfPackage(path) ? [this.folder, ...this.#owners] : [this.folder]
-    return folders.map((folder) => join(folder, path)).find((real) => existsSync(real))
+    const neighbour = this.#neighbours.get(topOf(path))
+    const others = isOfPackage(path)
+      ? this.#owners
+      : [...(neighbour === undefined ? [] : [neighbour]), ...this.#above.slice(0, this.#reach)]
+    return [this.folder, ...others].map((one) => join(one, path)).find((real) => existsSync(real))
+  }
+
+  /** The same for a path as the program has written it, which may leave the project with `..`. */
+  find(given: string): string | undefined {
+    const real = join(this.folder, given)
+    const leaves = posix.normalize(given).startsWith('../')
+    return leaves && existsSync(real) ? real : this.realPathOf(posix.resolve('/', given))
+  }
+
+  /** @param fromProject a relative path that begins with `..`. */
+  #placeOutside(fromProject: string): string {
+    const [climb = ''] = /^(\.\.\/)+/.exec(fromProject) ?? []
+    const path = `/${fromProject.slice(climb.length)}`
+    this.#reach = Math.max(this.#reach, climb.length / '../'.length)
+    this.#neighbours.set(topOf(path), join(this.folder, climb))
+    return path
+  }
+}
+
+function topOf(path: string): string {
+  return path.split('/')[1] ?? ''
+}
+
+/** Without the root of the file system, whose `/etc` and `/var` are not those of a simulated machine. */
+function foldersAbove(folder: string): string[] {
+  const parent = dirname(folder)
+  return dirname(parent) === parent ? [] : [parent, ...foldersAbove(parent)]
+}
+
+function isRoot(folder: string): boolean {
+  if (ROOT_MARKS.some((name) => existsSync(join(folder, name)))) return true
+  try {
+    return 'workspaces' in JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
+  } catch {
+    return false
   }
 }
 

@@ -2,7 +2,7 @@
 // in silence, so the scenario has to say what the file holds.
 
 import { readFileSync, statSync } from 'node:fs'
-import { posix } from 'node:path'
+import { posix, relative, sep } from 'node:path'
 import type { FileCalls, FileSystem, Opening } from '../../../../src/disk/file-system.ts'
 import { exists, makeFolder } from '../../../../src/disk/steps.ts'
 import type { SimulatedDisk } from '../../../world/disk/controls.ts'
@@ -58,38 +58,41 @@ export class ProjectFiles {
       machine.refuse(`uses ${path}`, advice)
     }
     const isRead = call === 'open' ? (args[1] as Opening).flags[0] === 'r' : LOOKS.has(call)
-    if (isRead) this.#checkRead(machine, path, call)
-    else if (NAMES.has(call)) this.#checkNew(machine, fs, path, call)
+    if (isRead) this.#checkRead(machine, given, call)
+    else if (NAMES.has(call)) this.#checkNew(machine, fs, given, call)
   }
 
-  #checkRead(machine: Machine, path: string, call: keyof FileCalls): void {
+  #checkRead(machine: Machine, given: string, call: keyof FileCalls): void {
     const { project, sources } = this.#bundle
-    const real = project.realPathOf(path)
+    const path = posix.resolve('/', given)
+    const real = project.find(given)
     if (real === undefined) return
     if (statSync(real).isDirectory()) {
       // Programs often look whether a folder exists, and then create it.
-      if (call === 'readdir') refuseUnnamed(machine, `${path}/`)
+      if (call === 'readdir') this.#refuseUnnamed(machine, path, real)
     } else if (sources.has(path) || isOfPackage(path) || path === '/package.json') {
       this.#disk().writeFile(path, readFileSync(real))
       this.#settled.add(path)
-    } else refuseUnnamed(machine, path)
+    } else this.#refuseUnnamed(machine, path, real)
   }
 
-  #checkNew(machine: Machine, fs: FileSystem, path: string, call: keyof FileCalls): void {
+  #checkNew(machine: Machine, fs: FileSystem, given: string, call: keyof FileCalls): void {
     const { project } = this.#bundle
+    const path = posix.resolve('/', given)
     const folder = posix.dirname(path)
-    if (project.realPathOf(path) !== undefined) this.#settled.add(path)
+    if (project.find(given) !== undefined) this.#settled.add(path)
     // A recursive mkdir() tries the innermost folder first.
     if (call === 'mkdir' || this.#settled.has(folder) || exists(fs, folder)) return
-    if (project.realPathOf(folder) !== undefined) refuseUnnamed(machine, `${folder}/`)
+    const real = project.find(posix.dirname(given))
+    if (real !== undefined) this.#refuseUnnamed(machine, folder, real)
   }
-}
 
-function refuseUnnamed(machine: Machine, path: string): never {
-  const name = path.slice(1)
-  const content = name.endsWith('/') ? "''" : "'its content'"
-  return machine.refuse(
-    `uses ${name} of the project, which is not on its disk,`,
-    `Give program() the option files: { '${name}': ${content} }, or null in place of the content if a new machine does not have it`,
-  )
+  #refuseUnnamed(machine: Machine, path: string, real: string): never {
+    const [ending, content] = statSync(real).isDirectory() ? ['/', "''"] : ['', "'its content'"]
+    const place = relative(this.#bundle.project.folder, real).replaceAll(sep, '/')
+    return machine.refuse(
+      `uses ${place}${ending} of the project, which is not on its disk,`,
+      `Give program() the option files: { '${path.slice(1)}${ending}': ${content} }, or null in place of the content if a new machine does not have it`,
+    )
+  }
 }
