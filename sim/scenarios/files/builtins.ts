@@ -6,7 +6,8 @@ import url from 'node:url'
 import util from 'node:util'
 import { readVariable } from '../../../src/node/text-options.ts'
 import { outside } from '../realm.ts'
-import { type Machine, refusingMembers, withMembers } from './machine.ts'
+import { dnsSettingsOf } from './dns.ts'
+import { type Machine, refusing, refusingMembers, withMembers } from './machine.ts'
 import { USER } from './process.ts'
 import { urlOf } from './project.ts'
 
@@ -87,6 +88,16 @@ function membersOf(name: string, machine: Machine, parts: BuiltinParts): object 
   switch (name) {
     case 'node:os':
       return systemOf(machine, parts.process)
+    // refusingMembers() does not see `promises` and `WebSocket`, because they are getters.
+    case 'node:dns':
+      return {
+        ...dnsSettingsOf(machine),
+        promises: parts.process.getBuiltinModule('node:dns/promises'),
+      }
+    case 'node:dns/promises':
+      return dnsSettingsOf(machine)
+    case 'node:http':
+      return { WebSocket: refusing(machine, 'WebSocket') }
     case 'node:url':
       return {
         fileURLToPath: pathOfUrl,

@@ -19,6 +19,7 @@ import { ProcessFiles } from './fs/process-files.ts'
 import type { ProjectFiles } from './fs/project-files.ts'
 import { COMPILED_IMPORT, type Machine, REPLACE } from './machine.ts'
 import { Modules } from './modules.ts'
+import { simulateNavigator } from './navigator.ts'
 import { argsOf, envOf } from './options.ts'
 import type { Progress } from './progress.ts'
 import type { FileContext, ProgramFileOptions, RunningFile } from './types.ts'
@@ -92,6 +93,7 @@ export class Life implements Machine {
     this.host = anchor.host
     this.realm = new Realm({ name, clock: anchor.clock, random, lyre: anchor }, this.#handlers())
     this.realm.hasTicksFirst = true
+    simulateNavigator(this)
     this.context = { name, index, restarts, calm, signal: this.#aborter.signal }
     const { process } = this.#record
     process.application = this.realm

@@ -6,6 +6,7 @@ import { posix } from 'node:path'
 import { Writable } from 'node:stream'
 import { inspect } from 'node:util'
 import { type Machine, REPLACE, refusing, refusingMembers } from './machine.ts'
+import { checkTimeZone } from './time-zone.ts'
 
 /** The user of the simulated disk. */
 export const USER = 1_000
@@ -53,7 +54,7 @@ export function createProcess(machine: Machine, launch: Launch, more: object): N
     argv: [execPath, launch.main, ...launch.args],
     argv0: 'node',
     execArgv: [],
-    env: variablesOf(launch),
+    env: variablesOf(machine, launch),
     stdout: outputOf(machine, 1),
     stderr: outputOf(machine, 2),
     stdin: inputOf(machine),
@@ -121,15 +122,19 @@ function figuresOf(machine: Machine): object {
 }
 
 /** Node.js turns each value into a string. structuredClone() refuses a proxy, so only the prototype is one, and it sees new names. */
-function variablesOf({ env }: Launch): object {
+function variablesOf(machine: Machine, { env }: Launch): object {
   const set = (_: object, name: string | symbol, first: unknown, all: object) => {
-    let text = `${first}`
+    const convert = (value: unknown) => {
+      if (name === 'TZ') checkTimeZone(machine, `${value}`)
+      return `${value}`
+    }
+    let text = convert(first)
     return Reflect.defineProperty(all, name, {
       configurable: true,
       enumerable: true,
       get: () => text,
       set(value: unknown) {
-        text = `${value}`
+        text = convert(value)
       },
     })
   }

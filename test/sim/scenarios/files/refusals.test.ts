@@ -7,6 +7,7 @@ import { playFile, writeProject } from './without-node.ts'
 
 const CASES = [
   ["net.connect(1, '127.0.0.1')", 'uses connect() of node:net'],
+  ["new (process.getBuiltinModule('http').WebSocket)('ws://127.0.0.1:1')", 'uses WebSocket'],
   ['new (class extends net.Socket {})()', 'uses Socket() of node:net'],
   ["await fetch('http://127.0.0.1:1')", 'uses fetch()'],
   ["await globalThis.fetch('http://127.0.0.1:1')", 'uses fetch()'],
