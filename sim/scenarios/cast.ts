@@ -82,6 +82,11 @@ export class Cast {
     }
   }
 
+  /** Whether a program is a file. */
+  get hasFiles(): boolean {
+    return [...this.copies.values()].some((copy) => copy instanceof FileCopy)
+  }
+
   /** Loads the programs that are files. @throws UsageError if one cannot be loaded. */
   load(): Promise<void> {
     return FileCopy.load([...this.copies.values()].filter((copy) => copy instanceof FileCopy))
@@ -119,6 +124,17 @@ export class Cast {
     return [...this.copies.values()].flatMap(({ name, nodes }) =>
       nodes.flatMap((lyre) => lyre.problems()).map((problem) => ({ name, ...problem })),
     )
+  }
+
+  /** The warnings about loops whose last round has failed. every() catches their errors, so nothing else would show them. */
+  failingLoops(): string[] {
+    const warnings = this.problems()
+      .filter(({ code }) => code === 'round-failed')
+      .map(({ name, code, text }) => {
+        const { program } = (this.copies.get(name) as AnyCopy).settings
+        return `${program} still had the problem ${code} after the calm: ${text}`
+      })
+    return [...new Set(warnings)]
   }
 
   #tools(): ScenarioTools {

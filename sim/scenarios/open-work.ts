@@ -3,7 +3,7 @@
 
 import { inspect } from 'node:util'
 import { type CallSite, captureSite } from '../../src/base/call-site.ts'
-import { userSite } from './stacks.ts'
+import { beginsAtUser, userSite } from './stacks.ts'
 import type { UnfinishedWork } from './verdict.ts'
 
 interface Work {
@@ -15,6 +15,8 @@ interface Work {
 
 /** How much work may gather before the finished part is removed. */
 const GATHERED_MIN = 64
+/** Enough to get through packages such as fs-extra. Each frame costs time in each call, but only a crash makes text of them. */
+const FRAMES_MAX = 12
 
 /** The work of one process that may still be under way. */
 export class OpenWork {
@@ -35,7 +37,8 @@ export class OpenWork {
     this.#removeFinished()
     return this.#works
       .flatMap(({ caller, describe, isAwaited }) => {
-        const site = userSite(caller)
+        // Lyre also uses its own functions, and does not await all of them at once.
+        const site = beginsAtUser(caller) ? userSite(caller) : undefined
         return site === undefined ? [] : { text: describe(), site, isAwaited }
       })
       .sort((one, other) => Number(one.isAwaited) - Number(other.isAwaited))
@@ -47,10 +50,9 @@ export class OpenWork {
   }
 }
 
-/** Only one frame, because Lyre also uses its own functions, and does not await all of them at once. */
 function callerOf(method: unknown): CallSite {
   const limit = Error.stackTraceLimit
-  Error.stackTraceLimit = 1
+  Error.stackTraceLimit = FRAMES_MAX
   const site = captureSite(method)
   Error.stackTraceLimit = limit
   return site

@@ -27,6 +27,8 @@ const ADVICE: ReadonlyMap<string, string> = new Map([
   ['zlib streams', 'Use gzip() or gzipSync() and their relatives'],
 ])
 
+const NO_WAIT = 'Virtual time does not wait for real I/O, and faults do not reach it.'
+
 /** Reports real I/O to the realm that begins it. @returns a function that ends this. */
 export function watchRealIo(): () => void {
   const hook = createHook({
@@ -44,7 +46,11 @@ export function watchRealIo(): () => void {
 export function describeRealIo(who: string, what: string, site: string | undefined): string {
   const advice = ADVICE.get(what) ?? 'Give the program a stand-in in the scenario'
   return (
-    `${who} uses real ${what}${site === undefined ? '' : ` at ${site}`}. ` +
-    `Virtual time does not wait for real I/O, and faults do not reach it. ${advice}`
+    `${who} uses real ${what}${site === undefined ? '' : ` at ${site}`}. ` + `${NO_WAIT} ${advice}`
   )
+}
+
+/** Whether a warning of a run comes from describeRealIo(). */
+export function isAboutRealIo(warning: string): boolean {
+  return warning.includes(NO_WAIT)
 }

@@ -390,6 +390,7 @@ class ScenarioRun {
     const { checks, copies } = this.#cast
     const failure = this.#failure
     const realRandomness = [...this.#realRandomness.values()]
+    const isPassed = failure === undefined && !isStopped && this.#plan.capacity === undefined
     return {
       verdict: failure !== undefined ? 'failed' : isStopped ? 'stopped' : 'passed',
       seed: this.#plan.seed,
@@ -401,7 +402,8 @@ class ScenarioRun {
       ...(this.#plan.wifi !== undefined && { airtime: simulation.airtime() }),
       checks: checks.names,
       sometimes: checks.hits,
-      warnings: [...this.#warnings.values()],
+      warnings: [...this.#warnings.values(), ...(isPassed ? this.#cast.failingLoops() : [])],
+      ...(this.#cast.hasFiles && { hasFiles: true }),
       ...(realRandomness.length > 0 && { realRandomness }),
       played: this.#played,
       plan: this.#plan,

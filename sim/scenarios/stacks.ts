@@ -4,6 +4,9 @@ import { inspect, types } from 'node:util'
 
 /** Enough frames to get from the depths of a node to the program that called it. */
 const FRAMES_MAX = 40
+const CAUSES_MAX = 5
+/** A subclass inherits such a name, unless it sets its own. */
+const BUILT_IN_NAME = /^(Aggregate|Eval|Range|Reference|Syntax|Type|URI)?Error$/
 
 /** The folders of Lyre's own code. This file is in `sim/` of the sources or of the build, or in a chunk of the build. */
 const OWN = ((): readonly string[] => {
@@ -47,6 +50,11 @@ export function userSite(error?: unknown): string | undefined {
   return frame && placeOf(frame)
 }
 
+/** Whether the innermost frame is code of the user or of a package. */
+export function beginsAtUser({ stack }: { readonly stack?: unknown }): boolean {
+  return isOfUser(framesOf(stack)[0] ?? '')
+}
+
 /** Makes new stacks long enough to reach the user's code. @returns a function that ends this. */
 export function deepenStacks(): () => void {
   const before = Error.stackTraceLimit
@@ -56,9 +64,26 @@ export function deepenStacks(): () => void {
   }
 }
 
-/** The name and message of an error, or whatever else was thrown. */
+/** The name and message of an error and of its causes, or whatever else was thrown. */
 export function describeError(error: unknown): string {
-  return types.isNativeError(error) || error instanceof Error
-    ? `${error.name}: ${error.message.trim()}`
-    : inspect(error, { breakLength: Number.POSITIVE_INFINITY })
+  let text = describeOne(error)
+  let last = error
+  for (let count = 0; count < CAUSES_MAX && isError(last) && last.cause !== undefined; count++) {
+    last = last.cause
+    // Many errors quote the message of their cause.
+    const isQuoted = isError(last) && last.message !== '' && text.includes(last.message)
+    if (!isQuoted) text += `, caused by ${describeOne(last)}`
+  }
+  return text
+}
+
+function isError(value: unknown): value is Error {
+  return types.isNativeError(value) || value instanceof Error
+}
+
+function describeOne(error: unknown): string {
+  if (!isError(error)) return inspect(error, { breakLength: Number.POSITIVE_INFINITY })
+  const isUnnamed = BUILT_IN_NAME.test(error.name) && !Object.hasOwn(error, 'name')
+  const name = (isUnnamed && error.constructor?.name) || error.name
+  return `${name}: ${String(error.message).trim()}`
 }

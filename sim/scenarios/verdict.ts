@@ -87,8 +87,10 @@ export interface ScenarioVerdict {
   readonly checks: readonly string[]
   /** For each `sometimes` check, whether it was true in this run. */
   readonly sometimes: Readonly<Record<string, boolean>>
-  /** What the programs did that a simulation cannot repeat, such as real I/O, and their misspelt options. */
+  /** What the programs did that a simulation cannot repeat, such as real I/O, their misspelt options, and loops that still fail. */
   readonly warnings: readonly string[]
+  /** Missing if all programs are functions. */
+  readonly hasFiles?: true
   /** The calls whose random numbers the seed does not decide, each as a sentence. Missing if there were none. */
   readonly realRandomness?: readonly string[]
   /** The faults that had an effect before the run ended. A plan with only these repeats the run, unless a crash came between two blocking calls. */

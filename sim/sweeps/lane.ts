@@ -1,10 +1,10 @@
 // Plays one seed after the other, and examines failures: it repeats them in a fresh thread, shrinks them, and finds out why two runs
 // differ.
 
-import { isOptionWarning } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
 import type { Schedule } from '../runs/faults/schedule.ts'
 import { type Failure, shrink } from '../runs/shrink.ts'
+import { isAboutRealIo } from '../scenarios/real-io.ts'
 import { firstDifference } from '../scenarios/records.ts'
 import type { ScenarioRecord, ScenarioVerdict } from '../scenarios/verdict.ts'
 import type { AnyProgress, AnyVerdict, Job } from './messages.ts'
@@ -122,7 +122,7 @@ export class Lane {
     }
     const used = await record((audience) => this.#play({ plan }, audience))
     // With real I/O, two fresh runs may be the same by chance.
-    const hasRealIo = warnings.some((warning) => !isOptionWarning(warning))
+    const hasRealIo = warnings.some(isAboutRealIo)
     const cause = hasRealIo || isSame(one.verdict, used.verdict) ? 'outside' : 'modules'
     return { cause, where: firstDifference(one.records, used.records) }
   }

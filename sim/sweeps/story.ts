@@ -2,6 +2,7 @@
 
 import { describeFault, type Schedule } from '../runs/faults/schedule.ts'
 import { describeInstant } from '../runs/faults/words.ts'
+import { isAboutRealIo } from '../scenarios/real-io.ts'
 import type { ProgramProblem } from '../scenarios/scenario.ts'
 import type { ProgramDeath, ScenarioVerdict } from '../scenarios/verdict.ts'
 import type { AnyVerdict } from './messages.ts'
@@ -46,6 +47,21 @@ const CAUSES: Readonly<Record<Difference['cause'], readonly string[]>> = {
     'import() in a program, or variables of modules, which survive crashes and seeds.',
     'Random numbers and keys are real if a module makes them while it is imported, as with generateKeyPairSync().',
   ],
+}
+
+const PROTOTYPES = [
+  'Changes that a file or its packages make to built-in classes and prototypes survive crashes and seeds:',
+  'install a polyfill only if it is missing, or replace its module with the option `modules`.',
+]
+
+/** The same for a scenario in which a program is a file. */
+const CAUSES_WITH_FILES: typeof CAUSES = {
+  modules: [
+    'The run depends on earlier runs.',
+    ...PROTOTYPES,
+    "Variables of the scenario's own modules also survive: move them into its function.",
+  ],
+  outside: [...PROTOTYPES, ...CAUSES.outside],
 }
 
 /** A number with separators, as 1,234,567. */
@@ -165,13 +181,14 @@ function playedOf(verdict: AnyVerdict): Schedule {
 }
 
 function causeLines({ cause }: Difference, verdict: ScenarioVerdict): readonly string[] {
-  const { realRandomness = [], warnings } = verdict
-  if (cause === 'modules' || realRandomness.length === 0) return CAUSES[cause]
+  const { realRandomness = [], warnings, hasFiles } = verdict
+  const lines = (hasFiles ? CAUSES_WITH_FILES : CAUSES)[cause]
+  if (cause === 'modules' || realRandomness.length === 0) return lines
   return [
     'The seed does not decide the random numbers of these calls:',
     ...indent(realRandomness),
     'Use Ed25519 or X25519 keys from generateKeyPairSync(), a fixed key, or a stand-in in the scenario.',
-    ...(warnings.length > 0 ? CAUSES[cause] : []),
+    ...(warnings.some(isAboutRealIo) ? lines : []),
   ]
 }
 
