@@ -3,18 +3,48 @@
 import { currentRealm, type Realm } from '../realm.ts'
 
 const addedBy = new WeakMap<Realm, object>()
+/** For each global object, the accessors of the variables that stand for globals in its bundle. */
+const links = new WeakMap<object, object>()
+/** The globals of Node.js that a program can replace. Reading the storages prints a warning. */
+const BUILT_IN: ReadonlySet<string> = new Set(
+  Object.getOwnPropertyNames(globalThis).filter(
+    (name) => !/^(undefined|NaN|Infinity|eval|require|\w+Storage)$/.test(name),
+  ),
+)
+
+/** The globals of Node.js that a bundle names. It needs a variable for each, so that replacing one does not reach the simulator. */
+export function builtInGlobalsIn(code: string): string[] {
+  const names = [...new Set(code.match(/[\w$]+/g))].filter((name) => BUILT_IN.has(name))
+  // Node.js loads some globals at their first use, which must not happen in a simulated process.
+  for (const name of names) Reflect.get(globalThis, name)
+  return names
+}
+
+/** Makes each property of a global object and the variable of that name have one value. */
+export function linkGlobals(global: object, accessors: object): void {
+  links.set(global, accessors)
+}
 
 /** @param own its own properties at first. It finds all others in the real global object. */
 export function createGlobalObject(realm: Realm, own: object): object {
   addedBy.set(realm, own)
-  return new Proxy(own, {
-    get: (_, key) => Reflect.get(Object.hasOwn(own, key) ? own : globalThis, key),
+  const linkOf = (key: string | symbol) => {
+    const accessors = links.get(global)
+    return accessors !== undefined && Object.hasOwn(accessors, key) ? accessors : undefined
+  }
+  const global: object = new Proxy(own, {
+    get: (_, key) => Reflect.get(linkOf(key) ?? (Object.hasOwn(own, key) ? own : globalThis), key),
     has: (_, key) => Object.hasOwn(own, key) || (key in globalThis && !shared.has(key)),
     defineProperty(_, key, descriptor) {
       if (typeof key === 'string') share(key)
-      return Reflect.defineProperty(own, key, descriptor)
+      const isDefined = Reflect.defineProperty(own, key, descriptor)
+      const link = linkOf(key)
+      const hasValue = 'value' in descriptor || 'get' in descriptor
+      if (isDefined && hasValue && link !== undefined) Reflect.set(link, key, Reflect.get(own, key))
+      return isDefined
     },
   })
+  return global
 }
 
 /** The names that programs have added. */

@@ -9,13 +9,14 @@ import type { FileSystem } from '../../../src/disk/file-system.ts'
 import { Border } from './border.ts'
 import { createBuiltin } from './builtins.ts'
 import type { Loader, OwnGlobals } from './bundle/bundle.ts'
-import { isPath, META_RESOLVE, nameOf } from './bundle/names.ts'
+import { IMPORT_JSON, isPath, META_RESOLVE, nameOf } from './bundle/names.ts'
 import { findModule } from './bundle/resolving.ts'
 import { createNodeFs, type NodeFs } from './fs/node-fs.ts'
 import { createGlobalObject } from './global-object.ts'
 import { createEntry } from './lyre-entries.ts'
 import { type Machine, REPLACE, refusing } from './machine.ts'
 import { createProcess, type Launch } from './process.ts'
+import { isOfPackage } from './project.ts'
 
 /** What the modules of a process are made from. */
 export interface ModuleSources extends Launch {
@@ -33,6 +34,16 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive' | 'refuseIm
   readonly #console: Console
   readonly #border: Border
   readonly #made = new Map<string, unknown>()
+  /** `require.cache`. It has only the JSON files, because the bundle keeps the modules of code. */
+  readonly #cache = new Proxy<Record<string, { readonly exports: unknown }>>(Object.create(null), {
+    deleteProperty: (cache, key) => {
+      const path = String(key)
+      // Packages delete their own entries without loading themselves again.
+      if (path.endsWith('.json') || isOfPackage(path)) return Reflect.deleteProperty(cache, key)
+      const advice = `Only JSON files can be loaded again. ${REPLACE}`
+      return this.#machine.refuse(`deletes ${path} from require.cache`, advice)
+    },
+  })
 
   constructor(machine: Machine, sources: ModuleSources) {
     this.#machine = machine
@@ -65,10 +76,14 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive' | 'refuseIm
     return this.#once(name, () => {
       const [machine, { files }, { process }] = [this.#machine, this.#sources, this]
       if (name === META_RESOLVE) return (given: string, from: string) => this.#urlOf(given, from)
+      if (name === IMPORT_JSON) return (path: string) => this.#json(path, 'ERR_MODULE_NOT_FOUND')
       if (name === 'node:fs') return createNodeFs(machine, files)
       if (name === 'node:fs/promises') return this.#fs.promises
       if (!isBuiltin(name)) return createEntry(name, machine, { process, disk: createDisk(files) })
-      const requireFrom = (path: string) => this.#requireFrom(path)
+      const requireFrom = (path: string) =>
+        Object.assign(this.#requireFrom(path), {
+          main: (this.globals.require as NodeJS.Require).main,
+        })
       return createBuiltin(name, machine, { process, console: this.#console, requireFrom })
     })
   }
@@ -98,12 +113,12 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive' | 'refuseIm
   }
 
   /** The require() that gets the names which esbuild could not see. */
-  #requireFrom(file: string): unknown {
+  #requireFrom(file: string): object {
     const folder = posix.dirname(file)
     const resolve = (name: string) => this.#resolve(name, folder)
     return Object.assign((name: unknown) => this.#require(String(name), folder), {
       resolve,
-      cache: {},
+      cache: this.#cache,
     })
   }
 
@@ -118,7 +133,23 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive' | 'refuseIm
     if (this.#keyOf(name) !== undefined) return name
     const path = posix.resolve(folder, name)
     if (isPath(name) && this.#fs.existsSync(path)) return path
-    throw Object.assign(new Error(`Cannot find module '${name}'`), { code: 'MODULE_NOT_FOUND' })
+    throw notFound(name, 'MODULE_NOT_FOUND')
+  }
+
+  /** Reads a JSON file from the disk, once. @param code that of the error if there is no such file. */
+  #json(path: string, code: string): unknown {
+    const known = this.#cache[path]
+    if (known !== undefined) return known.exports
+    try {
+      const exports: unknown = JSON.parse(
+        this.#fs.readFileSync(path, 'utf8').replace(/^\uFEFF/, ''),
+      )
+      this.#cache[path] = { exports }
+      return exports
+    } catch (error) {
+      if (error instanceof SyntaxError) throw new SyntaxError(`${path}: ${error.message}`)
+      throw (error as NodeJS.ErrnoException).code === 'ENOENT' ? notFound(path, code) : error
+    }
   }
 
   #urlOf(name: string, from: string): string {
@@ -133,12 +164,15 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive' | 'refuseIm
     if (isBuiltin(name)) return this.module(nameOf(name))
     if (name.endsWith('.node')) return this.addon(posix.basename(name))
     if (/^[./].*\.json$/.test(name)) {
-      const path = posix.resolve(folder, name)
-      return this.#once(path, () => JSON.parse(this.#fs.readFileSync(path, 'utf8')))
+      return this.#json(posix.resolve(folder, name), 'MODULE_NOT_FOUND')
     }
     return this.#machine.refuse(
       `loads ${name} by a computed name`,
       `Write the name into the import, or a pattern such as \`./parts/\${name}.mjs\`. ${REPLACE}`,
     )
   }
+}
+
+function notFound(name: string, code: string): Error {
+  return Object.assign(new Error(`Cannot find module '${name}'`), { code })
 }

@@ -5,9 +5,17 @@ import { join, relative, resolve } from 'node:path'
 import { Script } from 'node:vm'
 import type * as Esbuild from 'esbuild'
 import { UsageError } from '../../../../src/errors.ts'
-import { share } from '../global-object.ts'
+import { builtInGlobalsIn, linkGlobals, share } from '../global-object.ts'
 import { Project } from '../project.ts'
 import { guardCatchBlocks } from '../unwinding.ts'
+import { askForModuleObjects, prepareModuleObjects } from './common-js.ts'
+import {
+  createLateScope,
+  restoreDeclarations,
+  withEarlyReads,
+  withoutLate,
+} from './declarations.ts'
+import { findMetadataRequest } from './decorators.ts'
 import { checkImportedNames } from './import-rules.ts'
 import { LOADER, quote } from './names.ts'
 import { ENTRY, type Imported, programPlugin } from './plugin.ts'
@@ -59,14 +67,22 @@ export interface BundleOrder {
   readonly replaced: readonly string[]
 }
 
-/** Where the helper of esbuild creates the object `module` of CommonJS. */
-const NEW_MODULE = /(?<=\w = \{ exports: \{\})(?= \}\)\.exports)/
+/** The compiled bundle. It returns accessors for its variables that stand for globals, and the top level of the program. */
+type Compiled = (
+  lateScope: object,
+) => (
+  loader: Loader,
+  require: unknown,
+  global: unknown,
+  createModule: (path: string) => object,
+) => [globals: object, run: () => Promise<void>]
+
 /** How packages find the global object, as esbuild prints it. */
 const FINDS_GLOBAL = /(?<![\w$.])(new )?Function\("return this;?"\)\(\)|\(0, eval\)\("this"\)/g
 /** How packages hide an import() from compilers, as esbuild prints it. */
 const HIDES_IMPORT = /(?<![\w$.])(new )?Function\("\w+", "return import\(\w+\);?"\)/g
-/** The ways to load a module that esbuild cannot follow. */
-const LOADS_LATE = /\b__require\d*\([^)]|createRequire|getBuiltinModule/
+/** The ways to load a module that esbuild cannot follow. JSON from the disk is none. */
+const LOADS_LATE = /\b__require\d*\((?!\)|"[^"]*\.json"\))|createRequire|getBuiltinModule/
 
 const bundles = new Map<string, Bundle>()
 
@@ -113,6 +129,8 @@ async function bundle(esbuild: typeof Esbuild, order: BundleOrder): Promise<Bund
     modules: new Set(),
     replacements: new Set(),
     replacedFiles: new Set(),
+    replacedImports: new Map(),
+    requiredJson: new Set(),
   }
   const { modules } = imported
   const refuse = (error: unknown): never => {
@@ -134,6 +152,9 @@ async function bundle(esbuild: typeof Esbuild, order: BundleOrder): Promise<Bund
       conditions: [],
       // An import() of a computed name becomes a require(), which the process answers.
       supported: { 'dynamic-import': false },
+      // Node.js runs all code, whatever `sideEffects` or a comment says.
+      ignoreAnnotations: true,
+      treeShaking: false,
       keepNames: true,
       sourcemap: 'external',
       sourcesContent: false,
@@ -142,8 +163,8 @@ async function bundle(esbuild: typeof Esbuild, order: BundleOrder): Promise<Bund
     .catch(refuse)
   const textOf = (ending: string) => outputFiles.find(({ path }) => path.endsWith(ending))?.text
   const files = Object.keys(metafile.inputs).filter((path) => !/^\w{2,}:/.test(path))
-  const input = metafile.inputs[relative(folder, order.file).replaceAll('\\', '/')]
-  const isCommonJs = input?.format === 'cjs'
+  const main = relative(folder, order.file).replaceAll('\\', '/')
+  const isCommonJs = metafile.inputs[main]?.format === 'cjs'
   const map = new SourceMap(JSON.parse(textOf('.map') as string))
   const text = textOf('.js') as string
   const own = files.filter((path) => !path.includes('node_modules/'))
@@ -151,7 +172,16 @@ async function bundle(esbuild: typeof Esbuild, order: BundleOrder): Promise<Bund
   const ownModules = own.filter(
     (path) => isModule(path) && !imported.replacedFiles.has(join(folder, path)),
   )
-  await checkImportedNames(esbuild, folder, ownModules, modules).catch(refuse)
+  await checkImportedNames(esbuild, folder, ownModules, modules, imported.replacedImports).catch(
+    refuse,
+  )
+  const ownPaths = own.map((path) => join(folder, path))
+  const config = findMetadataRequest(text, ownPaths)
+  if (config !== undefined) {
+    refuse(
+      `${config} sets emitDecoratorMetadata, which esbuild cannot follow. Compile the program with tsc, and give program() the JavaScript file`,
+    )
+  }
   const unused = order.replaced.find((key) => !imported.replacements.has(key))
   if (unused !== undefined && !LOADS_LATE.test(text)) {
     refuse(`\`modules\` replaces ${unused}, but the program does not import it`)
@@ -160,26 +190,73 @@ async function bundle(esbuild: typeof Esbuild, order: BundleOrder): Promise<Bund
   const isStrict = files.every(
     (path) => isModule(path) || path.endsWith('.json') || saysStrict(text, path),
   )
-  const body = guardCatchBlocks(text, map, `${LOADER}.checkAlive();`)
-    .replace(NEW_MODULE, ', require: __lyreRequire')
+  const guarded = guardCatchBlocks(text, map, `${LOADER}.checkAlive();`)
+  const { code, late } = restoreDeclarations(guarded, map, folder)
+  const body = askForModuleObjects(code, '__lyreModule')
     .replace(FINDS_GLOBAL, (found) => '__lyreGlobal'.padEnd(found.length))
     .replace(HIDES_IMPORT, (found) => `${LOADER}.refuseImport`.padEnd(found.length))
-  const head = `(async function (${LOADER}, { ${OWN_GLOBALS.join(', ')}, require: __lyreRequire, global: __lyreGlobal }) {`
-  const code = `${isStrict ? "'use strict';" : ''}${head}\n${body}\n})`
-  const start = compile(code, nameWithSources(map, folder), order.file)
-  if (!isStrict)
-    for (const name of await findUndeclared(esbuild, `run${code}`).catch(refuse)) share(name)
+  const globals = [...new Set([...OWN_GLOBALS, ...builtInGlobalsIn(text)])].filter(
+    (name) => name !== 'require',
+  )
+  const script = functionOf(withoutLate({ code: body, late }), globals, isStrict)
+  const compiled = compile(
+    `(function () { with (arguments[0]) return ${script} })`,
+    nameWithSources(map, folder),
+    order.file,
+  )
+  if (!isStrict) {
+    const whole = `run(${functionOf(body, globals, false)})`
+    for (const name of await findUndeclared(esbuild, whole).catch(refuse)) share(name)
+  }
+  const createModuleObjects = prepareModuleObjects(metafile.inputs, main, project)
   return {
     project,
     main: project.simulatedPathOf(order.file),
-    sources: new Set(own.map((path) => project.simulatedPathOf(join(folder, path)))),
+    sources: new Set([
+      ...ownPaths.map((path) => project.simulatedPathOf(path)),
+      ...imported.requiredJson,
+    ]),
     modules: [...modules],
     isCommonJs,
-    start(loader, globals) {
+    start(loader, { require, global }) {
       resolveIn(project)
-      return start(loader, globals)
+      const { main, create } = createModuleObjects((file) =>
+        (loader.module('node:module') as typeof import('node:module')).createRequire(file),
+      )
+      Object.assign(require as object, { main })
+      const expose: Loader['expose'] = (read) => {
+        let exports: ReturnType<typeof read>
+        loader.expose(() => {
+          const all = read()
+          exports ??= all && withEarlyReads(all)
+          return exports
+        })
+      }
+      const [accessors, run] = compiled(createLateScope(late))(
+        { ...loader, expose },
+        require,
+        global,
+        create,
+      )
+      linkGlobals(global as object, accessors)
+      return run()
     },
   }
+}
+
+/** The code of the inner function of `Compiled`. The body begins on its second line. */
+function functionOf(body: string, globals: readonly string[], isStrict: boolean): string {
+  const accessors = globals.map(
+    (name) =>
+      `get ${name}() { return ${name} }, set ${name}(__lyreValue) { ${name} = __lyreValue }`,
+  )
+  const head = [
+    `function (${LOADER}, require, __lyreGlobal, __lyreModule) {`,
+    isStrict ? "'use strict';" : '',
+    `let { ${globals.join()} } = __lyreGlobal;`,
+    `return [{ ${accessors.join()} }, async function () {`,
+  ]
+  return `${head.join(' ')}\n${body}\n}] }`
 }
 
 /** Whether the function that esbuild has made of a CommonJS file begins with the directive. */
@@ -188,7 +265,7 @@ function saysStrict(bundled: string, path: string): boolean {
   return at >= 0 && /^\n.*\n\s*"use strict"/.test(bundled.slice(at))
 }
 
-function compile(code: string, filename: string, file: string): Bundle['start'] {
+function compile(code: string, filename: string, file: string): Compiled {
   try {
     return new Script(code, { filename, lineOffset: -1 }).runInThisContext()
   } catch (error) {
@@ -203,7 +280,10 @@ function explain(error: unknown, file: string, folder: string): UsageError {
     location?.namespace === '' || location?.namespace === 'file'
       ? ` at ${join(folder, location.file)}:${location.line}:${location.column + 1}`
       : ''
-  return new UsageError(`${file} cannot be loaded: ${text.replace('"names:', '"')}${at}`, {
-    cause: error,
-  })
+  return new UsageError(
+    `${file} cannot be loaded: ${text.replace(/"names:([^"?]*)[^"]*/, '"$1')}${at}`,
+    {
+      cause: error,
+    },
+  )
 }

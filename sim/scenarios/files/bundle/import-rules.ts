@@ -26,10 +26,18 @@ export function errorOfImport(args: Esbuild.OnResolveArgs, found: string): LoadE
     const message = `Cannot find module '${path}'. An import needs the whole name of the file, with its ending`
     return { code: 'ERR_MODULE_NOT_FOUND', message }
   }
+  return errorOfAttribute(args, found)
+}
+
+/** The error of an import of JSON without its attribute. */
+export function errorOfAttribute(
+  args: Esbuild.OnResolveArgs,
+  found: string,
+): LoadError | undefined {
   // Earlier versions of esbuild do not tell the attributes.
   const { type } = args.with ?? { type: 'json' }
   if (!found.endsWith('.json') || type === 'json') return undefined
-  const message = `The import of '${path}' needs the attribute with { type: 'json' }`
+  const message = `The import of '${args.path}' needs the attribute with { type: 'json' }`
   return { code: 'ERR_IMPORT_ATTRIBUTE_MISSING', message }
 }
 
@@ -41,9 +49,15 @@ function lacksEndingInPackage(path: string, found: string): boolean {
   return !existsSync(manifest) || JSON.parse(readFileSync(manifest, 'utf8')).exports === undefined
 }
 
+/** Names an import by its file and by what it says. */
+export function importKey({ importer, path }: Esbuild.OnResolveArgs): string {
+  return quote([importer, path])
+}
+
 /**
- * Lets esbuild check the names that files import from Node.js and Lyre. The bundle gets these modules as CommonJS, which has any name.
+ * Lets esbuild check the names that files import from Node.js, Lyre, JSON and replaced files. The bundle gets these modules as CommonJS, which has any name.
  * @param modules the modules whose names count.
+ * @param replaced the real paths of the replaced files, by `importKey()`.
  * @throws Esbuild.BuildFailure if one lacks a name.
  */
 export async function checkImportedNames(
@@ -51,19 +65,29 @@ export async function checkImportedNames(
   folder: string,
   files: readonly string[],
   modules: ReadonlySet<string>,
+  replaced: ReadonlyMap<string, string>,
 ): Promise<void> {
-  if (files.length === 0 || modules.size === 0) return
+  if (files.length === 0) return
+  const namesOf = async (args: Esbuild.OnResolveArgs) => {
+    if (args.with?.['type'] === 'json') return ['default']
+    const file = replaced.get(importKey(args))
+    if (file !== undefined) return exportsOfFile(esbuild, file)
+    const name = nameOf(args.path)
+    const names = modules.has(name) ? await exportsOf(name) : undefined
+    return names && ['default', ...names]
+  }
   const setup = (build: Esbuild.PluginBuild) => {
-    build.onResolve({ filter: /./ }, async ({ path, kind }) => {
+    build.onResolve({ filter: /./ }, async (args) => {
+      const { path, kind } = args
       if (kind === 'entry-point') return undefined
-      const name = nameOf(path)
-      const isChecked = kind === 'import-statement' && modules.has(name)
-      const names = isChecked ? await exportsOf(name) : undefined
+      const names = kind === 'import-statement' ? await namesOf(args) : undefined
       if (names === undefined) return { path, external: true }
-      return { path: name, namespace: 'names', pluginData: names }
+      // Two files may be imported by the same words.
+      const suffix = `?${names.join()}`
+      return { path: nameOf(path), suffix, namespace: 'names', pluginData: names }
     })
     build.onLoad({ filter: /./, namespace: 'names' }, ({ pluginData }) => {
-      const names = [...new Set<string>(['default', ...pluginData])]
+      const names = [...new Set<string>(pluginData)]
       return { contents: `let a; export { ${names.map((name) => `a as ${quote(name)}`).join()} }` }
     })
   }
@@ -77,6 +101,31 @@ export async function checkImportedNames(
     format: 'esm',
     logLevel: 'silent',
   })
+}
+
+/** @returns undefined if only running the file would tell, or if it cannot be loaded. A file may be replaced for that reason. */
+async function exportsOfFile(
+  esbuild: typeof Esbuild,
+  file: string,
+): Promise<readonly string[] | undefined> {
+  const built = await esbuild
+    .build({
+      entryPoints: [file],
+      external: ['*.node'],
+      packages: 'external',
+      bundle: true,
+      write: false,
+      metafile: true,
+      format: 'esm',
+      platform: 'node',
+      logLevel: 'silent',
+    })
+    .catch(() => undefined)
+  if (built === undefined) return undefined
+  const { inputs, outputs } = built.metafile
+  const [{ entryPoint = '', exports = [] } = {}] = Object.values(outputs)
+  const hasMore = /^export \*|__reExport\(/m.test(built.outputFiles[0]?.text ?? '')
+  return inputs[entryPoint]?.format === 'esm' && !hasMore ? exports : undefined
 }
 
 async function exportsOf(name: string): Promise<readonly string[] | undefined> {

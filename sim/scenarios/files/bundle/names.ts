@@ -7,6 +7,8 @@ import { isAbsolute } from 'node:path'
 export const LOADER = '__lyreLoader'
 /** The bundle asks for this module to get the function behind import.meta.resolve(). */
 export const META_RESOLVE = 'import.meta.resolve'
+/** The bundle asks for this module to get the function that imports a JSON file from the disk. */
+export const IMPORT_JSON = 'import of JSON'
 
 /** `fs` and `node:fs` are one module. */
 export function nameOf(name: string): string {

@@ -1,11 +1,11 @@
 // Tells esbuild which modules come from the simulated process.
 
 import { isBuiltin } from 'node:module'
-import { basename, dirname } from 'node:path'
+import { basename, dirname, extname, isAbsolute, resolve as resolvePath } from 'node:path'
 import type { OnResolveArgs, Plugin, PluginBuild } from 'esbuild'
-import type { Project } from '../project.ts'
-import { errorOfImport, type LoadError } from './import-rules.ts'
-import { isPath, isTypeScript, LOADER, nameOf, quote } from './names.ts'
+import { isOfPackage, type Project } from '../project.ts'
+import { errorOfAttribute, errorOfImport, importKey, type LoadError } from './import-rules.ts'
+import { IMPORT_JSON, isPath, isTypeScript, LOADER, nameOf, quote } from './names.ts'
 import { withPlace } from './place.ts'
 
 /** The namespace of the modules that this plugin writes. Stacks show their frames as those of Node.js. */
@@ -27,13 +27,17 @@ export interface Imported {
   readonly replacements: Set<string>
   /** The real paths of the replaced files that match the pattern of an import(). */
   readonly replacedFiles: Set<string>
+  /** The real paths of the replaced files, by `importKey()` of each import of them. */
+  readonly replacedImports: Map<string, string>
+  /** The paths of the JSON files of the project that require() names, as the program sees them. */
+  readonly requiredJson: Set<string>
 }
 
 /** @param imported gets what the program imports. */
 export function programPlugin(
   { file, replaced }: { readonly file: string; readonly replaced: readonly string[] },
   project: Project,
-  { modules, replacements, replacedFiles }: Imported,
+  { modules, replacements, replacedFiles, replacedImports, requiredJson }: Imported,
 ): Plugin {
   /** The keys of `replaced`, by the real paths of files and the names of other modules. */
   const keys = new Map<string, string>()
@@ -64,6 +68,23 @@ export function programPlugin(
     const from = quote(asking('replacement', key).path)
     return `export * from ${from}; const all = require(${from}); export default 'default' in all ? all.default : all`
   }
+  /** The path on the simulated disk of a JSON file of the project. That of a package stays in the bundle. */
+  const diskPathOf = (real: string) => {
+    if (!real.endsWith('.json')) return undefined
+    const path = project.simulatedPathOf(real)
+    return !isOfPackage(path) && project.realPathOf(path) === real ? path : undefined
+  }
+  /** The path of a JSON file that the project lacks. The disk may have it. */
+  const absentJsonOf = ({ path, kind, resolveDir }: OnResolveArgs) => {
+    const name = kind === 'require-call' && extname(path) === '' ? `${path}.json` : path
+    if (!isPath(name) || !name.endsWith('.json')) return undefined
+    return isAbsolute(name) ? name : project.simulatedPathOf(resolvePath(resolveDir, name))
+  }
+  const importOfJson = (path: string) =>
+    `module.exports = ${LOADER}.module(${quote(IMPORT_JSON)})(${quote(path)})`
+  // An external file goes to the require() of the process at each call, so `require.cache` counts.
+  const fromDisk = (path: string, isImport: boolean) =>
+    isImport ? written('json', path, importOfJson(path)) : { path, external: true }
 
   async function resolve(build: PluginBuild, args: OnResolveArgs) {
     const { path, kind, importer, resolveDir } = args
@@ -83,16 +104,29 @@ export function programPlugin(
     const found = await build.resolve(path, { kind, importer, resolveDir, pluginData: ASKED })
     // Packages try to load optional ones, so a missing module is an error only when it is loaded.
     const isImport = kind !== 'require-call'
+    // What compiles or runs TypeScript has its own rules.
+    const isPlain = args.namespace === 'file' && ![file, importer].some(isTypeScript)
     if (found.errors.length > 0) {
+      const json = absentJsonOf(args)
+      if (json !== undefined) {
+        const error = isImport && isPlain ? errorOfAttribute(args, json) : undefined
+        return error === undefined ? fromDisk(json, isImport) : failing(path, error)
+      }
       const code = isImport ? 'ERR_MODULE_NOT_FOUND' : 'MODULE_NOT_FOUND'
       return failing(path, { code, message: `Cannot find module '${path}'` })
     }
-    // What compiles or runs TypeScript has its own rules.
-    const isPlain = args.namespace === 'file' && ![file, importer].some(isTypeScript)
     const error = isImport && isPlain ? errorOfImport(args, found.path) : undefined
     if (error !== undefined) return failing(path, error)
     const fileKey = keys.get(found.path)
-    if (fileKey !== undefined) return replacing(fileKey)
+    if (fileKey !== undefined) {
+      replacedImports.set(importKey(args), found.path)
+      return replacing(fileKey)
+    }
+    const json = isImport ? undefined : diskPathOf(found.path)
+    if (json !== undefined) {
+      requiredJson.add(json)
+      return fromDisk(json, false)
+    }
     return found.path.endsWith('.node') ? asking('addon', basename(found.path)) : undefined
   }
 
@@ -110,9 +144,13 @@ export function programPlugin(
       // The files of an import() with a pattern come here without a call of onResolve().
       build.onLoad({ filter: /./, namespace: 'file' }, ({ path }) => {
         const key = keys.get(path)
-        if (key === undefined) return withPlace(build.esbuild, path, project, file)
-        replacedFiles.add(path)
-        return { contents: importOf(key), loader: 'js' }
+        if (key !== undefined) {
+          replacedFiles.add(path)
+          return { contents: importOf(key), loader: 'js' }
+        }
+        const json = diskPathOf(path)
+        if (json !== undefined) return { contents: importOfJson(json), loader: 'js' }
+        return withPlace(build.esbuild, path, project, file)
       })
     },
   }

@@ -1,0 +1,69 @@
+// The object `module` of CommonJS. esbuild gives it only `exports`.
+
+import { join, posix } from 'node:path'
+import type { Metafile } from 'esbuild'
+import type { Project } from '../project.ts'
+
+/** Where the helper of esbuild creates the object. The group is the code that gives the path of the file. */
+const NEW_MODULE = /(?<=\[(\w+\(\w+\)\[0\])\]\)\(\(\w+ = )\{ exports: \{\} \}/
+
+/** What the objects of one process offer. Paths are those of esbuild. */
+export interface ModuleObjects {
+  /** `require.main` */
+  readonly main: object | undefined
+  /** Called when a file begins to run. */
+  create(path: string): object
+}
+
+/** Makes a bundle get each object from a function. @param create the code of `ModuleObjects.create`. */
+export function askForModuleObjects(code: string, create: string): string {
+  return code.replace(NEW_MODULE, `${create}($1)`)
+}
+
+/**
+ * @param main the path of the program's file among `inputs`.
+ * @returns a function for each start, which gets the createRequire() of the process.
+ */
+export function prepareModuleObjects(
+  inputs: Metafile['inputs'],
+  main: string,
+  project: Project,
+): (requireFrom: (file: string) => (name: string) => unknown) => ModuleObjects {
+  const requirers = new Map<string, string[]>()
+  const imported = new Set<string>()
+  for (const [from, { imports }] of Object.entries(inputs)) {
+    for (const { path, kind } of imports) {
+      if (kind === 'require-call') requirers.set(path, [...(requirers.get(path) ?? []), from])
+      else imported.add(path)
+    }
+  }
+  const isModule = (path: string) => inputs[path]?.format === 'esm'
+  const filenames = new Map(
+    Object.keys(inputs).map((path) => [path, project.simulatedPathOf(join(project.folder, path))]),
+  )
+
+  return (requireFrom) => {
+    const made = new Map<string, object>()
+    const parentOf = (path: string) => {
+      if (path === main) return null
+      const from = requirers.get(path)?.find((one) => made.has(one) || isModule(one))
+      if (from !== undefined) return made.get(from) ?? describe(from, undefined)
+      return imported.has(path) ? undefined : (made.get(main) ?? describe(main, null))
+    }
+    const describe = (path: string, parent: object | null | undefined) => {
+      const filename = filenames.get(path) ?? path
+      const folder = posix.dirname(filename)
+      const require = (name: string) => requireFrom(filename)(name)
+      const id = path === main ? '.' : filename
+      const paths = [...new Set([posix.join(folder, 'node_modules'), '/node_modules'])]
+      return { id, path: folder, exports: {}, filename, children: [], paths, parent, require }
+    }
+    const make = (path: string) => {
+      const module = describe(path, parentOf(path))
+      made.set(path, module)
+      return module
+    }
+    const first = isModule(main) ? undefined : make(main)
+    return { main: first, create: (path) => (path === main && first) || make(path) }
+  }
+}
