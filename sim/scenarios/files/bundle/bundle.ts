@@ -1,13 +1,14 @@
 // Turns a program and its packages into one function, with esbuild. Each call of it has fresh modules (docs/adr/0029).
 
-import { createRequire, SourceMap } from 'node:module'
-import { join, relative, resolve } from 'node:path'
+import { createRequire } from 'node:module'
+import { join, resolve } from 'node:path'
 import { Script } from 'node:vm'
 import type * as Esbuild from 'esbuild'
 import { UsageError } from '../../../../src/errors.ts'
 import { builtInGlobalsIn, linkGlobals, share } from '../global-object.ts'
 import { Project } from '../project.ts'
 import { guardCatchBlocks } from '../unwinding.ts'
+import { build } from './build.ts'
 import { askForModuleObjects, prepareModuleObjects } from './common-js.ts'
 import {
   createLateScope,
@@ -15,13 +16,14 @@ import {
   withEarlyReads,
   withoutLate,
 } from './declarations.ts'
-import { findMetadataRequest } from './decorators.ts'
-import { checkImportedNames } from './import-rules.ts'
 import { LOADER, quote } from './names.ts'
-import { ENTRY, type Imported, programPlugin } from './plugin.ts'
+import type { BundleOrder } from './plugin.ts'
 import { resolveIn } from './resolving.ts'
 import { nameWithSources } from './source-lines.ts'
 import { findUndeclared } from './undeclared.ts'
+import { awaitImportsTogether } from './waiting.ts'
+
+export type { BundleOrder }
 
 /** The globals that each process has its own of. */
 export const OWN_GLOBALS = [
@@ -61,12 +63,6 @@ export interface Bundle {
   start(loader: Loader, globals: OwnGlobals): Promise<void>
 }
 
-/** A program, and the keys of its option `modules`. */
-export interface BundleOrder {
-  readonly file: string
-  readonly replaced: readonly string[]
-}
-
 /** The compiled bundle. It returns accessors for its variables that stand for globals, and the top level of the program. */
 type Compiled = (
   lateScope: object,
@@ -81,8 +77,6 @@ type Compiled = (
 const FINDS_GLOBAL = /(?<![\w$.])(new )?Function\("return this;?"\)\(\)|\(0, eval\)\("this"\)/g
 /** How packages hide an import() from compilers, as esbuild prints it. */
 const HIDES_IMPORT = /(?<![\w$.])(new )?Function\("\w+", "return import\(\w+\);?"\)/g
-/** The ways to load a module that esbuild cannot follow. JSON from the disk is none. */
-const LOADS_LATE = /\b__require\d*\((?!\)|"[^"]*\.json"\))|createRequire|getBuiltinModule/
 
 const bundles = new Map<string, Bundle>()
 
@@ -125,74 +119,18 @@ function findEsbuild(file: string): typeof Esbuild {
 async function bundle(esbuild: typeof Esbuild, order: BundleOrder): Promise<Bundle> {
   const project = new Project(order.file)
   const { folder } = project
-  const imported: Imported = {
-    modules: new Set(),
-    replacements: new Set(),
-    replacedFiles: new Set(),
-    replacedImports: new Map(),
-    requiredJson: new Set(),
-  }
-  const { modules } = imported
   const refuse = (error: unknown): never => {
     throw explain(error, order.file, folder)
   }
-  const { outputFiles, metafile } = await esbuild
-    .build({
-      entryPoints: [ENTRY],
-      absWorkingDir: folder,
-      outfile: 'program.js',
-      plugins: [programPlugin(order, project, imported)],
-      bundle: true,
-      write: false,
-      metafile: true,
-      format: 'esm',
-      platform: 'node',
-      target: `node${process.versions.node}`,
-      // Node.js does not know the condition `module`, which esbuild has by default.
-      conditions: [],
-      // An import() of a computed name becomes a require(), which the process answers.
-      supported: { 'dynamic-import': false },
-      // Node.js runs all code, whatever `sideEffects` or a comment says.
-      ignoreAnnotations: true,
-      treeShaking: false,
-      keepNames: true,
-      sourcemap: 'external',
-      sourcesContent: false,
-      logLevel: 'silent',
-    })
-    .catch(refuse)
-  const textOf = (ending: string) => outputFiles.find(({ path }) => path.endsWith(ending))?.text
-  const files = Object.keys(metafile.inputs).filter((path) => !/^\w{2,}:/.test(path))
-  const main = relative(folder, order.file).replaceAll('\\', '/')
-  const isCommonJs = metafile.inputs[main]?.format === 'cjs'
-  const map = new SourceMap(JSON.parse(textOf('.map') as string))
-  const text = textOf('.js') as string
-  const own = files.filter((path) => !path.includes('node_modules/'))
-  const isModule = (path: string) => metafile.inputs[path]?.format === 'esm'
-  const ownModules = own.filter(
-    (path) => isModule(path) && !imported.replacedFiles.has(join(folder, path)),
-  )
-  await checkImportedNames(esbuild, folder, ownModules, modules, imported.replacedImports).catch(
-    refuse,
-  )
-  const ownPaths = own.map((path) => join(folder, path))
-  const config = findMetadataRequest(text, ownPaths)
-  if (config !== undefined) {
-    refuse(
-      `${config} sets emitDecoratorMetadata, which esbuild cannot follow. Compile the program with tsc, and give program() the JavaScript file`,
-    )
-  }
-  const unused = order.replaced.find((key) => !imported.replacements.has(key))
-  if (unused !== undefined && !LOADS_LATE.test(text)) {
-    refuse(`\`modules\` replaces ${unused}, but the program does not import it`)
-  }
+  const built = await build(esbuild, order, project).catch(refuse)
+  const { text, map, inputs, imported, main, files, own } = built
   // Code inside a strict function is strict too, so one file that is not decides for the whole bundle.
   const isStrict = files.every(
-    (path) => isModule(path) || path.endsWith('.json') || saysStrict(text, path),
+    (path) => inputs[path]?.format === 'esm' || path.endsWith('.json') || saysStrict(text, path),
   )
   const guarded = guardCatchBlocks(text, map, `${LOADER}.checkAlive();`)
   const { code, late } = restoreDeclarations(guarded, map, folder)
-  const body = askForModuleObjects(code, '__lyreModule')
+  const body = askForModuleObjects(awaitImportsTogether(code, files, main), '__lyreModule')
     .replace(FINDS_GLOBAL, (found) => '__lyreGlobal'.padEnd(found.length))
     .replace(HIDES_IMPORT, (found) => `${LOADER}.refuseImport`.padEnd(found.length))
   const globals = [...new Set([...OWN_GLOBALS, ...builtInGlobalsIn(text)])].filter(
@@ -208,30 +146,23 @@ async function bundle(esbuild: typeof Esbuild, order: BundleOrder): Promise<Bund
     const whole = `run(${functionOf(body, globals, false)})`
     for (const name of await findUndeclared(esbuild, whole).catch(refuse)) share(name)
   }
-  const createModuleObjects = prepareModuleObjects(metafile.inputs, main, project)
+  const createModuleObjects = prepareModuleObjects(inputs, main, project)
   return {
     project,
     main: project.simulatedPathOf(order.file),
     sources: new Set([
-      ...ownPaths.map((path) => project.simulatedPathOf(path)),
+      ...own.map((path) => project.simulatedPathOf(join(folder, path))),
       ...imported.requiredJson,
     ]),
-    modules: [...modules],
-    isCommonJs,
+    modules: [...imported.modules],
+    isCommonJs: inputs[main]?.format === 'cjs',
     start(loader, { require, global }) {
       resolveIn(project)
       const { main, create } = createModuleObjects((file) =>
         (loader.module('node:module') as typeof import('node:module')).createRequire(file),
       )
       Object.assign(require as object, { main })
-      const expose: Loader['expose'] = (read) => {
-        let exports: ReturnType<typeof read>
-        loader.expose(() => {
-          const all = read()
-          exports ??= all && withEarlyReads(all)
-          return exports
-        })
-      }
+      const expose: Loader['expose'] = (read) => loader.expose(withEarlyReads(read))
       const [accessors, run] = compiled(createLateScope(late))(
         { ...loader, expose },
         require,
@@ -275,7 +206,8 @@ function compile(code: string, filename: string, file: string): Compiled {
 
 function explain(error: unknown, file: string, folder: string): UsageError {
   const [first] = (error as Partial<Esbuild.BuildFailure>).errors ?? []
-  const { location, text = String(error) } = first ?? {}
+  const { location, text = error instanceof UsageError ? error.message : String(error) } =
+    first ?? {}
   const at =
     location?.namespace === '' || location?.namespace === 'file'
       ? ` at ${join(folder, location.file)}:${location.line}:${location.column + 1}`

@@ -4,7 +4,7 @@
 import { readFileSync } from 'node:fs'
 import type { SourceMap, SourceMapping } from 'node:module'
 import { resolve } from 'node:path'
-import { WRITTEN } from './plugin.ts'
+import { WRITTEN } from './written.ts'
 
 const DECLARES = /^(export\s+)?(abstract\s+)?(const(?!\s+enum\b)|let|class)\b/
 const BEFORE_NAME = /\b(const|let|class)\s+$/
@@ -78,16 +78,22 @@ export function createLateScope(names: readonly string[]): object {
   return scope
 }
 
-/** The exports of a module, of which those that are not yet declared are undefined. A check may look at any time. */
-export function withEarlyReads<Exports extends object>(exports: Exports): Exports {
-  return new Proxy(exports, {
-    get(_, key) {
-      try {
-        return Reflect.get(exports, key)
-      } catch (error) {
-        if (error instanceof ReferenceError) return undefined
-        throw error
-      }
-    },
-  })
+/** Makes the exports that are not yet declared undefined, because a check may look at any time. */
+export function withEarlyReads<Exports extends object>(
+  read: () => Exports | undefined,
+): () => Exports | undefined {
+  const get = (exports: Exports, key: string | symbol) => {
+    try {
+      return Reflect.get(exports, key)
+    } catch (error) {
+      if (error instanceof ReferenceError) return undefined
+      throw error
+    }
+  }
+  let view: Exports | undefined
+  return () => {
+    const exports = read()
+    view ??= exports && new Proxy(exports, { get })
+    return view
+  }
 }

@@ -69,7 +69,8 @@ export async function checkImportedNames(
 ): Promise<void> {
   if (files.length === 0) return
   const namesOf = async (args: Esbuild.OnResolveArgs) => {
-    if (args.with?.['type'] === 'json') return ['default']
+    const { type } = args.with ?? {}
+    if (type === 'json') return ['default']
     const file = replaced.get(importKey(args))
     if (file !== undefined) return exportsOfFile(esbuild, file)
     const name = nameOf(args.path)

@@ -1,16 +1,14 @@
 // Tells esbuild which modules come from the simulated process.
 
 import { isBuiltin } from 'node:module'
-import { basename, dirname, extname, isAbsolute, resolve as resolvePath } from 'node:path'
-import type { OnResolveArgs, Plugin, PluginBuild } from 'esbuild'
-import { isOfPackage, type Project } from '../project.ts'
-import { errorOfAttribute, errorOfImport, importKey, type LoadError } from './import-rules.ts'
-import { IMPORT_JSON, isPath, isTypeScript, LOADER, nameOf, quote } from './names.ts'
+import { basename, dirname } from 'node:path'
+import type { OnResolveArgs, OnResolveResult, Plugin, PluginBuild } from 'esbuild'
+import type { Project } from '../project.ts'
+import { errorOfAttribute, errorOfImport, importKey } from './import-rules.ts'
+import { absentJsonOf, diskPathOf, importOfJson } from './json.ts'
+import { isPath, isTypeScript, nameOf } from './names.ts'
 import { withPlace } from './place.ts'
-
-/** The namespace of the modules that this plugin writes. Stacks show their frames as those of Node.js. */
-export const WRITTEN = 'node'
-export const ENTRY = 'lyre-program:entry'
+import { WRITTEN, WrittenModules } from './written.ts'
 
 /** The entries of Lyre. The adapters import a package of the user, so they are bundled with it. */
 const LYRE = /^lyre($|\/(?!yjs$|automerge$|package\.json$))/
@@ -18,6 +16,12 @@ const LYRE = /^lyre($|\/(?!yjs$|automerge$|package\.json$))/
 const ADAPTER_FILE = /[\\/]services[\\/]documents[\\/](yjs|automerge)\.mjs$/
 /** Marks the questions that the plugin itself asks of esbuild. */
 const ASKED = Symbol('asked')
+
+/** A program, and the keys of its option `modules`. */
+export interface BundleOrder {
+  readonly file: string
+  readonly replaced: readonly string[]
+}
 
 /** What the plugin finds in a program. */
 export interface Imported {
@@ -33,127 +37,111 @@ export interface Imported {
   readonly requiredJson: Set<string>
 }
 
-/** @param imported gets what the program imports. */
+/** What resolving needs. */
+interface Context {
+  readonly file: string
+  readonly project: Project
+  readonly imported: Imported
+  readonly written: WrittenModules
+  /** The keys of the option `modules`, by the real paths of files and the names of other modules. */
+  readonly keys: ReadonlyMap<string, string>
+}
+
+/**
+ * @param imported gets what the program imports.
+ * @param waiting the files that have to become functions.
+ */
 export function programPlugin(
-  { file, replaced }: { readonly file: string; readonly replaced: readonly string[] },
+  { file, replaced }: BundleOrder,
   project: Project,
-  { modules, replacements, replacedFiles, replacedImports, requiredJson }: Imported,
+  imported: Imported,
+  waiting: readonly string[],
 ): Plugin {
-  /** The keys of `replaced`, by the real paths of files and the names of other modules. */
   const keys = new Map<string, string>()
-  // The import of `first` closes a cycle, so it runs before the program and can read its exports while the top level still waits.
-  const texts = new Map([
-    [ENTRY, "import 'lyre-program:main'"],
-    ['lyre-program:main', `import 'lyre-program:first'; export * as all from ${quote(file)}`],
-    ['lyre-program:first', `import { all } from 'lyre-program:main'; ${LOADER}.expose(() => all)`],
-  ])
-  const written = (kind: string, name: string, text: string) => {
-    // Without the semicolon, esbuild would take the ending of the name for the format of the module.
-    const path = `${kind} ${name};`
-    texts.set(path, text)
-    return { path, namespace: WRITTEN }
-  }
-  const asking = (method: string, name: string) => {
-    if (method === 'replacement') replacements.add(name)
-    return written(method, name, `module.exports = ${LOADER}.${method}(${quote(name)})`)
-  }
-  const failing = (path: string, { code, message }: LoadError) =>
-    written(
-      code,
-      path,
-      `module.exports = {}; throw Object.assign(new Error(${quote(message)}), ${quote({ code })})`,
-    )
-  /** An import gets the `default` of a replacement that has one, and else the whole replacement. */
-  const importOf = (key: string) => {
-    const from = quote(asking('replacement', key).path)
-    return `export * from ${from}; const all = require(${from}); export default 'default' in all ? all.default : all`
-  }
-  /** The path on the simulated disk of a JSON file of the project. That of a package stays in the bundle. */
-  const diskPathOf = (real: string) => {
-    if (!real.endsWith('.json')) return undefined
-    const path = project.simulatedPathOf(real)
-    return !isOfPackage(path) && project.realPathOf(path) === real ? path : undefined
-  }
-  /** The path of a JSON file that the project lacks. The disk may have it. */
-  const absentJsonOf = ({ path, kind, resolveDir }: OnResolveArgs) => {
-    const name = kind === 'require-call' && extname(path) === '' ? `${path}.json` : path
-    if (!isPath(name) || !name.endsWith('.json')) return undefined
-    return isAbsolute(name) ? name : project.simulatedPathOf(resolvePath(resolveDir, name))
-  }
-  const importOfJson = (path: string) =>
-    `module.exports = ${LOADER}.module(${quote(IMPORT_JSON)})(${quote(path)})`
-  // An external file goes to the require() of the process at each call, so `require.cache` counts.
-  const fromDisk = (path: string, isImport: boolean) =>
-    isImport ? written('json', path, importOfJson(path)) : { path, external: true }
-
-  async function resolve(build: PluginBuild, args: OnResolveArgs) {
-    const { path, kind, importer, resolveDir } = args
-    if (args.pluginData === ASKED) return undefined
-    if (texts.has(path)) {
-      return { path, namespace: WRITTEN }
-    }
-    const replacing = (key: string) =>
-      kind === 'require-call' ? asking('replacement', key) : written('import', key, importOf(key))
-    const name = path === '../../index.mjs' && ADAPTER_FILE.test(importer) ? 'lyre' : nameOf(path)
-    const key = isPath(name) ? undefined : keys.get(name)
-    if (key !== undefined) return replacing(key)
-    if (isBuiltin(name) || LYRE.test(name)) {
-      modules.add(name)
-      return asking('module', name)
-    }
-    const found = await build.resolve(path, { kind, importer, resolveDir, pluginData: ASKED })
-    // Packages try to load optional ones, so a missing module is an error only when it is loaded.
-    const isImport = kind !== 'require-call'
-    // What compiles or runs TypeScript has its own rules.
-    const isPlain = args.namespace === 'file' && ![file, importer].some(isTypeScript)
-    if (found.errors.length > 0) {
-      const json = absentJsonOf(args)
-      if (json !== undefined) {
-        const error = isImport && isPlain ? errorOfAttribute(args, json) : undefined
-        return error === undefined ? fromDisk(json, isImport) : failing(path, error)
-      }
-      const code = isImport ? 'ERR_MODULE_NOT_FOUND' : 'MODULE_NOT_FOUND'
-      return failing(path, { code, message: `Cannot find module '${path}'` })
-    }
-    const error = isImport && isPlain ? errorOfImport(args, found.path) : undefined
-    if (error !== undefined) return failing(path, error)
-    const fileKey = keys.get(found.path)
-    if (fileKey !== undefined) {
-      replacedImports.set(importKey(args), found.path)
-      return replacing(fileKey)
-    }
-    const json = isImport ? undefined : diskPathOf(found.path)
-    if (json !== undefined) {
-      requiredJson.add(json)
-      return fromDisk(json, false)
-    }
-    return found.path.endsWith('.node') ? asking('addon', basename(found.path)) : undefined
-  }
-
+  const written = new WrittenModules(file, waiting, imported.replacements)
+  const context = { file, project, imported, written, keys }
   return {
     name: 'lyre',
     setup(build) {
       build.onStart(async () => {
         for (const key of replaced) keys.set(await targetOf(build, key, file), key)
       })
-      build.onResolve({ filter: /./ }, (args) => resolve(build, args))
+      build.onResolve({ filter: /./ }, (args) => resolve(build, args, context))
       build.onLoad({ filter: /./, namespace: WRITTEN }, ({ path }) => ({
-        contents: texts.get(path) as string,
+        contents: written.texts.get(path) as string,
         resolveDir: project.folder,
       }))
       // The files of an import() with a pattern come here without a call of onResolve().
       build.onLoad({ filter: /./, namespace: 'file' }, ({ path }) => {
         const key = keys.get(path)
         if (key !== undefined) {
-          replacedFiles.add(path)
-          return { contents: importOf(key), loader: 'js' }
+          imported.replacedFiles.add(path)
+          return { contents: written.importOf(key), loader: 'js' }
         }
-        const json = diskPathOf(path)
+        const json = diskPathOf(project, path)
         if (json !== undefined) return { contents: importOfJson(json), loader: 'js' }
         return withPlace(build.esbuild, path, project, file)
       })
     },
   }
+}
+
+async function resolve(
+  build: PluginBuild,
+  args: OnResolveArgs,
+  context: Context,
+): Promise<OnResolveResult | undefined> {
+  const { path, kind, importer, resolveDir } = args
+  const { project, imported, written, keys } = context
+  if (args.pluginData === ASKED) return undefined
+  if (written.texts.has(path)) return { path, namespace: WRITTEN }
+  const isImport = kind !== 'require-call'
+  const replacing = (key: string) =>
+    isImport
+      ? written.add('import', key, written.importOf(key))
+      : written.asking('replacement', key)
+  const name = path === '../../index.mjs' && ADAPTER_FILE.test(importer) ? 'lyre' : nameOf(path)
+  const key = isPath(name) ? undefined : keys.get(name)
+  if (key !== undefined) return replacing(key)
+  if (isBuiltin(name) || LYRE.test(name)) {
+    imported.modules.add(name)
+    return written.asking('module', name)
+  }
+  const found = await build.resolve(path, { kind, importer, resolveDir, pluginData: ASKED })
+  if (found.errors.length > 0) return resolveAbsent(args, context)
+  const error = isPlainImport(args, context) ? errorOfImport(args, found.path) : undefined
+  if (error !== undefined) return written.failing(path, error)
+  const fileKey = keys.get(found.path)
+  if (fileKey !== undefined) {
+    imported.replacedImports.set(importKey(args), found.path)
+    return replacing(fileKey)
+  }
+  const json = isImport ? undefined : diskPathOf(project, found.path)
+  if (json !== undefined) {
+    imported.requiredJson.add(json)
+    // An external file goes to the require() of the process at each call, so `require.cache` counts.
+    return { path: json, external: true }
+  }
+  return found.path.endsWith('.node') ? written.asking('addon', basename(found.path)) : undefined
+}
+
+/** Packages try to load optional ones, so a missing module is an error only when it is loaded. */
+function resolveAbsent(args: OnResolveArgs, context: Context): OnResolveResult {
+  const { path, kind } = args
+  const { project, written } = context
+  const json = absentJsonOf(project, args)
+  if (json === undefined) {
+    const code = kind === 'require-call' ? 'MODULE_NOT_FOUND' : 'ERR_MODULE_NOT_FOUND'
+    return written.failing(path, { code, message: `Cannot find module '${path}'` })
+  }
+  if (kind === 'require-call') return { path: json, external: true }
+  const error = isPlainImport(args, context) ? errorOfAttribute(args, json) : undefined
+  return error ? written.failing(path, error) : written.add('json', json, importOfJson(json))
+}
+
+/** Whether the rules of Node.js for imports apply. What compiles or runs TypeScript has its own. */
+function isPlainImport({ kind, namespace, importer }: OnResolveArgs, { file }: Context): boolean {
+  return kind !== 'require-call' && namespace === 'file' && ![file, importer].some(isTypeScript)
 }
 
 /** The real path of a replaced file, or the name of another replaced module. */

@@ -3,7 +3,7 @@
 
 import type { SourceMap, SourceMapping } from 'node:module'
 import { resolve } from 'node:path'
-import { WRITTEN } from './plugin.ts'
+import { WRITTEN } from './written.ts'
 
 const PLACE = /lyre-bundle-(\d+):(\d+):(\d+)/g
 

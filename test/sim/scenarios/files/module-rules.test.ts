@@ -109,3 +109,15 @@ t.test('a global that a program replaces has the new value, until the process en
     setTimeout((how) => console.log(how, fetch(), globalThis.atob))`
   t.same(await printedBy(t, main, { schedule }), Array(2).fill('wrapped fetched true'))
 })
+
+t.test('only the modules that import a module wait for its top-level await', async (t) => {
+  const files = {
+    'main.mjs': `import './user.mjs'; import './sibling.mjs'; console.log('main'); ${IDLE}`,
+    'user.mjs': "import { value } from './slow.mjs'; import './old.cjs'; console.log(value)",
+    'slow.mjs': `import './user.mjs'; console.log('slow'); await new Promise((done) => setTimeout(done, 50))
+      export const value = 'user'`,
+    'old.cjs': "console.log('old')",
+    'sibling.mjs': "console.log('sibling')",
+  }
+  t.same(await printedBy(t, files), ['slow', 'old', 'sibling', 'user', 'main'])
+})

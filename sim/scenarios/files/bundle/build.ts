@@ -1,0 +1,106 @@
+// Runs esbuild on a program, and refuses what Node.js would refuse or do differently.
+
+import { SourceMap } from 'node:module'
+import { join, relative } from 'node:path'
+import type * as Esbuild from 'esbuild'
+import { UsageError } from '../../../../src/errors.ts'
+import type { Project } from '../project.ts'
+import { findMetadataRequest } from './decorators.ts'
+import { checkImportedNames } from './import-rules.ts'
+import { type BundleOrder, type Imported, programPlugin } from './plugin.ts'
+import { findWaiting } from './waiting.ts'
+import { ENTRY } from './written.ts'
+
+/** The ways to load a module that esbuild cannot follow. JSON from the disk is none. */
+const LOADS_LATE = /\b__require\d*\((?!\)|"[^"]*\.json"\))|createRequire|getBuiltinModule/
+
+/** What esbuild has made of a program. Its paths are relative to the project. */
+export interface Built {
+  readonly text: string
+  readonly map: SourceMap
+  readonly inputs: Esbuild.Metafile['inputs']
+  readonly imported: Imported
+  readonly main: string
+  /** The real files among `inputs`. */
+  readonly files: readonly string[]
+  /** The files that are not part of a package. */
+  readonly own: readonly string[]
+}
+
+/** @throws Esbuild.BuildFailure or UsageError if the program cannot be loaded. */
+export async function build(
+  esbuild: typeof Esbuild,
+  order: BundleOrder,
+  project: Project,
+): Promise<Built> {
+  const { folder } = project
+  const built = await buildOnce(esbuild, order, project, [])
+  const { text, inputs, imported, main, own } = built
+  const ownModules = own.filter(
+    (path) => inputs[path]?.format === 'esm' && !imported.replacedFiles.has(join(folder, path)),
+  )
+  await checkImportedNames(esbuild, folder, ownModules, imported.modules, imported.replacedImports)
+  const config = findMetadataRequest(
+    text,
+    own.map((path) => join(folder, path)),
+  )
+  if (config !== undefined) {
+    throw new UsageError(
+      `${config} sets emitDecoratorMetadata, which esbuild cannot follow. Compile the program with tsc, and give program() the JavaScript file`,
+    )
+  }
+  const unused = order.replaced.find((key) => !imported.replacements.has(key))
+  if (unused !== undefined && !LOADS_LATE.test(text)) {
+    throw new UsageError(`\`modules\` replaces ${unused}, but the program does not import it`)
+  }
+  const waiting = await findWaiting(esbuild, folder, inputs, ownModules, main)
+  return waiting.length === 0 ? built : buildOnce(esbuild, order, project, waiting)
+}
+
+async function buildOnce(
+  esbuild: typeof Esbuild,
+  order: BundleOrder,
+  project: Project,
+  waiting: readonly string[],
+): Promise<Built> {
+  const imported: Imported = {
+    modules: new Set(),
+    replacements: new Set(),
+    replacedFiles: new Set(),
+    replacedImports: new Map(),
+    requiredJson: new Set(),
+  }
+  const { outputFiles, metafile } = await esbuild.build({
+    entryPoints: [ENTRY],
+    absWorkingDir: project.folder,
+    outfile: 'program.js',
+    plugins: [programPlugin(order, project, imported, waiting)],
+    bundle: true,
+    write: false,
+    metafile: true,
+    format: 'esm',
+    platform: 'node',
+    target: `node${process.versions.node}`,
+    // Node.js does not know the condition `module`, which esbuild has by default.
+    conditions: [],
+    // An import() of a computed name becomes a require(), which the process answers.
+    supported: { 'dynamic-import': false },
+    // Node.js runs all code, whatever `sideEffects` or a comment says. `treeShaking: false` would change the order of imports.
+    ignoreAnnotations: true,
+    keepNames: true,
+    sourcemap: 'external',
+    sourcesContent: false,
+    logLevel: 'silent',
+  })
+  const textOf = (ending: string) => outputFiles.find(({ path }) => path.endsWith(ending))?.text
+  const files = Object.keys(metafile.inputs).filter((path) => !/^\w{2,}:/.test(path))
+  return {
+    text: textOf('.js') as string,
+    map: new SourceMap(JSON.parse(textOf('.map') as string)),
+    inputs: metafile.inputs,
+    imported,
+    main: relative(project.folder, order.file).replaceAll('\\', '/'),
+    files,
+    own: files.filter((path) => !path.includes('node_modules/')),
+  }
+}

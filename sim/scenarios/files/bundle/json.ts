@@ -1,0 +1,29 @@
+// The JSON files of a project come from the simulated disk, because a program may have changed them.
+
+import { extname, isAbsolute, resolve } from 'node:path'
+import type { OnResolveArgs } from 'esbuild'
+import { isOfPackage, type Project } from '../project.ts'
+import { IMPORT_JSON, isPath, LOADER, quote } from './names.ts'
+
+/** The path on the disk, if a real file is JSON of the project. That of a package stays in the bundle. */
+export function diskPathOf(project: Project, real: string): string | undefined {
+  if (!real.endsWith('.json')) return undefined
+  const path = project.simulatedPathOf(real)
+  return !isOfPackage(path) && project.realPathOf(path) === real ? path : undefined
+}
+
+/** The path on the disk, if a module that the project lacks may be JSON. */
+export function absentJsonOf(
+  project: Project,
+  { path, kind, resolveDir }: OnResolveArgs,
+): string | undefined {
+  const name = kind === 'require-call' && extname(path) === '' ? `${path}.json` : path
+  if (!isPath(name) || !name.endsWith('.json')) return undefined
+  const onDisk = isAbsolute(name) ? name : project.simulatedPathOf(resolve(resolveDir, name))
+  return isOfPackage(onDisk) ? undefined : onDisk
+}
+
+/** The code of a module that reads a path of the disk. */
+export function importOfJson(path: string): string {
+  return `module.exports = ${LOADER}.module(${quote(IMPORT_JSON)})(${quote(path)})`
+}

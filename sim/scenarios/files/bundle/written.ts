@@ -1,0 +1,58 @@
+// The small modules that the plugin writes for a bundle.
+
+import type { OnResolveResult } from 'esbuild'
+import type { LoadError } from './import-rules.ts'
+import { LOADER, quote } from './names.ts'
+
+/** The namespace of the modules that the plugin writes. Stacks show their frames as those of Node.js. */
+export const WRITTEN = 'node'
+export const ENTRY = 'lyre-program:entry'
+
+/** The written modules of one bundle. */
+export class WrittenModules {
+  /** Their code, by their paths. */
+  readonly texts: Map<string, string>
+  readonly #replacements: Set<string>
+
+  /**
+   * @param waiting the files that have to become functions. An import() that never runs does that.
+   * @param replacements gets the keys of the option `modules` that are used.
+   */
+  constructor(file: string, waiting: readonly string[], replacements: Set<string>) {
+    const imports = waiting.map((path) => `;() => import(${quote(path)})`).join('')
+    this.#replacements = replacements
+    // The import of `first` closes a cycle, so it runs before the program and can read its exports while the top level still waits.
+    this.texts = new Map([
+      [ENTRY, `import 'lyre-program:main'${imports}`],
+      ['lyre-program:main', `import 'lyre-program:first'; export * as all from ${quote(file)}`],
+      [
+        'lyre-program:first',
+        `import { all } from 'lyre-program:main'; ${LOADER}.expose(() => all)`,
+      ],
+    ])
+  }
+
+  add(kind: string, name: string, text: string): OnResolveResult {
+    // Without the semicolon, esbuild would take the ending of the name for the format of the module.
+    const path = `${kind} ${name};`
+    this.texts.set(path, text)
+    return { path, namespace: WRITTEN }
+  }
+
+  /** A module that gets its exports from a method of the `Loader`. */
+  asking(method: string, name: string): OnResolveResult {
+    if (method === 'replacement') this.#replacements.add(name)
+    return this.add(method, name, `module.exports = ${LOADER}.${method}(${quote(name)})`)
+  }
+
+  failing(path: string, { code, message }: LoadError): OnResolveResult {
+    const error = `Object.assign(new Error(${quote(message)}), ${quote({ code })})`
+    return this.add(code, path, `module.exports = {}; throw ${error}`)
+  }
+
+  /** An import gets the `default` of a replacement that has one, and else the whole replacement. */
+  importOf(key: string): string {
+    const from = quote(this.asking('replacement', key).path)
+    return `export * from ${from}; const all = require(${from}); export default 'default' in all ? all.default : all`
+  }
+}
