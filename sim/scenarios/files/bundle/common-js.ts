@@ -3,6 +3,7 @@
 import { join, posix } from 'node:path'
 import type { Metafile } from 'esbuild'
 import type { Project } from '../project.ts'
+import { WRITTEN } from './written.ts'
 
 /** Where the helper of esbuild creates the object. The group is the code that gives the path of the file. */
 const NEW_MODULE = /(?<=\[(\w+\(\w+\)\[0\])\]\)\(\(\w+ = )\{ exports: \{\} \}/
@@ -37,10 +38,8 @@ export function prepareModuleObjects(
       else imported.add(path)
     }
   }
+  const isWritten = (path: string) => path.startsWith(`${WRITTEN}:`)
   const isModule = (path: string) => inputs[path]?.format === 'esm'
-  const filenames = new Map(
-    Object.keys(inputs).map((path) => [path, project.simulatedPathOf(join(project.folder, path))]),
-  )
 
   return (requireFrom) => {
     const made = new Map<string, object>()
@@ -51,7 +50,7 @@ export function prepareModuleObjects(
       return imported.has(path) ? undefined : (made.get(main) ?? describe(main, null))
     }
     const describe = (path: string, parent: object | null | undefined) => {
-      const filename = filenames.get(path) ?? path
+      const filename = isWritten(path) ? path : project.simulatedPathOf(join(project.folder, path))
       const folder = posix.dirname(filename)
       const require = (name: string) => requireFrom(filename)(name)
       const id = path === main ? '.' : filename

@@ -28,7 +28,8 @@ export function restoreDeclarations(code: string, map: SourceMap, folder: string
     const { originalSource: path = '', originalLine = 0, originalColumn } = entry
     const isExact = entry.generatedLine === line && entry.generatedColumn === column
     if (!isExact || path.startsWith(`${WRITTEN}:`)) return { path, before: '', after: '' }
-    if (!sources.has(path)) sources.set(path, linesOf(resolve(folder, decodeURI(path))))
+    if (!sources.has(path))
+      sources.set(path, linesOf(resolve(folder, decodeURI(path.replace(/[?#].*/, '')))))
     const text = sources.get(path)?.[originalLine] ?? ''
     return { path, before: text.slice(0, originalColumn), after: text.slice(originalColumn) }
   }

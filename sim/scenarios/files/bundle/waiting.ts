@@ -1,7 +1,7 @@
 // In a bundle, all later modules wait for a top-level await. In Node.js, only those wait that import its module. esbuild makes a
 // function of each module that an import() names, and these functions can run side by side.
 
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type * as Esbuild from 'esbuild'
 import { isTypeScript } from './names.ts'
@@ -33,7 +33,9 @@ export async function findWaiting(
   return [...waiting].map((path) => join(folder, path))
 }
 
-async function hasAwait(esbuild: typeof Esbuild, file: string): Promise<boolean> {
+/** @param path may end with the query of its import. */
+async function hasAwait(esbuild: typeof Esbuild, path: string): Promise<boolean> {
+  const file = existsSync(path) ? path : path.replace(/[?#][^\\/]*$/, '')
   const text = readFileSync(file, 'utf8')
   if (!/\bawait\b/.test(text)) return false
   const loader = isTypeScript(file) ? 'ts' : 'js'

@@ -56,7 +56,7 @@ t.test('a const, let or class throws if it is used before its declaration', asyn
     await 0; var old = 1; export const limit = 2; export class Pump {}; attempt(() => limit)`
   const files = {
     'main.mjs': `import './cycle.mjs'; ${early}; attempt(() => { timer = import.meta.url }); let timer
-      await import('./late.mjs'); ${IDLE}`,
+      await import('./late.mjs?v=1'); ${IDLE}`,
     'cycle.mjs': `import { limit } from './main.mjs'; ${TRY}; attempt(() => limit)`,
     'late.mjs': early,
   }
