@@ -165,7 +165,7 @@ class Crowd {
 }
 
 /** The cheapest possible checker, which gets all events. */
-function count(counts: Record<Exclude<keyof Observer, 'disk'>, number>): Observer {
+function count(counts: Record<Exclude<keyof Observer, 'disk' | 'powerCut'>, number>): Observer {
   return {
     datagram: () => void counts.datagram++,
     octets: () => void counts.octets++,
