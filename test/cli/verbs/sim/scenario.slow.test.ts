@@ -14,6 +14,7 @@ const ROOT = fileURLToPath(new URL('../../../..', import.meta.url))
 const sim = (...args) => lyre(['sim', ...args])
 
 const guide = readFileSync(join(ROOT, 'docs/guide/testing.md'), 'utf8')
+const reference = readFileSync(join(ROOT, 'docs/reference/testing.md'), 'utf8')
 
 /** The block of code on a page that begins with this text. */
 function blockOf(page, start) {
@@ -46,9 +47,9 @@ t.test(
   },
 )
 
-t.test('the shop of the guide has its bug, and passes with the fix', async (t) => {
-  const shop = blockOf(guide, '// shop.mjs')
-  const [, fix] = /With ``(.*?)`` all seeds pass/.exec(guide)
+t.test('the shop of the reference has its bug, and passes with the fix', async (t) => {
+  const shop = blockOf(reference, '// shop.mjs')
+  const [, fix] = /With ``(.*?)`` all seeds pass/.exec(reference)
   const folder = newProject(t)
   const file = join(folder, 'shop.mjs')
   const play = () => sim(file, '--seeds', '1..10', '--repro', folder)
