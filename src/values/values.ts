@@ -9,6 +9,7 @@ import type { Peer } from '../../protocol/peers/peer-record.ts'
 import { OwnValues } from '../../protocol/values/own-values.ts'
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
 import { PeerValues, type ValueChange } from '../../protocol/values/peer-values.ts'
+import { isMember } from '../../protocol/values/private-groups.ts'
 import {
   decodeValue,
   encodeValueOrThrow,
@@ -108,7 +109,7 @@ export class Values {
   constructor(node: ValuesNode) {
     this.#node = node
     this.#slowPeers = new SlowPeers(node, (uuid) => this.#write(uuid))
-    const isIn = (uuid: Uuid, group: string) => node.peer(uuid)?.groups.includes(group) === true
+    const isIn = (uuid: Uuid, group: string) => isMember(node.peer(uuid), group)
     const wishesOf = (uuid: Uuid) => this.#peerWishes.of(uuid)
     this.#own = new OwnValues(isIn, node.messageBytesMax - HEADER_BYTES_MAX, wishesOf)
     this.#timer = node.clock.timer(() => this.#forget(this.#theirs.handleTimeout(node.clock.now())))

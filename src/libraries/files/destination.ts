@@ -14,7 +14,12 @@ import { concernsEntry, Failures, type Insist, inTheWay } from './target/failure
 import { Folders } from './target/folders.ts'
 import { isWithin, misfitOf, twinsAmong } from './target/names.ts'
 import { Placing, type Schedule, type WantedFile } from './target/placing.ts'
-import { type EntryState, fileStateOf, type WriteRecord } from './target/record.ts'
+import {
+  type EntryState,
+  fileStateOf,
+  type RecordMemory,
+  type WriteRecord,
+} from './target/record.ts'
 import { removeFormer } from './target/removal.ts'
 import type { Site } from './target/site.ts'
 import { type Finding, Survey } from './target/survey.ts'
@@ -43,6 +48,8 @@ export interface DestinationOptions {
   readonly overwrite: boolean
   /** Whether entries of earlier versions are removed. */
   readonly delete: boolean
+  /** With it, the folder gets neither a record nor a list of pieces. */
+  readonly memory?: RecordMemory | undefined
   readonly signal: AbortSignal
   readonly insist: Insist
   readonly schedule: Schedule
@@ -70,7 +77,7 @@ export class Destination {
 
   constructor(store: FileStore, options: DestinationOptions) {
     const { folder, like, series, manifest, overwrite, insist } = options
-    const survey = new Survey(store, folder, series)
+    const survey = new Survey(store, folder, series, options.memory)
     const entries = [...manifest.files, ...manifest.folders, ...manifest.links]
     this.#options = options
     this.#offered = new Set(entries.map(({ name }) => name))
@@ -82,7 +89,11 @@ export class Destination {
       failures: new Failures(insist),
       overwrite,
     }
-    this.#drafts = new Drafts(store, survey, { ...options, offered: this.#offered })
+    this.#drafts = new Drafts(store, survey, {
+      ...options,
+      offered: this.#offered,
+      hasList: options.memory === undefined,
+    })
     this.#folders = new Folders(this.#site)
     this.#placing = new Placing(this.#site, this.#drafts, options.schedule)
     this.held = this.#drafts.held

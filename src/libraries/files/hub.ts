@@ -3,6 +3,7 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { decodeBundle } from '../../../protocol/files/bundles.ts'
 import { Editions } from '../../../protocol/files/editions.ts'
 import {
@@ -22,6 +23,7 @@ import {
   writeOffer,
 } from '../../../protocol/files/files.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import { isMember, pairOf, privateGroup } from '../../../protocol/values/private-groups.ts'
 import { type Channel, type Lyre, onAbort, perNode, Scope, Turns, UsageError } from '../kit.ts'
 import { OfferEndedError } from './errors.ts'
 import type { Holder, Holding } from './holding.ts'
@@ -37,6 +39,8 @@ import { PeerProblems, warnOfOffer } from './warnings.ts'
 const FETCHED_MAX = 64
 /** A signature doubles the size of a live value. */
 const SIGNED_FETCHED_MAX = 32
+/** How many records of fetches with `memory` a node keeps. */
+const RECORDS_MAX = 256
 /** The key of a live value has at most 255 bytes, and the series is in it. */
 const GROUP_BYTES_MAX = 255 - offerKey('0'.repeat(32), '').length
 
@@ -58,6 +62,8 @@ export class FilesHub {
   readonly signatures: OfferSignatures
   readonly editions = new Editions(() => this.signatures.isEnforced)
   readonly machines = new Machines()
+  /** The records of fetches with the option `memory`, by the paths that they would have. */
+  readonly records = new RecentMap<string, string>(RECORDS_MAX)
   readonly #scope: Scope
   readonly #channel: Channel
   readonly #outbox: Outbox
@@ -78,6 +84,7 @@ export class FilesHub {
   readonly #fetches = new Map<string, Turns>()
   /** Paths that are being written, and the keys of their offers. */
   readonly #claimed = new Map<string, string>()
+  #privateCount = 0
 
   /** @throws UsageError if the node cannot send pieces. */
   constructor(scope: Scope) {
@@ -166,8 +173,18 @@ export class FilesHub {
     return [...this.#refused.keys()]
   }
 
+  /** A new private group of this node and a peer. @throws UsageError if the peer is not here. */
+  groupWith(peer: Pick<Peer, 'uuid'>): string {
+    const to = this.lyre.peers().find(({ uuid }) => uuid === peer?.uuid)?.uuid
+    if (to === undefined) {
+      throw new UsageError('files are offered to a group by its name, or to a peer that is here')
+    }
+    return privateGroup({ from: this.lyre.uuid, to }, ++this.#privateCount)
+  }
+
   /** Joins a group, because only its members learn of its offers. @throws UsageError if its name is wrong. */
   join(group: string): void {
+    if (pairOf(group) !== undefined) return
     if (new TextEncoder().encode(group).length > GROUP_BYTES_MAX) {
       throw new UsageError(`a group for files has a name of at most ${GROUP_BYTES_MAX} bytes`)
     }
@@ -398,6 +415,8 @@ export class FilesHub {
   }
 
   #record(peer: Peer, key: string, said: unknown): void {
+    const group = groupOfOffer(key) ?? ''
+    if (pairOf(group) !== undefined && !isMember(peer, group)) return
     const read = readOffer(said)
     const value = read && this.signatures.verify(peer, key, read)
     const counts = value !== undefined && this.#counts(key, value)
@@ -517,12 +536,12 @@ export class FilesHub {
 
   /** The holding with this id that a peer may have, because it is in the group. */
   #find(uuid: Uuid, id: OfferId): Holding | undefined {
-    const groups = this.lyre.peer(uuid)?.groups ?? []
+    const peer = this.lyre.peer(uuid)
     for (const [key, holding] of this.#holdings) {
       const { value } = holding
       if ((value.id !== id && value.plain?.id !== id) || holding.manifest.length === 0) continue
       if (this.signatures.rights.hasDevices && this.#offerOf(holding) === undefined) continue
-      if (groups.includes(groupOfOffer(key) ?? '')) return holding
+      if (isMember(peer, groupOfOffer(key) ?? '')) return holding
     }
     return undefined
   }

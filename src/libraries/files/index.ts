@@ -1,5 +1,6 @@
 // Exports of 'lyre/files': files for a group, on the disk of a node.
 
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { sha256 } from '../../system/hash.ts'
 import { systemHost } from '../../system/index.ts'
 import {
@@ -19,12 +20,13 @@ import {
   type Rollout,
   type RolloutOptions,
 } from './deploy/options.ts'
+import { filesOf } from './hub.ts'
 import type { Offer } from './offer.ts'
 import { PUBLISH_OPTIONS, type PublishOptions, Share } from './share.ts'
 import { createStore, type FileStore } from './store.ts'
 import type { UpdateOptions } from './updates/options.ts'
 import { Updates } from './updates/updates.ts'
-import { findOffers, watchOffers } from './watch.ts'
+import { findOffers, PRIVATE, watchOffers } from './watch.ts'
 
 export type { Attributes, FileEntry, LeftOutEntry } from '../../../protocol/files/files.ts'
 export type { FailedEntry, FleetState } from '../../../protocol/files/fleet.ts'
@@ -49,20 +51,21 @@ export type { Updates } from './updates/updates.ts'
 
 /**
  * Offers files and folders to a group, also to peers that join it later. This node joins the group.
+ * @param group its name, or a peer. No other node learns of an offer to a peer, which gets it from privateOffers().
  * @returns after all files were read once.
  * @throws UsageError if a path is missing, nothing can be offered, or the node is started and its device lacks the right `share`; the
  * signal's reason.
  */
 export async function publish(
   lyre: Lyre,
-  group: string,
+  group: string | Pick<Peer, 'uuid'>,
   paths: readonly string[],
   options: PublishOptions = {},
 ): Promise<Share> {
   warnOfUnknownOptions(lyre, 'publish()', options, PUBLISH_OPTIONS)
   const share = new Share(storeOf(lyre), lyre, {
     ...copyOptions(options, PUBLISH_OPTIONS),
-    group,
+    group: typeof group === 'string' ? group : filesOf(lyre).groupWith(group),
     paths,
   })
   await share.open()
@@ -80,6 +83,11 @@ export function offers(
   handler: (offer: Offer) => unknown,
 ): { close(): void } {
   return watchOffers(storeOf(lyre), lyre, group, handler)
+}
+
+/** Like offers(), for the files that peers offer to this node alone. `offer.peers` has only the publisher. */
+export function privateOffers(lyre: Lyre, handler: (offer: Offer) => unknown): { close(): void } {
+  return watchOffers(storeOf(lyre), lyre, PRIVATE, handler)
 }
 
 /**

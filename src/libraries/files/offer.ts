@@ -54,6 +54,11 @@ export interface FetchOptions {
   readonly bytesMax?: number | undefined
   /** Whether entries of earlier versions are removed if this one lacks them and the user has not changed them. Default: false. */
   readonly delete?: boolean | undefined
+  /**
+   * Keeps the record of what it has written in memory, so that the folder gets no hidden files. After a restart, or 256 other such
+   * fetches, the files count as the user's: a later version then needs `overwrite`. Default: false.
+   */
+  readonly memory?: boolean | undefined
 }
 
 const FETCH_OPTIONS: OptionNames<FetchOptions> = {
@@ -63,6 +68,7 @@ const FETCH_OPTIONS: OptionNames<FetchOptions> = {
   overwrite: true,
   bytesMax: true,
   delete: true,
+  memory: true,
 }
 
 /** Anything that sizes can be compared with passes, such as Infinity or the digits of a variable. @throws UsageError */
@@ -323,6 +329,7 @@ export class Offer {
       manifest: decoded,
       overwrite: isOn(options.overwrite),
       delete: options.delete === true,
+      memory: isOn(options.memory) ? this.#hub.records : undefined,
       signal,
       onCheck: (bytes: number) =>
         onProgress?.({

@@ -3,6 +3,7 @@
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { groupOfOffer, isNewer, type OfferValue } from '../../../protocol/files/files.ts'
 import { FLEET_WISH } from '../../../protocol/files/fleet.ts'
+import { pairOf } from '../../../protocol/values/private-groups.ts'
 import { type Lyre, perNode, Scope, TimeoutError } from '../kit.ts'
 import { OfferEndedError } from './errors.ts'
 import { fleetOf } from './fleet.ts'
@@ -24,16 +25,23 @@ export function findOffers(disk: FileStore, lyre: Lyre): Offer[] {
   })
 }
 
+/** In place of a group: the offers that peers make to this node alone. */
+export const PRIVATE = Symbol('private')
+
 /** As offers(), with the files on `disk`. @param pick chooses the version of an offer. */
 export function watchOffers(
   disk: FileStore,
   lyre: Lyre,
-  group: string,
+  group: string | typeof PRIVATE,
   handler: (offer: Offer) => unknown,
   pick: (key: string) => OfferValue | undefined = (key) => filesOf(lyre).newest(key),
 ): { close(): void } {
   const hub = filesOf(lyre)
-  hub.join(group)
+  if (group !== PRIVATE) hub.join(group)
+  const isWatched = (key: string): boolean => {
+    const found = groupOfOffer(key) ?? ''
+    return group === PRIVATE ? pairOf(found)?.to === lyre.uuid : found === group
+  }
   const scope = Scope.overRestarts(lyre)
   /** The last version of each offer that the handler got. */
   const known = new RecentMap<string, string>(KNOWN_MAX)
@@ -87,7 +95,7 @@ export function watchOffers(
     }
   }
   const look = (key: string) => {
-    if (scope.isClosed || lyre.state !== 'started' || groupOfOffer(key) !== group) return
+    if (scope.isClosed || lyre.state !== 'started' || !isWatched(key)) return
     showRefusal(key)
     const newest = pick(key)
     const own = hub.own(key)

@@ -27,6 +27,8 @@ export interface DraftsOptions {
   readonly manifest: Manifest
   /** The names of all its entries. */
   readonly offered: ReadonlySet<string>
+  /** Whether a file lists the pieces. Without it, a fetch that continues reads all of each draft. */
+  readonly hasList: boolean
 }
 
 /** Called with the bytes that were found, after each piece that was read. It may throw to end the reading. */
@@ -39,7 +41,7 @@ export class Drafts {
   readonly #store: FileStore
   readonly #survey: Survey
   readonly #options: DraftsOptions
-  readonly #list: PieceListFile
+  readonly #list: PieceListFile | undefined
   /** How many pieces each file has here. */
   readonly #counts: Uint32Array
   /** The files that have their names. */
@@ -54,7 +56,8 @@ export class Drafts {
     this.#store = store
     this.#survey = survey
     this.#options = options
-    this.#list = new PieceListFile(store, survey.pathOf(`.lyre-${markOf(series)}.pieces`), id)
+    const path = survey.pathOf(`.lyre-${markOf(series)}.pieces`)
+    this.#list = options.hasList ? new PieceListFile(store, path, id) : undefined
     this.#counts = new Uint32Array(manifest.files.length)
   }
 
@@ -94,7 +97,7 @@ export class Drafts {
       }
     })
     if (this.#found.size === 0) return
-    const listed = await this.#list.read()
+    const listed = await this.#list?.read()
     await forEachAtOnce(needed, (file) => this.#checkDraft(file, listed, onFound))
   }
 
@@ -111,7 +114,7 @@ export class Drafts {
     for (let piece = 0; piece < this.pieces.count; piece++) {
       if (this.held.has(piece)) drafted.push(piece)
     }
-    await this.#list.begin(drafted)
+    await this.#list?.begin(drafted)
   }
 
   /** Writes a correct piece. If this fails, it can be called again. @returns whether it has completed its file. */
@@ -125,7 +128,7 @@ export class Drafts {
       if (!isMissing(error)) throw error
       throw new UsageError(`${this.#nameOf(name)} was removed during the fetch`)
     }
-    if (bytes > PIECE_BYTES) await this.#list.add([piece])
+    if (bytes > PIECE_BYTES) await this.#list?.add([piece])
     this.#add(file, piece)
     return this.isComplete(file)
   }
@@ -154,8 +157,8 @@ export class Drafts {
   }
 
   /** All files have their names. */
-  end(): Promise<void> {
-    return this.#list.remove()
+  async end(): Promise<void> {
+    await this.#list?.remove()
   }
 
   #fileAt(file: number): FileEntry {

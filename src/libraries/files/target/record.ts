@@ -2,6 +2,7 @@
 // look like the user's. An entry therefore has several states until a fetch has seen it on the disk.
 // The file is JSON lines: `{"version":1}` with the `latest` version of the offer, and then one line for each state.
 
+import type { RecentMap } from '../../../../protocol/base/recent-map.ts'
 import { bytesToId, type FileEntry, type SeriesId } from '../../../../protocol/files/files.ts'
 import { type Proof, readProofs, withProof } from '../../../../protocol/files/signatures.ts'
 import { closeAfter, isMissing, UsageError } from '../../kit.ts'
@@ -33,6 +34,9 @@ export interface Edition {
   readonly id: string
   readonly at: number
 }
+
+/** Records that are not on the disk, by their paths. */
+export type RecordMemory = RecentMap<string, string>
 
 /** The part of a series that is in the names of our files. */
 export function markOf(series: SeriesId): string {
@@ -78,6 +82,7 @@ export class WriteRecord {
   readonly #store: FileStore
   readonly #folder: string
   readonly #path: string
+  readonly #memory: RecordMemory | undefined
   /** Most entries have one state, and an array for each would take much memory. */
   readonly #states = new Map<string, EntryState | EntryState[]>()
   /** Whether it may differ from what is safely on the disk. A crash may have come before the sync of a file that was loaded. */
@@ -87,16 +92,20 @@ export class WriteRecord {
   #name: string | undefined
   #proofs: readonly Proof[] = []
 
-  constructor(store: FileStore, folder: string, series: SeriesId) {
+  constructor(store: FileStore, folder: string, series: SeriesId, memory?: RecordMemory) {
     this.#store = store
+    this.#memory = memory
     this.#folder = folder
     this.#path = store.join(folder, recordName(series))
   }
 
   /** Damaged lines are skipped, which makes their entries the user's. @throws UsageError if a later Lyre has written the file. */
   async load(): Promise<void> {
-    if ((await this.#store.look(this.#path))?.kind !== 'file') return
-    const text = await this.#store.disk.readFile(this.#path, 'utf8')
+    let text = this.#memory?.get(this.#path)
+    if (this.#memory === undefined && (await this.#store.look(this.#path))?.kind === 'file') {
+      text = await this.#store.disk.readFile(this.#path, 'utf8')
+    }
+    if (text === undefined) return
     const lines = parseLines(text)
     const head = lines.next().value
     if (Number(head?.version) > VERSION) {
@@ -219,6 +228,10 @@ export class WriteRecord {
     if (!this.#isChanged) return
     const draft = `${this.#path}.new`
     await store.disk.mkdir(this.#folder, { recursive: true })
+    if (this.#memory !== undefined) {
+      this.#memory.set(this.#path, [...this.#texts()].join(''))
+      return
+    }
     try {
       // It has the names and hashes of private files.
       await closeAfter(

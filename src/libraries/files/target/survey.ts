@@ -6,7 +6,7 @@ import { codeOf } from '../../kit.ts'
 import type { FileStore, StoreEntry } from '../store.ts'
 import type { AttributeWriter } from './attributes.ts'
 import { foldedName, isDraftName } from './names.ts'
-import { contentOf, type EntryState, WriteRecord } from './record.ts'
+import { contentOf, type EntryState, type RecordMemory, WriteRecord } from './record.ts'
 
 const HASH_BYTES = 32
 /** The folder itself and its parent. No other name has such a part. */
@@ -48,8 +48,8 @@ export class Survey {
   }
 
   /** Load the record before any other call. */
-  constructor(store: FileStore, folder: string, series: SeriesId) {
-    this.record = new WriteRecord(store, folder, series)
+  constructor(store: FileStore, folder: string, series: SeriesId, memory?: RecordMemory) {
+    this.record = new WriteRecord(store, folder, series, memory)
     this.#store = store
     this.#folder = folder
     this.#start = store.join(folder, 'x').slice(0, -1)
