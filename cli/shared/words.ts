@@ -171,8 +171,13 @@ export class Words {
   }
 
   /** The prompt names the current room and counts unread messages in the others. */
-  prompt(group: string | undefined, rooms: readonly RoomSummary[]): Prompt {
-    const here = group === undefined ? '(no group)' : clean(group, NAME_LENGTH_MAX)
+  prompt(
+    group: string | undefined,
+    rooms: readonly RoomSummary[],
+    { isAway = false }: { readonly isAway?: boolean } = {},
+  ): Prompt {
+    const name = group === undefined ? '(no group)' : clean(group, NAME_LENGTH_MAX)
+    const here = isAway ? `${name} [away]` : name
     const unread = rooms.filter((room) => room.unreadCount > 0)
     const counts = unread.slice(0, PROMPT_ROOMS_MAX).map((room) => ({
       text: `${clean(room.group, PROMPT_NAME_LENGTH_MAX)} ${room.unreadCount}${room.named ? '!' : ''}`,

@@ -8,6 +8,12 @@ import { isVisitor } from '../../shared/visitors.ts'
 import { formatTime, listNames, type Words } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
 import type { Outcome } from './deliveries.ts'
+import { isPrivateRoom } from './private-rooms.ts'
+import type { ChatStatus } from './status.ts'
+import type { Topic } from './status-messages.ts'
+
+/** How many rooms with a similar name /join mentions. */
+const LOOKALIKES_MAX = 3
 
 /** The node and the state of its chat. */
 export interface Subject {
@@ -15,6 +21,11 @@ export interface Subject {
   readonly words: Words
   readonly rooms: Rooms
   readonly presence: Presence
+  readonly status: ChatStatus
+  /** The name of a room for people: its group, or `@bob`. */
+  labelOf(room: string): string
+  /** Shows a line to the person. */
+  notice(line: string): void
 }
 
 /** The peers of a group, or all peers, sorted and without visitors. */
@@ -41,6 +52,49 @@ export function describeNames({ lyre, words }: Subject, group: string): string {
   return `in ${clean(group)}: ${listNames([`${clean(lyre.name)} (you)`, ...others])}`
 }
 
+/** A line for each person in a group, or in all groups. */
+export function describeWho(subject: Subject, group: string | undefined): string[] {
+  const { lyre, rooms, status } = subject
+  const others = companyOf(lyre, group).map((peer) => describePerson(subject, peer))
+  if (group !== undefined && !rooms.has(group)) return others
+  const state = status.away === undefined ? 'here' : describeAway(status.away)
+  return [`${clean(lyre.name)} (you) is ${state}`, ...others]
+}
+
+/** `bob is away: lunch` */
+export function describePerson({ words, status, presence }: Subject, peer: Peer): string {
+  const reason = status.awayOf(peer)
+  const name = words.nameOf(peer)
+  if (presence.isIgnored(peer)) return `${name} is ignored`
+  if (reason !== undefined) return `${name} is ${describeAway(reason)}`
+  return `${name} ${peer.state === 'entered' ? 'is here' : 'does not answer'}`
+}
+
+/** @param reason undefined if the person has come back. */
+export function describeAway(reason: string | undefined): string {
+  if (reason === undefined) return 'no longer away'
+  return reason === '' ? 'away' : `away: ${clean(reason)}`
+}
+
+/** `topic of CHAT, set by ada: release on Friday` */
+export function describeTopic(group: string, topic: Topic | undefined): string {
+  if (topic === undefined) return `${clean(group)} has no topic; /topic TEXT sets one`
+  if (topic.text === '') return `${clean(group)} has no topic: ${clean(topic.by)} has removed it`
+  return `topic of ${clean(group)}, set by ${clean(topic.by)}: ${clean(topic.text)}`
+}
+
+/** A line for each group that IRC would take for this one. In Zyre, `ops`, `OPS` and `#ops` are three groups. */
+export function describeLookalikes(lyre: Lyre, group: string): string[] {
+  const fold = (name: string): string => name.replace(/^#/, '').normalize().toLowerCase()
+  return sorted([...new Set([...lyre.ownGroups(), ...lyre.peerGroups()])])
+    .filter((other) => other !== group && fold(other) === fold(group))
+    .slice(0, LOOKALIKES_MAX)
+    .map((other) => {
+      const [name, count] = [clean(other), companyOf(lyre, other).length]
+      return `${name} is a different room (others there: ${count}); if you meant it, type /part and /join ${name}`
+    })
+}
+
 /** `Here: bob, carol` */
 export function describeCompany({ lyre, words }: Subject): string {
   const names = companyOf(lyre).map((peer) => words.nameOf(peer))
@@ -62,10 +116,11 @@ export function describePeers({ lyre, words, presence }: Subject, now: number): 
 }
 
 /** A line for each room, and one for the groups of others. */
-export function describeRooms({ lyre, words, rooms }: Subject): string[] {
+export function describeRooms({ lyre, words, rooms, labelOf }: Subject): string[] {
   const lines = rooms.list().map(({ group, unreadCount, named }, index) => {
-    const names = companyOf(lyre, group).map((peer) => words.nameOf(peer))
     const here = group === rooms.current ? ' (here)' : ''
+    if (isPrivateRoom(group)) return `${index + 1} ${clean(labelOf(group))}${here}: private`
+    const names = companyOf(lyre, group).map((peer) => words.nameOf(peer))
     const unread =
       unreadCount === 0 ? '' : `, ${unreadCount} unread${named ? ', you are named' : ''}`
     const company = names.length === 0 ? 'nobody else' : listNames(names)

@@ -131,6 +131,7 @@ class Chat {
     let isHeard = true
     try {
       if (!this.#interactive && this.#failure === undefined) isHeard = await this.#reportOutcome()
+      if (!this.#conversation.endOffers() && !this.#interactive) isHeard = false
       terminal.close()
       this.#history?.close()
     } finally {

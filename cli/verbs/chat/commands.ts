@@ -8,15 +8,20 @@ import type { Completion } from '../../terminal/editor.ts'
 export const COMMANDS = {
   join: ['GROUP', 'join a group, or go back to its room'],
   leave: ['[GROUP]', 'leave this room, or another one'],
+  part: ['[GROUP]', 'the same as /leave'],
+  query: ['NAME [TEXT]', 'open a private room with one person; /part closes it'],
   next: ['', 'go to the next room with unread messages; also Alt-A'],
   rooms: ['', 'list your rooms; Alt-1 to Alt-9 go there'],
   names: ['', 'list the people in this room'],
+  who: ['[GROUP|NAME]', 'show who is in a room, and who is away'],
+  topic: ['[TEXT]', 'show or set the topic of this room; /topic - removes it'],
+  away: ['[REASON]', 'say that you are away; /away again ends that'],
   peers: ['', 'list everybody with their state, groups and address'],
   whisper: ['NAME TEXT', 'write to one person alone'],
   reply: ['TEXT', 'whisper to the person who whispered to you last'],
   me: ['TEXT', 'say what you do: /me waves'],
-  send: ['FILE', 'offer a file or a folder to this room'],
-  get: ['[FOLDER]', 'save the files that others offer in this room'],
+  send: ['[NAME] FILE', 'offer a file or a folder to this room, or to one person'],
+  get: ['[FILE] [FOLDER]', 'ask whether to save one offered file, or all, in FOLDER'],
   ignore: ['[NAME]', 'hide what a person says, or show it again'],
   nick: ['NAME', 'change your name'],
   history: ['[N]', 'show the last 20 messages of this room, or N'],
@@ -29,9 +34,16 @@ export const COMMANDS = {
 export type CommandName = keyof typeof COMMANDS
 
 const NAMES = Object.keys(COMMANDS) as CommandName[]
+/** Abbreviations that fit several commands, or none. */
 const SHORT: ReadonlyMap<string, CommandName> = new Map([
   ['r', 'reply'],
   ['n', 'next'],
+  ['p', 'peers'],
+  ['q', 'quit'],
+  ['qu', 'quit'],
+  ['t', 'transcript'],
+  ['w', 'whisper'],
+  ['wh', 'whisper'],
   ['msg', 'whisper'],
 ])
 const USAGE_WIDTH = 20
@@ -55,9 +67,10 @@ export function parseCommand(line: string): {
 } {
   const [, typed = '', rest = ''] = /^\/(\S*)\s*(.*)$/s.exec(line.trimEnd()) ?? []
   const verb = typed.toLowerCase()
-  // `/n carol` is not /next, which takes nothing.
-  const short = verb === 'n' && rest !== '' ? undefined : SHORT.get(verb)
-  const exact = NAMES.find((name) => name === verb) ?? short
+  const short = SHORT.get(verb)
+  // `/q carol` is not /quit, which takes nothing.
+  const fits = short !== undefined && (rest === '' || COMMANDS[short][0] !== '')
+  const exact = NAMES.find((name) => name === verb) ?? (fits ? short : undefined)
   if (exact !== undefined) return { verb, names: [exact], rest }
   return { verb, names: verb === '' ? [] : NAMES.filter((name) => name.startsWith(verb)), rest }
 }
@@ -121,11 +134,11 @@ export function completeLine(before: string, vocabulary: Vocabulary): Completion
   const command = before.startsWith('//') ? undefined : parseCommand(before)
   const start = /^\S+\s+/.exec(before)?.[0].length ?? 0
   const [name] = command?.names.length === 1 ? command.names : []
-  if (name === 'join' || name === 'leave') {
+  if (name === 'join' || name === 'leave' || name === 'part') {
     const words = name === 'join' ? [...new Set([...ownGroups, ...groups])] : ownGroups
     return among(before, start, { words, suffix: '' })
   }
-  if (name === 'whisper' || name === 'ignore') {
+  if (name === 'whisper' || name === 'query' || name === 'ignore') {
     const handles = addressees.map(({ handle }) => handle)
     const named = among(before, start, { words: handles, suffix: ' ' })
     if (named.candidates.length > 0) return named

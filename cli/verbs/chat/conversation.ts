@@ -11,7 +11,7 @@ import {
 import { encodeLine, eventToJson, type JsonLine } from '../../../src/json/json.ts'
 import { sorted } from '../../shared/order.ts'
 import { Presence } from '../../shared/presence.ts'
-import { ROOM_LINES_MAX, Rooms } from '../../shared/rooms.ts'
+import { ROOM_LINES_MAX, type RoomSummary, Rooms } from '../../shared/rooms.ts'
 import { isVisitor } from '../../shared/visitors.ts'
 import { counted, formatTime, Words } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
@@ -19,26 +19,31 @@ import type { Completion } from '../../terminal/editor.ts'
 import { colourDepth, type Terminal } from '../../terminal/terminal.ts'
 import {
   companyOf,
+  describeAway,
   describeCompany,
+  describeLookalikes,
   describeNames,
   describePeers,
+  describePerson,
   describeRooms,
   describeSelf,
+  describeTopic,
+  describeWho,
   NO_GROUP,
+  type Subject,
 } from './answers.ts'
-import {
-  type Addressee,
-  type CommandName,
-  completeLine,
-  findAddressees,
-  HELP,
-  parseCommand,
-} from './commands.ts'
+import { type CommandName, completeLine, HELP, parseCommand } from './commands.ts'
 import { Deliveries } from './deliveries.ts'
 import { EarlierLines } from './earlier.ts'
 import type { AgedLine } from './earlier-messages.ts'
-import { ChatFiles } from './files.ts'
+import { isPath } from './paths.ts'
+import { addresseesOf, findPerson, matchPeople } from './people.ts'
+import { isPrivateRoom } from './private-rooms.ts'
+import { ReceivedFiles } from './received-files.ts'
+import { SentFiles } from './sent-files.ts'
+import { ChatStatus } from './status.ts'
 import { Transcript } from './transcript.ts'
+import { Whispers } from './whispers.ts'
 
 /** How many lines /history shows by default. */
 const HISTORY_LINES = 20
@@ -68,7 +73,10 @@ export class Conversation {
   readonly #rooms = new Rooms()
   readonly #presence = new Presence()
   #display: Display | undefined
-  readonly #files: ChatFiles
+  readonly #sent: SentFiles
+  readonly #received: ReceivedFiles
+  readonly #whispers: Whispers
+  readonly #status: ChatStatus
   #earlier: EarlierLines | undefined
   #transcript: Transcript | undefined
   #lyre: Lyre
@@ -77,7 +85,6 @@ export class Conversation {
   #renaming = false
   /** Groups of peers that were here before, by uuid. They join these again, which is not reported. */
   readonly #returning = new Map<string, Set<string>>()
-  #whisperer: string | undefined
   #namesakeReported = false
 
   /** @throws UsageError if the transcript cannot be written. */
@@ -85,10 +92,28 @@ export class Conversation {
     this.#options = options
     this.#lyre = lyre
     this.#words = this.#wordsOf(lyre)
-    this.#files = new ChatFiles(lyre, {
-      notice: (line) => this.notice(line),
-      say: (group, line) => this.#shout(line, group),
-      isIgnored: (peer) => this.#presence.isIgnored(peer),
+    const notice = (line: string): void => this.notice(line)
+    const isIgnored = (peer: Peer): boolean => this.#presence.isIgnored(peer)
+    const nameOf = (peer: Peer): string => this.#words.nameOf(peer)
+    this.#sent = new SentFiles(lyre, {
+      notice,
+      nameOf,
+      say: (group, line) => this.#say(line, group),
+    })
+    this.#received = new ReceivedFiles(lyre, { notice, nameOf, isIgnored })
+    this.#whispers = new Whispers({
+      subject: () => this.#subject,
+      deliveries: this.deliveries,
+      echo: (text, room) => this.#echo(text, room),
+    })
+    this.#status = new ChatStatus(lyre, {
+      topic: (room, topic, from) => {
+        if (from === undefined || !isIgnored(from)) this.#announce(describeTopic(room, topic), room)
+      },
+      away: (peer, reason) => {
+        if (isIgnored(peer) || !this.#isNear(peer)) return
+        this.#announce(`${nameOf(peer)} is ${describeAway(reason)}`)
+      },
     })
     if (options.transcript !== undefined) this.#openTranscript(options.transcript)
   }
@@ -102,12 +127,14 @@ export class Conversation {
   enter(lyre: Lyre): void {
     this.#lyre = lyre
     this.#words = this.#wordsOf(lyre)
-    this.#files.enter(lyre)
+    this.#sent.enter(lyre)
+    this.#received.enter(lyre)
+    this.#status.enter(lyre)
     // Not in handleEvent(), which misses events if the reader is slow.
     lyre.on('exit', ({ peer, lost }) => this.deliveries.settle(peer.uuid, lost))
     for (const group of lyre.ownGroups()) {
       this.#rooms.add(group)
-      this.#files.join(group)
+      this.#received.join(group)
     }
     if (!this.#options.liveOnly) {
       // A program could take an old line for an order.
@@ -123,6 +150,11 @@ export class Conversation {
 
   greet(): void {
     for (const line of describeSelf(this.#lyre)) this.notice(line)
+  }
+
+  /** Takes back the files that single people have not saved. @returns whether there were none. */
+  endOffers(): boolean {
+    return this.#sent.end()
   }
 
   close(): void {
@@ -172,17 +204,19 @@ export class Conversation {
     const { json, bell } = this.#options
     const message = event.type === 'shout' || event.type === 'whisper'
     if (message && this.#presence.isIgnored(event.peer)) return
-    // ChatFiles shows it.
-    if (event.type === 'warning' && event.code === 'offer-failed') return
+    if (event.type === 'warning' && event.code === 'offer-failed') {
+      this.notice(clean(event.text))
+      return
+    }
     this.#presence.handleEvent(event, now)
     this.look(now)
-    if (event.type === 'whisper') this.#whisperer = event.peer.uuid
+    const room = event.type === 'whisper' ? this.#whispers.handleWhisper(event.peer) : undefined
     if (event.type === 'stop') this.#reportDepartures(Number.POSITIVE_INFINITY)
     if (json) this.#write(eventToJson(event, now))
     const text = this.#describe(event, now)
     if (text === undefined || !this.#isAnnounced(event)) return
     const named = message && this.#words.isNamed(event.content)
-    this.#post(text, { group: 'group' in event ? event.group : undefined, message, named })
+    this.#post(text, { group: 'group' in event ? event.group : undefined, room, message, named })
     if (bell && (named || event.type === 'whisper')) this.#display?.ring()
     if (event.type === 'enter' || event.type === 'join') this.#reportNamesake(event.peer)
   }
@@ -191,9 +225,7 @@ export class Conversation {
   look(now: number): void {
     this.#reportDepartures(now)
     for (const peer of this.#presence.takeReturned(this.#lyre)) {
-      const back = `${this.#words.nameOf(peer)} is back`
-      if (this.#options.json) this.notice(back)
-      else if (this.#isNear(peer)) this.#post(this.#words.notice(back))
+      if (this.#isNear(peer)) this.#announce(`${this.#words.nameOf(peer)} is back`)
     }
   }
 
@@ -204,9 +236,10 @@ export class Conversation {
   }
 
   /** Whether the reader cares about a peer. On a terminal, these are only the people in our rooms. */
-  #isNear(peer: Pick<Peer, 'groups'> & Partial<Pick<Peer, 'headers'>>): boolean {
+  #isNear(peer: Pick<Peer, 'groups'> & Partial<Pick<Peer, 'headers' | 'uuid'>>): boolean {
     if (!this.#options.interactive) return true
-    const { groups, headers = {} } = peer
+    const { groups, headers = {}, uuid = '' } = peer
+    if (this.#whispers.roomWith(uuid) !== undefined) return true
     return !isVisitor({ headers }) && groups.some((group) => this.#rooms.has(group))
   }
 
@@ -249,7 +282,8 @@ export class Conversation {
     const isRenamed = former.peer.name !== peer.name
     if (!isRenamed && former.reported) return text
     this.#returning.set(peer.uuid, new Set(former.peer.groups))
-    if (this.#whisperer === former.peer.uuid) this.#whisperer = peer.uuid
+    this.#whispers.handleReturn(former.peer.uuid, peer)
+    this.#prompt()
     const name = this.#words.nameOf(peer)
     if (!isRenamed) return this.#words.notice(`${name} is back`)
     return this.#words.notice(`${this.#words.nameOf(former.peer)} is now ${name}`)
@@ -281,9 +315,9 @@ export class Conversation {
 
   handleLine(line: string): void {
     try {
-      if (line.startsWith('//')) this.#shout(line.slice(1))
+      if (line.startsWith('//')) this.#say(line.slice(1))
       else if (line.startsWith('/')) this.#command(line)
-      else if (line.trim() !== '' && !this.#files.answer(line)) this.#shout(line)
+      else if (line.trim() !== '' && !this.#received.answer(line)) this.#say(line)
     } catch (error) {
       if (!(error instanceof UsageError)) throw error
       this.notice(error.message)
@@ -298,7 +332,7 @@ export class Conversation {
 
   complete(before: string): Completion {
     return completeLine(before, {
-      addressees: this.#addressees(),
+      addressees: addresseesOf(this.#subject),
       ownGroups: this.#lyre.ownGroups(),
       groups: this.#lyre.peerGroups(),
     })
@@ -317,29 +351,32 @@ export class Conversation {
   }
 
   #execute(name: CommandName, rest: string): void {
-    const subject = {
-      lyre: this.#lyre,
-      words: this.#words,
-      rooms: this.#rooms,
-      presence: this.#presence,
-    }
+    const subject = this.#subject
     const tell = (lines: readonly string[]) => {
       for (const line of lines) this.notice(line)
     }
     const acts: Readonly<Record<CommandName, () => void>> = {
-      join: () => this.#join(rest),
+      join: () => this.#join(this.#roomCalled(rest)),
       leave: () => this.#leave(rest),
+      part: () => this.#leave(rest),
+      query: () => this.#query(rest),
       next: () => this.#next(),
       rooms: () => tell(describeRooms(subject)),
-      names: () => this.#inRoom((group) => this.notice(describeNames(subject, group))),
+      names: () =>
+        this.#inRoom((room) =>
+          isPrivateRoom(room) ? this.#who('') : this.notice(describeNames(subject, room)),
+        ),
+      who: () => this.#who(rest),
+      topic: () => this.#inRoom((room) => this.#topic(room, rest)),
+      away: () => this.#away(rest),
       peers: () => tell(describePeers(subject, Date.now())),
-      whisper: () => this.#whisperTo(rest, describeCompany(subject)),
-      reply: () => this.#reply(rest),
+      whisper: () => this.#whispers.toName(rest),
+      reply: () => this.#whispers.reply(rest),
       me: () =>
-        rest === '' ? this.notice('type what you do: /me waves') : this.#shout(`/me ${rest}`),
-      send: () => this.#inRoom((group) => this.#files.send(group, rest)),
-      get: () => this.#inRoom((group) => this.#files.get(group, rest)),
-      ignore: () => this.#ignore(rest, describeCompany(subject)),
+        rest === '' ? this.notice('type what you do: /me waves') : this.#say(`/me ${rest}`),
+      send: () => this.#send(rest),
+      get: () => this.#get(rest),
+      ignore: () => this.#ignore(rest),
       nick: () => this.#nick(rest),
       history: () => this.#showHistory(rest),
       transcript: () => this.#keep(rest),
@@ -356,10 +393,14 @@ export class Conversation {
     else act(group)
   }
 
-  #shout(said: string, group = this.#rooms.current): void {
+  #say(said: string, group = this.#rooms.current): void {
     if (group === undefined) {
       this.deliveries.add([])
       this.notice(NO_GROUP)
+      return
+    }
+    if (isPrivateRoom(group)) {
+      this.#whispers.toRoom(group, said)
       return
     }
     // Visitors are not announced, but they read messages as all members do.
@@ -378,22 +419,29 @@ export class Conversation {
       this.notice('type a group, too: /join GROUP')
       return
     }
-    if (!this.#lyre.join(group)) {
+    if (this.#rooms.has(group) || !this.#lyre.join(group)) {
       this.#go(group)
       return
     }
-    this.#files.join(group)
+    this.#received.join(group)
     this.#earlier?.join(group)
     this.#rooms.add(group)
     this.#rooms.enter(group)
+    this.#received.dismiss()
     this.#prompt()
     this.notice(`you join ${clean(group)}; others there: ${companyOf(this.#lyre, group).length}`)
+    for (const line of describeLookalikes(this.#lyre, group)) this.notice(line)
   }
 
   /** Goes to a room that exists, and shows what was missed there. */
   #go(group: string): void {
     const { lines, droppedCount } = this.#rooms.enter(group)
+    this.#received.dismiss()
     this.#prompt()
+    if (isPrivateRoom(group)) {
+      this.#whispers.introduce(group)
+      return
+    }
     const count = companyOf(this.#lyre, group).length
     this.notice(`you are back in ${clean(group)}; others there: ${count}`)
     if (droppedCount > 0) this.notice(`${droppedCount} older lines were not kept`)
@@ -408,91 +456,117 @@ export class Conversation {
 
   #leave(rest: string): void {
     const before = this.#rooms.current
-    const group = rest === '' ? (before ?? '') : rest
-    if (!this.#lyre.leave(group)) {
-      this.notice(group === '' ? NO_GROUP : `you are not in ${clean(group)}`)
+    const room = rest === '' ? (before ?? '') : this.#roomCalled(rest)
+    const label = clean(this.#whispers.labelOf(room))
+    if (!this.#rooms.has(room)) {
+      this.notice(room === '' ? NO_GROUP : `you are not in ${label}`)
       return
     }
-    this.#rooms.remove(group)
-    this.#files.leave(group)
-    this.#earlier?.leave(group)
+    this.#rooms.remove(room)
+    this.#received.leave(room)
+    if (isPrivateRoom(room)) this.#sent.withdrawFrom(this.#whispers.close(room))
+    else {
+      this.#lyre.leave(room)
+      this.#sent.leave(room)
+      this.#earlier?.leave(room)
+      this.#status.leave(room)
+    }
     const { current } = this.#rooms
     if (current !== undefined && current !== before && this.#options.interactive) {
-      this.notice(`you leave ${clean(group)}`)
+      this.notice(`you leave ${label}`)
       this.#go(current)
     } else {
-      const next = current === undefined ? 'no group' : clean(current)
-      this.notice(`you leave ${clean(group)}; your lines go to ${next}`)
+      const next = current === undefined ? 'no group' : clean(this.#whispers.labelOf(current))
+      this.notice(`you leave ${label}; your lines go to ${next}`)
       this.#prompt()
     }
   }
 
-  #whisperTo(rest: string, company: string): void {
-    const peer = this.#findPeer(rest, { usage: '/whisper NAME TEXT', company })
-    if (peer === undefined) {
-      this.deliveries.add([])
-    } else {
-      const { text } = this.#findAddressees(rest)
-      if (text === '') this.notice('type the message, too: /whisper NAME TEXT')
-      else this.#whisper(peer, text)
-    }
+  /** The room that a person means by a group, or by the label `@bob` of a private room. */
+  #roomCalled(typed: string): string {
+    const isMeant = ({ group }: RoomSummary): boolean => this.#whispers.labelOf(group) === typed
+    return this.#rooms.list().find(isMeant)?.group ?? typed
   }
 
-  /** The peer whose name a line begins with. If there is none or several, this prints a notice. */
-  #findPeer(
-    line: string,
-    { usage, company }: { readonly usage: string; readonly company: string },
-  ): Peer | undefined {
-    const { peers } = this.#findAddressees(line)
-    const [peer, ...others] = peers
-    if (others.length > 0) {
-      const names = sorted(peers.map((each) => this.#words.nameOf(each))).join(', ')
-      this.notice(`several people have that name; type one of these: ${names}`)
-      return undefined
-    }
-    if (peer !== undefined) return peer
-    const [wanted = ''] = line.split(/\s/)
-    const gone = this.#presence.gone(line)
-    if (gone !== undefined) {
-      const time = formatTime({ at: gone.at, now: Date.now() })
-      const cause = gone.cause === 'goodbye' ? '' : `: ${this.#words.causeOf(gone.cause)}`
-      this.notice(`${clean(gone.name)} left at ${time}${cause}. ${company}`)
-    } else if (wanted === '') this.notice(`type a name, too: ${usage}. ${company}`)
-    else this.notice(`${clean(wanted)} is not here. ${company}`)
-    return undefined
-  }
-
-  #reply(text: string): void {
-    const peer = this.#lyre.peer(this.#whisperer ?? '')
-    if (this.#whisperer === undefined) this.notice('you have got no whisper yet')
-    else if (peer === undefined) this.notice('the person who whispered to you has left')
-    else if (text === '')
-      this.notice(`type the answer to ${this.#words.nameOf(peer)}, too: /reply TEXT`)
-    else this.#whisper(peer, text)
-  }
-
-  #whisper(peer: Peer, text: string): void {
-    const name = this.#words.nameOf(peer)
-    if (this.#lyre.whisper(peer, text) === 0) {
-      this.deliveries.add([])
-      this.notice(`${name} has just left and did not get this`)
+  /** As in IRC, /query without a name closes the private room. */
+  #query(rest: string): void {
+    const { current } = this.#rooms
+    if (rest === '') {
+      if (isPrivateRoom(current)) this.#leave('')
+      else this.notice(`type a name, too: /query NAME. ${describeCompany(this.#subject)}`)
       return
     }
-    this.deliveries.add([peer])
-    this.#echo(this.#words.own(text, { peer }))
-    if (peer.state !== 'entered') {
-      this.notice(`${name} is ${peer.state} and may get this later, or never`)
+    const { room, text } = this.#whispers.open(rest)
+    this.#rooms.add(room)
+    this.#go(room)
+    if (text !== '') this.#say(text)
+  }
+
+  #who(rest: string): void {
+    const room = rest === '' ? this.#rooms.current : rest
+    const groups = [...this.#lyre.ownGroups(), ...this.#lyre.peerGroups()]
+    if (room === undefined || groups.includes(room)) {
+      for (const line of describeWho(this.#subject, room)) this.notice(line)
+      return
+    }
+    const peer =
+      rest === ''
+        ? this.#whispers.partnerIn(room)
+        : findPerson(this.#subject, rest, '/who NAME')?.peer
+    if (peer !== undefined) this.notice(describePerson(this.#subject, peer))
+  }
+
+  #topic(room: string, text: string): void {
+    if (isPrivateRoom(room)) this.notice('a private room has no topic')
+    else if (text === '') this.notice(describeTopic(room, this.#status.topicOf(room)))
+    else this.deliveries.add(this.#status.setTopic(room, text === '-' ? '' : text))
+  }
+
+  #away(reason: string): void {
+    const isBack = reason === '' && this.#status.away !== undefined
+    this.#status.setAway(isBack ? undefined : reason)
+    this.notice(`you are ${describeAway(this.#status.away)}${isBack ? '' : '; /away ends that'}`)
+    this.#prompt()
+  }
+
+  #send(rest: string): void {
+    // The name of a file can begin with that of a person.
+    const isAddressed = !isPath(rest) && matchPeople(this.#subject, rest).peers.length > 0
+    if (isAddressed) {
+      const found = findPerson(this.#subject, rest, '/send NAME FILE')
+      this.#sendTo(found?.peer, found?.text ?? '')
+      return
+    }
+    this.#inRoom((room) => {
+      if (isPrivateRoom(room)) this.#sendTo(this.#whispers.partnerIn(room), rest)
+      else this.#sent.toRoom(room, rest)
+    })
+  }
+
+  #sendTo(peer: Peer | undefined, typed: string): void {
+    if (peer === undefined) return
+    const name = this.#words.nameOf(peer)
+    if (this.#status.isChat(peer)) this.#sent.toPerson(peer, typed)
+    else this.notice(`${name} cannot get private files: that needs a current lyre chat`)
+  }
+
+  #get(rest: string): void {
+    const room = this.#rooms.current
+    if (!isPrivateRoom(room)) this.#received.get(room, rest)
+    else {
+      const peer = this.#whispers.partnerIn(room)
+      if (peer !== undefined) this.#received.get(peer, rest)
     }
   }
 
-  #ignore(name: string, company: string): void {
+  #ignore(name: string): void {
     if (name === '') {
       const ignored = companyOf(this.#lyre).filter((peer) => this.#presence.isIgnored(peer))
       const names = ignored.map((peer) => this.#words.nameOf(peer)).join(', ') || 'nobody'
       this.notice(`you ignore ${names}; /ignore NAME changes that`)
       return
     }
-    const peer = this.#findPeer(name, { usage: '/ignore NAME', company })
+    const peer = findPerson(this.#subject, name, '/ignore NAME')?.peer
     if (peer === undefined) return
     const shown = this.#words.nameOf(peer)
     const isIgnored = this.#presence.toggleIgnored(peer)
@@ -552,6 +626,8 @@ export class Conversation {
     text: string,
     about: {
       readonly group?: string | undefined
+      /** The private room of a whisper. It is shown at once in any room. */
+      readonly room?: string | undefined
       readonly message?: boolean
       readonly named?: boolean
       readonly at?: number
@@ -559,7 +635,7 @@ export class Conversation {
   ): void {
     const { interactive, json } = this.#options
     const line = { at: about.at ?? Date.now(), text }
-    const group = about.group ?? this.#rooms.current
+    const group = about.group ?? about.room ?? this.#rooms.current
     const shown = !interactive || about.group === undefined
     const here = group === undefined || this.#rooms.keep(group, line, { ...about, shown })
     this.#transcript?.add(text, line.at)
@@ -594,18 +670,27 @@ export class Conversation {
 
   #prompt(): void {
     const { current } = this.#rooms
-    this.#display?.prompt(this.#words.prompt(current, this.#rooms.list()))
+    const label = current === undefined ? undefined : this.#whispers.labelOf(current)
+    const isAway = this.#status.away !== undefined
+    this.#display?.prompt(this.#words.prompt(label, this.#rooms.list(), { isAway }))
   }
 
-  /** People come first, because a visitor such as `lyre send` often has the name of its user. */
-  #findAddressees(line: string): ReturnType<typeof findAddressees> {
-    const people = findAddressees(line, this.#addressees())
-    if (people.peers.length > 0) return people
-    return findAddressees(line, this.#addressees(this.#lyre.peers()))
+  /** Shows a change that has no event of the node. */
+  #announce(line: string, group?: string): void {
+    if (this.#options.json) this.notice(line)
+    else this.#post(this.#words.notice(line), { group })
   }
 
-  #addressees(peers = companyOf(this.#lyre)): Addressee[] {
-    return peers.map((peer) => ({ peer, handle: this.#words.nameOf(peer) }))
+  get #subject(): Subject {
+    return {
+      lyre: this.#lyre,
+      words: this.#words,
+      rooms: this.#rooms,
+      presence: this.#presence,
+      status: this.#status,
+      labelOf: (room) => this.#whispers.labelOf(room),
+      notice: (line) => this.notice(line),
+    }
   }
 
   #wordsOf(lyre: Lyre): Words {

@@ -1,6 +1,6 @@
 // The messages by which chats pass on the recent lines of a room. Spec: earlier.md.
 
-import { text } from '../../../src/index.ts'
+import { fieldsOf, isCount } from './fields.ts'
 import { MEMORY_BYTES_MAX } from './room-memory.ts'
 
 /** The lines of a room, and the name of the room. */
@@ -25,15 +25,8 @@ export type EarlierMessage = { readonly room: string } & (
 )
 
 /** @returns undefined if the message is too long, malformed or of an unknown type. */
-export function decodeEarlier([frame]: readonly Uint8Array[]): EarlierMessage | undefined {
-  if (frame === undefined || frame.length > MESSAGE_BYTES_MAX) return undefined
-  let parsed: unknown
-  try {
-    parsed = JSON.parse(text(frame))
-  } catch {
-    return undefined
-  }
-  const { type, room, count, lines } = Object(parsed) as Record<string, unknown>
+export function decodeEarlier(content: readonly Uint8Array[]): EarlierMessage | undefined {
+  const { type, room, count, lines } = fieldsOf(content, MESSAGE_BYTES_MAX)
   if (typeof room !== 'string') return undefined
   if (type === 'ask' || type === 'get') return { type, room }
   if (type === 'has' && isCount(count)) return { type, room, count }
@@ -45,8 +38,4 @@ function isLine(line: unknown): line is AgedLine {
   const { uuid, name, text, ageMs } = Object(line) as Record<string, unknown>
   const hasAuthor = typeof uuid === 'string' && UUID.test(uuid) && typeof name === 'string'
   return hasAuthor && typeof text === 'string' && isCount(ageMs)
-}
-
-function isCount(value: unknown): value is number {
-  return Number.isSafeInteger(value) && (value as number) >= 0
 }

@@ -1,7 +1,7 @@
-// The files that others offer in one room of a chat. A person who has missed the line of /send learns of them here.
+// The files that others offer in one room of a chat, or to this person alone. A person who has missed the line of /send learns of them here.
 
 import type { Lyre, Peer } from '../../../src/index.ts'
-import { type Offer, offers } from '../../../src/libraries/files/index.ts'
+import { type Offer, offers, privateOffers } from '../../../src/libraries/files/index.ts'
 import { sortedOffers } from '../../shared/order.ts'
 import { Recent } from '../../shared/recent.ts'
 import { clean } from '../../terminal/controls.ts'
@@ -17,7 +17,9 @@ const SAID_OFFER = /^\/me offers .*; \/get saves it$/s
 /** What the offers of a room need of the chat. */
 export interface RoomOffersOptions {
   notice(line: string): void
-  isIgnored?(peer: Peer): boolean
+  isIgnored(peer: Peer): boolean
+  /** The name of a peer on the screen. */
+  nameOf(peer: Peer): string
   /** Has the group and the id of each offer that the person has heard of. */
   readonly announced: Recent<string, true>
 }
@@ -32,9 +34,10 @@ export class RoomOffers {
   /** Resolves when the offers that were there before have had time to arrive. */
   readonly ready: Promise<void>
   readonly #lyre: Lyre
-  readonly #group: string
+  readonly #group: string | undefined
   readonly #options: RoomOffersOptions
-  readonly #offers = new Set<Offer>()
+  /** Each with its sender: the name, or the uuid for a private offer. */
+  readonly #offers = new Map<Offer, string | undefined>()
   /** Offers that may have to be announced, and when each has arrived. */
   readonly #fresh = new Map<Offer, number>()
   /** When each sender last announced an offer itself, by name. */
@@ -42,12 +45,15 @@ export class RoomOffers {
   readonly #end: () => void
   #cancelAnnouncing: (() => void) | undefined
 
-  /** @throws UsageError if the room cannot have files. */
-  constructor(lyre: Lyre, group: string, options: RoomOffersOptions) {
+  /** @param group undefined for the private offers. @throws UsageError if the room cannot have files. */
+  constructor(lyre: Lyre, group: string | undefined, options: RoomOffersOptions) {
     this.#lyre = lyre
     this.#group = group
     this.#options = options
-    const watching = offers(lyre, group, (offer) => this.#add(offer))
+    const watching =
+      group === undefined
+        ? privateOffers(lyre, (offer) => this.#add(offer, offer.peers[0]?.uuid))
+        : offers(lyre, group, (offer) => this.#add(offer, offer.from))
     const hear = (shout: { peer: Peer; group: string; content: readonly Uint8Array[] }) => {
       if (shout.group !== group || !SAID_OFFER.test(new TextDecoder().decode(shout.content[0])))
         return
@@ -68,7 +74,14 @@ export class RoomOffers {
 
   /** The offers that can still be fetched. */
   list(): Offer[] {
-    return sortedOffers([...this.#offers].filter(({ peers }) => peers.length > 0))
+    return sortedOffers([...this.#offers.keys()].filter((offer) => this.#isShown(offer)))
+  }
+
+  /** The sender of an offer, for the screen. */
+  senderOf({ from, peers: [peer] }: Offer): string {
+    return this.#group === undefined && peer !== undefined
+      ? this.#options.nameOf(peer)
+      : clean(from)
   }
 
   /** Forgets an offer, because it was saved or replaced. */
@@ -82,31 +95,34 @@ export class RoomOffers {
     this.#cancelAnnouncing?.()
   }
 
-  #add(offer: Offer): void {
-    for (const old of this.#offers) {
-      const isReplaced = old.from === offer.from && old.name === offer.name
+  #isShown({ peers }: Offer): boolean {
+    return peers.some((peer) => !this.#options.isIgnored(peer))
+  }
+
+  #add(offer: Offer, sender: string | undefined): void {
+    for (const [old, oldSender] of this.#offers) {
+      const isReplaced = oldSender === sender && old.name === offer.name
       if (isReplaced || this.#offers.size >= OFFERS_MAX) this.delete(old)
     }
-    this.#offers.add(offer)
+    this.#offers.set(offer, sender)
     this.#fresh.set(offer, this.#lyre.clock.now())
     this.#cancelAnnouncing ??= this.#lyre.clock.schedule(LOOK_MS, () => this.#announce())
   }
 
   #announce(): void {
     this.#cancelAnnouncing = undefined
-    const { notice, isIgnored, announced } = this.#options
+    const { notice, announced } = this.#options
     const news: Offer[] = []
     for (const [offer, at] of this.#fresh) {
-      const key = `${this.#group} ${offer.id}`
+      const key = `${offer.group} ${offer.id}`
       const wasSaid = (this.#saidAt.get(offer.from) ?? Number.NEGATIVE_INFINITY) >= at - LOOK_MS
-      const isShown = offer.peers.some((peer) => isIgnored?.(peer) !== true)
-      if (isShown && !wasSaid && announced.get(key) === undefined) news.push(offer)
+      if (this.#isShown(offer) && !wasSaid && announced.get(key) === undefined) news.push(offer)
       announced.set(key, true)
     }
     this.#fresh.clear()
-    const where = `, in ${clean(this.#group)}`
-    for (const { from, name, bytes } of sortedOffers(news).slice(0, LINES_MAX)) {
-      notice(`${clean(from)} ${offerLine(clean(name), bytes, where)}`)
+    const where = this.#group === undefined ? ', to you alone' : `, in ${clean(this.#group)}`
+    for (const offer of sortedOffers(news).slice(0, LINES_MAX)) {
+      notice(`${this.senderOf(offer)} ${offerLine(clean(offer.name), offer.bytes, where)}`)
     }
     if (news.length > LINES_MAX)
       notice(`${news.length - LINES_MAX} more offers${where}; /get lists all`)

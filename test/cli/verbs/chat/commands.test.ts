@@ -42,6 +42,14 @@ t.test('a command can be shortened if that is unambiguous', async (t) => {
   for (const line of ['/constructor', '/__proto__']) t.same(parseCommand(line).names, [], line)
 })
 
+t.test('the abbreviations of a release keep their meaning', async (t) => {
+  const meanings = ['/p', '/q', '/qu', '/t log', '/wh bob hi'].map(
+    (line) => parseCommand(line).names,
+  )
+  t.same(meanings, [['peers'], ['quit'], ['quit'], ['transcript'], ['whisper']])
+  t.same(parseCommand('/q bob').names, ['query', 'quit'], '/quit takes no name')
+})
+
 t.test('a whisper goes to the longest matching name', async (t) => {
   t.same(findAddressees('bob hi', addressees), { peers: [bob], text: 'hi' })
   t.same(findAddressees('bob two hi', addressees), { peers: [two], text: 'hi' })
@@ -56,7 +64,7 @@ t.test('a whisper goes to the longest matching name', async (t) => {
 t.test('Tab completes commands, names, uuids and groups', async (t) => {
   const words = { addressees, ownGroups: ['CHAT', 'OPS'], groups: ['CHAT', 'KITCHEN'] }
   const complete = (before: string) => completeLine(before, words)
-  t.same(complete('/wh'), { start: 0, candidates: ['/whisper'], suffix: ' ' })
+  t.same(complete('/whi'), { start: 0, candidates: ['/whisper'], suffix: ' ' })
   t.same(complete('/w B').candidates, ['bob', 'bob two'])
   t.same(complete('/whisper bob t'), { start: 9, candidates: ['bob two'], suffix: ' ' })
   t.same(complete('/w ev').candidates, ['eve#cccccc', 'eve#dddddd'])

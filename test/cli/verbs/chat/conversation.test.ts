@@ -88,6 +88,14 @@ t.test('commands answer in the words of a chat', async (t) => {
     ['/join', 'type a group, too'],
     ['/dance', 'there is no command /dance; /help lists them'],
     ['/h', '/h can be /history or /help'],
+    ['/query', 'type a name, too: /query NAME. Here: bob'],
+    ['/who', 'ada (you) is here'],
+    ['/who carol', 'carol is not here'],
+    ['/topic', 'CHAT has no topic'],
+    [`/topic ${'x'.repeat(401)}`, 'a topic can have 400 characters, not 401'],
+    ['/send bob README.md', 'bob cannot get private files'],
+    ['/join chat', 'CHAT is a different room (others there: 1)'],
+    ['/part', 'you are back in CHAT'],
     ['/clear', 'cleared'],
     ['/help', '/whisper NAME TEXT'],
     ['/leave', 'you leave CHAT; your lines go to no group'],
@@ -114,6 +122,64 @@ t.test('messages of an ignored peer are hidden until /ignore is repeated', async
   bob.lyre.whisper(uuid, 'sorry')
   await shows('(whisper) bob: sorry')
   t.notMatch(lines.items.join('\n'), 'spam')
+})
+
+/** Two chats that have met. */
+async function startChats(t: Test, options: Options = {}) {
+  const ada = await startChat(t)
+  const bob = await startChat(t, { name: 'bob', beaconPort: ada.beaconPort, ...options })
+  ada.type('/topic tea')
+  await bob.shows('topic of CHAT, set by ada: tea')
+  return { ada, bob }
+}
+
+t.test('lines in a private room never go to a group, also after a wrong name', async (t) => {
+  const { type, shows, bob } = await startPair(t)
+  for (const line of ['/query bbo', 'secret', '/part', '/query bob one', 'two', '/rooms'])
+    type(line)
+  await shows('nothing is sent, because you are alone in @bbo')
+  await shows('2 @bob (here): private')
+  for (const said of ['one', 'two']) t.equal(text((await bob.next('whisper')).content), said)
+  for (const line of ['/query', 'to all']) type(line)
+  t.equal(text((await bob.next('shout')).content), 'to all')
+})
+
+t.test('a private room follows a new name, but not a stranger with the same name', async (t) => {
+  const { ada, bob } = await startChats(t, { node: { state: t.testdir({}) } })
+  ada.type('/query bob')
+  bob.type('/nick rob')
+  await ada.shows('@rob> ')
+  ada.type('hello')
+  await bob.shows('(whisper) ada: hello')
+  bob.type('/quit')
+  await ada.shows('rob exits')
+  await startChat(t, { name: 'rob', beaconPort: ada.beaconPort })
+  await ada.shows('rob enters')
+  ada.type('secret')
+  t.match(await ada.shows('nothing is sent'), '@rob')
+})
+
+t.test('a person who is away shows in the prompt, in /who and after a whisper', async (t) => {
+  const { ada, bob } = await startChats(t)
+  ada.type('/away lunch')
+  await ada.shows('CHAT [away]> ')
+  await bob.shows('ada is away: lunch')
+  for (const line of ['/who', '/w ada hi']) bob.type(line)
+  t.equal(bob.lines.items.filter((line) => line.includes('ada is away: lunch')).length, 3)
+  ada.type('/away')
+  await bob.shows('ada is no longer away')
+})
+
+t.test('the sender of a file to one person learns why it was not saved', async (t) => {
+  const folder = t.testdir({ a: 'new', bob: { a: 'mine' } })
+  const { ada, bob } = await startChats(t)
+  ada.type(`/send bob ${folder}/a`)
+  await bob.shows('ada offers a, 3 bytes, to you alone')
+  bob.type(`/get ${folder}/bob`)
+  await bob.shows('y or n')
+  bob.type('y')
+  await ada.shows('bob has not got a: other files are in the way')
+  t.equal(readFileSync(`${folder}/bob/a`, 'utf8'), 'mine')
 })
 
 t.test('other people see a new name as the same person', async (t) => {

@@ -1,9 +1,10 @@
 /** Files in a chat. */
 
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
-import { ChatFiles } from '../../../../cli/verbs/chat/files.ts'
+import { ReceivedFiles } from '../../../../cli/verbs/chat/received-files.ts'
+import { SentFiles } from '../../../../cli/verbs/chat/sent-files.ts'
 import { Simulation } from '../../../../sim/index.ts'
 import type { Lyre } from '../../../../src/index.ts'
 import { simulatedDevices } from '../../../support/devices.ts'
@@ -14,13 +15,19 @@ import { IS_WINDOWS } from '../../../support/platform.ts'
 const NEEDS_SLASHES = { skip: IS_WINDOWS && 'a simulated disk has the paths of Linux' }
 
 /** The files of a person in a chat, and the lines that the person sees and says. */
-function open(lyre: Lyre) {
+function open(lyre: Lyre, say?: (group: string, line: string) => void) {
   const lines = new Heard<string>()
-  const files = new ChatFiles(lyre, {
+  const options = {
     notice: (line) => lines.add(line),
-    say: (group, line) => lines.add(`${group}: ${line}`),
-  })
-  return { lyre, files, shows: (part: string) => lines.next(part, (line) => line.includes(part)) }
+    say: say ?? ((group, line) => lines.add(`${group}: ${line}`)),
+    nameOf: ({ name }) => name,
+    isIgnored: () => false,
+  }
+  const [sent, received] = [new SentFiles(lyre, options), new ReceivedFiles(lyre, options)]
+  sent.enter(lyre)
+  received.enter(lyre)
+  const shows = (part: string) => lines.next(part, (line) => line.includes(part))
+  return { lyre, sent, received, lines: lines.items, shows }
 }
 
 async function createChats(t: Test) {
@@ -32,18 +39,19 @@ async function createChats(t: Test) {
 t.test('a file that one person sends is saved after a question', async (t) => {
   const folder = t.testdir({ 'a b.txt': 'hello', bob: {} })
   const [ada, bob] = await createChats(t)
-  ada.files.send('CHAT', `"${join(folder, 'a b.txt')}"`)
+  ada.sent.toRoom('CHAT', `"${join(folder, 'a b.txt')}"`)
   await ada.shows('CHAT: /me offers a b.txt, 5 bytes; /get saves it')
   const to = join(folder, 'bob')
-  bob.files.get('CHAT', to)
+  bob.received.get('CHAT', to)
   await bob.shows('a b.txt: 5 bytes, from ada')
   await bob.shows(`save this in ${to}? y or n`)
   t.notOk(existsSync(join(to, 'a b.txt')))
-  bob.files.get('CHAT', '')
+  bob.received.get('CHAT', '')
   await bob.shows(`a b.txt is in ${to}`)
   t.equal(readFileSync(join(to, 'a b.txt'), 'utf8'), 'hello')
+  t.same(readdirSync(to), ['a b.txt'])
   await ada.shows('bob has a b.txt')
-  bob.files.get('CHAT', to)
+  bob.received.get('CHAT', to)
   await bob.shows('nobody offers new files in CHAT')
 })
 
@@ -54,19 +62,15 @@ t.test(
     const simulation = new Simulation({ seed: 1 })
     const enter = async (name: string) => {
       const lyre = simulation.createLyre({ name })
-      const lines: string[] = []
-      const files = new ChatFiles(lyre, {
-        notice: (line) => lines.push(line),
-        say: (group, line) => lyre.shout(group, line),
-      })
       await lyre.start()
-      files.join('CHAT')
+      const chat = open(lyre, (group, line) => lyre.shout(group, line))
+      chat.received.join('CHAT')
       await simulation.run(2_000)
-      return { lyre, files, lines }
+      return chat
     }
     const [ada, bob] = [await enter('ada'), await enter('bob')]
     simulation.disk(ada.lyre).writeFile('/menu', 'soup')
-    ada.files.send('CHAT', '/menu')
+    ada.sent.toRoom('CHAT', '/menu')
     await simulation.run(5_000)
     const eva = await enter('eva')
     await simulation.run(5_000)
@@ -78,44 +82,33 @@ t.test('files stay on offer when a person changes their name', async (t) => {
   const folder = t.testdir({ a: 'x' })
   const [ada, eva, bob] = await createNodes(t, ['ada', 'eva', 'bob'])
   const chat = open(ada.lyre)
-  chat.files.send('CHAT', '')
+  chat.sent.toRoom('CHAT', '')
   await chat.shows('type the name of a file')
-  chat.files.send('CHAT', join(folder, 'b'))
+  chat.sent.toRoom('CHAT', join(folder, 'b'))
   await chat.shows('cannot share')
-  chat.files.send('CHAT', join(folder, 'a'))
+  chat.sent.toRoom('CHAT', join(folder, 'a'))
   await chat.shows('offers a')
   await ada.lyre.stop()
-  chat.files.enter(eva.lyre)
+  chat.sent.enter(eva.lyre)
   const other = open(bob.lyre)
-  other.files.get('CHAT', folder)
+  other.received.get('CHAT', folder)
   await other.shows('a: 1 byte, from eva')
-  chat.files.leave('CHAT')
+  chat.sent.leave('CHAT')
   t.same(eva.lyre.ownValues(), [], 'a person who leaves a room takes the files back')
-})
-
-t.test('the sender learns why a file was not saved', async (t) => {
-  const folder = t.testdir({ a: 'new', bob: { a: 'mine' } })
-  const [ada, bob] = await createChats(t)
-  ada.files.send('CHAT', join(folder, 'a'))
-  await ada.shows('offers a')
-  bob.files.get('CHAT', join(folder, 'bob'))
-  await bob.shows('y or n')
-  bob.files.answer('y')
-  await ada.shows('bob has not got a: other files are in the way')
 })
 
 t.test('the question says that a file replaces one with the same name', async (t) => {
   const folder = t.testdir({ one: { a: '1' }, two: { a: '2' } })
   const [ada, bob] = await createChats(t)
-  ada.files.send('CHAT', join(folder, 'one/a'))
+  ada.sent.toRoom('CHAT', join(folder, 'one/a'))
   await ada.shows('offers a')
-  bob.files.get('CHAT', folder)
+  bob.received.get('CHAT', folder)
   await bob.shows('y or n')
-  bob.files.answer('y')
+  bob.received.answer('y')
   await bob.shows('a is in')
-  ada.files.send('CHAT', join(folder, 'two/a'))
+  ada.sent.toRoom('CHAT', join(folder, 'two/a'))
   await new Promise((resolve) => bob.lyre.once('value', resolve))
-  bob.files.get('CHAT', folder)
+  bob.received.get('CHAT', folder)
   t.match(await bob.shows('from ada'), 'it replaces the one that you saved')
 })
 
@@ -124,10 +117,61 @@ t.test('a person whose device may not share learns the missing rule', NEEDS_SLAS
   t.teardown(() => simulation.stop())
   const network = await simulatedDevices(simulation)
   network.admit('kiosk', { roles: ['guest'] })
-  const { lyre, files, shows } = open(network.node('kiosk'))
+  const { lyre, sent, shows } = open(network.node('kiosk'))
   simulation.disk(lyre).writeFile('/a.txt', 'hello')
   await lyre.start()
-  files.send('CHAT', '/a.txt')
+  sent.toRoom('CHAT', '/a.txt')
   const line = await simulation.runUntil(shows('a.txt cannot be offered'))
   t.match(line, 'lyre allow guest share a.txt')
+})
+
+/** Two simulated chats on a slow link. `step` does something, and lets time pass. */
+async function simulateChats(t: Test, files: Record<string, string | Uint8Array>) {
+  const simulation = new Simulation({ seed: 1, links: { bandwidthBytes: 100_000 } })
+  t.teardown(() => simulation.stop())
+  const [ada, bob] = ['ada', 'bob'].map((name) => open(simulation.createLyre({ name })))
+  for (const [path, data] of Object.entries(files)) simulation.disk(ada.lyre).writeFile(path, data)
+  await Promise.all([ada.lyre.start(), bob.lyre.start()])
+  await simulation.run(2_000)
+  const step = (act) => {
+    act()
+    return simulation.run(2_000)
+  }
+  return { ada, bob, step, toBob: ada.lyre.peers()[0], disk: simulation.disk(bob.lyre) }
+}
+
+t.test('/get takes the name of one offer and a folder', NEEDS_SLASHES, async (t) => {
+  const { ada, bob, step, disk } = await simulateChats(t, { '/a': '1', '/a b': '2' })
+  for (const path of ['/a', '/a b']) await step(() => ada.sent.toRoom('CHAT', path))
+  await step(() => bob.received.get('CHAT', 'a b /my inbox'))
+  t.match(bob.lines.join(), 'save this in the new folder /my inbox?')
+  await step(() => bob.received.answer('y'))
+  t.same(disk.paths(), ['/my inbox/a b'])
+})
+
+t.test(
+  'an offer to a person ends when it is saved, and can be repeated',
+  NEEDS_SLASHES,
+  async (t) => {
+    const { ada, bob, step, toBob, disk } = await simulateChats(t, { '/a': '1' })
+    for (const folder of ['/one', '/two']) {
+      await step(() => ada.sent.toPerson(toBob, '/a'))
+      await bob.shows('ada offers a, 1 byte, to you alone; /get saves it')
+      await step(() => bob.received.get(undefined, folder))
+      await step(() => bob.received.answer('y'))
+      t.same(ada.lyre.ownValues(), [])
+    }
+    t.same(disk.paths(), ['/one/a', '/two/a'])
+    t.ok(ada.sent.end())
+  },
+)
+
+t.test('both people learn that a private file has not arrived', NEEDS_SLASHES, async (t) => {
+  const { ada, bob, step, toBob } = await simulateChats(t, { '/a': new Uint8Array(900_000) })
+  await step(() => ada.sent.toPerson(toBob, '/a'))
+  await step(() => bob.received.get(undefined, '/in'))
+  await step(() => bob.received.answer('y'))
+  await step(() => t.notOk(ada.sent.end()))
+  t.equal(ada.lines.at(-1), 'bob has not saved /a, and it is no longer offered')
+  t.equal(bob.lines.at(-1), 'a is not saved, because its offer has ended')
 })

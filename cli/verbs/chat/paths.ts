@@ -1,0 +1,33 @@
+// Reads the paths that a person types after /send and /get.
+
+import { existsSync } from 'node:fs'
+import { homedir } from 'node:os'
+import { resolve } from 'node:path'
+
+/** Terminals put quotes or backslashes into the name of a file that is dragged there. */
+export function unquote(typed: string): string {
+  const quoted = /^(['"])(.*)\1$/.exec(typed.trim())?.[2]
+  return quoted ?? (process.platform === 'win32' ? typed : typed.replace(/\\(.)/g, '$1'))
+}
+
+/** A person who types `~` means their home, as in a shell. */
+export function pathOf(typed: string): string {
+  return resolve(unquote(typed).replace(/^~(?=$|[/\\])/, homedir()))
+}
+
+/** Whether a file or a folder has that name. */
+export function isPath(typed: string): boolean {
+  return existsSync(pathOf(typed))
+}
+
+/** Splits `FILE FOLDER` after the longest of the names, because both can have spaces. Without a name, all of it is the folder. */
+export function splitName(
+  typed: string,
+  names: readonly string[],
+): { readonly name: string | undefined; readonly folder: string } {
+  for (const { index } of [...typed.matchAll(/\s+|$/g)].reverse()) {
+    const name = unquote(typed.slice(0, index))
+    if (name !== '' && names.includes(name)) return { name, folder: typed.slice(index).trim() }
+  }
+  return { name: undefined, folder: typed }
+}

@@ -1,0 +1,198 @@
+// /get: asks about the files that others offer to a chat, and saves them.
+
+import { type Lyre, type Peer, UsageError } from '../../../src/index.ts'
+import type { FetchProgress, Offer } from '../../../src/libraries/files/index.ts'
+import { Recent } from '../../shared/recent.ts'
+import { clean } from '../../terminal/controls.ts'
+import { sizeOf } from '../../terminal/progress.ts'
+import { isPath, pathOf, splitName } from './paths.ts'
+import { OFFERS_MAX, RoomOffers, type RoomOffersOptions } from './room-offers.ts'
+
+/** How often a person learns how far a long transfer is. */
+const SAY_MS = 10_000
+
+/** An offer, and where it was found. */
+interface Found {
+  readonly offer: Offer
+  /** Undefined if it is private. */
+  readonly group: string | undefined
+}
+
+interface Question {
+  readonly folder: string
+  readonly found: readonly Found[]
+}
+
+/** The files that are offered to one chat. */
+export class ReceivedFiles {
+  readonly #options: RoomOffersOptions
+  #lyre: Lyre
+  /** The offers of each group, and under undefined the private ones. */
+  readonly #rooms = new Map<string | undefined, RoomOffers>()
+  /** What the person was asked, and has not answered. */
+  #question: Question | undefined
+  /** The places of saved offers. A later version replaces the files there. */
+  readonly #saved = new Set<string>()
+
+  constructor(lyre: Lyre, options: Omit<RoomOffersOptions, 'announced'>) {
+    this.#lyre = lyre
+    this.#options = { ...options, announced: new Recent(OFFERS_MAX) }
+  }
+
+  /** Continues with a node that has started. */
+  enter(lyre: Lyre): void {
+    this.#lyre = lyre
+    for (const group of this.#rooms.keys()) this.leave(group)
+    this.#saved.clear()
+    this.join(undefined)
+  }
+
+  /** The person is in a room, and learns which files are on offer there. */
+  join(group: string | undefined): void {
+    try {
+      this.#roomOf(group)
+    } catch (error) {
+      // A room with a very long name has no files, and /get says so.
+      if (!(error instanceof UsageError)) throw error
+    }
+  }
+
+  /** The person leaves a room. */
+  leave(group: string | undefined): void {
+    this.#rooms.get(group)?.close()
+    this.#rooms.delete(group)
+    this.dismiss()
+  }
+
+  /**
+   * Asks whether to save files. If the question stands there already, this is the answer.
+   * @param from a person, for their private offers. Otherwise the current group, for its offers and all private ones.
+   * @param typed the name of an offer, a folder, or both.
+   */
+  get(from: Peer | string | undefined, typed: string): void {
+    if (typed !== '' || !this.answer('yes')) this.#run(this.#ask(from, typed))
+  }
+
+  /** @returns whether a line answers the question that stands there. */
+  answer(line: string): boolean {
+    const [, yes, no] = /^\s*(?:(y|yes)|(n|no))\s*$/i.exec(line) ?? []
+    const question = this.#question
+    if (question === undefined || (yes ?? no) === undefined) return false
+    this.dismiss()
+    if (yes === undefined) this.#options.notice('nothing is saved')
+    else for (const found of question.found) this.#run(this.#save(found, question.folder))
+    return true
+  }
+
+  /** Drops the question, because a "yes" in another room is meant for somebody else. */
+  dismiss(): void {
+    this.#question = undefined
+  }
+
+  async #ask(from: Peer | string | undefined, typed: string): Promise<void> {
+    const { notice, nameOf } = this.#options
+    this.dismiss()
+    const all = await this.#look(from)
+    if (all.length === 0) {
+      const where = typeof from === 'string' ? `in ${clean(from)}` : 'to you'
+      const who = typeof from === 'object' ? `${nameOf(from)} offers no` : 'nobody offers'
+      notice(`${who} new files ${where}; /send FILE offers one`)
+      return
+    }
+    const wanted = splitName(
+      typed,
+      all.map(({ offer }) => offer.name),
+    )
+    const found = all.filter(({ offer }) => offer.name === (wanted.name ?? offer.name))
+    const folder = pathOf(wanted.folder)
+    for (const one of found) notice(this.#describe(one, folder))
+    this.#question = { folder, found }
+    // A misspelt name looks like a folder.
+    const isNew = !isPath(wanted.folder)
+    const other = wanted.name === undefined ? '/get FOLDER' : `/get ${clean(wanted.name)} FOLDER`
+    notice(
+      `save this in ${isNew ? 'the new folder ' : ''}${clean(folder)}? y or n; ${other} chooses another folder`,
+    )
+  }
+
+  #describe({ offer, group }: Found, folder: string): string {
+    const count = offer.files === 1 ? '' : `${offer.files} files, `
+    const from = `${this.#roomOf(group).senderOf(offer)}${group === undefined ? ', to you alone' : ''}`
+    const caution = this.#saved.has(placeOf(offer, folder))
+      ? '; it replaces the one that you saved'
+      : ''
+    return `${clean(offer.name)}: ${count}${sizeOf(offer.bytes)}, from ${from}${caution}`
+  }
+
+  /** The offers that can still be fetched. */
+  async #look(from: Peer | string | undefined): Promise<Found[]> {
+    const found: Found[] = []
+    for (const group of typeof from === 'string' ? [from, undefined] : [undefined]) {
+      const room = this.#roomOf(group)
+      await room.ready
+      for (const offer of room.list()) found.push({ offer, group })
+    }
+    return found.filter(
+      ({ offer }) => typeof from !== 'object' || offer.peers[0]?.uuid === from.uuid,
+    )
+  }
+
+  #roomOf(group: string | undefined): RoomOffers {
+    const room = this.#rooms.get(group) ?? new RoomOffers(this.#lyre, group, this.#options)
+    this.#rooms.set(group, room)
+    return room
+  }
+
+  async #save({ offer, group }: Found, folder: string): Promise<void> {
+    const { notice } = this.#options
+    const lyre = this.#lyre
+    const name = clean(offer.name)
+    let progress: FetchProgress | undefined
+    let saidBytes = 0
+    const tell = (): void => {
+      const { bytes = 0, total = offer.bytes, isDiskFull = false } = progress ?? {}
+      if (isDiskFull) notice(`the disk is full: make room, and ${name} goes on`)
+      else if (bytes === saidBytes) notice(`waiting for somebody who sends ${name}`)
+      else notice(`${name}: ${sizeOf(bytes)} of ${sizeOf(total)}`)
+      saidBytes = bytes
+      cancel = lyre.clock.schedule(SAY_MS, tell)
+    }
+    let cancel = lyre.clock.schedule(SAY_MS, tell)
+    const ending = new AbortController()
+    // No other peer can take over a private offer.
+    const checkSender = (): void => {
+      if (group !== undefined || offer.peers.length > 0 || progress?.bytes === offer.bytes) return
+      ending.abort(new UsageError(`${name} is not saved, because its offer has ended`))
+    }
+    lyre.on('value', checkSender)
+    checkSender()
+    try {
+      await offer.fetch({
+        to: folder,
+        memory: true,
+        signal: ending.signal,
+        onProgress: (next) => {
+          progress = next
+        },
+      })
+    } finally {
+      cancel()
+      lyre.off('value', checkSender)
+    }
+    this.#rooms.get(group)?.delete(offer)
+    this.#saved.add(placeOf(offer, folder))
+    notice(`${name} is in ${clean(folder)}`)
+  }
+
+  #run(work: Promise<unknown>): void {
+    work.catch((error: unknown) => {
+      const message = error instanceof Error ? error.message : String(error)
+      // A chat has no such flag.
+      this.#options.notice(clean(message.replace(/, or set overwrite.*/, ': /get FOLDER')))
+    })
+  }
+}
+
+function placeOf({ from, name }: Offer, folder: string): string {
+  return JSON.stringify([from, name, folder])
+}

@@ -1,0 +1,172 @@
+// /send: the files that a chat offers to a room, or to one person.
+
+import { basename } from 'node:path'
+import type { Lyre, Peer } from '../../../src/index.ts'
+import { publish, type Share } from '../../../src/libraries/files/index.ts'
+import { expandWildcards } from '../../shared/wildcards.ts'
+import { clean } from '../../terminal/controls.ts'
+import { sizeOf } from '../../terminal/progress.ts'
+import { describeOmissions } from '../files/words.ts'
+import { pathOf, unquote } from './paths.ts'
+import { offerLine } from './room-offers.ts'
+
+interface Sent {
+  /** A group, or a person. */
+  readonly to: string | Peer
+  readonly path: string
+  /** Ends the offer of the present node, also while it still reads the files. */
+  ending: AbortController
+}
+
+/** What sending needs of the chat. */
+export interface SentFilesOptions {
+  /** Shows a line to the person. */
+  notice(line: string): void
+  /** Says a line in a room. */
+  say(group: string, line: string): void
+  /** The name of a peer on the screen. */
+  nameOf(peer: Peer): string
+}
+
+/** The offers of one chat. An offer to a person ends when that person has saved it. */
+export class SentFiles {
+  readonly #options: SentFilesOptions
+  readonly #sent = new Set<Sent>()
+  #lyre: Lyre
+  #hasUnsaved = false
+
+  constructor(lyre: Lyre, options: SentFilesOptions) {
+    this.#lyre = lyre
+    this.#options = options
+  }
+
+  /** Continues with a node that has started. After /nick it has to offer the same files again. */
+  enter(lyre: Lyre): void {
+    this.#lyre = lyre
+    const former = new Set(this.#sent)
+    const renew = (sent: Sent): void => {
+      if (former.delete(sent)) void this.#publish(sent)
+    }
+    for (const sent of this.#sent) {
+      if (typeof sent.to === 'string' || lyre.peer(sent.to.uuid) !== undefined) renew(sent)
+    }
+    lyre.on('enter', ({ peer }) => this.#offeredTo(peer.uuid).forEach(renew))
+    // After other causes the same node may return.
+    lyre.on('exit', ({ peer, cause }) => {
+      if (cause === 'goodbye' || cause === 'restart') this.withdrawFrom(peer.uuid)
+    })
+  }
+
+  toRoom(group: string, typed: string): void {
+    this.#add(group, typed, (name, bytes) =>
+      this.#options.say(group, `/me ${offerLine(name, bytes)}`),
+    )
+  }
+
+  toPerson(peer: Peer, typed: string): void {
+    const { notice, nameOf } = this.#options
+    this.#add(peer, typed, (name, bytes) =>
+      notice(
+        `you offer ${name}, ${sizeOf(bytes)}, to ${nameOf(peer)} alone; stay until it is saved`,
+      ),
+    )
+  }
+
+  /** The person leaves a room. */
+  leave(group: string): void {
+    for (const sent of this.#sent) if (sent.to === group) this.#remove(sent)
+  }
+
+  /** Takes back what one person has not saved, and says so. */
+  withdrawFrom(uuid: string | undefined): void {
+    for (const sent of this.#offeredTo(uuid)) this.#withdraw(sent)
+  }
+
+  /** The chat ends. @returns whether each file for a single person was saved. */
+  end(): boolean {
+    for (const sent of this.#sent) this.#withdraw(sent)
+    return !this.#hasUnsaved
+  }
+
+  #add(to: Sent['to'], typed: string, announce: (name: string, bytes: number) => void): void {
+    if (unquote(typed) === '') {
+      this.#options.notice('type the name of a file, too: /send [NAME] FILE')
+      return
+    }
+    const sent = { to, path: pathOf(typed), ending: new AbortController() }
+    const name = basename(sent.path)
+    const earlier = typeof to === 'string' ? [] : this.#offeredTo(to.uuid)
+    this.#sent.add(sent)
+    void this.#publish(sent, ({ bytes }) => {
+      // The recipient keeps only the latest offer with a name.
+      for (const other of earlier) {
+        if (other.path === sent.path) this.#remove(other)
+        else if (basename(other.path) === name) this.#withdraw(other)
+      }
+      announce(clean(name), bytes)
+    })
+  }
+
+  async #publish(sent: Sent, onOffered?: (share: Share) => void): Promise<void> {
+    const { notice } = this.#options
+    sent.ending.abort()
+    sent.ending = new AbortController()
+    const { signal } = sent.ending
+    try {
+      const share = await publish(this.#lyre, sent.to, expandWildcards(sent.path), { signal })
+      if (signal.aborted) return share.close()
+      signal.addEventListener('abort', () => share.close())
+      for (const line of describeOmissions(share.omissions)) notice(line)
+      this.#follow(sent, share)
+      onOffered?.(share)
+    } catch (error) {
+      if (signal.aborted) return
+      this.#remove(sent)
+      this.#hasUnsaved ||= typeof sent.to !== 'string'
+      notice(clean(error instanceof Error ? error.message : String(error)))
+    }
+  }
+
+  /** Tells the person who has saved an offer. */
+  #follow(sent: Sent, share: Share): void {
+    const lyre = this.#lyre
+    let said: string[] = []
+    const look = (): void => {
+      if (share.id === undefined) {
+        lyre.off('value', look)
+        this.#sent.delete(sent)
+        return
+      }
+      const { fleet, name } = share
+      const lines = fleet.flatMap(({ peer, state, isDiskFull }) => {
+        if (isDiskFull) return `the disk of ${peer.name} is full: ${name} waits`
+        return state === 'done' ? `${peer.name} has ${name}` : []
+      })
+      for (const line of lines) if (!said.includes(line)) this.#options.notice(clean(line))
+      said = lines
+      if (fleet.some(({ peer, state }) => state === 'done' && isFor(sent, peer.uuid)))
+        this.#remove(sent)
+    }
+    lyre.on('value', look)
+  }
+
+  #offeredTo(uuid: string | undefined): Sent[] {
+    return [...this.#sent].filter((sent) => isFor(sent, uuid))
+  }
+
+  #withdraw(sent: Sent): void {
+    if (!this.#remove(sent) || typeof sent.to === 'string') return
+    const { notice, nameOf } = this.#options
+    this.#hasUnsaved = true
+    notice(`${nameOf(sent.to)} has not saved ${clean(sent.path)}, and it is no longer offered`)
+  }
+
+  #remove(sent: Sent): boolean {
+    sent.ending.abort()
+    return this.#sent.delete(sent)
+  }
+}
+
+function isFor({ to }: Sent, uuid: string | undefined): boolean {
+  return typeof to !== 'string' && to.uuid === uuid
+}

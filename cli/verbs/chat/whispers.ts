@@ -1,0 +1,155 @@
+// Lines for one person: /whisper, /reply, and the private rooms of /query. On the wire they are all plain whispers.
+
+import type { Peer } from '../../../src/index.ts'
+import { clean } from '../../terminal/controls.ts'
+import { describeAway, type Subject } from './answers.ts'
+import type { Deliveries } from './deliveries.ts'
+import { findPerson } from './people.ts'
+import { privateRoom } from './private-rooms.ts'
+
+/** What whispers need of the chat. */
+export interface WhispersOptions {
+  readonly deliveries: Deliveries
+  subject(): Subject
+  /** Shows a message of our own, and keeps it in a room or else in the current one. */
+  echo(text: string, room: string | undefined): void
+}
+
+/** The person in a private room. */
+interface Partner {
+  /** Undefined if the name that was typed fits no single peer. */
+  readonly uuid: string | undefined
+  /** As on the screen. */
+  readonly name: string
+}
+
+/** The private conversations of one chat. */
+export class Whispers {
+  readonly #options: WhispersOptions
+  /** By room. */
+  readonly #partners = new Map<string, Partner>()
+  #openedCount = 0
+  #whisperer: string | undefined
+
+  constructor(options: WhispersOptions) {
+    this.#options = options
+  }
+
+  /** A whisper has arrived. @returns the private room with its sender, if there is one. */
+  handleWhisper({ uuid }: Peer): string | undefined {
+    this.#whisperer = uuid
+    return this.roomWith(uuid)
+  }
+
+  /** A person has come back with another node, as after /nick. */
+  handleReturn(formerUuid: string, peer: Peer): void {
+    if (this.#whisperer === formerUuid) this.#whisperer = peer.uuid
+    const room = this.roomWith(formerUuid)
+    const name = this.#options.subject().words.nameOf(peer)
+    if (room !== undefined) this.#partners.set(room, { uuid: peer.uuid, name })
+  }
+
+  roomWith(uuid: string): string | undefined {
+    return this.#findRoom((partner) => partner.uuid === uuid)
+  }
+
+  /** `@bob` for a private room, and otherwise the group. */
+  labelOf(room: string): string {
+    const partner = this.#partners.get(room)
+    return partner === undefined ? room : `@${partner.name}`
+  }
+
+  /**
+   * Finds or opens the room with the person whose name a line begins with. A wrong name gets a room too, because the next lines would
+   * otherwise go to a whole group.
+   * @returns the room, and the rest of the line.
+   */
+  open(line: string): { readonly room: string; readonly text: string } {
+    const subject = this.#options.subject()
+    const found = findPerson(subject, line, '/query NAME')
+    const [word = ''] = line.split(/\s/)
+    const uuid = found?.peer.uuid
+    const name = found === undefined ? clean(word) : subject.words.nameOf(found.peer)
+    const room =
+      this.roomWith(uuid ?? '') ??
+      this.#findRoom((partner) => partner.name === name && this.#peerOf(partner) === undefined) ??
+      privateRoom(++this.#openedCount)
+    this.#partners.set(room, { uuid: uuid ?? this.#partners.get(room)?.uuid, name })
+    return { room, text: found?.text ?? line.slice(word.length).trim() }
+  }
+
+  /** @returns the uuid of the person. */
+  close(room: string): string | undefined {
+    const uuid = this.#partners.get(room)?.uuid
+    this.#partners.delete(room)
+    return uuid
+  }
+
+  /** The person in a private room. If they are not here, this prints a notice: another peer of that name may be somebody else. */
+  partnerIn(room: string): Peer | undefined {
+    const peer = this.#peerOf(this.#partners.get(room))
+    if (peer !== undefined) return peer
+    const remedy = '/query NAME chooses a person, and /part closes this room'
+    this.#options
+      .subject()
+      .notice(`nothing is sent, because you are alone in ${this.labelOf(room)}; ${remedy}`)
+    return undefined
+  }
+
+  /** Says where the lines in a private room go. */
+  introduce(room: string): void {
+    const peer = this.partnerIn(room)
+    if (peer === undefined) return
+    const { words, notice } = this.#options.subject()
+    notice(`your lines go to ${words.nameOf(peer)} alone; /part closes this room`)
+  }
+
+  toRoom(room: string, text: string): void {
+    const peer = this.partnerIn(room)
+    if (peer === undefined) this.#options.deliveries.add([])
+    else this.#send(peer, text)
+  }
+
+  /** @param line a name and the message. */
+  toName(line: string): void {
+    const subject = this.#options.subject()
+    const found = findPerson(subject, line, '/whisper NAME TEXT')
+    if (found === undefined) this.#options.deliveries.add([])
+    else if (found.text === '') subject.notice('type the message, too: /whisper NAME TEXT')
+    else this.#send(found.peer, found.text)
+  }
+
+  reply(text: string): void {
+    const { lyre, words, notice } = this.#options.subject()
+    const peer = lyre.peer(this.#whisperer ?? '')
+    if (this.#whisperer === undefined) notice('you have got no whisper yet')
+    else if (peer === undefined) notice('the person who whispered to you has left')
+    else if (text === '') notice(`type the answer to ${words.nameOf(peer)}, too: /reply TEXT`)
+    else this.#send(peer, text)
+  }
+
+  #send(peer: Peer, text: string): void {
+    const { deliveries, echo, subject } = this.#options
+    const { lyre, words, status, notice } = subject()
+    const name = words.nameOf(peer)
+    if (lyre.whisper(peer, text) === 0) {
+      deliveries.add([])
+      notice(`${name} has just left and did not get this`)
+      return
+    }
+    deliveries.add([peer])
+    echo(words.own(text, { peer }), this.roomWith(peer.uuid))
+    const reason = status.awayOf(peer)
+    if (peer.state !== 'entered')
+      notice(`${name} is ${peer.state} and may get this later, or never`)
+    else if (reason !== undefined) notice(`${name} is ${describeAway(reason)}`)
+  }
+
+  #peerOf(partner: Partner | undefined): Peer | undefined {
+    return this.#options.subject().lyre.peer(partner?.uuid ?? '')
+  }
+
+  #findRoom(isWanted: (partner: Partner) => boolean): string | undefined {
+    return [...this.#partners].find(([, partner]) => isWanted(partner))?.[0]
+  }
+}
