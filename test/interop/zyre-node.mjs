@@ -27,12 +27,11 @@ const zeromq5 = require(isOld ? 'zeromq-4.3.2/v5-compat' : 'zeromq/v5-compat')
 const id = require.resolve('zeromq')
 require.cache[id] = { id, loaded: true, exports: zeromq5 }
 
-// That module continues to receive while a socket unbinds, gets a busy error, and tries again in the same turn of the
-// event loop for ever. So a node that unbinds must not read any more.
-const { unbind } = zeromq5.Socket.prototype
-zeromq5.Socket.prototype.unbind = function (...args) {
-  this.pause()
-  return unbind.apply(this, args)
+// zeromq 6 unbinds in another thread, while a pending receive uses the socket in this one. Sockets of libzmq are not
+// thread-safe, so that can abort the process. zyre.js unbinds only right before close(), which also frees the port.
+zeromq5.Socket.prototype.unbind = function (_address, callback) {
+  process.nextTick(callback)
+  return this
 }
 
 const Zyre = require('zyre.js')

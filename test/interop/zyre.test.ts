@@ -119,7 +119,7 @@ t.test('both sides notice that the other stops', async (t) => {
   const { ours, theirs, uuid } = await pair(t, { first: 'lyre' })
   theirs.send({ stop: true })
   t.match(await ours.next('exit'), { peer: { uuid } })
-  t.equal(await theirs.exited, 0)
+  t.equal(await theirs.exited, 0, 'zyre.js ends well', { errors: theirs.errors })
   t.same(ours.story, ['enter', 'exit'])
 
   const other = await pair(t, { first: 'zyre' })
