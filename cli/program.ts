@@ -54,7 +54,7 @@ const TASKS: Readonly<Record<string, Readonly<Record<string, VerbEntry>>>> = {
     peers: { what: 'list the peers', load: () => import('./verbs/peers.ts') },
     watch: { what: 'show events as they happen', load: () => import('./verbs/watch.ts') },
     web: {
-      what: 'show and operate the network on a page, and let phones join',
+      what: 'show and operate the network in a dashboard',
       load: () => import('./verbs/web.ts'),
     },
   },
@@ -165,7 +165,7 @@ Examples:
   lyre send --peer ada "the tomatoes are ripe"
   lyre doctor
 
-Each verb has its own --help: lyre values --help.
+Each command has its own --help: lyre values --help.
 NO_COLOR turns colours off.
 Exit codes: 0 it worked, 1 it failed, 2 it was used wrongly. lyre sim has more.`
 
@@ -221,7 +221,7 @@ export async function createProgram(
     .description(
       'Programs on a local network find each other without a server. They talk, share live values and files, and call each other.',
     )
-    .usage('<verb> [options]')
+    .usage('<command> [options]')
     .version(manifest.version)
     .configureHelp({ showGlobalOptions: false })
     .configureOutput({

@@ -159,7 +159,7 @@ const PATIENCE_MAX_MS = 24 * 24 * 3_600_000
 export function parseText(text: string): string {
   const { length } = new TextEncoder().encode(text)
   if (length >= 1 && length <= 255) return text
-  throw new InvalidArgumentError('It has to be a text of 1 to 255 bytes of UTF-8.')
+  throw new InvalidArgumentError('It has to be a string of 1 to 255 bytes of UTF-8.')
 }
 
 /** A file or a folder. */

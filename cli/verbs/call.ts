@@ -69,7 +69,7 @@ double quotes: use --args there. In that file, {"base64":"..."} is bytes.
 Examples:
   lyre call lamp.set true
   lyre call lamp.level --peer kitchen
-  lyre call printer.print "a text" 2
+  lyre call printer.print "a string" 2
   lyre call printer.print --args job.json`,
   )
   verb.performs(callMethod)

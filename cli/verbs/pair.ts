@@ -275,7 +275,9 @@ async function receive(
   }
   const isOwn = file === userKeyFile(surroundings.variables)
   const shown = hideSecrets(file)
-  const use = isOwn ? 'All verbs use it from now on' : `Other verbs use it with --key ${shown}`
+  const use = isOwn
+    ? 'All commands use it from now on'
+    : `Other commands use it with --key ${shown}`
   say(`This machine has the key of the network now, in ${shown}. ${use}: try lyre peers.`)
   say(sealingAdvice(file, surroundings))
   if (isThere)

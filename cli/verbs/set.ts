@@ -33,7 +33,7 @@ const LINE_BYTES_MAX = 65_536
 export function declare(verb: Verb): void {
   verb
     .argument('<key>', 'what the value is about, such as temperature')
-    .argument('<value>', 'JSON, or else a text; - reads a new value from each line of input')
+    .argument('<value>', 'JSON, or else a string; - reads a new value from each line of input')
     .option('--group <group>', 'only members of this group get it', (group: string) => [
       parseText(group),
     ])

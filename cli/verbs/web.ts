@@ -39,18 +39,22 @@ interface WebSettings extends NodeSettings, JsonLimitSettings {
 /** Adds the flags of `lyre web`, and what it does. */
 export function declare(verb: Verb): void {
   verb
-    .option('--lan', 'let phones and other machines open the page')
+    .option('--lan', 'let phones and other machines open the dashboard')
     .option(
       '--listen <place>',
-      '[HOST:]PORT of the page (default 127.0.0.1, or 0.0.0.0 with --lan; port 5680, or any if that is taken)',
+      '[HOST:]PORT of the dashboard (default 127.0.0.1, or 0.0.0.0 with --lan; port 5680, or any if that is taken)',
       parseHostAndPort,
     )
     .option('--app <path>', 'also serve a page or a folder of your own, at /app/', parsePath)
     .option(
       '--token <secret>',
-      'the secret in the link (default random; none if the network is open and only this machine has the page)',
+      'the secret in the link (default random; none if the network is open and only this machine has the dashboard)',
     )
-    .option('--alias <url>', 'URL of the page at a proxy, or another name of this machine', listed)
+    .option(
+      '--alias <url>',
+      'URL of the dashboard at a proxy, or another name of this machine',
+      listed,
+    )
     .option('--cert <file>', 'serve HTTPS with this certificate, as PEM', parsePath)
     .option('--cert-key <file>', 'private key of --cert, as PEM (default: in that file)', parsePath)
     .option(
@@ -59,12 +63,15 @@ export function declare(verb: Verb): void {
       integer(0, 500),
     )
     .option('--read-only', 'tabs can read, but cannot send, set, call, serve or download')
-    .option('--in-the-clear', 'let other machines open the page of a sealed network without HTTPS')
+    .option(
+      '--in-the-clear',
+      'let other machines open the dashboard of a sealed network without HTTPS',
+    )
   withJsonLimit(verb, 'the arguments or the result of a call')
   withNetwork(withJson(withGroups(withName(verb, 'public name (default web@host)')))).addHelpText(
     'after',
     `
-The page shows what is shouted in each --group, by default in all groups. Its
+The dashboard shows the shouts of each --group, by default of all groups. Its
 chat begins in the first one, by default in CHAT. Everybody who has the link can
 do what a node can do, except with --read-only.
 

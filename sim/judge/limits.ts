@@ -167,7 +167,7 @@ export class LimitChecks {
     const { beacons, connectionCount, bytes } = this.#quietOf(node.simulated)
     const seconds = (this.#clock.now - this.#quietAt) / 1_000
     const complain = (expected: string, seen: string) =>
-      this.#report('I13', { node, expected: `${expected} in ${seconds} s of calm`, seen })
+      this.#report('I13', { node, expected: `${expected} in ${seconds} s without faults`, seen })
     const intervals = ((1_000 * seconds) / BEACON_MS) * (1 + this.#driftPpm / 1_000_000)
     for (const [address, count] of beacons) {
       if (Math.abs(count - intervals) <= BEACONS_SPARE) continue

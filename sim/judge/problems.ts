@@ -75,7 +75,7 @@ export class ProblemChecks {
       const left = problemsOf(node).find((problem) => !this.#hasCause(node, problem))
       if (left === undefined) continue
       const seen = `${left.code}: ${left.text}`
-      this.#report('I23', { node, expected: 'no problem after the calm', seen })
+      this.#report('I23', { node, expected: 'no problem after the recovery period', seen })
     }
   }
 

@@ -112,7 +112,7 @@ export class Cast {
       }
       if (status !== 'starting' || !this.#watched.has(program)) continue
       const text =
-        `${name} had still not returned after the calm, so checks of \`running\` did not see it. ` +
+        `${name} had still not returned after the recovery period, so checks of \`running\` did not see it. ` +
         'Let it return its state, and do its endless work without `await`'
       return { ...failure, text }
     }
@@ -132,7 +132,7 @@ export class Cast {
       .filter(({ code }) => code === 'round-failed')
       .map(({ name, code, text }) => {
         const { program } = (this.copies.get(name) as AnyCopy).settings
-        return `${program} still had the problem ${code} after the calm: ${text}`
+        return `${program} still had the problem ${code} after the recovery period: ${text}`
       })
     return [...new Set(warnings)]
   }

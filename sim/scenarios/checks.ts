@@ -85,7 +85,7 @@ function evaluate(check: Check): Broken | undefined {
   if (typeof result !== 'boolean') throw wrongResult(check, result)
   check.isMet ||= result
   if (result || kind === 'sometimes') return undefined
-  const text = `"${name}" was ${kind === 'always' ? 'false' : 'still false after the calm'}`
+  const text = `"${name}" was ${kind === 'always' ? 'false' : 'still false after the recovery period'}`
   return { kind, check: name, text }
 }
 

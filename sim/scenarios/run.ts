@@ -74,7 +74,9 @@ export function planScenario(
   const stormMs = options.stormMs ?? scenario.options.stormMs ?? STORM_MS
   const calmMs = options.calmMs ?? scenario.options.calmMs ?? CALM_MS
   if (typeof faults !== 'string') {
-    throw new UsageError(`faults has to be a text such as 'crash,partition', not ${String(faults)}`)
+    throw new UsageError(
+      `faults has to be a string such as 'crash,partition', not ${String(faults)}`,
+    )
   }
   const strict = checkType('strict', options.strict ?? scenario.options.strict, 'boolean')
   const plan = {

@@ -101,7 +101,7 @@ export function assumptionsOf({ plan, nodes }: ScenarioVerdict): string[] {
     ...(isolation ? ['client isolation, so the nodes do not reach each other'] : []),
     `${others} in the scenario, and a machine for each node`,
     `nodes start one after the other; then ${plan.stormMs / 1_000} s without faults are measured`,
-    'no other traffic, neighbours or weak signals: this is a model, and real air carries less',
+    'no other traffic, neighbours or weak signals: this is a model, and real WiFi carries less',
   ]
 }
 

@@ -26,7 +26,7 @@ export function checkText(option: string, value: string): string {
   if (typeof value === 'string' && fits(value, TEXT_BYTES_MAX)) return value
   const found = typeof value === 'string' ? `one of ${utf8(value).length}` : shown(value)
   throw new UsageError(
-    `${option} has to be a text of at most ${TEXT_BYTES_MAX} bytes of UTF-8, not ${found}`,
+    `${option} has to be a string of at most ${TEXT_BYTES_MAX} bytes of UTF-8, not ${found}`,
   )
 }
 

@@ -17,7 +17,7 @@ export function isMissing(error: unknown): boolean {
 export function bytesOf(data: DiskData): Uint8Array {
   if (typeof data === 'string') return new TextEncoder().encode(data)
   if (ArrayBuffer.isView(data)) return new Uint8Array(data.buffer, data.byteOffset, data.byteLength)
-  throw new UsageError(`data has to be a text or a Uint8Array, not ${typeof data}`)
+  throw new UsageError(`data has to be a string or a Uint8Array, not ${typeof data}`)
 }
 
 /** Closes a file after `act`. */

@@ -80,7 +80,7 @@ export class Channels {
     if (there !== undefined) return there
     if (!isChannelName(name)) {
       throw new UsageError(
-        'the name of a channel is a text of 1 to 200 bytes without control characters',
+        'the name of a channel is a string of 1 to 200 bytes without control characters',
       )
     }
     const group = groupOfChannel(name)

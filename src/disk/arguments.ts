@@ -7,7 +7,7 @@ import type { DiskEncoding, DiskFlags } from '../host.ts'
 /** @throws UsageError unless it is a text that systems accept. */
 export function checkPath(path: string): string {
   if (typeof path === 'string' && !path.includes('\0')) return path
-  throw new UsageError(`a path has to be a text without NUL, not ${JSON.stringify(path)}`)
+  throw new UsageError(`a path has to be a string without NUL, not ${JSON.stringify(path)}`)
 }
 
 /** @throws UsageError if there are no such flags. */

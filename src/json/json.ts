@@ -19,7 +19,7 @@ export type JsonFrame = string | { readonly base64: string }
 /** One line. */
 export type JsonLine = Readonly<Record<string, unknown>>
 
-const NO_CONTENT = 'content is a text, an array of texts, or {"base64":"..."} in place of one'
+const NO_CONTENT = 'content is a string, an array of strings, or {"base64":"..."} in place of one'
 
 /** An event at `time`, in milliseconds since the epoch. Write it with encodeLine(), because it may contain a LongJson. */
 export function eventToJson(event: LyreEvent | OverrunEvent, time: number): JsonLine {

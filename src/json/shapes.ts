@@ -48,9 +48,9 @@ export function isName(value: unknown): value is string {
 /** Any JSON. */
 export const ANY: Field = (value) => value
 /** A text of any length. */
-export const TEXT = field('a text', (value) => typeof value === 'string')
+export const TEXT = field('a string', (value) => typeof value === 'string')
 /** The name of a group, a peer or a service. */
-export const NAME = field(`a text of 1 to ${NAME_LENGTH_MAX} bytes`, isName)
+export const NAME = field(`a string of 1 to ${NAME_LENGTH_MAX} bytes`, isName)
 /** True or false. */
 export const BOOLEAN = field('true or false', (value) => typeof value === 'boolean')
 /** An integer from 0. */

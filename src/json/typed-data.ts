@@ -17,9 +17,9 @@ const TAGGED = /^\[[^[\]{"]*\][\s:]*[\p{L}\p{N}[]/u
 const MISTAKES: readonly (readonly [RegExp, string])[] = [
   [
     /^['‘]?[{[]/,
-    'check its commas, and put keys and texts in double quotes, which a shell may have removed',
+    'check its commas, and put keys and strings in double quotes, which a shell may have removed',
   ],
-  [/^("|[“„].*[”“]$)/s, 'a text in JSON stands between two plain double quotes'],
+  [/^("|[“„].*[”“]$)/s, 'a string in JSON stands between two plain double quotes'],
   [/^['‘].*['’]$/s, 'its single quotes are part of it; in cmd.exe, use double quotes'],
   [/^(\$?(true|false|null)|None|undefined)$/i, 'write true, false or null in lower case'],
   [
@@ -36,11 +36,11 @@ export function parseData(word: string, bytesMax: number): TypedData {
     return { value: parseJson(Buffer.from(plain), bytesMax) }
   } catch (error) {
     if (error instanceof UsageError && NUMBER.test(plain)) {
-      return { value: plain, warning: 'is sent as a text, because a number would lose digits' }
+      return { value: plain, warning: 'is sent as a string, because a number would lose digits' }
     }
     if (!(error instanceof SyntaxError)) throw error
   }
   const [, remedy] = MISTAKES.find(([pattern]) => pattern.test(plain)) ?? []
   if (remedy === undefined || TAGGED.test(plain)) return { value: word }
-  return { value: word, warning: `is not JSON, and is sent as a text: ${remedy}` }
+  return { value: word, warning: `is not JSON, and is sent as a string: ${remedy}` }
 }

@@ -254,7 +254,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
       throw new UsageError(`a record has one of the levels ${levels}, not ${String(level)}`)
     }
     if (typeof text !== 'string') {
-      throw new UsageError(`a record has a text, not ${String(text)}`)
+      throw new UsageError(`a record has a string, not ${String(text)}`)
     }
     const isObject = typeof fields === 'object' && fields !== null && !Array.isArray(fields)
     if (fields !== undefined && !isObject) {

@@ -1072,7 +1072,7 @@ function groupBytes(group: string): number {
 
 function checkGroup(group: string): void {
   if (typeof group === 'string' && group !== '' && fits(group, TEXT_BYTES_MAX)) return
-  throw new UsageError(`a group is a text of 1 to ${TEXT_BYTES_MAX} bytes of UTF-8`)
+  throw new UsageError(`a group is a string of 1 to ${TEXT_BYTES_MAX} bytes of UTF-8`)
 }
 
 const UUID_DIGITS = 32

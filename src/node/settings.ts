@@ -247,7 +247,7 @@ function resolveHeaders(
     if (typeof value !== 'string' || !fits(value, HEADER_VALUE_BYTES_MAX)) {
       const found = typeof value === 'string' ? `one of ${utf8(value).length}` : shown(value)
       throw new UsageError(
-        `header ${key} has to be a text of at most ${HEADER_VALUE_BYTES_MAX} bytes, not ${found}`,
+        `header ${key} has to be a string of at most ${HEADER_VALUE_BYTES_MAX} bytes, not ${found}`,
       )
     }
     headers[key] = value

@@ -161,7 +161,7 @@ export function optionsOfSibling(
 export function stableIdOf({ identity }: SiblingOptions): string | undefined {
   if (identity === undefined) return undefined
   if (typeof identity === 'string') return v5(utf8(identity), NIL).replaceAll('-', '')
-  throw new UsageError(`identity has to be a text, not ${String(identity)}`)
+  throw new UsageError(`identity has to be a string, not ${String(identity)}`)
 }
 
 /** In a simulation, a sibling is a part of its parent's program, and has no history of its own. */

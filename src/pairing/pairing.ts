@@ -331,7 +331,7 @@ export async function pairAt(
     throw new UsageError('a code has six digits, such as 482 913')
   }
   if (name !== undefined && !(typeof name === 'string' && fits(name, TEXT_BYTES_MAX))) {
-    throw new UsageError(`name has to be a text of at most ${TEXT_BYTES_MAX} bytes of UTF-8`)
+    throw new UsageError(`name has to be a string of at most ${TEXT_BYTES_MAX} bytes of UTF-8`)
   }
   if (formerKey !== undefined && !(formerKey instanceof NetworkKey)) {
     throw new UsageError('formerKey has to be a NetworkKey')

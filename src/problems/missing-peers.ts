@@ -19,7 +19,7 @@ const BOOTED_MS = 120_000
 const REASONS = {
   silence: 'has fallen silent without a goodbye: check its power and its network',
   crash: 'has ended without a goodbye: check whether its program has crashed',
-  start: 'has not been seen since this node started: check its power, its card and its program',
+  start: 'has not been seen since this node started: check its power, its SD card and its program',
 } as const
 
 /** A node that others expect. */

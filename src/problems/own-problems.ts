@@ -34,7 +34,7 @@ export function reportOwn(
       `the code of a problem has 1 to 100 lower-case letters, digits and -, not ${shown(code)}`,
     )
   }
-  if (typeof text !== 'string') throw new UsageError('report() takes a code and a text')
+  if (typeof text !== 'string') throw new UsageError('report() takes a code and a string')
   refuseUnknownOptions('report()', options, { subject: true, severity: true, afterMs: true })
   const { subject, severity = 'problem', afterMs = 0 } = options
   checkType('subject', subject, 'string')

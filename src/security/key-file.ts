@@ -92,7 +92,7 @@ export function writeKeyFile(storage: Storage, path: string, key: NetworkKey): v
 /** @throws UsageError if the path is none. */
 export function placeOf(storage: Storage, path: string): Place {
   if (typeof path !== 'string' || path === '')
-    throw new UsageError('the path of the file has to be a text that is not empty')
+    throw new UsageError('the path of the file has to be a string that is not empty')
   refuseKey('the name of the file', path)
   const cut = Math.max(path.lastIndexOf('/'), path.lastIndexOf('\\')) + 1
   return { folder: storage.folder(path.slice(0, cut) || '.'), name: path.slice(cut) }

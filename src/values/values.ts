@@ -138,14 +138,14 @@ export class Values {
   set(key: string, value: unknown, { group, keepMs = 0, ageMs = 0 }: ValueOptions): void {
     if (typeof key !== 'string' || key === '' || !fits(key, VALUE_KEY_BYTES_MAX)) {
       throw new UsageError(
-        `the key of a value is a text of 1 to ${VALUE_KEY_BYTES_MAX} bytes of UTF-8`,
+        `the key of a value is a string of 1 to ${VALUE_KEY_BYTES_MAX} bytes of UTF-8`,
       )
     }
     if (
       group !== undefined &&
       (typeof group !== 'string' || group === '' || !fits(group, TEXT_BYTES_MAX))
     ) {
-      throw new UsageError(`a group is a text of 1 to ${TEXT_BYTES_MAX} bytes of UTF-8`)
+      throw new UsageError(`a group is a string of 1 to ${TEXT_BYTES_MAX} bytes of UTF-8`)
     }
     if (!(keepMs >= 0 && keepMs <= KEEP_MAX_MS)) {
       throw new UsageError(

@@ -68,8 +68,8 @@ t.test('a mistake on the command line ends with 2 and advice', async (t) => {
     [['peers', '--count', '0'], /an integer from 1/],
     [['peers', '--wait', '5'], /A duration is a number with ms, s, m or h/],
     [['peers', '--wait', '600h'], /The longest time is 24 days/],
-    [['peers', '--group', 'x'.repeat(256)], /a text of 1 to 255 bytes/],
-    [['send', '--to', '', 'hi'], /a text of 1 to 255 bytes/],
+    [['peers', '--group', 'x'.repeat(256)], /a string of 1 to 255 bytes/],
+    [['send', '--to', '', 'hi'], /a string of 1 to 255 bytes/],
     [['send', 'hello'], /name the recipient: --peer NAME for one peer, or --group GROUP/],
     [['send', '--to', 'ada', '--group', 'CHAT', 'hello'], /--to and --group exclude each other/],
     [['send', '--to', 'ada', '--count', '2', 'hello'], /--count goes with --group/],
@@ -100,7 +100,7 @@ t.test('a mistake on the command line ends with 2 and advice', async (t) => {
 
 t.test('an error about an option names its flag', async (t) => {
   for (const [args, message] of [
-    [['--name', 'x'.repeat(256)], /^lyre: --name has to be a text of at most 255 bytes/],
+    [['--name', 'x'.repeat(256)], /^lyre: --name has to be a string of at most 255 bytes/],
     [['--advertise', 'x'], /--advertise has to be tcp:\/\/HOST:PORT, not "tcp:\/\/x"/],
     [['--gossip-bind', 'x'], /--gossip-bind has to be tcp:\/\/ADDRESS:PORT/],
     [['--connect', 'a:1', '--connect', 'b'], /--connect has to be .* not "tcp:\/\/b"/],

@@ -144,7 +144,7 @@ class TabMap implements BrowserMap {
       throw new UsageError(`the map ${this.name} is closed, or its tab has stopped: open it again`)
     }
     if (typeof pattern !== 'string' || pattern === '')
-      throw new UsageError('a key of a map is a text')
+      throw new UsageError('a key of a map is a string')
     if (!pattern.includes('*')) this.#validators?.checkKey(pattern)
   }
 

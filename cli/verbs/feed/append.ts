@@ -46,7 +46,7 @@ const LINE_BYTES_MAX = 262_144
 export function declareAppend(verb: Verb): void {
   verb
     .argument('<feed>', 'the name of the feed')
-    .argument('<value>', 'JSON, or else a text; - appends each line of input')
+    .argument('<value>', 'JSON, or else a string; - appends each line of input')
   withPeer(verb, 'only the reader with this name or uuid gets it', {
     alias: '--to <peer>',
     prefix: ['feed'],

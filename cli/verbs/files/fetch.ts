@@ -47,10 +47,10 @@ export function declare(verb: Verb): void {
     .option('--atomic', 'all or nothing: show a version only when it is complete')
     .option(
       '--then <command>',
-      'all or nothing, and go back if this command fails; needs a sealed network',
+      'all or nothing, and roll back if this command fails; needs a sealed network',
       parseCommand,
     )
-    .option('--check <command>', 'also go back if this fails during the probation', parseCommand)
+    .option('--check <command>', 'also roll back if this fails during the probation', parseCommand)
     .option(
       '--probation <duration>',
       'how long that lasts, unless the deploy says it (default 30s)',

@@ -87,7 +87,9 @@ export class RolloutReport {
     if (this.#last === undefined) return
     this.end(this.#last, false)
     if (this.#last.stage === 'staged')
-      this.#visit.warn('no further machine gets this version: deploy again, or go back with --back')
+      this.#visit.warn(
+        'no further machine gets this version: deploy again, or roll back with --back',
+      )
   }
 
   #sayOpening({ machines, missing }: Rollout): void {

@@ -56,7 +56,7 @@ that --confirm names. The others get it from the first holder that they meet.`
 
 /** Adds the flags of `lyre map set`, and what it does. */
 export function declareSet(verb: Verb): void {
-  withKey(verb).argument('<value>', 'JSON, or else a text; - reads it from standard input')
+  withKey(verb).argument('<value>', 'JSON, or else a string; - reads it from standard input')
   const expires = createFlag(
     '--expires <duration>',
     'delete the key after this time, or never',

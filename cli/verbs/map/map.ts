@@ -13,7 +13,7 @@ export function declare(verb: Verb): void {
     'after',
     `
 A map holds settings, such as thresholds or door cards. Each program that opens
-it keeps it on its disk, and so does lyre map keep. The other verbs need one of
+it keeps it on its disk, and so does lyre map keep. Other commands need one of
 these holders, and leave --state alone.
 
 Examples:

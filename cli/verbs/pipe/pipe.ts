@@ -73,7 +73,7 @@ Commands: {"join":"G"}  {"leave":"G"}  {"shout":"G","content":C}
           {"mapSet":"doors","key":"card/17","value":V,"expiresMs":60000}
           {"mapDelete":"doors","key":"card/9"}  {"mapClose":"doors"}
           {"mapSynced":"doors","nodes":["door-1"],"timeoutMs":5000}
-C is a text, an array of texts, or {"base64":"..."} in place of a text.
+C is a string, an array of strings, or {"base64":"..."} in place of a string.
 V is any JSON or {"base64":"..."}; set without "value" deletes the value.
 waitForPeers delays the next commands until N peers are there. Its group and
 timeoutMs can be left out. The last reply to a call has "done":true. A served

@@ -167,7 +167,7 @@ export function withPlan(command: Command): Command {
 /** Adds the flags that a run from a seed and a repeated run have in common. */
 export function withWatch(command: Command): Command {
   return withJson(command, 'write the result as JSON in the last line')
-    .option('--web', 'show the run on a page, until Ctrl-C')
+    .option('--web', 'show the run in a dashboard, until Ctrl-C')
     .option('--listen <place>', 'with --web: [HOST:]PORT of the page', parsePlace)
     .option('--until <time>', 'stop at this virtual time: 13m, 90s or 00:13:08.5', parseInstant)
     .option('--trace [file]', 'write everything that happens as JSON (default to standard output)')

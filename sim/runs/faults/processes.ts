@@ -35,7 +35,7 @@ export const crash: Kind<'crash'> = {
     keepUuid: CHECKS.flag,
     diskCalls: (value = 0) => CHECKS.time(value),
     restedMs: (value = 0) => CHECKS.time(value),
-    after: (value = '') => (typeof value === 'string' ? undefined : 'a text'),
+    after: (value = '') => (typeof value === 'string' ? undefined : 'a string'),
   },
   needsNode: true,
   cause: ({ machines, by, keepPort = false, keepUuid = false }, { stage }) =>

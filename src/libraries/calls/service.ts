@@ -109,7 +109,9 @@ function define<Methods extends object>(
   known: typeof METHOD_OPTIONS,
 ): Definition<Methods> {
   if (typeof name !== 'string' || name === '' || !fits(name, NAME_BYTES_MAX)) {
-    throw new UsageError(`the name of a service is a text of 1 to ${NAME_BYTES_MAX} bytes of UTF-8`)
+    throw new UsageError(
+      `the name of a service is a string of 1 to ${NAME_BYTES_MAX} bytes of UTF-8`,
+    )
   }
   const entries = entriesOf(methods)
   for (const [method, options] of entries) {

@@ -49,7 +49,7 @@ export function settingsOf(lyre: Lyre, name: string, options: FeedOptions): Feed
   }
   if (!isChannelName(name) || !fits(name, NAME_BYTES_MAX)) {
     throw new UsageError(
-      `the name of a feed is a text of 1 to ${NAME_BYTES_MAX} bytes without control characters`,
+      `the name of a feed is a string of 1 to ${NAME_BYTES_MAX} bytes without control characters`,
     )
   }
   refuseUnknownOptions('openFeed()', options, {
@@ -109,7 +109,7 @@ export function entryOf(given: unknown, options: AppendOptions): Entry {
   refuseUnknownOptions('append()', options, { to: true, expiresMs: true })
   const { to, expiresMs } = options
   if (to !== undefined && (typeof to !== 'string' || to === '' || !fits(to, TEXT_BYTES_MAX))) {
-    throw new UsageError(`to is the name of a node: a text of 1 to ${TEXT_BYTES_MAX} bytes`)
+    throw new UsageError(`to is the name of a node: a string of 1 to ${TEXT_BYTES_MAX} bytes`)
   }
   const expires = expiresMs !== undefined && expiresMs !== Number.POSITIVE_INFINITY
   if (expires) checkNumber('expiresMs', expiresMs, { min: 1 })

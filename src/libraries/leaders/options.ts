@@ -19,7 +19,7 @@ export function checkRole(role: string): void {
     return
   }
   throw new UsageError(
-    `a role is a text of 1 to ${ROLE_BYTES_MAX} bytes without control characters`,
+    `a role is a string of 1 to ${ROLE_BYTES_MAX} bytes without control characters`,
   )
 }
 
@@ -52,7 +52,7 @@ function checkVoters(voters: unknown): asserts voters is readonly string[] {
   for (const [index, name] of voters.entries()) {
     if (typeof name !== 'string' || name === '' || !fits(name, TEXT_BYTES_MAX)) {
       throw new UsageError(
-        `voter ${index + 1} has to be the name of a node: a text of 1 to ${TEXT_BYTES_MAX} bytes`,
+        `voter ${index + 1} has to be the name of a node: a string of 1 to ${TEXT_BYTES_MAX} bytes`,
       )
     }
     if (name !== name.trim()) throw new UsageError(`remove the spaces around the voter "${name}"`)

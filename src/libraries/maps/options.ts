@@ -75,7 +75,7 @@ export function checkKey(key: string): void {
     throw new MapError('too-large', text, [key])
   }
   throw new UsageError(
-    `a key of a map is a text without * and control characters, not ${shown(key)}`,
+    `a key of a map is a string without * and control characters, not ${shown(key)}`,
   )
 }
 

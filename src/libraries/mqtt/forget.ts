@@ -37,7 +37,7 @@ export async function forgetMqttNode(
   const broker = checkBroker(options)
   const prefix = checkDiscoveryPrefix(options)
   if (typeof name !== 'string' || name === '' || !fits(name, TEXT_BYTES_MAX)) {
-    throw new UsageError(`the name of a node is a text of 1 to ${TEXT_BYTES_MAX} bytes`)
+    throw new UsageError(`the name of a node is a string of 1 to ${TEXT_BYTES_MAX} bytes`)
   }
   const { signal, connect = await loadConnect() } = copyOptions(options, BROKER_OPTIONS)
   const reports = new Reports(Scope.overRestarts(lyre), '')

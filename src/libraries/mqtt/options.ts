@@ -84,7 +84,7 @@ export function checkBroker(options: MqttBrokerOptions): Omit<Broker, 'connect'>
   // checkType() would repeat the value.
   for (const name of ['username', 'password'] as const) {
     if (options[name] !== undefined && typeof options[name] !== 'string') {
-      throw new UsageError(`${name} has to be a text`)
+      throw new UsageError(`${name} has to be a string`)
     }
   }
   for (const [name, pem] of Object.entries({ ca, cert, key })) {

@@ -32,7 +32,7 @@ export function ofCopiedState(peers: readonly string[], folder?: string): Findin
       folder === undefined
         ? `${listOf(peers)} have the same identity: their state folders are copies`
         : `the identity in the state folder ${folder} is also that of ${listOf(peers)}: one folder is a copy`,
-    why: 'peers and logs take these machines for one; probably their cards are clones',
-    remedy: `on all of these machines except one, stop the node, delete ${file}, and start it again; also delete that file from the image of the card`,
+    why: 'peers and logs take these machines for one; probably their SD cards are clones',
+    remedy: `on all of these machines except one, stop the node, delete ${file}, and start it again; also delete that file from the image of the SD card`,
   }
 }

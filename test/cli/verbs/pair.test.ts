@@ -47,7 +47,7 @@ t.test('pair shows a code, and ends when a machine has joined with it', async (t
     /^ {2}(\d{3}) (\d{3}) {3}5 min left$/.exec(await member.next('left')) ?? []
   const input = `${first}-${last}\n`
   const joined = await lyre(['pair', '--join', ...network, '--name', 'ada'], { variables, input })
-  t.match(joined, { code: 0, errors: '', text: `in ${userKey}. All verbs use it from now on` })
+  t.match(joined, { code: 0, errors: '', text: `in ${userKey}. All commands use it from now on` })
   t.equal(readFileSync(userKey, 'utf8'), KEY)
   assertPrivate(t, userKey)
   t.match(await ended(member), { code: 0, errors: '', text: 'ada has the key now.' })

@@ -71,7 +71,11 @@ t.test('invalid arguments are a UsageError and change nothing', async (t) => {
   await t.rejects(alice.drained({ peer: 'bob' }), /is not a uuid/)
   for (const group of ['', 'g'.repeat(256), 'ü'.repeat(128), 7]) {
     for (const act of ['join', 'leave', 'shout'] as const) {
-      throwsUsage(t, () => alice[act](group as string, 'x'), /^a group is a text of 1 to 255 bytes/)
+      throwsUsage(
+        t,
+        () => alice[act](group as string, 'x'),
+        /^a group is a string of 1 to 255 bytes/,
+      )
     }
   }
   for (const content of [7, null, undefined, [7], [['x']], {}, new ArrayBuffer(8)]) {
@@ -116,7 +120,7 @@ t.test('invalid peers and groups are errors, unknown ones get 0 messages', async
     throwsUsage(t, () => alice.whisper(peer as string, 'x'), /is not a uuid/)
   }
   for (const group of [null, undefined, {}, [], 'half \ud83c', '\u2713'.repeat(86)]) {
-    throwsUsage(t, () => alice.shout(group as string, 'x'), /^a group is a text/)
+    throwsUsage(t, () => alice.shout(group as string, 'x'), /^a group is a string/)
   }
   throwsUsage(t, () => alice.whisper(NOBODY, 7 as unknown as string), /^content has to be/)
   throwsUsage(t, () => alice.shout('NOBODY', 7 as unknown as string), /^content has to be/)
@@ -137,7 +141,7 @@ t.test('a group name that is no UTF-8 cannot be used for a shout', async (t) => 
   await world.settle()
   const group = '\ufffd'.repeat(200)
   t.equal(alice.peersInGroup(group).length, 1)
-  throwsUsage(t, () => alice.shout(group, 'x'), /^a group is a text/)
+  throwsUsage(t, () => alice.shout(group, 'x'), /^a group is a string/)
   await world.settle()
   t.equal(alice.peers().length, 1)
 })
@@ -154,7 +158,7 @@ t.test('a group without a name cannot be used for a shout', async (t) => {
   bob.join('CHAT')
   await world.settle()
   t.equal(alice.peersInGroup('').length, 1)
-  throwsUsage(t, () => alice.shout('', 'x'), /^a group is a text/)
+  throwsUsage(t, () => alice.shout('', 'x'), /^a group is a string/)
 })
 
 t.test('content up to the limit arrives, also with the longest group', async (t) => {
@@ -390,7 +394,7 @@ t.test('an invalid signal or time is refused and leaves nothing behind', async (
   await t.rejects(alice.waitForPeers(2, { signal }), { name: 'UsageError' })
   await t.rejects(alice.drained({ timeoutMs: Number.NaN }), { name: 'UsageError' })
   await t.rejects(alice.waitForPeers(2, { timeoutMs: -1 }), { message: /^timeoutMs .* not -1$/ })
-  throwsUsage(t, () => alice.join('half \ud83c'), /^a group is a text/)
+  throwsUsage(t, () => alice.join('half \ud83c'), /^a group is a string/)
   for (const lyre of [alice, bob]) {
     const stopping = lyre.stop()
     await world.settle()

@@ -149,7 +149,7 @@ t.test('texts have to fit into the fields of their messages', async (t) => {
     [7, '7'],
     [null, 'null'],
   ]) {
-    const expected = `name has to be a text of at most 255 bytes of UTF-8, not ${shown}`
+    const expected = `name has to be a string of at most 255 bytes of UTF-8, not ${shown}`
     t.equal(complaint({ name }), expected)
   }
   for (const advertise of ['here', 'tcp://host', 'tcp://host:0', 'udp://host:1']) {
@@ -203,7 +203,7 @@ t.test('headers are limited in number, key and value', async (t) => {
   t.equal(complaint({ headers: { '': 'x' } }), 'a key of headers is empty')
   t.match(complaint({ headers: { ['k'.repeat(256)]: '' } }), /^the key of a header .* 255 bytes/)
   for (const value of ['v'.repeat(4_097), 7, undefined]) {
-    const expected = 'header K has to be a text of at most 4096 bytes, not '
+    const expected = 'header K has to be a string of at most 4096 bytes, not '
     t.ok(complaint({ headers: { K: value } }).startsWith(expected))
   }
   const { headers } = resolveOptions({ headers: { toString: 'mine' } })

@@ -134,5 +134,5 @@ t.test('a sibling with the identity of a dead one replaces it and its kept value
     [2],
   )
   t.not(bob.createSibling({ identity: 'barn/lamp' }).stableId, second.stableId)
-  t.throws(() => bob.createSibling({ identity: 7 } as never), /identity has to be a text/)
+  t.throws(() => bob.createSibling({ identity: 7 } as never), /identity has to be a string/)
 })

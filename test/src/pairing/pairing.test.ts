@@ -180,7 +180,10 @@ t.test('machines that get no beacons of each other pair by a seed', async (t) =>
 t.test('wrong arguments are refused without repeating the code', async (t) => {
   const error = await pairWith('12345x').catch((error) => error)
   t.same(error, new UsageError('a code has six digits, such as 482 913'))
-  await t.rejects(pairWith('123456', { name: 'x'.repeat(256) }), /name has to be a text of at most/)
+  await t.rejects(
+    pairWith('123456', { name: 'x'.repeat(256) }),
+    /name has to be a string of at most/,
+  )
   const formerKey = 'a.key' as unknown as NetworkKey
   await t.rejects(pairWith('123456', { formerKey }), /formerKey has to be a NetworkKey/)
   const mistyped = { timeout: 50 } as object

@@ -115,12 +115,12 @@ t.test('wrong values are refused with the reason, and change nothing', async (t)
   const [ada] = nodes as [Lyre]
   const refuses = (act: () => void, message: RegExp) =>
     t.throws(act, { name: 'UsageError', message })
-  refuses(() => ada.set('', 1), /the key of a value is a text of 1 to 255 bytes/)
+  refuses(() => ada.set('', 1), /the key of a value is a string of 1 to 255 bytes/)
   refuses(
     () => ada.set('a', Number.NaN),
     /the value of a has to be a Uint8Array, or data that JSON/,
   )
-  refuses(() => ada.set('a', 1, { group: '' }), /a group is a text of 1 to 255 bytes/)
+  refuses(() => ada.set('a', 1, { group: '' }), /a group is a string of 1 to 255 bytes/)
   refuses(
     () => ada.set('a', 1, { keepMs: -1 }),
     /keepMs has to be from 0 to 604800000 \(7 days\), not -1/,

@@ -16,7 +16,7 @@ const JUMP_MS = 2_000
 
 const LEVEL = field(`one of ${LEVELS.join(', ')}`, (value) => LEVELS.some((each) => each === value))
 const SEARCH = field(
-  `a text of up to ${SEARCH_LENGTH_MAX} characters`,
+  `a string of up to ${SEARCH_LENGTH_MAX} characters`,
   (value) => typeof value === 'string' && value.length <= SEARCH_LENGTH_MAX,
 )
 const PLACE = objectOf({ needed: { at: field('a number', Number.isFinite), id: COUNT } })

@@ -27,7 +27,7 @@ import { OwnCaller, PageCalls } from './page-calls.ts'
 const ARGUMENTS_MAX = 64
 const OFFER = objectOf({ needed: { id: NAME, group: NAME }, optional: { name: TEXT, from: TEXT } })
 const WORDS = field(
-  `an array of up to ${ARGUMENTS_MAX} texts`,
+  `an array of up to ${ARGUMENTS_MAX} strings`,
   (value) =>
     Array.isArray(value) &&
     value.length <= ARGUMENTS_MAX &&

@@ -30,7 +30,7 @@ const STEP = field(
   (value) => typeof value === 'string' && Object.hasOwn(STEPS, value),
 )
 const HEADERS = field(
-  'an object of texts',
+  'an object of strings',
   (value) => isObject(value) && Object.values(value).every((text) => typeof text === 'string'),
 )
 const METHOD = objectOf({ optional: { oneAtATime: Boolean } })

@@ -105,7 +105,7 @@ export class FolderStatus {
     const { stage, reason = 'its deploy has ended before the last stage' } = current?.release ?? {}
     const isUnfinished = stage === 'stopped' || (stage === 'staged' && !hasPublisher)
     const text = isUnfinished
-      ? `version ${shortId(current?.id ?? '')} runs here, but does not reach other machines, because ${reason}. Deploy again, or go back with lyre deploy --back`
+      ? `version ${shortId(current?.id ?? '')} runs here, but does not reach other machines, because ${reason}. Deploy again, or roll back with lyre deploy --back`
       : undefined
     if (text === this.#unfinished) return
     this.#unfinished = text

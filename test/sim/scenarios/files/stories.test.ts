@@ -11,7 +11,9 @@ t.test('a loop whose rounds still fail after the calm is a warning', async (t) =
   const env = { LYRE_INTERFACE: 'eth0' }
   const { verdict, warnings } = await playFile(file, { env, args: ['Infinity'] })
   t.equal(verdict, 'passed')
-  t.match(warnings, [/^ada still had the problem round-failed after the calm: .*no probe$/])
+  t.match(warnings, [
+    /^ada still had the problem round-failed after the recovery period: .*no probe$/,
+  ])
   t.same((await playFile(file, { env, args: ['55'] })).warnings, [], 'the loop has recovered')
 })
 
