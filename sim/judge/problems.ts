@@ -1,5 +1,5 @@
 // Checks what nodes say is wrong: they report each contact that stands still, and raise no false alarm. (I22, I23)
-// Spec: docs/guide/troubleshooting.md.
+// Spec: docs/reference/troubleshooting.md.
 
 import type { Problem } from '../../protocol/status/status.ts'
 import type { LyreEvent } from '../../src/base/events.ts'

@@ -1,5 +1,5 @@
 // The commands that `lyre pipe` and browsers give to a node, as JSON.
-// The format is documented in docs/guide/pipe.md.
+// The format is documented in docs/reference/pipe.md.
 
 import { devices, hasDevices } from '../devices/index.ts'
 import { type Lyre, type Peer, UsageError, type ValueOptions } from '../index.ts'

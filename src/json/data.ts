@@ -1,4 +1,4 @@
-// Converts the data of calls and live values to JSON and back. The forms are documented in docs/guide/pipe.md.
+// Converts the data of calls and live values to JSON and back. The forms are documented in docs/reference/pipe.md.
 
 import { UsageError } from '../index.ts'
 import { asBuffer, fromBase64 } from './json-reader.ts'

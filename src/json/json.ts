@@ -1,5 +1,5 @@
 // Events and messages as lines of JSON, for `lyre pipe` and the flag --json of other verbs.
-// The format is documented in docs/guide/pipe.md.
+// The format is documented in docs/reference/pipe.md.
 
 import { isUtf8 } from 'node:buffer'
 import {

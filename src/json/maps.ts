@@ -1,5 +1,5 @@
 // The entries of maps and the commands that change them, as JSON, for `lyre map`, `lyre pipe` and browsers.
-// The format is documented in docs/guide/pipe.md.
+// The format is documented in docs/reference/pipe.md.
 
 import { matches } from '../../protocol/base/patterns.ts'
 import { type DeviceListing, devices } from '../devices/index.ts'

@@ -1,5 +1,5 @@
 // The metrics of a node, with names, units and labels as Prometheus wants them. Most values come from diagnostics(); the others
-// are counted here. docs/guide/observability.md lists all metrics.
+// are counted here. docs/reference/observability.md lists all metrics.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { MessageCounts } from '../../protocol/peers/mailbox.ts'

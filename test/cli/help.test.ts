@@ -107,7 +107,7 @@ t.test('a verb looks for as long as its help says, also with --scan', async (t) 
 
 t.test('the reference has the verbs in the order of the help', async (t) => {
   t.same(
-    rowsBelow('Verbs').flatMap((cells) => codeIn(cells[1])),
+    rowsBelow('Commands').flatMap((cells) => codeIn(cells[1])),
     [...HELPS.keys()].filter((verb) => !verb.includes(' ')),
   )
 })
@@ -127,7 +127,7 @@ t.test('the reference says which verbs have a shared flag', async (t) => {
     without.map(([verb]) => verb).filter((verb) => !['feed', 'leader', 'map'].includes(verb)),
     codeIn(exceptions),
   )
-  for (const [flag, , verbs] of rowsBelow('Flags of some verbs')) {
+  for (const [flag, , verbs] of rowsBelow('Flags of some commands')) {
     const [name = ''] = codeIn(flag).map(nameOf)
     t.same(codeIn(verbs), having(name), name)
   }

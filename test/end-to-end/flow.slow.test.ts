@@ -11,7 +11,7 @@ import { createNode, createNodes, freePort, type Node } from '../support/nodes.t
 const SCRIPT = new URL('./flow.mjs', import.meta.url)
 const NODE = new URL('./node.mjs', import.meta.url)
 const MIB = 2 ** 20
-/** The options and the flag of Node.js that docs/guide/guarantees.md recommends for a Raspberry Pi. */
+/** The options and the flag of Node.js that docs/reference/raspberry-pi.md recommends for a Raspberry Pi. */
 const PI = {
   limits: {
     queueBytesMax: MIB,

@@ -1,11 +1,11 @@
 /** The commands that readers copy from the README and the guide have verbs and flags that exist. */
 
-import { readdirSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import t from 'tap'
 import { lyre } from '../support/command.ts'
+import { MANUAL } from '../support/manual.ts'
 
 const ROOT = new URL('../..', import.meta.url)
-const GUIDE = readdirSync(new URL('docs/guide', ROOT)).map((name) => `docs/guide/${name}`)
 /** A verb, perhaps a word that is its second one, and the rest up to a comment or another command. */
 const COMMAND = /(?:^|[\s`/(])lyre ([a-z]+)( [a-z]+\b)?([^`#|&\n]*)/gm
 
@@ -19,7 +19,7 @@ async function helpOf(words: string): Promise<string> {
 
 t.test('the help of each verb has the flags that the pages give it', async (t) => {
   const unknown: string[] = []
-  for (const path of ['README.md', ...GUIDE]) {
+  for (const path of MANUAL) {
     const page = readFileSync(new URL(path, ROOT), 'utf8').replaceAll('\\\n', ' ')
     for (const [line, verb = '', second = '', rest = ''] of page.matchAll(COMMAND)) {
       const help = await helpOf(`${verb}${second}`)

@@ -2,6 +2,8 @@
 
 import { readdirSync, readFileSync } from 'node:fs'
 import t from 'tap'
+import { COMMANDS } from '../../cli/verbs/chat/commands.ts'
+import { pagesOf } from '../support/manual.ts'
 
 const ROOT = new URL('../..', import.meta.url)
 
@@ -23,6 +25,23 @@ t.test('both tables of contents have each page of the guide, in the same order',
   const pages = readdirSync(new URL('docs/guide', ROOT)).filter((name) => name !== 'README.md')
   t.same(listed.toSorted(), pages.toSorted())
   t.same(pagesIn(sectionOf(read('README.md'), 'Guide')), listed)
+})
+
+t.test('the guide links to each reference page', async (t) => {
+  const guide = pagesOf('docs/guide').map(read).join('\n')
+  t.same(
+    pagesOf('docs/reference').filter((path) => !guide.includes(path.replace('docs', '(..'))),
+    [],
+  )
+})
+
+t.test('the page about the chat has each command as /help shows it', async (t) => {
+  const page = read('docs/guide/chat.md').replaceAll('\\|', '|')
+  const usages = Object.entries(COMMANDS).map(([name, [rest]]) => `/${name} ${rest}`.trim())
+  t.same(
+    usages.filter((usage) => !page.includes(`\`${usage.replace('[NAME] ', 'NAME ')}\``)),
+    [],
+  )
 })
 
 t.test('each figure of the README stands on the page that it links to', async (t) => {

@@ -14,6 +14,7 @@ import { promisify } from 'node:util'
 import t, { type Test } from 'tap'
 import ts from 'typescript'
 import { EVENT_TYPES } from '../../src/base/events.ts'
+import { MANUAL } from '../support/manual.ts'
 import { freePort } from '../support/nodes.ts'
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
@@ -142,13 +143,7 @@ t.test('a program that does not fit the API is found', async (t) => {
   t.match(complaints, [/line 2: .*shoot/, /line 3: /, /line 4: .*content/, /line 5: .*nmae/])
 })
 
-const pages = [
-  'README.md',
-  ...readdirSync(`${ROOT}/docs/guide`).map((name) => `docs/guide/${name}`),
-]
-const programs = pages
-  .filter((path) => path.endsWith('.md'))
-  .flatMap((path) => programsOf(path, read(path)))
+const programs = MANUAL.flatMap((path) => programsOf(path, read(path)))
 
 t.test('the programs of all pages compile', async (t) => {
   t.ok(programs.length > 5, 'there are programs')
@@ -184,7 +179,7 @@ t.test('the page about the API has each method, option, event and error', async 
 })
 
 t.test('the page about troubleshooting has each code', async (t) => {
-  const page = read('docs/guide/troubleshooting.md')
+  const page = read('docs/reference/troubleshooting.md')
   const [, union = ''] = /type FindingCode =(.*?)\n\n/s.exec(read('src/base/finding.ts')) ?? []
   const lines = read('cli/verbs/doctor/examination.ts').match(/\bcode: .*'/g) ?? []
   const [, warnings = ''] = /readonly code:(.*?)\/\*\*/s.exec(read('src/base/events.ts')) ?? []

@@ -53,6 +53,14 @@ t.test('the thermostat of getting-started.md follows its thermometer', async (t)
   t.equal(thermostat.errors, '')
 })
 
+t.test('two copies of the first program of the README greet each other', async (t) => {
+  const { program } = await follow(t, 'README.md')
+  for (const copy of [program('meet.mjs'), program('meet.mjs')]) {
+    await prints(copy, 'says hello')
+    t.equal(copy.errors, '')
+  }
+})
+
 t.test('the pump of the README waters for its sensor, and for a caller', async (t) => {
   const { program, command } = await follow(t, 'README.md')
   const [sensor, pump] = [program('sensor.mjs'), program('pump.mjs')]

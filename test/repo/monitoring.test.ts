@@ -79,7 +79,7 @@ t.test('the alerts use existing metrics and labels', async (t) => {
 })
 
 t.test('the guide has a line for each metric, with its type, labels and meaning', async (t) => {
-  const guide = readFileSync(`${FOLDER}/../guide/observability.md`, 'utf8')
+  const guide = readFileSync(`${FOLDER}/../reference/observability.md`, 'utf8')
   const rows = Object.entries(MEANINGS).map(([name, { type, labels, help }]) => {
     const told = labels.map((label) => `\`${label}\``).join(', ')
     return `| \`${name}\` | ${type} | ${told} | ${help} |`

@@ -1,4 +1,4 @@
-/** The times of recovery in docs/guide/networks.md. With LYRE_RUNS, each way gets each kind of outage for an hour, too. */
+/** The times of recovery in docs/guide/benchmarks.md. With LYRE_RUNS, each way gets each kind of outage for an hour, too. */
 
 import t from 'tap'
 import { Simulation } from '../../sim/index.ts'

@@ -1,5 +1,5 @@
 // Holds back the next call of a method with oneAtATime while the program behind `lyre pipe` may still work on a cancelled one.
-// The format is documented in docs/guide/pipe.md.
+// The format is documented in docs/reference/pipe.md.
 
 import type { Lyre } from '../../../src/index.ts'
 

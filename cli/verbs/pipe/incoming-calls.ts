@@ -1,5 +1,5 @@
 // The services that the program behind `lyre pipe` serves. It gets each call as an event, and answers it with a command.
-// The format is documented in docs/guide/pipe.md.
+// The format is documented in docs/reference/pipe.md.
 
 import { type Lyre, UsageError } from '../../../src/index.ts'
 import { bytesOfData, dataFromJson, valueToJson } from '../../../src/json/data.ts'

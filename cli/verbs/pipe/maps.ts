@@ -1,5 +1,5 @@
 // The maps that a program behind `lyre pipe` uses. Each opens at its first command.
-// The format is documented in docs/guide/pipe.md.
+// The format is documented in docs/reference/pipe.md.
 
 import type { Lyre } from '../../../src/index.ts'
 import type { JsonLine } from '../../../src/json/json.ts'

@@ -1,5 +1,5 @@
 // The calls that the program behind `lyre pipe` makes. Each ends with one reply that has `done: true`.
-// The format is documented in docs/guide/pipe.md.
+// The format is documented in docs/reference/pipe.md.
 
 import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
 import { type CallTarget, parseArguments, parseTarget } from '../../../src/json/calls.ts'

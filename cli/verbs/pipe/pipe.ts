@@ -1,7 +1,7 @@
 // `lyre pipe`: runs a node for a program that can read and write lines. It reads commands and writes events and replies, each a
 // line of JSON. While many replies are unread or the network is busy, it reads no commands, so that their writer waits. Events for which
 // there is no room are counted in an `overrun`.
-// The format is documented in docs/guide/pipe.md.
+// The format is documented in docs/reference/pipe.md.
 
 import type { Readable, Writable } from 'node:stream'
 import { type Lyre, UsageError } from '../../../src/index.ts'

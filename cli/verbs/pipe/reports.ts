@@ -1,5 +1,5 @@
 // The problems that a program behind `lyre pipe` reports.
-// The format is documented in docs/guide/pipe.md.
+// The format is documented in docs/reference/pipe.md.
 
 import type { Lyre, ReportOptions } from '../../../src/index.ts'
 import type { JsonLine } from '../../../src/json/json.ts'

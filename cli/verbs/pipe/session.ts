@@ -1,5 +1,5 @@
 // Executes the lines that a program gives to `lyre pipe`.
-// The format is documented in docs/guide/pipe.md.
+// The format is documented in docs/reference/pipe.md.
 
 import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
 import { serverToJson } from '../../../src/json/calls.ts'

@@ -1,5 +1,5 @@
 // A capture of ZRE messages as lines of JSON.
-// The format is documented in docs/guide/observability.md.
+// The format is documented in docs/reference/observability.md.
 
 import { createReadStream } from 'node:fs'
 import { UsageError, type WireEvent, type ZreMessage } from '../../../src/index.ts'
