@@ -71,7 +71,7 @@ const PACKAGES = {
   'cli/terminal/': 'node:* get-east-asian-width',
   'cli/shared/': 'node:* commander prom-client',
   'cli/verbs/ cli/program.ts cli/main.ts': 'node:* commander',
-  'examples/': 'node:* yjs',
+  'examples/': 'node:* yjs zod',
 }
 
 const SOURCE = 'protocol/ src/ sim/ web/ cli/'

@@ -8,12 +8,14 @@ import { Command, run } from '../support/command.ts'
 import { freePort } from '../support/nodes.ts'
 import { NEEDS_SIGNALS } from '../support/platform.ts'
 
+const DEMO = fileURLToPath(new URL('../../dist-examples/greenhouse/demo.js', import.meta.url))
+
 function pathOf(name: string): string {
   return fileURLToPath(new URL(`../../examples/greenhouse/${name}`, import.meta.url))
 }
 
 t.test('the greenhouse passes its checks', async (t) => {
-  const ended = await run(t, 'sim', pathOf('greenhouse.scenario.mjs'), '--seeds', '1..2')
+  const ended = await run(t, 'sim', pathOf('greenhouse.scenario.ts'), '--seeds', '1..2')
   t.match(ended, { code: 0, text: /2 passed/ })
 })
 
@@ -21,7 +23,7 @@ t.test('the demo runs sealed, obeys its hints, and leaves nothing', NEEDS_SIGNAL
   const [TMPDIR, port] = [t.testdir(), String(await freePort())]
   // It has to ignore the variables of its user.
   const env = { TMPDIR, LYRE_OPEN: '1', LYRE_STATE: TMPDIR }
-  const args = [pathOf('demo.mjs'), '--port', port, '--listen', '0']
+  const args = [DEMO, '--port', port, '--listen', '0']
   const demo = new Command(spawn(process.execPath, args, { env }))
   t.teardown(() => demo.process.kill())
   const [, url] = (await demo.next('Open http')).trim().split(' ')

@@ -7,12 +7,12 @@ import { fileURLToPath } from 'node:url'
 import { openMap } from 'lyre/maps'
 import { Simulation } from 'lyre/sim'
 import t from 'tap'
-import controller from '../../examples/greenhouse/controller.mjs'
-import { connectHardware } from '../../examples/greenhouse/hardware.mjs'
-import pump from '../../examples/greenhouse/pump.mjs'
-import { rules, withdrawn } from '../../examples/greenhouse/rules.mjs'
-import sensor from '../../examples/greenhouse/sensor.mjs'
-import voter from '../../examples/greenhouse/voter.mjs'
+import controller from '../../examples/greenhouse/controller.ts'
+import { connectHardware } from '../../examples/greenhouse/hardware.ts'
+import pump from '../../examples/greenhouse/pump.ts'
+import { rules, withdrawn } from '../../examples/greenhouse/rules.ts'
+import sensor from '../../examples/greenhouse/sensor.ts'
+import voter from '../../examples/greenhouse/voter.ts'
 import { NEEDS_SIGNALS } from '../support/platform.ts'
 
 const FOLDER = fileURLToPath(new URL('../../examples/greenhouse', import.meta.url))
@@ -98,11 +98,12 @@ t.test('the controller obeys its map, also after a restart without the writer', 
 
 t.test('the tutorial shows each program whole, and no other code than the example', async (t) => {
   const page = read('../../docs/guide/greenhouse.md')
-  const blocks = Array.from(page.matchAll(/^```js\n(.*?)^```$/gms), ([, code]) => code)
-  const names = readdirSync(FOLDER).filter((name) => name.endsWith('.mjs'))
+  // docs.slow.test.ts compiles each `ts` block alone. These files import each other, and tsc checks them.
+  const blocks = Array.from(page.matchAll(/^```typescript\n(.*?)^```$/gms), ([, code]) => code)
+  const names = readdirSync(FOLDER).filter((name) => name.endsWith('.ts'))
   t.same(
     names.filter((name) => !blocks.includes(read(name))),
-    ['demo.mjs', 'greenhouse.scenario.mjs', 'rules.mjs'],
+    ['demo.ts', 'greenhouse.scenario.ts', 'rules.ts'],
   )
   t.same(
     blocks.filter((code) => !names.some((name) => read(name).includes(code))),

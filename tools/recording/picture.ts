@@ -12,7 +12,7 @@ import type { Readable, Writable } from 'node:stream'
 import { fileURLToPath } from 'node:url'
 import { chromium, type Page } from 'playwright-core'
 
-const DEMO = fileURLToPath(new URL('../../examples/greenhouse/demo.mjs', import.meta.url))
+const DEMO = fileURLToPath(new URL('../../dist-examples/greenhouse/demo.js', import.meta.url))
 const FILE = fileURLToPath(new URL('../../docs/page.png', import.meta.url))
 const VIEWPORT = { width: 1_360, height: 760 }
 /** The time that the lines on the cards show. */

@@ -1,7 +1,7 @@
 // What the devices of each role may do, for the demo and the scenario. The tutorial gives the same rules with lyre allow.
+import type { Right } from 'lyre/devices'
 
-/** @type {[role: string, right: import('lyre/devices').Right, ...patterns: string[]][]} */
-export const rules = [
+export const rules: [role: string, right: Right, ...patterns: string[]][] = [
   ['sensor', 'set', 'moisture', 'homeassistant/moisture'],
   ['sensor', 'append', 'readings'],
   ['pump', 'serve', 'pump'],
@@ -13,5 +13,5 @@ export const rules = [
   ['tab', 'write', 'limits/dry', 'limits/wet'],
 ]
 
-/** A new list gives these rights to everyone. @type {import('lyre/devices').Right[]} */
-export const withdrawn = ['set', 'append', 'shout']
+/** A new list gives these rights to everyone. */
+export const withdrawn: Right[] = ['set', 'append', 'shout']

@@ -1,13 +1,15 @@
-// Tests the programs under crashes, power cuts, partitions and full disks: npx lyre sim greenhouse.scenario.mjs --seeds 1..200
+// Tests the programs under crashes, power cuts, partitions and full disks: npx lyre sim greenhouse/greenhouse.scenario.ts --seeds 1..200
+import type { LyreOptions } from 'lyre'
 import { openFeed } from 'lyre/feeds'
-import { callContext, use } from 'lyre/services'
-import { scenario } from 'lyre/sim'
-import { rules, withdrawn } from './rules.mjs'
-import { pumpService } from './shared.mjs'
+import { type CallError, callContext, use } from 'lyre/services'
+import { type ScenarioTools, scenario } from 'lyre/sim'
+import type { Hardware } from './hardware.ts'
+import { rules, withdrawn } from './rules.ts'
+import { pumpService, type Reading } from './shared.ts'
 
-const main = new URL('./main.mjs', import.meta.url)
-/** Each machine runs `node main.mjs NAME`. @param {{ name: string }} copy */
-const args = ({ name }) => [name]
+const main = new URL('./main.ts', import.meta.url)
+/** Each machine runs main.ts with its name as the argument. */
+const args = ({ name }: { name: string }) => [name]
 
 export default scenario(
   (tools) => {
@@ -26,28 +28,29 @@ export default scenario(
   { faults: 'everyday,full', stormMs: 90_000 },
 )
 
-/** @param {import('lyre/sim').ScenarioTools} tools @param {import('lyre').LyreOptions} node */
-function testWatering({ program, always, eventually, sometimes, now }, node) {
+function testWatering(
+  { program, always, eventually, sometimes, now }: ScenarioTools,
+  node: LyreOptions,
+) {
   // The truth, which no crash touches. The soil is always dry, and all probes fail for 25 s of each minute.
-  const truth = { isOn: false, switchedAt: 0, readAt: 0, callers: new Set() }
-  const hardware = {
+  const truth = { isOn: false, switchedAt: 0, readAt: 0, callers: new Set<string>() }
+  const hardware: Hardware = {
     async readMoisture() {
       if (now() % 60_000 > 35_000) throw new Error('the probe does not answer')
       truth.readAt = now()
       return 20
     },
-    /** @param {boolean} isOn */
     switchPump(isOn) {
       if (isOn !== truth.isOn) Object.assign(truth, { isOn, switchedAt: now() })
       if (isOn) truth.callers.add(callContext().peer.name)
     },
   }
-  const modules = { './hardware.mjs': { connectHardware: () => hardware } }
+  const modules = { './hardware.ts': { connectHardware: () => hardware } }
   program('sensor', main, { args, modules, roles: ['sensor'], count: 2 })
   program('pump', main, {
     args,
     modules: {
-      './hardware.mjs': ({ signal }) => {
+      './hardware.ts': ({ signal }) => {
         signal.onabort = () => hardware.switchPump(false)
         return { connectHardware: () => hardware }
       },
@@ -60,14 +63,14 @@ function testWatering({ program, always, eventually, sometimes, now }, node) {
   eventually('dry soil is watered', () => truth.isOn)
 
   // Once both controllers have watered, term 1 is over.
-  const answers = new Set()
+  const answers = new Set<unknown>()
   program(
     'deposed',
     ({ lyre }) =>
       lyre.every(5_000, async () => {
         if (truth.callers.size < 2) return
         const call = use(lyre, pumpService).water(1)
-        answers.add(await call.catch((error) => error.code))
+        answers.add(await call.catch((error: CallError) => error.code))
       }),
     { node, roles: ['controller', 'voter'], spare: true },
   )
@@ -75,21 +78,19 @@ function testWatering({ program, always, eventually, sometimes, now }, node) {
   sometimes('the pump refuses a term', () => answers.has('ERR_LYRE_TERM'))
 }
 
-/** @param {import('lyre/sim').ScenarioTools} tools @param {import('lyre').LyreOptions} node */
-function testLog({ program, always, eventually, sometimes }, node) {
+function testLog({ program, always, eventually, sometimes }: ScenarioTools, node: LyreOptions) {
   // A second reader, which no fault hits, notes what the sensors have appended.
-  const appended = new Set()
+  const appended = new Set<string>()
   program(
     'witness',
     async ({ lyre, calm }) => {
-      const feed = await openFeed(lyre, 'readings')
+      const feed = await openFeed<Reading>(lyre, 'readings')
       await feed.read(({ id }) => calm() || appended.add(id))
     },
     { node, spare: true },
   )
 
-  /** @type {string[]} */
-  let logged = []
+  let logged: string[] = []
   const loggers = program('logger', main, { args, roles: ['logger'] })
   setInterval(() => {
     const lines = loggers.copies[0]?.disk.readFile('state/logger/readings/00000001.ndjson', 'utf8')

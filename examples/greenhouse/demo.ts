@@ -1,18 +1,18 @@
-// Runs the whole greenhouse on this machine, with the page: node demo.mjs [--port BEACON_PORT] [--listen HTTP_PORT]
+// Runs the whole greenhouse on this machine, with the dashboard: node dist/greenhouse/demo.js [--port BEACON_PORT] [--listen HTTP_PORT]
 // Each program is a process. Their keys and their state are in a temporary folder, which Ctrl-C deletes.
-import { spawn } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { extname, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
-import { createLyre, openPairing, pairWith } from 'lyre'
+import { createLyre, type Lyre, openPairing, pairWith } from 'lyre'
 import { devices, initDevices } from 'lyre/devices'
 import { serveWeb } from 'lyre/web'
-import { rules, withdrawn } from './rules.mjs'
+import { rules, withdrawn } from './rules.ts'
 
 /** The devices of the tutorial. Each has a folder with its keys here. */
 const PIS = [
@@ -24,7 +24,8 @@ const PIS = [
     nodes: ['sensor-3', 'voter', 'pump', 'logger'],
   },
 ]
-const MAIN = fileURLToPath(new URL('main.mjs', import.meta.url))
+/** main.js after a build, and main.ts if tsx or Node.js runs the source. */
+const MAIN = fileURLToPath(new URL(`main${extname(import.meta.url)}`, import.meta.url))
 const RESTART_MS = 30_000
 
 const { values: flags } = parseArgs({
@@ -33,10 +34,9 @@ const { values: flags } = parseArgs({
 const beaconPort = Number(flags.port ?? randomInt(20_000, 30_000))
 const network = { interface: '127.0.0.1', beaconPort }
 
-/** @type {Map<string, import('node:child_process').ChildProcess>} */
-const running = new Map()
-/** The node of the page. @type {import('lyre').Lyre | undefined} */
-let lyre
+const running = new Map<string, ChildProcess>()
+/** The node of the dashboard. */
+let lyre: Lyre | undefined
 const folder = mkdtempSync(join(tmpdir(), 'greenhouse-'))
 process.on('exit', () => {
   for (const child of running.values()) child.kill('SIGKILL')
@@ -45,16 +45,15 @@ process.on('exit', () => {
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, end)
 process.stdout.on('error', end)
 
-/** @param {string} device */
-const keyFileOf = (device) => join(folder, device, 'network.key')
+const keyFileOf = (device: string) => join(folder, device, 'network.key')
 const networkKey = keyFileOf('laptop')
 await initDevices({ networkKey, name: 'laptop' })
 await giveRules()
 for (const pi of PIS) await pair(pi)
-lyre = createLyre({ name: 'page', ...network, networkKey })
+lyre = createLyre({ name: 'dashboard', ...network, networkKey })
 lyre.join('LOGS')
 await lyre.start()
-const page = await serveWeb(lyre, flags.listen ? { port: Number(flags.listen) } : {})
+const dashboard = await serveWeb(lyre, flags.listen ? { port: Number(flags.listen) } : {})
 
 /** Does what `lyre allow` does. */
 async function giveRules() {
@@ -67,8 +66,8 @@ async function giveRules() {
   await owner.stop()
 }
 
-/** Plays both sides of `lyre pair`. @param {(typeof PIS)[number]} pi */
-async function pair(pi) {
+/** Plays both sides of `lyre pair`. */
+async function pair(pi: (typeof PIS)[number]) {
   const { code, name, done } = await openPairing({ ...network, networkKey, ...pi })
   await Promise.all([done, pairWith(code, { ...network, from: name, saveTo: keyFileOf(pi.as) })])
 }
@@ -78,9 +77,9 @@ const inherited = Object.entries(process.env).filter(([name]) => !name.startsWit
 const own = { LYRE_INTERFACE: '127.0.0.1', LYRE_PORT: String(beaconPort) }
 const env = { ...Object.fromEntries(inherited), ...own }
 
-/** Starts a program, and again after each end, as systemd would. @param {string} name @param {string} device */
-function start(name, device) {
-  const child = spawn(process.execPath, [MAIN, name], {
+/** Starts a program, and again after each end, as systemd would. */
+function start(name: string, device: string) {
+  const child = spawn(process.execPath, [...process.execArgv, MAIN, name], {
     cwd: folder,
     env: { ...env, LYRE_KEY_FILE: keyFileOf(device) },
     stdio: ['ignore', 'inherit', 'inherit'],
@@ -102,7 +101,7 @@ async function end() {
 
 console.log(`The greenhouse runs on this machine, as three devices with their own keys. Ctrl-C ends it.
 
-  Open ${page.url}
+  Open ${dashboard.url}
 
 Under Values, plot moisture: the soil dries, and the pump waters it.
 Type a name and Enter to kill that program for ${RESTART_MS / 1_000} seconds:
