@@ -12,7 +12,7 @@ const PROMISE = 'seven packages'
 const ALLOWED = [
   /^(package\.json|README\.md|CHANGELOG\.md|SECURITY\.md|LICENSE)$/,
   /^docs\/(recording\.svg|page\.png)$/,
-  /^(docs\/guide|protocol\/[a-z]+)\/[a-z0-9-]+\.md$/,
+  /^(docs\/(guide|reference)|protocol\/[a-z]+)\/[a-z0-9-]+\.md$/,
   /^cli\/verbs\/chat\/earlier\.md$/,
   /^docs\/guide\/README\.md$/,
   /^docs\/monitoring\/[a-z]+\.(json|yml)$/,
