@@ -11,5 +11,5 @@ export default async function logger(lyre: Lyre) {
   const options = { to, orderWaitMs: 10_000 }
   // saveFeed() runs until the disk fails. Then the next round tries again.
   void lyre.every(10_000, ({ signal }) => saveFeed(lyre, feed, { ...options, signal }))
-  await publish(lyre, 'LOGS', [to], { mayBeEmpty: true })
+  await publish(lyre, 'LOGS', [to], { mayBeEmpty: true, exclude: ['.*'] })
 }
