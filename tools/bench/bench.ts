@@ -34,7 +34,7 @@ const BENCHMARKS = new Map<string, Benchmark>(
     loss: { about: 'how lost packets delay whispers in the simulator' },
     maps: { about: 'a full map, with and without signatures' },
     mqtt: { about: 'the bridge, with mosquitto', takes: OPTIONS, program: 'bridge' },
-    web: { about: 'the frames of the page with 200 nodes', takes: '[PATH OF CHROMIUM]' },
+    web: { about: 'the frames of the dashboard with 200 nodes', takes: '[PATH OF CHROMIUM]' },
     sim: {
       about: 'the simulator; `sim --help` lists its options',
       takes: OPTIONS,
@@ -47,9 +47,13 @@ const BENCHMARKS = new Map<string, Benchmark>(
     },
     sockets: { about: 'lyre/zeromq beside zeromq.js, pyzmq and libzmq in C', takes: OPTIONS },
     values: { about: 'live values of 100 nodes' },
+    wear: {
+      about: 'what a feed writes to an SD card; needs Linux, root and six minutes',
+      command: [join(ROOT, 'test/network/run'), process.execPath],
+    },
     wifi: {
-      about: 'the load of many nodes on a simulated WiFi, and how many fit',
-      takes: '[figures] [start] [table]',
+      about: 'figures, start, table, recovery: how many nodes fit on a simulated WiFi',
+      takes: '[PART...]',
       command: [process.execPath, '--max-old-space-size=4096'],
     },
   }),

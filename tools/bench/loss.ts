@@ -1,5 +1,5 @@
 /**
- * How lost packets delay whispers in the simulator: `npm run bench -- loss` prints the table of docs/guide/simulation.md. It runs in
+ * How lost packets delay whispers in the simulator: `npm run bench -- loss` prints a table of docs/guide/benchmarks.md. It runs in
  * virtual time, so the results are the same on each machine.
  */
 

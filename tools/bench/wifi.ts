@@ -1,6 +1,6 @@
 /**
  * Many nodes on one simulated access point: `npm run bench -- wifi`. `figures` prints the load of idle nodes and of sensors,
- * `start` how soon nodes meet that start at once, and `table` and `recovery` the tables of docs/guide/wifi.md.
+ * `start` how soon nodes meet that start at once, and `table` and `recovery` the tables of docs/guide/benchmarks.md.
  * Everything runs in virtual time, so the results are the same on each machine.
  */
 
