@@ -22,6 +22,7 @@ import type { RoomSummary } from './rooms.ts'
 
 /** Longer names and messages are cut. */
 const NAME_LENGTH_MAX = 40
+const CUT = '… (the rest is too long to show)'
 /** How many rooms with unread messages the prompt names, and how many characters of each name. */
 const PROMPT_ROOMS_MAX = 3
 const PROMPT_NAME_LENGTH_MAX = 20
@@ -222,7 +223,13 @@ export function beginningOf(content: readonly Uint8Array[]): string {
     left -= part.length
     return part
   })
-  return text(frames).slice(0, MESSAGE_LENGTH_MAX)
+  return shortened(text(frames))
+}
+
+/** A message, or its beginning with a note that it is longer. */
+export function shortened(said: string): string {
+  if (said.length <= MESSAGE_LENGTH_MAX) return said
+  return said.slice(0, MESSAGE_LENGTH_MAX - CUT.length) + CUT
 }
 
 /**

@@ -19,6 +19,8 @@ export interface TerminalHandlers {
    * @returns what a program has to wait for before its next line is read.
    */
   line(line: string): Promise<void> | undefined
+  /** A person has pressed a key on an empty line. */
+  typing?(): void
   /** A line of a program could not be read. */
   unreadable?(why: string): void
   /** There are no further lines: the input ended, Ctrl-C or Ctrl-D was pressed, or the terminal or the reader has gone away. */
@@ -241,6 +243,7 @@ class Screen {
     const now = performance.now()
     if (key.ctrl && key.name === 'c' && now - this.#keyAt > PASTE_PAUSE_MS) this.#editor.endPaste()
     this.#keyAt = now
+    if (this.#editor.text === '') this.#handlers.typing?.()
     const action = this.#editor.handleKey(text, key)
     // A key that does not fit changes nothing. The end of a paste does.
     if (action?.type !== 'full' || text === undefined) this.#schedule()

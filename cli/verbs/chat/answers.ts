@@ -26,6 +26,8 @@ export interface Subject {
   labelOf(room: string): string
   /** Shows a line to the person. */
   notice(line: string): void
+  /** Shows why a command has failed. */
+  refuse(line: string): void
 }
 
 /** The peers of a group, or all peers, sorted and without visitors. */

@@ -70,7 +70,7 @@ export interface ChatOptions {
  * @param create makes the node, and another one for each new name.
  * @param options `groups` are joined, and lines go to the first. `intro` is printed once the node has started. `leave` is called
  * at the end, before the node is stopped.
- * @returns the exit code: 1 if a message of a program reached nobody, or if the output cannot be written any more.
+ * @returns the exit code: 1 if a command of a program failed or its message reached nobody, or if the output cannot be written any more.
  * @throws UsageError if the history or the transcript cannot be used.
  */
 export function converse(create: (name?: string) => Lyre, options: ChatOptions): Promise<number> {
@@ -131,7 +131,7 @@ class Chat {
     let isHeard = true
     try {
       if (!this.#interactive && this.#failure === undefined) isHeard = await this.#reportOutcome()
-      if (!this.#conversation.endOffers() && !this.#interactive) isHeard = false
+      this.#conversation.sent.end()
       terminal.close()
       this.#history?.close()
     } finally {
@@ -145,7 +145,8 @@ class Chat {
     await this.#shown
     this.#conversation.close()
     if (this.#failure !== undefined) throw this.#failure
-    return terminal.broken || !isHeard ? 1 : 0
+    const hasFailed = !this.#interactive && this.#conversation.hasFailed
+    return terminal.broken || !isHeard || hasFailed ? 1 : 0
   }
 
   #openTerminal(): ChatTerminal {
@@ -160,6 +161,7 @@ class Chat {
           else this.#held.push(line)
           return this.#pausing ?? this.#drained()
         },
+        typing: () => conversation.handleTyping(),
         unreadable: (why) => {
           conversation.deliveries.add([])
           conversation.notice(why)
@@ -252,10 +254,12 @@ class Chat {
     }
   }
 
-  /** Waits until others have read our messages. @returns whether somebody got each message. */
+  /** Waits until others have read our messages, and saved the files that are for them alone. @returns whether somebody got each message. */
   async #reportOutcome(): Promise<boolean> {
     const { signal } = this.#options
-    const { deliveries } = this.#conversation
+    const { deliveries, sent } = this.#conversation
+    while (sent.isBusy && !signal.aborted)
+      await pause(CONFIRM_INTERVAL_MS, signal).catch(() => undefined)
     if (deliveries.outcome.sent === 0) return true
     const deadline = performance.now() + CONFIRM_TIMEOUT_MS
     const isOpen = () => unreadCounts(this.#lyre).some(([, count]) => count > 0)

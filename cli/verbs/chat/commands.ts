@@ -75,6 +75,11 @@ export function parseCommand(line: string): {
   return { verb, names: verb === '' ? [] : NAMES.filter((name) => name.startsWith(verb)), rest }
 }
 
+/** Whether a line would be a command without the spaces before it. */
+export function isIndentedCommand(line: string): boolean {
+  return /^\s+\//.test(line) && parseCommand(line.trimStart()).names.length > 0
+}
+
 /** A peer and its name on the screen. */
 export interface Addressee {
   readonly peer: Peer

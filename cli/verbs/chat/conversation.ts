@@ -32,7 +32,13 @@ import {
   NO_GROUP,
   type Subject,
 } from './answers.ts'
-import { type CommandName, completeLine, HELP, parseCommand } from './commands.ts'
+import {
+  type CommandName,
+  completeLine,
+  HELP,
+  isIndentedCommand,
+  parseCommand,
+} from './commands.ts'
 import { Deliveries } from './deliveries.ts'
 import { EarlierLines } from './earlier.ts'
 import type { AgedLine } from './earlier-messages.ts'
@@ -69,11 +75,11 @@ export interface ConversationOptions {
 
 export class Conversation {
   readonly deliveries = new Deliveries()
+  readonly sent: SentFiles
   readonly #options: ConversationOptions
   readonly #rooms = new Rooms()
   readonly #presence = new Presence()
   #display: Display | undefined
-  readonly #sent: SentFiles
   readonly #received: ReceivedFiles
   readonly #whispers: Whispers
   readonly #status: ChatStatus
@@ -86,6 +92,7 @@ export class Conversation {
   /** Groups of peers that were here before, by uuid. They join these again, which is not reported. */
   readonly #returning = new Map<string, Set<string>>()
   #namesakeReported = false
+  #hasFailed = false
 
   /** @throws UsageError if the transcript cannot be written. */
   constructor(lyre: Lyre, options: ConversationOptions) {
@@ -93,14 +100,16 @@ export class Conversation {
     this.#lyre = lyre
     this.#words = this.#wordsOf(lyre)
     const notice = (line: string): void => this.notice(line)
+    const refuse = (line: string): void => this.#refuse(line)
     const isIgnored = (peer: Peer): boolean => this.#presence.isIgnored(peer)
     const nameOf = (peer: Peer): string => this.#words.nameOf(peer)
-    this.#sent = new SentFiles(lyre, {
+    this.sent = new SentFiles(lyre, {
       notice,
+      refuse,
       nameOf,
       say: (group, line) => this.#say(line, group),
     })
-    this.#received = new ReceivedFiles(lyre, { notice, nameOf, isIgnored })
+    this.#received = new ReceivedFiles(lyre, { notice, refuse, nameOf, isIgnored })
     this.#whispers = new Whispers({
       subject: () => this.#subject,
       deliveries: this.deliveries,
@@ -127,7 +136,7 @@ export class Conversation {
   enter(lyre: Lyre): void {
     this.#lyre = lyre
     this.#words = this.#wordsOf(lyre)
-    this.#sent.enter(lyre)
+    this.sent.enter(lyre)
     this.#received.enter(lyre)
     this.#status.enter(lyre)
     // Not in handleEvent(), which misses events if the reader is slow.
@@ -152,9 +161,9 @@ export class Conversation {
     for (const line of describeSelf(this.#lyre)) this.notice(line)
   }
 
-  /** Takes back the files that single people have not saved. @returns whether there were none. */
-  endOffers(): boolean {
-    return this.#sent.end()
+  /** Whether a command has failed, or a file has not arrived. */
+  get hasFailed(): boolean {
+    return this.#hasFailed
   }
 
   close(): void {
@@ -166,6 +175,11 @@ export class Conversation {
   notice(line: string): void {
     if (this.#options.json) this.#write({ event: 'notice', time: Date.now(), text: line })
     else this.#print(this.#words.notice(line), Date.now())
+  }
+
+  #refuse(line: string): void {
+    this.#hasFailed = true
+    this.notice(line)
   }
 
   // A new name takes a new node, because a node sends its name only once.
@@ -313,14 +327,25 @@ export class Conversation {
 
   // Typed lines.
 
+  /** A person begins to type a line. */
+  handleTyping(): void {
+    this.#whispers.handleTyping()
+  }
+
   handleLine(line: string): void {
     try {
+      // It could be a /msg with a secret.
+      if (this.#options.interactive && isIndentedCommand(line)) {
+        throw new UsageError(
+          'nothing is sent: remove the space before the command, or begin with //',
+        )
+      }
       if (line.startsWith('//')) this.#say(line.slice(1))
       else if (line.startsWith('/')) this.#command(line)
       else if (line.trim() !== '' && !this.#received.answer(line)) this.#say(line)
     } catch (error) {
       if (!(error instanceof UsageError)) throw error
-      this.notice(error.message)
+      this.#refuse(error.message)
     }
   }
 
@@ -342,9 +367,9 @@ export class Conversation {
     const { verb, names, rest } = parseCommand(line)
     const [name, ...others] = names
     if (name === undefined) {
-      this.notice(`there is no command /${clean(verb)}; /help lists them`)
+      this.#refuse(`there is no command /${clean(verb)}; /help lists them, and // sends a slash`)
     } else if (others.length > 0) {
-      this.notice(`/${clean(verb)} can be ${names.map((each) => `/${each}`).join(' or ')}`)
+      this.#refuse(`/${clean(verb)} can be ${names.map((each) => `/${each}`).join(' or ')}`)
     } else {
       this.#execute(name, rest)
     }
@@ -373,7 +398,7 @@ export class Conversation {
       whisper: () => this.#whispers.toName(rest),
       reply: () => this.#whispers.reply(rest),
       me: () =>
-        rest === '' ? this.notice('type what you do: /me waves') : this.#say(`/me ${rest}`),
+        rest === '' ? this.#refuse('type what you do: /me waves') : this.#say(`/me ${rest}`),
       send: () => this.#send(rest),
       get: () => this.#get(rest),
       ignore: () => this.#ignore(rest),
@@ -389,7 +414,7 @@ export class Conversation {
 
   #inRoom(act: (group: string) => void): void {
     const group = this.#rooms.current
-    if (group === undefined) this.notice(NO_GROUP)
+    if (group === undefined) this.#refuse(NO_GROUP)
     else act(group)
   }
 
@@ -416,7 +441,7 @@ export class Conversation {
 
   #join(group: string): void {
     if (group === '') {
-      this.notice('type a group, too: /join GROUP')
+      this.#refuse('type a group, too: /join GROUP')
       return
     }
     if (this.#rooms.has(group) || !this.#lyre.join(group)) {
@@ -464,10 +489,10 @@ export class Conversation {
     }
     this.#rooms.remove(room)
     this.#received.leave(room)
-    if (isPrivateRoom(room)) this.#sent.withdrawFrom(this.#whispers.close(room))
+    if (isPrivateRoom(room)) this.sent.withdrawFrom(this.#whispers.close(room))
     else {
       this.#lyre.leave(room)
-      this.#sent.leave(room)
+      this.sent.leave(room)
       this.#earlier?.leave(room)
       this.#status.leave(room)
     }
@@ -493,7 +518,7 @@ export class Conversation {
     const { current } = this.#rooms
     if (rest === '') {
       if (isPrivateRoom(current)) this.#leave('')
-      else this.notice(`type a name, too: /query NAME. ${describeCompany(this.#subject)}`)
+      else this.#refuse(`type a name, too: /query NAME. ${describeCompany(this.#subject)}`)
       return
     }
     const { room, text } = this.#whispers.open(rest)
@@ -517,7 +542,7 @@ export class Conversation {
   }
 
   #topic(room: string, text: string): void {
-    if (isPrivateRoom(room)) this.notice('a private room has no topic')
+    if (isPrivateRoom(room)) this.#refuse('a private room has no topic')
     else if (text === '') this.notice(describeTopic(room, this.#status.topicOf(room)))
     else this.deliveries.add(this.#status.setTopic(room, text === '-' ? '' : text))
   }
@@ -539,15 +564,15 @@ export class Conversation {
     }
     this.#inRoom((room) => {
       if (isPrivateRoom(room)) this.#sendTo(this.#whispers.partnerIn(room), rest)
-      else this.#sent.toRoom(room, rest)
+      else this.sent.toRoom(room, rest)
     })
   }
 
   #sendTo(peer: Peer | undefined, typed: string): void {
     if (peer === undefined) return
     const name = this.#words.nameOf(peer)
-    if (this.#status.isChat(peer)) this.#sent.toPerson(peer, typed)
-    else this.notice(`${name} cannot get private files: that needs a current lyre chat`)
+    if (this.#status.isChat(peer)) this.sent.toPerson(peer, typed)
+    else this.#refuse(`${name} cannot get private files: that needs a current lyre chat`)
   }
 
   #get(rest: string): void {
@@ -588,7 +613,7 @@ export class Conversation {
     const count = rest === '' ? HISTORY_LINES : /^\d{1,6}$/.test(rest) ? Number(rest) : 0
     const group = this.#rooms.current
     if (count === 0) {
-      this.notice(`type a number up to ${ROOM_LINES_MAX}: /history N`)
+      this.#refuse(`type a number up to ${ROOM_LINES_MAX}: /history N`)
       return
     }
     const lines = group === undefined ? [] : this.#rooms.newest(group, count)
@@ -614,7 +639,7 @@ export class Conversation {
   }
 
   #openTranscript(path: string): void {
-    const next = new Transcript(path, (message) => this.notice(message))
+    const next = new Transcript(path, (message) => this.#refuse(message))
     this.close()
     this.#transcript = next
   }
@@ -690,6 +715,7 @@ export class Conversation {
       status: this.#status,
       labelOf: (room) => this.#whispers.labelOf(room),
       notice: (line) => this.notice(line),
+      refuse: (line) => this.#refuse(line),
     }
   }
 

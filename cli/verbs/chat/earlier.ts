@@ -1,8 +1,7 @@
 // Earlier lines: a chat remembers what was shouted in its rooms, and passes it on to latecomers over a channel. Spec: earlier.md.
 
 import type { Channel, Lyre, Peer } from '../../../src/index.ts'
-import { beginningOf } from '../../shared/words.ts'
-import { MESSAGE_LENGTH_MAX } from '../../terminal/controls.ts'
+import { beginningOf, shortened } from '../../shared/words.ts'
 import { CatchUp } from './catch-up.ts'
 import { type AgedLine, decodeEarlier, type EarlierMessage } from './earlier-messages.ts'
 import { RoomMemory, type SaidLine } from './room-memory.ts'
@@ -84,7 +83,7 @@ export class EarlierLines {
   /** Keeps a line that this node has shouted. */
   said(group: string, text: string): void {
     // A copy, because a part of a text keeps all of that text in memory.
-    this.#keep(group, this.#lyre, structuredClone(text.slice(0, MESSAGE_LENGTH_MAX)))
+    this.#keep(group, this.#lyre, structuredClone(shortened(text)))
   }
 
   #keep(group: string, { uuid, name }: Pick<Peer, 'uuid' | 'name'>, text: string): void {

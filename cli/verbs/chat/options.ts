@@ -24,7 +24,7 @@ export function declare(verb: Verb): void {
     `
 You write to the first --group, which is CHAT by default. Type /help for all
 commands. Without a terminal, a message waits up to 5 seconds for somebody to
-read it. The exit code is 1 if a message reached nobody.
+read it. The exit code is 1 if a message reached nobody, or a command failed.
 
 On a terminal, you also see the recent lines that other chats in a room
 remember, marked as earlier. Whispers are never passed on. Only people in your

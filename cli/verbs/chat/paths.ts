@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { resolve } from 'node:path'
+import { UsageError } from '../../../src/index.ts'
 
 /** Terminals put quotes or backslashes into the name of a file that is dragged there. */
 export function unquote(typed: string): string {
@@ -10,14 +11,22 @@ export function unquote(typed: string): string {
   return quoted ?? (process.platform === 'win32' ? typed : typed.replace(/\\(.)/g, '$1'))
 }
 
-/** A person who types `~` means their home, as in a shell. */
+/** A person who types `~` means their home, as in a shell. @throws UsageError if the current folder was removed. */
 export function pathOf(typed: string): string {
-  return resolve(unquote(typed).replace(/^~(?=$|[/\\])/, homedir()))
+  try {
+    return resolve(expand(typed))
+  } catch (cause) {
+    throw new UsageError('the current folder is gone: type the full path', { cause })
+  }
+}
+
+function expand(typed: string): string {
+  return unquote(typed).replace(/^~(?=$|[/\\])/, homedir)
 }
 
 /** Whether a file or a folder has that name. */
 export function isPath(typed: string): boolean {
-  return existsSync(pathOf(typed))
+  return existsSync(expand(typed) || '.')
 }
 
 /** Splits `FILE FOLDER` after the longest of the names, because both can have spaces. Without a name, all of it is the folder. */

@@ -31,12 +31,12 @@ export function findPerson(
   const { peers, text } = matchPeople(subject, line)
   const [peer, ...others] = peers
   if (peer === undefined) {
-    subject.notice(`${describeAbsence(subject, line, usage)}. ${describeCompany(subject)}`)
+    subject.refuse(`${describeAbsence(subject, line, usage)}. ${describeCompany(subject)}`)
     return undefined
   }
   if (others.length === 0) return { peer, text }
   const names = sorted(peers.map((each) => subject.words.nameOf(each))).join(', ')
-  subject.notice(`several people have that name; type one of these: ${names}`)
+  subject.refuse(`several people have that name; type one of these: ${names}`)
   return undefined
 }
 

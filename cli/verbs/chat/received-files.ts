@@ -5,6 +5,7 @@ import type { FetchProgress, Offer } from '../../../src/libraries/files/index.ts
 import { Recent } from '../../shared/recent.ts'
 import { clean } from '../../terminal/controls.ts'
 import { sizeOf } from '../../terminal/progress.ts'
+import { describeOmissions, listOf } from '../files/words.ts'
 import { isPath, pathOf, splitName } from './paths.ts'
 import { OFFERS_MAX, RoomOffers, type RoomOffersOptions } from './room-offers.ts'
 
@@ -23,9 +24,15 @@ interface Question {
   readonly found: readonly Found[]
 }
 
+/** What receiving needs of the chat. */
+export interface ReceivedFilesOptions extends Omit<RoomOffersOptions, 'announced'> {
+  /** Shows why a file was not saved. */
+  refuse(line: string): void
+}
+
 /** The files that are offered to one chat. */
 export class ReceivedFiles {
-  readonly #options: RoomOffersOptions
+  readonly #options: ReceivedFilesOptions & RoomOffersOptions
   #lyre: Lyre
   /** The offers of each group, and under undefined the private ones. */
   readonly #rooms = new Map<string | undefined, RoomOffers>()
@@ -33,8 +40,10 @@ export class ReceivedFiles {
   #question: Question | undefined
   /** The places of saved offers. A later version replaces the files there. */
   readonly #saved = new Set<string>()
+  /** Only `/get FILE` saves these again. */
+  readonly #done = new WeakSet<Offer>()
 
-  constructor(lyre: Lyre, options: Omit<RoomOffersOptions, 'announced'>) {
+  constructor(lyre: Lyre, options: ReceivedFilesOptions) {
     this.#lyre = lyre
     this.#options = { ...options, announced: new Recent(OFFERS_MAX) }
   }
@@ -93,17 +102,21 @@ export class ReceivedFiles {
     const { notice, nameOf } = this.#options
     this.dismiss()
     const all = await this.#look(from)
-    if (all.length === 0) {
+    const names = all.map(({ offer }) => offer.name)
+    const wanted = splitName(typed, names)
+    const found = all.filter(({ offer }) =>
+      wanted.name === undefined ? !this.#done.has(offer) : offer.name === wanted.name,
+    )
+    if (found.length === 0) {
       const where = typeof from === 'string' ? `in ${clean(from)}` : 'to you'
       const who = typeof from === 'object' ? `${nameOf(from)} offers no` : 'nobody offers'
-      notice(`${who} new files ${where}; /send FILE offers one`)
+      const hint =
+        all.length === 0
+          ? '/send FILE offers one'
+          : `/get FILE saves one of these again: ${listOf(names)}`
+      notice(`${who} new files ${where}; ${hint}`)
       return
     }
-    const wanted = splitName(
-      typed,
-      all.map(({ offer }) => offer.name),
-    )
-    const found = all.filter(({ offer }) => offer.name === (wanted.name ?? offer.name))
     const folder = pathOf(wanted.folder)
     for (const one of found) notice(this.#describe(one, folder))
     this.#question = { folder, found }
@@ -179,7 +192,9 @@ export class ReceivedFiles {
       cancel()
       lyre.off('value', checkSender)
     }
-    this.#rooms.get(group)?.delete(offer)
+    if (group === undefined) offer.close()
+    this.#done.add(offer)
+    for (const line of describeOmissions(offer.leftOut)) notice(line)
     this.#saved.add(placeOf(offer, folder))
     notice(`${name} is in ${clean(folder)}`)
   }
@@ -188,7 +203,7 @@ export class ReceivedFiles {
     work.catch((error: unknown) => {
       const message = error instanceof Error ? error.message : String(error)
       // A chat has no such flag.
-      this.#options.notice(clean(message.replace(/, or set overwrite.*/, ': /get FOLDER')))
+      this.#options.refuse(clean(message.replace(/, or set overwrite.*/, ': /get FOLDER')))
     })
   }
 }

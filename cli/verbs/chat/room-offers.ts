@@ -84,12 +84,6 @@ export class RoomOffers {
       : clean(from)
   }
 
-  /** Forgets an offer, because it was saved or replaced. */
-  delete(offer: Offer): void {
-    this.#offers.delete(offer)
-    this.#fresh.delete(offer)
-  }
-
   close(): void {
     this.#end()
     this.#cancelAnnouncing?.()
@@ -102,7 +96,9 @@ export class RoomOffers {
   #add(offer: Offer, sender: string | undefined): void {
     for (const [old, oldSender] of this.#offers) {
       const isReplaced = oldSender === sender && old.name === offer.name
-      if (isReplaced || this.#offers.size >= OFFERS_MAX) this.delete(old)
+      if (!isReplaced && this.#offers.size < OFFERS_MAX) continue
+      this.#offers.delete(old)
+      this.#fresh.delete(old)
     }
     this.#offers.set(offer, sender)
     this.#fresh.set(offer, this.#lyre.clock.now())

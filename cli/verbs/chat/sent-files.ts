@@ -10,18 +10,25 @@ import { describeOmissions } from '../files/words.ts'
 import { pathOf, unquote } from './paths.ts'
 import { offerLine } from './room-offers.ts'
 
+/** Each offer takes one of the node's live values, which have a limit. */
+const OFFERS_MAX = 64
+
 interface Sent {
   /** A group, or a person. */
   readonly to: string | Peer
   readonly path: string
   /** Ends the offer of the present node, also while it still reads the files. */
   ending: AbortController
+  /** `saved` means by at least one person. */
+  state: 'reading' | 'offered' | 'saved'
 }
 
 /** What sending needs of the chat. */
 export interface SentFilesOptions {
   /** Shows a line to the person. */
   notice(line: string): void
+  /** Shows why a file has not arrived. */
+  refuse(line: string): void
   /** Says a line in a room. */
   say(group: string, line: string): void
   /** The name of a peer on the screen. */
@@ -33,7 +40,6 @@ export class SentFiles {
   readonly #options: SentFilesOptions
   readonly #sent = new Set<Sent>()
   #lyre: Lyre
-  #hasUnsaved = false
 
   constructor(lyre: Lyre, options: SentFilesOptions) {
     this.#lyre = lyre
@@ -74,7 +80,7 @@ export class SentFiles {
 
   /** The person leaves a room. */
   leave(group: string): void {
-    for (const sent of this.#sent) if (sent.to === group) this.#remove(sent)
+    for (const sent of this.#sent) if (sent.to === group) this.#withdraw(sent)
   }
 
   /** Takes back what one person has not saved, and says so. */
@@ -82,33 +88,58 @@ export class SentFiles {
     for (const sent of this.#offeredTo(uuid)) this.#withdraw(sent)
   }
 
-  /** The chat ends. @returns whether each file for a single person was saved. */
-  end(): boolean {
+  /** Whether files are being read, or a person who is here has yet to save some. */
+  get isBusy(): boolean {
+    return [...this.#sent].some(
+      ({ to, state }) =>
+        state === 'reading' || (typeof to !== 'string' && this.#lyre.peer(to.uuid) !== undefined),
+    )
+  }
+
+  /** The chat ends. */
+  end(): void {
     for (const sent of this.#sent) this.#withdraw(sent)
-    return !this.#hasUnsaved
   }
 
   #add(to: Sent['to'], typed: string, announce: (name: string, bytes: number) => void): void {
     if (unquote(typed) === '') {
-      this.#options.notice('type the name of a file, too: /send [NAME] FILE')
+      this.#options.refuse('type the name of a file, too: /send [NAME] FILE')
       return
     }
-    const sent = { to, path: pathOf(typed), ending: new AbortController() }
+    if (this.#sent.size >= OFFERS_MAX) {
+      this.#options.refuse(
+        `${clean(typed)} is not sent, because ${OFFERS_MAX} offers are open. /part ends those of a room, and a folder counts as one`,
+      )
+      return
+    }
+    const sent: Sent = { to, path: pathOf(typed), ending: new AbortController(), state: 'reading' }
     const name = basename(sent.path)
-    const earlier = typeof to === 'string' ? [] : this.#offeredTo(to.uuid)
+    const earlier =
+      typeof to === 'string'
+        ? [...this.#sent].filter((other) => other.to === to)
+        : this.#offeredTo(to.uuid)
+    // Recipients keep only the latest offer with a name.
+    const replaced = earlier.filter((other) => basename(other.path) === name)
+    const rival = replaced.find((other) => other.path !== sent.path && other.state !== 'saved')
+    if (rival !== undefined) {
+      this.#options.refuse(
+        `${clean(typed)} is not sent, because ${clean(rival.path)} has the same name and is not saved yet: rename one`,
+      )
+      return
+    }
     this.#sent.add(sent)
     void this.#publish(sent, ({ bytes }) => {
-      // The recipient keeps only the latest offer with a name.
-      for (const other of earlier) {
-        if (other.path === sent.path) this.#remove(other)
-        else if (basename(other.path) === name) this.#withdraw(other)
+      for (const other of replaced) {
+        this.#remove(other)
+        if (other.path !== sent.path)
+          this.#options.notice(`this replaces your offer of ${clean(other.path)}`)
       }
       announce(clean(name), bytes)
     })
   }
 
   async #publish(sent: Sent, onOffered?: (share: Share) => void): Promise<void> {
-    const { notice } = this.#options
+    const { notice, refuse } = this.#options
     sent.ending.abort()
     sent.ending = new AbortController()
     const { signal } = sent.ending
@@ -117,35 +148,39 @@ export class SentFiles {
       if (signal.aborted) return share.close()
       signal.addEventListener('abort', () => share.close())
       for (const line of describeOmissions(share.omissions)) notice(line)
+      if (sent.state === 'reading') sent.state = 'offered'
       this.#follow(sent, share)
       onOffered?.(share)
     } catch (error) {
       if (signal.aborted) return
       this.#remove(sent)
-      this.#hasUnsaved ||= typeof sent.to !== 'string'
-      notice(clean(error instanceof Error ? error.message : String(error)))
+      refuse(clean(error instanceof Error ? error.message : String(error)))
     }
   }
 
   /** Tells the person who has saved an offer. */
   #follow(sent: Sent, share: Share): void {
     const lyre = this.#lyre
-    let said: string[] = []
+    const describe = (): string[] =>
+      share.fleet.flatMap(({ peer, state, isDiskFull }) => {
+        if (isDiskFull) return `the disk of ${peer.name} is full: ${share.name} waits`
+        return state === 'done' ? `${peer.name} has ${share.name}` : []
+      })
+    // A person who saved the same file earlier may have deleted it since.
+    let said = describe()
+    if (said.length > 0) sent.state = 'saved'
     const look = (): void => {
       if (share.id === undefined) {
         lyre.off('value', look)
         this.#sent.delete(sent)
         return
       }
-      const { fleet, name } = share
-      const lines = fleet.flatMap(({ peer, state, isDiskFull }) => {
-        if (isDiskFull) return `the disk of ${peer.name} is full: ${name} waits`
-        return state === 'done' ? `${peer.name} has ${name}` : []
-      })
+      const lines = describe()
       for (const line of lines) if (!said.includes(line)) this.#options.notice(clean(line))
       said = lines
-      if (fleet.some(({ peer, state }) => state === 'done' && isFor(sent, peer.uuid)))
-        this.#remove(sent)
+      const savers = share.fleet.filter(({ state }) => state === 'done')
+      if (savers.length > 0) sent.state = 'saved'
+      if (savers.some(({ peer }) => isFor(sent, peer.uuid))) this.#remove(sent)
     }
     lyre.on('value', look)
   }
@@ -155,10 +190,10 @@ export class SentFiles {
   }
 
   #withdraw(sent: Sent): void {
-    if (!this.#remove(sent) || typeof sent.to === 'string') return
-    const { notice, nameOf } = this.#options
-    this.#hasUnsaved = true
-    notice(`${nameOf(sent.to)} has not saved ${clean(sent.path)}, and it is no longer offered`)
+    if (!this.#remove(sent) || sent.state === 'saved') return
+    const { refuse, nameOf } = this.#options
+    const who = typeof sent.to === 'string' ? 'nobody has' : `${nameOf(sent.to)} has not`
+    refuse(`${who} saved ${clean(sent.path)}, and it is no longer offered`)
   }
 
   #remove(sent: Sent): boolean {

@@ -43,5 +43,5 @@ export function decodeStatus(content: readonly Uint8Array[]): StatusMessage | un
 }
 
 function isShort(value: unknown): value is string {
-  return typeof value === 'string' && value.length <= STATUS_LENGTH_MAX
+  return typeof value === 'string' && [...value].length <= STATUS_LENGTH_MAX
 }

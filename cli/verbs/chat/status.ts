@@ -141,6 +141,7 @@ function replaces(topic: Topic, known: Topic): boolean {
 
 /** @throws UsageError if it is too long. */
 function oneLine(text: string, what: string): string {
-  if (text.length <= STATUS_LENGTH_MAX) return text.replaceAll(/\s+/g, ' ')
-  throw new UsageError(`${what} can have ${STATUS_LENGTH_MAX} characters, not ${text.length}`)
+  const { length } = [...text]
+  if (length <= STATUS_LENGTH_MAX) return text.replaceAll(/\s+/g, ' ')
+  throw new UsageError(`${what} can have ${STATUS_LENGTH_MAX} characters, not ${length}`)
 }

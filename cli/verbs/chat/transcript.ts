@@ -1,6 +1,6 @@
 // A conversation in a text file, for a person who asked for it: one line for each line on the screen, with its day and time.
 
-import { closeSync, fstatSync, openSync, writeSync } from 'node:fs'
+import { closeSync, openSync, statSync, writeSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { UsageError } from '../../../src/index.ts'
 import { formatTime } from '../../shared/words.ts'
@@ -32,13 +32,12 @@ export class Transcript {
     this.path = path.replace(/^~(?=\/)/, homedir())
     this.#failed = failed
     this.#leftBytes = bytesMax
-    let file: number | undefined
     try {
-      file = openSync(this.path, 'a', 0o600)
-      if (!fstatSync(file).isFile()) throw new Error('it is not a file')
-      this.#file = file
+      // Opening a named pipe would block until it has a reader.
+      if (statSync(this.path, { throwIfNoEntry: false })?.isFile() === false)
+        throw new Error('it is not a file')
+      this.#file = openSync(this.path, 'a', 0o600)
     } catch (error) {
-      if (file !== undefined) closeSync(file)
       throw new UsageError(`the transcript ${path} cannot be written: ${(error as Error).message}`)
     }
   }

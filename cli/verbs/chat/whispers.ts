@@ -30,6 +30,8 @@ export class Whispers {
   readonly #partners = new Map<string, Partner>()
   #openedCount = 0
   #whisperer: string | undefined
+  /** Who had whispered last when the person began the current line. */
+  #meant: string | undefined
 
   constructor(options: WhispersOptions) {
     this.#options = options
@@ -39,6 +41,11 @@ export class Whispers {
   handleWhisper({ uuid }: Peer): string | undefined {
     this.#whisperer = uuid
     return this.roomWith(uuid)
+  }
+
+  /** The person begins to type a line. */
+  handleTyping(): void {
+    this.#meant = this.#whisperer
   }
 
   /** A person has come back with another node, as after /nick. */
@@ -92,7 +99,7 @@ export class Whispers {
     const remedy = '/query NAME chooses a person, and /part closes this room'
     this.#options
       .subject()
-      .notice(`nothing is sent, because you are alone in ${this.labelOf(room)}; ${remedy}`)
+      .refuse(`nothing is sent, because you are alone in ${this.labelOf(room)}; ${remedy}`)
     return undefined
   }
 
@@ -115,17 +122,21 @@ export class Whispers {
     const subject = this.#options.subject()
     const found = findPerson(subject, line, '/whisper NAME TEXT')
     if (found === undefined) this.#options.deliveries.add([])
-    else if (found.text === '') subject.notice('type the message, too: /whisper NAME TEXT')
+    else if (found.text === '') subject.refuse('type the message, too: /whisper NAME TEXT')
     else this.#send(found.peer, found.text)
   }
 
   reply(text: string): void {
-    const { lyre, words, notice } = this.#options.subject()
+    const { lyre, words, refuse } = this.#options.subject()
     const peer = lyre.peer(this.#whisperer ?? '')
-    if (this.#whisperer === undefined) notice('you have got no whisper yet')
-    else if (peer === undefined) notice('the person who whispered to you has left')
-    else if (text === '') notice(`type the answer to ${words.nameOf(peer)}, too: /reply TEXT`)
-    else this.#send(peer, text)
+    if (this.#whisperer === undefined) refuse('you have got no whisper yet')
+    else if (peer === undefined) refuse('the person who whispered to you has left')
+    else if (text === '') refuse(`type the answer to ${words.nameOf(peer)}, too: /reply TEXT`)
+    else if ((this.#meant ?? peer.uuid) !== peer.uuid) {
+      refuse(
+        `nothing is sent, because ${words.nameOf(peer)} whispered while you typed; use /msg NAME TEXT`,
+      )
+    } else this.#send(peer, text)
   }
 
   #send(peer: Peer, text: string): void {

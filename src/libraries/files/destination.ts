@@ -50,6 +50,8 @@ export interface DestinationOptions {
   readonly delete: boolean
   /** With it, the folder gets neither a record nor a list of pieces. */
   readonly memory?: RecordMemory | undefined
+  /** The series after which drafts are named. Default: `series`. */
+  readonly draftSeries?: SeriesId
   readonly signal: AbortSignal
   readonly insist: Insist
   readonly schedule: Schedule
@@ -91,6 +93,7 @@ export class Destination {
     }
     this.#drafts = new Drafts(store, survey, {
       ...options,
+      series: options.draftSeries ?? series,
       offered: this.#offered,
       hasList: options.memory === undefined,
     })

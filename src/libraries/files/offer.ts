@@ -35,6 +35,7 @@ import { type FleetMember, FleetView } from './fleet-view.ts'
 import type { FilesHub } from './hub.ts'
 import { explain, problemOf } from './problems.ts'
 import { FileReader } from './reading.ts'
+import { seriesFor } from './series.ts'
 import type { FileStore } from './store.ts'
 import type { WriteRecord } from './target/record.ts'
 
@@ -329,7 +330,11 @@ export class Offer {
       manifest: decoded,
       overwrite: isOn(options.overwrite),
       delete: options.delete === true,
-      memory: isOn(options.memory) ? this.#hub.records : undefined,
+      ...(isOn(options.memory) && {
+        memory: this.#hub.records,
+        // A publisher with a temporary identity, such as a chat, has another series after each start.
+        draftSeries: seriesFor(this.#disk.hash, `${this.from}\0${this.name}`),
+      }),
       signal,
       onCheck: (bytes: number) =>
         onProgress?.({

@@ -137,6 +137,7 @@ export class OwnSeries {
   }
 }
 
-function seriesFor(hash: Hash, text: string): SeriesId {
+/** The series that a string stands for. */
+export function seriesFor(hash: Hash, text: string): SeriesId {
   return bytesToId(hash(utf8(text))).slice(0, 32)
 }

@@ -1,5 +1,6 @@
 /** What people and programs type and read in `lyre chat`, with real nodes on loopback and a terminal in memory. */
 
+import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import t, { type Test } from 'tap'
 import type { TerminalHandlers } from '../../../../cli/terminal/terminal.ts'
@@ -7,7 +8,7 @@ import { type ChatOptions, converse } from '../../../../cli/verbs/chat/chat.ts'
 import { createLyre, type LyreOptions, text } from '../../../../src/index.ts'
 import { Heard } from '../../../support/heard.ts'
 import { createNode, freePort } from '../../../support/nodes.ts'
-import { assertPrivate } from '../../../support/platform.ts'
+import { assertPrivate, NEEDS_MODES } from '../../../support/platform.ts'
 
 interface Options extends Partial<Omit<ChatOptions, 'open' | 'signal'>> {
   readonly name?: string
@@ -58,7 +59,16 @@ async function startChat(t: Test, options: Options = {}) {
   const shows = (part: string) => lines.next(part, (line) => line.includes(part))
   const type = (line: string) => handlers?.line(line)
   await shows('you are in')
-  return { beaconPort, lines, exited, shows, type, history, end: () => handlers?.end() }
+  return {
+    beaconPort,
+    lines,
+    exited,
+    shows,
+    type,
+    history,
+    typing: () => handlers?.typing(),
+    end: () => handlers?.end(),
+  }
 }
 
 /** A chat, and another node in its group. */
@@ -96,6 +106,7 @@ t.test('commands answer in the words of a chat', async (t) => {
     ['/send bob README.md', 'bob cannot get private files'],
     ['/join chat', 'CHAT is a different room (others there: 1)'],
     ['/part', 'you are back in CHAT'],
+    [' /msg bob secret', 'nothing is sent: remove the space'],
     ['/clear', 'cleared'],
     ['/help', '/whisper NAME TEXT'],
     ['/leave', 'you leave CHAT; your lines go to no group'],
@@ -207,6 +218,40 @@ t.test('a program learns that no peer received its message', async (t) => {
   end()
   await shows('1 of your 2 messages reached nobody')
   t.equal(await exited, 1)
+})
+
+for (const line of ['/var is full', '/reply hi', '/send no-such-file', '/send README.md']) {
+  t.test(`a program learns that ${line} has achieved nothing`, async (t) => {
+    const { type, end, exited } = await startPair(t, { interactive: false })
+    await type(line)
+    end()
+    t.equal(await exited, 1)
+  })
+}
+
+t.test('/reply refuses if somebody else has whispered while the person typed', async (t) => {
+  const { type, typing, shows, bob, beaconPort } = await startPair(t)
+  bob.lyre.whisper(bob.lyre.peers()[0], 'password?')
+  await shows('password?')
+  typing()
+  const eve = createNode(t, { name: 'eve', beaconPort })
+  await eve.lyre.start()
+  eve.lyre.whisper((await eve.next('enter', 'ada')).peer, 'hi')
+  await shows('eve: hi')
+  type('/reply hunter2')
+  t.match(await shows('nothing is sent'), 'eve whispered while you typed')
+})
+
+t.test('a message that is too long to show says so', async (t) => {
+  const { shows, bob } = await startPair(t)
+  bob.lyre.shout('CHAT', 'x'.repeat(10_001))
+  t.match(await shows('bob: xxx'), /x… \(the rest is too long to show\)$/)
+})
+
+t.test('a named pipe is refused as a transcript', NEEDS_MODES, async (t) => {
+  const path = `${t.testdir({})}/pipe`
+  execFileSync('mkfifo', [path])
+  await t.rejects(startChat(t, { transcript: path }), /it is not a file/)
 })
 
 t.test('messages that a program sends early wait for the first peer', async (t) => {

@@ -3,6 +3,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
+import { pathOf } from '../../../../cli/verbs/chat/paths.ts'
 import { ReceivedFiles } from '../../../../cli/verbs/chat/received-files.ts'
 import { SentFiles } from '../../../../cli/verbs/chat/sent-files.ts'
 import { Simulation } from '../../../../sim/index.ts'
@@ -19,6 +20,7 @@ function open(lyre: Lyre, say?: (group: string, line: string) => void) {
   const lines = new Heard<string>()
   const options = {
     notice: (line) => lines.add(line),
+    refuse: (line) => lines.add(line),
     say: say ?? ((group, line) => lines.add(`${group}: ${line}`)),
     nameOf: ({ name }) => name,
     isIgnored: () => false,
@@ -106,6 +108,7 @@ t.test('the question says that a file replaces one with the same name', async (t
   await bob.shows('y or n')
   bob.received.answer('y')
   await bob.shows('a is in')
+  await ada.shows('bob has a')
   ada.sent.toRoom('CHAT', join(folder, 'two/a'))
   await new Promise((resolve) => bob.lyre.once('value', resolve))
   bob.received.get('CHAT', folder)
@@ -147,6 +150,32 @@ t.test('/get takes the name of one offer and a folder', NEEDS_SLASHES, async (t)
   t.match(bob.lines.join(), 'save this in the new folder /my inbox?')
   await step(() => bob.received.answer('y'))
   t.same(disk.paths(), ['/my inbox/a b'])
+  await step(() => bob.received.get('CHAT', 'a b /other'))
+  await step(() => bob.received.answer('y'))
+  t.equal(disk.readFile('/other/a b', 'utf8'), '2', 'a saved offer can be named again')
+})
+
+t.test('a new offer never displaces one that is not saved', NEEDS_SLASHES, async (t) => {
+  const paths = ['/jan/0', '/feb/0', ...Array.from({ length: 64 }, (_, index) => `/${index + 1}`)]
+  const { ada, step } = await simulateChats(
+    t,
+    Object.fromEntries(paths.map((path) => [path, path])),
+  )
+  await step(() => paths.map((path) => ada.sent.toRoom('CHAT', path)))
+  t.match(ada.lines, [
+    /^.feb.0 is not sent, because .jan.0 has the same name/,
+    /^.64 is not sent, because 64 offers/,
+  ])
+  t.equal(ada.lyre.ownValues().length, 64)
+})
+
+t.test('a removed current folder is a usage error', async (t) => {
+  const { restore } = t.capture(process, 'cwd', () => {
+    throw new Error('ENOENT')
+  })
+  const attempt = (async () => pathOf('a'))()
+  restore()
+  await t.rejects(attempt, /the current folder is gone/)
 })
 
 t.test(
@@ -162,7 +191,7 @@ t.test(
       t.same(ada.lyre.ownValues(), [])
     }
     t.same(disk.paths(), ['/one/a', '/two/a'])
-    t.ok(ada.sent.end())
+    t.notOk(ada.sent.isBusy)
   },
 )
 
@@ -171,7 +200,8 @@ t.test('both people learn that a private file has not arrived', NEEDS_SLASHES, a
   await step(() => ada.sent.toPerson(toBob, '/a'))
   await step(() => bob.received.get(undefined, '/in'))
   await step(() => bob.received.answer('y'))
-  await step(() => t.notOk(ada.sent.end()))
+  t.ok(ada.sent.isBusy)
+  await step(() => ada.sent.end())
   t.equal(ada.lines.at(-1), 'bob has not saved /a, and it is no longer offered')
   t.equal(bob.lines.at(-1), 'a is not saved, because its offer has ended')
 })
