@@ -208,6 +208,7 @@ t.test('nodes have their devices, and a device without a node is wrong', async (
   t.has(Object.fromEntries(details.Device), { Name: 'door', Roles: 'doors' })
   t.same(wrong(), ['shed is missing: no node of this device is here. It has the role sheds'])
   view.dismiss(missingDevices[0].id)
+  t.strictSame(view.scene({}).missingDevices, [], 'the page keeps a part that a scene leaves out')
   await laptop.start()
   await simulation.runUntil(devices(laptop).revoke('door'))
   await simulation.run(1_000)

@@ -157,7 +157,6 @@ export class LiveView {
     const bootAt = Math.round(clock.wall() - now)
     if (Math.abs(bootAt - this.#bootAt) > CLOCK_JUMP_MS) this.#bootAt = bootAt
     const { statuses, crashes } = this.#statuses.get(now)
-    const missingDevices = this.#rollCall.missing(now)
     return {
       now,
       ...(query.table && { table: this.#table.changes(query.table) }),
@@ -165,7 +164,7 @@ export class LiveView {
       statuses,
       crashes: this.#absences.select(crashes, this.#roster.absences()),
       failedUpdates: this.#updates.failures(),
-      ...(missingDevices.length > 0 && { missingDevices }),
+      missingDevices: this.#rollCall.missing(now),
       nodes,
       links: peers.map(({ id, condition }) => [uuid, id, condition === 'here' ? 'up' : 'weak']),
       events: [this.#changes, this.#messages, this.#values]
