@@ -2,7 +2,9 @@
 // project has.
 
 import { spawnSync } from 'node:child_process'
+import { existsSync } from 'node:fs'
 import { createRequire } from 'node:module'
+import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { messageWithPlace } from './places.ts'
 
@@ -85,6 +87,10 @@ async function importFile(file: string, compiler: Compiler | undefined): Promise
     if (runnerImport !== undefined) return (await runnerImport(file)).module
   }
   if (compiler?.name === 'tsx') {
+    // By itself, tsx looks only in the current folder, whose `paths` may not be meant for this file.
+    const tsconfig = join(dirname(file), 'tsconfig.json')
+    const { TSX_TSCONFIG_PATH = tsconfig } = process.env
+    if (existsSync(tsconfig)) Object.assign(process.env, { TSX_TSCONFIG_PATH })
     createRequire(file)('tsx/cjs/api').register()
     const { register } = await importPath<{ register(): void }>(compiler.path)
     register()

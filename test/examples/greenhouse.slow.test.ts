@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process'
 import { readdirSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
-import { Command, ended, run, startCommand } from '../support/command.ts'
+import { Command, run } from '../support/command.ts'
 import { freePort } from '../support/nodes.ts'
 import { NEEDS_SIGNALS } from '../support/platform.ts'
 
@@ -15,10 +15,9 @@ function pathOf(name: string): string {
 }
 
 t.test('the greenhouse passes its checks', async (t) => {
-  const args = ['sim', pathOf('greenhouse.scenario.ts'), '--seeds', '1..2']
-  // With the tsconfig.json of the checkout, tsx would load Lyre from its sources instead of the build.
-  const sim = startCommand(t, args, [], { TSX_TSCONFIG_PATH: pathOf('tsconfig.json') })
-  t.match(await ended(sim), { code: 0, text: /2 passed/ })
+  const ended = await run(t, 'sim', pathOf('greenhouse.scenario.ts'), '--seeds', '1..2')
+  t.match(ended, { code: 0, text: /2 passed/ })
+  t.notMatch(ended.text, 'callContext()', 'the programs have one copy of Lyre')
 })
 
 t.test('the demo runs sealed, obeys its hints, and leaves nothing', NEEDS_SIGNALS, async (t) => {
