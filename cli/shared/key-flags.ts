@@ -79,7 +79,7 @@ function findKey(verb: Verb): void {
     return
   }
   verb.setOptionValue('key', file)
-  errors.write(`lyre: this network is sealed, with the key in ${file}; --open leaves it\n`)
+  errors.write(`lyre: this network is sealed, with the key in ${file}; --open runs without it\n`)
 }
 
 function hasKey(file: string): boolean {

@@ -155,7 +155,7 @@ export function describeSometimes(totals: Totals, name: string): string {
   if (count > 0) return `"${name}" was true in ${figure(count)} of ${runs}`
   return totals.missed.includes(name)
     ? `"${name}" was never true in ${runs}: run more seeds, or add the faults that lead there`
-    : `"${name}" was not true in ${runs}, which counts only if many seeds ran and all passed`
+    : `"${name}" was not true in ${runs}; that is a failure only after many seeds, if all of them pass`
 }
 
 /** The end of a run, for end() of the page. */
