@@ -104,6 +104,7 @@ class Chat {
       liveOnly,
       transcript,
       nick: (name) => this.#pause(this.#rename(create(name))),
+      pause: (work) => this.#pause(work),
       quit: () => this.#left.abort(),
     })
     if (history !== undefined) {
@@ -254,11 +255,11 @@ class Chat {
     }
   }
 
-  /** Waits until others have read our messages, and saved the files that are for them alone. @returns whether somebody got each message. */
+  /** Waits until others have read our messages, and files have arrived. @returns whether somebody got each message. */
   async #reportOutcome(): Promise<boolean> {
     const { signal } = this.#options
-    const { deliveries, sent } = this.#conversation
-    while (sent.isBusy && !signal.aborted)
+    const { deliveries } = this.#conversation
+    while (this.#conversation.isBusy && !signal.aborted)
       await pause(CONFIRM_INTERVAL_MS, signal).catch(() => undefined)
     if (deliveries.outcome.sent === 0) return true
     const deadline = performance.now() + CONFIRM_TIMEOUT_MS

@@ -70,6 +70,8 @@ export interface ConversationOptions {
   readonly transcript?: string | undefined
   /** Starts a node with another name. @throws UsageError if nobody can have that name. */
   nick(name: string): void
+  /** Lets typed lines wait until `work` is done. */
+  pause(work: Promise<void>): void
   quit(): void
 }
 
@@ -161,7 +163,12 @@ export class Conversation {
     for (const line of describeSelf(this.#lyre)) this.notice(line)
   }
 
-  /** Whether a command has failed, or a file has not arrived. */
+  /** Whether files are on their way. */
+  get isBusy(): boolean {
+    return this.sent.isBusy || this.#received.isBusy
+  }
+
+  /** Whether a command has failed, a file has not arrived, or events were dropped. */
   get hasFailed(): boolean {
     return this.#hasFailed
   }
@@ -225,6 +232,7 @@ export class Conversation {
     this.#presence.handleEvent(event, now)
     this.look(now)
     const room = event.type === 'whisper' ? this.#whispers.handleWhisper(event.peer) : undefined
+    if (event.type === 'overrun') this.#hasFailed = true
     if (event.type === 'stop') this.#reportDepartures(Number.POSITIVE_INFINITY)
     if (json) this.#write(eventToJson(event, now))
     const text = this.#describe(event, now)
@@ -556,8 +564,13 @@ export class Conversation {
 
   #send(rest: string): void {
     // The name of a file can begin with that of a person.
-    const isAddressed = !isPath(rest) && matchPeople(this.#subject, rest).peers.length > 0
-    if (isAddressed) {
+    const { peers, text } = matchPeople(this.#subject, rest)
+    if (peers.length > 0 && text !== '' && isPath(rest) && isPath(text)) {
+      throw new UsageError(
+        `there are both "${clean(rest)}" and "${clean(text)}": put the one that you mean in quotes`,
+      )
+    }
+    if (peers.length > 0 && !isPath(rest)) {
       const found = findPerson(this.#subject, rest, '/send NAME FILE')
       this.#sendTo(found?.peer, found?.text ?? '')
       return
@@ -577,11 +590,10 @@ export class Conversation {
 
   #get(rest: string): void {
     const room = this.#rooms.current
-    if (!isPrivateRoom(room)) this.#received.get(room, rest)
-    else {
-      const peer = this.#whispers.partnerIn(room)
-      if (peer !== undefined) this.#received.get(peer, rest)
-    }
+    const from = isPrivateRoom(room) ? this.#whispers.partnerIn(room) : room
+    // The next line may be the answer.
+    if (from !== undefined || room === undefined)
+      this.#options.pause(this.#received.get(from, rest))
   }
 
   #ignore(name: string): void {

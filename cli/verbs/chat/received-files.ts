@@ -42,10 +42,16 @@ export class ReceivedFiles {
   readonly #saved = new Set<string>()
   /** Only `/get FILE` saves these again. */
   readonly #done = new WeakSet<Offer>()
+  #runningCount = 0
 
   constructor(lyre: Lyre, options: ReceivedFilesOptions) {
     this.#lyre = lyre
     this.#options = { ...options, announced: new Recent(OFFERS_MAX) }
+  }
+
+  /** Whether files are being saved. */
+  get isBusy(): boolean {
+    return this.#runningCount > 0
   }
 
   /** Continues with a node that has started. */
@@ -78,8 +84,8 @@ export class ReceivedFiles {
    * @param from a person, for their private offers. Otherwise the current group, for its offers and all private ones.
    * @param typed the name of an offer, a folder, or both.
    */
-  get(from: Peer | string | undefined, typed: string): void {
-    if (typed !== '' || !this.answer('yes')) this.#run(this.#ask(from, typed))
+  async get(from: Peer | string | undefined, typed: string): Promise<void> {
+    if (typed !== '' || !this.answer('yes')) await this.#run(this.#ask(from, typed))
   }
 
   /** @returns whether a line answers the question that stands there. */
@@ -89,7 +95,7 @@ export class ReceivedFiles {
     if (question === undefined || (yes ?? no) === undefined) return false
     this.dismiss()
     if (yes === undefined) this.#options.notice('nothing is saved')
-    else for (const found of question.found) this.#run(this.#save(found, question.folder))
+    else for (const found of question.found) void this.#run(this.#save(found, question.folder))
     return true
   }
 
@@ -132,7 +138,7 @@ export class ReceivedFiles {
     const count = offer.files === 1 ? '' : `${offer.files} files, `
     const from = `${this.#roomOf(group).senderOf(offer)}${group === undefined ? ', to you alone' : ''}`
     const caution = this.#saved.has(placeOf(offer, folder))
-      ? '; it replaces the one that you saved'
+      ? '; it replaces the one that you saved, if the same chat sent both'
       : ''
     return `${clean(offer.name)}: ${count}${sizeOf(offer.bytes)}, from ${from}${caution}`
   }
@@ -172,9 +178,8 @@ export class ReceivedFiles {
     }
     let cancel = lyre.clock.schedule(SAY_MS, tell)
     const ending = new AbortController()
-    // No other peer can take over a private offer.
     const checkSender = (): void => {
-      if (group !== undefined || offer.peers.length > 0 || progress?.bytes === offer.bytes) return
+      if (offer.peers.length > 0 || progress?.bytes === offer.bytes) return
       ending.abort(new UsageError(`${name} is not saved, because its offer has ended`))
     }
     lyre.on('value', checkSender)
@@ -194,17 +199,24 @@ export class ReceivedFiles {
     }
     if (group === undefined) offer.close()
     this.#done.add(offer)
-    for (const line of describeOmissions(offer.leftOut)) notice(line)
+    for (const line of describeOmissions(offer.leftOut)) this.#options.refuse(line)
     this.#saved.add(placeOf(offer, folder))
     notice(`${name} is in ${clean(folder)}`)
   }
 
-  #run(work: Promise<unknown>): void {
-    work.catch((error: unknown) => {
+  async #run(work: Promise<unknown>): Promise<void> {
+    this.#runningCount++
+    try {
+      await work
+    } catch (error) {
       const message = error instanceof Error ? error.message : String(error)
-      // A chat has no such flag.
-      this.#options.refuse(clean(message.replace(/, or set overwrite.*/, ': /get FOLDER')))
-    })
+      // A chat has no such flags.
+      this.#options.refuse(
+        clean(message.replace(/(, or set overwrite|: choose one of them).*/, ': /get FOLDER')),
+      )
+    } finally {
+      this.#runningCount--
+    }
   }
 }
 

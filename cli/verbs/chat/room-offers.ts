@@ -1,7 +1,12 @@
 // The files that others offer in one room of a chat, or to this person alone. A person who has missed the line of /send learns of them here.
 
 import type { Lyre, Peer } from '../../../src/index.ts'
-import { type Offer, offers, privateOffers } from '../../../src/libraries/files/index.ts'
+import {
+  listOffers,
+  type Offer,
+  offers,
+  privateOffers,
+} from '../../../src/libraries/files/index.ts'
 import { sortedOffers } from '../../shared/order.ts'
 import { Recent } from '../../shared/recent.ts'
 import { clean } from '../../terminal/controls.ts'
@@ -36,8 +41,7 @@ export class RoomOffers {
   readonly #lyre: Lyre
   readonly #group: string | undefined
   readonly #options: RoomOffersOptions
-  /** Each with its sender: the name, or the uuid for a private offer. */
-  readonly #offers = new Map<Offer, string | undefined>()
+  readonly #offers = new Set<Offer>()
   /** Offers that may have to be announced, and when each has arrived. */
   readonly #fresh = new Map<Offer, number>()
   /** When each sender last announced an offer itself, by name. */
@@ -50,10 +54,8 @@ export class RoomOffers {
     this.#lyre = lyre
     this.#group = group
     this.#options = options
-    const watching =
-      group === undefined
-        ? privateOffers(lyre, (offer) => this.#add(offer, offer.peers[0]?.uuid))
-        : offers(lyre, group, (offer) => this.#add(offer, offer.from))
+    const add = (offer: Offer): void => this.#add(offer)
+    const watching = group === undefined ? privateOffers(lyre, add) : offers(lyre, group, add)
     const hear = (shout: { peer: Peer; group: string; content: readonly Uint8Array[] }) => {
       if (shout.group !== group || !SAID_OFFER.test(new TextDecoder().decode(shout.content[0])))
         return
@@ -72,16 +74,18 @@ export class RoomOffers {
     }
   }
 
-  /** The offers that can still be fetched. */
+  /** The latest version of each offer that can still be fetched. */
   list(): Offer[] {
-    return sortedOffers([...this.#offers.keys()].filter((offer) => this.#isShown(offer)))
+    const latest = new Set(listOffers(this.#lyre).map(keyOf))
+    return sortedOffers(
+      [...this.#offers].filter((offer) => latest.has(keyOf(offer)) && this.#isShown(offer)),
+    )
   }
 
   /** The sender of an offer, for the screen. */
-  senderOf({ from, peers: [peer] }: Offer): string {
-    return this.#group === undefined && peer !== undefined
-      ? this.#options.nameOf(peer)
-      : clean(from)
+  senderOf({ from, peers }: Offer): string {
+    const [peer, other] = peers.filter(({ name }) => this.#group === undefined || name === from)
+    return peer === undefined || other !== undefined ? clean(from) : this.#options.nameOf(peer)
   }
 
   close(): void {
@@ -93,14 +97,17 @@ export class RoomOffers {
     return peers.some((peer) => !this.#options.isIgnored(peer))
   }
 
-  #add(offer: Offer, sender: string | undefined): void {
-    for (const [old, oldSender] of this.#offers) {
-      const isReplaced = oldSender === sender && old.name === offer.name
-      if (!isReplaced && this.#offers.size < OFFERS_MAX) continue
+  #add(offer: Offer): void {
+    const all = [...this.#offers]
+    // An offer without peers stays while there is room, because its sender may only be out of reach.
+    const spare =
+      all.length < OFFERS_MAX ? undefined : (all.find((old) => !this.#isShown(old)) ?? all[0])
+    const old = all.find((one) => keyOf(one) === keyOf(offer)) ?? spare
+    if (old !== undefined) {
       this.#offers.delete(old)
       this.#fresh.delete(old)
     }
-    this.#offers.set(offer, sender)
+    this.#offers.add(offer)
     this.#fresh.set(offer, this.#lyre.clock.now())
     this.#cancelAnnouncing ??= this.#lyre.clock.schedule(LOOK_MS, () => this.#announce())
   }
@@ -123,4 +130,8 @@ export class RoomOffers {
     if (news.length > LINES_MAX)
       notice(`${news.length - LINES_MAX} more offers${where}; /get lists all`)
   }
+}
+
+function keyOf({ group, id, from }: Offer): string {
+  return JSON.stringify([group, id, from])
 }

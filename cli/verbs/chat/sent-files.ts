@@ -12,11 +12,16 @@ import { offerLine } from './room-offers.ts'
 
 /** Each offer takes one of the node's live values, which have a limit. */
 const OFFERS_MAX = 64
+/** Of the name of an offer. */
+const NAME_LENGTH_MAX = 100
 
 interface Sent {
   /** A group, or a person. */
   readonly to: string | Peer
+  /** As it was typed, perhaps with wildcards. */
   readonly path: string
+  /** Of the offer. A later offer with this name is a new version. */
+  readonly name: string
   /** Ends the offer of the present node, also while it still reads the files. */
   ending: AbortController
   /** `saved` means by at least one person. */
@@ -51,7 +56,10 @@ export class SentFiles {
     this.#lyre = lyre
     const former = new Set(this.#sent)
     const renew = (sent: Sent): void => {
-      if (former.delete(sent)) void this.#publish(sent)
+      if (!former.delete(sent)) return
+      void this.#publish(sent, () =>
+        this.#options.notice(`you offer ${clean(sent.path)} again, as it is now`),
+      )
     }
     for (const sent of this.#sent) {
       if (typeof sent.to === 'string' || lyre.peer(sent.to.uuid) !== undefined) renew(sent)
@@ -112,14 +120,17 @@ export class SentFiles {
       )
       return
     }
-    const sent: Sent = { to, path: pathOf(typed), ending: new AbortController(), state: 'reading' }
-    const name = basename(sent.path)
+    const path = pathOf(typed)
+    const name = expandWildcards(path)
+      .map((one) => basename(one))
+      .join(', ')
+      .slice(0, NAME_LENGTH_MAX)
+    const sent: Sent = { to, path, name, ending: new AbortController(), state: 'reading' }
     const earlier =
       typeof to === 'string'
         ? [...this.#sent].filter((other) => other.to === to)
         : this.#offeredTo(to.uuid)
-    // Recipients keep only the latest offer with a name.
-    const replaced = earlier.filter((other) => basename(other.path) === name)
+    const replaced = earlier.filter((other) => other.name === name)
     const rival = replaced.find((other) => other.path !== sent.path && other.state !== 'saved')
     if (rival !== undefined) {
       this.#options.refuse(
@@ -138,19 +149,23 @@ export class SentFiles {
     })
   }
 
-  async #publish(sent: Sent, onOffered?: (share: Share) => void): Promise<void> {
-    const { notice, refuse } = this.#options
+  async #publish(sent: Sent, onOffered: (share: Share) => void): Promise<void> {
+    const { refuse } = this.#options
     sent.ending.abort()
     sent.ending = new AbortController()
     const { signal } = sent.ending
     try {
-      const share = await publish(this.#lyre, sent.to, expandWildcards(sent.path), { signal })
+      const share = await publish(this.#lyre, sent.to, expandWildcards(sent.path), {
+        name: sent.name,
+        once: true,
+        signal,
+      })
       if (signal.aborted) return share.close()
       signal.addEventListener('abort', () => share.close())
-      for (const line of describeOmissions(share.omissions)) notice(line)
+      for (const line of describeOmissions(share.omissions)) refuse(line)
       if (sent.state === 'reading') sent.state = 'offered'
       this.#follow(sent, share)
-      onOffered?.(share)
+      onOffered(share)
     } catch (error) {
       if (signal.aborted) return
       this.#remove(sent)
@@ -171,8 +186,8 @@ export class SentFiles {
     if (said.length > 0) sent.state = 'saved'
     const look = (): void => {
       if (share.id === undefined) {
-        lyre.off('value', look)
-        this.#sent.delete(sent)
+        lyre.off('value', look).off('warning', look)
+        if (lyre === this.#lyre) this.#withdraw(sent)
         return
       }
       const lines = describe()
@@ -182,7 +197,7 @@ export class SentFiles {
       if (savers.length > 0) sent.state = 'saved'
       if (savers.some(({ peer }) => isFor(sent, peer.uuid))) this.#remove(sent)
     }
-    lyre.on('value', look)
+    lyre.on('value', look).on('warning', look)
   }
 
   #offeredTo(uuid: string | undefined): Sent[] {

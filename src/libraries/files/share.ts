@@ -45,6 +45,11 @@ export interface PublishOptions {
    * mounted looks the same.
    */
   readonly mayBeEmpty?: boolean | undefined
+  /**
+   * Offers only the files as they are now, and no later versions. The offer ends with a warning when a peer requests a file that has
+   * changed or is gone. Default: false.
+   */
+  readonly once?: boolean | undefined
   readonly signal?: AbortSignal | undefined
   /** Called while the files are read for the first time, which takes some seconds for each GiB. */
   readonly onProgress?: ((progress: ReadProgress) => void) | undefined
@@ -55,6 +60,7 @@ export const PUBLISH_OPTIONS: OptionNames<PublishOptions> = {
   name: true,
   exclude: true,
   mayBeEmpty: true,
+  once: true,
   signal: true,
   onProgress: true,
 }
@@ -90,6 +96,9 @@ export class Share {
     checkType('name', options.name ?? undefined, 'string')
     if ((options.name?.length ?? 0) > TITLE_LENGTH_MAX) {
       throw new UsageError(`the name of an offer has at most ${TITLE_LENGTH_MAX} characters`)
+    }
+    if (isOn(options.once) && isOn(options.mayBeEmpty)) {
+      throw new UsageError('an offer with `once` cannot wait for files: leave out mayBeEmpty')
     }
     const scope = Scope.overRestarts(lyre)
     scope.own(() => this.#holding && this.#hub.remove(this.#holding))
@@ -195,7 +204,7 @@ export class Share {
     this.#series.open()
     this.#scope.own(this.#hub.watch((key) => this.#handleHolders(key)))
     this.#scope.own(this.#hub.signatures.rights.watch(() => this.#handleList()))
-    this.#versions.follow()
+    if (!isOn(this.#options.once)) this.#versions.follow()
   }
 
   /** @returns why this node may not offer the files. That is a problem until the list of devices changes. */
@@ -292,8 +301,16 @@ export class Share {
     const content = await this.#snapshot
       ?.read(piece)
       .catch((error) => void this.#warn(error, { topic: 'reading' }))
-    if (content === undefined) this.#versions.handleStale()
+    if (content === undefined) this.#handleStale()
     return content
+  }
+
+  #handleStale(): void {
+    if (!isOn(this.#options.once)) this.#versions.handleStale()
+    else if (!this.#scope.isClosed) {
+      tellOfOffer(this.#scope, `${this.#name} has changed or is gone, so its offer ends`)
+      this.close()
+    }
   }
 
   /** Lets this version replace those of the peers, unless a later one has replaced it. */

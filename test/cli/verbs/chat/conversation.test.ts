@@ -229,6 +229,18 @@ for (const line of ['/var is full', '/reply hi', '/send no-such-file', '/send RE
   })
 }
 
+t.test('a program can answer /get at once, and ends when the file is saved', async (t) => {
+  const folder = t.testdir({ a: 'hello' })
+  const { ada, bob } = await startChats(t, { interactive: false })
+  ada.type(`/send bob ${folder}/a`)
+  await bob.shows('to you alone')
+  bob.type(`/get ${folder}/in`)
+  await bob.type('y')
+  bob.end()
+  t.equal(await bob.exited, 0)
+  t.equal(readFileSync(`${folder}/in/a`, 'utf8'), 'hello')
+})
+
 t.test('/reply refuses if somebody else has whispered while the person typed', async (t) => {
   const { type, typing, shows, bob, beaconPort } = await startPair(t)
   bob.lyre.whisper(bob.lyre.peers()[0], 'password?')

@@ -140,7 +140,7 @@ async function simulateChats(t: Test, files: Record<string, string | Uint8Array>
     act()
     return simulation.run(2_000)
   }
-  return { ada, bob, step, toBob: ada.lyre.peers()[0], disk: simulation.disk(bob.lyre) }
+  return { simulation, ada, bob, step, toBob: ada.lyre.peers()[0], disk: simulation.disk(bob.lyre) }
 }
 
 t.test('/get takes the name of one offer and a folder', NEEDS_SLASHES, async (t) => {
@@ -167,6 +167,37 @@ t.test('a new offer never displaces one that is not saved', NEEDS_SLASHES, async
     /^.64 is not sent, because 64 offers/,
   ])
   t.equal(ada.lyre.ownValues().length, 64)
+})
+
+t.test('later changes are not offered, and end the offer for both', NEEDS_SLASHES, async (t) => {
+  const { simulation, ada, bob, step } = await simulateChats(t, { '/d/a': '1' })
+  await step(() => ada.sent.toRoom('CHAT', '/d'))
+  for (const path of ['/d/a', '/d/later']) simulation.disk(ada.lyre).writeFile(path, 'secret')
+  await simulation.run(30_000)
+  await step(() => bob.received.get('CHAT', '/in'))
+  await bob.shows('d: 1 byte, from ada')
+  await step(() => bob.received.answer('y'))
+  t.equal(ada.lines.at(-1), 'nobody has saved /d, and it is no longer offered')
+  t.equal(bob.lines.at(-1), 'd is not saved, because its offer has ended')
+})
+
+t.test('the offers of two people with one name can both be saved', NEEDS_SLASHES, async (t) => {
+  const { simulation, ada, bob, step, disk } = await simulateChats(t, { '/log': '1' })
+  const twin = open(simulation.createLyre({ name: 'ada', state: 'state' }))
+  simulation.disk(twin.lyre).writeFile('/log', '2')
+  await step(() => twin.lyre.start())
+  for (const { sent } of [ada, twin]) await step(() => sent.toRoom('CHAT', '/log'))
+  for (const folder of ['/one', '/two']) {
+    await step(() => bob.received.get('CHAT', folder))
+    await step(() => bob.received.answer('y'))
+  }
+  t.same(
+    disk
+      .paths()
+      .map((path) => disk.readFile(path, 'utf8'))
+      .sort(),
+    ['1', '2'],
+  )
 })
 
 t.test('a removed current folder is a usage error', async (t) => {
