@@ -204,7 +204,8 @@ export class Share {
     this.#series.open()
     this.#scope.own(this.#hub.watch((key) => this.#handleHolders(key)))
     this.#scope.own(this.#hub.signatures.rights.watch(() => this.#handleList()))
-    if (!isOn(this.#options.once)) this.#versions.follow()
+    if (isOn(this.#options.once)) this.#versions.stop()
+    else this.#versions.follow()
   }
 
   /** @returns why this node may not offer the files. That is a problem until the list of devices changes. */

@@ -78,7 +78,7 @@ export class Versions {
       this.#plan()
     })
     this.#running.abort()
-    scope.own(() => this.#stop())
+    scope.own(() => this.stop())
   }
 
   /** The files and folders of the last look, for people. */
@@ -109,7 +109,7 @@ export class Versions {
   follow(): void {
     const scope = this.#scope
     scope.on(scope.lyre, 'start', () => this.#start())
-    scope.on(scope.lyre, 'stop', () => this.#stop())
+    scope.on(scope.lyre, 'stop', () => this.stop())
     if (scope.lyre.state === 'started') this.#start()
   }
 
@@ -125,7 +125,8 @@ export class Versions {
   }
 
   /** Without timers, a program can end when its node has stopped. */
-  #stop(): void {
+  /** Ends watching the files. */
+  stop(): void {
     this.#running.abort()
     this.#alarm.clear()
     this.#events.close()
