@@ -87,9 +87,9 @@ class Chat {
   #lyre: Lyre
   /** Settled when all events of our node are shown. */
   #shown: Promise<void> = Promise.resolve()
-  /** Lines that are typed before this settles wait in `#held`. */
+  /** Lines and shortcuts that are typed before this settles wait in `#held`. */
   #pausing: Promise<void> | undefined
-  readonly #held: string[] = []
+  readonly #held: (() => void)[] = []
   #failure: unknown
 
   constructor(create: (name?: string) => Lyre, options: ChatOptions) {
@@ -158,18 +158,20 @@ class Chat {
         line: (line) => {
           if (this.#left.signal.aborted) return undefined
           if (this.#interactive) this.#history?.add(line)
-          if (this.#pausing === undefined) conversation.handleLine(line)
-          else this.#held.push(line)
+          this.#inOrder(() => conversation.handleLine(line))
           return this.#pausing ?? this.#drained()
         },
-        typing: () => conversation.handleTyping(),
+        typing: () => {
+          // A /reply that waits keeps its recipient.
+          if (this.#held.length === 0) conversation.handleTyping()
+        },
         unreadable: (why) => {
           conversation.deliveries.add([])
           conversation.notice(why)
         },
         end: () => this.#left.abort(),
         complete: (before) => conversation.complete(before),
-        shortcut: (key) => conversation.handleShortcut(key),
+        shortcut: (key) => this.#inOrder(() => conversation.handleShortcut(key)),
         notice: (line) => conversation.notice(line),
       },
       { interactive: this.#interactive, history: this.#history?.lines ?? [] },
@@ -185,6 +187,12 @@ class Chat {
     return this.#lyre.drained({ signal: this.#left.signal }).catch(() => undefined)
   }
 
+  /** A change of the room must not overtake a line that waits, which would then go to other people. */
+  #inOrder(act: () => void): void {
+    if (this.#pausing === undefined) act()
+    else this.#held.push(act)
+  }
+
   /** Lets typed lines wait until `work` is done. */
   #pause(work: Promise<void>): void {
     const fail = (error: unknown) => {
@@ -194,7 +202,7 @@ class Chat {
     this.#pausing = work.catch(fail).then(() => {
       this.#pausing = undefined
       while (this.#held.length > 0 && !this.#left.signal.aborted) {
-        this.#conversation.handleLine(this.#held.shift() ?? '')
+        this.#held.shift()?.()
         // Another /nick was typed meanwhile.
         if (this.#pausing !== undefined) return this.#pausing
       }

@@ -42,7 +42,7 @@ import {
 import { Deliveries } from './deliveries.ts'
 import { EarlierLines } from './earlier.ts'
 import type { AgedLine } from './earlier-messages.ts'
-import { isPath } from './paths.ts'
+import { isPath, unquote } from './paths.ts'
 import { addresseesOf, findPerson, matchPeople } from './people.ts'
 import { isPrivateRoom } from './private-rooms.ts'
 import { ReceivedFiles } from './received-files.ts'
@@ -412,7 +412,7 @@ export class Conversation {
       ignore: () => this.#ignore(rest),
       nick: () => this.#nick(rest),
       history: () => this.#showHistory(rest),
-      transcript: () => this.#keep(rest),
+      transcript: () => this.#keep(unquote(rest)),
       clear: () => this.#display?.clear(),
       help: () => (this.#options.json ? this.notice(HELP) : this.#display?.print(HELP)),
       quit: () => this.#options.quit(),

@@ -6,7 +6,7 @@ import { Recent } from '../../shared/recent.ts'
 import { clean } from '../../terminal/controls.ts'
 import { sizeOf } from '../../terminal/progress.ts'
 import { describeOmissions, listOf } from '../files/words.ts'
-import { isPath, pathOf, splitName } from './paths.ts'
+import { isFileName, isPath, pathOf, splitName } from './paths.ts'
 import { OFFERS_MAX, RoomOffers, type RoomOffersOptions } from './room-offers.ts'
 
 /** How often a person learns how far a long transfer is. */
@@ -85,16 +85,19 @@ export class ReceivedFiles {
    * @param typed the name of an offer, a folder, or both.
    */
   async get(from: Peer | string | undefined, typed: string): Promise<void> {
-    if (typed !== '' || !this.answer('yes')) await this.#run(this.#ask(from, typed))
+    if (typed === '' && this.#question?.found.length) this.answer('yes')
+    else await this.#run(this.#ask(from, typed))
   }
 
   /** @returns whether a line answers the question that stands there. */
   answer(line: string): boolean {
     const [, yes, no] = /^\s*(?:(y|yes)|(n|no))\s*$/i.exec(line) ?? []
     const question = this.#question
+    if (question?.found.length === 0) this.dismiss()
     if (question === undefined || (yes ?? no) === undefined) return false
     this.dismiss()
     if (yes === undefined) this.#options.notice('nothing is saved')
+    else if (question.found.length === 0) this.#options.refuse('there is nothing to save')
     else for (const found of question.found) void this.#run(this.#save(found, question.folder))
     return true
   }
@@ -106,10 +109,16 @@ export class ReceivedFiles {
 
   async #ask(from: Peer | string | undefined, typed: string): Promise<void> {
     const { notice, nameOf } = this.#options
-    this.dismiss()
+    // A script answers in its next line even if nothing is found, and that is no message for the room.
+    this.#question = { folder: '', found: [] }
     const all = await this.#look(from)
     const names = all.map(({ offer }) => offer.name)
     const wanted = splitName(typed, names)
+    if (wanted.name === undefined && isFileName(typed)) {
+      throw new UsageError(
+        `no offer is called ${clean(typed)}. /get lists them; for a new folder, add a slash`,
+      )
+    }
     const found = all.filter(({ offer }) =>
       wanted.name === undefined ? !this.#done.has(offer) : offer.name === wanted.name,
     )
@@ -220,6 +229,6 @@ export class ReceivedFiles {
   }
 }
 
-function placeOf({ from, name }: Offer, folder: string): string {
-  return JSON.stringify([from, name, folder])
+function placeOf({ name }: Offer, folder: string): string {
+  return JSON.stringify([name, folder])
 }

@@ -93,8 +93,10 @@ export class RoomOffers {
     this.#cancelAnnouncing?.()
   }
 
-  #isShown({ peers }: Offer): boolean {
-    return peers.some((peer) => !this.#options.isIgnored(peer))
+  #isShown({ from, peers }: Offer): boolean {
+    // Others who have saved it pass it on, also for a sender who is ignored.
+    const senders = peers.filter(({ name }) => name === from)
+    return (senders.length > 0 ? senders : peers).some((peer) => !this.#options.isIgnored(peer))
   }
 
   #add(offer: Offer): void {

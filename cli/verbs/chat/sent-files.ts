@@ -125,6 +125,7 @@ export class SentFiles {
       .map((one) => basename(one))
       .join(', ')
       .slice(0, NAME_LENGTH_MAX)
+      .replace(/\p{Surrogate}$/u, '')
     const sent: Sent = { to, path, name, ending: new AbortController(), state: 'reading' }
     const earlier =
       typeof to === 'string'

@@ -66,6 +66,7 @@ async function startChat(t: Test, options: Options = {}) {
     shows,
     type,
     history,
+    shortcut: (key) => handlers?.shortcut(key),
     typing: () => handlers?.typing(),
     end: () => handlers?.end(),
   }
@@ -239,6 +240,14 @@ t.test('a program can answer /get at once, and ends when the file is saved', asy
   bob.end()
   t.equal(await bob.exited, 0)
   t.equal(readFileSync(`${folder}/in/a`, 'utf8'), 'hello')
+})
+
+t.test('a private line that waits stays private when the person changes the room', async (t) => {
+  const { type, shortcut, bob } = await startPair(t)
+  for (const line of ['/query bob', '/get', 'secret']) type(line)
+  shortcut('1')
+  type('to all')
+  t.equal(text((await bob.next('shout')).content), 'to all')
 })
 
 t.test('/reply refuses if somebody else has whispered while the person typed', async (t) => {

@@ -200,6 +200,19 @@ t.test('the offers of two people with one name can both be saved', NEEDS_SLASHES
   )
 })
 
+t.test(
+  'a file that is not offered is no folder, and its answer no message',
+  NEEDS_SLASHES,
+  async (t) => {
+    const { ada, bob, step, disk } = await simulateChats(t, { '/other': '1' })
+    await step(() => ada.sent.toRoom('CHAT', '/other'))
+    await step(() => bob.received.get('CHAT', 'plan.pdf'))
+    await bob.shows('no offer is called plan.pdf')
+    await step(() => t.ok(bob.received.answer('y')))
+    t.same(disk.paths(), [])
+  },
+)
+
 t.test('a removed current folder is a usage error', async (t) => {
   const { restore } = t.capture(process, 'cwd', () => {
     throw new Error('ENOENT')
