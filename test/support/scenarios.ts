@@ -1,9 +1,23 @@
-import { runScenario } from '../../sim/scenarios/run.ts'
+import { planScenario, runScenario } from '../../sim/scenarios/run.ts'
 import { scenario } from '../../sim/scenarios/scenario.ts'
 
 /** Runs a scenario for ten virtual seconds under these faults. */
 export function play(define, schedule = [], { watch = {}, seed = 1, calmMs = 10_000 } = {}) {
   return runScenario(scenario(define), { seed, stormMs: 0, calmMs, schedule }, watch)
+}
+
+/** Runs a scenario under the faults that a seed draws. @returns what has failed, if anything. */
+export async function failureOf(played, seed) {
+  return (await runScenario(played, planScenario(played, { seed }))).failure
+}
+
+/** The first failure among the seeds from 1 to `last`, for a scenario with a planted bug. */
+export async function findFailure(played, last) {
+  for (let seed = 1; seed <= last; seed++) {
+    const failure = await failureOf(played, seed)
+    if (failure !== undefined) return failure
+  }
+  return undefined
 }
 
 /** Runs one program called `ada`. @returns the verdict. */

@@ -1,13 +1,14 @@
 /** The problems of the nodes in the greenhouse of examples/. */
 
 import t from 'tap'
-import { planScenario, runScenario } from '../../../sim/scenarios/run.ts'
 import { greenhouseOf } from '../../fixtures/scenarios/greenhouse.ts'
+import { failureOf } from '../../support/scenarios.ts'
+import { chooseSeeds, playSeeds } from '../../support/seeds.ts'
 
-t.test('a healthy greenhouse has no problem, and none is left after faults', async (t) => {
-  for (const seed of [1, 2, 3]) {
-    const greenhouse = greenhouseOf(seed === 1)
-    const { failure } = await runScenario(greenhouse, planScenario(greenhouse, { seed }))
-    t.equal(failure, undefined, `seed ${seed}`)
-  }
+t.test('a healthy greenhouse has no problem', async (t) => {
+  t.equal(await failureOf(greenhouseOf(true), 1), undefined)
+})
+
+t.test('no problem of the greenhouse is left after faults', async (t) => {
+  await playSeeds(t, chooseSeeds(2), (seed) => failureOf(greenhouseOf(false), seed))
 })

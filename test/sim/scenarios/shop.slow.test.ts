@@ -6,6 +6,8 @@ import shop from '../../fixtures/scenarios/shop.ts'
 import duplicates from '../../fixtures/scenarios/shop-duplicates.ts'
 import oldPeer from '../../fixtures/scenarios/shop-old-peer.ts'
 import unsynced from '../../fixtures/scenarios/shop-unsynced.ts'
+import { failureOf } from '../../support/scenarios.ts'
+import { chooseSeeds, playSeeds } from '../../support/seeds.ts'
 
 async function firstFailed(scenario, seeds) {
   for (let seed = 1; seed <= seeds; seed++) {
@@ -16,7 +18,7 @@ async function firstFailed(scenario, seeds) {
 }
 
 t.test('the correct shop passes', async (t) => {
-  t.equal((await firstFailed(shop, 10))?.failure, undefined)
+  await playSeeds(t, chooseSeeds(10), (seed) => failureOf(shop, seed))
 })
 
 for (const [scenario, check] of [

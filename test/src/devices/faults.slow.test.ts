@@ -1,4 +1,4 @@
-/** The list of devices under random faults, and in a crowd. `LYRE_RUNS` plays more seeds. */
+/** The list of devices under random faults, and in a crowd. */
 
 import t from 'tap'
 import { Simulation } from '../../../sim/index.ts'
@@ -10,9 +10,8 @@ import { admitInvitedAt } from '../../../src/devices/inviting.ts'
 import { openRecoveryAt } from '../../../src/devices/recovery.ts'
 import { type Lyre, text } from '../../../src/index.ts'
 import { type DeviceNetwork, simulatedDevices } from '../../support/devices.ts'
+import { chooseSeeds, playSeeds } from '../../support/seeds.ts'
 
-const RUNS = Number(process.env.LYRE_RUNS ?? 12)
-const FIRST = Number(process.env.LYRE_SEED ?? 1)
 const KEY = '/etc/lyre/network.key'
 const PIS = ['a', 'b', 'c', 'd', 'e']
 const numbered = (count: number) => Array.from({ length: count }, (_, index) => `pi-${index}`)
@@ -94,7 +93,7 @@ async function play(seed: number): Promise<string[]> {
     wrong = faultsOf(nodes, confirmed)
   }
   await simulation.stop()
-  return wrong.map((what) => `seed ${seed}: ${what}`)
+  return wrong
 }
 
 function faultsOf(nodes: ReadonlyMap<string, Lyre>, confirmed: readonly string[]): string[] {
@@ -112,13 +111,8 @@ function faultsOf(nodes: ReadonlyMap<string, Lyre>, confirmed: readonly string[]
   ]
 }
 
-t.test(
-  'lists agree after the faults, and confirmed revocations of remaining owners stay',
-  async (t) => {
-    const wrong: string[] = []
-    for (let seed = FIRST; seed < FIRST + RUNS; seed++) wrong.push(...(await play(seed)))
-    t.same(wrong, [])
-  },
+t.test('lists agree after the faults, and confirmed revocations of remaining owners stay', (t) =>
+  playSeeds(t, chooseSeeds(12), play),
 )
 
 t.test('a revoked device is out at 100 nodes within two seconds', async (t) => {

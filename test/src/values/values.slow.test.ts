@@ -1,16 +1,16 @@
 /** Live values in large networks, and in those where everything goes wrong. */
 
+import assert from 'node:assert/strict'
 import t from 'tap'
 import { Simulation } from '../../../sim/index.ts'
 import type { Lyre } from '../../../src/index.ts'
 import { disturb } from '../../support/disturb.ts'
+import { chooseSeeds, playSeeds } from '../../support/seeds.ts'
 import { FIDELITIES } from '../../support/simulation.ts'
-
-const SEEDS = [1, 2, 3]
 
 for (const fidelity of FIDELITIES) {
   t.test(`after faults, all nodes hold what each said last, ${fidelity}`, async (t) => {
-    for (const seed of SEEDS) {
+    await playSeeds(t, chooseSeeds(3), async (seed) => {
       const simulation = new Simulation({ seed, fidelity })
       const random = simulation.random.fork('values')
       const nodes = Array.from({ length: 5 }, (_, index) =>
@@ -35,12 +35,10 @@ for (const fidelity of FIDELITIES) {
       }
       simulation.heal()
       await simulation.run(90_000)
-      for (const node of nodes) {
-        t.same(said(node, nodes), heard(node), `${node.name} of seed ${seed}`)
-      }
-      t.same(strange, [], 'the application gets no message')
+      for (const node of nodes) assert.deepEqual(heard(node), said(node, nodes))
+      assert.deepEqual(strange, [], 'the application gets no message')
       await simulation.stop()
-    }
+    })
   })
 }
 

@@ -1,13 +1,13 @@
 /**
  * Calls between nodes that crash, pause and lose their connections. Each run is judged: every call settles, none starts after its
  * cancellation was read, one that is not idempotent runs at most once, and an idempotent one at most once on each peer.
- * `LYRE_SEEDS=1-2000` judges these seeds.
  */
 
 import t from 'tap'
 import { decodeCallMessage } from '../../../../protocol/calls/calls.ts'
 import { type Lyre, type Random, Simulation } from '../../../../sim/index.ts'
 import { serve, service, use } from '../../../../src/libraries/calls/index.ts'
+import { chooseSeeds, playSeeds } from '../../../support/seeds.ts'
 
 interface Jobs {
   once(job: string): string
@@ -166,19 +166,15 @@ async function readAll(values: AsyncIterable<number>): Promise<void> {
   }
 }
 
-const [first = 1, last = 20] = (process.env.LYRE_SEEDS ?? '').split('-').filter(Boolean).map(Number)
-
-t.test(`calls keep their promises with the seeds ${first} to ${last}`, async (t) => {
-  const faults: string[] = []
+t.test('calls keep their promises', async (t) => {
   const sum = { answered: 0, failed: 0 }
-  for (let seed = first; seed <= last; seed++) {
+  await playSeeds(t, chooseSeeds(20), async (seed) => {
     const run = new Run(seed)
     await run.judge()
-    faults.push(...run.faults.map((fault) => `seed ${seed}: ${fault}`))
     sum.answered += run.counts.answered
     sum.failed += run.counts.failed
-  }
-  t.same(faults, [])
+    return run.faults
+  })
   t.comment(`${sum.answered} calls were answered, and ${sum.failed} failed`)
   t.ok(sum.answered > sum.failed, 'most calls were answered')
 })

@@ -1,18 +1,17 @@
 /** A Yjs document with random edits, while everything else goes wrong. */
 
+import assert from 'node:assert/strict'
 import t from 'tap'
 import { Doc } from 'yjs'
 import { type Lyre, Simulation } from '../../../../sim/index.ts'
 import { shareYjs, type YjsProvider } from '../../../../src/libraries/documents/yjs.ts'
 import { disturb } from '../../../support/disturb.ts'
+import { chooseSeeds, playSeeds } from '../../../support/seeds.ts'
 import { FIDELITIES } from '../../../support/simulation.ts'
-
-const { LYRE_SEED } = process.env
-const SEEDS = LYRE_SEED === undefined ? [1, 2, 3, 4, 5] : [Number(LYRE_SEED)]
 
 for (const fidelity of FIDELITIES) {
   t.test(`after random edits and faults, all have the same document, ${fidelity}`, async (t) => {
-    for (const seed of SEEDS) {
+    await playSeeds(t, chooseSeeds(5), async (seed) => {
       const simulation = new Simulation({ seed, fidelity })
       const random = simulation.random.fork('documents')
       const providers: YjsProvider[] = []
@@ -42,13 +41,13 @@ for (const fidelity of FIDELITIES) {
       simulation.heal()
       await simulation.run(90_000)
       const texts = providers.map(({ doc }) => doc.getText('text').toString())
-      t.not(texts[0], '')
-      t.same(texts, Array(5).fill(texts[0]), `seed ${seed}`)
+      assert.notEqual(texts[0], '')
+      assert.deepEqual(texts, Array(5).fill(texts[0]))
       const cursors = providers.map(({ awareness }) => [...awareness.getStates().keys()].sort())
       const members = providers.map(({ awareness }) => awareness.clientID).sort()
-      t.same(cursors, Array(5).fill(members), `the cursors of seed ${seed}`)
+      assert.deepEqual(cursors, Array(5).fill(members))
       for (const provider of providers) provider.close()
       await simulation.stop()
-    }
+    })
   })
 }

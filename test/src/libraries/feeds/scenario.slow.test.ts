@@ -1,22 +1,13 @@
-/** Feeds under power cuts, partitions, and disks that are full, damaged, restored and cloned. LYRE_RUNS=10000 plays more seeds. */
+/** Feeds under power cuts, partitions, and disks that are full, damaged, restored and cloned. */
 
 import t from 'tap'
-import { planScenario, runScenario } from '../../../../sim/scenarios/run.ts'
 import { scenario } from '../../../../sim/scenarios/scenario.ts'
 import feeds from '../../../fixtures/scenarios/feeds.ts'
-
-const SEEDS = Number(process.env.LYRE_RUNS ?? 8)
-
-async function findFailure(played, seeds) {
-  for (let seed = 1; seed <= seeds; seed++) {
-    const { failure } = await runScenario(played, planScenario(played, { seed }))
-    if (failure !== undefined) return { seed, ...failure }
-  }
-  return undefined
-}
+import { failureOf, findFailure } from '../../../support/scenarios.ts'
+import { chooseSeeds, playSeeds } from '../../../support/seeds.ts'
 
 t.test('each synced entry arrives in order or is reported, and delivered() is true', async (t) => {
-  t.equal(await findFailure(feeds, SEEDS), undefined)
+  await playSeeds(t, chooseSeeds(8), (seed) => failureOf(feeds, seed))
 })
 
 for (const [seed, sentence] of [
@@ -24,7 +15,7 @@ for (const [seed, sentence] of [
   [1666, 'a renamed reader reports a deleted order for its new name'],
 ]) {
   t.test(sentence, async (t) => {
-    t.equal((await runScenario(feeds, planScenario(feeds, { seed }))).failure, undefined)
+    t.equal(await failureOf(feeds, seed), undefined)
   })
 }
 

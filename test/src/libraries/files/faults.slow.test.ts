@@ -1,6 +1,6 @@
 /**
  * Files between simulated nodes that crash, pause, lose their connections and have full disks. In the end, every node has to have all
- * files and nothing else. `LYRE_SEEDS=1-500` judges these seeds.
+ * files and nothing else.
  */
 
 import t from 'tap'
@@ -8,6 +8,7 @@ import { type Lyre, type Random, Simulation } from '../../../../sim/index.ts'
 import { TimeoutError } from '../../../../src/index.ts'
 import { offers, publish } from '../../../../src/libraries/files/index.ts'
 import { skipDigest } from '../../../support/digest.ts'
+import { chooseSeeds, playSeeds } from '../../../support/seeds.ts'
 
 const NODES = 4
 const STORM_MS = 60_000
@@ -105,15 +106,11 @@ class Run {
   }
 }
 
-const [first = 1, last = 10] = (process.env.LYRE_SEEDS ?? '').split('-').filter(Boolean).map(Number)
-
-t.test(`all nodes get all files with the seeds ${first} to ${last}`, async (t) => {
+t.test('all nodes get all files', async (t) => {
   skipDigest(t)
-  const faults: string[] = []
-  for (let seed = first; seed <= last; seed++) {
+  await playSeeds(t, chooseSeeds(10), async (seed) => {
     const run = new Run(seed)
     await run.judge()
-    faults.push(...run.faults.map((fault) => `seed ${seed}: ${fault}`))
-  }
-  t.same(faults, [])
+    return run.faults
+  })
 })

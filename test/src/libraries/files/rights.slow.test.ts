@@ -1,10 +1,10 @@
-/** Signed updates under power cuts, restored disks, replays and a stolen publisher. LYRE_RUNS=2000 plays more seeds. */
+/** Signed updates under power cuts, restored disks, replays and a stolen publisher. */
 
 import t from 'tap'
 import { Random } from '../../../../sim/world/random.ts'
+import { chooseSeeds, playSeeds } from '../../../support/seeds.ts'
 import { APP, createSignedFleet } from '../../../support/signed-updates.ts'
 
-const SEEDS = Number(process.env.LYRE_RUNS ?? 3)
 const STEPS = 14
 
 /** @returns what went wrong. */
@@ -85,5 +85,5 @@ async function play(seed: number): Promise<string[]> {
 }
 
 t.test('no unsigned or replayed update runs, and none is blocked for good', async (t) => {
-  for (let seed = 1; seed <= SEEDS; seed++) t.same(await play(seed), [], `seed ${seed}`)
+  await playSeeds(t, chooseSeeds(3), play)
 })

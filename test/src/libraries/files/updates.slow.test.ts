@@ -2,30 +2,15 @@
 
 import assert from 'node:assert/strict'
 import t from 'tap'
-import { planScenario, runScenario } from '../../../../sim/scenarios/run.ts'
 import { scenario } from '../../../../sim/scenarios/scenario.ts'
 import updates from '../../../fixtures/scenarios/updates.ts'
 import { createMachine } from '../../../support/installer.ts'
+import { failureOf, findFailure } from '../../../support/scenarios.ts'
+import { chooseSeeds, playSeeds } from '../../../support/seeds.ts'
 import { createFleet } from '../../../support/updates.ts'
 
-const SEEDS = Number(process.env.LYRE_RUNS ?? 8)
-
-/** Plays seeds until one fails. `reached` counts the seeds for each check `sometimes`. */
-async function play(t, played, seeds) {
-  const reached = {}
-  for (let seed = 1; seed <= seeds; seed++) {
-    const { failure, sometimes } = await runScenario(played, planScenario(played, { seed }))
-    if (failure !== undefined) return { seed, ...failure }
-    for (const [name, isTrue] of Object.entries(sometimes)) {
-      reached[name] = (reached[name] ?? 0) + Number(isTrue)
-    }
-    if (seed % 100 === 0) t.comment(`${seed} seeds have passed: ${JSON.stringify(reached)}`)
-  }
-  return undefined
-}
-
 t.test('a machine always has one whole version', async (t) => {
-  t.equal(await play(t, updates, SEEDS), undefined)
+  await playSeeds(t, chooseSeeds(8), (seed) => failureOf(updates, seed))
 })
 
 t.test('the scenario fails if folders are not synced', async (t) => {
@@ -39,7 +24,7 @@ t.test('the scenario fails if folders are not synced', async (t) => {
     }
     updates.define({ ...tools, program })
   }, updates.options)
-  t.match(await play(t, unsynced, 100), { check: /one whole version/ })
+  t.match(await findFailure(unsynced, 100), { check: /one whole version/ })
 })
 
 const CHANGES = ['rename', 'symlink', 'unlink', 'rmdir', 'fsync']

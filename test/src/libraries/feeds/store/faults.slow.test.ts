@@ -3,9 +3,9 @@
 import t from 'tap'
 import { fromUtf8, utf8 } from '../../../../../protocol/base/bytes.ts'
 import { Random } from '../../../../../sim/world/random.ts'
+import { chooseSeeds, playSeeds } from '../../../../support/seeds.ts'
 import { batchOf, entryOf, Machine, nameOf } from './machine.ts'
 
-const SEEDS = Number(process.env.LYRE_RUNS ?? 15)
 const OPTIONS = { bytesMax: 65_536 }
 
 /** Appends, keeps and saves at once, over many boots and kills, on a disk that fails at times. @returns what went wrong. */
@@ -73,17 +73,18 @@ async function play(seed) {
     }
     pi.crash(random.pick(['power', 'power', 'kill']))
   }
-  return { faults: faults.map((fault) => `seed ${seed}: ${fault}`), count: confirmed.own.size }
+  return { faults, count: confirmed.own.size }
 }
 
 t.test('what was confirmed survives a power cut at any moment', async (t) => {
-  const runs = []
-  for (let seed = 1; seed <= SEEDS; seed++) runs.push(await play(seed))
-  t.same(
-    runs.flatMap(({ faults }) => faults),
-    [],
-  )
-  t.ok(runs.reduce((sum, { count }) => sum + count, 0) > 20 * SEEDS, 'entries were confirmed')
+  const seeds = chooseSeeds(15)
+  let confirmedCount = 0
+  await playSeeds(t, seeds, async (seed) => {
+    const { faults, count } = await play(seed)
+    confirmedCount += count
+    return faults
+  })
+  t.ok(confirmedCount > 20 * seeds.length, 'entries were confirmed')
 })
 
 t.test('damage to any byte loses at most one entry, and says so', async (t) => {
