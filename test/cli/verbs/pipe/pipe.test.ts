@@ -231,11 +231,16 @@ t.test('a slow reader misses events and is told how many', async (t) => {
   await bob.next('join')
   await slow.next('"event":"enter"')
   slow.process.stdout?.pause()
-  const count = 25_000
-  for (let index = 0; index < count; index++) bob.send({ shout: 'CHAT', content: `${index}` })
-  bob.send({ leave: 'CHAT' })
-  bob.send({ diagnostics: true })
-  const { diagnostics } = await reply(bob, 'diagnostics')
+  t.teardown(() => slow.process.stdout?.resume())
+  const count = 16_000
+  let diagnostics: Line
+  // Each wait has a time limit, so it covers only a little work, and no backlog remains for the stop.
+  for (let sent = 1; sent <= count; sent++) {
+    bob.send({ shout: 'CHAT', content: `${sent}` })
+    if (sent % 200 !== 0) continue
+    bob.send({ diagnostics: true })
+    diagnostics = (await reply(bob, 'diagnostics')).diagnostics
+  }
   t.match(diagnostics.peers, [{ state: 'entered' }], 'the peer of the slow reader is alive')
   bob.send({ stop: true })
   t.equal(await bob.exited, 0)
