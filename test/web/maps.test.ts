@@ -78,6 +78,14 @@ t.test('the server opens a limited number of maps, and has room again after a re
   t.match(await read('doors'), { status: { isCaughtUp: false } })
 })
 
+t.test('a tab that stops does not warn that its maps are old', async (t) => {
+  const { tab } = await start(t)
+  await openMap(tab, 'doors')
+  const warned = t.capture(console, 'warn')
+  await tab.stop()
+  t.same(warned.args(), [])
+})
+
 t.test('validators hide and refuse values in a tab', async (t) => {
   const { door, tab } = await start(t)
   const warnings = []

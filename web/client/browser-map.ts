@@ -15,6 +15,7 @@ import type {
 } from '../../src/libraries/maps/types.ts'
 import { READ_ONLY } from '../shared/exchange.ts'
 import { type BrowserLyre, requestsOf, valueToJson } from './browser-lyre.ts'
+import { HAS_LEFT } from './connection.ts'
 import { MapCopy } from './map-copy.ts'
 
 /** A map in a tab. It has no disk, so its writes resolve when a holder has stored them. It closes when the tab stops. */
@@ -69,6 +70,7 @@ class TabMap implements BrowserMap {
       request: requestsOf.get(lyre)!,
       change: (entry) => this.#handleChange(entry),
       answered: (error) => {
+        if (error?.message === HAS_LEFT) return
         const text = error && `the map ${name} may show old entries: ${error.message}`
         if (text !== undefined && text !== this.#failure) console.warn(text)
         this.#failure = text

@@ -25,6 +25,8 @@ const BATCH_LENGTH = 20_000
 const CHARACTERS_PER_MS = 50
 /** It keeps the number of a command that cannot be sent. The server answers it with an error that no one awaits. */
 const NO_COMMAND = '0'
+/** The message with which open commands fail when the tab stops. */
+export const HAS_LEFT = 'this tab has left: join() again'
 
 export interface ConnectionHandlers {
   /** An event, or a step of a call. */
@@ -106,7 +108,7 @@ export class Connection {
     await Promise.allSettled(this.#open)
   }
 
-  async close(reason: Error = new UsageError('this tab has left: join() again')): Promise<void> {
+  async close(reason: Error = new UsageError(HAS_LEFT)): Promise<void> {
     if (this.#closing.signal.aborted) return
     this.#closing.abort(reason)
     for (const { reject } of this.#session.replies.values()) reject(reason)
