@@ -8,6 +8,7 @@ import os, { networkInterfaces } from 'node:os'
 import { mock } from 'node:test'
 import { getSystemErrorMap } from 'node:util'
 import t from 'tap'
+import { catchWarnings } from '../../support/warnings.ts'
 import { systemHost } from '../../../src/system/index.ts'
 import { type HostUnderTest, hostCompliance, pair } from '../../compliance/host.ts'
 import { freePort } from '../../support/nodes.ts'
@@ -42,6 +43,8 @@ t.test('the system host fulfils the contract of Host', (t) =>
 )
 
 t.test('the clock runs while a test framework replaces timers', async (t) => {
+  // Node.js 20 and 22 warn that these timers are experimental.
+  catchWarnings(t)
   mock.timers.enable({ apis: ['setTimeout', 'setInterval', 'setImmediate', 'Date'] })
   t.teardown(() => mock.timers.reset())
   const { clock } = systemHost

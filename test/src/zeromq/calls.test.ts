@@ -4,6 +4,7 @@ import t from 'tap'
 import * as zmq from '../../../src/zeromq/index.ts'
 import { NEEDS_PROC } from '../../support/platform.ts'
 import { ANY_PORT, compute, join, read, socketsOf } from '../../support/sockets.ts'
+import { catchWarnings } from '../../support/warnings.ts'
 
 t.test('the entry has the twenty names of the package zeromq', async (t) => {
   t.equal(Object.keys(zmq).length, 20)
@@ -162,7 +163,9 @@ t.test('options are honoured, ignored or refused, and never misspelt', async (t)
   t.throws(() => open(zmq.Dealer, { curveServerKey: 'short' }), { code: 'EINVAL' })
   const dealer = open(zmq.Dealer, { rate: 5, routingId: 'ä' })
   t.same([dealer.rate, dealer.routingId, dealer.linger, dealer.type], [5, 'ä', -1, 5])
+  const warnings = catchWarnings(t)
   t.throws(() => open(zmq.Dealer), { code: 'EMFILE' })
+  t.match(warnings, [/reached its maxSockets/])
 })
 
 t.test('events tell the life of a connection, and end with the socket', async (t) => {

@@ -3,6 +3,7 @@ import { connect } from 'node:net'
 import t from 'tap'
 import * as zmq from '../../../src/zeromq/index.ts'
 import { ANY_PORT, eventOf, join, read, socketsOf } from '../../support/sockets.ts'
+import { catchWarnings } from '../../support/warnings.ts'
 
 for (const address of [ANY_PORT, 'inproc://a', ...(zmq.capability.ipc ? ['ipc://*'] : [])]) {
   t.test(`requests pass a proxy over ${address}`, async (t) => {
@@ -134,6 +135,7 @@ t.test('a proxy drops the topics that its front end cannot pass on', async (t) =
 })
 
 t.test('the second peer of a PAIR keeps its messages until the first has gone', async (t) => {
+  const warnings = catchWarnings(t)
   const open = socketsOf(t)
   const [bound, first, second] = [open(zmq.Pair), open(zmq.Pair), open(zmq.Pair)]
   await join(ANY_PORT, bound, first)
@@ -145,6 +147,7 @@ t.test('the second peer of a PAIR keeps its messages until the first has gone', 
   await refused
   first.close()
   t.equal(await next, 'b')
+  t.match(warnings, [/refused a further peer/])
 })
 
 t.test('subscribers over inproc share no large frame', async (t) => {
