@@ -1,3 +1,3 @@
 import { runTogether } from '../support/together.ts'
 
-await runTogether('cli/verbs')
+await runTogether(import.meta.url)

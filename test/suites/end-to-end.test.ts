@@ -1,3 +1,3 @@
 import { runTogether } from '../support/together.ts'
 
-await runTogether('end-to-end')
+await runTogether(import.meta.url)

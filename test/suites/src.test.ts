@@ -1,3 +1,3 @@
 import { runTogether } from '../support/together.ts'
 
-await runTogether('src', { except: ['src/libraries'] })
+await runTogether(import.meta.url)

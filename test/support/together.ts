@@ -1,21 +1,19 @@
 /**
- * Runs the quick tests of a folder in one process. Loading tap and the sources takes a process more than a second, which is longer than
+ * Runs the tests of a folder in one process. Loading tap and the sources takes a process more than a second, which is longer than
  * the tests of most files take.
  */
 
-import { readdirSync } from 'node:fs'
-import { sep } from 'node:path'
+import { relative } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import t from 'tap'
+import { filesOfSuite } from './suites.ts'
 
-const TESTS = new URL('../', import.meta.url)
+const PROJECT = new URL('../../', import.meta.url)
 
-/** Runs the files one after the other. `folder` and `except` are paths below test/. */
-export async function runTogether(folder: string, { except = [] as string[] } = {}): Promise<void> {
-  const files = readdirSync(new URL(folder, TESTS), { recursive: true, encoding: 'utf8' })
-    .map((path) => `${folder}/${path.replaceAll(sep, '/')}`)
-    .filter((file) => file.endsWith('.test.ts') && !file.endsWith('.slow.test.ts'))
-    .filter((file) => !except.some((other) => file.startsWith(`${other}/`)))
-  for (const file of files.sort()) await run(file)
+/** Runs the files of a suite one after the other. @param suite the URL of a file in test/suites/. */
+export async function runTogether(suite: string): Promise<void> {
+  const path = relative(fileURLToPath(PROJECT), fileURLToPath(suite))
+  for (const file of filesOfSuite(path)) await run(file)
 }
 
 async function run(file: string): Promise<void> {
@@ -24,14 +22,14 @@ async function run(file: string): Promise<void> {
   const begunAt = performance.now()
   const used = performance.eventLoopUtilization()
   try {
-    await import(new URL(file, TESTS).href)
+    await import(new URL(file, PROJECT).href)
   } catch (error) {
-    t.error(error, `test/${file} loads`)
+    t.error(error, `${file} loads`)
   }
   while (!t.idle) await new Promise((resolve) => t.once('idle', resolve))
   // A file may have chosen to run its own tests in parallel.
   t.jobs = 1
   const tookMs = Math.round(performance.now() - begunAt)
   const waitedMs = Math.round(performance.eventLoopUtilization(used).idle)
-  t.comment(`test/${file} took ${tookMs} ms and waited for ${waitedMs} ms`)
+  t.comment(`${file} took ${tookMs} ms and waited for ${waitedMs} ms`)
 }
