@@ -1,11 +1,9 @@
-# shellcheck shell=bash disable=SC2154
-# Installs what stages need. Each function does nothing if that is there already. .ci/run sets $temporary.
+# shellcheck shell=bash disable=SC2034,SC2154
+# Installs what stages need. Each function does nothing if that is there already. .ci/run sets $temporary, and runs.sh has the versions.
 
-# The oldest version of Node.js that package.json allows, and the newest.
-oldest_node=20.19.0
-newest_node=26
-# All versions that tests run. 22.12.0 prints warnings that others do not.
-node_versions=("$oldest_node" 22.12.0 24 "$newest_node")
+oldest_node=${node_of[20]}
+newest_node=${node_of[26]}
+node_versions=("${node_of[@]}")
 
 # QEMU, and the libraries that Node.js needs on the two kinds of ARM.
 emulators=(qemu-user-static {libc6,libstdc++6,libgcc-s1,libatomic1}-{arm64,armhf}-cross)
@@ -121,12 +119,25 @@ nodes_early() {
 
 # Gives the tests those commands, one a line, in LYRE_OTHER_NODEJS.
 use_other_nodes() {
-  if [ -v LYRE_OTHER_NODEJS ]; then return; fi
   debian "${emulators[@]}"
   local begun=$SECONDS
   LYRE_OTHER_NODEJS=$(other_nodes)
   export LYRE_OTHER_NODEJS
   note_time "$begun" "installing other versions of Node.js"
+}
+
+# Sets `as_user` to the words that go before a command of tests. Root may write every file and bind every port, so on the oldest
+# Node.js the tests run as a user without privileges. That user may be unable to read or write this folder, and gets a copy.
+as_user_on_oldest() {
+  local home=$temporary/home
+  as_user=()
+  if [[ $stage != *@20 ]] || [ "$(id -u)" -ne 0 ]; then return; fi
+  if [ ! -d "$home" ]; then
+    mkdir -p "$home/lyre"
+    tar --create --exclude=./.git --exclude=./.tap . | tar --extract --directory "$home/lyre"
+    chown -R nobody: "$home"
+  fi
+  as_user=(setpriv --reuid=nobody --regid="$(id -g nobody)" --clear-groups env --chdir="$home/lyre" HOME="$home")
 }
 
 # Packs the build once for all tests, and gives them the path in LYRE_TARBALL.

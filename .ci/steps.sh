@@ -113,6 +113,20 @@ tests() {
   if [ "$wrong" -ne 0 ]; then fail "$wrong" "${@:2}"; fi
 }
 
+# only_results: fails if the last step printed a line that is neither TAP nor from npm, such as a warning.
+only_results() {
+  local stray
+  stray=$(grep -vE '^( |$|> |#|(not )?ok |1\.\.|TAP version|FAILED )' "$log" | head -n 20)
+  if [ -z "$stray" ]; then return; fi
+  echo "$stray" >"$log"
+  fail 1 "the tests printed more than their results"
+}
+
+# succeeds COMMAND...: asks the machine whether it can do something. A dry run assumes that it can.
+succeeds() {
+  "$@"
+}
+
 # The command for test files that have no script in package.json.
 # shellcheck disable=SC2034
 tap=(npx tap --disable-coverage --reporter=tap)

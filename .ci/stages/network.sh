@@ -4,7 +4,7 @@
 # The foreign nodes are avahi, zyre.js, and a hub of czmq that the tests compile.
 debian iproute2 iptables avahi-daemon avahi-utils dbus gcc pkg-config libczmq-dev
 npm_packages test/interop
-if test/network/run true; then
+if succeeds test/network/run true; then
   tests no-skips 600 test/network/run "${tap[@]}" test/network/*.test.ts
 else
   skipped "all tests, because network namespaces are not available"

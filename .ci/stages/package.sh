@@ -10,10 +10,9 @@ runtimes=$(
   runtime Bun "$(npm_binary @oven/bun-linux-x64 1 bun)"
   runtime Deno "${deno:+$deno run --allow-all}"
 )
-# These files compile and install, and start no nodes.
+# These files compile and install, and start no nodes. One of them is the stage `contents`.
 patient=(test/package/{contents,install,types}.test.ts)
 mapfile -t others < <(printf '%s\n' test/package/*.test.ts "${patient[@]}" | sort | uniq --unique)
 tests no-skips 900 env LYRE_OTHER_RUNTIMES="$runtimes" "${tap[@]}" "${others[@]}"
 meanwhile tests no-skips 1200 "${one_file[@]}" test/package/install.test.ts
-meanwhile tests no-skips 1200 "${one_file[@]}" test/package/contents.test.ts
 on_newest meanwhile tests no-skips 1200 "${one_file[@]}" test/package/types.test.ts

@@ -1,16 +1,19 @@
-# Runs each stage of .ci/run in a job of its own.
+# Runs `.ci/run` for each change and `.ci/run release` each night, with each stage in a job of its own.
 name: CI
 
 on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
@@ -24,7 +27,9 @@ jobs:
         with:
           persist-credentials: false
       - id: list
-        run: echo "stages=$(.ci/run --list | jq --raw-input --null-input --compact-output '[inputs]')" >>"$GITHUB_OUTPUT"
+        run: echo "stages=$(.ci/run --list ${RUN:+"$RUN"} | jq --raw-input --null-input --compact-output '[inputs]')" >>"$GITHUB_OUTPUT"
+        env:
+          RUN: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'release' || '' }}
 
   stage:
     name: ${{ matrix.stage }}
@@ -42,7 +47,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          # The whole history: test/interop builds the released commits.
+          # The whole history: test/interop builds the released commits, and the budgets read the commit messages.
           fetch-depth: 0
           persist-credentials: false
       # git refuses a checkout that belongs to another user.

@@ -29,6 +29,7 @@ export function testsIn(folder: string): string[] {
 /** The files that a suite runs. Any other file of tests runs none. */
 export function filesOfSuite(suite: string): string[] {
   const path = suite.replaceAll(sep, '/')
+  if (!path.startsWith('test/suites/')) return []
   return testsIn('test')
     .filter((file) => suiteOf(file) === path)
     .sort()

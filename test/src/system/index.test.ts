@@ -8,12 +8,12 @@ import os, { networkInterfaces } from 'node:os'
 import { mock } from 'node:test'
 import { getSystemErrorMap } from 'node:util'
 import t from 'tap'
-import { catchWarnings } from '../../support/warnings.ts'
 import { systemHost } from '../../../src/system/index.ts'
 import { type HostUnderTest, hostCompliance, pair } from '../../compliance/host.ts'
 import { freePort } from '../../support/nodes.ts'
 import { digest, pattern } from '../../support/octets.ts'
 import { IS_WINDOWS, LOOPBACK_BROADCAST } from '../../support/platform.ts'
+import { catchWarnings } from '../../support/warnings.ts'
 
 const HOST = {
   host: systemHost,

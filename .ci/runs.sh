@@ -1,0 +1,58 @@
+# shellcheck shell=bash disable=SC2034
+# Which stages each run has. A stage is a file in stages/ that installs what it needs, and relies on no other stage.
+
+# The supported versions of Node.js. 20.19.0 is the oldest that package.json allows, and 22.12.0 prints warnings that others do not.
+declare -A node_of=([20]=20.19.0 [22]=22.12.0 [24]=24 [26]=26)
+
+# The checks that have found faults most often. Most run on the newest Node.js, which needs about half the time. The first two
+# need nothing from Debian, and the steps that `contents` and `seeds` leave in the background run while later stages wait.
+change_run=(check protocol test@20 heavy@26 budgets simulations@26 contents seeds docs@26 interop@20)
+
+# These have no version of their own: they name the versions that they need, or their result is the same on all.
+release_run=(check protocol budgets instructions contents seeds versions package windows)
+release_run+=({test,heavy,simulations,slow,docs,browser,interop,mqtt,network,fuzz}@{20,22,24,26})
+for file in .ci/stages/{scenarios,swarm}*.sh; do release_run+=("$(basename "$file" .sh)"); done
+release_run+=(bench)
+
+# choose_stages [release] [STAGE[@VERSION]...]: sets `stages`, or says what is wrong and fails.
+choose_stages() {
+  local name other is_release=false
+  if [ "${1-}" = release ]; then
+    is_release=true
+    shift
+  fi
+  stages=()
+  for name; do
+    if [ ! -f ".ci/stages/${name%@*}.sh" ]; then
+      echo "There is no stage '${name%@*}'. '.ci/run --list release' prints all stages." >&2
+      return 1
+    elif [[ $name = *@* && ! -v node_of[${name#*@}] ]]; then
+      echo "'$name' names no supported Node.js. '.ci/run --list release' prints all stages." >&2
+      return 1
+    elif $is_release && [[ $name != *@* ]]; then
+      for other in "${release_run[@]}"; do
+        if [ "${other%@*}" = "$name" ]; then stages+=("$other"); fi
+      done
+    else
+      stages+=("$name")
+    fi
+  done
+  if [ $# -gt 0 ]; then return; fi
+  if $is_release; then stages=("${release_run[@]}"); else stages=("${change_run[@]}"); fi
+}
+
+workloads=(book flap flashcrowd rolling sleepers roam soak hostile sealed logs)
+
+# slow_tests STAGE: prints the *.slow.test.ts that belong to `docs`, `simulations` or `slow`.
+slow_tests() {
+  local file owner
+  find test tools -name node_modules -prune -o -name '*.slow.test.ts' -print | sort | while read -r file; do
+    case $file in
+      test/repo/*) owner=docs ;;
+      */memory.slow.* | */storage.slow.* | */sim/scenario.slow.*) owner=slow ;;
+      test/sim/* | test/src/* | test/cli/verbs/sim/* | tools/fuzz/*) owner=simulations ;;
+      *) owner=slow ;;
+    esac
+    if [ "$owner" = "$1" ]; then echo "$file"; fi
+  done
+}

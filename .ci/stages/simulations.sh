@@ -1,0 +1,6 @@
+# shellcheck shell=bash disable=SC2154
+# The slow tests that mostly compute: long simulations, and a fixed sample of each random scenario.
+
+on_newest plain 300 npm run pretest:slow
+mapfile -t chosen < <(slow_tests simulations)
+tests may-skip 1700 "${tap[@]}" "${chosen[@]}"
