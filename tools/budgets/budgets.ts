@@ -1,15 +1,16 @@
-// The command `npm run budgets`.
+// The command `npm run budgets`. README.md is its manual.
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { measureBest } from './attempts.ts'
+import { behaviour } from './behaviour/behaviour.ts'
 import { checkCommits } from './commits.ts'
 import { isFailure, judgeAll } from './comparing.ts'
 import { cost } from './cost/cost.ts'
 import { instructions } from './cost/instructions.ts'
-import { type Part, Refusal } from './part.ts'
+import { type Choice, type Part, Refusal } from './part.ts'
 import { formatReport } from './report.ts'
 import { adoptBetter, updateSheet, type Worse } from './saving.ts'
 import { formatSheet, pathOf, type Sheet, type SheetName } from './sheet.ts'
@@ -19,6 +20,7 @@ const HELP = `npm run budgets -- [PART...] [OPTION...]
 Parts, by default all except instructions:
   cost              function calls, allocated bytes, reads and writes of eight operations
   instructions      their instructions, under valgrind; it takes minutes
+  behaviour         simulated situations
   commits           whether each commit that loosens a budget says why
 
 Options:
@@ -26,14 +28,16 @@ Options:
   --worse accept    with --save: also raise budgets. The commit needs a line "Budget: REASON"
   --worse known     with --save: keep the budgets, and list worse figures as known misses. That needs the line too
   --build FOLDER    measure another built checkout
+  --only SITUATION  play only this situation of behaviour; can be repeated
+  --draw NUMBER     play another set of seeds, to see how much of a figure is chance
 
 Exit code: 0 if all is well, 1 if a check has failed, 2 if the tool cannot measure, 3 if the budgets hold for other surroundings.`
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url))
 const OTHER_SURROUNDINGS = 3
-const PARTS: Readonly<Record<SheetName, Part>> = { cost, instructions }
+const PARTS: Readonly<Record<SheetName, Part>> = { cost, instructions, behaviour }
 
-interface Options {
+interface Options extends Choice {
   readonly isSaving: boolean
   readonly worse: Worse
   readonly build: string | undefined
@@ -41,7 +45,7 @@ interface Options {
 
 /** @returns whether the part has passed. */
 async function runPart(name: SheetName, options: Options): Promise<boolean> {
-  const { isSaving, worse, build } = options
+  const { isSaving, worse, build, only } = options
   const [part, path] = [PARTS[name], join(ROOT, pathOf(name))]
   let sheet: Sheet = JSON.parse(readFileSync(path, 'utf8'))
   const here = part.surroundings?.()
@@ -55,8 +59,10 @@ async function runPart(name: SheetName, options: Options): Promise<boolean> {
     }
     sheet = { ...sheet, holdsFor: here }
   }
-  const figures = await measureBest(sheet, part.attemptCount, () => part.measure(build ?? ROOT, []))
-  const verdictsOf = (one: Sheet) => judgeAll(one, figures, true)
+  const figures = await measureBest(sheet, part.attemptCount, () =>
+    part.measure(build ?? ROOT, options),
+  )
+  const verdictsOf = (one: Sheet) => judgeAll(one, figures, only.length === 0)
   if (isSaving) {
     sheet = build
       ? adoptBetter(sheet, figures)
@@ -93,6 +99,8 @@ function parseArguments() {
     save: { type: 'boolean' },
     worse: { type: 'string' },
     build: { type: 'string' },
+    only: { type: 'string', multiple: true },
+    draw: { type: 'string' },
     help: { type: 'boolean' },
   } as const
   try {
@@ -103,10 +111,19 @@ function parseArguments() {
 }
 
 function checkArguments({ values, positionals }: ReturnType<typeof parseArguments>) {
-  const { save: isSaving = false, worse } = values
-  const names = positionals.length > 0 ? positionals : ['cost', 'commits']
+  const { save: isSaving = false, worse, only = [] } = values
+  const draw = Number(values.draw ?? 0)
+  const isChoosing = only.length > 0 || draw !== 0
+  const usual = isChoosing ? ['behaviour'] : ['cost', 'behaviour', 'commits']
+  const names = positionals.length > 0 ? positionals : usual
   const unknown = names.find((name) => name !== 'commits' && !Object.hasOwn(PARTS, name))
   if (unknown !== undefined) throw new Refusal(`There is no part ${unknown}.\n\n${HELP}`)
+  if (isChoosing && names.join() !== 'behaviour') {
+    throw new Refusal('--only and --draw work only with the part behaviour.')
+  }
+  if (!Number.isInteger(draw) || draw < 0 || (draw > 0 && isSaving)) {
+    throw new Refusal('--draw needs a whole number, and does not work with --save.')
+  }
   if (worse !== undefined && worse !== 'accept' && worse !== 'known') {
     throw new Refusal(`--worse has to be accept or known, not ${worse}.`)
   }
@@ -119,7 +136,7 @@ function checkArguments({ values, positionals }: ReturnType<typeof parseArgument
   if (build !== undefined && !existsSync(join(build, 'dist/src/index.js'))) {
     throw new Refusal(`--build ${build} is not a built checkout. Run "npm install" there.`)
   }
-  const options: Options = { isSaving, worse: worse ?? 'refuse', build }
+  const options: Options = { isSaving, worse: worse ?? 'refuse', build, only, draw }
   return { names, options }
 }
 

@@ -2,6 +2,14 @@
 
 import type { Figures } from './sheet.ts'
 
+/** Which runs the part `behaviour` plays. */
+export interface Choice {
+  /** The names of situations, or none for all. */
+  readonly only: readonly string[]
+  /** The number of a set of seeds. The budgets are those of set 0. */
+  readonly draw: number
+}
+
 export interface Part {
   /** How often to measure before a figure counts as worse. */
   readonly attemptCount: number
@@ -9,8 +17,8 @@ export interface Part {
   surroundings?(): string
   /** What to do in other surroundings. */
   advise?(holdsFor: string): string
-  /** @param build the folder of a built checkout. @param only the names of the situations to play, or none for all. */
-  measure(build: string, only: readonly string[]): Promise<Figures>
+  /** @param build the folder of a built checkout. */
+  measure(build: string, choice: Choice): Promise<Figures>
 }
 
 /** The tool cannot measure here, or was called wrongly. The message says what to do. */

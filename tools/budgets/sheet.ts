@@ -25,7 +25,7 @@ export interface Sheet {
   readonly figures: Readonly<Record<string, Entry>>
 }
 
-export const SHEET_NAMES = ['cost', 'instructions'] as const
+export const SHEET_NAMES = ['cost', 'instructions', 'behaviour'] as const
 export type SheetName = (typeof SHEET_NAMES)[number]
 
 /** The path from the root of the checkout. */

@@ -1,0 +1,95 @@
+// What arrives of messages and log records, and how much air a network needs.
+
+import type { Lyre } from 'lyre'
+import type { Situations } from '../field.ts'
+import { keepBusy, runCron, savePower } from '../neighbours.ts'
+import { Logbook, talk } from '../talk.ts'
+
+const LOGGING = { log: { level: 'info' } } as const
+
+export const TRAFFIC: Situations = {
+  /** A hundred stations share the air for half a minute, and have nothing to say. Some of them sleep. */
+  'hundred-idle': {
+    seedCount: 1,
+    world: { wifi: 'n' },
+    async play(field) {
+      const nodes: Lyre[] = []
+      while (nodes.length < 100) {
+        nodes.push(await field.start())
+        await field.simulation.run(500)
+      }
+      await field.meet(nodes)
+      savePower(field, nodes)
+      await field.settle(10_000)
+      field.takeAirtimeMs()
+      await field.simulation.run(30_000)
+      return { airtimeMs: field.takeAirtimeMs(), dials: field.dials, exits: field.exits }
+    },
+  },
+
+  /** Four of twelve stations talk. Some sleep, one has a weak signal, and one computes for seconds. */
+  'mixed-chat': {
+    seedCount: 12,
+    world: { wifi: { broadcastLoss: 0.1 } },
+    async play(field) {
+      const nodes = await field.startMany(12)
+      savePower(field, nodes)
+      field.simulation.setMachine(nodes[10]!, { wifiRateMbps: 6 })
+      await field.settle()
+      field.takeAirtimeMs()
+      keepBusy(field, nodes[11]!)
+      const pace = { count: 60, intervalMs: 500 }
+      const heard = await talk(field, { speakers: nodes.slice(0, 4), listeners: nodes }, pace)
+      return { ...heard, dials: field.dials, exits: field.exits, airtimeMs: field.takeAirtimeMs() }
+    },
+  },
+
+  /** A Pi whose WiFi saves power logs 500 records a second for 30 s, which its link carries easily. */
+  'sleepy-pi-logs': {
+    seedCount: 2,
+    world: { wifi: 'n' },
+    async play(field) {
+      const [logbook, pi] = [new Logbook(field), await field.start(LOGGING)]
+      savePower(field, [pi])
+      await logbook.startCollector()
+      await field.settle()
+      await logbook.write([pi], { count: 15_000, intervalMs: 2 })
+      return { lostRecords: await logbook.countLost() }
+    },
+  },
+
+  /** Eight stations log five records a second, while their collector is off for 20 s. */
+  'collector-restarts': {
+    seedCount: 6,
+    world: { wifi: 'n' },
+    async play(field) {
+      const [logbook, nodes] = [new Logbook(field), await field.startMany(8, LOGGING)]
+      const write = () => logbook.write(nodes, { count: 100, intervalMs: 200 })
+      savePower(field, nodes)
+      await logbook.startCollector()
+      await field.settle()
+      field.takeAirtimeMs()
+      await write()
+      field.simulation.cutPower('desk')
+      await write()
+      await logbook.startCollector()
+      await write()
+      return { lostRecords: await logbook.countLost(), airtimeMs: field.takeAirtimeMs() }
+    },
+  },
+
+  /** Each minute, a job logs 100 records right after its start, and exits a second later. */
+  'cron-logs': {
+    seedCount: 4,
+    async play(field) {
+      const logbook = new Logbook(field)
+      await field.startMany(2, LOGGING)
+      await logbook.startCollector()
+      await field.settle()
+      await runCron(field, { runCount: 5, options: LOGGING }, (job) =>
+        logbook.write([job], { count: 100, intervalMs: 10 }),
+      )
+      return { lostRecords: await logbook.countLost(), dials: field.dials }
+    },
+  },
+}
