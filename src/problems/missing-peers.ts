@@ -3,6 +3,7 @@
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { RecentMap } from '../../protocol/base/recent-map.ts'
 import { NEVER } from '../../protocol/base/time.ts'
+import { type SilenceTimeouts, sweepIntervalMs } from '../../protocol/peers/liveness.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import { taggedName } from '../../protocol/status/status.ts'
 import { BROWSER_HEADER, ID_HEADER, VISITOR_HEADER } from '../../protocol/zre/zre.ts'
@@ -46,6 +47,12 @@ interface Absence extends Omit<Expected, 'missingMs'> {
   readonly awaitedUntil?: number
 }
 
+interface Newcomer {
+  readonly peer: Peer
+  /** When it entered, without the time in which this node has not run. An heir gets the time of the peer that it follows. */
+  enteredAt: number
+}
+
 /** What the part needs of its node. */
 export interface Witness {
   peers(): Peer[]
@@ -53,9 +60,8 @@ export interface Witness {
 }
 
 /** The settings of the node. */
-interface Own {
+interface Own extends SilenceTimeouts {
   readonly name: string
-  readonly silentTimeoutMs: number
   /** Whether the device with this id is revoked. */
   isRevoked(device: string): boolean
 }
@@ -68,17 +74,22 @@ export class MissingPeers implements NodePart {
   readonly #loops: CrashLoops
   /** By stable id and device, or else by uuid. */
   readonly #absences = new Map<string, Absence>()
-  /** When each peer entered, unless its id was known or it has taken the place of another one. */
-  readonly #newcomers = new Map<Uuid, number>()
+  /** The peers whose id was not known, and that took the place of no missing node, in the order of their entry. */
+  readonly #newcomers = new Map<Uuid, Newcomer>()
   readonly #ids = new RecentMap<string, true>(KIND_ENTRIES_MAX)
   /** The present peers that are silent, with the keys of their absences. Those whose place was taken have none. */
   readonly #silent = new Map<Uuid, string>()
   #overAt = NEVER
+  /** The time between two checks of the peers. */
+  readonly #checkMs: number
+  #awakeMs = 0
+  #lookedAt = -NEVER
 
   constructor(problems: Problems, node: Witness, own: Own) {
     this.#problems = problems
     this.#node = node
     this.#own = own
+    this.#checkMs = sweepIntervalMs(own)
     this.#loops = new CrashLoops(problems)
   }
 
@@ -137,6 +148,7 @@ export class MissingPeers implements NodePart {
 
   /** The node calls this at least once a second while it has peers. */
   report(now: number): void {
+    this.#countAwakeMs(now)
     for (const [uuid, key] of this.#silent) {
       if (this.#node.peer(uuid)?.state !== 'entered') continue
       this.#silent.delete(uuid)
@@ -153,6 +165,13 @@ export class MissingPeers implements NodePart {
     }
   }
 
+  /** For how long this node has run. A longer gap than between two checks was a pause, in which it could notice no loss. */
+  #countAwakeMs(now: number): number {
+    this.#awakeMs += Math.min(now - this.#lookedAt, this.#checkMs)
+    this.#lookedAt = now
+    return this.#awakeMs
+  }
+
   #handleEnter(peer: Peer, now: number): void {
     const identity = identityOf(peer)
     const own = this.#absences.get(keyOf(peer))
@@ -161,7 +180,7 @@ export class MissingPeers implements NodePart {
     const others = isKnown ? [] : [...this.#absences.values()]
     const absence = own ?? others.find((one) => canReplace(identity, one))
     if (absence?.isVisitor !== identity.isVisitor) {
-      if (!isKnown) this.#newcomers.set(peer.uuid, now)
+      if (!isKnown) this.#newcomers.set(peer.uuid, { peer, enteredAt: this.#countAwakeMs(now) })
       return
     }
     this.#end(keyOfAbsence(absence))
@@ -193,21 +212,22 @@ export class MissingPeers implements NodePart {
     return others.some((other) => other.name === peer.name && keyOf(other) !== keyOf(peer))
   }
 
-  /** A program that has crashed may be back before its earlier run is missed. */
+  /** A program that has crashed may be back before its earlier run is missed. In a crash loop, each run follows the one before it. */
   #heirOf(peer: Peer, others: readonly Peer[], now: number): Peer | undefined {
     const { name, id, isVisitor } = identityOf(peer)
-    const since = Math.max(
-      this.#newcomers.get(peer.uuid) ?? -NEVER,
-      now - this.#own.silentTimeoutMs,
-    )
-    const heir = others.findLast((other) => {
-      const its = identityOf(other)
-      if (its.isVisitor !== isVisitor) return false
-      if (id !== undefined && keyOf(other) === keyOf(peer)) return true
-      const isNew = (this.#newcomers.get(other.uuid) ?? -NEVER) > since
-      return isNew && canReplace(its, { name, id, isVisitor, isTwin: false })
-    })
-    if (heir !== undefined) this.#newcomers.delete(heir.uuid)
+    const enteredAt = this.#newcomers.get(peer.uuid)?.enteredAt ?? -NEVER
+    // A silence is noticed up to one check late.
+    const silenceMs = this.#own.silentTimeoutMs + this.#checkMs
+    const since = Math.max(enteredAt, this.#countAwakeMs(now) - silenceMs)
+    const isSame = (other: Peer) =>
+      keyOf(other) === keyOf(peer) && identityOf(other).isVisitor === isVisitor
+    const follows = (one: Newcomer) =>
+      one.enteredAt > since &&
+      canReplace(identityOf(one.peer), { name, id, isVisitor, isTwin: false })
+    // The next run may have exited too, and its event is still to come.
+    const heir = others.findLast(isSame) ?? [...this.#newcomers.values()].find(follows)?.peer
+    const newcomer = heir && this.#newcomers.get(heir.uuid)
+    if (newcomer !== undefined) newcomer.enteredAt = enteredAt
     return heir
   }
 

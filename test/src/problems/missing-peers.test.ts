@@ -61,6 +61,44 @@ t.test('peers report a program that crashes again and again', async (t) => {
   t.same(codesOf(ada), [])
 })
 
+t.test('a program that is back at once after a power cut is not missing', async (t) => {
+  // Its peers notice the silence at different moments of their second.
+  const others = Array.from({ length: 5 }, () => ({}))
+  const { simulation, start, bob, nodes } = await pair(t, {}, ...others)
+  bob.join('news')
+  await simulation.run(10)
+  simulation.crash(bob)
+  await start(simulation.createLyre({ name: 'bob' }))
+  t.same(nodes.filter((lyre) => lyre !== bob).flatMap(codesOf), [])
+})
+
+t.test('runs of a program that overlap leave none of them missing', async (t) => {
+  const { simulation, ada, bob } = await pair(t)
+  let current = bob
+  for (const _ of [1, 2]) {
+    simulation.crash(current)
+    await simulation.run(1_000)
+    current = simulation.createLyre({ name: 'bob' })
+    await current.start()
+    await simulation.run(1_000)
+  }
+  await simulation.run(20_000)
+  t.same(codesOf(ada), [])
+})
+
+t.test('a witness that computes for seconds still knows that a program is back', async (t) => {
+  const { simulation, ada, bob } = await pair(t)
+  simulation.crash(bob)
+  await simulation.run(2_000)
+  await simulation.createLyre({ name: 'bob' }).start()
+  await simulation.run(500)
+  simulation.pause(ada)
+  await simulation.run(8_000)
+  simulation.resume(ada)
+  await simulation.run(20_000)
+  t.same(codesOf(ada), [])
+})
+
 t.test('a node without power is missing after 10 s, and a pause ends with it', async (t) => {
   const { simulation, ada, bob } = await pair(t, INSTALLED)
   simulation.pause(bob)
