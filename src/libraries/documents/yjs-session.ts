@@ -10,6 +10,7 @@ import type { Lyre } from '../kit.ts'
 import { DocumentChannel } from './document-channel.ts'
 import { costOfStateVector, costOfUpdate } from './memory-cost.ts'
 import { SharedAwareness } from './yjs-awareness.ts'
+import { isAhead, summarize } from './yjs-summary.ts'
 import { ForeignUpdates, type UpdateOutcome } from './yjs-updates.ts'
 
 const MESSAGE_KINDS = {
@@ -25,12 +26,16 @@ const MESSAGE_KINDS = {
   missed: 4,
   /** Another member is gone. The receiver should ask for the document, and pass on what is new to it. */
   compare: 5,
+  /** The summary of the sender's document, after others have changed it. The receiver may be unable to reach these. */
+  summary: 6,
 } as const
 
 type MessageKind = keyof typeof MESSAGE_KINDS
 
 /** How many members are asked at a time: one that does not answer must not keep a newcomer waiting. */
 const QUESTIONS_MAX = 2
+/** The time from a change to its summary. Each member sends one to each other, so they have to be rare. */
+const SUMMARY_MS = 10_000
 /** The state vector of an empty document. */
 const NOTHING = Uint8Array.of(0)
 
@@ -44,6 +49,8 @@ interface Member {
   asked?: Reason | undefined
   hasSpoken: boolean
   hasAnswered: boolean
+  /** Whether an update from it was refused. Its answer to a summary would be refused too, again and again. */
+  isRefused: boolean
   /** Whether messages to it were left out because it reads slowly. */
   isBehind: boolean
   /** The state vector from which it lacks our changes. Undefined if all of them were sent. */
@@ -71,6 +78,8 @@ export class YjsSession {
   #isClosed = false
   /** Whether others may lack what the message says that is being applied. */
   #isPassingOn = false
+  /** Set while a summary is due. */
+  #cancelSummary: (() => void) | undefined
 
   /** @param changed called when `isConnected` or `isSynced` may have changed. @throws UsageError as DocumentChannel does. */
   constructor(lyre: Lyre, shared: SharedDocument, changed: () => void) {
@@ -116,16 +125,29 @@ export class YjsSession {
   }
 
   readonly #handleUpdate = (update: Uint8Array, origin: unknown, _: Doc, made: Transaction) => {
-    if (origin === this.#shared && !this.#isPassingOn) return
+    if (origin === this.#shared && !this.#isPassingOn) {
+      this.#planSummary()
+      return
+    }
     for (const member of this.#sendAll('change', update)) {
       member.lacksFrom ??= encodeStateVector(made.beforeState)
     }
+  }
+
+  /** A single member has all changes that this node gets from it. */
+  #planSummary(): void {
+    if (this.#members.size < 2) return
+    this.#cancelSummary ??= this.#lyre.clock.schedule(SUMMARY_MS, () => {
+      this.#cancelSummary = undefined
+      if (this.#sendAll('summary', summarize(this.#shared.doc)).length > 0) this.#planSummary()
+    })
   }
 
   #enter(uuid: Uuid): void {
     this.#members.set(uuid, {
       hasSpoken: false,
       hasAnswered: false,
+      isRefused: false,
       isBehind: false,
       lacksFrom: NOTHING,
       isAsking: false,
@@ -135,6 +157,10 @@ export class YjsSession {
 
   #exit(uuid: Uuid): void {
     if (!this.#members.delete(uuid)) return
+    if (this.#members.size === 0) {
+      this.#cancelSummary?.()
+      this.#cancelSummary = undefined
+    }
     this.#awareness.handleExit(uuid)
     if (!this.#isClosed && this.#lyre.state === 'started') this.#compare()
     this.#ask()
@@ -185,13 +211,16 @@ export class YjsSession {
         this.#readDocument(uuid, member, body)
         break
       case MESSAGE_KINDS.change:
-        if (this.#apply(uuid, body) === 'early') member.next ??= 'sync'
+        if (this.#apply(uuid, member, body) === 'early') member.next ??= 'sync'
         break
       case MESSAGE_KINDS.missed:
         member.next ??= 'sync'
         break
       case MESSAGE_KINDS.compare:
         member.next = 'compare'
+        break
+      case MESSAGE_KINDS.summary:
+        if (!member.isRefused && isAhead(body, this.#shared.doc)) member.next ??= 'sync'
         break
     }
   }
@@ -200,17 +229,19 @@ export class YjsSession {
     this.#isPassingOn = member.asked === 'compare'
     member.asked = undefined
     try {
-      if (this.#apply(uuid, update) !== 'malformed') member.hasAnswered = true
+      if (this.#apply(uuid, member, update) !== 'malformed') member.hasAnswered = true
     } finally {
       this.#isPassingOn = false
       this.#changed()
     }
   }
 
-  #apply(uuid: Uuid, update: Uint8Array): UpdateOutcome {
+  #apply(uuid: Uuid, member: Member, update: Uint8Array): UpdateOutcome {
     const cost = costOfUpdate(update)
-    if (cost === undefined || !this.#channel.admits(uuid, cost)) return 'malformed'
-    return this.#updates.apply(update, cost)
+    if (cost !== undefined && this.#channel.admits(uuid, cost))
+      return this.#updates.apply(update, cost)
+    member.isRefused = true
+    return 'malformed'
   }
 
   /** Asks members for their documents, a few at a time. */

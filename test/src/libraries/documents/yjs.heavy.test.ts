@@ -10,6 +10,7 @@ import {
 import { Doc, encodeStateAsUpdate, Map as YMap } from 'yjs'
 import { type Lyre, Simulation } from '../../../../sim/index.ts'
 import { shareYjs, type YjsProvider } from '../../../../src/libraries/documents/yjs.ts'
+import { summarize } from '../../../../src/libraries/documents/yjs-summary.ts'
 import { skipDigest } from '../../../support/digest.ts'
 import { FIDELITIES } from '../../../support/simulation.ts'
 
@@ -134,6 +135,26 @@ t.test('a change that only some got before its author crashed reaches the others
   simulation.crash(ada.lyre)
   await simulation.run(60_000)
   t.same([bob, ...others].map(textOf), Array(4).fill('last words'))
+})
+
+t.test('members that cannot reach each other get their changes through others', async (t) => {
+  const simulation = new Simulation({ seed: 1 })
+  const authors = createAuthors(t, simulation, 'ada', 'bob', 'cy', 'eve')
+  const [ada, bob, cy, eve] = authors as [Author, Author, Author, Author]
+  // Each reaches only its neighbours in this order.
+  simulation.partition([[ada.lyre], [cy.lyre, eve.lyre]])
+  simulation.partition([[bob.lyre], [eve.lyre]])
+  await Promise.all(authors.map(({ lyre }) => lyre.start()))
+  await simulation.run(2_000)
+  // Then bob and cy have as much as each other, but not the same.
+  write(ada, 'soup')
+  write(eve, 'rice')
+  await simulation.run(35_000)
+  t.match(textOf(ada), /^(souprice|ricesoup)$/)
+  t.same(authors.map(textOf), Array(4).fill(textOf(ada)))
+  ada.doc.getText('text').delete(0, 4)
+  await simulation.run(25_000)
+  t.same(authors.map(textOf), Array(4).fill(textOf(ada)), 'also a deletion')
 })
 
 t.test('a large document arrives over a slow link, and nobody is dropped', async (t) => {
@@ -361,7 +382,7 @@ async function meetRaw(t, options) {
   return { simulation, ada, say, kinds, warnings }
 }
 
-const [AWARENESS, QUESTION, DOCUMENT, CHANGE] = [0, 1, 2, 3]
+const [AWARENESS, QUESTION, DOCUMENT, CHANGE, SUMMARY] = [0, 1, 2, 3, 6]
 
 t.test('an update that would take too much memory is refused with one warning', async (t) => {
   const { simulation, ada, say, warnings } = await meetRaw(t, { limits: { jsonBytesMax: 65_536 } })
@@ -372,6 +393,26 @@ t.test('an update that would take too much memory is refused with one warning', 
   t.same([ada.doc.getArray('list').length, ada.provider.synced], [0, false])
   t.match(warnings, [/^document-refused: yjs\/notes: .* raise limits.jsonBytesMax/])
   t.equal(warnings.length, 1)
+})
+
+t.test('a summary causes a question only if its sender may have more', async (t) => {
+  const { simulation, ada, say, kinds } = await meetRaw(t, { limits: { jsonBytesMax: 65_536 } })
+  const doc = new Doc()
+  const isAskedAfter = async (summary: Uint8Array) => {
+    kinds.length = 0
+    say(DOCUMENT, encodeStateAsUpdate(new Doc()))
+    say(SUMMARY, summary)
+    await simulation.run(100)
+    return kinds.includes(QUESTION)
+  }
+  write(ada, 'soup')
+  await isAskedAfter(summarize(doc))
+  t.notOk(await isAskedAfter(summarize(doc)), 'it has less')
+  t.notOk(await isAskedAfter(summarize(ada.doc)), 'it has the same')
+  doc.getArray('list').push(Array(10_000).fill({}))
+  t.ok(await isAskedAfter(summarize(doc)), 'it has more')
+  say(DOCUMENT, encodeStateAsUpdate(doc))
+  t.notOk(await isAskedAfter(summarize(doc)), 'what it has was refused')
 })
 
 t.test('a member that asks again and again gets one answer at a time', async (t) => {
