@@ -75,6 +75,6 @@ export class Vacancy {
       return `no election succeeds, and ${ignored.name} names a term that is too high: check that node, and start all voters`
     }
     const names = this.#members.map((member) => member.name).join(', ')
-    return `no election succeeds: see the problems of ${names}, and check the network between them`
+    return `no election succeeds: see the problems of ${names}, and check the network between them. If a node leads, ${name} cannot reach it`
   }
 }

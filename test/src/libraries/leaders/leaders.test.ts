@@ -460,6 +460,18 @@ t.test('work that hangs after a lost lease is a problem, and so is the empty rol
   t.same([lyre.problems(), voter.problems()], [[], []])
 })
 
+t.test('a contender that cannot reach the leader says that this may be the cause', async (t) => {
+  const { simulation, create, contend, addVoter, nextTerm, leaders } = createPlant()
+  const [leader, other] = [create('a'), create('b')]
+  simulation.partition([[leader], [other]])
+  await Promise.all([contend(leader), addVoter('c')])
+  await nextTerm()
+  await contend(other)
+  await simulation.run(40_000)
+  t.ok(leaders()[0] === leader)
+  t.match(problemOf(other, 'no-leader'), /If a node leads, b cannot reach it/)
+})
+
 t.test('a voter that waits for a long lease from before says so', async (t) => {
   const { simulation, lyre, restart, nextTerm } = await createSingle(undefined, { leaseMs: 50_000 })
   simulation.crash(lyre)
