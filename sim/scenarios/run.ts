@@ -104,18 +104,24 @@ export function planScenario(
   return { ...plan, schedule: spare(schedule, spared) }
 }
 
+interface RunOptions {
+  /** The virtual time at which to stop early. */
+  readonly untilMs?: number
+  /** Called when the faults begin. Lyre's own tests add faults there that a schedule cannot have. */
+  readonly begin?: (simulation: Simulation) => void
+}
+
 /**
  * Runs a plan to its end, or to the first failure.
- * @param options `untilMs`: the virtual time at which to stop early.
  * @throws UsageError if the plan or the scenario is wrong.
  */
 export function runScenario(
   scenario: Scenario,
   plan: ScenarioPlan,
   watch: ScenarioWatch = {},
-  { untilMs = Number.POSITIVE_INFINITY }: { readonly untilMs?: number } = {},
+  options: RunOptions = {},
 ): Promise<ScenarioVerdict> {
-  return outside(async () => new ScenarioRun(scenario, plan, watch).play(untilMs))
+  return outside(async () => new ScenarioRun(scenario, plan, watch).play(options))
 }
 
 /** A run in progress. */
@@ -176,7 +182,7 @@ class ScenarioRun {
     return [...this.#cast.copies.values()]
   }
 
-  async play(untilMs: number): Promise<ScenarioVerdict> {
+  async play({ untilMs = Number.POSITIVE_INFINITY, begin }: RunOptions): Promise<ScenarioVerdict> {
     const { schedule, calmMs } = this.#plan
     const unwatch = watchRealIo()
     try {
@@ -187,6 +193,7 @@ class ScenarioRun {
       else for (const copy of this.copies) copy.start()
       await turn()
       if (!this.#isOver) this.#beginFaults()
+      begin?.(this.#simulation)
       const endAt = this.#calmAt + calmMs
       await this.#pass(Math.min(endAt, untilMs))
       if (untilMs >= endAt) await this.#finish(endAt + GRACE_MS)

@@ -10,7 +10,8 @@ import { admitInvitedAt } from '../../../src/devices/inviting.ts'
 import { openRecoveryAt } from '../../../src/devices/recovery.ts'
 import { type Lyre, text } from '../../../src/index.ts'
 import { type DeviceNetwork, simulatedDevices } from '../../support/devices.ts'
-import { chooseSeeds, playSeeds } from '../../support/seeds.ts'
+import { type Field, playInField, VISITORS } from '../../support/field.ts'
+import { chooseSeeds } from '../../support/seeds.ts'
 
 const KEY = '/etc/lyre/network.key'
 const PIS = ['a', 'b', 'c', 'd', 'e']
@@ -38,15 +39,27 @@ async function recover(
 }
 
 /** Two owners change the list during partitions, power cuts and restored backups. The laptop may be stolen. @returns what is wrong. */
-async function play(seed: number): Promise<string[]> {
+async function play(seed: number, field: Field): Promise<string[]> {
   const random = new Random(seed)
   const simulation = new Simulation({ seed, fidelity: seed % 4 === 0 ? 'wire' : 'message' })
   const network = await simulatedDevices(simulation)
-  for (const name of PIS) network.admit(name)
+  for (const name of [...PIS, ...VISITORS]) network.admit(name)
   for (const name of ['desktop', 'new']) network.giveKey(name)
   const nodes = new Map<string, Lyre>()
   const boot = (name: string) =>
     simulation.runUntil((nodes.set(name, network.node(name)).get(name) as Lyre).start())
+  field.begin(simulation, {
+    machines: [...PIS, 'laptop', 'desktop'],
+    stormMs: 20_000,
+    visitor: (name) => ({ name, networkKey: KEY }),
+    // A visitor brings the list that it had at its last visit.
+    async visit(lyre) {
+      const before = JSON.stringify(devices(lyre).list())
+      await lyre.start()
+      await simulation.sleep(1_000)
+      return JSON.stringify(devices(lyre).list()) !== before
+    },
+  })
   for (const name of [...PIS, 'laptop']) await boot(name)
   await recover(simulation, network, 'desktop')
   await boot('desktop')
@@ -86,33 +99,40 @@ async function play(seed: number): Promise<string[]> {
     await boot('new')
   }
   simulation.heal()
+  field.calm()
   // Nodes that have refused each other dial at least once a minute.
   let wrong = ['nothing was checked']
   for (let waitedMs = 0; wrong.length > 0 && waitedMs < 120_000; waitedMs += 4_000) {
     await simulation.run(4_000)
-    wrong = faultsOf(nodes, confirmed)
+    wrong = faultsOf(nodes, confirmed, field)
   }
   await simulation.stop()
   return wrong
 }
 
-function faultsOf(nodes: ReadonlyMap<string, Lyre>, confirmed: readonly string[]): string[] {
+function faultsOf(
+  nodes: ReadonlyMap<string, Lyre>,
+  confirmed: readonly string[],
+  field: Field,
+): string[] {
   const lists = [...nodes.values()].map((node) => devices(node).list())
   const { revoked = [], devices: listed = [] } = lists[0] ?? {}
   const admitted = [...nodes].filter(([name]) => listed.some((device) => device.name === name))
+  const peerCountOf = (node: Lyre) =>
+    admitted.filter(([, other]) => other !== node && !field.separates(node, other)).length
   return [
     ...(new Set(lists.map((list) => JSON.stringify(list))).size > 1 ? ['the lists differ'] : []),
     ...confirmed
       .filter((pi) => !revoked.some(({ name }) => name === pi))
       .map((pi) => `${pi} is back`),
     ...admitted
-      .filter(([, node]) => node.peers().length !== admitted.length - 1)
+      .filter(([, node]) => node.peers().length !== peerCountOf(node))
       .map(([name]) => `${name} has other peers`),
   ]
 }
 
 t.test('lists agree after the faults, and confirmed revocations of remaining owners stay', (t) =>
-  playSeeds(t, chooseSeeds(12), play),
+  playInField(t, chooseSeeds(12), play),
 )
 
 t.test('a revoked device is out at 100 nodes within two seconds', async (t) => {

@@ -5,12 +5,13 @@ import t from 'tap'
 import { Simulation } from '../../../sim/index.ts'
 import type { Lyre } from '../../../src/index.ts'
 import { disturb } from '../../support/disturb.ts'
-import { chooseSeeds, playSeeds } from '../../support/seeds.ts'
+import { playInField } from '../../support/field.ts'
+import { chooseSeeds } from '../../support/seeds.ts'
 import { FIDELITIES } from '../../support/simulation.ts'
 
 for (const fidelity of FIDELITIES) {
   t.test(`after faults, all nodes hold what each said last, ${fidelity}`, async (t) => {
-    await playSeeds(t, chooseSeeds(3), async (seed) => {
+    await playInField(t, chooseSeeds(3), async (seed, field) => {
       const simulation = new Simulation({ seed, fidelity })
       const random = simulation.random.fork('values')
       const nodes = Array.from({ length: 5 }, (_, index) =>
@@ -20,6 +21,17 @@ for (const fidelity of FIDELITIES) {
       const strange: string[] = []
       simulation.react(({ lyre }, event) => {
         if ('content' in event) strange.push(`${event.type} to ${lyre?.name} at ${simulation.now}`)
+      })
+      field.begin(simulation, {
+        machines: simulation.nodes.map(({ machine }) => machine),
+        stormMs: 120_000,
+        async visit(lyre) {
+          lyre.set('a', 'of a visitor')
+          lyre.values()
+          await lyre.start()
+          await simulation.sleep(1_000)
+          return lyre.values().length > 0
+        },
       })
       await Promise.all(nodes.map((node) => node.start()))
       for (let round = 0; round < 25; round++) {
@@ -34,8 +46,12 @@ for (const fidelity of FIDELITIES) {
         await disturb(simulation, random, nodes, (next) => next.set('a', 'new'))
       }
       simulation.heal()
+      field.calm()
       await simulation.run(90_000)
-      for (const node of nodes) assert.deepEqual(heard(node), said(node, nodes))
+      for (const node of nodes) {
+        const reachable = nodes.filter((other) => !field.separates(node, other))
+        assert.deepEqual(heard(node), said(node, reachable))
+      }
       assert.deepEqual(strange, [], 'the application gets no message')
       await simulation.stop()
     })

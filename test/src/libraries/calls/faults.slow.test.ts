@@ -1,13 +1,15 @@
 /**
- * Calls between nodes that crash, pause and lose their connections. Each run is judged: every call settles, none starts after its
+ * Calls between nodes that crash, pause and lose their connections, and from visitors. Each run is judged: every call settles, none starts after its
  * cancellation was read, one that is not idempotent runs at most once, and an idempotent one at most once on each peer.
  */
 
+import assert from 'node:assert/strict'
 import t from 'tap'
 import { decodeCallMessage } from '../../../../protocol/calls/calls.ts'
 import { type Lyre, type Random, Simulation } from '../../../../sim/index.ts'
-import { serve, service, use } from '../../../../src/libraries/calls/index.ts'
-import { chooseSeeds, playSeeds } from '../../../support/seeds.ts'
+import { all, CallError, serve, service, use } from '../../../../src/libraries/calls/index.ts'
+import { type Field, playInField } from '../../../support/field.ts'
+import { chooseSeeds } from '../../../support/seeds.ts'
 
 interface Jobs {
   once(job: string): string
@@ -61,11 +63,16 @@ class Run {
     })
   }
 
-  async judge(): Promise<void> {
+  async judge(field: Field): Promise<void> {
     const simulation = this.#simulation
     for (let index = 0; index < NODES; index++) {
       this.#add(simulation.createLyre({ name: `node ${index}` }), index)
     }
+    field.begin(simulation, {
+      machines: simulation.nodes.map(({ machine }) => machine),
+      stormMs: STORM_MS,
+      visit: (lyre, random) => this.#visit(lyre, random),
+    })
     await simulation.run(3_000)
     for (let count = 0; count < CALLS; count++) {
       simulation.schedule(this.#random.between(0, STORM_MS), () => this.#call(`job ${count}`))
@@ -75,13 +82,39 @@ class Run {
     }
     await simulation.run(STORM_MS)
     simulation.heal()
+    field.calm()
     await simulation.run(CALM_MS)
     for (const job of this.#open.keys()) this.faults.push(`${job} has not settled`)
     await simulation.stop()
   }
 
+  /** A visitor makes one call, or asks all servers. Some serve meanwhile, so calls of others end with them. */
+  async #visit(lyre: Lyre, random: Random): Promise<boolean> {
+    const method = random.pick(METHODS)
+    const job = `visit ${lyre.uuid} ${method}`
+    if (random.chance(0.3)) this.#serve(lyre)
+    await lyre.start()
+    const isOwn = (answer: unknown) => {
+      assert.equal(answer, job)
+      return true
+    }
+    if (method === 'stream')
+      return readAll(use(lyre, jobs).stream(job)).then(() => true, isExpected)
+    if (method !== 'again') return use(lyre, jobs)[method](job).then(isOwn, isExpected)
+    let isAnswered = false
+    for await (const { value, error } of all(lyre, jobs).again(job)) {
+      if (error === undefined ? isOwn(value) : isExpected(error)) isAnswered = true
+    }
+    return isAnswered
+  }
+
   #add(lyre: Lyre, index: number): void {
     this.#nodes[index] = lyre
+    this.#serve(lyre)
+    void lyre.start()
+  }
+
+  #serve(lyre: Lyre): void {
     const { clock } = lyre
     const work = async (job: string) => {
       this.#start(lyre, job)
@@ -98,7 +131,6 @@ class Run {
         for (let value = 0; value < 100; value++) yield value
       },
     })
-    void lyre.start()
   }
 
   #start(lyre: Lyre, job: string): void {
@@ -159,6 +191,12 @@ class Run {
   }
 }
 
+/** Calls may fail, but only with a CallError. */
+function isExpected(error): false {
+  if (!(error instanceof CallError)) throw error
+  return false
+}
+
 async function readAll(values: AsyncIterable<number>): Promise<void> {
   let expected = 0
   for await (const value of values) {
@@ -168,9 +206,9 @@ async function readAll(values: AsyncIterable<number>): Promise<void> {
 
 t.test('calls keep their promises', async (t) => {
   const sum = { answered: 0, failed: 0 }
-  await playSeeds(t, chooseSeeds(20), async (seed) => {
+  await playInField(t, chooseSeeds(20), async (seed, field) => {
     const run = new Run(seed)
-    await run.judge()
+    await run.judge(field)
     sum.answered += run.counts.answered
     sum.failed += run.counts.failed
     return run.faults

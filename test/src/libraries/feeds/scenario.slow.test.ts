@@ -3,11 +3,12 @@
 import t from 'tap'
 import { scenario } from '../../../../sim/scenarios/scenario.ts'
 import feeds from '../../../fixtures/scenarios/feeds.ts'
+import { failureInField, playInField } from '../../../support/field.ts'
 import { failureOf, findFailure } from '../../../support/scenarios.ts'
-import { chooseSeeds, playSeeds } from '../../../support/seeds.ts'
+import { chooseSeeds } from '../../../support/seeds.ts'
 
 t.test('each synced entry arrives in order or is reported, and delivered() is true', async (t) => {
-  await playSeeds(t, chooseSeeds(8), (seed) => failureOf(feeds, seed))
+  await playInField(t, chooseSeeds(8), (seed, field) => failureInField(feeds, { seed, field }))
 })
 
 for (const [seed, sentence] of [

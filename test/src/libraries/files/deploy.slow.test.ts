@@ -2,11 +2,12 @@
 
 import t from 'tap'
 import deploys from '../../../fixtures/scenarios/deploy.ts'
+import { failureInField, playInField } from '../../../support/field.ts'
 import { failureOf } from '../../../support/scenarios.ts'
-import { chooseSeeds, playSeeds } from '../../../support/seeds.ts'
+import { chooseSeeds } from '../../../support/seeds.ts'
 
 t.test('no data is lost, and no machine goes back unless somebody asks for it', async (t) => {
-  await playSeeds(t, chooseSeeds(3), (seed) => failureOf(deploys, seed))
+  await playInField(t, chooseSeeds(3), (seed, field) => failureInField(deploys, { seed, field }))
 })
 
 t.test(

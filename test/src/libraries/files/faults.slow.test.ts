@@ -3,12 +3,15 @@
  * files and nothing else.
  */
 
+import assert from 'node:assert/strict'
 import t from 'tap'
 import { type Lyre, type Random, Simulation } from '../../../../sim/index.ts'
 import { TimeoutError } from '../../../../src/index.ts'
 import { offers, publish } from '../../../../src/libraries/files/index.ts'
 import { skipDigest } from '../../../support/digest.ts'
-import { chooseSeeds, playSeeds } from '../../../support/seeds.ts'
+import { firstOffer } from '../../../support/fetching.ts'
+import { type Field, playInField } from '../../../support/field.ts'
+import { chooseSeeds } from '../../../support/seeds.ts'
 
 const NODES = 4
 const STORM_MS = 60_000
@@ -35,7 +38,7 @@ class Run {
     }
   }
 
-  async judge(): Promise<void> {
+  async judge(field: Field): Promise<void> {
     const simulation = this.#simulation
     for (let index = 0; index < NODES; index++) {
       const lyre = simulation.createLyre({ name: `node ${index}` })
@@ -44,11 +47,17 @@ class Run {
       }
       this.#add(lyre, index)
     }
+    field.begin(simulation, {
+      machines: simulation.nodes.map(({ machine }) => machine),
+      stormMs: STORM_MS,
+      visit: (lyre, random) => this.#visit(lyre, random),
+    })
     for (let count = 0; count < 8; count++) {
       simulation.schedule(this.#random.between(3_000, STORM_MS), () => this.#harm())
     }
     await simulation.run(STORM_MS)
     simulation.heal()
+    field.calm()
     await simulation.run(CALM_MS)
     for (const [index, lyre] of this.#nodes.entries()) {
       const disk = simulation.disk(lyre)
@@ -62,6 +71,19 @@ class Run {
       }
     }
     await simulation.stop()
+  }
+
+  /** A visitor lists the files, or goes on with their fetch where the last one on its machine stopped, and serves its pieces. */
+  async #visit(lyre: Lyre, random: Random): Promise<boolean> {
+    const offer = await firstOffer(lyre, 'G')
+    try {
+      if (random.chance(0.5)) await offer.fetch({ to: '/' })
+      else assert.equal((await offer.list()).length, 3)
+      return true
+    } catch (error) {
+      if (error instanceof TimeoutError) return false
+      throw error
+    }
   }
 
   #add(lyre: Lyre, index: number): void {
@@ -108,9 +130,9 @@ class Run {
 
 t.test('all nodes get all files', async (t) => {
   skipDigest(t)
-  await playSeeds(t, chooseSeeds(10), async (seed) => {
+  await playInField(t, chooseSeeds(10), async (seed, field) => {
     const run = new Run(seed)
-    await run.judge()
+    await run.judge(field)
     return run.faults
   })
 })

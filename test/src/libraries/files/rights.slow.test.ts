@@ -2,19 +2,45 @@
 
 import t from 'tap'
 import { Random } from '../../../../sim/world/random.ts'
-import { chooseSeeds, playSeeds } from '../../../support/seeds.ts'
+import type { RolloutError } from '../../../../src/libraries/files/index.ts'
+import { fetchOnce } from '../../../support/fetching.ts'
+import { type Field, playInField, VISITORS } from '../../../support/field.ts'
+import { chooseSeeds } from '../../../support/seeds.ts'
 import { APP, createSignedFleet } from '../../../support/signed-updates.ts'
 
 const STEPS = 14
 
+function addFaults({ simulation, network }, field: Field): void {
+  for (const name of VISITORS) network.admit(name)
+  field.begin(simulation, {
+    machines: ['laptop', 'builder', 'pi1', 'pi2'],
+    stormMs: 40_000,
+    // A deploy waits for the report of each machine.
+    mayStayApart: (pair) => pair.filter((name) => name.startsWith('pi')).length !== 1,
+    visitor: (name) => ({ name, networkKey: network.keyPathOf(name) }),
+    visit: (lyre) =>
+      fetchOnce(lyre, 'G').catch((error) => {
+        if (!/is refused: thief .* revoked/.test(error.message)) throw error
+        return false
+      }),
+  })
+}
+
+/** A visitor that fetches counts as a machine, so a deploy fails if it leaves too early. */
+function allowVisitorsLeft(error: RolloutError): void {
+  const lacking = error.rollout?.machines.filter(({ state }) => state !== 'done') ?? []
+  if (lacking.length === 0 || lacking.some(({ peer }) => !VISITORS.includes(peer.name))) throw error
+}
+
 /** @returns what went wrong. */
-async function play(seed: number): Promise<string[]> {
+async function play(seed: number, field: Field): Promise<string[]> {
   const fleet = await createSignedFleet({ seed })
   const { simulation, network } = fleet
   const random = new Random(seed)
   const wrong: string[] = []
   network.allow('key-only', 'join', '')
   network.giveKey('old')
+  addFaults(fleet, field)
   const [laptop, builder] = [await fleet.start('laptop'), await fleet.start('builder')]
   const [thief, old] = [await fleet.start('thief'), await fleet.start('old')]
   const reader = await fleet.record()
@@ -69,11 +95,12 @@ async function play(seed: number): Promise<string[]> {
     () => fleet.share(old, 'unsigned'),
     () => fleet.share(reader.lyre, 'not allowed', APP),
   ]
-  await fleet.wait(deployNext())
+  await fleet.wait(deployNext()).catch(allowVisitorsLeft)
   for (let step = 0; step < STEPS; step++) {
     await random.pick(steps)()
     await simulation.run(random.pick([50, 2_100, 2_300, 6_000]))
   }
+  field.calm()
   await revoke()
   await fleet.wait(() => !isBusy)
   await simulation.run(10_000)
@@ -85,5 +112,5 @@ async function play(seed: number): Promise<string[]> {
 }
 
 t.test('no unsigned or replayed update runs, and none is blocked for good', async (t) => {
-  await playSeeds(t, chooseSeeds(3), play)
+  await playInField(t, chooseSeeds(3), play)
 })

@@ -4,13 +4,16 @@ import assert from 'node:assert/strict'
 import t from 'tap'
 import { scenario } from '../../../../sim/scenarios/scenario.ts'
 import updates from '../../../fixtures/scenarios/updates.ts'
+import { failureInField, playInField } from '../../../support/field.ts'
 import { createMachine } from '../../../support/installer.ts'
-import { failureOf, findFailure } from '../../../support/scenarios.ts'
-import { chooseSeeds, playSeeds } from '../../../support/seeds.ts'
+import { findFailure } from '../../../support/scenarios.ts'
+import { chooseSeeds } from '../../../support/seeds.ts'
 import { createFleet } from '../../../support/updates.ts'
 
 t.test('a machine always has one whole version', async (t) => {
-  await playSeeds(t, chooseSeeds(8), (seed) => failureOf(updates, seed))
+  await playInField(t, chooseSeeds(8), (seed, field) =>
+    failureInField(updates, { seed, field, calmMs: 50_000 }),
+  )
 })
 
 t.test('the scenario fails if folders are not synced', async (t) => {

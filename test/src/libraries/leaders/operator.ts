@@ -57,5 +57,8 @@ export function createOperator() {
     await Promise.allSettled(changes)
   }
 
-  return { configure, prepareCard, done }
+  /** The newest list that a machine has. */
+  const currentVoters = () => LISTS[Math.max(...steps.values())]
+
+  return { configure, prepareCard, currentVoters, done }
 }

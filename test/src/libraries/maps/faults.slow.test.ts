@@ -1,7 +1,8 @@
 /** Maps under random faults. */
 
 import t from 'tap'
-import { chooseSeeds, playSeeds } from '../../../support/seeds.ts'
+import { playInField } from '../../../support/field.ts'
+import { chooseSeeds } from '../../../support/seeds.ts'
 import { Storm } from './storm.ts'
 
 t.test(
@@ -9,9 +10,9 @@ t.test(
   async (t) => {
     const counts = { stored: 0, confirmed: 0, expired: 0, stranded: 0 }
     const seeds = chooseSeeds(3)
-    await playSeeds(t, seeds, async (seed) => {
+    await playInField(t, seeds, async (seed, field) => {
       const storm = new Storm(seed)
-      await storm.play()
+      await storm.play(field)
       for (const name of Object.keys(counts)) counts[name] += storm.counts[name]
     })
     t.comment(JSON.stringify(counts))

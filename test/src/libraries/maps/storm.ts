@@ -5,11 +5,14 @@ import { isDeepStrictEqual } from 'node:util'
 import { Simulation } from '../../../../sim/index.ts'
 import { devices } from '../../../../src/devices/index.ts'
 import { openMap } from '../../../../src/libraries/maps/index.ts'
+import { VISITORS } from '../../../support/field.ts'
 
 const MACHINES = ['a', 'b', 'c', 'd', 'e', 'f']
 const KEYS = ['k0', 'k1', 'k2', 'k3', 'k4', 'k5']
 const REVOKED = 'f'
 const STEP_COUNT = 60
+/** About what the steps take. */
+const STORM_MS = 40_000
 const REVOKE_STEP = 40
 const FAULT_MAX_MS = 20_000
 const YEAR_MS = 31_536_000_000
@@ -38,11 +41,17 @@ export class Storm {
     this.#random = this.#simulation.random
   }
 
-  async play() {
+  async play(field) {
     const simulation = this.#simulation
     try {
       if (this.seed % 3 === 0) await this.#makeDevices()
       for (const machine of this.#machines) this.#boot(machine)
+      field.begin(simulation, {
+        machines: MACHINES,
+        stormMs: STORM_MS,
+        visitor: (name) => ({ name, networkKey: this.#network?.networkKey }),
+        visit: (lyre, random) => this.#visit(lyre, random),
+      })
       const noise = await this.#startNoise()
       for (let step = 0; step < STEP_COUNT; step++) {
         await simulation.run(this.#pick([1, 5, 20, 300, 1_000, 3_000]))
@@ -52,7 +61,7 @@ export class Storm {
         if (this.#random.below(5) < 3) this.#watch(this.#write(machine))
         else this.#hit(machine, noise)
       }
-      await this.#calm()
+      await this.#calm(field)
     } finally {
       await simulation.stop()
     }
@@ -74,7 +83,8 @@ export class Storm {
   async #makeDevices() {
     this.#network = await this.#simulation.createDevices()
     this.#network.allow('writer', 'write', 'doors/*')
-    for (const name of [...MACHINES, 'noise']) this.#network.admit(name, { roles: ['writer'] })
+    for (const name of [...MACHINES, 'noise', ...VISITORS])
+      this.#network.admit(name, { roles: ['writer'] })
   }
 
   /** The writer is busy until then, so that some of its entries are the last ones of their keys. */
@@ -163,24 +173,30 @@ export class Storm {
     return this.#pick(this.#machines.filter((other) => other !== machine))
   }
 
-  async #write(machine) {
-    const { lyre, map, stored } = machine
-    if (map === undefined) return
-    const key = this.#pick(KEYS)
+  /** Sets or deletes a key. @returns the write, if there was one. */
+  async #change({ lyre, map }, random) {
+    const key = random.pick(KEYS)
     const before = (await map.review()).find((entry) => entry.key === key)
     const replaced = before && this.#writes.get(idOf(before))
     const id = idOf({ key, writer: lyre.name, writtenAt: Math.max(0, lyre.clock.wall()) })
     const [isDelete, expiresMs] = [
-      this.#random.below(3) === 0,
-      this.#pick([undefined, undefined, 15_000]),
+      random.below(3) === 0,
+      random.pick([undefined, undefined, 15_000]),
     ]
     const endsAt = isDelete ? 0 : this.#simulation.now + (expiresMs ?? Number.POSITIVE_INFINITY)
     const write = { key, id, endsAt, replaces: replaced ? [replaced.id, ...replaced.replaces] : [] }
     // A clock that stands before 1970 gives two writes the same id.
-    if (this.#writes.has(id)) return
+    if (this.#writes.has(id)) return undefined
     this.#writes.set(id, write)
-    if (this.#network && machine.name === REVOKED) this.#tainted.add(key)
+    if (this.#network && lyre.name === REVOKED) this.#tainted.add(key)
     await (isDelete ? map.delete(key) : map.set(key, id, { expiresMs }))
+    return write
+  }
+
+  async #write(machine) {
+    const { map, stored } = machine
+    const write = map && (await this.#change(machine, this.#random))
+    if (write === undefined) return
     stored.push(write)
     this.counts.stored++
     const other = this.#other(machine)
@@ -189,6 +205,22 @@ export class Storm {
     there.push(write)
     this.counts.confirmed++
     if (this.#random.below(3) === 0 && !this.#isCalm) this.#cut(other)
+  }
+
+  /** A visitor has no disk. It changes a key, and waits until one holder has stored that. */
+  async #visit(lyre, random) {
+    try {
+      const map = await openMap(lyre, 'doors', { memory: true })
+      const write = await this.#change({ lyre, map }, random)
+      if (write === undefined) return false
+      const { name, stored } = random.pick(this.#machines)
+      await map.synced({ nodes: [name], timeoutMs: 2_000 })
+      stored.push(write)
+      return true
+    } catch (error) {
+      if (EXPECTED.has(error.code)) return false
+      throw error
+    }
   }
 
   /** No node shows less than it has stored or confirmed, and nothing expires early. */
@@ -210,12 +242,14 @@ export class Storm {
     }
   }
 
-  async #calm() {
+  async #calm(field) {
     const simulation = this.#simulation
     this.#isCalm = true
+    field.calm()
     await simulation.run(FAULT_MAX_MS)
     const listed = this.#machines.filter(({ name }) => !this.#network || name !== REVOKED)
-    const isPresent = ({ map }) => map?.status().holders.length >= listed.length - 1
+    const isPresent = ({ name, map }) =>
+      map?.status().holders.length >= listed.length - (field.apart.includes(name) ? 2 : 1)
     const states = () => Promise.all(listed.map(({ map }) => map.review()))
     const agree = async () => {
       if (!listed.every(isPresent)) return false
