@@ -48,6 +48,17 @@ export const MEETING: Situations = {
     },
   },
 
+  /** The nodes use multicast DNS in place of beacons. */
+  'mdns-newcomer': {
+    seedCount: 40,
+    async play(field) {
+      const options = { beacon: false, mdns: true }
+      const nodes = await field.startMany(4, options)
+      await field.settle()
+      return arrive(field, await field.start(options), nodes)
+    },
+  },
+
   /** Three laptops cannot be dialled. A fourth one has to meet the twelve healthy nodes, whatever its dials to the three do. */
   'laptops-behind-nat': {
     seedCount: 30,

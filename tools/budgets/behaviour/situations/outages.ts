@@ -32,6 +32,25 @@ export const OUTAGES: Situations = {
     },
   },
 
+  /** A firewall resets the connections between two nodes, and the new ones once more. A shout follows each reset. */
+  'firewall-resets': {
+    seedCount: 200,
+    async play(field) {
+      const { simulation } = field
+      const [one, other] = [await field.start(), await field.start()]
+      await field.settle(11_000)
+      const beganAt = simulation.now
+      let heardCount = 0
+      other.on('shout', () => heardCount++)
+      for (const count of [1, 2]) {
+        simulation.reset(one, other)
+        one.shout('all', 'still there?')
+        await field.wait(() => heardCount === count)
+      }
+      return { delayMs: (simulation.now - beganAt) / 2, dials: field.dials, exits: field.exits }
+    },
+  },
+
   /** The access point pauses for eight seconds while three of 16 stations talk. */
   'access-point-pauses': {
     seedCount: 20,
