@@ -27,10 +27,12 @@ import { isDiskFull, isSame, type Versions } from './versions.ts'
 /** A version that takes the machine down each time has to fail, too. */
 const ATTEMPTS_MAX = 10
 const FULL_MS = 5_000
+/** How often a fetch asks whether its version is still wanted. */
+const CONFIRM_MS = 5_000
 const REASON_LENGTH_MAX = 300
 const FLAGS = { trial: '--then', check: '--check' } as const
 
-/** Throws if a wait for room has to end. */
+/** Throws if a fetch or a wait for room has to end. */
 type Confirm = () => void
 
 /** What an installer needs from its updater. */
@@ -162,7 +164,7 @@ export class Installer {
     this.#end(undefined)
   }
 
-  /** @param confirm called before the switch, and while the disk is full. It throws if the version is no longer wanted. */
+  /** @param confirm called during the fetch, before the switch, and while the disk is full. It throws if the version is no longer wanted. */
   async replace(offer: Offer, confirm: Confirm): Promise<void> {
     const { key } = internalsOf(offer)
     const version = versionOf(internalsOf(offer).version)
@@ -263,29 +265,25 @@ export class Installer {
     if (isOther && like === undefined) trees.push(home.at(nameOf(current)))
     if (found.length > 0 && like === undefined) trees.push(home.to)
     await this.#insist(() => originals.begin(version, manifest, trees), confirm)
-    // The fetch waits for room by itself.
+    // The fetch waits by itself, for room and for peers that may never come back.
     const ending = new AbortController()
     const forget = onAbort(signal, () => ending.abort(signal.reason))
-    let isFull = false
     const alarm = scope.alarm(() => {
-      if (!isFull) return
       try {
         confirm()
-        alarm.within(FULL_MS)
+        alarm.within(CONFIRM_MS)
       } catch (error) {
         ending.abort(error)
       }
     })
+    alarm.within(CONFIRM_MS)
     try {
       signal.throwIfAborted()
       await internalsOf(offer).fetch({
         ...{ to: originals.folderOf(version), like, series: home.mark, bytesMax },
         ...{ overwrite: true, signal: ending.signal },
         onProgress: (progress) => {
-          if (signal.aborted) return
-          isFull = progress.isDiskFull
-          if (isFull) alarm.within(FULL_MS)
-          onProgress?.(progress, offer)
+          if (!signal.aborted) onProgress?.(progress, offer)
         },
       })
     } finally {

@@ -353,3 +353,22 @@ t.test(
     t.same(site.texts(), ['two', 'two'])
   },
 )
+
+t.test('a fetch whose laptop has left gives way to a deploy in another series', async (t) => {
+  const site = await createSite(['a', 'b'])
+  const { simulation, nodes } = site
+  const [first, second] = [await site.laptop('1'.repeat(500_000)), await site.laptop('two')]
+  const heal = simulation.partition([[nodes.a, first]])
+  simulation.setLink(first, nodes.a, { bandwidthBytes: 10_000 })
+  void deploy(first, 'G', '/app', { probationMs: 0 })
+  await simulation.run(15_000)
+  simulation.crash(first)
+  const deploying = deploy(second, 'G', '/app', { probationMs: 0, expect: ['a', 'b'] })
+  await simulation.run(15_000)
+  heal()
+  await simulation.runUntil(
+    deploying.catch(() => {}),
+    { timeoutMs: 600_000 },
+  )
+  t.same(site.texts(), ['two', 'two'])
+})
