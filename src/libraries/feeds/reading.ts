@@ -170,10 +170,7 @@ export class Reading {
     const former = finishedIn(this.#bookmark.formerTrailsOf(origin), remote.marks)
     const seenCount = countOf(intersect(intersect([gap], remote.unread), former))
     // Nothing tells which of those entries were for the present name, so a loss counts as one.
-    const count = Math.max(
-      gap.count - seenCount,
-      Number(seenCount > 0 && this.#bookmark.hasSkippedOwn),
-    )
+    const count = gap.count - seenCount + Number(seenCount > 0 && this.#bookmark.hasSkippedOwn)
     if (count > 0) this.#handlers.gap({ writer, count, cause })
     await bulkOf(this.#handlers.entry)?.([])
     const mark = remote.marks.find(({ last }) => last >= gap.last) ?? (remote.marks.at(-1) as Mark)

@@ -262,6 +262,24 @@ t.test('a reader without an entry is forgotten on request, and after a rename', 
   t.same(readersOf(await farm.open('door')), ['second 1'])
 })
 
+t.test(
+  'a renamed reader counts a deleted order for its new name beside later losses',
+  async (t) => {
+    const farm = new Farm()
+    const door = await farm.open('door', { keepMs: 4_000 })
+    const before = await farm.reader()
+    await door.append('open', { to: 'valve' })
+    await door.append(1)
+    await before.has(1)
+    await before.stop()
+    await door.appendEach([2, 3])
+    await farm.run(20_000)
+    const after = await farm.reader('logger', {}, { name: 'valve' })
+    await farm.run(10_000)
+    t.equal(after.missed(), 3)
+  },
+)
+
 t.test('a folder knows its reader before the first entry', async (t) => {
   const farm = new Farm()
   await poll(farm)
