@@ -75,7 +75,7 @@ export class Field {
     this.#random = new Random(seed).fork('field')
   }
 
-  /** Call it before the first nodes have met. */
+  /** The firewall lets connections pass that are there already. */
   begin(simulation: Simulation, options: FieldOptions): void {
     this.#simulation = simulation
     for (const fault of this.#faults) {

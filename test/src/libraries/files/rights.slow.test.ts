@@ -2,7 +2,6 @@
 
 import t from 'tap'
 import { Random } from '../../../../sim/world/random.ts'
-import type { RolloutError } from '../../../../src/libraries/files/index.ts'
 import { fetchOnce } from '../../../support/fetching.ts'
 import { type Field, playInField, VISITORS } from '../../../support/field.ts'
 import { chooseSeeds } from '../../../support/seeds.ts'
@@ -11,7 +10,6 @@ import { APP, createSignedFleet } from '../../../support/signed-updates.ts'
 const STEPS = 14
 
 function addFaults({ simulation, network }, field: Field): void {
-  for (const name of VISITORS) network.admit(name)
   field.begin(simulation, {
     machines: ['laptop', 'builder', 'pi1', 'pi2'],
     stormMs: 40_000,
@@ -26,12 +24,6 @@ function addFaults({ simulation, network }, field: Field): void {
   })
 }
 
-/** A visitor that fetches counts as a machine, so a deploy fails if it leaves too early. */
-function allowVisitorsLeft(error: RolloutError): void {
-  const lacking = error.rollout?.machines.filter(({ state }) => state !== 'done') ?? []
-  if (lacking.length === 0 || lacking.some(({ peer }) => !VISITORS.includes(peer.name))) throw error
-}
-
 /** @returns what went wrong. */
 async function play(seed: number, field: Field): Promise<string[]> {
   const fleet = await createSignedFleet({ seed })
@@ -40,7 +32,7 @@ async function play(seed: number, field: Field): Promise<string[]> {
   const wrong: string[] = []
   network.allow('key-only', 'join', '')
   network.giveKey('old')
-  addFaults(fleet, field)
+  for (const name of VISITORS) network.admit(name)
   const [laptop, builder] = [await fleet.start('laptop'), await fleet.start('builder')]
   const [thief, old] = [await fleet.start('thief'), await fleet.start('old')]
   const reader = await fleet.record()
@@ -95,7 +87,8 @@ async function play(seed: number, field: Field): Promise<string[]> {
     () => fleet.share(old, 'unsigned'),
     () => fleet.share(reader.lyre, 'not allowed', APP),
   ]
-  await fleet.wait(deployNext()).catch(allowVisitorsLeft)
+  await fleet.wait(deployNext())
+  addFaults(fleet, field)
   for (let step = 0; step < STEPS; step++) {
     await random.pick(steps)()
     await simulation.run(random.pick([50, 2_100, 2_300, 6_000]))
