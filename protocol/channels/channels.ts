@@ -17,6 +17,9 @@ const MARK_BYTES_MAX = PREFIX.length + CHANNEL_BYTES_MAX + 2 + 32
 export const LOG_CHANNEL = 'lyre/log'
 const LOG_MARK = utf8(PREFIX + LOG_CHANNEL)
 
+/** The group of questions and answers about members (members.md). No node can join it, because no channel has its name. */
+export const MEMBERS_GROUP = `${PREFIX}lyre/members\n`
+
 /** What the first frame of a whisper says. `plain`: the rest is a whisper of the application itself. */
 export type ChannelMark =
   | { readonly type: 'open'; readonly name: string; readonly uuid: string }

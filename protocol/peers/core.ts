@@ -17,6 +17,7 @@ import { Greeted } from './greeted.ts'
 import { Groups } from './groups.ts'
 import { Jams } from './jams.ts'
 import { handshakeMs } from './liveness.ts'
+import type { MemberList } from './member-lists.ts'
 import type { HarmonyOptions } from './options.ts'
 import { Outbox } from './outbox.ts'
 import { FEW_PEERS } from './pace.ts'
@@ -25,6 +26,7 @@ import { Probes } from './probes.ts'
 import { Refusals } from './refusals.ts'
 import { Rolls } from './rolls.ts'
 import { RoundTrips } from './round-trips.ts'
+import { Search } from './search.ts'
 import { Strangers } from './strangers.ts'
 import { Suspects } from './suspects.ts'
 
@@ -38,6 +40,12 @@ export interface Ending {
   readonly isElsewhere?: boolean
   /** Whether the node now has another uuid, so that no messages wait for this one. */
   readonly isReplaced?: boolean
+}
+
+/** A running wait for all nodes (sync.ts). */
+export interface SyncListener {
+  handleList(witness: PeerRecord, list: MemberList): void
+  handleGoodbye(uuid: Uuid): void
 }
 
 /** The state of one peer machine. */
@@ -57,8 +65,10 @@ export class Core {
   readonly refusals: Refusals
   readonly rolls = new Rolls()
   readonly roundTrips = new RoundTrips()
+  readonly search = new Search()
   readonly strangers = new Strangers()
   readonly suspects: Suspects
+  readonly syncs = new Set<SyncListener>()
   readonly effects = new Queue<Effect>()
   readonly counters = new Map<string, number>()
   /** Contacts that end after the present input. */
@@ -143,6 +153,7 @@ export class Core {
     this.probes.clear()
     this.refusals.clear()
     this.rolls.clear()
+    this.search.clear()
     this.suspects.clear()
     this.seedCount = 0
     this.roundTrips.clear()

@@ -1,7 +1,7 @@
 // The peer machine: one node's view of its peers and groups. Its inputs are events of connections and the messages on them; its
 // outputs are effects. It has no clock, no randomness and no socket: the same inputs give the same effects. This file has the
 // inputs, the commands of the application and the outputs. The rules are in the files beside it: dialling, meeting, greeting,
-// sharing, hearing, speaking, watching, suspecting, calling, probing, identifying, parting.
+// sharing, hearing, speaking, watching, suspecting, calling, probing, identifying, parting, witnessing.
 // Spec: harmony.md, after 36/ZRE and the Harmony pattern of the ZeroMQ guide, chapter 8.
 
 import { isAddress } from '../base/addresses.ts'
@@ -45,7 +45,16 @@ import { handleAnswer, startProbe } from './probing.ts'
 import { hearOverOurs } from './sharing.ts'
 import { askRead, measure, ping, shout, tellStatus, whisper, write } from './speaking.ts'
 import { pingSuspects } from './suspecting.ts'
+import { type Contacts, Sync, type SyncOptions, type SyncState } from './sync.ts'
 import { handleNoAnswer, handleReport, sweep } from './watching.ts'
+import { isEntering } from './witnessing.ts'
+
+/** A running wait for all nodes. Close it in any case. */
+export interface RunningSync {
+  /** Sends what is due. Call it several times a second, and whenever a peer has entered or answered. */
+  step(contacts: Contacts, now: number): SyncState
+  close(): void
+}
 
 /** One node's view of its peers and groups. */
 export class Harmony {
@@ -167,6 +176,19 @@ export class Harmony {
     if (core.endpoint === undefined || node.uuid === core.options.uuid) return
     handleReport(core, node)
     this.#finish()
+  }
+
+  /**
+   * Discovery begins, or begins again in another place (members.md 2.1).
+   * @param search `ways`: how the node finds strangers. `ms`: how long these need to hear all nodes.
+   */
+  handleSearch(
+    { ways, ms }: { readonly ways: readonly string[]; readonly ms: number },
+    now: number,
+  ): void {
+    const core = this.#begin(now)
+    core.search.ways = ways
+    core.search.endAt = core.now + ms
   }
 
   /** Dials a seed, of which only the endpoint is known. The effect `seed` reports the result. */
@@ -408,7 +430,34 @@ export class Harmony {
     return count
   }
 
+  /** Begins to wait until this node has met all nodes, and has their answers (members.md). */
+  sync(options: SyncOptions, now: number): RunningSync {
+    const core = this.#begin(now)
+    const sync = new Sync(core, options, now)
+    core.syncs.add(sync)
+    return {
+      step: (contacts, at) => {
+        this.#begin(at)
+        const state = sync.step(contacts, at)
+        this.#finish()
+        return state
+      },
+      close: () => void core.syncs.delete(sync),
+    }
+  }
+
   // Queries.
+
+  /** Whether discovery has not had the time to hear all nodes. */
+  isSearching(now: number): boolean {
+    const { clock, sweepAt, search } = this.#core
+    return clock.peek(now, sweepAt) < search.endAt
+  }
+
+  /** Whether a node was heard that has not entered yet. */
+  get isMeeting(): boolean {
+    return [...this.#core.peers.values()].some(isEntering)
+  }
 
   /** Whether this node is in a group. */
   isIn(group: string): boolean {

@@ -1,12 +1,14 @@
 // Handles the messages of entered peers.
 // Spec: harmony.md 3.5, 4.1 to 4.3, 4.8 and 4.9; elections.md.
 
+import { MEMBERS_GROUP } from '../channels/channels.ts'
 import type { ZreMessage } from '../zre/zre.ts'
 import type { Core } from './core.ts'
 import { answerTo, candidateOf, type ElectionMessage } from './elections.ts'
 import type { PeerRecord } from './peer-record.ts'
 import { post } from './speaking.ts'
 import { renew } from './suspecting.ts'
+import { handleMembers } from './witnessing.ts'
 
 /** How late a confirmation may be when a peer asks whether this node is still there. */
 const UNHEARD_MS = 1_000
@@ -21,6 +23,8 @@ export function handleCommand(core: Core, peer: PeerRecord, message: ZreMessage)
       if (core.groups.own.has(message.group)) {
         const { group, content } = message
         core.effects.push({ type: 'shout', peer: peer.view(), group, content })
+      } else if (message.group === MEMBERS_GROUP) {
+        handleMembers(core, peer, message.content)
       } else {
         core.count('shout-after-leave')
       }

@@ -2,10 +2,10 @@
 // the application exactly once.
 // Spec: harmony.md 4.1, 5.7 to 5.10, 7.6 to 7.8.
 
-import { channelOfGroup, isOfLog } from '../channels/channels.ts'
+import { channelOfGroup, isOfLog, MEMBERS_GROUP } from '../channels/channels.ts'
 import type { ContactToken } from '../zmtp/contact-mechanism.ts'
 import { COPY_BYTES_MAX } from '../zmtp/frame-writer.ts'
-import type { ZreCommand } from '../zre/zre.ts'
+import type { ZreCommand, ZreMessage } from '../zre/zre.ts'
 
 /**
  * A waiting message. The mailboxes of all members of a group share it. It is the command itself, because each further object would be
@@ -94,6 +94,8 @@ const WIRE_SHARE = 16
 const LARGE_SHARE = 32
 /** How many answers may wait: PING-OK, ELECT and LEADER. */
 const ANSWERS_MAX = 64
+/** A message about members can be large, so it counts as this many answers. */
+const LIST_ANSWERS = 4
 /** Approximate memory of a message without its content. */
 const MESSAGE_BYTES = 32
 /** A mailbox is congested at a quarter of its limits, or at these limits if they are smaller. */
@@ -209,9 +211,29 @@ export class Mailbox {
     return this.#waitingAnswerCount >= ANSWERS_MAX
   }
 
+  /** Whether a list of members can be queued. Half of the room stays for PING-OK, which a barrier must not miss (members.md 1.4). */
+  get hasRoomForList(): boolean {
+    return this.#waitingAnswerCount < ANSWERS_MAX / 2
+  }
+
   /** Whether an answer to the PING of ask() is missing. */
   get asked(): boolean {
     return this.#answerCount < this.#askedPingCount
+  }
+
+  /** How many PINGs of ZRE were queued in this epoch. */
+  get pingCount(): number {
+    return this.#pingCount + this.#waitingPingCount
+  }
+
+  /** How many of them were answered. */
+  get answerCount(): number {
+    return this.#answerCount
+  }
+
+  /** How many messages of the application were written or wait. */
+  get contentCount(): number {
+    return this.#writtenContents + this.#contents
   }
 
   /** Whether the sender should wait: from a quarter of its limits (at most 1 MiB) until it is empty. */
@@ -300,7 +322,7 @@ export class Mailbox {
     if (this.#messages === NO_MESSAGES) this.#messages = [message]
     else this.#messages.push(message)
     this.#waitingCount++
-    if (isAnswer(message)) this.#waitingAnswerCount++
+    this.#waitingAnswerCount += answersIn(message)
     if (message.type === 'ping') this.#waitingPingCount++
     if (isContent(message)) {
       this.#contents++
@@ -486,7 +508,7 @@ export class Mailbox {
   /** Subtracts a message from the totals of waiting messages. */
   #release(message: QueuedMessage): void {
     this.#waitingCount--
-    if (isAnswer(message)) this.#waitingAnswerCount--
+    this.#waitingAnswerCount -= answersIn(message)
     if (message.type === 'ping') this.#waitingPingCount--
     if (!isContent(message)) return
     this.#contents--
@@ -501,12 +523,16 @@ function weightOf({ bytes }: QueuedMessage): number {
   return MESSAGE_BYTES + (bytes > COPY_BYTES_MAX ? Math.ceil(bytes / LARGE_SHARE) : bytes)
 }
 
-function isAnswer({ type }: ZreCommand): boolean {
-  return type === 'ping-ok' || type === 'elect' || type === 'leader'
+function answersIn(command: ZreCommand): number {
+  const { type } = command
+  if (type === 'shout') return command.group === MEMBERS_GROUP ? LIST_ANSWERS : 0
+  return type === 'ping-ok' || type === 'elect' || type === 'leader' ? 1 : 0
 }
 
-function isContent(command: ZreCommand): boolean {
-  return command.type === 'shout' || (command.type === 'whisper' && !isOfLog(command.content[0]))
+/** Whether a message is one of the application, and so counts in MessageCounts. */
+export function isContent(command: ZreCommand | ZreMessage): boolean {
+  if (command.type === 'whisper') return !isOfLog(command.content[0])
+  return command.type === 'shout' && command.group !== MEMBERS_GROUP
 }
 
 function isPlain(message: QueuedMessage): boolean {

@@ -9,6 +9,8 @@ export type { OverflowPolicy } from './outbox.ts'
 
 /** Limits for everything that a stranger or a slow peer could make grow (harmony.md 7). */
 export interface HarmonyLimits extends OutboxLimits {
+  /** The largest message that this node can receive. Default: any. */
+  readonly messageBytesMax?: number
   /** Known peers, entered or not. */
   readonly peersMax: number
   /** Groups of one peer. */

@@ -126,6 +126,8 @@ export function leave(
   core.groups.exit(peer)
   core.jams.remove(peer)
   core.presentCount--
+  if (cause === 'expired') core.search.handleExpired(peer, core.now)
+  if (cause === 'goodbye') for (const sync of core.syncs) sync.handleGoodbye(peer.uuid)
   let lost = cause === 'stop' || isRead ? 0 : peer.mailbox.forsake()
   if (!KEEPING.has(cause) || isReplaced) lost += peer.mailbox.clear()
   core.effects.push({ type: 'exit', peer: peer.view('gone'), cause, lost })

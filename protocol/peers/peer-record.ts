@@ -20,8 +20,8 @@ import { Resumption } from './resumption.ts'
  */
 export type ConnectionId = number
 
-/** How this node found a peer. `hello`: the peer connected first. `manual`: by requirePeer(). */
-export type Source = 'beacon' | 'gossip' | 'hello' | 'manual' | 'mdns' | 'seed'
+/** How this node found a peer. `hello`: the peer connected first. `manual`: by requirePeer(). `list`: a peer named it. */
+export type Source = 'beacon' | 'gossip' | 'hello' | 'list' | 'manual' | 'mdns' | 'seed'
 
 /**
  * The state of a peer (harmony.md 3.1). `discovered`: another source named it. `dialling`: this node is connecting to it.

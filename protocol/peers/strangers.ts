@@ -60,5 +60,5 @@ export class Strangers {
 
 /** Whether anybody can report any number of nodes by this source. */
 function isHearsay(source: Source): boolean {
-  return source === 'beacon' || source === 'gossip' || source === 'mdns'
+  return source === 'beacon' || source === 'gossip' || source === 'list' || source === 'mdns'
 }

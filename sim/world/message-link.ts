@@ -3,9 +3,8 @@
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { WireError } from '../../protocol/base/errors.ts'
-import { isOfLog } from '../../protocol/channels/channels.ts'
 import type { Continuation } from '../../protocol/peers/effects.ts'
-import type { KeptMessages } from '../../protocol/peers/mailbox.ts'
+import { isContent, type KeptMessages } from '../../protocol/peers/mailbox.ts'
 import { type ContactToken, TOKEN_BYTES, tokenOf } from '../../protocol/zmtp/contact-mechanism.ts'
 import type { JamClaim } from '../../protocol/zmtp/jam-claim.ts'
 import type { Roll, RollCall } from '../../protocol/zmtp/rolls.ts'
@@ -253,10 +252,7 @@ class MessageLink extends Link {
     const { confirmed } = other
     const again = ((other as MessageLink).#kept ?? []).slice(read - confirmed)
     for (const parcel of again) this.#queueMessage(parcel)
-    return again.filter(
-      ({ message }) =>
-        message?.type === 'shout' || (message?.type === 'whisper' && !isOfLog(message.content[0])),
-    ).length
+    return again.filter(({ message }) => message !== undefined && isContent(message)).length
   }
 
   /** Sends at once, unless earlier messages still wait. */

@@ -2,9 +2,8 @@
 // Spec: zmtp.md.
 
 import { WireError } from '../../protocol/base/errors.ts'
-import { isOfLog } from '../../protocol/channels/channels.ts'
 import type { Claim } from '../../protocol/devices/device.ts'
-import type { KeptMessages } from '../../protocol/peers/mailbox.ts'
+import { isContent, type KeptMessages } from '../../protocol/peers/mailbox.ts'
 import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
 import {
   AcceptingMechanism,
@@ -17,9 +16,8 @@ import {
   contentOf,
   decodeIdentity,
   decodeSequence,
+  decodeZre,
   encodeIdentity,
-  isContent,
-  isWhisper,
   SEQUENCE_PROPERTY,
   writeHeader,
   type ZreCommand,
@@ -240,8 +238,7 @@ class ZmtpLink extends Link {
     let contentCount = 0
     for (const frames of zmtp.keptMessages()) {
       if (skip-- > 0) continue
-      const [header, first] = frames as [Uint8Array, Uint8Array?]
-      if (isContent(header) && !(isWhisper(header, 0) && isOfLog(first))) contentCount++
+      if (isContent(decodeZre(frames))) contentCount++
       this.zmtp.send(frames)
     }
     return contentCount

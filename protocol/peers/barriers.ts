@@ -1,0 +1,73 @@
+// Finds out whether peers have answered everything that this node sent them. A PING-OK of ZRE queues behind the replies of its
+// sender. The PONG of ZMTP would not do, because it returns over the other connection.
+// Spec: members.md 4.
+
+import type { Core } from './core.ts'
+import type { PeerRecord } from './peer-record.ts'
+import { post } from './speaking.ts'
+
+/** What one wait expects of one peer. */
+interface Barrier {
+  /** When the peer entered. A new contact counts its PINGs from 0. */
+  readonly enteredAt: number
+  /** The barrier is passed when the peer has answered this many PINGs. */
+  pingCount: number
+  /** How many messages the application had sent to the peer when this round began. */
+  contentCount: number
+  roundCount: number
+}
+
+/** If this node reacts to the replies of a peer, it waits for the replies to that too. Steady traffic must not prolong this. */
+const ROUNDS_MAX = 3
+
+/** The barriers of one wait. */
+export class Barriers {
+  readonly #core: Core
+  readonly #open = new Map<PeerRecord, Barrier>()
+  /** When each peer entered that has passed. */
+  readonly #passed = new Map<PeerRecord, number>()
+
+  constructor(core: Core) {
+    this.#core = core
+  }
+
+  /** Whether a present peer has answered everything. A foreign node has said it all in its HELLO. */
+  hasPassed(peer: PeerRecord): boolean {
+    return !peer.resumable || this.#passed.get(peer) === peer.sinceAt
+  }
+
+  /** Begins the barrier of a present peer, or its next round. */
+  advance(peer: PeerRecord): void {
+    if (this.hasPassed(peer)) return
+    const { mailbox, sinceAt } = peer
+    const barrier = this.#open.get(peer)
+    if (barrier?.enteredAt !== sinceAt) this.#beginRound(peer, 1)
+    else if (mailbox.answerCount < barrier.pingCount) this.#ping(peer, barrier)
+    else if (mailbox.contentCount > barrier.contentCount && barrier.roundCount < ROUNDS_MAX) {
+      this.#beginRound(peer, barrier.roundCount + 1)
+    } else {
+      this.#open.delete(peer)
+      this.#passed.set(peer, sinceAt)
+    }
+  }
+
+  /** A present peer has to pass again, because it has got a question. */
+  renew(peer: PeerRecord): void {
+    this.#passed.delete(peer)
+    this.#beginRound(peer, 1)
+  }
+
+  #beginRound(peer: PeerRecord, roundCount: number): void {
+    const { pingCount, contentCount } = peer.mailbox
+    const barrier = { enteredAt: peer.sinceAt, pingCount: pingCount + 1, contentCount, roundCount }
+    this.#open.set(peer, barrier)
+    this.#ping(peer, barrier)
+  }
+
+  /** Only one PING is open at a time, which all waits share. Each further one would tell a slow peer that it is not heard. */
+  #ping(peer: PeerRecord, barrier: Barrier): void {
+    const { pingCount, answerCount } = peer.mailbox
+    if (pingCount >= barrier.pingCount || answerCount < pingCount) return
+    post(this.#core, peer, { type: 'ping', bytes: 0, holders: 0 })
+  }
+}

@@ -1,0 +1,102 @@
+// The two messages with which a node asks a peer whom it knows, and gets the answer.
+// Spec: members.md 1.
+
+import { bytesToUuid, cut, Reader, type Uuid, uuidToBytes, Writer } from '../base/bytes.ts'
+import { canonicalEndpoint } from '../base/endpoints.ts'
+import { WireError } from '../base/errors.ts'
+import type { Frames } from '../zre/zre.ts'
+
+/**
+ * What a witness knows of a node. `member`: a peer in the group. `evasive`: the same, but silent for a while. `entering`: heard, and
+ * not a peer yet. `outside`: a peer that does not matter to the question. `unreachable`: known, but the witness cannot reach it.
+ */
+export type Standing = (typeof STANDINGS)[number]
+
+/** One node on a list. */
+export interface Member {
+  readonly uuid: Uuid
+  readonly standing: Standing
+  /** Empty for `outside` and `unreachable`. */
+  readonly endpoint: string
+  /** Empty if the endpoint is, or if the witness has no HELLO of the node. */
+  readonly name: string
+}
+
+/** Asks a peer for its list. */
+export interface MemberQuestion {
+  readonly type: 'question'
+  /** Only the members of this group matter. Empty: all nodes do. */
+  readonly group: string
+  /** The largest list that the node can receive. */
+  readonly bytesMax: number
+}
+
+/** The answer of a witness. */
+export interface MemberList {
+  readonly type: 'list'
+  /** The group of the question. */
+  readonly group: string
+  /** The ways of discovery that the witness uses. */
+  readonly ways: readonly string[]
+  /** Whether these have had the time to hear all nodes. */
+  readonly hasSearched: boolean
+  /** False if the members of the witness have just changed, or if it misses a machine. */
+  readonly isSettled: boolean
+  readonly members: readonly Member[]
+}
+
+/** The largest list. It has room for more than 2,000 nodes. */
+export const LIST_BYTES_MAX = 262_144
+
+/** In the order of their numbers on the wire. Of two witnesses, the one with the later standing is believed. */
+export const STANDINGS = ['unreachable', 'entering', 'evasive', 'outside', 'member'] as const
+
+const [QUESTION, LIST] = [1, 2]
+const [HAS_SEARCHED, IS_SETTLED] = [1, 2]
+const NAME_BYTES_MAX = 64
+
+/** Whether a list has the endpoint and the name of such a node, because the asker has to meet it. */
+export function isLocated(standing: Standing): boolean {
+  return standing !== 'outside' && standing !== 'unreachable'
+}
+
+/** Encodes the only frame of a message. */
+export function encodeMembers(message: MemberQuestion | MemberList): Uint8Array {
+  const writer = new Writer().u8(message.type === 'list' ? LIST : QUESTION).text1(message.group)
+  if (message.type === 'question') return writer.u32(message.bytesMax).finish()
+  const { ways, hasSearched, isSettled, members } = message
+  writer.u8((hasSearched ? HAS_SEARCHED : 0) | (isSettled ? IS_SETTLED : 0)).u8(ways.length)
+  for (const way of ways) writer.text1(way)
+  writer.u32(members.length)
+  for (const { uuid, standing, endpoint, name } of members) {
+    writer.bytes(uuidToBytes(uuid)).u8(STANDINGS.indexOf(standing))
+    if (isLocated(standing)) writer.text1(cut(endpoint, 255)).text1(cut(name, NAME_BYTES_MAX))
+  }
+  return writer.finish()
+}
+
+/** Reads a message. Later versions may add bytes and frames at its end. @throws WireError if it is malformed or too large. */
+export function decodeMembers([bytes]: Frames): MemberQuestion | MemberList {
+  if (bytes === undefined || bytes.length > LIST_BYTES_MAX) {
+    throw new WireError('members.md 1.2', 'a message about members is empty or too large')
+  }
+  const reader = new Reader(bytes, 'members.md 1.2')
+  const [type, group] = [reader.u8(), reader.text1()]
+  if (type === QUESTION) return { type: 'question', group, bytesMax: reader.u32() }
+  if (type !== LIST) throw new WireError('members.md 1.2', `a message of type ${type}`)
+  const flags = reader.u8()
+  const ways = Array.from({ length: reader.u8() }, () => reader.text1())
+  const members: Member[] = []
+  for (let left = reader.u32(); left > 0; left--) members.push(readMember(reader))
+  const [hasSearched, isSettled] = [(flags & HAS_SEARCHED) !== 0, (flags & IS_SETTLED) !== 0]
+  return { type: 'list', group, ways, hasSearched, isSettled, members }
+}
+
+function readMember(reader: Reader): Member {
+  const uuid = bytesToUuid(reader.bytes(16))
+  const standing = STANDINGS[reader.u8()]
+  if (standing === undefined) throw new WireError('members.md 1.2', 'an unknown standing')
+  if (!isLocated(standing)) return { uuid, standing, endpoint: '', name: '' }
+  const endpoint = canonicalEndpoint(reader.text1()) ?? ''
+  return { uuid, standing, endpoint, name: reader.text1() }
+}

@@ -1,0 +1,211 @@
+// One wait until this node has met all nodes that its peers know, and has their answers. It tells "not heard yet" from "not there".
+// Spec: members.md 5.
+
+import type { Uuid } from '../base/bytes.ts'
+import { publicGroups } from '../channels/channels.ts'
+import { NO_HEADERS } from '../zre/zre.ts'
+import { Barriers } from './barriers.ts'
+import type { Core } from './core.ts'
+import { isLocated, type Member, type MemberList } from './member-lists.ts'
+import type { Peer, PeerRecord } from './peer-record.ts'
+import { LISTEN_MS } from './search.ts'
+import { Witnesses } from './witnesses.ts'
+import { isRumour, standingOf } from './witnessing.ts'
+
+/** The result of `lyre.synced()`. */
+export interface Synced {
+  /** Whether the search has ended and no node is missing. */
+  readonly isComplete: boolean
+  /** Nodes that are known to be there, but have not entered or not answered. A node without a known name has its endpoint as its name. */
+  readonly missing: readonly Peer[]
+}
+
+/** What one wait is for. */
+export interface SyncOptions {
+  /** Only the members of this group matter. Empty: all nodes do. */
+  readonly group: string
+  /**
+   * How long to listen if no peer vouches for its list. `now`: from the beginning of this wait, because a broken network may just have
+   * healed. `start`: from the start of the node. `never`: only nodes that are known or listed matter.
+   */
+  readonly listens: 'now' | 'start' | 'never'
+}
+
+/** Whether the hubs and seeds that the program has named have answered. `failed`: no hub can be reached. */
+export type Contacts = 'answered' | 'pending' | 'failed'
+
+/** The state of a wait. */
+export interface SyncState extends Synced {
+  /** Whether a longer wait would not change the result. */
+  readonly isFinal: boolean
+}
+
+/** A step that comes this much after the last one shows that the process stood still, and has heard nothing meanwhile. */
+const STANDSTILL_MS = 1_000
+
+/** One wait. Its owner calls step() several times a second, and whenever a peer has answered. */
+export class Sync {
+  readonly #core: Core
+  readonly #options: SyncOptions
+  readonly #barriers: Barriers
+  readonly #witnesses: Witnesses
+  /** Nodes that had failed before this wait. They are named, but not awaited. */
+  readonly #failed = new Set<Uuid>()
+  /** Nodes that said goodbye during this wait. A list may be older than that. */
+  readonly #left = new Set<Uuid>()
+  /** Each state that each awaited node has reached. A new one is progress. */
+  readonly #reached = new Map<Uuid, Set<string>>()
+  readonly #begunAt: number
+  #steppedAt: number
+  #progressAt: number
+  #listensUntil: number
+
+  /** @param now the time of the caller, which goes on while the process stands still. */
+  constructor(core: Core, options: SyncOptions, now: number) {
+    this.#core = core
+    this.#options = options
+    this.#barriers = new Barriers(core)
+    this.#witnesses = new Witnesses(core, options.group)
+    this.#begunAt = now
+    this.#steppedAt = now
+    this.#progressAt = now
+    this.#listensUntil = options.listens === 'now' ? now + LISTEN_MS : now
+    for (const peer of core.peers.values()) {
+      const hasFailed = peer.present ? peer.state !== 'entered' : peer.unreachable !== undefined
+      if (hasFailed) this.#failed.add(peer.uuid)
+    }
+  }
+
+  handleList(peer: PeerRecord, list: MemberList): void {
+    this.#witnesses.handleList(peer, list)
+  }
+
+  handleGoodbye(uuid: Uuid): void {
+    if (this.#reached.has(uuid) || this.#witnesses.listed.has(uuid)) this.#left.add(uuid)
+  }
+
+  /** Sends what is due. Call it after the application has reacted to all events. */
+  step(contacts: Contacts, now: number): SyncState {
+    const { search, endpoint, options } = this.#core
+    const hasStoodStill = now - this.#steppedAt > STANDSTILL_MS
+    const isDeaf = endpoint === undefined || contacts === 'pending'
+    if (hasStoodStill) this.#progressAt = now
+    if (hasStoodStill || isDeaf) this.#listensUntil = now + LISTEN_MS
+    this.#ask()
+    const isVouched = contacts !== 'pending' && this.#witnesses.vouch
+    const missing = this.#missing(isVouched)
+    const awaited = missing.filter((peer) => this.#awaits(peer, now))
+    if (missing.length > 0) this.#witnesses.askAgain()
+    const hasListened = now >= this.#listensUntil && this.#core.now >= search.endAt
+    const hasSearched = isVouched || hasListened || this.#options.listens === 'never'
+    // Listening is progress too, because a scan takes longer than the patience.
+    if (!hasSearched && !isDeaf) this.#progressAt = now
+    const isStuck = now - this.#progressAt >= this.#patienceMs
+    const isOver = isStuck || now - this.#begunAt >= 2 * Math.max(options.expiredTimeoutMs, 30_000)
+    this.#steppedAt = now
+    return {
+      isComplete: hasSearched && missing.length === 0 && (isVouched || contacts === 'answered'),
+      missing,
+      isFinal: isOver || (hasSearched && awaited.length === 0 && !this.#awaitsWitness()),
+    }
+  }
+
+  /** How long the wait goes on without progress. */
+  get #patienceMs(): number {
+    return 2 * Math.max(this.#core.options.evasiveTimeoutMs, LISTEN_MS)
+  }
+
+  /** Asks witnesses, and advances the barriers of them and of all members. */
+  #ask(): void {
+    const [barriers, witnesses] = [this.#barriers, this.#witnesses]
+    const present = [...this.#core.peers.values()].filter((peer) => peer.present)
+    const matters = (peer: PeerRecord): boolean =>
+      witnesses.has(peer) || standingOf(peer, this.#options.group) !== 'outside'
+    // First the answers, because a peer that has passed without a list leaves room for another witness.
+    for (const peer of present) if (witnesses.has(peer)) barriers.advance(peer)
+    for (const peer of present) {
+      if (witnesses.consider(peer, (other) => barriers.hasPassed(other))) barriers.renew(peer)
+      else if (matters(peer)) barriers.advance(peer)
+    }
+  }
+
+  /** A witness outside the group is never missing, but its list may name a member. */
+  #awaitsWitness(): boolean {
+    return [...this.#core.peers.values()].some(
+      (peer) =>
+        this.#witnesses.has(peer) && peer.state === 'entered' && !this.#barriers.hasPassed(peer),
+    )
+  }
+
+  #missing(isVouched: boolean): Peer[] {
+    const { peers } = this.#core
+    const { listed } = this.#witnesses
+    const missing: Peer[] = []
+    for (const peer of peers.values()) {
+      const member = listed.get(peer.uuid)
+      if (peer.present) {
+        const standing = standingOf(peer, this.#options.group)
+        const hasAnswered = peer.resumable ? this.#barriers.hasPassed(peer) : standing === 'member'
+        if (standing !== 'outside' && !hasAnswered) missing.push(peer.view())
+      } else if (member?.standing === 'member' || member?.standing === 'evasive') {
+        missing.push({ ...this.#viewOf(member), state: peer.state })
+      } else if (this.#isThere(peer, member, isVouched)) {
+        missing.push({ ...peer.view(), name: peer.name || member?.name || peer.endpoint })
+      }
+    }
+    for (const [uuid, member] of listed) {
+      const isUnknown = !peers.has(uuid) && !this.#left.has(uuid)
+      if (isUnknown && isLocated(member.standing)) missing.push(this.#viewOf(member))
+    }
+    return missing
+  }
+
+  /** Whether a node that is the peer of no witness, and not of this node, has to enter (members.md 5.2). */
+  #isThere(peer: PeerRecord, member: Member | undefined, isVouched: boolean): boolean {
+    const { refusals, options, now } = this.#core
+    if (peer.isSeed || member?.standing === 'outside') return false
+    if (refusals.at(peer.endpoint, now) !== undefined) return false
+    if (peer.heard || (peer.contact === 'greeted' && peer.named)) return true
+    if (member?.standing === 'unreachable') return false
+    if (member?.standing === 'entering') return true
+    const isUntried = peer.unreachable === undefined && !peer.met
+    if (isRumour(peer)) return isUntried && !isVouched
+    const isRequired = peer.source === 'manual' && !peer.met
+    return isUntried || isRequired || now - peer.liveness.beaconAt < options.evasiveTimeoutMs / 2
+  }
+
+  /** Whether a missing node may still answer. It also notes the progress of that node. */
+  #awaits({ uuid, state }: Peer, now: number): boolean {
+    const peer = this.#core.peers.get(uuid)
+    const isEvasive = peer?.present
+      ? state !== 'entered'
+      : this.#witnesses.listed.get(uuid)?.standing === 'evasive'
+    if (isEvasive || (this.#failed.has(uuid) && !peer?.present)) return false
+    let reached = this.#reached.get(uuid)
+    // Nodes that keep coming must not prolong the wait for ever.
+    if (reached === undefined && this.#isLate(now)) return false
+    reached ??= new Set()
+    this.#reached.set(uuid, reached)
+    const isSending = peer?.present && this.#core.now - peer.liveness.heardAt < STANDSTILL_MS
+    if (isSending || !reached.has(state)) this.#progressAt = now
+    reached.add(state)
+    return true
+  }
+
+  #isLate(now: number): boolean {
+    return now - this.#listensUntil > this.#patienceMs && this.#core.now > this.#core.search.endAt
+  }
+
+  #viewOf({ uuid, name, endpoint, standing }: Member): Peer {
+    const { group } = this.#options
+    const groups = group === '' || standing === 'entering' ? [] : publicGroups([group])
+    return {
+      uuid,
+      name: name || endpoint,
+      endpoint,
+      headers: NO_HEADERS,
+      groups,
+      state: 'discovered',
+    }
+  }
+}

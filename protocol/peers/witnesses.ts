@@ -1,0 +1,158 @@
+// The peers that one wait asks whom they know, and what follows from their lists.
+// Spec: members.md 3.
+
+import { isAddress, isLoopback, isNear } from '../base/addresses.ts'
+import type { Uuid } from '../base/bytes.ts'
+import type { Core } from './core.ts'
+import { know } from './dialling.ts'
+import { forget } from './disconnecting.ts'
+import { isLocated, type Member, type MemberList, STANDINGS } from './member-lists.ts'
+import type { PeerRecord } from './peer-record.ts'
+import { hostOf } from './search.ts'
+import { askMembers, isRumour } from './witnessing.ts'
+
+/** A peer that was asked. */
+interface Witness {
+  askedAt: number
+  /** Whether it has not answered the last question. */
+  isAsked: boolean
+  list: MemberList | undefined
+}
+
+/** One witness may have a partial view, or hang. */
+const WITNESS_COUNT = 2
+/** Newcomers and earlier versions are no witnesses, so more peers are tried. */
+const ASKED_MAX = 6
+/** While a listed node is missing, the witnesses are asked again, because it may have left. */
+const ASK_AGAIN_MS = 1_000
+/** How many nodes the lists of one wait can make this node dial. Most nodes are heard, or dial this node first. */
+const DIALS_MAX = 128
+
+/** The witnesses of one wait. */
+export class Witnesses {
+  readonly #core: Core
+  readonly #group: string
+  readonly #asked = new Map<PeerRecord, Witness>()
+  /** The union of the lists, without the nodes that this node cannot expect to meet. */
+  #listed = new Map<Uuid, Member>()
+  /** Whether a list has a node that gossip may bring, although this node cannot be sure. */
+  #hasUnexplained = false
+  readonly #dialled = new Set<Uuid>()
+
+  constructor(core: Core, group: string) {
+    this.#core = core
+    this.#group = group
+  }
+
+  get listed(): ReadonlyMap<Uuid, Member> {
+    return this.#listed
+  }
+
+  /** Whether the lists have all nodes that the discovery of this node could find. */
+  get vouch(): boolean {
+    const { search, presentCount } = this.#core
+    const lists = [...this.#asked.values()].flatMap(({ list }) => (list?.hasSearched ? list : []))
+    const isCovered = (way: string): boolean => lists.some(({ ways }) => ways.includes(way))
+    const areSettled = lists.every(({ isSettled }) => isSettled)
+    return presentCount > 0 && areSettled && !this.#hasUnexplained && search.ways.every(isCovered)
+  }
+
+  /** Whether this peer was asked, so that its barrier matters. */
+  has(peer: PeerRecord): boolean {
+    return this.#asked.has(peer)
+  }
+
+  /**
+   * Asks a peer, if witnesses are lacking. An earlier version shows by passing its barrier that no list will come.
+   * @param hasPassed whether another peer has passed its barrier.
+   * @returns whether the peer was asked.
+   */
+  consider(peer: PeerRecord, hasPassed: (peer: PeerRecord) => boolean): boolean {
+    const isFit =
+      peer.resumable && peer.state === 'entered' && peer.mailbox.hasRoomForList && !this.has(peer)
+    if (!isFit || this.#asked.size >= ASKED_MAX || this.#core.search.ways.length === 0) return false
+    let count = 0
+    for (const [other, { list }] of this.#asked) {
+      const isHopeful = list === undefined ? !hasPassed(other) : list.hasSearched
+      if (other.state === 'entered' && isHopeful) count++
+    }
+    if (count >= WITNESS_COUNT) return false
+    this.#asked.set(peer, { askedAt: this.#core.now, isAsked: true, list: undefined })
+    askMembers(this.#core, peer, this.#group)
+    return true
+  }
+
+  askAgain(): void {
+    const { now } = this.#core
+    for (const [peer, witness] of this.#asked) {
+      if (witness.isAsked || !peer.present || now - witness.askedAt < ASK_AGAIN_MS) continue
+      witness.askedAt = now
+      witness.isAsked = true
+      askMembers(this.#core, peer, this.#group)
+    }
+  }
+
+  /** A list counts only as the answer to a question, and only from a peer that finds nodes in a way of this node. */
+  handleList(peer: PeerRecord, list: MemberList): void {
+    const witness = this.#asked.get(peer)
+    if (!witness?.isAsked || list.group !== this.#group) return
+    if (!list.ways.some((way) => this.#core.search.ways.includes(way))) return
+    witness.isAsked = false
+    witness.list = list
+    this.#merge()
+  }
+
+  #merge(): void {
+    const { options, peers } = this.#core
+    const before = this.#listed
+    const listed = new Map<Uuid, Member>()
+    this.#listed = listed
+    this.#hasUnexplained = false
+    for (const [witness, { list }] of this.#asked) {
+      if (list === undefined || !witness.present) continue
+      for (const member of list.members) {
+        const { uuid } = member
+        const isNews = uuid !== options.uuid && rankOf(member) > rankOf(listed.get(uuid))
+        const hasRoom = listed.has(uuid) || listed.size < options.limits.peersMax
+        if (isNews && hasRoom && this.#expects(member, witness, list)) listed.set(uuid, member)
+      }
+    }
+    for (const uuid of before.keys()) {
+      const peer = listed.has(uuid) ? undefined : peers.get(uuid)
+      const isVain = peer?.source === 'list' && isRumour(peer) && !peer.isUp
+      if (isVain) forget(this.#core, peer, 'it is no longer listed')
+    }
+  }
+
+  /** Whether this node could find a listed node by itself. It dials those on its own networks. */
+  #expects(member: Member, witness: PeerRecord, { ways }: MemberList): boolean {
+    const { peers, search } = this.#core
+    if (!isLocated(member.standing) || peers.has(member.uuid)) return true
+    const shared = ways.filter((way) => search.ways.includes(way))
+    if (shared.some((way) => way !== 'gossip') && this.#isNeighbour(member.endpoint, witness)) {
+      this.#dial(member)
+      return true
+    }
+    if (!shared.includes('gossip')) return false
+    // A witness with another way may know nodes that no hub knows.
+    if (ways.length > 1) this.#hasUnexplained = true
+    return ways.length === 1 && member.standing !== 'entering'
+  }
+
+  #isNeighbour(endpoint: string, witness: PeerRecord): boolean {
+    const host = hostOf(endpoint)
+    if (!isAddress(host) || (isLoopback(host) && !isLoopback(hostOf(witness.endpoint))))
+      return false
+    return this.#core.ownEndpoints.some((own) => isNear(host, hostOf(own.endpoint), own.bits))
+  }
+
+  #dial({ uuid, endpoint }: Member): void {
+    if (this.#dialled.has(uuid) || this.#dialled.size >= DIALS_MAX) return
+    this.#dialled.add(uuid)
+    know(this.#core, { uuid, endpoint, source: 'list' })
+  }
+}
+
+function rankOf(member: Member | undefined): number {
+  return member === undefined ? -1 : STANDINGS.indexOf(member.standing)
+}

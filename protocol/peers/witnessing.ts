@@ -1,0 +1,103 @@
+// Answers a peer that asks whom this node knows, and passes the lists of peers to the waits of this node.
+// Spec: members.md 1 and 2.
+
+import { publicEndpoint } from '../base/endpoints.ts'
+import { WireError } from '../base/errors.ts'
+import { MEMBERS_GROUP } from '../channels/channels.ts'
+import type { Frames } from '../zre/zre.ts'
+import type { Core } from './core.ts'
+import {
+  decodeMembers,
+  encodeMembers,
+  LIST_BYTES_MAX,
+  type Member,
+  type MemberList,
+  type MemberQuestion,
+  type Standing,
+} from './member-lists.ts'
+import type { PeerRecord } from './peer-record.ts'
+import { LISTEN_MS } from './search.ts'
+import { post } from './speaking.ts'
+
+/** What a SHOUT has beside its content. */
+const HEADER_BYTES_MAX = 64
+
+/** Asks a Lyre node for its list. Earlier versions do not answer. */
+export function askMembers(core: Core, peer: PeerRecord, group: string): void {
+  const { messageBytesMax = Number.POSITIVE_INFINITY } = core.options.limits
+  const bytesMax = Math.max(0, Math.min(LIST_BYTES_MAX, messageBytesMax - HEADER_BYTES_MAX))
+  send(core, peer, encodeMembers({ type: 'question', group, bytesMax }))
+}
+
+/** A question or a list has arrived. */
+export function handleMembers(core: Core, peer: PeerRecord, content: Frames): void {
+  let message: MemberQuestion | MemberList
+  try {
+    message = decodeMembers(content)
+  } catch (error) {
+    if (!(error instanceof WireError)) throw error
+    core.count('members-refused')
+    return
+  }
+  if (message.type === 'question') answer(core, peer, message)
+  else for (const sync of core.syncs) sync.handleList(peer, message)
+}
+
+/** What this node knows of another one. @param group empty: all peers are members. */
+export function standingOf(peer: PeerRecord, group: string): Standing {
+  if (!peer.present) return peer.unreachable === undefined && !peer.met ? 'entering' : 'unreachable'
+  if (group !== '' && !peer.groups.has(group)) return 'outside'
+  return peer.state === 'entered' ? 'member' : 'evasive'
+}
+
+/** Whether this node has only the word of a hub or a witness for a node, which may be long gone. */
+export function isRumour({ source, proven }: PeerRecord): boolean {
+  return !proven && (source === 'gossip' || source === 'list')
+}
+
+/** Whether this node has heard another one itself, which has not entered yet. */
+export function isEntering(peer: PeerRecord): boolean {
+  return !peer.isSeed && !isRumour(peer) && standingOf(peer, '') === 'entering'
+}
+
+function answer(core: Core, asker: PeerRecord, { group, bytesMax }: MemberQuestion): void {
+  const list = asker.mailbox.hasRoomForList ? encodeMembers(listFor(core, asker, group)) : undefined
+  if (list !== undefined && list.length <= Math.min(bytesMax, LIST_BYTES_MAX)) {
+    send(core, asker, list)
+  } else {
+    core.count('members-unanswered')
+  }
+}
+
+function listFor(core: Core, asker: PeerRecord, group: string): MemberList {
+  const { search, now } = core
+  const others = [...core.peers.values()].filter((peer) => peer !== asker && !peer.isSeed)
+  const present = [asker, ...others.filter((peer) => peer.present), ...core.ownEndpoints]
+  const endpoints = present.map(({ endpoint }) => endpoint)
+  const isChanging = (peer: PeerRecord): boolean =>
+    peer.present
+      ? peer.state !== 'entered' || now - peer.sinceAt < LISTEN_MS
+      : peer.source !== 'list' && standingOf(peer, '') === 'entering'
+  // Passing a rumour on would keep it alive.
+  const known = others.filter((peer) => !isRumour(peer) || peer.unreachable !== undefined)
+  return {
+    type: 'list',
+    group,
+    ways: search.ways,
+    hasSearched: now >= search.endAt,
+    isSettled: !search.missesMachine(endpoints, now) && !others.some(isChanging),
+    members: known.map((peer) => memberOf(peer, group)),
+  }
+}
+
+function memberOf(peer: PeerRecord, group: string): Member {
+  const { uuid, name, source, liveness, sinceAt } = peer
+  // The program of this node has named it, so it may belong to another network.
+  const isPrivate = (source === 'seed' || source === 'manual') && liveness.beaconAt <= sinceAt
+  const standing = isPrivate && peer.present ? 'outside' : standingOf(peer, group)
+  return { uuid, standing, endpoint: publicEndpoint(peer.endpoint), name }
+}
+
+function send(core: Core, peer: PeerRecord, bytes: Uint8Array): void {
+  post(core, peer, { type: 'shout', group: MEMBERS_GROUP, content: [bytes], bytes: 0, holders: 0 })
+}
