@@ -61,6 +61,7 @@ export type {
 } from '../protocol/logging/log-collector.ts'
 export type { PeerEvent, Trace } from '../protocol/peers/effects.ts'
 export type { ExitCause, Peer, PeerDiagnostics, PeerState } from '../protocol/peers/peer-record.ts'
+export type { Synced } from '../protocol/peers/sync.ts'
 export type { Problem } from '../protocol/status/status.ts'
 export type { PeerValue } from '../protocol/values/peer-values.ts'
 export type { Headers, ZreCommand, ZreMessage } from '../protocol/zre/zre.ts'
@@ -331,3 +332,4 @@ export function openPairing(options: PairingOptions): Promise<Pairing> {
 export function pairWith(code: string, options: PairWithOptions = {}): Promise<NetworkKey> {
   return pairAt({ host: systemHost, createLyre }, code, options)
 }
+export type { FindOptions, Found } from './node/lists.ts'

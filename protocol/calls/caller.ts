@@ -71,6 +71,8 @@ export interface CallerHandlers {
   isQuiet(uuid: Uuid): boolean
   /** Whether a peer has this uuid, name or stable id. */
   isNamed(uuid: Uuid, name: string): boolean
+  /** Whether more servers may be about to announce themselves. Call handleRoom() when that ends. */
+  awaitsServers?(call: OutgoingCall, now: number): boolean
   /** The last catalog of a peer. Earlier Lyres send none. */
   catalogOf?(uuid: Uuid): Catalog | undefined
 }
@@ -448,6 +450,8 @@ export class Caller {
     if (now - call.firstSentAt > REPEATABLE_MS) return true
     if (call.beyondJson !== undefined && !this.#isExactAt(call, uuid)) return true
     const server = this.servers.get(uuid) as ServerRecord
+    const isForAny = call.request.uuid === undefined && call.request.name === undefined
+    if (server.open > 0 && isForAny && this.#handlers.awaitsServers?.(call, now)) return true
     if (call.memoryBytes > SMALL_CALL_BYTES) {
       const roomBytes = this.#handlers.catalogOf?.(uuid)?.roomBytes ?? Number.POSITIVE_INFINITY
       if (server.openBytes > roomBytes) return true

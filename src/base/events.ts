@@ -74,6 +74,7 @@ export interface WarningEvent {
     | 'round-stuck'
     | 'contact-stuck'
     | 'log-unsent'
+    | 'list-incomplete'
     | 'value-unwanted'
     | 'value-invalid'
     | 'option-unknown'

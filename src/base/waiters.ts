@@ -22,6 +22,12 @@ export interface WaitLimits {
   readonly site?: CallSite | undefined
 }
 
+/** @returns the timeout. @throws UsageError unless it is a number from 0. */
+export function checkTimeout(timeoutMs: number): number {
+  if (timeoutMs >= 0) return Number(timeoutMs)
+  throw new UsageError(`timeoutMs has to be a number from 0, not ${String(timeoutMs)}`)
+}
+
 /** The pending promises of one node. */
 export class Waiters {
   readonly #clock: Pick<Clock, 'now' | 'timer'>
@@ -44,9 +50,7 @@ export class Waiters {
     { poll, late }: { readonly poll: () => Found | undefined; readonly late: () => string | Error },
   ): Promise<Found> {
     checkSignal(signal)?.throwIfAborted()
-    if (!(timeoutMs >= 0)) {
-      throw new UsageError(`timeoutMs has to be a number from 0, not ${String(timeoutMs)}`)
-    }
+    checkTimeout(timeoutMs)
     const found = poll()
     if (found !== undefined) {
       this.#woke()

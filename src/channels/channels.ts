@@ -122,6 +122,13 @@ export class Channels {
     this.#node.whisper(uuid, [mark, message], this.#contactWith(uuid))
   }
 
+  /** Whether a peer that answers is in the group of an open channel, and has not opened the channel to this node yet. */
+  awaitsOpening(name: string): boolean {
+    const isAwaited = ({ uuid, state }: Peer) =>
+      state === 'entered' && !this.#book.isMember(name, uuid)
+    return this.#channels.has(name) && this.#node.members(groupOfChannel(name)).some(isAwaited)
+  }
+
   /** The frames for a whisper of the application itself. */
   wrap(uuid: Uuid, frames: Frames): Frames {
     return this.#book.wrap(uuid, frames)

@@ -238,12 +238,16 @@ export class GossipDiscovery implements Discovery {
     return this.#wakeAt
   }
 
+  hubs(): HubDiagnostics[] {
+    return this.#isStopped ? [] : this.#options.connect.map((hub) => this.#diagnose(hub))
+  }
+
   diagnostics(): GossipDiagnostics {
     return {
       bind: this.#bound,
       ttlMs: this.#options.ttlMs,
       clients: this.#connections.acceptedCount,
-      hubs: this.#isStopped ? [] : this.#options.connect.map((hub) => this.#diagnose(hub)),
+      hubs: this.hubs(),
       ...this.#table.diagnostics(this.#host.clock.now()),
       counters: this.#connections.counters,
     }

@@ -1,5 +1,7 @@
 // The one door from the libraries to the node, and the tools that they share. docs/internals.md says how to use them. It is not exported.
 
+import type { PeerValue } from '../../protocol/values/peer-values.ts'
+import { listsOf } from '../node/lists.ts'
 import type { Lyre } from '../node/lyre.ts'
 
 export { Alarm } from '../base/alarm.ts'
@@ -50,10 +52,12 @@ export type { Channel, ChannelMessage } from '../channels/channel.ts'
 export { peerChannelsOf } from '../channels/peer-channels.ts'
 export { NetworkError, TimeoutError, UsageError } from '../errors.ts'
 export type { Disk, DiskFile, DiskFlags, DiskStats, Host, Storage } from '../host.ts'
+export { type FindOptions, type Found, type List, listsOf } from '../node/lists.ts'
 export type { MetricSource } from '../observation/library-metrics.ts'
 export { Histogram, type MetricSample, type Metrics } from '../observation/metrics.ts'
 export { type Actor, quoted, Rights, type Signed } from '../security/rights.ts'
 export { wantUnseen } from '../values/unseen-wishes.ts'
+export { VALUES_CHANNEL } from '../values/values.ts'
 export { Scope } from './scope.ts'
 export type { Lyre }
 
@@ -64,4 +68,9 @@ export function perNode<State>(create: (lyre: Lyre) => State): (lyre: Lyre) => S
     if (!states.has(lyre)) states.set(lyre, create(lyre))
     return states.get(lyre) as State
   }
+}
+
+/** As `lyre.values()`, for a library that follows the changes. It is no question of the program, so it causes no warning. */
+export function knownValues(lyre: Lyre, key?: string): PeerValue[] {
+  return listsOf(lyre).peek(() => lyre.values(key))
 }

@@ -6,6 +6,8 @@ import type { Seed, SeedDiagnostics } from '../../protocol/discovery/seeds.ts'
 import type { SeedOutcome } from '../../protocol/peers/effects.ts'
 import { handshakeMs } from '../../protocol/peers/liveness.ts'
 import type { Source } from '../../protocol/peers/peer-record.ts'
+import { LISTEN_MS } from '../../protocol/peers/search.ts'
+import type { Contacts } from '../../protocol/peers/sync.ts'
 import type { WarningEvent } from '../base/events.ts'
 import type { AddressChange, NodePart, PartHandlers, PeerChange } from '../base/part.ts'
 import { Warnings } from '../base/warnings.ts'
@@ -41,6 +43,8 @@ export interface DiscoveriesDiagnostics {
 /** The warning `not-dialled` comes once an hour for each node, and for this many nodes a minute. */
 const WITHHELD_QUIET_MS = 3_600_000
 const WITHHELD_MAX = 4
+/** A round of a scan takes 13 s on a network with 256 addresses. */
+const SCAN_ROUND_MS = 15_000
 
 /** The discovery of one node. */
 export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
@@ -81,6 +85,33 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
     const all = [this.#scan, this.#beacon, this.#mdns, this.#gossip, this.#seeds]
     this.#used = all.filter((discovery) => discovery !== undefined)
     for (const discovery of this.#used) await discovery.start(at)
+    this.#beginSearch()
+  }
+
+  #beginSearch(): void {
+    const { harmony, settings } = this.#node
+    const { beaconPort: port, beaconIntervalMs } = settings
+    const ways = [
+      this.#beacon && `beacon:${port}`,
+      this.#scan && `scan:${port}`,
+      this.#mdns && `mdns:${port}`,
+      this.#gossip && 'gossip',
+    ].filter((way) => way !== undefined)
+    // A node with rare beacons is found by the first ones, so it need not wait for long.
+    const beaconsMs = this.#beacon ? Math.min(2 * beaconIntervalMs, SCAN_ROUND_MS) : 0
+    const ms = this.#scan ? SCAN_ROUND_MS : Math.max(LISTEN_MS, beaconsMs)
+    harmony.handleSearch({ ways, ms }, this.#handlers.now())
+  }
+
+  /** Whether the hubs and seeds of the options have answered or failed. Until then, silence says nothing (members.md 5.4). */
+  contacts(): Contacts {
+    const isUntried = ({ remembered, state, lastReason }: SeedDiagnostics): boolean =>
+      !remembered && lastReason === null && state !== 'entered' && state !== 'self'
+    if (this.#seeds?.diagnostics().some(isUntried)) return 'pending'
+    const hubs = this.#gossip?.hubs() ?? []
+    const isReached = hubs.some(({ state }) => state === 'connected' || state === 'self')
+    if (isReached || hubs.length === 0) return 'answered'
+    return hubs.some(({ lastError }) => lastError === null) ? 'pending' : 'failed'
   }
 
   get isPartial(): boolean {
@@ -94,6 +125,7 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
       if (isElsewhere || discovery.isPartial) await discovery.start(at)
       if (isBack) await discovery.renew()
     }
+    if (isElsewhere || isBack) this.#beginSearch()
   }
 
   /** Says goodbye, and closes all sockets. */

@@ -9,6 +9,7 @@ import { type Device, isMarked } from '../../protocol/devices/device.ts'
 import type { LogFields, LogLevel } from '../../protocol/logging/log.ts'
 import { Harmony } from '../../protocol/peers/harmony.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
+import type { Synced } from '../../protocol/peers/sync.ts'
 import { type Problem, STATUS_CHANNEL } from '../../protocol/status/status.ts'
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
 import { EVERY_KEY } from '../../protocol/values/wishes.ts'
@@ -39,7 +40,7 @@ import type { NodePart } from '../base/part.ts'
 import { Problems } from '../base/problems.ts'
 import { finishWork } from '../base/running-work.ts'
 import { warnOfUnknownOptions } from '../base/unknown-options.ts'
-import { Waiters, type WaitLimits } from '../base/waiters.ts'
+import { checkTimeout, Waiters, type WaitLimits } from '../base/waiters.ts'
 import type { Channel, Withdrawal } from '../channels/channel.ts'
 import { Channels } from '../channels/channels.ts'
 import { offerPeerGroups } from '../channels/peer-channels.ts'
@@ -60,8 +61,9 @@ import { OWN_CHANGE } from '../values/own-value-listeners.ts'
 import { checkWishes } from '../values/own-wishes.ts'
 import { offerUnseenWishes } from '../values/unseen-wishes.ts'
 import type { OwnValue, ValueOptions } from '../values/values.ts'
-import { Values } from '../values/values.ts'
+import { VALUES_CHANNEL, Values } from '../values/values.ts'
 import { createDeviceParts } from './devices/parts.ts'
+import { type FindOptions, type Found, type List, Lists, offerLists } from './lists.ts'
 import type { LyreLimits, LyreOptions } from './options.ts'
 import { LINGER_MS, Pump, WORK_MS } from './pump.ts'
 import { QuietPeers } from './quiet-peers.ts'
@@ -79,6 +81,7 @@ import type { SimulationHooks } from './simulation-hooks.ts'
 import { openSocketDoor } from './socket-door.ts'
 import { State } from './state.ts'
 import type { StopHook } from './stop-hooks.ts'
+import { awaitSync } from './syncing.ts'
 
 type Handler<Type extends keyof LyreEvents> = EventEmitter.EventListener<LyreEvents, Type>
 
@@ -112,6 +115,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
   #channels: Channels | undefined
   /** Undefined until the application uses live values. */
   #values: Values | undefined
+  /** Undefined until the application asks for a list, or waits for all nodes. */
+  #lists: Lists | undefined
   readonly #problems: Problems
   readonly #teller: StatusTeller
   /** Undefined until the first call of watchStatus(). */
@@ -196,6 +201,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const homes = () => this.#pump.homes
     offerToSockets(this, () => openSocketDoor(this, { membership, values, homes, woke }))
     offerPeerGroups(this, () => harmony.peerGroups())
+    offerLists(this, () => this.#openLists())
     this.#teller = this.#createTeller()
   }
 
@@ -612,11 +618,54 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * What peers say with set(): the values of `key`, or all that this node wants. A node takes part from its first call of set(),
-   * values(), want() or `on('value')`, and has the values of its peers a moment later: make one of these calls before start().
+   * The values of peers that this node has now: those of `key`, or all that it wants. A node takes part from its first call of set(),
+   * values(), want() or `on('value')`, and gets the values a moment later. Use findValues() to wait for them.
    */
   values(key?: string): PeerValue[] {
-    return this.#openValues().list(key)
+    return this.#openLists().snapshot(this.#listOfValues(key))
+  }
+
+  /**
+   * Like values(), but waits until all nodes have answered. The result names those that have not.
+   * @throws as synced() does.
+   */
+  findValues(key?: string, options: FindOptions = {}): Promise<Found<PeerValue>> {
+    return this.#openLists().find(this.#listOfValues(key), options)
+  }
+
+  #listOfValues(key: string | undefined): List<PeerValue> {
+    return {
+      snapshotName: 'values()',
+      findName: 'findValues()',
+      channel: VALUES_CHANNEL,
+      read: () => this.#openValues().list(key),
+      isFollowed: () => this.listenerCount('value') > 0 || this.#streams.size > 0,
+    }
+  }
+
+  #openLists(): Lists {
+    const [{ clock }, harmony, pump] = [this.#host, this.#harmony, this.#pump]
+    this.#lists ??= new Lists({
+      clock,
+      isStarted: () => this.state === 'started',
+      stateOf: (channel) => {
+        const isSearching = harmony.isSearching(clock.now())
+        const isAwaited = channel !== undefined && this.#channels?.awaitsOpening(channel)
+        const isAlone = isSearching && harmony.peerCount() === 0
+        if (isAwaited || isAlone || harmony.isMeeting) return 'short'
+        return isSearching ? 'early' : 'settled'
+      },
+      sync: async ({ signal, timeoutMs = Number.POSITIVE_INFINITY, ...options }, site) => {
+        const limits = { signal, timeoutMs: checkTimeout(timeoutMs), site }
+        if (pump.phase !== 'started') limits.timeoutMs = await this.#started(limits)
+        return awaitSync({ clock, harmony, pump, waiters: this.#waiters }, options, limits)
+      },
+      warnOfUnknownOptions: (call, options) =>
+        warnOfUnknownOptions(this, call, options, { signal: true, timeoutMs: true }),
+      beforeStop: (hook) => this.beforeStop(hook),
+      warn: (warning) => this.emit('warning', warning),
+    })
+    return this.#lists
   }
 
   /**
@@ -687,6 +736,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
       rights: this.#rights,
       self: this,
       channel: (name) => this.channel(name),
+      awaitsOpening: (name) => this.#openChannels().awaitsOpening(name),
       join: (group) => this.#join(group),
       leave: (group) => this.#leave(group),
       peerGroups: () => this.#harmony.peerGroups(),
@@ -829,6 +879,22 @@ export class Lyre extends EventEmitter<LyreEvents> {
         },
       },
     )
+  }
+
+  /**
+   * Waits until this node has met all nodes that its peers know, and they have answered all that it has sent. After that, peers() and
+   * shout() leave out only the nodes that the result names. A timeout is no error, because the result says who is missing.
+   * @param options `group`: only the members of this group matter.
+   * @throws UsageError if an option is wrong, or if start() is not called within 10 seconds; TimeoutError if the node stops; the
+   * signal's reason if it is aborted.
+   */
+  async synced(
+    options: FindOptions & { readonly group?: string | undefined } = {},
+  ): Promise<Synced> {
+    warnOfUnknownOptions(this, 'synced()', options, { group: true, signal: true, timeoutMs: true })
+    const { group, signal, timeoutMs } = options
+    if (group !== undefined) checkGroup(group)
+    return this.#openLists().sync({ group: group ?? '', listens: 'now', signal, timeoutMs })
   }
 
   /**

@@ -6,6 +6,7 @@ import { channelOfGroup } from '../../protocol/channels/channels.ts'
 import type { Effect, PeerEvent, Trace } from '../../protocol/peers/effects.ts'
 import { handshakeMs } from '../../protocol/peers/liveness.ts'
 import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
+import type { Contacts } from '../../protocol/peers/sync.ts'
 import { ZMTP_LIMITS } from '../../protocol/zmtp/zmtp.ts'
 import type { Headers } from '../../protocol/zre/zre.ts'
 import type { LyreEvent, WarningEvent } from '../base/events.ts'
@@ -160,6 +161,11 @@ export class Pump {
   /** The endpoints of all inboxes. Undefined unless started. */
   get homes(): Situation['homes'] | undefined {
     return this.phase === 'started' ? this.#session?.watcher.situation.homes : undefined
+  }
+
+  /** Whether the hubs and seeds of the options have answered. */
+  contacts(): Contacts {
+    return this.#phase === 'started' ? this.#parts.discoveries.contacts() : 'pending'
   }
 
   /** The current time. Harmony gets it too. */

@@ -21,6 +21,7 @@ import { listen } from '../base/library-listeners.ts'
 import { Warnings } from '../base/warnings.ts'
 import { UsageError } from '../errors.ts'
 import type { ValueOptions } from '../values/values.ts'
+import type { FindOptions, Found } from './lists.ts'
 import type { Lyre } from './lyre.ts'
 
 /** A valid value of a peer. A comparison of `key` narrows the type of `value`. */
@@ -48,6 +49,11 @@ export interface TypedValues<Keys> {
   ): void
   /** The valid values of peers: those of a key, of a pattern such as `room/*`, or all. @throws UsageError if the key has no validator. */
   values<Pattern extends PatternOf<Keys> = '*'>(key?: Pattern): TypedValue<Keys, Pattern>[]
+  /** Like values(), but waits until all nodes have answered. The result names those that have not. */
+  findValues<Pattern extends PatternOf<Keys> = '*'>(
+    key?: Pattern,
+    options?: FindOptions,
+  ): Promise<Found<TypedValue<Keys, Pattern>>>
   /**
    * Asks peers for these values. Default: for all that have a validator.
    * @returns a function that withdraws the wish.
@@ -90,7 +96,15 @@ class ValidatedValues {
   }
 
   values(pattern = '*'): PeerValue[] {
-    const known = this.#lyre.values(this.#isKey(pattern) ? pattern : undefined)
+    return this.#valid(pattern, this.#lyre.values(this.#isKey(pattern) ? pattern : undefined))
+  }
+
+  async findValues(pattern = '*', options?: FindOptions): Promise<Found<PeerValue>> {
+    const found = await this.#lyre.findValues(this.#isKey(pattern) ? pattern : undefined, options)
+    return { ...found, items: this.#valid(pattern, found.items) }
+  }
+
+  #valid(pattern: string, known: readonly PeerValue[]): PeerValue[] {
     return known.flatMap((found) => {
       const value = isWanted([pattern], found.key) ? this.#read(found) : undefined
       return value === undefined ? [] : [{ ...found, value }]

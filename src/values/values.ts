@@ -4,7 +4,6 @@
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { WireError } from '../../protocol/base/errors.ts'
 import { NEVER } from '../../protocol/base/time.ts'
-import { groupOfChannel } from '../../protocol/channels/channels.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import { OwnValues } from '../../protocol/values/own-values.ts'
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
@@ -61,6 +60,8 @@ export interface ValuesNode extends WishesNode, Queues {
   /** The node, as the rights know it. */
   readonly self: Actor
   channel(name: string): Channel
+  /** Whether a peer is about to open this channel. */
+  awaitsOpening(name: string): boolean
   /** All groups that peers are in, also those that the application does not see. */
   peerGroups(): string[]
   members(group: string): Peer[]
@@ -79,7 +80,8 @@ export interface ValuesNode extends WishesNode, Queues {
 
 /** What a message has beside its content: the header of a WHISPER and the mark of the channel. */
 const HEADER_BYTES_MAX = 512
-const CHANNEL = 'lyre/values'
+/** The channel of live values. */
+export const VALUES_CHANNEL = 'lyre/values'
 /** The beginning of the keys of Lyre's libraries. */
 const LIBRARY_PREFIX = 'lyre/'
 /** How long a stop waits for new peers to open the channel. It is half of the usual time of a stop. */
@@ -117,7 +119,7 @@ export class Values {
     // Before the channel opens, or peers would send everything (values.md 4.2).
     this.#ownWishes = new OwnWishes(node, node.wishes)
     this.#shown = this.#ownWishes.list()
-    this.#channel = node.channel(CHANNEL)
+    this.#channel = node.channel(VALUES_CHANNEL)
     for (const group of node.peerGroups()) {
       const wish = wishOfGroup(group)
       if (wish === undefined) continue
@@ -229,7 +231,7 @@ export class Values {
         else this.#peerWishes.remove(uuid, wish)
         this.#own.handleWishes(uuid)
       }
-      if (this.#own.isPending(uuid)) this.#write(uuid)
+      if (this.#own.isPending(uuid)) this.#send(uuid)
     } else if (event.type === 'exit') this.#peerWishes.handleExit(event.peer.uuid)
     else if (event.type === 'stop') this.#forget(this.#theirs.clear())
     // A problem ends after a minute, and a peer such as `lyre status` has to see it.
@@ -281,12 +283,15 @@ export class Values {
       for (const uuid of this.#own.pending) this.#send(uuid)
     }
     send()
-    if (!this.#own.list().some(({ keepMs }) => keepMs > 0) || !this.#awaitsOpening())
+    if (
+      !this.#own.list().some(({ keepMs }) => keepMs > 0) ||
+      !this.#node.awaitsOpening(VALUES_CHANNEL)
+    )
       return undefined
     // A sensor stops as soon as it has a peer, and the channel opens half a round trip after that.
     const { clock } = this.#node
     return new Promise((resolve) => {
-      const look = () => this.#awaitsOpening() || end()
+      const look = () => this.#node.awaitsOpening(VALUES_CHANNEL) || end()
       const end = () => {
         timer.set(NEVER)
         this.#channel.off('enter', look)
@@ -297,13 +302,6 @@ export class Values {
       timer.set(clock.now() + OPENING_MS)
       this.#channel.on('enter', look)
     })
-  }
-
-  /** Whether a peer that answers has announced the channel, and has not opened it yet. */
-  #awaitsOpening(): boolean {
-    const open = new Set(this.#channel.peers().map(({ uuid }) => uuid))
-    const members = this.#node.members(groupOfChannel(CHANNEL))
-    return members.some(({ uuid, state }) => state === 'entered' && !open.has(uuid))
   }
 
   #samples(): ValueSamples {
@@ -317,9 +315,10 @@ export class Values {
     }
   }
 
+  /** The first values do not wait for a long queue, because the peer takes the end of that queue for our whole answer. */
   #enter({ uuid }: Peer): void {
     this.#own.handleEnter(uuid)
-    this.#write(uuid)
+    this.#send(uuid)
   }
 
   #read(peer: Peer, content: readonly Uint8Array[]): void {

@@ -29,6 +29,7 @@ import {
 } from '../kit.ts'
 import { Announcements, type Server } from './announcements.ts'
 import { CallRights } from './call-rights.ts'
+import { Census } from './census.ts'
 import { JsonGuard } from './json-guard.ts'
 import { CallMeter, NAMELESS } from './meter.ts'
 import { Runner } from './runner.ts'
@@ -46,6 +47,7 @@ export class Hub {
   readonly lyre: Lyre
   readonly runner: Runner
   readonly rights: CallRights
+  readonly census: Census
   readonly meter = new CallMeter()
   /** How many bytes of one stream may wait for the application. */
   readonly streamBytesMax: number
@@ -73,6 +75,10 @@ export class Hub {
     this.streamBytesMax = Math.max(limits.unreadBytesMax, 2 * limits.messageBytesMax)
     this.#guard = new JsonGuard(limits.jsonBytesMax, lyre.name)
     this.#channel = scope.channel(CALLS_CHANNEL)
+    this.census = new Census(scope, this.#channel, {
+      isServer: (uuid) => this.#caller.servers.get(uuid) !== undefined,
+      spread: () => this.#handleRoom(),
+    })
     this.#caller = new Caller(
       { uuid: lyre.uuid, firstId: clock.wall() * IDS_PER_MS },
       {
@@ -82,6 +88,7 @@ export class Hub {
         check: (content) => this.#sendChecked(lyre.uuid, content),
         catalogOf: (uuid) => this.#announcements.catalogOf(uuid),
         isCongested: (uuid) => this.#slowPeers.mustWait(uuid),
+        awaitsServers: (call, now) => this.census.awaitsServers(call, now),
         isQuiet: (uuid) => lyre.peer(uuid)?.state !== 'entered',
         isNamed: (uuid, name) => this.rights.isNamed(lyre.peer(uuid), name),
       },
@@ -186,6 +193,10 @@ export class Hub {
   watch(callback: () => void): () => void {
     this.#watchers.add(callback)
     return () => this.#watchers.delete(callback)
+  }
+
+  get isWatched(): boolean {
+    return this.#watchers.size > 0
   }
 
   #tellWatchers(): void {

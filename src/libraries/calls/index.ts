@@ -7,6 +7,7 @@ import { type Handlers, type Implementation, type Serving, startServing } from '
 import type { AnyService, Service, ServiceDefinition } from './service.ts'
 
 export type { SchemaIssue, SchemaResult, StandardSchema } from '../kit.ts'
+export type { Reply } from './all.ts'
 export type { Server } from './announcements.ts'
 export { CallError } from './errors.ts'
 export type { CallContext, FailedCall, ServeOptions } from './handlers.ts'
@@ -32,9 +33,9 @@ export {
 export {
   type AllOptions,
   all,
+  findServers,
   type Remote,
   type RemoteOfAll,
-  type Reply,
   servers,
   type UseOptions,
   use,

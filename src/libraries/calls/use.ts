@@ -1,16 +1,25 @@
 // Calls services of peers.
 
 import { isUuid, type Uuid } from '../../../protocol/base/bytes.ts'
+import { CALLS_CHANNEL } from '../../../protocol/calls/calls.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
-import { type CallSite, type Lyre, Scope, UsageError, warnOfUnknownOptions } from '../kit.ts'
+import {
+  type FindOptions,
+  type Found,
+  type List,
+  type Lyre,
+  listsOf,
+  Scope,
+  UsageError,
+  warnOfUnknownOptions,
+} from '../kit.ts'
+import { CallToAll, type Reply } from './all.ts'
 import type { Server } from './announcements.ts'
 import { AnswerFiller } from './answer.ts'
 import { Call } from './call.ts'
-import { errorOf, withOrigin } from './errors.ts'
-import { type Hub, hubOf } from './hub.ts'
-import { type CallTarget, createRemote } from './remote.ts'
+import { hubOf } from './hub.ts'
+import { createRemote } from './remote.ts'
 import type { AnyService } from './service.ts'
-import { ValueStream } from './value-stream.ts'
 
 const ALL_OPTIONS = { timeoutMs: true, findMs: true, signal: true }
 const USE_OPTIONS = { peer: true, ...ALL_OPTIONS }
@@ -46,13 +55,6 @@ export type Remote<Methods> = {
         ? AsyncIterable<Value>
         : Promise<Awaited<Result>>
     : never
-}
-
-/** What one peer answered: `value`, or `error` if the call failed there. */
-export interface Reply<Value> {
-  readonly peer: Peer
-  readonly value?: Value
-  readonly error?: Error
 }
 
 /** The methods of a service for calls to all peers that serve it. */
@@ -94,8 +96,9 @@ export function use<Methods extends object>(
 }
 
 /**
- * Like use(), but each call goes to all peers that serve the service now, or to the first one that does within `findMs`. The loop gets
- * a reply from each of them, also if the call failed there; of a stream it gets a reply for each value.
+ * Like use(), but each call goes to all nodes that serve the service, also to those that this node has not heard yet. The loop gets a
+ * reply from each of them, also if the call failed there; of a stream it gets a reply for each value. A node that may serve it and cannot
+ * be reached gives a reply with the error `unreachable`. If no node serves it within `findMs`, the loop throws.
  */
 export function all<Methods extends object>(
   lyre: Lyre,
@@ -104,14 +107,32 @@ export function all<Methods extends object>(
 ): RemoteOfAll<Methods> {
   const hub = hubOf(lyre)
   warnOfUnknownOptions(lyre, 'all()', options, ALL_OPTIONS)
-  return createRemote(service, options, (target, args, site) =>
-    callAll(hub, target, args, site),
+  return createRemote(
+    service,
+    options,
+    (target, args, site) => new CallToAll(hub, target, args, site).replies,
   ) as RemoteOfAll<Methods>
 }
 
-/** The peers that serve something and have the right to, as far as this node knows. It learns of them a moment after it starts or first uses services. */
+/** The peers that serve something and have the right to, as far as this node knows now. It learns of them a moment after it starts or
+ * first uses services. Use findServers() to wait for them. */
 export function servers(lyre: Lyre): Server[] {
-  return hubOf(lyre).servers()
+  return listsOf(lyre).snapshot(serverList(lyre))
+}
+
+/** Like servers(), but waits until all nodes have answered. The result names those that have not. @throws as `lyre.synced()` does. */
+export function findServers(lyre: Lyre, options: FindOptions = {}): Promise<Found<Server>> {
+  return listsOf(lyre).find(serverList(lyre), options)
+}
+
+function serverList(lyre: Lyre): List<Server> {
+  return {
+    snapshotName: 'servers()',
+    findName: 'findServers()',
+    channel: CALLS_CHANNEL,
+    read: () => hubOf(lyre).servers(),
+    isFollowed: () => hubOf(lyre).isWatched,
+  }
 }
 
 /** Calls back with servers() whenever a peer begins or ceases to serve something. @returns a function that ends this. */
@@ -131,69 +152,4 @@ export function watchServers(lyre: Lyre, callback: (servers: Server[]) => void):
   }
   scope.own(hub.watch(tellSoon))
   return () => scope.close()
-}
-
-function callAll(
-  hub: Hub,
-  target: CallTarget,
-  args: readonly unknown[],
-  site: CallSite,
-): AsyncIterable<Reply<unknown>> {
-  const calls = new Set<Call>()
-  let search: Scope | undefined
-  const replies = new ValueStream<Reply<unknown>>(() => {
-    search?.close()
-    for (const call of calls) call.cancel()
-  })
-  const begin = (uuids: readonly Uuid[]) => {
-    for (const peer of uuids.flatMap((uuid) => hub.peer(uuid) ?? [])) {
-      const end = () => {
-        calls.delete(call)
-        if (calls.size === 0) replies.end()
-      }
-      const reply = (answer: { readonly value: unknown } | { readonly error: Error }) => {
-        replies.push({ peer, ...answer })
-        end()
-      }
-      const call = new Call(
-        hub,
-        { ...target, uuid: peer.uuid },
-        {
-          begin: () => {},
-          offer: (wanted) => replies.offer(wanted),
-          push: (value, taken) => replies.push({ peer, value }, taken),
-          end,
-          resolve: (value) => reply({ value }),
-          fail: (error) => reply({ error: error as Error }),
-        },
-        site,
-      )
-      calls.add(call)
-    }
-    for (const call of [...calls]) call.start(args)
-  }
-  const look = () => {
-    const uuids = hub.serversOf(target.service)
-    if (uuids.length === 0) return false
-    search?.close()
-    // It warns of a server that is left out.
-    hub.rights.refusalOfServers(target)
-    begin(uuids)
-    return true
-  }
-  if (look()) return replies
-  const { findMs, timeoutMs, signal } = target
-  const scope = Scope.overRestarts(hub.lyre, signal)
-  search = scope
-  scope.own(() => signal?.aborted && replies.fail(signal.reason))
-  scope.own(hub.watch(look))
-  const fail = (type: 'unserved' | 'stop') => {
-    scope.close()
-    hub.meter.count('out', target, type)
-    const error = errorOf({ type }, target, undefined, hub.rights.refusalOfServers(target))
-    replies.fail(withOrigin(error, { request: target, peer: undefined, site }))
-  }
-  scope.after(Math.min(findMs, timeoutMs), () => fail('unserved'))
-  scope.on(hub.lyre, 'stop', () => fail('stop'))
-  return replies
 }

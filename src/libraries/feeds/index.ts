@@ -9,7 +9,7 @@ import { openFeedWith } from './open.ts'
 import type { Feed, FeedOptions, SaveFeedOptions } from './types.ts'
 
 export { DeliveryError, FeedFullError } from './errors.ts'
-export { listFeeds } from './status.ts'
+export { findFeeds, listFeeds } from './status.ts'
 export type {
   AppendOptions,
   Feed,

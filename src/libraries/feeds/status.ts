@@ -5,7 +5,19 @@ import { isObject } from '../../../protocol/base/plain-data.ts'
 import { FEED_PREFIX } from '../../../protocol/feeds/feeds.ts'
 import { countOf } from '../../../protocol/feeds/ranges.ts'
 import { splitReaderKey } from '../../../protocol/feeds/reader-keys.ts'
-import { type Alarm, type Lyre, perNode, Rights, UsageError } from '../kit.ts'
+import {
+  type Alarm,
+  type FindOptions,
+  type Found,
+  knownValues,
+  type List,
+  type Lyre,
+  listsOf,
+  perNode,
+  Rights,
+  UsageError,
+  VALUES_CHANNEL,
+} from '../kit.ts'
 import type { FeedContext } from './context.ts'
 import type { FeedStatus, PeerFeedStatus } from './types.ts'
 
@@ -98,14 +110,30 @@ export class StatusValue {
   }
 }
 
-/**
- * The feeds that peers have open, each with its sizes and the 32 readers with the largest backlogs. The first call joins the group
- * `lyre/feeds`, and the statuses follow a moment later: call it before start(), and again when you want to look.
- */
+/** The feeds that peers have open, as far as this node knows now, each with its sizes and the 32 readers with the largest backlogs.
+ * The first call joins the group `lyre/feeds`, and the statuses follow a moment later. Use findFeeds() to wait for them. */
 export function listFeeds(lyre: Lyre): PeerFeedStatus[] {
+  return listsOf(lyre).snapshot(feedList(lyre))
+}
+
+/** Like listFeeds(), but waits until all nodes have answered. The result names those that have not. @throws as `lyre.synced()` does. */
+export function findFeeds(lyre: Lyre, options: FindOptions = {}): Promise<Found<PeerFeedStatus>> {
+  return listsOf(lyre).find(feedList(lyre), options)
+}
+
+function feedList(lyre: Lyre): List<PeerFeedStatus> {
+  return {
+    snapshotName: 'listFeeds()',
+    findName: 'findFeeds()',
+    channel: VALUES_CHANNEL,
+    read: () => knownFeeds(lyre),
+  }
+}
+
+function knownFeeds(lyre: Lyre): PeerFeedStatus[] {
   watchStatuses(lyre)
   const rights = Rights.of(lyre)
-  return lyre.values().flatMap(({ peer, key, value }) => {
+  return knownValues(lyre).flatMap(({ peer, key, value }) => {
     const status = key.startsWith(FEED_PREFIX) ? readStatus(value) : undefined
     if (status === undefined) return []
     const name = key.slice(FEED_PREFIX.length)

@@ -14,7 +14,7 @@ import {
   statusKey,
 } from '../../../protocol/files/fleet.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
-import type { Scope, ValueEvent } from '../kit.ts'
+import { knownValues, type Scope, type ValueEvent } from '../kit.ts'
 import type { FilesHub } from './hub.ts'
 import { samplesOf } from './metrics.ts'
 
@@ -135,10 +135,11 @@ export class FleetView {
     this.#seen = { key, id }
     if (isFirst) {
       this.#records.clear()
-      for (const { peer, value } of lyre.values(statusKey(key))) this.#handleStatus(peer, value)
+      for (const { peer, value } of knownValues(lyre, statusKey(key)))
+        this.#handleStatus(peer, value)
     }
-    const speakers = new Set(lyre.values(statusKey(key)).map(({ peer }) => peer.uuid))
-    for (const { peer, value } of lyre.values(key)) {
+    const speakers = new Set(knownValues(lyre, statusKey(key)).map(({ peer }) => peer.uuid))
+    for (const { peer, value } of knownValues(lyre, key)) {
       // The node before a restart has a status and no record.
       if (speakers.has(peer.uuid) && !this.#records.has(peer.uuid)) continue
       this.#handleOffer(peer, value, published)
@@ -153,7 +154,7 @@ export class FleetView {
     else if (key === published.key) {
       // One message can have both values, and the event of the status may be the next one.
       if (!this.#records.has(peer.uuid)) {
-        const statuses = this.#hub.lyre.values(statusKey(key))
+        const statuses = knownValues(this.#hub.lyre, statusKey(key))
         this.#handleStatus(peer, statuses.find((said) => said.peer.uuid === peer.uuid)?.value)
       }
       this.#handleOffer(peer, value, published)

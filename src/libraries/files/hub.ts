@@ -24,7 +24,16 @@ import {
 } from '../../../protocol/files/files.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { isMember, pairOf, privateGroup } from '../../../protocol/values/private-groups.ts'
-import { type Channel, type Lyre, onAbort, perNode, Scope, Turns, UsageError } from '../kit.ts'
+import {
+  type Channel,
+  knownValues,
+  type Lyre,
+  onAbort,
+  perNode,
+  Scope,
+  Turns,
+  UsageError,
+} from '../kit.ts'
 import { OfferEndedError } from './errors.ts'
 import type { Holder, Holding } from './holding.ts'
 import { Machines } from './machines.ts'
@@ -108,7 +117,7 @@ export class FilesHub {
     scope.on(this.#channel, 'message', ({ peer, content }) => this.#read(peer.uuid, content))
     scope.own(lyre.want(OFFERS_WISH))
     scope.on(lyre, 'value', ({ peer, key, value }) => this.#handleValue(peer, key, value))
-    for (const { peer, key, value } of lyre.values()) this.#handleValue(peer, key, value)
+    for (const { peer, key, value } of knownValues(lyre)) this.#handleValue(peer, key, value)
     if (!this.signatures.rights.hasDevices) return
     scope.own(this.signatures.rights.watch(() => this.reconsider()))
     // A node can sign from its first start on.
@@ -154,7 +163,7 @@ export class FilesHub {
   reconsider(): void {
     if (!this.signatures.rights.hasDevices) return
     if (this.signatures.isEnforced) this.signatures.forgetUnsigned()
-    const said = this.lyre.values().filter(({ key }) => groupOfOffer(key) !== undefined)
+    const said = knownValues(this.lyre).filter(({ key }) => groupOfOffer(key) !== undefined)
     for (const { peer, key, value } of said) this.#record(peer, key, value)
     for (const holding of this.#holdings.values()) this.say(holding)
     for (const transfer of this.#transfers.keys()) this.#checkVersion(transfer)

@@ -6,10 +6,15 @@ import { systemHost } from '../../system/index.ts'
 import {
   copyOptions,
   type Disk,
+  type FindOptions,
+  type Found,
   type Host,
+  type List,
   type Lyre,
+  listsOf,
   refuseUnknownOptions,
   UsageError,
+  VALUES_CHANNEL,
   warnOfUnknownOptions,
 } from '../kit.ts'
 import { runDeploy } from './deploy/deploy.ts'
@@ -26,7 +31,7 @@ import { PUBLISH_OPTIONS, type PublishOptions, Share } from './share.ts'
 import { createStore, type FileStore } from './store.ts'
 import type { UpdateOptions } from './updates/options.ts'
 import { Updates } from './updates/updates.ts'
-import { findOffers, PRIVATE, watchOffers } from './watch.ts'
+import { knownOffers, PRIVATE, watchOffers } from './watch.ts'
 
 export type { Attributes, FileEntry, LeftOutEntry } from '../../../protocol/files/files.ts'
 export type { FailedEntry, FleetState } from '../../../protocol/files/fleet.ts'
@@ -90,12 +95,24 @@ export function privateOffers(lyre: Lyre, handler: (offer: Offer) => unknown): {
   return watchOffers(storeOf(lyre), lyre, PRIVATE, handler)
 }
 
-/**
- * The latest version of each offer in the groups that this node is in, also of its own. It joins no group. As with `lyre.values()`,
- * the offers of peers arrive a moment after the first call: make it before start().
- */
+/** The latest version of each offer in the groups that this node is in, also of its own. It joins no group. The offers of peers arrive a
+ * moment after the first call. Use findOffers() to wait for them. */
 export function listOffers(lyre: Lyre): Offer[] {
-  return findOffers(storeOf(lyre), lyre)
+  return listsOf(lyre).snapshot(offerList(lyre))
+}
+
+/** Like listOffers(), but waits until all nodes have answered. The result names those that have not. @throws as `lyre.synced()` does. */
+export function findOffers(lyre: Lyre, options: FindOptions = {}): Promise<Found<Offer>> {
+  return listsOf(lyre).find(offerList(lyre), options)
+}
+
+function offerList(lyre: Lyre): List<Offer> {
+  return {
+    snapshotName: 'listOffers()',
+    findName: 'findOffers()',
+    channel: VALUES_CHANNEL,
+    read: () => knownOffers(storeOf(lyre), lyre),
+  }
 }
 
 /**

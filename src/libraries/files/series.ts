@@ -12,7 +12,7 @@ import {
   type SeriesId,
 } from '../../../protocol/files/files.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
-import type { Alarm, Lyre, Scope } from '../kit.ts'
+import { type Alarm, knownValues, type Lyre, type Scope } from '../kit.ts'
 import type { Holding } from './holding.ts'
 import { type FilesHub, filesOf } from './hub.ts'
 
@@ -105,7 +105,9 @@ export class OwnSeries {
   #cloneAt(key: string, id: string): OfferValue | undefined {
     const { lyre } = this.#hub
     if (lyre.stableId === undefined) return undefined
-    const clones = lyre.values(key).filter(({ peer }) => peer.headers[ID_HEADER] === lyre.stableId)
+    const clones = knownValues(lyre, key).filter(
+      ({ peer }) => peer.headers[ID_HEADER] === lyre.stableId,
+    )
     return clones.map(({ value }) => readOffer(value)).find((one) => one?.source && one.id !== id)
   }
 

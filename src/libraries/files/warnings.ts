@@ -4,7 +4,7 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { FilesProblem } from '../../../protocol/files/files.ts'
 import { readStatus, statusKey } from '../../../protocol/files/fleet.ts'
-import type { Scope, WarningOptions } from '../kit.ts'
+import { knownValues, type Scope, type WarningOptions } from '../kit.ts'
 import type { Holding } from './holding.ts'
 
 /** Each machine of a large fleet may fail in the same minute. */
@@ -57,7 +57,7 @@ export class PeerProblems {
     let reason = REASONS[problem]
     if (problem !== 'damaged') {
       for (const listener of this.#listeners) listener(uuid, key, reason)
-      const said = lyre.values(statusKey(key)).find(({ peer }) => peer.uuid === uuid)
+      const said = knownValues(lyre, statusKey(key)).find(({ peer }) => peer.uuid === uuid)
       const { entries = [], more = 0, reason: told } = readStatus(said?.value) ?? {}
       const names = entries.map(({ name }) => name).join(', ')
       if (names !== '') {

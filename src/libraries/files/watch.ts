@@ -16,7 +16,7 @@ const KNOWN_MAX = 16_384
 const wantFleet = perNode((lyre) => lyre.want(FLEET_WISH))
 
 /** As listOffers(), with the files on `disk`. */
-export function findOffers(disk: FileStore, lyre: Lyre): Offer[] {
+export function knownOffers(disk: FileStore, lyre: Lyre): Offer[] {
   const hub = filesOf(lyre)
   wantFleet(lyre)
   return [...new Set([...hub.keys(), ...hub.ownKeys()])].flatMap((key) => {

@@ -12,4 +12,4 @@ export type {
   VotedLeadership,
   VoteOptions,
 } from './types.ts'
-export { listRoles, watchLeader } from './watch.ts'
+export { findRoles, listRoles, watchLeader } from './watch.ts'

@@ -8,7 +8,15 @@ import {
   type Standing,
   termIn,
 } from '../../../protocol/leaders/members.ts'
-import { type Lyre, listen, perNode, Rights, UsageError, type ValueEvent } from '../kit.ts'
+import {
+  knownValues,
+  type Lyre,
+  listen,
+  perNode,
+  Rights,
+  UsageError,
+  type ValueEvent,
+} from '../kit.ts'
 
 /** The roster of a node. From the first call on, the node wants the values of all roles. */
 export const rosterOf = perNode((lyre) => new Roster(lyre))
@@ -81,7 +89,7 @@ export class Roster {
 
   /** The names of all roles that have a value, sorted. */
   roles(): string[] {
-    const keys = this.#lyre.values().map(({ key }) => key)
+    const keys = knownValues(this.#lyre).map(({ key }) => key)
     const theirs = keys.filter((key) => key.startsWith(ROLE_PREFIX))
     const roles = theirs.map((key) => key.slice(ROLE_PREFIX.length))
     return [...new Set([...roles, ...this.#own.keys()])].sort()
@@ -112,8 +120,8 @@ export class Roster {
   /** The values of the nodes that may take part in a role now. */
   #saidOf(role: string, own: unknown): Said[] {
     const lyre = this.#lyre
-    return [...lyre.values(ROLE_PREFIX + role), { peer: lyre, value: own }].filter(({ peer }) =>
-      this.#rights.allows(peer, 'lead', role),
+    return [...knownValues(lyre, ROLE_PREFIX + role), { peer: lyre, value: own }].filter(
+      ({ peer }) => this.#rights.allows(peer, 'lead', role),
     )
   }
 

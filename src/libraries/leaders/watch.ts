@@ -8,7 +8,16 @@ import {
   type Member,
   takeCensus,
 } from '../../../protocol/leaders/members.ts'
-import { type Lyre, Scope, UsageError } from '../kit.ts'
+import {
+  type FindOptions,
+  type Found,
+  type List,
+  type Lyre,
+  listsOf,
+  Scope,
+  UsageError,
+  VALUES_CHANNEL,
+} from '../kit.ts'
 import { checkRole } from './options.ts'
 import { rosterOf } from './roster.ts'
 import type { Leader, RoleStatus } from './types.ts'
@@ -45,11 +54,27 @@ export function watchLeader(
   return () => scope.close()
 }
 
-/**
- * All roles that this node or a peer votes or contends for, sorted by name. As with `lyre.values()`, the roles of peers arrive a
- * moment after the first call: make it before start().
- */
+/** All roles that this node or a peer votes or contends for, sorted by name. The roles of peers arrive a moment after the first call.
+ * Use findRoles() to wait for them. */
 export function listRoles(lyre: Lyre): RoleStatus[] {
+  return listsOf(lyre).snapshot(roleList(lyre))
+}
+
+/** Like listRoles(), but waits until all nodes have answered. The result names those that have not. @throws as `lyre.synced()` does. */
+export function findRoles(lyre: Lyre, options: FindOptions = {}): Promise<Found<RoleStatus>> {
+  return listsOf(lyre).find(roleList(lyre), options)
+}
+
+function roleList(lyre: Lyre): List<RoleStatus> {
+  return {
+    snapshotName: 'listRoles()',
+    findName: 'findRoles()',
+    channel: VALUES_CHANNEL,
+    read: () => knownRoles(lyre),
+  }
+}
+
+function knownRoles(lyre: Lyre): RoleStatus[] {
   const roster = rosterOf(lyre)
   return roster.roles().flatMap((role) => {
     const members = roster.members(role)

@@ -6,7 +6,7 @@ import { openMapWith } from './open.ts'
 import type { MapOptions, SharedMap } from './types.ts'
 
 export { MapError, type MapFailure, MapTimeoutError } from './errors.ts'
-export { listMaps } from './list.ts'
+export { findMaps, listMaps } from './list.ts'
 export type {
   MapConflict,
   MapEntry,

@@ -1,7 +1,7 @@
 // Decides which of the bridges of a site has the turn.
 // Spec: mqtt.md.
 
-import { type Lyre, onAbort, Scope } from '../kit.ts'
+import { type Lyre, listsOf, onAbort, Scope } from '../kit.ts'
 import { listRoles, watchLeader, whileLeader } from '../leaders/index.ts'
 
 /** How long a new bridge looks for others, and meets the nodes of its site, before it connects without an election. */
@@ -22,7 +22,8 @@ export const roleOf = (site: string): string => `mqtt/${site}`
 
 /** Whether another bridge of the site is here. */
 export function hasStandby(lyre: Lyre, site: string): boolean {
-  const role = listRoles(lyre).find(({ role }) => role === roleOf(site))
+  const roles = listsOf(lyre).peek(() => listRoles(lyre))
+  const role = roles.find(({ role }) => role === roleOf(site))
   return (role?.contenders.length ?? 0) > 1
 }
 

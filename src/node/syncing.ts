@@ -1,0 +1,53 @@
+// Runs the waits of synced(). protocol/peers/sync.ts decides when one is over.
+// Spec: members.md 5.
+
+import { NEVER } from '../../protocol/base/time.ts'
+import type { Harmony } from '../../protocol/peers/harmony.ts'
+import type { Synced, SyncOptions } from '../../protocol/peers/sync.ts'
+import type { Waiters, WaitLimits } from '../base/waiters.ts'
+import type { Clock } from '../host.ts'
+import type { Pump } from './pump.ts'
+
+/** What a wait needs of its node. */
+export interface SyncingNode {
+  readonly clock: Clock
+  readonly harmony: Harmony
+  readonly pump: Pump
+  readonly waiters: Waiters
+}
+
+/** How often a wait looks at the node if no event comes. */
+const STEP_MS = 100
+
+/** Waits until the node is in sync, or until `timeoutMs` has passed. @throws TimeoutError if the node stops; the signal's reason. */
+export async function awaitSync(
+  { clock, harmony, pump, waiters }: SyncingNode,
+  options: SyncOptions,
+  { timeoutMs, ...limits }: WaitLimits,
+): Promise<Synced> {
+  const endAt = clock.now() + timeoutMs
+  const sync = harmony.sync(options, pump.now())
+  let result: Synced | undefined
+  let isDue = false
+  // Each step has a turn of its own, so that the libraries have sent what follows from an event.
+  const timer = clock.timer(() => {
+    const now = pump.now()
+    const { isFinal, isComplete, missing } = sync.step(pump.contacts(), now)
+    isDue = false
+    if (isFinal || now >= endAt) result = { isComplete, missing }
+    else timer.set(Math.min(endAt, now + STEP_MS))
+    pump.run()
+    if (result !== undefined) waiters.settle()
+  })
+  const poll = (): Synced | undefined => {
+    if (!isDue && result === undefined) timer.set(clock.now())
+    isDue = true
+    return result
+  }
+  try {
+    return await waiters.wait({ ...limits, timeoutMs: NEVER }, { poll, late: () => '' })
+  } finally {
+    timer.set(NEVER)
+    sync.close()
+  }
+}
