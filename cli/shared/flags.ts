@@ -84,6 +84,18 @@ export interface WaitSettings {
   readonly wait: number
 }
 
+/** Adds --wait to a verb that prints a list as soon as all nodes have answered. @param prefix as for createFlag(). */
+export function withLook(command: Command, prefix?: readonly string[]): Command {
+  const text = 'look for at least this long (default: until all nodes have answered)'
+  return command.addOption(createFlag('--wait <duration>', text, prefix).argParser(parsePatience))
+}
+
+/** The flag of withLook(). */
+export interface LookSettings {
+  /** Milliseconds. */
+  readonly wait?: number
+}
+
 /** How long verbs look for peers before they print a list. */
 export const LOOK_MS = 2_000
 

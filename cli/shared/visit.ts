@@ -5,9 +5,11 @@ import type { Writable } from 'node:stream'
 import {
   createCollector,
   createLyre,
+  type FindOptions,
   hideSecrets,
   type Lyre,
   type LyreOptions,
+  type Synced,
   TimeoutError,
   UsageError,
 } from '../../src/index.ts'
@@ -17,6 +19,7 @@ import { JsonOutput } from '../terminal/json-output.ts'
 import type { Output } from '../terminal/output.ts'
 import { serveMetrics } from './exporter.ts'
 import { type NodeSettings, nodeOptions } from './flags.ts'
+import { describeMissing } from './missing.ts'
 import type { Network, Surroundings } from './surroundings.ts'
 import { asVisitor } from './visitors.ts'
 import { hintsOf, warningLines } from './words.ts'
@@ -44,14 +47,27 @@ export interface Visit extends VisitHooks {
   /** The node has joined its groups, and is not started yet. */
   readonly lyre: Lyre
   /**
-   * Calls `poll` whenever a peer enters or joins a group, until it has a result and no new peer came for a moment. That is long
-   * enough for all nodes to answer the first beacon.
+   * Calls `poll` whenever a peer enters or joins a group, until it has a result. Then it waits for the other nodes in the time that is left.
    * @returns the last result of `poll`. @throws TimeoutError after `timeoutMs`; the signal's reason.
    */
-  find<Found>(options: {
-    readonly timeoutMs: number
-    readonly poll: () => Found | undefined
-  }): Promise<Found>
+  find<Found>(options: Search<Found>): Promise<Found>
+  /**
+   * Waits for a complete answer, and names the nodes that are missing on standard error.
+   * @param ask `lyre.synced()`, or a function such as `findServers()`.
+   * @param wait the flag of withLook(): how long to look at least.
+   */
+  gather<Answer extends Synced>(
+    ask: (options: FindOptions) => Promise<Answer>,
+    wait?: number | undefined,
+  ): Promise<Answer>
+}
+
+/** What find() looks for. */
+interface Search<Found> {
+  readonly timeoutMs: number
+  readonly poll: () => Found | undefined
+  /** Only the members of this group matter. */
+  readonly group?: string | undefined
 }
 
 /** Warnings about the node itself. Every verb writes them to standard error. */
@@ -66,8 +82,6 @@ export const OWN_WARNINGS: readonly string[] = [
   'device-refused',
   'devices-unsaved',
 ]
-/** All peers have been found if no new one came for this time. */
-const QUIET_MS = 300
 
 /** The network of this machine, in real time. */
 export const REAL_NETWORK: Network = {
@@ -104,6 +118,12 @@ export async function visit(
         lyre,
         complain: (why, hints = hintsOf(lyre.diagnostics())) => stage.complain(why, hints),
         find: (options) => find(lyre, { ...options, network, signal: stage.signal }),
+        gather: async (ask, wait) => {
+          if (wait !== undefined) await stage.pause(wait)
+          const answer = await ask({ signal: stage.signal })
+          if (!answer.isComplete) stage.warn(describeMissing(answer))
+          return answer
+        },
       })
     })
   } finally {
@@ -173,43 +193,42 @@ export function fit(text: string, { columns }: Writable & { readonly columns?: n
 }
 
 /** Like find() in `Visit`, for a verb that is not a visitor. */
-export function find<Found>(
+export async function find<Found>(
   lyre: Lyre,
-  options: {
-    readonly signal: AbortSignal
-    readonly timeoutMs: number
-    readonly poll: () => Found | undefined
-    readonly network?: Network
-  },
+  options: Search<Found> & { readonly signal: AbortSignal; readonly network?: Network },
 ): Promise<Found> {
-  const { signal, timeoutMs, poll, network = REAL_NETWORK } = options
+  const { signal, timeoutMs, poll, group, network = REAL_NETWORK } = options
+  const endAt = network.now + timeoutMs
+  const leftMs = () => Math.max(0, endAt - network.now)
+  do {
+    await untilFound(lyre, { signal, timeoutMs: leftMs(), poll, network })
+    if (poll() !== undefined) await lyre.synced({ group, signal, timeoutMs: leftMs() })
+    // The peer that was found may have left meanwhile.
+    const found = poll()
+    if (found !== undefined) return found
+  } while (leftMs() > 0)
+  throw new TimeoutError(`nothing was found in ${timeoutMs} ms`)
+}
+
+/** Resolves when `poll` has a result, or after `timeoutMs`. */
+function untilFound(
+  lyre: Lyre,
+  options: Search<unknown> & { readonly signal: AbortSignal; readonly network: Network },
+): Promise<void> {
+  const { signal, timeoutMs, poll, network } = options
   return new Promise((resolve, reject) => {
-    let cancelQuiet = () => {}
-    const settle = (act: () => void) => {
-      cancelQuiet()
+    const end = () => {
       cancelLate()
       lyre.off('enter', look).off('join', look)
-      signal.removeEventListener('abort', abort)
-      act()
+      signal.removeEventListener('abort', end)
+      if (signal.aborted) reject(signal.reason)
+      else resolve()
     }
-    const abort = () => settle(() => reject(signal.reason))
-    const look = () => {
-      cancelQuiet()
-      if (poll() === undefined) return
-      cancelQuiet = network.schedule(QUIET_MS, () => {
-        const found = poll()
-        if (found !== undefined) settle(() => resolve(found))
-      })
-    }
-    const cancelLate = network.schedule(timeoutMs, () => {
-      const found = poll()
-      if (found !== undefined) settle(() => resolve(found))
-      else settle(() => reject(new TimeoutError(`nothing was found in ${timeoutMs} ms`)))
-    })
+    const look = () => (signal.aborted || poll() !== undefined) && end()
+    const cancelLate = network.schedule(timeoutMs, end)
     lyre.on('enter', look).on('join', look)
-    signal.addEventListener('abort', abort)
-    if (signal.aborted) abort()
-    else look()
+    signal.addEventListener('abort', end)
+    look()
   })
 }
 
