@@ -6,7 +6,7 @@ import { publicGroups } from '../channels/channels.ts'
 import { NO_HEADERS } from '../zre/zre.ts'
 import { Barriers } from './barriers.ts'
 import type { Core } from './core.ts'
-import { isLocated, type Member, type MemberList } from './member-lists.ts'
+import { isLocated, type Member, type MemberList } from './members.ts'
 import type { Peer, PeerRecord } from './peer-record.ts'
 import { LISTEN_MS } from './search.ts'
 import { Witnesses } from './witnesses.ts'
@@ -51,8 +51,6 @@ export class Sync {
   readonly #witnesses: Witnesses
   /** Nodes that had failed before this wait. They are named, but not awaited. */
   readonly #failed = new Set<Uuid>()
-  /** Nodes that said goodbye during this wait. A list may be older than that. */
-  readonly #left = new Set<Uuid>()
   /** Each state that each awaited node has reached. A new one is progress. */
   readonly #reached = new Map<Uuid, Set<string>>()
   readonly #begunAt: number
@@ -81,7 +79,7 @@ export class Sync {
   }
 
   handleGoodbye(uuid: Uuid): void {
-    if (this.#reached.has(uuid) || this.#witnesses.listed.has(uuid)) this.#left.add(uuid)
+    this.#witnesses.handleGoodbye(uuid)
   }
 
   /** Sends what is due. Call it after the application has reacted to all events. */
@@ -154,8 +152,7 @@ export class Sync {
       }
     }
     for (const [uuid, member] of listed) {
-      const isUnknown = !peers.has(uuid) && !this.#left.has(uuid)
-      if (isUnknown && isLocated(member.standing)) missing.push(this.#viewOf(member))
+      if (!peers.has(uuid) && isLocated(member.standing)) missing.push(this.#viewOf(member))
     }
     return missing
   }

@@ -6,7 +6,7 @@ import type { Uuid } from '../base/bytes.ts'
 import type { Core } from './core.ts'
 import { know } from './dialling.ts'
 import { forget } from './disconnecting.ts'
-import { isLocated, type Member, type MemberList, STANDINGS } from './member-lists.ts'
+import { isLocated, type Member, type MemberList, STANDINGS } from './members.ts'
 import type { PeerRecord } from './peer-record.ts'
 import { hostOf } from './search.ts'
 import { askMembers, isRumour } from './witnessing.ts'
@@ -38,6 +38,8 @@ export class Witnesses {
   /** Whether a list has a node that gossip may bring, although this node cannot be sure. */
   #hasUnexplained = false
   readonly #dialled = new Set<Uuid>()
+  /** Nodes that said goodbye during this wait. A list may be older than that. */
+  readonly #left = new Set<Uuid>()
 
   constructor(core: Core, group: string) {
     this.#core = core
@@ -102,6 +104,11 @@ export class Witnesses {
     this.#merge()
   }
 
+  handleGoodbye(uuid: Uuid): void {
+    this.#left.add(uuid)
+    this.#listed.delete(uuid)
+  }
+
   #merge(): void {
     const { options, peers } = this.#core
     const before = this.#listed
@@ -112,7 +119,8 @@ export class Witnesses {
       if (list === undefined || !witness.present) continue
       for (const member of list.members) {
         const { uuid } = member
-        const isNews = uuid !== options.uuid && rankOf(member) > rankOf(listed.get(uuid))
+        if (uuid === options.uuid || this.#left.has(uuid)) continue
+        const isNews = rankOf(member) > rankOf(listed.get(uuid))
         const hasRoom = listed.has(uuid) || listed.size < options.limits.peersMax
         if (isNews && hasRoom && this.#expects(member, witness, list)) listed.set(uuid, member)
       }

@@ -14,7 +14,7 @@ import {
   type MemberList,
   type MemberQuestion,
   type Standing,
-} from './member-lists.ts'
+} from './members.ts'
 import type { PeerRecord } from './peer-record.ts'
 import { LISTEN_MS } from './search.ts'
 import { post } from './speaking.ts'

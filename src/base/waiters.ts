@@ -22,6 +22,14 @@ export interface WaitLimits {
   readonly site?: CallSite | undefined
 }
 
+/** What a call waits for. */
+interface Condition<Found> {
+  readonly poll: () => Found | undefined
+  readonly late: () => string | Error
+  /** Called in the moment in which a wait that had to begin ends, for whatever reason. */
+  readonly ended?: () => void
+}
+
 /** @returns the timeout. @throws UsageError unless it is a number from 0. */
 export function checkTimeout(timeoutMs: number): number {
   if (timeoutMs >= 0) return Number(timeoutMs)
@@ -47,7 +55,7 @@ export class Waiters {
    */
   wait<Found>(
     { signal, timeoutMs, site }: WaitLimits,
-    { poll, late }: { readonly poll: () => Found | undefined; readonly late: () => string | Error },
+    { poll, late, ended }: Condition<Found>,
   ): Promise<Found> {
     checkSignal(signal)?.throwIfAborted()
     checkTimeout(timeoutMs)
@@ -63,6 +71,7 @@ export class Waiters {
         timer.set(Number.POSITIVE_INFINITY)
         stopListening()
         this.#waiters.delete(waiter)
+        ended?.()
         this.#woke()
       }
       const stopListening = onAbort(signal, () => {

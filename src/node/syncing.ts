@@ -4,6 +4,7 @@
 import { NEVER } from '../../protocol/base/time.ts'
 import type { Harmony } from '../../protocol/peers/harmony.ts'
 import type { Synced, SyncOptions } from '../../protocol/peers/sync.ts'
+import { checkSignal } from '../base/checks.ts'
 import type { Waiters, WaitLimits } from '../base/waiters.ts'
 import type { Clock } from '../host.ts'
 import type { Pump } from './pump.ts'
@@ -25,6 +26,7 @@ export async function awaitSync(
   options: SyncOptions,
   { timeoutMs, ...limits }: WaitLimits,
 ): Promise<Synced> {
+  checkSignal(limits.signal)?.throwIfAborted()
   const endAt = clock.now() + timeoutMs
   const sync = harmony.sync(options, pump.now())
   let result: Synced | undefined
@@ -44,10 +46,9 @@ export async function awaitSync(
     isDue = true
     return result
   }
-  try {
-    return await waiters.wait({ ...limits, timeoutMs: NEVER }, { poll, late: () => '' })
-  } finally {
+  const ended = (): void => {
     timer.set(NEVER)
     sync.close()
   }
+  return waiters.wait({ ...limits, timeoutMs: NEVER }, { poll, late: () => '', ended })
 }

@@ -6,7 +6,8 @@ import { type CallSite, TimeoutError, UsageError, withSite } from '../kit.ts'
 
 /**
  * A call failed. If the handler threw an error, `code` is the code of that error; without a code, it is `failed`.
- * Other codes: `unserved`: no peer serves it. `exit`: the peer exited, and may have run it or not. `stop`: this node stopped.
+ * Other codes: `unserved`: no peer serves it. `unreachable`, only from all(): a node that may serve it did not answer.
+ * `exit`: the peer exited, and may have run it or not. `stop`: this node stopped.
  * `lost`: it ran, but its answer was lost. `busy`: the peer has too many calls. `method`: the peer has no such method. `arguments`,
  * `result`: a validator refused them, they cannot travel, or they exceed a limit. `forbidden`: the list of devices lacks a rule.
  */

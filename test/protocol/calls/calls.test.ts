@@ -22,6 +22,7 @@ const AGAIN: CallRequest = { ...REQUEST, isIdempotent: true }
 
 /** A caller, what it sends, and how its calls end. */
 class TestCaller {
+  awaitsServers = false
   readonly sent: string[] = []
   readonly ended: string[] = []
   readonly quiet = new Set<string>()
@@ -37,6 +38,7 @@ class TestCaller {
       check: (content) => {
         if (content.length > 3) throw new Error('too many frames')
       },
+      awaitsServers: () => this.awaitsServers,
       catalogOf: (uuid) => this.catalogs.get(uuid),
       isCongested: () => false,
       isQuiet: (uuid) => this.quiet.has(uuid),
@@ -433,6 +435,18 @@ t.test('a caller keeps large calls back while its room is full (calls.md 2.6)', 
   t.same(ada.take(), ['call 1 to bob', 'call 2 to bob', 'call 3 to bob'])
   ada.hear(BOB, result(1))
   t.same(ada.take(), ['call 4 to bob'])
+})
+
+t.test('a first burst waits for servers that may announce themselves (calls.md 2.7)', async (t) => {
+  const ada = new TestCaller(BOB)
+  ada.awaitsServers = true
+  for (const request of [REQUEST, REQUEST, REQUEST, { ...REQUEST, uuid: BOB }]) ada.call(request)
+  t.same(ada.take(), ['call 1 to bob', 'call 4 to bob'])
+  ada.serve(EVE)
+  t.same(ada.take(), ['call 2 to eve'])
+  ada.awaitsServers = false
+  ada.caller.handleRoom(ada.now)
+  t.same(ada.take(), ['call 3 to eve'])
 })
 
 t.test('exact calls go only to callees that announce them (calls.md 3.7 and 5.1)', async (t) => {

@@ -1,0 +1,428 @@
+/** Member lists, barriers and the end of a wait, at one peer machine whose peers the test plays. */
+
+import t from 'tap'
+import { fromHex, toHex } from '../../../protocol/base/bytes.ts'
+import { WireError } from '../../../protocol/base/errors.ts'
+import { MEMBERS_GROUP } from '../../../protocol/channels/channels.ts'
+import { decodeMembers, encodeMembers } from '../../../protocol/peers/members.ts'
+import { endpointOf, Machine, uuidOf } from '../../support/harmony.ts'
+
+const BEACON = 'beacon:5670'
+
+function member(peer, standing = 'member', endpoint = endpointOf(peer)) {
+  return { uuid: uuidOf(peer), standing, endpoint, name: `p${peer}` }
+}
+
+/** A node with Lyre peers 1 to `count`, which entered three seconds ago. */
+class Node extends Machine {
+  sent = []
+  contacts = 'answered'
+  /** The peers that give signs of life. */
+  alive = new Set()
+
+  constructor(count, { ways = [BEACON], hello = {}, ...options } = {}) {
+    super(options)
+    this.harmony.start(endpointOf(0), [{ endpoint: endpointOf(0), bits: 16 }])
+    this.harmony.handleSearch({ ways, ms: 2_000 }, 0)
+    for (let peer = 1; peer <= count; peer++) {
+      this.enterLyre(peer, hello[peer])
+      this.alive.add(peer)
+    }
+    if (count > 0) this.pass(3_000)
+  }
+
+  effects() {
+    const deeds = super.effects()
+    this.sent.push(...deeds)
+    return deeds
+  }
+
+  /** Lets time pass, and steps the wait meanwhile. */
+  pass(ms) {
+    for (const end = this.now + ms; this.now < end; ) {
+      for (const peer of this.alive) this.harmony.handleActivity(-peer, this.now)
+      this.at(this.now + 100)
+      if (this.sync) this.step()
+    }
+    return this.state
+  }
+
+  begin({ group = '', listens = 'now' } = {}) {
+    this.sent = []
+    this.sync = this.harmony.sync({ group, listens }, this.now)
+    return this.step()
+  }
+
+  step() {
+    const { missing, ...state } = this.sync.step(this.contacts, this.now)
+    this.settle()
+    this.state = { ...state, missing: missing.map(({ name }) => name) }
+    return this.state
+  }
+
+  /** The connections over which messages of this type have left since the last call. */
+  take(type) {
+    const fits = ({ command }) => command?.type === type
+    const connections = this.sent.filter(fits).map(({ connection }) => connection)
+    this.sent = this.sent.filter((deed) => !fits(deed))
+    return connections
+  }
+
+  get dials() {
+    return this.diagnostics().peers.filter(({ source }) => source === 'list')
+  }
+
+  tell(peer, message) {
+    const content = [message instanceof Uint8Array ? message : encodeMembers(message)]
+    this.say(-peer, { type: 'shout', group: MEMBERS_GROUP, content })
+  }
+
+  list(peer, members = [], more = {}) {
+    const flags = { hasSearched: true, isSettled: true }
+    this.tell(peer, { type: 'list', group: '', ways: [BEACON], ...flags, members, ...more })
+    return this.step()
+  }
+
+  answer(...peers) {
+    for (const peer of peers) this.say(-peer, { type: 'ping-ok' })
+    return this.step()
+  }
+
+  /** Peer 1 asks this node. */
+  ask(question = {}) {
+    this.sent = []
+    this.tell(1, { type: 'question', group: '', bytesMax: 100_000, ...question })
+    const sent = this.sent.find(({ command }) => command?.group === MEMBERS_GROUP)
+    return sent && decodeMembers(sent.command.content)
+  }
+}
+
+const DONE = { isComplete: true, missing: [], isFinal: true }
+
+t.test('the messages have the bytes of the grammar (members.md 1.2)', async (t) => {
+  const question = { type: 'question', group: 'G', bytesMax: 256 }
+  const members = [
+    { uuid: uuidOf(1), standing: 'outside', endpoint: '', name: '' },
+    { uuid: uuidOf(2), standing: 'member', endpoint: 'tcp://a:1', name: 'b' },
+  ]
+  const list = {
+    type: 'list',
+    group: '',
+    ways: ['g'],
+    hasSearched: true,
+    isSettled: false,
+    members,
+  }
+  const listHex = `02000101016700000002${uuidOf(1)}03${uuidOf(2)}04097463703a2f2f613a310162`
+  for (const [message, hex] of [
+    [question, '01014700000100'],
+    [list, listHex],
+  ]) {
+    t.equal(toHex(encodeMembers(message)), hex)
+    t.same(decodeMembers([fromHex(`${hex}ff`), fromHex('00')]), message)
+    t.throws(() => decodeMembers([fromHex(hex.slice(0, -2))]), WireError)
+  }
+  const unknownStanding = fromHex(`0200000000000001${uuidOf(1)}05`)
+  for (const frames of [[], [fromHex('0300')], [unknownStanding], [new Uint8Array(262_145)]]) {
+    t.throws(() => decodeMembers(frames), WireError)
+  }
+  const node = new Node(1)
+  node.tell(1, fromHex('03'))
+  t.equal(node.count('members-refused'), 1)
+})
+
+t.test('a witness lists what it knows of each node (members.md 1.1, 2.4 and 2.5)', async (t) => {
+  const groups = { groups: ['G'] }
+  const node = new Node(4, { hello: { 2: groups, 4: groups } })
+  node.discover(5, endpointOf(5), 'manual')
+  node.enterLyre(5, groups)
+  node.alive.add(5).delete(4)
+  node.discover(6)
+  node.pass(6_000)
+  node.discover(7)
+  node.discover(8, endpointOf(8), 'gossip')
+  node.seed(endpointOf(9))
+  const { members } = node.ask({ group: 'G' })
+  t.same(
+    members.map(({ uuid, standing }) => `${uuid[3]} ${standing}`),
+    ['2 member', '3 outside', '4 evasive', '5 outside', '6 unreachable', '7 entering'],
+  )
+  t.same(members[0], member(2))
+  t.equal(node.diagnostics().messages.sent, 0)
+})
+
+t.test('a list is left out if it has no room (members.md 1.3 and 1.4)', async (t) => {
+  const node = new Node(2, { limits: { messageBytesMax: 1_064 } })
+  t.equal(node.ask({ bytesMax: 20 }), undefined)
+  node.begin()
+  const [question] = node.sent.filter(({ command }) => command?.type === 'shout')
+  t.equal(decodeMembers(question.command.content).bytesMax, 1_000)
+  node.stalled.add(1)
+  for (let count = 0; count < 10; count++) node.ask()
+  t.equal(node.count('members-unanswered'), 3)
+})
+
+t.test('a witness says whether it has searched (members.md 2.1)', async (t) => {
+  const node = new Node(1)
+  t.has(node.ask(), { ways: [BEACON], hasSearched: true })
+  node.harmony.handleSearch({ ways: [BEACON], ms: 2_000 }, node.now)
+  t.same([node.ask().hasSearched, node.harmony.isSearching(node.now)], [false, true])
+})
+
+t.test('a witness whose peers have just changed is not settled (members.md 2.2)', async (t) => {
+  const node = new Node(1)
+  t.same([node.ask().isSettled, node.harmony.isMeeting], [true, false])
+  node.discover(2)
+  t.same([node.ask().isSettled, node.harmony.isMeeting], [false, true], 'one is entering')
+  node.enterLyre(2)
+  t.notOk(node.ask().isSettled, 'one has entered')
+  node.pass(2_000)
+  t.ok(node.ask().isSettled)
+  node.pass(5_000)
+  t.notOk(node.ask().isSettled, 'one is evasive')
+})
+
+t.test('a witness misses a machine until it is back, or for a day (members.md 2.3)', async (t) => {
+  const lose = () => {
+    const node = new Node(2)
+    node.alive.delete(2)
+    node.pass(40_000)
+    t.has(node.ask(), { isSettled: false, members: [] })
+    return node
+  }
+  const back = lose()
+  back.harmony.move(endpointOf(2), [{ endpoint: endpointOf(2), bits: 16 }], back.now)
+  t.ok(back.ask().isSettled, 'a node runs at its address')
+  const gone = lose()
+  for (let ms = 0; ms < 86_400_000; ms += 1_000) {
+    gone.harmony.handleActivity(-1, gone.now)
+    gone.now += 1_000
+    gone.harmony.handleTimeout(gone.now)
+  }
+  t.ok(gone.ask().isSettled)
+})
+
+t.test('two witnesses and all barriers end a wait (members.md 3.1, 4.1 and 5.1)', async (t) => {
+  const node = new Node(3)
+  node.enter(4)
+  t.same(node.begin(), { isComplete: false, missing: ['p1', 'p2', 'p3'], isFinal: false })
+  t.same(
+    [node.take('shout'), node.take('ping')],
+    [
+      [1, 2],
+      [1, 2, 3],
+    ],
+  )
+  node.list(1, [member(0), member(2), member(3)])
+  node.list(2)
+  t.same(node.answer(1, 2).missing, ['p3'])
+  t.same(node.answer(3), DONE)
+  node.sync.close()
+})
+
+t.test('earlier versions and newcomers are no witnesses (members.md 3.1 and 5.1)', async (t) => {
+  const node = new Node(8)
+  node.begin()
+  node.list(1, [], { hasSearched: false })
+  for (let round = 0; round < 8; round++) node.answer(...node.take('ping'))
+  t.same(node.take('shout'), [1, 2, 3, 4, 5, 6])
+  t.has(node.pass(1_900), { isComplete: false, isFinal: false })
+  t.same(node.pass(100), DONE)
+})
+
+t.test(
+  'a node listens unless the witnesses vouch for each of its ways (members.md 5.1)',
+  async (t) => {
+    const isFinal = (list, options, ways = [BEACON]) => {
+      const node = new Node(1, { ways })
+      node.begin(options)
+      node.list(1, [], list)
+      return node.answer(1).isFinal
+    }
+    t.ok(isFinal({}))
+    t.notOk(isFinal({ isSettled: false }))
+    t.notOk(isFinal({}, {}, [BEACON, 'scan:5670']))
+    t.ok(isFinal({}, {}, []), 'a node without discovery has nothing to listen for')
+    t.ok(isFinal({ isSettled: false }, { listens: 'start' }))
+    t.same(new Node(0).begin({ listens: 'never' }), DONE)
+    t.notOk(new Node(0).begin({ listens: 'start' }).isFinal)
+  },
+)
+
+t.test('only members of the group matter, and the witnesses (members.md 5.2)', async (t) => {
+  const node = new Node(4, { hello: { 3: { groups: ['G'] } } })
+  node.discover(5)
+  t.same(node.begin({ group: 'G' }).missing, ['p3', endpointOf(5)])
+  t.same(node.take('ping'), [1, 2, 3])
+  node.list(1, [member(5, 'outside')], { group: 'G' })
+  t.has(node.answer(1, 3), { missing: [], isFinal: false })
+  node.list(2, [member(6)], { group: 'G' })
+  t.match(node.sync.step('answered', node.now).missing, [{ name: 'p6', groups: ['G'] }])
+})
+
+t.test('a list counts only if it was asked for and shares a way (members.md 3.2)', async (t) => {
+  const node = new Node(3)
+  node.begin()
+  node.list(3, [member(4)])
+  node.list(1, [member(5)], { group: 'G' })
+  node.list(1, [member(6)], { ways: ['beacon:5671'] })
+  t.same(node.dials, [])
+  node.list(1, [member(7, 'unreachable'), member(8)])
+  node.list(2, [member(7), member(8, 'unreachable')])
+  node.list(2, [member(9)])
+  t.same(node.answer(1, 2, 3).missing.sort(), ['p7', 'p8'])
+})
+
+t.test('a list makes a node dial only its neighbours (members.md 3.3 and 3.4)', async (t) => {
+  const node = new Node(1)
+  node.begin()
+  const far = ['tcp://10.1.0.2:1', 'tcp://127.0.0.1:22', 'tcp://example.org:1', 'nonsense']
+  const near = Array.from({ length: 200 }, (_, index) => member(10 + index))
+  node.list(1, [...far.map((endpoint, index) => member(2 + index, 'member', endpoint)), ...near])
+  t.same(
+    node.dials.map(({ endpoint }) => endpoint),
+    near.slice(0, 128).map(({ endpoint }) => endpoint),
+  )
+  t.equal(node.answer(1).missing.length, 200)
+})
+
+t.test('with gossip, listed nodes are awaited but not dialled (members.md 3.5)', async (t) => {
+  const stateAfter = (ways) => {
+    const node = new Node(1, { ways: ['gossip'] })
+    node.begin()
+    node.list(1, [member(2), member(3, 'entering')], { ways })
+    t.same(node.dials, [])
+    return node.answer(1)
+  }
+  t.has(stateAfter(['gossip']), { missing: ['p2'], isFinal: false })
+  t.same(stateAfter(['gossip', BEACON]), { isComplete: false, missing: [], isFinal: false })
+})
+
+t.test('a node that has left is not missing (members.md 3.6)', async (t) => {
+  const node = new Node(2)
+  node.begin()
+  node.list(1, [member(2), member(3), member(4, 'entering')])
+  node.say(-2, { type: 'goodbye' })
+  t.same(node.answer(1).missing, ['p3', 'p4'])
+  node.take('shout')
+  node.pass(1_000)
+  t.same(node.take('shout'), [1])
+  t.same(node.list(1, [member(2)]), DONE)
+  t.same(node.dials, [])
+})
+
+t.test('a reaction needs another round, but at most three (members.md 4.2)', async (t) => {
+  const node = new Node(1, { ways: [] })
+  node.begin()
+  const rounds = [1, 2, 3].map(() => node.whisper(1, 'more') && node.answer(1).isFinal)
+  t.same(rounds, [false, false, true])
+})
+
+t.test(
+  'a barrier waits for an earlier PING before it sends its own (members.md 4.3)',
+  async (t) => {
+    const node = new Node(1, { ways: [] })
+    node.begin()
+    node.begin()
+    t.same(node.take('ping'), [])
+    t.notOk(node.answer(1).isFinal)
+    t.same(node.take('ping'), [1])
+    t.same(node.answer(1), DONE)
+  },
+)
+
+t.test('a peer that enters again has to pass again (members.md 4.4)', async (t) => {
+  const node = new Node(1, { ways: [] })
+  node.begin()
+  t.same(node.answer(1), DONE)
+  node.say(-1, { type: 'ping' }, 99)
+  node.pass(200)
+  const contact = { continues: false, told: 0, read: 0, token: 'again' }
+  node.up(2, uuidOf(1), { contact })
+  node.up(-2, uuidOf(1), { address: '10.0.0.1', contact })
+  node.say(-2, {
+    type: 'hello',
+    endpoint: endpointOf(1),
+    groups: [],
+    status: 0,
+    name: 'p1',
+    headers: {},
+  })
+  t.has(node.step(), { missing: ['p1'], isFinal: false })
+})
+
+t.test('a node that was heard is missing while it can still enter (members.md 5.2)', async (t) => {
+  const missingAfter = (act, members = []) => {
+    const node = new Node(1)
+    node.begin()
+    act(node)
+    node.list(1, members)
+    return node.answer(1).missing.length > 0
+  }
+  const failing = (source, ms) => (node) => {
+    node.discover(2, endpointOf(2), source)
+    node.lost(2)
+    node.pass(ms)
+  }
+  t.ok(missingAfter((node) => node.discover(2)))
+  t.ok(missingAfter(failing('beacon', 0)), 'its beacon is fresh')
+  t.notOk(missingAfter(failing('beacon', 3_000)), 'its beacons have ended')
+  t.ok(missingAfter(failing('manual', 3_000)), 'the program has required it')
+  t.notOk(missingAfter(failing('beacon', 0), [member(2, 'unreachable')]))
+  t.ok(
+    missingAfter((node) => node.greet(-2, 2), [member(2, 'unreachable')]),
+    'it has greeted',
+  )
+  t.notOk(
+    missingAfter((node) => node.discover(2, endpointOf(2), 'gossip')),
+    'no witness has it',
+  )
+  t.notOk(missingAfter((node) => node.seed(endpointOf(2))))
+  const refusing = (node) => [node.discover(2), node.link(2, { type: 'refused', reason: 'key' })]
+  t.notOk(missingAfter(refusing))
+})
+
+t.test('a node that has failed is named without a wait (members.md 5.3)', async (t) => {
+  const node = new Node(2)
+  node.enter(3)
+  node.alive.delete(2)
+  node.discover(4)
+  node.pass(6_000)
+  node.begin()
+  node.list(1, [member(4), member(5, 'evasive')])
+  t.same(node.answer(1), { isComplete: false, missing: ['p2', 'p3', 'p4', 'p5'], isFinal: true })
+})
+
+t.test('listening begins when the node can hear (members.md 5.4)', async (t) => {
+  const node = new Node(0)
+  node.contacts = 'pending'
+  node.begin()
+  t.notOk(node.pass(5_000).isFinal)
+  node.contacts = 'answered'
+  t.notOk(node.pass(1_900).isFinal)
+  node.now += 20_000
+  t.notOk(node.step().isFinal, 'the process stood still')
+  t.same(node.pass(2_000), DONE)
+  node.contacts = 'failed'
+  t.same(node.step(), { isComplete: false, missing: [], isFinal: true })
+})
+
+t.test('a wait ends without progress, and in any case (members.md 5.5)', async (t) => {
+  const stuck = new Node(1)
+  stuck.begin()
+  stuck.list(1, [member(2)])
+  stuck.answer(1)
+  t.notOk(stuck.pass(9_900).isFinal)
+  t.same(stuck.pass(300), { isComplete: false, missing: ['p2'], isFinal: true })
+
+  const sending = new Node(1, { ways: [] })
+  sending.begin()
+  t.notOk(sending.pass(59_900).isFinal)
+  t.same(sending.pass(100), { isComplete: false, missing: ['p1'], isFinal: true })
+
+  const busy = new Node(1, { ways: [] })
+  busy.begin()
+  busy.pass(13_000)
+  busy.discover(2)
+  t.same(busy.answer(1), { isComplete: false, missing: [endpointOf(2)], isFinal: true })
+})
