@@ -41,7 +41,7 @@ choose_stages() {
   if $is_release; then stages=("${release_run[@]}"); else stages=("${change_run[@]}"); fi
 }
 
-workloads=(book flap flashcrowd rolling sleepers roam soak hostile sealed logs)
+workloads=(book flap flashcrowd rolling sleepers roam soak hostile sealed logs questions)
 
 # slow_tests STAGE: prints the *.slow.test.ts that belong to `docs`, `simulations` or `slow`.
 slow_tests() {

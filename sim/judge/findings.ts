@@ -29,6 +29,7 @@ export type Invariant =
   | 'I22'
   | 'I23'
   | 'I24'
+  | 'I25'
 
 /** A record of the history as text. `cause` is the id of the record that caused it, or 0 if unknown. */
 export interface ChainRecord {

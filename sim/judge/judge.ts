@@ -1,9 +1,11 @@
 // Checks a run from outside, by comparing what the nodes tell their applications with the history. During faults, it checks what
 // must always be true. After the calm, it also checks that all nodes agree.
 
+import type { Synced } from '../../protocol/peers/sync.ts'
 import type { LogLine } from '../../src/log/lines.ts'
 import type { Simulation } from '../simulation.ts'
 import type { SimulatedNode } from '../world/history.ts'
+import { AnswerChecks } from './answers.ts'
 import { type Conditions, ContactChecks } from './contacts.ts'
 import type { Finding, Report } from './findings.ts'
 import { Journal, nameOf } from './journal.ts'
@@ -53,6 +55,7 @@ export class Judge {
   readonly #limits: LimitChecks
   readonly #problems: ProblemChecks
   readonly #logs: LogChecks
+  readonly #answers: AnswerChecks
   #endQuiet: (() => void) | undefined
 
   constructor(simulation: Simulation, { trace, ...options }: JudgeOptions) {
@@ -74,6 +77,7 @@ export class Judge {
     this.#limits = limits
     this.#problems = problems
     this.#logs = new LogChecks(simulation, nodes, report)
+    this.#answers = new AnswerChecks(run, conditions, report)
     simulation.observe(this.#journal)
     if (trace !== undefined) simulation.observe(new MessageTracer(this.#journal))
     // Other runs save the time to look at each byte.
@@ -149,6 +153,12 @@ export class Judge {
   /** Checks an event of the collector. */
   handleLine(line: LogLine): void {
     this.#logs.line(line)
+  }
+
+  /** Checks the result of a wait for all nodes. */
+  handleSynced(simulated: SimulatedNode, synced: Synced, begunAt: number): void {
+    const node = this.#nodes.get(simulated)
+    if (node?.state === 'started') this.#answers.answer(node, synced, begunAt)
   }
 
   /** Reports that an application did not get the events that it should. */

@@ -6,8 +6,9 @@ import { LOG_LEVELS, type LogLevel } from '../../protocol/logging/log.ts'
 import { checkInteger } from '../../src/base/checks.ts'
 import { refuseUnknownOptions, warnOfUnknownOptions } from '../../src/base/unknown-options.ts'
 import type { Collector } from '../../src/collector/collector.ts'
-import { UsageError } from '../../src/errors.ts'
+import { TimeoutError, UsageError } from '../../src/errors.ts'
 import type { LogLine } from '../../src/log/lines.ts'
+import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options.ts'
 import { splitList } from '../../src/node/text-options.ts'
 import type { Moment } from '../../src/observation/moments.ts'
@@ -353,7 +354,9 @@ class RunInProgress {
     this.#plan = plan
     this.#watch = watch
     this.#untilMs = untilMs
-    this.#workload = createWorkload(plan.workload, random.fork('workload'))
+    this.#workload = createWorkload(plan.workload, random.fork('workload'), (lyre) =>
+      this.#ask(lyre),
+    )
     // With several subnets there are no routers, so only nodes with several interfaces connect them.
     const routed = this.#workload.subnets.length === 1
     this.#simulation = new Simulation({ seed, fidelity, routed, wifi })
@@ -475,6 +478,15 @@ class RunInProgress {
         if (isDone) this.#judge.handleThrown(error)
       }
     }
+  }
+
+  #ask(lyre: Lyre): void {
+    const [node, begunAt] = [this.#simulation.node(lyre), this.#simulation.now]
+    lyre.synced().then(
+      (synced) => this.#judge.handleSynced(node, synced, begunAt),
+      // A stop ends the wait.
+      (error: unknown) => error instanceof TimeoutError || this.#judge.handleThrown(error),
+    )
   }
 
   #beginStorm({ schedule, calmAt }: Round): void {

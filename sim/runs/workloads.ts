@@ -26,6 +26,7 @@ export type WorkloadName =
   | 'hostile'
   | 'sealed'
   | 'logs'
+  | 'questions'
 
 /** A description of each workload. */
 export const WORKLOADS: Readonly<Record<WorkloadName, string>> = {
@@ -44,6 +45,8 @@ export const WORKLOADS: Readonly<Record<WorkloadName, string>> = {
   sealed:
     'like book, but in sealed networks beside an open one, among programs that have no key and repeat what they record',
   logs: 'like roam, but nodes log in bursts, stop and start again, and the collector moves and has its clock set too',
+  questions:
+    'like book, but nodes also wait for all others with synced(), right after their start and later',
 }
 
 /** Controls the applications of a run. */
@@ -74,8 +77,11 @@ const FLOOD_MESSAGES_MAX = 20
 const LOG_RECORDS_MAX = 40
 const GROUPS = Array.from({ length: 10 }, (_, index) => `GROUP00${index}`)
 
+/** Lets a node wait for all others, and has the result judged. */
+export type Ask = (lyre: Lyre) => void
+
 /** Creates a workload. */
-export function createWorkload(name: WorkloadName, random: Random): Workload {
+export function createWorkload(name: WorkloadName, random: Random, ask: Ask): Workload {
   switch (name) {
     case 'book':
     case 'hostile':
@@ -100,6 +106,8 @@ export function createWorkload(name: WorkloadName, random: Random): Workload {
       return new Sealed(random)
     case 'logs':
       return new Logs(random)
+    case 'questions':
+      return new Questions(random, ask)
   }
 }
 
@@ -286,6 +294,33 @@ class Book extends TalkingWorkload {
         if (shouts) this.shout(slot, random.pick(GROUPS), random)
       })
     }
+  }
+}
+
+class Questions extends Book {
+  readonly #ask: Ask
+  /** The nodes that have asked their first question. */
+  readonly #asked = new WeakSet<Lyre>()
+
+  constructor(random: Random, ask: Ask) {
+    super(random)
+    this.#ask = ask
+  }
+
+  /** Half of the nodes stay, so that there are witnesses. */
+  protected override isSteady({ index }: NodeSlot): boolean {
+    return index % 2 === 0
+  }
+
+  protected override act(runNodes: RunNodes): void {
+    super.act(runNodes)
+    this.again('questions', 100, (random) => {
+      for (const { lyre } of runNodes.awake) {
+        if (this.#asked.has(lyre) && !random.chance(0.01)) continue
+        this.#asked.add(lyre)
+        this.#ask(lyre)
+      }
+    })
   }
 }
 

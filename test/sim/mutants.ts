@@ -19,7 +19,7 @@ export type Mutant = {
   readonly breaks: readonly Invariant[]
   /** The options of the run. Default: `soak` without faults. */
   readonly faults?: string
-  readonly workload?: 'book' | 'soak' | 'roam' | 'rolling' | 'flood' | 'sealed'
+  readonly workload?: 'book' | 'soak' | 'roam' | 'rolling' | 'flood' | 'sealed' | 'questions'
   readonly fidelity?: 'wire' | 'message'
   /**
    * Replaces the methods.
@@ -509,5 +509,11 @@ export const MUTANTS: readonly Mutant[] = [
     breaks: ['I23'],
     faults: 'mtu',
     make: () => wrap(Problems.prototype, 'keep', () => {}),
+  },
+  {
+    name: 'calls its answer complete at once',
+    breaks: ['I25'],
+    workload: 'questions',
+    make: () => wrap(Lyre.prototype, 'synced', async () => ({ isComplete: true, missing: [] })),
   },
 ]
