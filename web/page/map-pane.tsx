@@ -54,12 +54,15 @@ export function MapPane(props: PaneProps): VNode {
           role="img"
           aria-label="The nodes and their groups. The list of nodes has the same."
         />
-        {!scene.run && scene.nodes.length === 1 && (
-          <p class="alone">
-            No other node is here yet. {scene.room === null ? 'Start' : 'Join the chat, or start'}{' '}
-            <code>lyre chat</code> on any machine nearby.
-          </p>
-        )}
+        {!scene.run &&
+          scene.nodes.length === 1 &&
+          !scene.answers?.isEarly &&
+          !scene.answers?.missing.length && (
+            <p class="alone">
+              No other node is here yet. {scene.room === null ? 'Start' : 'Join the chat, or start'}{' '}
+              <code>lyre chat</code> on any machine nearby.
+            </p>
+          )}
       </div>
       <Legend {...props} />
     </section>

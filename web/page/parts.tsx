@@ -1,11 +1,11 @@
 // Small parts that several panes use.
 
 import type { ComponentChildren, VNode } from 'preact'
-import type { SceneNode } from '../shared/scene.ts'
+import type { Scene, SceneNode } from '../shared/scene.ts'
 import type { Format } from '../shared/values.ts'
 import type { ChatSession } from './chat-session.ts'
 import type { PageScene, Viewer } from './viewer.ts'
-import { formatted } from './words.ts'
+import { formatted, label } from './words.ts'
 
 export interface PaneProps {
   readonly viewer: Viewer
@@ -107,4 +107,11 @@ export function Scroller(props: {
       {props.children}
     </section>
   )
+}
+
+/** Names the nodes whose part of a list may be missing. */
+export function Unanswered({ scene }: { readonly scene: Scene }): VNode | null {
+  const names = scene.answers?.missing.map(({ name }) => label(name)) ?? []
+  if (names.length === 0) return null
+  return <p class="hint warn">This may be incomplete: no answer from {names.join(', ')}.</p>
 }

@@ -147,6 +147,14 @@ export interface RunPosition {
   readonly failedNode: string | undefined
 }
 
+/** Whether the server has heard all nodes. */
+export interface Answers {
+  /** Whether the server still waits for their first answers, so that an empty list means nothing yet. */
+  readonly isEarly: boolean
+  /** The nodes that are known to be there, and have not answered. */
+  readonly missing: readonly Pick<SceneNode, 'id' | 'name'>[]
+}
+
 /** Everything on the page, except the chat. */
 export interface Scene {
   /** The time of values, problems and deaths. It never jumps back, and has nothing to do with the time of day. */
@@ -161,6 +169,8 @@ export interface Scene {
   readonly failedUpdates?: readonly FailedUpdate[]
   /** The listed devices without a node, except owners and dismissed ones. The id dismisses one. */
   readonly missingDevices?: readonly SceneDevice[]
+  /** A run has none. */
+  readonly answers?: Answers
   readonly nodes: readonly SceneNode[]
   readonly links: readonly SceneLink[]
   /** The latest first. */

@@ -3,7 +3,7 @@
 import type { ComponentChildren, VNode } from 'preact'
 import { useLayoutEffect } from 'preact/hooks'
 import type { Overview } from '../../shared/operations.ts'
-import type { PaneProps } from '../parts.tsx'
+import { type PaneProps, Unanswered } from '../parts.tsx'
 import { plain } from '../words.ts'
 import { Feeds, troubleOfFeed } from './feeds.tsx'
 import { Maps } from './maps.tsx'
@@ -89,6 +89,7 @@ export function OperationsPane(props: PaneProps): VNode {
       </div>
       <div class="scroll">
         {!canAct && <p class="hint">This page only shows: it allows no calls and no downloads.</p>}
+        <Unanswered scene={props.scene} />
         {TOPICS.map((topic) => (
           <section
             key={topic}

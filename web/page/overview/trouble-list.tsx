@@ -57,7 +57,7 @@ function verdictOf({
       `${counted(troubles.length, 'thing')} ${troubles.length === 1 ? 'needs' : 'need'} attention`,
     ]
   const isPending = scene.statuses?.some(({ state }) => state === 'pending')
-  if (isPending || operatorOf(viewer).overview?.isEarly !== false)
+  if (isPending || scene.answers?.isEarly || operatorOf(viewer).overview?.isEarly !== false)
     return ['open', 'Asking the nodes…']
   return scene.nodes.length === 1
     ? ['open', 'No other node is here yet']

@@ -47,6 +47,15 @@ function absenceOf(node: SceneNode): Trouble | [] {
   return { kind: 'warn', who, node, text: 'does not answer' }
 }
 
+/** A node that the server has met has a line of its own when it falls silent. */
+function unreachableOf({ nodes, answers }: Scene): Trouble[] {
+  const met = new Set(nodes.map(({ id }) => id))
+  const text = 'is on the network, but the server cannot reach it, so this page lacks its data'
+  return (answers?.missing ?? [])
+    .filter(({ id }) => !met.has(id))
+    .map(({ name }) => ({ kind: 'warn', who: name, text }))
+}
+
 /** A device with the name of its node needs no second line. */
 function missingDevicesOf({ nodes, crashes = [], missingDevices = [] }: Scene): Trouble[] {
   const told = new Set([
@@ -63,7 +72,7 @@ function missingDevicesOf({ nodes, crashes = [], missingDevices = [] }: Scene): 
     }))
 }
 
-/** The problems, crashes and failed updates that the nodes report, and the devices that are missing. */
+/** The problems, crashes and failed updates that the nodes report, and the devices and nodes that are missing. */
 export function reportedTroubles(scene: Scene): Trouble[] {
   const { nodes, statuses = [], crashes = [], failedUpdates = [] } = scene
   const byId = new Map(nodes.map((node) => [node.id, node]))
@@ -71,7 +80,7 @@ export function reportedTroubles(scene: Scene): Trouble[] {
     const node = byId.get(id)
     return { node, who: node?.name ?? '' }
   }
-  const troubles = missingDevicesOf(scene)
+  const troubles = [...missingDevicesOf(scene), ...unreachableOf(scene)]
   for (const { node, problems, omittedCount } of statuses) {
     for (const problem of problems)
       troubles.push({ ...about(node), ...lineOf(problem), isQuote: true })

@@ -2,7 +2,7 @@
 
 import type { VNode } from 'preact'
 import { TABLE_START } from '../../shared/values.ts'
-import type { PaneProps } from '../parts.tsx'
+import { type PaneProps, Unanswered } from '../parts.tsx'
 import { counted } from '../words.ts'
 import { PlotCard } from './plot-card.tsx'
 import { SPANS } from './plots.ts'
@@ -61,9 +61,11 @@ export function ValuesPane(props: PaneProps): VNode {
           The nodes have more values than the server keeps. Some are missing.
         </p>
       )}
+      <Unanswered scene={scene} />
       {rows.length > 0 && <ValueRows {...props} rows={rows} />}
       {rows.length === 0 && size > 0 && <p class="empty">No value matches the filter.</p>}
-      {size === 0 && table.cursor !== TABLE_START && (
+      {size === 0 && scene.answers?.isEarly && <p class="empty">Asking the nodes…</p>}
+      {size === 0 && !scene.answers?.isEarly && table.cursor !== TABLE_START && (
         <p class="empty">
           No node has set a value yet. Try <code>lyre set temperature 21.5</code>, or call{' '}
           <code>lyre.set()</code> in a program.

@@ -4,13 +4,12 @@ import { randomUUID } from 'node:crypto'
 import { type LogLine, type LogWatch, type Lyre, watchLogs } from '../../../src/index.ts'
 import { COUNT, type Field, field, objectOf, TEXT } from '../../../src/json/shapes.ts'
 import { LEVELS, type LogPage, type LogQuery, SEARCH_LENGTH_MAX } from '../../shared/log.ts'
+import { Inquiry } from '../inquiry.ts'
 import { LogHistory } from './log-history.ts'
 import { rowOf } from './log-rows.ts'
 
 /** A watch outlasts the last query by this time, so that a look at another view loses nothing. */
 const LINGER_MS = 60_000
-/** Nodes need about this long to send their first records. */
-const EARLY_MS = 2_000
 /** If the clock differs by more from what was expected, it was set. */
 const JUMP_MS = 2_000
 
@@ -32,7 +31,7 @@ type Depth = 'info' | 'debug'
 
 interface Watching {
   readonly watch: LogWatch
-  readonly openedAt: number
+  readonly inquiry: Inquiry
   cancelEnd(): void
 }
 
@@ -59,14 +58,14 @@ export class LiveLog {
   read(query: LogQuery): LogPage {
     const { clock } = this.#lyre
     const info = this.#watch('info')
-    const { openedAt } = query.level === 'debug' ? this.#watch('debug') : info
+    const { inquiry } = query.level === 'debug' ? this.#watch('debug') : info
     return {
       ...this.#history.find(query),
       history: this.#historyId,
       lastId: this.#lastId,
       now: this.#steady(clock.wall()),
       nodeCount: info.watch.nodeCount,
-      isEarly: clock.now() - openedAt < EARLY_MS,
+      isEarly: inquiry.isEarly,
     }
   }
 
@@ -78,7 +77,7 @@ export class LiveLog {
     const { clock } = this.#lyre
     const watching = this.#watching.get(depth) ?? {
       watch: watchLogs(this.#lyre, { level: depth }).on('line', (line) => this.#take(line, depth)),
-      openedAt: clock.now(),
+      inquiry: new Inquiry(this.#lyre),
       cancelEnd: (): void => {},
     }
     this.#watching.set(depth, watching)
@@ -91,6 +90,7 @@ export class LiveLog {
   #end(depth: Depth): void {
     const watching = this.#watching.get(depth)
     watching?.cancelEnd()
+    watching?.inquiry.close()
     watching?.watch.close()
     this.#watching.delete(depth)
     for (const level of ['restart', ...LEVELS] as const)

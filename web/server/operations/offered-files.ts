@@ -3,6 +3,7 @@
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
 import { type FileEntry, listOffers, type Offer } from '../../../src/libraries/files/index.ts'
+import { listsOf } from '../../../src/libraries/kit.ts'
 import type { OfferFiles, OfferKey } from '../../shared/operations.ts'
 
 /** A list can take 16 MiB. So many are kept, and as many can be on their way. */
@@ -29,7 +30,9 @@ export class OfferedFiles {
 
   /** @throws UsageError if there is no such offer. */
   find({ id, group, name, from }: OfferKey): Offer {
-    const offers = listOffers(this.#lyre).filter((each) => each.group === group)
+    const offers = listsOf(this.#lyre)
+      .peek(() => listOffers(this.#lyre))
+      .filter((each) => each.group === group)
     const namesakes = offers.filter((each) => each.name === name && each.from === from)
     // Clones of one machine have the same names, and their files must not be confused.
     const offer =

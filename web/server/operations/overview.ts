@@ -8,6 +8,7 @@ import { servers } from '../../../src/libraries/calls/index.ts'
 import { listFeeds } from '../../../src/libraries/feeds/status.ts'
 import type { FeedStatus } from '../../../src/libraries/feeds/types.ts'
 import { listOffers, type Offer } from '../../../src/libraries/files/index.ts'
+import { listsOf } from '../../../src/libraries/kit.ts'
 import { listRoles } from '../../../src/libraries/leaders/watch.ts'
 import { listMaps } from '../../../src/libraries/maps/index.ts'
 import type {
@@ -23,8 +24,6 @@ import { fitsArchive } from './archive.ts'
 
 /** All tabs get the same overview for this long. */
 const FRESH_MS = 500
-/** Peers need a moment to answer the first look. */
-const EARLY_MS = 1_500
 const WORST_FIRST: readonly MemberState[] = [
   'failed',
   'full',
@@ -37,7 +36,7 @@ const WORST_FIRST: readonly MemberState[] = [
 /** Makes overviews. Its node asks peers for nothing until a tab wants the first one. */
 export class Overviews {
   readonly #lyre: Lyre
-  #firstAt: number | undefined
+  #search: 'due' | 'running' | 'ended' = 'due'
   #last: { readonly at: number; readonly overview: Overview } | undefined
 
   constructor(lyre: Lyre) {
@@ -48,17 +47,31 @@ export class Overviews {
     const lyre = this.#lyre
     const at = lyre.clock.now()
     if (this.#last !== undefined && at - this.#last.at < FRESH_MS) return this.#last.overview
-    this.#firstAt ??= at
-    const overview = {
+    // The node may belong to a program, which must get no warning about a list of the page.
+    const overview = listsOf(lyre).peek(() => ({
       services: orWhyNot(() => servicesOf(lyre)),
       offers: orWhyNot(() => listOffers(lyre).map(rowOf)),
       roles: orWhyNot(() => listRoles(lyre)),
       feeds: orWhyNot(() => feedsOf(lyre)),
       maps: listMaps(lyre),
-      isEarly: at - this.#firstAt < EARLY_MS,
-    }
+      isEarly: this.#search !== 'ended',
+    }))
+    if (this.#search === 'due' && lyre.state === 'started') this.#awaitAnswers()
     this.#last = { at, overview }
     return overview
+  }
+
+  /** The first look has asked the peers for their lists. The scene names those that do not answer. */
+  #awaitAnswers(): void {
+    this.#search = 'running'
+    this.#lyre.synced().then(
+      () => {
+        this.#search = 'ended'
+      },
+      () => {
+        this.#search = 'due'
+      },
+    )
   }
 }
 

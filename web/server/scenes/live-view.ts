@@ -13,7 +13,8 @@ import {
   type ValueEvent,
 } from '../../../src/index.ts'
 import { hubOf } from '../../../src/libraries/calls/hub.ts'
-import { servers, watchServers } from '../../../src/libraries/calls/index.ts'
+import { type Server, servers, watchServers } from '../../../src/libraries/calls/index.ts'
+import { knownValues, listsOf } from '../../../src/libraries/kit.ts'
 import { Rights } from '../../../src/security/rights.ts'
 import { listenToOwnValues } from '../../../src/values/own-value-listeners.ts'
 import {
@@ -28,6 +29,7 @@ import {
   type SceneQuery,
 } from '../../shared/scene.ts'
 import type { Point, PointsQuery } from '../../shared/values.ts'
+import { Inquiry } from '../inquiry.ts'
 import { Absences } from './absences.ts'
 import { Elections } from './elections.ts'
 import { Gaps } from './gaps.ts'
@@ -86,6 +88,7 @@ export class LiveView {
   readonly #table = new ValueTable(() => this.#roster.makeRoom())
   readonly #roster: Roster
   readonly #rollCall: RollCall
+  readonly #inquiry: Inquiry
   readonly #gaps: Gaps
   readonly #elections: Elections
   readonly #statuses: Statuses
@@ -107,24 +110,25 @@ export class LiveView {
     this.#statuses = new Statuses(lyre)
     this.#elections = new Elections(lyre, (news) => this.#add(news))
     const noteServers = (): void => {
-      for (const { peer } of servers(lyre)) this.#roster.handleWork(peer.uuid, 'work', now)
+      for (const { peer } of knownServers(lyre)) this.#roster.handleWork(peer.uuid, 'work', now)
     }
     this.#unwatchServers = watchServers(lyre, noteServers)
     this.#withdrawWish = lyre.want('*')
     this.#unlistens = [
       ...TYPES.map((type) => listen(lyre, type, this.#handle.bind(this))),
-      listen(lyre, 'start', () => this.#rollCall.handleStart(lyre.clock.uptime())),
       listenToOwnValues(lyre, (own) => this.#takeOwnValue(own)),
     ]
     for (const own of lyre.ownValues()) this.#takeOwnValue(own)
     for (const peer of lyre.peers()) this.#roster.handleEnter(peer, now)
-    for (const value of lyre.values()) this.#takeValue(value)
+    for (const value of knownValues(lyre)) this.#takeValue(value)
     noteServers()
+    this.#inquiry = new Inquiry(lyre)
     this.#look()
   }
 
   close(): void {
     this.#cancelLook()
+    this.#inquiry.close()
     this.#elections.close()
     this.#statuses.close()
     this.#rollCall.close()
@@ -157,6 +161,7 @@ export class LiveView {
     const bootAt = Math.round(clock.wall() - now)
     if (Math.abs(bootAt - this.#bootAt) > CLOCK_JUMP_MS) this.#bootAt = bootAt
     const { statuses, crashes } = this.#statuses.get(now)
+    const answers = this.#inquiry.renew()
     return {
       now,
       ...(query.table && { table: this.#table.changes(query.table) }),
@@ -164,7 +169,8 @@ export class LiveView {
       statuses,
       crashes: this.#absences.select(crashes, this.#roster.absences()),
       failedUpdates: this.#updates.failures(),
-      missingDevices: this.#rollCall.missing(now),
+      missingDevices: answers.isEarly ? [] : this.#rollCall.missing(),
+      answers,
       nodes,
       links: peers.map(({ id, condition }) => [uuid, id, condition === 'here' ? 'up' : 'weak']),
       events: [this.#changes, this.#messages, this.#values]
@@ -318,15 +324,22 @@ function quoteOf(content: readonly Uint8Array[]): string {
   return isBinary ? `${content.reduce((sum, { length }) => sum + length, 0)} bytes` : quote
 }
 
+/** The node may belong to a program, which must get no warning about a list of the page. */
+function knownServers(lyre: Lyre): Server[] {
+  return listsOf(lyre).peek(() => servers(lyre))
+}
+
 function detailsOf(lyre: Lyre, uuid: string): SceneDetails | null {
   const peer = lyre.diagnostics().peers.find((each) => each.uuid === uuid)
   const isHost = uuid === lyre.uuid
   const node = isHost ? lyre : lyre.peer(uuid)
   if (node === undefined) return null
-  const values = isHost ? lyre.ownValues() : lyre.values().filter((each) => each.peer.uuid === uuid)
+  const values = isHost
+    ? lyre.ownValues()
+    : knownValues(lyre).filter((each) => each.peer.uuid === uuid)
   const services = isHost
     ? ownServices(lyre)
-    : servers(lyre).find((each) => each.peer.uuid === uuid)?.services
+    : knownServers(lyre).find((each) => each.peer.uuid === uuid)?.services
   return {
     Values: values
       .filter(({ key }) => isReading(key))

@@ -6,22 +6,17 @@ import { type DeviceListing, devices, hasDevices } from '../../../src/devices/in
 import type { Lyre } from '../../../src/index.ts'
 import type { SceneDetails, SceneDevice } from '../../shared/scene.ts'
 
-/** A node that has just started meets its peers within this time. */
-const MEET_MS = 4_000
-
-/** The devices of the network of one node. Without a device key, there are none. Times are on `clock.uptime()`. */
+/** The devices of the network of one node. Without a device key, there are none. */
 export class RollCall {
   readonly #lyre: Lyre
   readonly #unwatch: () => void = () => {}
   /** The ids of devices, until they are here again. */
   readonly #dismissed = new Set<string>()
   #listing: DeviceListing | undefined
-  #readyAt: number
 
   /** @param handleRevoked called with the ids of all revoked devices after each change of the list. */
   constructor(lyre: Lyre, handleRevoked: (ids: ReadonlySet<string>) => void) {
     this.#lyre = lyre
-    this.#readyAt = lyre.clock.uptime() + MEET_MS
     if (!hasDevices(lyre)) return
     this.#listing = devices(lyre).list()
     this.#unwatch = devices(lyre).onChange(() => {
@@ -32,10 +27,6 @@ export class RollCall {
 
   close(): void {
     this.#unwatch()
-  }
-
-  handleStart(now: number): void {
-    this.#readyAt = now + MEET_MS
   }
 
   handleEnter(device: SceneDevice | undefined): void {
@@ -49,8 +40,8 @@ export class RollCall {
     }
   }
 
-  missing(now: number): SceneDevice[] {
-    return now < this.#readyAt ? [] : this.#absent().filter(({ id }) => !this.#dismissed.has(id))
+  missing(): SceneDevice[] {
+    return this.#absent().filter(({ id }) => !this.#dismissed.has(id))
   }
 
   /** Owners are laptops, which leave. */

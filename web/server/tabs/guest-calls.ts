@@ -19,6 +19,7 @@ import {
   use,
 } from '../../../src/libraries/calls/index.ts'
 import { excessOf } from '../../../src/libraries/calls/json-guard.ts'
+import { listsOf } from '../../../src/libraries/kit.ts'
 import { type BridgedCall, CallBridge, type CallStep } from '../../shared/call-bridge.ts'
 import { errorToData } from '../../shared/data.ts'
 import type { TabLine } from '../../shared/exchange.ts'
@@ -47,7 +48,7 @@ export class GuestCalls {
       run: (call, signal) => this.#call(call, signal),
     })
     // From this call on, the node learns what peers serve.
-    servers(lyre)
+    listsOf(lyre).peek(() => servers(lyre))
   }
 
   /** @returns whether the command is about calls. */

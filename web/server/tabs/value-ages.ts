@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import type { Lyre, ValueEvent } from '../../../src/index.ts'
+import { knownValues } from '../../../src/libraries/kit.ts'
 
 /** Values that have waited arrive within this time after the node wakes. */
 const BACKLOG_MS = 2_000
@@ -31,7 +32,7 @@ export class ValueAges {
     const known =
       peer.uuid === this.#parent.uuid
         ? this.#parent.ownValues().find((each) => each.key === key)
-        : this.#parent.values(key).find((each) => each.peer.uuid === peer.uuid)
+        : knownValues(this.#parent, key).find((each) => each.peer.uuid === peer.uuid)
     if (known === undefined) return ageMsMax
     return isDeepStrictEqual(known.value, value) ? Math.min(known.ageMs, ageMsMax) : ageMs
   }

@@ -1,0 +1,65 @@
+// Finds out for the page whether all nodes have answered, so that it never shows "not heard yet" as "not there".
+
+import { listen } from '../../src/base/library-listeners.ts'
+import type { Lyre } from '../../src/index.ts'
+import type { Answers } from '../shared/scene.ts'
+
+/** While a tab looks, a result is renewed after this time. A node that only the server cannot reach causes no event. */
+const COMPLETE_MS = 30_000
+/** The same while nodes are missing. */
+const INCOMPLETE_MS = 2_000
+const NAMES_MAX = 100
+const EARLY: Answers = { isEarly: true, missing: [] }
+
+/** Waits for all nodes when it is created, and after each start of the node. Create it after the node has asked for what the page shows. */
+export class Inquiry {
+  readonly #lyre: Lyre
+  readonly #unlisten: () => void
+  #asking: AbortController | undefined
+  #answers = EARLY
+  /** When the result is too old, on `clock.now()`. */
+  #staleAt = Number.POSITIVE_INFINITY
+
+  constructor(lyre: Lyre) {
+    this.#lyre = lyre
+    this.#unlisten = listen(lyre, 'start', () => {
+      this.#answers = EARLY
+      this.#ask()
+    })
+    this.#ask()
+  }
+
+  /** Whether the first wait goes on. */
+  get isEarly(): boolean {
+    return this.#answers.isEarly
+  }
+
+  /** The latest result. If that is old, the nodes are asked again. */
+  renew(): Answers {
+    if (this.#lyre.clock.now() >= this.#staleAt) this.#ask()
+    return this.#answers
+  }
+
+  close(): void {
+    this.#unlisten()
+    this.#asking?.abort()
+    this.#staleAt = Number.POSITIVE_INFINITY
+  }
+
+  #ask(): void {
+    const lyre = this.#lyre
+    this.#asking?.abort()
+    this.#staleAt = Number.POSITIVE_INFINITY
+    if (lyre.state !== 'started') return
+    this.#asking = new AbortController()
+    lyre.synced({ signal: this.#asking.signal }).then(
+      ({ isComplete, missing }) => {
+        const named = missing.slice(0, NAMES_MAX).map(({ uuid, name }) => ({ id: uuid, name }))
+        this.#answers = { isEarly: false, missing: named }
+        this.#staleAt = lyre.clock.now() + (isComplete ? COMPLETE_MS : INCOMPLETE_MS)
+      },
+      // The wait was replaced, or the node has stopped.
+      () => {},
+    )
+  }
+}
