@@ -5,6 +5,7 @@ import { type Lyre, type Peer, TimeoutError, UsageError } from '../../src/index.
 import { peersOf } from '../../src/json/commands.ts'
 import { clean } from '../terminal/controls.ts'
 import { parseText } from './flags.ts'
+import { describeMissing } from './missing.ts'
 import { comparePeers, sorted } from './order.ts'
 import { stableIdOf } from './presence.ts'
 import { createFlag, repeated } from './verb.ts'
@@ -26,8 +27,6 @@ interface PeerFlagOptions {
 
 /** The first digits of a uuid, alone or as chat and watch show them: `bob#4f1c2a`. */
 const SHORT_UUID = /^(?:(.*)#)?([0-9a-f]{6,32})$/s
-/** How long to look for the peer with a uuid, to learn its name. */
-const NAME_WAIT_MS = 2_000
 const UNPROVED = 'is a stable id, which any device can claim: use the name of the peer'
 
 /** Adds --peer, for one peer. */
@@ -102,7 +101,7 @@ export function peersCalled(lyre: Lyre, word: string): Peer[] {
 
 /** Waits for the peer that a word stands for. @throws TimeoutError if it is not here, UsageError if there are several. */
 export async function findPeer(
-  { lyre, find }: Visit,
+  { lyre, search, warn }: Visit,
   word: string,
   timeoutMs: number,
 ): Promise<Peer> {
@@ -110,12 +109,14 @@ export async function findPeer(
     const [peer, ...others] = peersCalled(lyre, word)
     return peer && { peer, others }
   }
-  const { peer, others } = await find({ timeoutMs, poll }).catch((error: unknown) => {
-    if (!(error instanceof TimeoutError)) throw error
+  const { found, ...synced } = await search({ timeoutMs, poll })
+  if (found === undefined) {
+    if (synced.missing.length > 0) warn(describeMissing(synced))
     const isClaimed = lyre.peerByStableId(word) !== undefined
     const what = isClaimed ? `${clean(word)} ${UNPROVED}` : describeAbsent([word])
     throw new TimeoutError(what + describeHere(lyre))
-  })
+  }
+  const { peer, others } = found
   if (others.length === 0) return peer
   const uuids = [peer, ...others].map(({ uuid }) => uuid)
   throw new UsageError(
@@ -125,16 +126,16 @@ export async function findPeer(
 
 /** Feeds and offers know nodes only by name, because these may be absent. If the word can be a uuid, this starts the node to look. */
 export async function findName(visit: Visit, word: string): Promise<string> {
-  const { lyre, signal, find, warn } = visit
+  const { lyre, signal, warn } = visit
   if (!SHORT_UUID.test(word)) return word
   await lyre.start({ signal })
-  try {
-    return await find({ timeoutMs: NAME_WAIT_MS, poll: () => peersCalled(lyre, word)[0]?.name })
-  } catch (error) {
-    if (!(error instanceof TimeoutError)) throw error
-    warn(`${clean(word)} is not here, so it counts as a name and not as a uuid`)
-    return word
-  }
+  const synced = await lyre.synced({ signal })
+  const [peer = synced.missing.find((missing) => isCalled(missing, word))] = peersCalled(lyre, word)
+  // A node whose name is not known has its endpoint in its place.
+  if (peer !== undefined && peer.name !== peer.endpoint) return peer.name
+  if (!synced.isComplete) warn(describeMissing(synced))
+  warn(`${clean(word)} is not here, so it counts as a name and not as a uuid`)
+  return word
 }
 
 /** Explains why a list is empty. @param lack what no peer does: `serves anything`. */

@@ -34,8 +34,8 @@ export interface VisitHooks {
   say(line: string): void
   /** Writes a line for a program, if `--json` was given. */
   tell(line: JsonLine): void
-  /** Writes the reason of a failure to standard error, with hints. */
-  complain(why: string, hints?: readonly string[]): void
+  /** Writes the reason of a failure to standard error, with hints. @param fields are added to its line of JSON. */
+  complain(why: string, hints?: readonly string[], fields?: JsonLine): void
   /** Writes a line to standard error about something that is no failure. */
   warn(what: string): void
   /** Resolves after `ms` milliseconds, or rejects with the signal's reason. */
@@ -51,6 +51,8 @@ export interface Visit extends VisitHooks {
    * @returns the last result of `poll`. @throws TimeoutError after `timeoutMs`; the signal's reason.
    */
   find<Found>(options: Search<Found>): Promise<Found>
+  /** Like find(), but a search without a result is no error, and it also says who has not answered. */
+  search<Found>(options: Search<Found>): Promise<Searched<Found>>
   /**
    * Waits for a complete answer, and names the nodes that are missing on standard error.
    * @param ask `lyre.synced()`, or a function such as `findServers()`.
@@ -68,6 +70,13 @@ interface Search<Found> {
   readonly poll: () => Found | undefined
   /** Only the members of this group matter. */
   readonly group?: string | undefined
+  /** Whether the nodes that are known to be there may take longer than `timeoutMs` to answer. */
+  readonly isPatient?: boolean
+}
+
+/** The last result of a search's `poll`, and the nodes that have not answered. */
+interface Searched<Found> extends Synced {
+  readonly found: Found | undefined
 }
 
 /** Warnings about the node itself. Every verb writes them to standard error. */
@@ -116,8 +125,10 @@ export async function visit(
       return act({
         ...stage,
         lyre,
-        complain: (why, hints = hintsOf(lyre.diagnostics())) => stage.complain(why, hints),
+        complain: (why, hints = hintsOf(lyre.diagnostics()), fields = {}) =>
+          stage.complain(why, hints, fields),
         find: (options) => find(lyre, { ...options, network, signal: stage.signal }),
+        search: (options) => search(lyre, { ...options, network, signal: stage.signal }),
         gather: async (ask, wait) => {
           if (wait !== undefined) await stage.pause(wait)
           const answer = await ask({ signal: stage.signal })
@@ -153,9 +164,9 @@ export async function perform(
       signal: leaving.signal,
       say: (line) => json || output.write(`${fit(line, stdout)}\n`),
       tell: (line) => json && output.writeLine(line),
-      complain: (reason, hints = []) => {
+      complain: (reason, hints = [], fields = {}) => {
         const why = hideSecrets(reason)
-        if (json) output.writeLine({ event: 'error', time: Date.now(), message: why })
+        if (json) output.writeLine({ event: 'error', time: Date.now(), message: why, ...fields })
         const lines = [`lyre: ${why}`, ...hints.map((hint) => `  ${hint}`)]
         errors.write(`${lines.join('\n')}\n`)
       },
@@ -197,17 +208,27 @@ export async function find<Found>(
   lyre: Lyre,
   options: Search<Found> & { readonly signal: AbortSignal; readonly network?: Network },
 ): Promise<Found> {
-  const { signal, timeoutMs, poll, group, network = REAL_NETWORK } = options
+  const { found } = await search(lyre, options)
+  if (found !== undefined) return found
+  throw new TimeoutError(`nothing was found in ${options.timeoutMs} ms`)
+}
+
+/** Like search() in `Visit`, for a verb that is not a visitor. */
+export async function search<Found>(
+  lyre: Lyre,
+  options: Search<Found> & { readonly signal: AbortSignal; readonly network?: Network },
+): Promise<Searched<Found>> {
+  const { signal, timeoutMs, poll, group, isPatient, network = REAL_NETWORK } = options
   const endAt = network.now + timeoutMs
   const leftMs = () => Math.max(0, endAt - network.now)
-  do {
-    await untilFound(lyre, { signal, timeoutMs: leftMs(), poll, network })
-    if (poll() !== undefined) await lyre.synced({ group, signal, timeoutMs: leftMs() })
-    // The peer that was found may have left meanwhile.
+  for (;;) {
+    const synced = await lyre.synced({ group, signal, timeoutMs: isPatient ? undefined : leftMs() })
     const found = poll()
-    if (found !== undefined) return found
-  } while (leftMs() > 0)
-  throw new TimeoutError(`nothing was found in ${timeoutMs} ms`)
+    if (found !== undefined || leftMs() === 0) return { ...synced, found }
+    await untilFound(lyre, { signal, timeoutMs: leftMs(), poll, network })
+    // A node that starts late may not be the only one, so the others are asked again.
+    if (poll() === undefined) return { ...synced, found }
+  }
 }
 
 /** Resolves when `poll` has a result, or after `timeoutMs`. */

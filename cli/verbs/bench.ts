@@ -199,7 +199,7 @@ async function findServer(
     const fits = serving.filter(({ uuid }) => named.some((peer) => peer.uuid === uuid))
     return fits.length > 0 ? fits.sort(comparePeers) : undefined
   }
-  const [peer, ...others] = await find({ timeoutMs, poll })
+  const [peer, ...others] = await find({ timeoutMs, poll, group: GROUP })
   if (others.length === 0) return peer as Peer
   const all = [peer as Peer, ...others].map(({ name, uuid }) => `${clean(name)} (${uuid})`)
   throw new UsageError(`several peers answer; use the uuid of one: ${all.join(', ')}`)

@@ -3,14 +3,25 @@
 import { isUtf8 } from 'node:buffer'
 import { createReadStream } from 'node:fs'
 import { addAbortSignal } from 'node:stream'
-import { TimeoutError, UsageError } from '../../src/index.ts'
+import { type Peer, TimeoutError, UsageError } from '../../src/index.ts'
 import { parseArguments, parseTarget } from '../../src/json/calls.ts'
 import { valueToJson } from '../../src/json/data.ts'
 import { GrowingBytes } from '../../src/json/growing-bytes.ts'
+import type { JsonLine } from '../../src/json/json.ts'
 import { JSON_BYTES_MAX, LINE_BYTES_MAX, parseJson } from '../../src/json/json-reader.ts'
 import { encodeJson, piecesOf } from '../../src/json/json-writer.ts'
 import { parseData } from '../../src/json/typed-data.ts'
-import { CallError, defineService, methodOf, use } from '../../src/libraries/calls/index.ts'
+import {
+  all,
+  CallError,
+  defineService,
+  methodOf,
+  type Reply,
+  type Server,
+  servers,
+  use,
+  watchServers,
+} from '../../src/libraries/calls/index.ts'
 import {
   formatDuration,
   type NodeSettings,
@@ -22,10 +33,11 @@ import {
   withNetwork,
 } from '../shared/flags.ts'
 import { type JsonLimitSettings, limitsOf, withJsonLimit } from '../shared/json-limit.ts'
+import { describeMissing } from '../shared/missing.ts'
 import { findPeer, withPeer } from '../shared/peer-flags.ts'
 import type { Surroundings } from '../shared/surroundings.ts'
-import type { Verb } from '../shared/verb.ts'
-import { visit } from '../shared/visit.ts'
+import { type Verb, withChoice } from '../shared/verb.ts'
+import { unlessAborted, type Visit, visit } from '../shared/visit.ts'
 import { showValue } from '../shared/words.ts'
 import { clean } from '../terminal/controls.ts'
 import { decodeStream } from '../terminal/decoding.ts'
@@ -37,10 +49,29 @@ interface CallSettings extends NodeSettings, JsonLimitSettings {
   readonly args?: string
   /** Name or uuid of the peer to call. */
   readonly peer?: string
+  /** Call all peers that serve the service. */
+  readonly all?: true
   /** Milliseconds, by default 30,000. */
   readonly timeout?: number
 }
 
+/** What to call, and how long to wait. */
+interface Request {
+  readonly service: string
+  readonly method: string
+  readonly args: readonly unknown[]
+  readonly options: {
+    readonly timeoutMs: number
+    readonly findMs: number
+    readonly signal: AbortSignal
+  }
+}
+
+/** Prints a result, or a value of a stream. */
+type Print = (value: unknown, peer: Peer | undefined) => void
+
+/** The codes with which a peer leaves a call to another one. */
+const REFUSALS: readonly string[] = ['unserved', 'busy', 'forbidden']
 const TIMEOUT_MS = 30_000
 const FIND_MS = 5_000
 /** More than showValue() shows. */
@@ -52,23 +83,28 @@ export function declare(verb: Verb): void {
     .argument('<method>', 'the service and its method, such as lamp.set')
     .argument('[arguments...]', 'JSON, or else text')
     .option('--args <file>', 'read the arguments as a JSON array; - is standard input', parsePath)
-  withPeer(verb, 'call the peer with this name or uuid (default the least busy one)').option(
-    '--timeout <duration>',
-    `how long to wait for the answer (default ${formatDuration(TIMEOUT_MS)})`,
-    parsePatience,
-  )
+  withChoice(verb, ['peer'], ['all'])
+  withPeer(verb, 'call the peer with this name or uuid (default the first that is found)')
+    .option('--all', 'call all peers that serve the service')
+    .option(
+      '--timeout <duration>',
+      `how long to wait for the answer (default ${formatDuration(TIMEOUT_MS)})`,
+      parsePatience,
+    )
   withJsonLimit(verb, 'the arguments or the result')
   withNetwork(withJson(withName(verb))).addHelpText(
     'after',
     `
 If the method returns a stream, each value is a line, until Ctrl-C. The exit
-code is 1 if the call failed. lyre services lists what there is to call.
+code is 1 if a call failed, or if --all could not reach a node that may serve
+it. lyre services lists what there is to call.
 An object needs single quotes around it in sh. cmd.exe and PowerShell remove its
 double quotes: use --args there. In that file, {"base64":"..."} is bytes.
 
 Examples:
   lyre call lamp.set true
   lyre call lamp.level --peer kitchen
+  lyre call door.lock --all
   lyre call printer.print "a string" 2
   lyre call printer.print --args job.json`,
   )
@@ -85,6 +121,9 @@ async function callMethod(
   if (settings.args !== undefined && words.length > 0) {
     throw new UsageError('give the arguments either on the command line or with --args')
   }
+  if (settings.all && settings.peer !== undefined) {
+    throw new UsageError('--peer and --all exclude each other: give one of them')
+  }
   const { args: file, jsonBytesMax = JSON_BYTES_MAX } = settings
   const args =
     file === undefined
@@ -92,30 +131,148 @@ async function callMethod(
       : await readArguments(file, jsonBytesMax, surroundings)
   if (args === undefined) return Number(surroundings.signal.reason)
   return visit({ ...settings, options: limitsOf(settings) }, surroundings, async (visit) => {
-    const { lyre, signal, output, say, tell, complain } = visit
-    const { peer: wanted, timeout: timeoutMs = TIMEOUT_MS } = settings
-    const definition = defineService(service)
+    const { lyre, signal } = visit
+    const { timeout: timeoutMs = TIMEOUT_MS } = settings
     const findMs = settings.scan ? SCAN_WAIT_MS : FIND_MS
-    const options = { timeoutMs, findMs, signal }
+    const request = { service, method, args, options: { timeoutMs, findMs, signal } }
+    const { errors } = surroundings
+    const print = printer(visit, settings, 'isTTY' in errors && errors.isTTY === true)
     // From this call on, the node takes part.
-    use(lyre, definition, options)
+    servers(lyre)
     await lyre.start({ signal })
     try {
-      const peer = wanted === undefined ? undefined : (await findPeer(visit, wanted, findMs)).uuid
-      const remote = use(lyre, definition, { ...options, peer })
-      for await (const value of methodOf(remote, method)(...args)) {
-        if (settings.json) tell({ reply: 'value', value: valueToJson(value) })
-        else say(showResult(value))
-        await output.ready()
-      }
+      if (settings.all) return await callAll(visit, settings, request, print)
+      if (settings.peer === undefined) await callAny(visit, request, print)
+      else await callOne(visit, request, await findPeer(visit, settings.peer, findMs), print)
       return 0
     } catch (error) {
       if (!(error instanceof CallError || error instanceof TimeoutError)) throw error
-      // Programs compare the message in JSON with that of the handler.
-      complain(clean(settings.json && error instanceof CallError ? error.reason : error.message))
+      reportFailure(visit, settings, error, error instanceof CallError ? error.peer : undefined)
       return 1
     }
   })
+}
+
+/** Calls one server after the other until one takes the call. A result does not say who has sent it, so the command chooses the peer. */
+async function callAny(visit: Visit, request: Request, print: Print): Promise<void> {
+  const { network } = visit
+  const { findMs, timeoutMs } = request.options
+  const endAt = network.now + Math.min(findMs, timeoutMs)
+  const refusals = new Map<string, CallError>()
+  const fits = ({ peer, services }: Server): boolean =>
+    services.includes(request.service) && !refusals.has(peer.uuid)
+  for (;;) {
+    const peer = await findServer(visit, fits, Math.max(0, endAt - network.now))
+    if (peer === undefined && refusals.size > 0) throw [...refusals.values()].at(-1)
+    try {
+      // Without a peer, the call fails with the reason that the library knows.
+      const options = { ...request.options, findMs: 0 }
+      return await callOne(visit, { ...request, options }, peer, print)
+    } catch (error) {
+      if (peer === undefined || !isRefusal(error, peer)) throw error
+      refusals.set(peer.uuid, error)
+    }
+  }
+}
+
+/** Whether a peer has not run the call. The error of a handler may have the same code, but does not begin with the peer's name. */
+function isRefusal(error: unknown, { name }: Peer): error is CallError {
+  return (
+    error instanceof CallError &&
+    REFUSALS.includes(error.code) &&
+    error.reason.startsWith(`${name} `)
+  )
+}
+
+async function callOne(
+  { lyre, output }: Visit,
+  { service, method, args, options }: Request,
+  peer: Peer | undefined,
+  print: Print,
+): Promise<void> {
+  const remote = use(lyre, defineService(service), { ...options, peer })
+  for await (const value of methodOf(remote, method)(...args)) {
+    print(value, peer)
+    await output.ready()
+  }
+}
+
+/** Resolves with the first server that fits, or with undefined after `timeoutMs`. */
+async function findServer(
+  { lyre, network, signal }: Visit,
+  fits: (server: Server) => boolean,
+  timeoutMs: number,
+): Promise<Peer | undefined> {
+  const ends: (() => void)[] = []
+  const found = new Promise<Peer | undefined>((resolve) => {
+    const look = (known: readonly Server[]): void => {
+      const server = known.find(fits)
+      if (server !== undefined) resolve(server.peer)
+    }
+    ends.push(
+      watchServers(lyre, look),
+      network.schedule(timeoutMs, () => resolve(undefined)),
+    )
+    look(servers(lyre))
+  })
+  const peer = await unlessAborted(found, signal)
+  for (const end of ends) end()
+  signal.throwIfAborted()
+  return peer
+}
+
+/** @param isTerminal whether a person reads standard error. */
+function printer({ say, tell, warn }: Visit, settings: CallSettings, isTerminal: boolean): Print {
+  let isUnnamed = isTerminal && !settings.all
+  return (value, peer) => {
+    const name = clean(peer?.name ?? '')
+    if (isUnnamed && peer !== undefined) warn(`${name} answered`)
+    isUnnamed = false
+    if (settings.json) tell({ reply: 'value', value: valueToJson(value), ...fieldsOf(peer) })
+    else say(settings.all ? `${name}  ${showResult(value)}` : showResult(value))
+  }
+}
+
+/** @returns the exit code. */
+async function callAll(
+  visit: Visit,
+  settings: CallSettings,
+  request: Request,
+  print: Print,
+): Promise<number> {
+  const { lyre, signal, output, warn } = visit
+  const { service, method, args, options } = request
+  lyre.on('warning', ({ code }) => {
+    if (code === 'list-incomplete') warn(describeMissing({ isComplete: false, missing: [] }))
+  })
+  const replies = methodOf(all(lyre, defineService(service), options), method)(...args)
+  let code = 0
+  for await (const { peer, value, error } of replies as AsyncIterable<Reply<unknown>>) {
+    signal.throwIfAborted()
+    if (error !== undefined) {
+      reportFailure(visit, settings, error, peer)
+      code = 1
+    } else print(value, peer)
+    await output.ready()
+  }
+  return code
+}
+
+function reportFailure(
+  { complain }: Visit,
+  { json, all: isAll }: CallSettings,
+  error: Error,
+  peer: Pick<Peer, 'uuid' | 'name'> | undefined,
+): void {
+  // Programs compare the message in JSON with that of the handler.
+  const why = json && error instanceof CallError ? error.reason : error.message
+  const isUnnamed = isAll && !json && peer !== undefined && !why.includes(peer.name)
+  complain(clean(isUnnamed ? `${peer.name}: ${why}` : why), undefined, fieldsOf(peer))
+}
+
+/** The fields of a JSON line that name a peer. */
+function fieldsOf(peer: Pick<Peer, 'uuid' | 'name'> | undefined): JsonLine {
+  return peer === undefined ? {} : { uuid: peer.uuid, name: peer.name }
 }
 
 function parseWords(

@@ -1,17 +1,17 @@
 // `lyre peers`: lists the peers in a table, and leaves.
 
-import { type Peer, TimeoutError } from '../../src/index.ts'
+import type { Peer } from '../../src/index.ts'
 import {
   integer,
-  LOOK_MS,
+  type LookSettings,
   type NodeSettings,
   parseText,
-  type WaitSettings,
   withJson,
+  withLook,
   withName,
   withNetwork,
-  withWait,
 } from '../shared/flags.ts'
+import { completenessOf, describeMissing } from '../shared/missing.ts'
 import { comparePeers, sorted } from '../shared/order.ts'
 import {
   hintsOfSearch,
@@ -27,23 +27,27 @@ import { clean } from '../terminal/controls.ts'
 import { tableOf } from '../terminal/table.ts'
 
 /** The flags of `lyre peers`. */
-interface PeersSettings extends NodeSettings, PeerFilterSettings, WaitSettings {
+interface PeersSettings extends NodeSettings, PeerFilterSettings, LookSettings {
   /** Wait until this many peers are here. */
   readonly count?: number
 }
 
 /** Longer names, lists of groups and headers are cut. */
 const CELL_LENGTH_MAX = 40
+/** How long --count waits for nodes that have not started yet. */
+const COUNT_WAIT_MS = 2_000
 
 /** Adds the flags of `lyre peers`, and what it does. */
 export function declare(verb: Verb): void {
   verb
     .option('--count <n>', 'wait for this many peers; exit with 1 if there are fewer', integer(1))
     .option('--group <group>', 'only peers in this group', (group: string) => [parseText(group)])
-  withWait(withPeerFilter(verb, 'the line of'), 'how long to look', { ms: LOOK_MS })
+  withLook(withPeerFilter(verb, 'the line of'))
   withNetwork(withJson(withName(verb))).addHelpText(
     'after',
     `
+With --count, --wait is how long to wait for peers to start (default 2s).
+
 Examples:
   lyre peers
   lyre peers --group CHAT --interface wlan0
@@ -56,31 +60,31 @@ Examples:
 
 function listPeers(settings: PeersSettings, surroundings: Surroundings): Promise<number> {
   const { wait, count } = settings
+  const timeoutMs = wait ?? COUNT_WAIT_MS
   const [group] = settings.group ?? []
   // A node can see the members of a group without joining it.
   return visit({ ...settings, group: [] }, surroundings, async (visit) => {
-    const { lyre, say, tell, complain } = visit
+    const { lyre, say, tell, warn, complain } = visit
     await lyre.start({ signal: visit.signal })
     const all = () => (group === undefined ? lyre.peers() : lyre.peersInGroup(group))
     const look = () => all().filter((peer) => isChosen(peer, settings))
-    if (count === undefined) {
-      await visit.pause(wait)
-    } else {
-      const poll = () => (look().length >= count ? true : undefined)
-      await visit.find({ timeoutMs: wait, poll }).catch(ignoreLate)
-    }
+    const poll = () => look().length >= (count ?? 0) || undefined
+    const synced =
+      count === undefined
+        ? await visit.gather((options) => lyre.synced({ ...options, group }), wait)
+        : await visit.search({ timeoutMs, poll, group, isPatient: true })
+    if (count !== undefined && !synced.isComplete) warn(describeMissing(synced))
     const peers = look()
       .map((peer) => ({ ...peer, groups: sorted(peer.groups) }))
       .sort(comparePeers)
-    tell({ reply: 'peers', peers })
+    tell({ reply: 'peers', peers, ...completenessOf(synced) })
     if (peers.length > 0) say(tableOfPeers(peers))
     if (peers.length >= (count ?? 1)) return 0
     const called = settings.peer === undefined ? '' : ` called ${clean(settings.peer.join(' or '))}`
-    const seconds = `${wait / 1_000} s`
     complain(
       count === undefined
-        ? `no peer${called} answered within ${seconds}`
-        : `${peers.length} of ${count} peers${called} answered within ${seconds}`,
+        ? `no peer${called} answered`
+        : `${peers.length} of ${count} peers${called} answered within ${timeoutMs / 1_000} s`,
       hintsOfSearch(lyre),
     )
     return count === undefined ? 0 : 1
@@ -104,8 +108,4 @@ function cellsOf(peer: Peer): string[] {
     clean(cell, CELL_LENGTH_MAX),
   )
   return [...who, uuid, state, clean(endpoint), ...shown]
-}
-
-function ignoreLate(error: unknown): void {
-  if (!(error instanceof TimeoutError)) throw error
 }

@@ -4,6 +4,7 @@ import {
   type Diagnostics,
   type Lyre,
   type Peer,
+  type Synced,
   TimeoutError,
   UsageError,
 } from '../../src/index.ts'
@@ -20,13 +21,15 @@ import {
   withNetwork,
   withWait,
 } from '../shared/flags.ts'
-import { comparePeers } from '../shared/order.ts'
+import { completenessOf, describeMissing } from '../shared/missing.ts'
+import { comparePeers, sorted } from '../shared/order.ts'
 import { findPeer, withPeer } from '../shared/peer-flags.ts'
 import { defaultName } from '../shared/person.ts'
 import type { Surroundings } from '../shared/surroundings.ts'
 import { type Verb, withChoice } from '../shared/verb.ts'
 import { type Visit, visit } from '../shared/visit.ts'
 import { isVisitor } from '../shared/visitors.ts'
+import { listNames } from '../shared/words.ts'
 import { clean } from '../terminal/controls.ts'
 
 /** The flags of `lyre send`. */
@@ -53,12 +56,14 @@ export function declare(verb: Verb): void {
   withPeer(verb, 'send it to the peer with this name or uuid', { alias: '--to <peer>' })
     .option('--group <group>', 'send it to this group', (group: string) => [parseText(group)])
     .option('--count <n>', 'with --group: wait for this many peers in it (default 1)', integer(1))
-  withWait(verb, 'how long to look for them', { ms: WAIT_MS })
+  withWait(verb, 'how long to wait for them to start', { ms: WAIT_MS })
   withNetwork(withJson(withHeaders(withName(verb, USER_NAME)))).addHelpText(
     'after',
     `
 The exit code is 0 when all recipients have confirmed the message. Lyre, C Zyre,
 pyre and zyre.js do so. For a node that never does, it is 0 after 10 seconds.
+If a member of the group cannot be reached, the others still get the message,
+and the exit code is 1.
 
 Examples:
   lyre send --peer ada "the soup is ready"
@@ -95,46 +100,67 @@ async function send(
   // A node need not be in a group to send to it.
   const { name = defaultName() } = settings
   return visit({ ...settings, name, group: [] }, surroundings, async (visit) => {
-    const { lyre, tell, say, complain } = visit
+    const { lyre, tell, say, warn, complain } = visit
     await lyre.start({ signal: visit.signal })
-    const peers = await recipients(visit, settings)
+    const { peers, ...synced } = await recipients(visit, settings)
     if (peers.length < count) return 1
     // Send in the same turn, so that no peer can leave in between.
     const said = deliver(lyre, { to, group, peers, content })
     const { confirmed, lost, missing } = await arrival(visit, said.count)
-    tell({ ...said, confirmed, lost })
+    tell({ ...said, confirmed, lost, ...(group !== undefined && completenessOf(synced)) })
+    if (!synced.isComplete && synced.missing.length === 0) warn(describeMissing(synced))
     const names = peers.map(({ name, uuid }) => clean(name) || uuid).join(', ')
     if (said.count < peers.length || lost > 0 || missing) {
       complain(`${confirmed} of ${peers.length} recipients confirmed the message: ${names}`)
-      return 1
+      return leftOut(visit, synced, 1)
     }
     const open = said.count - confirmed
     if (open === 0) say(`${names} ${peers.length === 1 ? 'has' : 'have'} read it`)
     else say(`sent to ${names}; ${open} of ${said.count} do not confirm messages`)
-    return 0
+    return leftOut(visit, synced, 0)
   })
 }
 
-/** Finds the recipients. If there are too few, it reports that and returns none. */
+/** Names the members that did not get the message. @returns `code` if there are none, or else 1. */
+function leftOut({ complain }: Visit, { missing }: Synced, code: number): number {
+  if (missing.length === 0) return code
+  const names = clean(listNames(sorted(missing.map(({ name }) => name))))
+  complain(`the message was not sent to ${names}, which cannot be reached`)
+  return 1
+}
+
+/** Finds the recipients, and the members that cannot be reached. If there are too few, it reports that and returns none. */
 async function recipients(
   visit: Visit,
   { peer, group = [], count = 1, wait }: SendSettings,
-): Promise<Peer[]> {
-  const { lyre, find, complain } = visit
+): Promise<Synced & { readonly peers: readonly Peer[] }> {
+  const { lyre, search, warn, complain } = visit
+  if (peer !== undefined) {
+    const peers = await findPeer(visit, peer, wait).then(
+      (found) => [found],
+      (error: unknown) => {
+        if (!(error instanceof TimeoutError)) throw error
+        complain(error.message)
+        return []
+      },
+    )
+    return { peers, isComplete: true, missing: [] }
+  }
   const [room = ''] = group
   // Any member can read a message. A larger --count waits for certain nodes, and a visitor must not take the place of one.
   const fitting = () => lyre.peersInGroup(room).filter((peer) => count === 1 || !isVisitor(peer))
   const poll = () => (fitting().length >= count ? fitting() : undefined)
-  try {
-    if (peer !== undefined) return [await findPeer(visit, peer, wait)]
-    return (await find({ timeoutMs: wait, poll })).sort(comparePeers)
-  } catch (error) {
-    if (!(error instanceof TimeoutError)) throw error
-    if (peer === undefined)
-      complain(`group ${clean(room)} has ${fitting().length} of ${count} peers`)
-    else complain(error.message)
-    return []
+  const { found, ...synced } = await search({ timeoutMs: wait, poll, group: room, isPatient: true })
+  if (found === undefined) {
+    if (!synced.isComplete) warn(describeMissing(synced))
+    complain(`group ${clean(room)} has ${fitting().length} of ${count} peers`)
+    return { peers: [], ...synced }
   }
+  // A connected member gets the message also if it is slow, and its confirmation decides.
+  const members = new Set(lyre.peersInGroup(room).map(({ uuid }) => uuid))
+  const missing = synced.missing.filter(({ uuid }) => !members.has(uuid))
+  const isComplete = synced.missing.length > 0 ? missing.length === 0 : synced.isComplete
+  return { peers: found.sort(comparePeers), isComplete, missing }
 }
 
 function deliver(

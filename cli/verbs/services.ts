@@ -1,16 +1,16 @@
 // `lyre services`: lists which peers serve what, and leaves.
 
 import { serverToJson } from '../../src/json/calls.ts'
-import { type Server, servers } from '../../src/libraries/calls/index.ts'
+import { findServers, type Server } from '../../src/libraries/calls/index.ts'
 import {
-  LOOK_MS,
+  type LookSettings,
   type NodeSettings,
-  type WaitSettings,
   withJson,
+  withLook,
   withName,
   withNetwork,
-  withWait,
 } from '../shared/flags.ts'
+import { completenessOf } from '../shared/missing.ts'
 import { comparePeers, sorted } from '../shared/order.ts'
 import {
   isChosen,
@@ -25,7 +25,7 @@ import { clean } from '../terminal/controls.ts'
 import { tableOf } from '../terminal/table.ts'
 
 /** The flags of `lyre services`. */
-type ServicesSettings = NodeSettings & PeerFilterSettings & WaitSettings
+type ServicesSettings = NodeSettings & PeerFilterSettings & LookSettings
 
 /** Longer names are cut. */
 const CELL_LENGTH_MAX = 60
@@ -35,7 +35,7 @@ const HEADS = ['NAME', 'UUID', 'SERVICES', 'METHODS']
 
 /** Adds the flags of `lyre services`, and what it does. */
 export function declare(verb: Verb): void {
-  withWait(withPeerFilter(verb, 'services of'), 'how long to look', { ms: LOOK_MS })
+  withLook(withPeerFilter(verb, 'services of'))
   withNetwork(withJson(withName(verb))).addHelpText(
     'after',
     `
@@ -53,18 +53,13 @@ Examples:
 function listServices(settings: ServicesSettings, surroundings: Surroundings): Promise<number> {
   return visit(settings, surroundings, async (visit) => {
     const { lyre, say, tell } = visit
-    // From this call on, the node takes part.
-    servers(lyre)
     await lyre.start({ signal: visit.signal })
-    await visit.pause(settings.wait)
-    const found = servers(lyre)
+    const answer = await visit.gather((options) => findServers(lyre, options), settings.wait)
+    const found = answer.items
       .filter(({ peer }) => isChosen(peer, settings))
       .map(sortServices)
       .sort((one, other) => comparePeers(one.peer, other.peer))
-    tell({
-      reply: 'services',
-      servers: found.map(serverToJson),
-    })
+    tell({ reply: 'services', servers: found.map(serverToJson), ...completenessOf(answer) })
     if (found.length === 0) reportEmpty(visit, settings, 'serves anything')
     else say(tableOf(HEADS, found.flatMap(rowsOf)))
     return 0

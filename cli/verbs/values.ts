@@ -3,16 +3,16 @@
 import type { PeerValue } from '../../src/index.ts'
 import { eventToJson, peerValueToJson } from '../../src/json/json.ts'
 import {
-  LOOK_MS,
+  type LookSettings,
   type NodeSettings,
   parseText,
-  type WaitSettings,
   withGroups,
   withJson,
+  withLook,
   withName,
   withNetwork,
-  withWait,
 } from '../shared/flags.ts'
+import { completenessOf } from '../shared/missing.ts'
 import { comparePeers, compareTexts } from '../shared/order.ts'
 import {
   isChosen,
@@ -28,7 +28,7 @@ import { clean } from '../terminal/controls.ts'
 import { tableOf } from '../terminal/table.ts'
 
 /** The flags of `lyre values`. */
-interface ValuesSettings extends NodeSettings, PeerFilterSettings, WaitSettings {
+interface ValuesSettings extends NodeSettings, PeerFilterSettings, LookSettings {
   /** Show changes until a signal arrives. */
   readonly watch?: true
 }
@@ -42,7 +42,7 @@ export function declare(verb: Verb): void {
   verb
     .argument('[key]', 'show only the values of this key', parseText)
     .option('--watch', 'show each change instead, until Ctrl-C')
-  withWait(withPeerFilter(verb, 'values of'), 'how long to look', { ms: LOOK_MS })
+  withLook(withPeerFilter(verb, 'values of'))
   withNetwork(withJson(withGroups(withName(verb)))).addHelpText(
     'after',
     `
@@ -70,12 +70,11 @@ function showValues(
     const { lyre, say, tell } = visit
     if (settings.watch) return watchValues(visit, settings, key)
     await lyre.start({ signal: visit.signal })
-    await visit.pause(settings.wait)
-    const values = lyre
-      .values(key)
+    const answer = await visit.gather((options) => lyre.findValues(key, options), settings.wait)
+    const values = answer.items
       .filter(({ peer }) => isChosen(peer, settings))
       .sort((one, other) => comparePeers(one.peer, other.peer) || compareTexts(one.key, other.key))
-    tell({ reply: 'values', values: values.map(peerValueToJson) })
+    tell({ reply: 'values', values: values.map(peerValueToJson), ...completenessOf(answer) })
     const shown = values.filter((value) => settings.json || isShown(value.key, key))
     if (shown.length > 0) say(tableOf(HEADS, shown.map(cellsOf), { right: [3] }))
     else {

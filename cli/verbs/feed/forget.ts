@@ -1,15 +1,20 @@
 // `lyre feed forget`: removes a reader that will not return from the status of all present nodes.
 
-import { type FeedStatus, listFeeds, openFeed } from '../../../src/libraries/feeds/index.ts'
 import {
-  LOOK_MS,
+  type FeedStatus,
+  findFeeds,
+  listFeeds,
+  openFeed,
+} from '../../../src/libraries/feeds/index.ts'
+import {
+  type LookSettings,
   type NodeSettings,
-  type WaitSettings,
   withJson,
+  withLook,
   withName,
   withNetwork,
-  withWait,
 } from '../../shared/flags.ts'
+import { completenessOf } from '../../shared/missing.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import type { Verb } from '../../shared/verb.ts'
 import { type Visit, visit } from '../../shared/visit.ts'
@@ -17,10 +22,10 @@ import { clean } from '../../terminal/controls.ts'
 import { isFolderInUse, isForbidden } from './settings.ts'
 
 /** The flags of `lyre feed forget`. */
-type ForgetSettings = NodeSettings & WaitSettings
+type ForgetSettings = NodeSettings & LookSettings
 
-/** A node publishes its status within a second. */
-const SETTLE_MS = 4_000
+/** A node that still lists the reader after this time is named as a failure. It publishes its status within a second. */
+const CONFIRM_MS = 4_000
 const POLL_MS = 100
 
 /** Adds the flags of `lyre feed forget`, and what it does. */
@@ -28,7 +33,7 @@ export function declareForget(verb: Verb): void {
   verb
     .argument('<feed>', 'the name of the feed')
     .argument('<reader>', 'its name or id, as lyre feed status shows them')
-  withWait(verb, 'how long to look for nodes', { ms: LOOK_MS })
+  withLook(verb)
   withNetwork(withJson(withName(verb))).addHelpText(
     'after',
     `
@@ -65,12 +70,11 @@ async function forget(
 }
 
 async function forgetAt(
-  { lyre, network, signal, pause, say, tell, complain }: Visit,
+  { lyre, network, signal, gather, pause, say, tell, complain }: Visit,
   { state, wait }: ForgetSettings,
   name: string,
   word: string,
 ): Promise<number> {
-  listFeeds(lyre)
   await lyre.start({ signal })
   const feed = await openFeed(lyre, name, { memory: state === undefined })
   const lists = ({ readers }: FeedStatus) =>
@@ -79,14 +83,14 @@ async function forgetAt(
     ...(lists(feed.status()) ? ['--state'] : []),
     ...listFeeds(lyre).flatMap((it) => (it.name === name && lists(it) ? clean(it.peer.name) : [])),
   ]
-  await pause(wait)
+  const answer = await gather((options) => findFeeds(lyre, options), wait)
   const before = listers()
   await feed.forgetReader(word)
-  const lateAt = network.now + SETTLE_MS
+  const lateAt = network.now + CONFIRM_MS
   while (listers().length > 0 && network.now < lateAt) await pause(POLL_MS)
   const left = listers()
   const nodes = before.filter((node) => !left.includes(node))
-  tell({ reply: 'forget', feed: name, reader: word, nodes })
+  tell({ reply: 'forget', feed: name, reader: word, nodes, ...completenessOf(answer) })
   if (nodes.length > 0) say(`${clean(word)} is forgotten by ${nodes.join(', ')}`)
   if (before.length === 0) {
     complain(

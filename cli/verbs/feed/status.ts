@@ -1,15 +1,15 @@
 // `lyre feed status`: lists the feeds that peers have open, with their sizes and the backlog of each reader.
 
-import { listFeeds, type PeerFeedStatus } from '../../../src/libraries/feeds/index.ts'
+import { findFeeds, type PeerFeedStatus } from '../../../src/libraries/feeds/index.ts'
 import {
-  LOOK_MS,
+  type LookSettings,
   type NodeSettings,
-  type WaitSettings,
   withJson,
+  withLook,
   withName,
   withNetwork,
-  withWait,
 } from '../../shared/flags.ts'
+import { completenessOf } from '../../shared/missing.ts'
 import { comparePeers, compareTexts, sorted } from '../../shared/order.ts'
 import {
   isChosen,
@@ -26,7 +26,7 @@ import { sizeOf } from '../../terminal/progress.ts'
 import { tableOf } from '../../terminal/table.ts'
 
 /** The flags of `lyre feed status`. */
-type StatusSettings = NodeSettings & PeerFilterSettings & WaitSettings
+type StatusSettings = NodeSettings & PeerFilterSettings & LookSettings
 
 /** Longer names are cut. */
 const CELL_LENGTH_MAX = 60
@@ -35,7 +35,7 @@ const HEADS = ['FEED', 'NODE', 'ROLES', 'ENTRIES', 'SIZE', 'READER', 'BACKLOG']
 /** Adds the flags of `lyre feed status`, and what it does. */
 export function declareStatus(verb: Verb): void {
   verb.argument('[feed]', 'show only this feed')
-  withWait(withPeerFilter(verb, 'feeds and backlogs of'), 'how long to look', { ms: LOOK_MS })
+  withLook(withPeerFilter(verb, 'feeds and backlogs of'))
   withNetwork(withJson(withName(verb))).addHelpText(
     'after',
     `
@@ -57,11 +57,9 @@ function showStatus(
 ): Promise<number> {
   return visit({ ...settings, options: { want: [] } }, surroundings, async (visit) => {
     const { lyre, signal, say, tell } = visit
-    // From this call on, peers send their summaries.
-    listFeeds(lyre)
     await lyre.start({ signal })
-    await visit.pause(wait)
-    const found = listFeeds(lyre)
+    const answer = await visit.gather((options) => findFeeds(lyre, options), wait)
+    const found = answer.items
       .filter((feed) => name === undefined || feed.name === name)
       .map((feed) => ({
         ...feed,
@@ -78,7 +76,7 @@ function showStatus(
       name: peer.name,
       ...status,
     }))
-    tell({ reply: 'feeds', feeds })
+    tell({ reply: 'feeds', feeds, ...completenessOf(answer) })
     if (found.length > 0) say(tableOf(HEADS, found.flatMap(rowsOf), { right: [3, 4, 6] }))
     else {
       const what = name === undefined ? 'a feed' : `the feed ${clean(name)}`

@@ -1,7 +1,8 @@
 // `lyre leader list`: lists the roles in the network, and leaves.
 
-import { listRoles, type RoleStatus } from '../../../src/libraries/leaders/index.ts'
-import type { NodeSettings, WaitSettings } from '../../shared/flags.ts'
+import { findRoles, type RoleStatus } from '../../../src/libraries/leaders/index.ts'
+import type { LookSettings, NodeSettings } from '../../shared/flags.ts'
+import { completenessOf } from '../../shared/missing.ts'
 import { compareTexts, sorted } from '../../shared/order.ts'
 import { isNameChosen, type PeerFilterSettings, reportEmpty } from '../../shared/peer-flags.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
@@ -10,7 +11,7 @@ import { clean } from '../../terminal/controls.ts'
 import { tableOf } from '../../terminal/table.ts'
 
 /** The flags of `lyre leader list`. */
-type ListSettings = NodeSettings & PeerFilterSettings & WaitSettings
+type ListSettings = NodeSettings & PeerFilterSettings & LookSettings
 
 /** Longer texts are cut. */
 const CELL_LENGTH_MAX = 60
@@ -20,16 +21,18 @@ const HEADS = ['ROLE', 'LEADER', 'TERM', 'CONTENDERS', 'VOTERS', 'MISSING']
 export function listLeaders(settings: ListSettings, surroundings: Surroundings): Promise<number> {
   return visit({ ...settings, options: { want: [] } }, surroundings, async (visit) => {
     const { lyre, signal, say, tell, warn } = visit
-    // From this call on, the node takes part.
-    listRoles(lyre)
     await lyre.start({ signal })
-    await visit.pause(settings.wait)
+    const answer = await visit.gather((options) => findRoles(lyre, options), settings.wait)
     const isShown = (name: string) => isNameChosen(lyre, name, settings)
-    const roles = listRoles(lyre)
+    const roles = answer.items
       .filter((role) => settings.peer === undefined || namesIn(role).some(isShown))
       .map(sortNames)
       .sort((one, other) => compareTexts(one.role, other.role))
-    tell({ reply: 'roles', roles: roles.map((role) => ({ ...role, leader: role.leader ?? null })) })
+    tell({
+      reply: 'roles',
+      roles: roles.map((role) => ({ ...role, leader: role.leader ?? null })),
+      ...completenessOf(answer),
+    })
     if (roles.length === 0) reportEmpty(visit, settings, 'takes part in a role')
     else say(tableOf(HEADS, roles.map(rowOf)))
     for (const { role, disagreeing } of roles.filter((role) => role.disagreeing.length > 0)) {

@@ -2,14 +2,13 @@
 
 import { type Command, InvalidArgumentError } from 'commander'
 import {
-  LOOK_MS,
   parseDuration,
   parseText,
   withJson,
+  withLook,
   withMetrics,
   withName,
   withNetwork,
-  withWait,
 } from '../../shared/flags.ts'
 import { withPeerFilter } from '../../shared/peer-flags.ts'
 import { commaSeparated, SharedFlag, type Verb } from '../../shared/verb.ts'
@@ -71,7 +70,7 @@ Examples:
 
   const list = verb.command('list').description('list roles, leaders and missing voters') as Verb
   withPeerFilter(list, 'roles of', { prefix: ['leader'] })
-  withWait(list, 'how long to look', { ms: LOOK_MS, prefix: ['leader'] })
+  withLook(list, ['leader'])
   withNetwork(withJson(withName(list))).addHelpText(
     'after',
     `

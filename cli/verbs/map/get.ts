@@ -3,6 +3,7 @@
 import { conflictToJson, entryToJson, followMap, strandedOf } from '../../../src/json/maps.ts'
 import type { SharedMap } from '../../../src/libraries/maps/index.ts'
 import { parseText } from '../../shared/flags.ts'
+import { completenessOf } from '../../shared/missing.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import { createFlag, type Verb } from '../../shared/verb.ts'
 import type { Visit } from '../../shared/visit.ts'
@@ -55,7 +56,7 @@ function get(
 ): Promise<number> {
   return visitMaps(withoutState(settings), surroundings, async (stage) => {
     const { output, say, tell, warn, complain } = stage
-    const { map, unruled } = await reachMap(stage, name, settings.wait)
+    const { map, unruled, ...synced } = await reachMap(stage, name, settings.wait)
     if (unruled.length > 0) {
       const keys = clean(listNames(unruled.map(({ key }) => key)))
       warn(
@@ -78,6 +79,7 @@ function get(
       entries: entries.map(entryToJson),
       stranded: stranded.map(entryToJson),
       holders,
+      ...completenessOf(synced),
     })
     const [first] = entries
     const isKey = !pattern.includes('*')

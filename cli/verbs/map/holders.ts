@@ -1,7 +1,7 @@
 // What the verbs of `lyre map` share: their flags, their node, and the search for the holders of a map.
 
 import type { Command } from 'commander'
-import { TimeoutError } from '../../../src/index.ts'
+import { type Synced, TimeoutError } from '../../../src/index.ts'
 import { type ViewedMap, viewMap } from '../../../src/json/maps.ts'
 import { listMaps, MapError } from '../../../src/libraries/maps/index.ts'
 import {
@@ -12,12 +12,12 @@ import {
   withNetwork,
   withWait,
 } from '../../shared/flags.ts'
+import { describeMissing } from '../../shared/missing.ts'
 import { hintsOfSearch } from '../../shared/peer-flags.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import { type Visit, visit } from '../../shared/visit.ts'
 import { listNames } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
-import { ignoreTimeout } from '../devices/change.ts'
 
 /** The flags of withSearch(). */
 export type SearchSettings = NodeSettings & WaitSettings
@@ -62,17 +62,23 @@ export function withoutState<Settings extends NodeSettings>(settings: Settings):
   return { ...settings, state: undefined, remember: undefined }
 }
 
-/** Opens a map without a disk, when all holders have had the time to answer. @throws MapError if there is none. */
-export async function reachMap(stage: Visit, name: string, waitMs: number): Promise<ViewedMap> {
-  const { lyre, signal, network } = stage
-  const endsAt = network.now + waitMs
+/** Opens a map without a disk, when all nodes have answered. It names those that have not. @throws MapError if there is none. */
+export async function reachMap(
+  stage: Visit,
+  name: string,
+  waitMs: number,
+): Promise<ViewedMap & Synced> {
+  const { lyre, signal } = stage
   const names = (): string[] => listMaps(lyre).map((map) => map.name)
   const poll = (): true | undefined => names().includes(name) || undefined
-  await stage.find({ timeoutMs: waitMs, poll }).catch(ignoreTimeout)
-  const leftMs = Math.max(0, endsAt - network.now)
-  const viewed = await viewMap(lyre, name, { findMs: poll() ? Math.max(leftMs, 1_000) : 0, signal })
+  const { isComplete, missing } = await stage.search({ timeoutMs: waitMs, poll, isPatient: true })
+  if (!isComplete) stage.warn(describeMissing({ isComplete, missing }))
+  const viewed = await viewMap(lyre, name, {
+    findMs: poll() ? Math.max(waitMs, SEARCH_MS) : 0,
+    signal,
+  })
   const { holders, isCaughtUp } = viewed.map.status()
-  if (isCaughtUp) return viewed
+  if (isCaughtUp) return { ...viewed, isComplete, missing }
   const others = names().filter((other) => other !== name)
   const advice =
     others.length > 0

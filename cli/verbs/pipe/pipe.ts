@@ -64,6 +64,7 @@ Commands: {"join":"G"}  {"leave":"G"}  {"shout":"G","content":C}
           {"whisper":"uuid or unique name","content":C}
           {"set":"KEY","value":V,"group":"G","keepMs":0}  {"values":true}
           {"waitForPeers":N,"group":"G","timeoutMs":5000}
+          {"synced":true,"group":"G","timeoutMs":5000}
           {"peers":true}  {"diagnostics":true}  {"services":true}  {"stop":true}
           {"call":"lamp.set","args":[V],"id":1,"peer":"P","timeoutMs":5000}
           {"cancel":1}
@@ -75,11 +76,13 @@ Commands: {"join":"G"}  {"leave":"G"}  {"shout":"G","content":C}
           {"mapSynced":"doors","nodes":["door-1"],"timeoutMs":5000}
 C is a string, an array of strings, or {"base64":"..."} in place of a string.
 V is any JSON or {"base64":"..."}; set without "value" deletes the value.
-waitForPeers delays the next commands until N peers are there. Its group and
-timeoutMs can be left out. The last reply to a call has "done":true. A served
-call is an event "call" with the id for its answer; each value of a stream is an
-answer with "done":false. At the end of input, the node waits for its calls,
-sends what is queued and stops. With --state, it keeps its maps on the disk.
+waitForPeers delays the next commands until N peers are there, and synced until
+all nodes have answered. Their group and timeoutMs can be left out. With
+"complete":true, peers, values and services also wait for all nodes.
+The last reply to a call has "done":true. A served call is an event "call" with
+the id for its answer; each value of a stream is an answer with "done":false.
+At the end of input, the node waits for its calls, sends what is queued and
+stops. With --state, it keeps its maps on the disk.
 
 Examples:
   lyre pipe --group CHAT

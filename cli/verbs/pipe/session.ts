@@ -6,16 +6,17 @@ import { serverToJson } from '../../../src/json/calls.ts'
 import { type CommandReply, NODE_COMMANDS, runCommand } from '../../../src/json/commands.ts'
 import { hasOtherKey, parseJson, salvageFields } from '../../../src/json/json-reader.ts'
 import { Room } from '../../../src/json/room.ts'
-import { type Command, checkCommand, TRUE } from '../../../src/json/shapes.ts'
+import { type Command, checkCommand } from '../../../src/json/shapes.ts'
 import { servers, watchServers } from '../../../src/libraries/calls/index.ts'
 import { IncomingCalls, SERVER_COMMANDS } from './incoming-calls.ts'
 import { MAP_COMMANDS, PipeMaps } from './maps.ts'
 import { CALLER_COMMANDS, OutgoingCalls, type ProgramOutput } from './outgoing-calls.ts'
+import { QUESTION_COMMANDS, Questions } from './questions.ts'
 import { PROBLEM_COMMANDS, report } from './reports.ts'
 
 const COMMANDS = {
   ...NODE_COMMANDS,
-  services: { needed: { services: TRUE } },
+  ...QUESTION_COMMANDS,
   ...CALLER_COMMANDS,
   ...SERVER_COMMANDS,
   ...PROBLEM_COMMANDS,
@@ -37,6 +38,7 @@ export class PipeSession {
   readonly #outgoing: OutgoingCalls
   readonly #incoming: IncomingCalls
   readonly #maps: PipeMaps
+  readonly #questions: Questions
   #unwatch: (() => void) | undefined
 
   /** @param signal ends a wait for peers. */
@@ -48,6 +50,7 @@ export class PipeSession {
     this.#outgoing = new OutgoingCalls(lyre, output)
     this.#incoming = new IncomingCalls(lyre, output)
     this.#maps = new PipeMaps(lyre, output)
+    this.#questions = new Questions(lyre, signal)
   }
 
   /** Executes a line of UTF-8, and writes its reply or its error. */
@@ -78,6 +81,7 @@ export class PipeSession {
 
   /** The input has ended. Resolves when the answers are sent and the own calls have ended. */
   async finish(): Promise<void> {
+    if (!this.#signal.aborted) this.#questions.warnOfSnapshots()
     await Promise.all([this.#incoming.close(), this.#outgoing.ended()])
   }
 
@@ -101,10 +105,9 @@ export class PipeSession {
   #run(command: Command): CommandReply | Promise<CommandReply> {
     const { verb, fields } = command
     if (Object.hasOwn(MAP_COMMANDS, verb)) return this.#maps.run(command)
+    if (verb === 'services') this.#unwatch ??= this.#watchServers()
+    if (Object.hasOwn(QUESTION_COMMANDS, verb)) return this.#questions.run(command)
     switch (verb) {
-      case 'services':
-        this.#unwatch ??= this.#watchServers()
-        return { reply: verb, servers: servers(this.#lyre).map(serverToJson) }
       case 'call':
         return this.#outgoing.call(fields)
       case 'cancel':

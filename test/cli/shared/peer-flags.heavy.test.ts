@@ -65,17 +65,20 @@ t.test('each list is sorted, and --peer narrows it', async (t) => {
   t.match((await run(['values', 'y', '--peer', 'pi-2'])).errors, 'no peer called pi-2 has a value')
 })
 
-t.test('an empty list says which peers are here, or what to do if they are slow', async (t) => {
-  const { run, simulation } = await startPis(t)
-  t.match((await run(['values', 'y'])).errors, 'has a value of y. Here: pi-2, pi-3, pi-10')
-  simulation.setLinks({ latencyMs: 800 })
-  for (const verb of LISTS) {
-    for (const flags of [[], ['--peer', 'pi-2']]) {
-      const { errors } = await run([...verb, ...flags])
-      t.match(errors, 'look longer with --wait, or run lyre doctor')
+t.test(
+  'an empty list says which peers are here, and a list waits for those that are slow',
+  async (t) => {
+    const { run, simulation } = await startPis(t)
+    t.match((await run(['values', 'y'])).errors, 'has a value of y. Here: pi-2, pi-3, pi-10')
+    simulation.setLinks({ latencyMs: 800 })
+    for (const verb of LISTS) {
+      for (const flags of [[], ['--peer', 'pi-2']]) {
+        const { text, errors } = await run([...verb, ...flags])
+        t.same([pisIn(text).includes('pi-2'), errors], [true, ''])
+      }
     }
-  }
-})
+  },
+)
 
 t.test('send and call find one peer in the same way', async (t) => {
   const { run, pi10 } = await startPis(t)

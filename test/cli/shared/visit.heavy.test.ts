@@ -47,10 +47,7 @@ t.test('peers explains why no peer answers', async (t) => {
   const { simulation } = await startNodes(t)
   const { code, text, errors } = await lyre(['peers'], { simulation })
   t.same({ code, text }, { code: 0, text: '' })
-  t.match(
-    errors,
-    /no peer answered within 2 s\n {2}this node receives only its own beacons on .*\n/,
-  )
+  t.match(errors, /no peer answered\n {2}this node receives only its own beacons on .*\n/)
 })
 
 t.test('lyre peers counts a visitor, and lyre send --count does not', async (t) => {

@@ -51,8 +51,13 @@ t.test('services lists them, and call calls them', async (t) => {
   t.same([set.code, set.text, set.errors], [0, '{"on":true,"name":"a text","by":"bob"}', ''])
   t.same((await call('desk.lamp.level')).lines, ['1', '2'])
   t.same((await call('desk.lamp.reset')).lines, [])
-  const photo = await call('desk.lamp.photo', '--json')
-  t.same(JSON.parse(photo.text), { reply: 'value', value: { base64: 'AQID' } })
+  const photo = await call('desk.lamp.photo', '--json', '--peer', 'ada')
+  t.same(JSON.parse(photo.text), {
+    reply: 'value',
+    value: { base64: 'AQID' },
+    uuid: ada.uuid,
+    name: 'ada',
+  })
 
   t.match(await call('desk.lamp.glow'), { code: 1, errors: /desk\.lamp has no method glow/ })
   t.match(await call('desk.lamp.then'), { code: 1, errors: /has no method then/ })
@@ -83,5 +88,5 @@ t.test('call prints results that JSON cannot hold', async (t) => {
   const json = '{"id":18446744073709551616,"tags":["a"]}'
   t.equal((await lyre(['call', 'sim.read'], { simulation })).text, json)
   const { text } = await lyre(['call', 'sim.read', '--json'], { simulation })
-  t.equal(text, `{"reply":"value","value":${json}}`)
+  t.equal(text, `{"reply":"value","value":${json},"uuid":"${nodes[0]?.uuid}","name":"ada"}`)
 })

@@ -20,6 +20,8 @@ t.test('list shows leaders, missing voters, and nodes that disagree', async (t) 
   }
   for (const name of ['a', 'b']) await contend(name, 'pump', ['a', 'b', 'c'])
   await contend('d', 'fan', ['d', 'e', 'f'])
+  // The voters need this time to elect a leader.
+  await simulation.run(2_000)
   const { lines } = await list()
   t.match(lines[0], /^ROLE +LEADER +TERM +CONTENDERS +VOTERS +MISSING$/)
   t.match(lines[1], /^fan +- +- +d +d,e,f +e,f$/)
