@@ -4,12 +4,10 @@ import type { Lyre, Peer } from '../../../src/index.ts'
 import type { AgedLine } from './earlier-messages.ts'
 import type { RoomMemory, SaidLine } from './room-memory.ts'
 
-/** Members answer within this time, and a line that one of them has heard also reaches this chat. */
-const SETTLE_MS = 300
+/** Counts that arrive within this time compete for the first question. A member that answers later is asked if it has more lines. */
+const CHOICE_MS = 300
 /** After this time, the next member is asked. */
 const ANSWER_TIMEOUT_MS = 3_000
-/** A member knows after this time that this chat is in the room. */
-const MEETING_MS = 1_000
 /** How many members are asked for their lines. */
 const GETS_MAX = 3
 
@@ -19,12 +17,15 @@ export interface CatchUpOptions {
   readonly memory: RoomMemory
   /** @returns whether the member is in the channel. */
   send(uuid: string, type: 'ask' | 'get'): boolean
+  /** Resolves when all that the members have sent so far has arrived. Rejects at the signal, and if the node stops. */
+  synced(signal: AbortSignal): Promise<unknown>
   /** Shows lines that a member remembers. */
   show(witness: Peer, lines: readonly SaidLine[]): void
 }
 
 interface Member {
-  readonly metAt: number
+  /** When it answered the question for its count. From then on it knows this chat, and its lines arrive live. */
+  answeredAt?: number
   state: 'met' | 'asked' | 'counted' | 'awaited' | 'done'
   /** How many lines it has. */
   count: number
@@ -38,7 +39,7 @@ export class CatchUp {
   /** Whether a member has sent its lines since this chat was last alone. */
   #hasLines = false
   #cancelNext: (() => void) | undefined
-  readonly #cancelMerges = new Set<() => void>()
+  readonly #closing = new AbortController()
 
   constructor(options: CatchUpOptions) {
     this.#options = options
@@ -46,8 +47,8 @@ export class CatchUp {
 
   /** A peer is in the room. Call it again when that peer enters the channel. */
   meet(uuid: string): void {
-    const { clock, send } = this.#options
-    const member = this.#members.get(uuid) ?? { metAt: clock.uptime(), state: 'met', count: 0 }
+    const { send } = this.#options
+    const member = this.#members.get(uuid) ?? { state: 'met', count: 0 }
     this.#members.set(uuid, member)
     if (member.state === 'met' && this.#getsLeft > 0 && send(uuid, 'ask')) member.state = 'asked'
   }
@@ -64,33 +65,34 @@ export class CatchUp {
     if (member?.state !== 'asked') return
     member.state = 'counted'
     member.count = count
-    if (this.#cancelNext === undefined) this.#continueIn(SETTLE_MS)
+    member.answeredAt = this.#options.clock.uptime()
+    if (this.#cancelNext === undefined) this.#continueIn(CHOICE_MS)
   }
 
   handleLines(witness: Peer, aged: readonly AgedLine[]): void {
-    const { clock, memory, show } = this.#options
+    const { clock, memory, synced, show } = this.#options
     const member = this.#members.get(witness.uuid)
     if (member?.state !== 'awaited') return
     member.state = 'done'
     this.#hasLines = true
     const now = clock.uptime()
     const lines = aged.map(({ uuid, name, text, ageMs }) => ({ uuid, name, text, at: now - ageMs }))
-    const cancel = clock.schedule(SETTLE_MS, () => {
-      this.#cancelMerges.delete(cancel)
+    const merge = (): void => {
       const news = memory.merge(lines, (line) => !this.#comesLive(line))
       if (news.length > 0) show(witness, news)
       this.#continueIn(0)
-    })
-    this.#cancelMerges.add(cancel)
+    }
+    // Some of these lines may still be on their way from their authors.
+    synced(this.#closing.signal).then(merge, () => {})
   }
 
   close(): void {
     this.#cancelNext?.()
-    for (const cancel of this.#cancelMerges) cancel()
+    this.#closing.abort()
   }
 
   #comesLive({ uuid, at }: SaidLine): boolean {
-    return at > (this.#members.get(uuid)?.metAt ?? Number.POSITIVE_INFINITY) + MEETING_MS
+    return at > (this.#members.get(uuid)?.answeredAt ?? Number.POSITIVE_INFINITY)
   }
 
   #continueIn(ms: number): void {

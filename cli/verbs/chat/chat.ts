@@ -1,10 +1,11 @@
 // `lyre chat`: a node and a terminal, from start to end. conversation.ts has the lines in between.
 
-import { createLyre, type Lyre, TimeoutError } from '../../../src/index.ts'
+import { createLyre, type Lyre } from '../../../src/index.ts'
 import { serveMetrics } from '../../shared/exporter.ts'
 import { type NodeSettings, nodeOptions } from '../../shared/flags.ts'
+import { describeMissing } from '../../shared/missing.ts'
 import { defaultName, withIdentity } from '../../shared/person.ts'
-import { find, pause } from '../../shared/visit.ts'
+import { pause, search } from '../../shared/visit.ts'
 import { isInteractive, Terminal, type TerminalHandlers } from '../../terminal/terminal.ts'
 import { describeOutcome } from './answers.ts'
 import { type ChatEvent, Conversation } from './conversation.ts'
@@ -253,13 +254,16 @@ class Chat {
 
   async #awaitCompany(): Promise<void> {
     const lyre = this.#lyre
-    const [group = ''] = this.#options.groups
+    const [group] = this.#options.groups
+    if (group === undefined) return
     const poll = () => (lyre.peersInGroup(group).length > 0 ? true : undefined)
     const { signal } = this.#left
     try {
-      await find(lyre, { signal, timeoutMs: COMPANY_TIMEOUT_MS, poll })
+      const timeoutMs = COMPANY_TIMEOUT_MS
+      const synced = await search(lyre, { signal, timeoutMs, poll, group, isPatient: true })
+      if (!synced.isComplete) this.#conversation.notice(describeMissing(synced))
     } catch (error) {
-      if (!(error instanceof TimeoutError) && !signal.aborted) throw error
+      if (!signal.aborted) throw error
     }
   }
 

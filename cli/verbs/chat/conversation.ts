@@ -278,7 +278,9 @@ export class Conversation {
     const text = this.#words.describe(event)
     if (this.#options.json) return text
     if (event.type === 'stop') return this.#renaming ? undefined : text
-    if (event.type === 'warning') return event.afterGoodbye ? undefined : text
+    // The chat waits for its lists by itself, and a person cannot act on advice for a program.
+    if (event.type === 'warning')
+      return event.afterGoodbye || event.code === 'list-incomplete' ? undefined : text
     if (event.type === 'exit') return this.#describeExit(event, { text, now })
     if (event.type === 'enter') return this.#describeEnter(event.peer, text)
     if (event.type === 'join' && this.#isReturning(event.peer, event.group)) return undefined

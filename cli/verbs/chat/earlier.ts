@@ -68,6 +68,7 @@ export class EarlierLines {
         clock: lyre.clock,
         memory,
         send: (uuid, type) => this.#send(uuid, { type, room }),
+        synced: (signal) => lyre.synced({ group: room, signal }),
         show: (witness, lines) => show(room, witness, this.#withAges(lines)),
       })
     this.#rooms.set(room, { memory, served: new Set(), catchUp })

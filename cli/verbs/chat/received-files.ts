@@ -155,9 +155,11 @@ export class ReceivedFiles {
   /** The offers that can still be fetched. */
   async #look(from: Peer | string | undefined): Promise<Found[]> {
     const found: Found[] = []
-    for (const group of typeof from === 'string' ? [from, undefined] : [undefined]) {
-      const room = this.#roomOf(group)
-      await room.ready
+    const groups = typeof from === 'string' ? [from, undefined] : [undefined]
+    const rooms = groups.map((group) => ({ group, room: this.#roomOf(group) }))
+    // One wait covers the offers of all rooms.
+    await rooms[0]?.room.complete()
+    for (const { group, room } of rooms) {
       for (const offer of room.list()) found.push({ offer, group })
     }
     return found.filter(

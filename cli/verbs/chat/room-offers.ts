@@ -2,11 +2,13 @@
 
 import type { Lyre, Peer } from '../../../src/index.ts'
 import {
+  findOffers,
   listOffers,
   type Offer,
   offers,
   privateOffers,
 } from '../../../src/libraries/files/index.ts'
+import { describeMissing } from '../../shared/missing.ts'
 import { sortedOffers } from '../../shared/order.ts'
 import { Recent } from '../../shared/recent.ts'
 import { clean } from '../../terminal/controls.ts'
@@ -14,8 +16,8 @@ import { sizeOf } from '../../terminal/progress.ts'
 
 /** How many offers of a room are kept. */
 export const OFFERS_MAX = 256
-/** The offers of a room arrive within this time, and so does the line of /send after its offer. */
-const LOOK_MS = 1_500
+/** Offers are announced together after this time, except those whose line of /send has arrived meanwhile. */
+const ANNOUNCE_MS = 1_500
 const LINES_MAX = 10
 const SAID_OFFER = /^\/me offers .*; \/get saves it$/s
 
@@ -36,8 +38,6 @@ export function offerLine(name: string, bytes: number, where = ''): string {
 
 /** The offers in one room. */
 export class RoomOffers {
-  /** Resolves when the offers that were there before have had time to arrive. */
-  readonly ready: Promise<void>
   readonly #lyre: Lyre
   readonly #group: string | undefined
   readonly #options: RoomOffersOptions
@@ -47,6 +47,8 @@ export class RoomOffers {
   /** When each sender last announced an offer itself, by name. */
   readonly #saidAt = new Recent<string, number>(OFFERS_MAX)
   readonly #end: () => void
+  /** Whether all nodes have once said what they offer. Later offers arrive by themselves. */
+  #isComplete = false
   #cancelAnnouncing: (() => void) | undefined
 
   /** @param group undefined for the private offers. @throws UsageError if the room cannot have files. */
@@ -62,16 +64,21 @@ export class RoomOffers {
       this.#saidAt.set(shout.peer.name, lyre.clock.now())
     }
     const close = () => this.close()
-    let cancelLook = () => {}
-    this.ready = new Promise((resolve) => {
-      cancelLook = lyre.clock.schedule(LOOK_MS, resolve)
-    })
     lyre.on('shout', hear).on('stop', close)
     this.#end = () => {
       watching.close()
-      cancelLook()
       lyre.off('shout', hear).off('stop', close)
     }
+  }
+
+  /** Waits for the offers that were there before this chat, and names the nodes that have not answered. */
+  async complete(): Promise<void> {
+    if (this.#isComplete) return
+    // It fails only if the node stops, which ends the question.
+    const found = await findOffers(this.#lyre).catch(() => undefined)
+    if (found === undefined) return
+    this.#isComplete = found.isComplete
+    if (!found.isComplete) this.#options.notice(describeMissing(found))
   }
 
   /** The latest version of each offer that can still be fetched. */
@@ -111,7 +118,7 @@ export class RoomOffers {
     }
     this.#offers.add(offer)
     this.#fresh.set(offer, this.#lyre.clock.now())
-    this.#cancelAnnouncing ??= this.#lyre.clock.schedule(LOOK_MS, () => this.#announce())
+    this.#cancelAnnouncing ??= this.#lyre.clock.schedule(ANNOUNCE_MS, () => this.#announce())
   }
 
   #announce(): void {
@@ -120,7 +127,7 @@ export class RoomOffers {
     const news: Offer[] = []
     for (const [offer, at] of this.#fresh) {
       const key = `${offer.group} ${offer.id}`
-      const wasSaid = (this.#saidAt.get(offer.from) ?? Number.NEGATIVE_INFINITY) >= at - LOOK_MS
+      const wasSaid = (this.#saidAt.get(offer.from) ?? Number.NEGATIVE_INFINITY) >= at - ANNOUNCE_MS
       if (this.#isShown(offer) && !wasSaid && announced.get(key) === undefined) news.push(offer)
       announced.set(key, true)
     }

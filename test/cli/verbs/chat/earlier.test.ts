@@ -48,7 +48,7 @@ function createRoom(t: Test) {
       channel.send(uuid, JSON.stringify({ type, room: 'CHAT' }))
     return { heard, send }
   }
-  return { simulation, node, chat, stranger, settle: () => simulation.run(2_000) }
+  return { simulation, node, chat, stranger, settle: () => simulation.run(3_000) }
 }
 
 const has = (count: unknown) => ({ type: 'has', room: 'CHAT', count })
