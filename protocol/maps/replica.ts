@@ -29,7 +29,8 @@ export interface ReplicaOptions {
   readonly uuid: Uuid
   /** Whether the node keeps the map on its disk. */
   readonly isHolder: boolean
-  readonly findMs: number
+  /** How long to look for a holder whose map is open. Undefined: until handleSearched(). */
+  readonly findMs: number | undefined
   /** How many peers have the map open. Some of them may not have entered its channel yet. */
   readonly peerCount: () => number
   /** From 0 to below 1. */
@@ -77,6 +78,7 @@ export class Replica {
   #foundAt: number
   /** Until then, the opening waits for peers that have the map open and have not spoken. NEVER afterwards. */
   #heardAt: number
+  #isSearching: boolean
   #isOpen = false
   #isCaughtUp = false
   #isRepaired = false
@@ -89,7 +91,8 @@ export class Replica {
     this.#table = table
     this.#options = options
     this.#now = now
-    this.#foundAt = now + options.findMs
+    this.#isSearching = options.findMs === undefined
+    this.#foundAt = now + (options.findMs ?? NEVER)
     this.#heardAt = this.#foundAt + PATIENCE_MS
   }
 
@@ -157,6 +160,20 @@ export class Replica {
     this.#now = now
     this.#handle(partner, message)
     this.#advance()
+  }
+
+  /** The node has met all nodes that have the map open, or has given up on them. */
+  handleSearched(now: number): void {
+    this.#now = now
+    this.#isSearching = false
+    this.#heardAt = now + PATIENCE_MS
+    this.#advance()
+  }
+
+  /** Whether a peer keeps no entries, or this node has had all of them. */
+  hasHeard(uuid: Uuid): boolean {
+    const partner = this.#partners.get(uuid)
+    return partner !== undefined && (partner.isHolder === false || partner.isCaughtUp)
   }
 
   /** The disk has the table as it was at this `changeCount`. */
@@ -386,6 +403,7 @@ export class Replica {
   }
 
   #canOpen(): boolean {
+    if (this.#isSearching) return false
     const holders = this.holders()
     const isDone = (one: Partner): boolean => one.isCaughtUp && !this.#lacksCounters(one)
     if (!holders.every((one) => isDone(one) || one.isSilent)) return false

@@ -39,7 +39,8 @@ export interface WarningEvent {
    *
    * Of `lyre/maps`: `map-conflict`: two nodes changed a key without knowing of each other. `map-full`: a map has reached a limit.
    * `map-unwritten`: the disk refuses a map. `map-damaged`: its file was damaged. `map-invalid`: a value fails its validator, a peer sent
-   * something unreadable, or the signers of entries lack the right. `map-behind`: no present holder has what a node with `memory` shows.
+   * something unreadable, or the signers of entries lack the right. `map-behind`: no present holder has what a node with `memory` shows,
+   * or a map has opened without the answer of a holder.
    *
    * Of `lyre/leaders`: `no-majority`: too many voters of a role are missing. `no-failover`: a role has two voters, and needs both.
    * `voters-differ`: nodes have different voters or leases for a role, or two voters have one name. `vote-unsaved`: the disk of a

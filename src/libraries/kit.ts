@@ -58,6 +58,7 @@ export { Histogram, type MetricSample, type Metrics } from '../observation/metri
 export { type Actor, quoted, Rights, type Signed } from '../security/rights.ts'
 export { wantUnseen } from '../values/unseen-wishes.ts'
 export { VALUES_CHANNEL } from '../values/values.ts'
+export { awaitAnswers, doubtOf } from './answers.ts'
 export { Scope } from './scope.ts'
 export type { Lyre }
 

@@ -29,8 +29,6 @@ interface ReadSettings extends FeedSettings {
   readonly orderWait?: number
 }
 
-/** With --count 0, nodes have this time to answer. */
-const MOVE_MS = 2_000
 /** Ends a reading before its first entry. */
 const ENOUGH = Symbol('enough')
 
@@ -44,7 +42,7 @@ export function declareRead(verb: Verb): void {
   verb.argument('<feed>', 'the name of the feed')
   withStore(verb, [
     ['--count <n>', 'end after this many entries', integer(0)],
-    ['--idle <duration>', 'end when no entry has come for this time', parseWait],
+    ['--idle <duration>', 'end when all have answered and no entry came for this time', parseWait],
     ['--from <place>', 'move the position to start, now, or the id of an entry', String],
     ['--peek', 'only look, and leave the position as it is'],
     ['--order-wait <duration>', 'then read on behind entries of absent nodes', parseWait],
@@ -68,7 +66,7 @@ Examples:
 
 function read(settings: ReadSettings, surroundings: Surroundings, name: string): Promise<number> {
   const { count, json, from, orderWait: orderWaitMs } = settings
-  const { idle: idleMs = count === 0 ? MOVE_MS : undefined } = settings
+  const { idle: idleMs = count === 0 ? 1 : undefined } = settings
   return visitFeeds(settings, surroundings, async ({ lyre, signal, tell, warn }) => {
     await lyre.start({ signal })
     const feed = await openFeed(lyre, name, feedOptions(settings))

@@ -2,9 +2,10 @@
 // that has it may be met a moment later. So the answers of peers that lack a document are held back for a while.
 
 import type { Message } from '@automerge/automerge-repo'
-import type { NodeClock } from '../kit.ts'
+import type { Synced } from '../../../protocol/peers/sync.ts'
+import { doubtOf, type Lyre } from '../kit.ts'
 
-/** How long a repo looks for a document. Nodes usually meet within a second. */
+/** How long a repo waits at least for a document, so that a program that starts at the same time can bring it. */
 export const SEARCH_MS = 3_000
 
 interface Search {
@@ -15,21 +16,35 @@ interface Search {
 
 /** The documents that one repo looks for. */
 export class Searches {
-  readonly #clock: NodeClock
+  readonly #lyre: Lyre
+  readonly #meet: () => Promise<Synced | undefined>
   readonly #deliver: (message: Message) => void
   readonly #searches = new Map<string | undefined, Search>()
 
-  /** @param deliver passes a message to the repo. */
-  constructor(clock: NodeClock, deliver: (message: Message) => void) {
-    this.#clock = clock
+  /** @param meet waits until all repos have arrived. @param deliver passes a message to the repo. */
+  constructor(
+    lyre: Lyre,
+    meet: () => Promise<Synced | undefined>,
+    deliver: (message: Message) => void,
+  ) {
+    this.#lyre = lyre
+    this.#meet = meet
     this.#deliver = deliver
   }
 
   /** The repo sends a message. */
   handleSent({ type, documentId }: Message): void {
     if (type !== 'request' || this.#searches.has(documentId)) return
-    const cancel = this.#clock.schedule(SEARCH_MS, () => this.#end(documentId))
-    this.#searches.set(documentId, { held: new Map(), cancel })
+    const meeting = this.#meet()
+    const cancel = this.#lyre.clock.schedule(SEARCH_MS, () => {
+      void meeting.then((synced) => {
+        if (this.#searches.get(documentId) !== search) return
+        this.#end(documentId)
+        if (search.held.size > 0) warnOfSilent(this.#lyre, synced)
+      })
+    })
+    const search: Search = { held: new Map(), cancel }
+    this.#searches.set(documentId, search)
   }
 
   /** Delivers a message of a peer, now or when the search ends. */
@@ -62,6 +77,16 @@ export class Searches {
     this.#searches.delete(documentId)
     for (const message of search.held.values()) this.#deliver(message)
   }
+}
+
+/** Says which nodes may have the documents that a repo calls unavailable. */
+export function warnOfSilent(lyre: Lyre, synced: Synced | undefined): void {
+  const doubt = synced && doubtOf(synced)
+  if (doubt === undefined) return
+  const text = `find() may call a document unavailable although a node has it, because ${doubt}: try again later`
+  lyre.clock.defer(() =>
+    lyre.emit('warning', { type: 'warning', code: 'list-incomplete', text, causes: [] }),
+  )
 }
 
 function dropHeld({ held }: Search, peerId: string): void {

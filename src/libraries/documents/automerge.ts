@@ -13,8 +13,9 @@ import type {
 import { EventEmitter } from 'eventemitter3'
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { jsonExcess, measureJson } from '../../../protocol/base/json-size.ts'
+import type { Synced } from '../../../protocol/peers/sync.ts'
 import { Alarm, type Lyre, pause, text } from '../kit.ts'
-import { SEARCH_MS, Searches } from './automerge-searches.ts'
+import { SEARCH_MS, Searches, warnOfSilent } from './automerge-searches.ts'
 import { DocumentChannel } from './document-channel.ts'
 import { costOfCbor } from './memory-cost.ts'
 
@@ -41,7 +42,8 @@ const ROUNDS_MAX = 4
 
 /**
  * Connects a Repo with those of other nodes: `new Repo({ network: [new LyreNetworkAdapter(lyre, 'notes')] })`. It is ready when the
- * first one is there, or after 3 seconds. If the repos that are here lack a document, `find()` waits 3 seconds for another one.
+ * first one is there, or when all nodes have answered and 3 seconds have passed. If the repos that are here lack a document, `find()`
+ * waits as long for another one.
  */
 export class LyreNetworkAdapter
   extends EventEmitter<NetworkAdapterEvents>
@@ -72,6 +74,10 @@ export class LyreNetworkAdapter
     }
   })
   readonly #readyAlarm: Alarm
+  /** The wait for all repos that is under way. Searches share it. */
+  #meeting: Promise<Synced | undefined> | undefined
+  /** The wait that began with connect(). */
+  #firstMeeting: Promise<Synced | undefined> | undefined
 
   /**
    * @param name only repos with the same name connect. They share all documents, unless a `shareConfig` of the Repo says otherwise.
@@ -81,8 +87,12 @@ export class LyreNetworkAdapter
     super()
     this.#lyre = lyre
     this.#name = name
-    this.#readyAlarm = new Alarm(lyre.clock, this.#becomeReady)
-    this.#searches = new Searches(lyre.clock, (message) => this.emit('message', message))
+    this.#readyAlarm = new Alarm(lyre.clock, () => void this.#giveUp())
+    this.#searches = new Searches(
+      lyre,
+      () => this.#meet(),
+      (message) => this.emit('message', message),
+    )
     // Not in connect(): a Repo ignores errors there.
     this.#channel = this.#open()
   }
@@ -103,6 +113,7 @@ export class LyreNetworkAdapter
     this.#channel ??= this.#open()
     this.#isConnected = true
     this.#readyAlarm.within(SEARCH_MS)
+    this.#firstMeeting = this.#meet()
     for (const uuid of this.#channel.peers()) this.#greet(uuid)
     for (const [uuid, head] of this.#early) this.#arrive(uuid, head)
     this.#early.clear()
@@ -141,6 +152,21 @@ export class LyreNetworkAdapter
       message: (uuid, head, body) => this.#read(uuid, head, body),
       stopping: (signal) => this.#waitForRepo(signal),
     })
+  }
+
+  /** Resolves when all repos have arrived, or at once if the node is stopped. */
+  #meet(): Promise<Synced | undefined> {
+    this.#meeting ??= Promise.resolve(this.#channel?.awaitPeers()).finally(() => {
+      this.#meeting = undefined
+    })
+    return this.#meeting
+  }
+
+  /** No repo has arrived, so the Repo may call documents unavailable once all nodes have answered. */
+  async #giveUp(): Promise<void> {
+    const synced = await ((await this.#firstMeeting) ?? this.#meet())
+    if (!this.#isReady) warnOfSilent(this.#lyre, synced)
+    this.#becomeReady()
   }
 
   /** Waits until the repo has sent its last changes. It cannot be asked whether it has any. */

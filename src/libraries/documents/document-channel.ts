@@ -8,8 +8,18 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { concatenate, NO_BYTES } from '../../../protocol/base/bytes.ts'
 import { Queue } from '../../../protocol/base/queue.ts'
+import { groupOfChannel } from '../../../protocol/channels/channels.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
-import { type Channel, type Lyre, perNode, Scope, type SlowPeers, UsageError } from '../kit.ts'
+import type { Synced } from '../../../protocol/peers/sync.ts'
+import {
+  awaitAnswers,
+  type Channel,
+  type Lyre,
+  perNode,
+  Scope,
+  type SlowPeers,
+  UsageError,
+} from '../kit.ts'
 import { COST_PER_JSON_BYTE } from './memory-cost.ts'
 
 /** The callbacks of a channel for documents. */
@@ -107,6 +117,13 @@ export class DocumentChannel {
 
   peers(): Uuid[] {
     return this.#channel.peers().map(({ uuid }) => uuid)
+  }
+
+  /** Waits until all nodes with this channel have answered. Undefined if the node is stopped, or the channel closes. */
+  async awaitPeers(): Promise<Synced | undefined> {
+    const { lyre, signal } = this.#scope
+    if (lyre.state === 'stopped') return undefined
+    return awaitAnswers(lyre, groupOfChannel(this.#channel.name), signal)
   }
 
   /** Sends a message, or keeps it until the peer has read enough. */

@@ -1,10 +1,13 @@
 // One call of read(): passes entries to the handler, and notes in the position what is finished.
 // Spec: feeds.md.
 
+import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import { groupOfChannel } from '../../../protocol/channels/channels.ts'
 import { type Batch, type Entry, isOlder } from '../../../protocol/feeds/batch.ts'
 import { Bookmark } from '../../../protocol/feeds/bookmark.ts'
 import { type Delivery, runsOf } from '../../../protocol/feeds/deliveries.ts'
+import { FEED_PREFIX } from '../../../protocol/feeds/feeds.ts'
 import { RANGES_MAX } from '../../../protocol/feeds/fields.ts'
 import type { Gap } from '../../../protocol/feeds/gaps.ts'
 import { finishedIn, handledIn, type Trail, upTo } from '../../../protocol/feeds/history.ts'
@@ -13,7 +16,8 @@ import type { Position } from '../../../protocol/feeds/position.ts'
 import type { Arrival } from '../../../protocol/feeds/puller.ts'
 import { countOf, intersect, type Range, rangeAt, unite } from '../../../protocol/feeds/ranges.ts'
 import type { RemoteLog } from '../../../protocol/feeds/remote-log.ts'
-import { Alarm, UsageError } from '../kit.ts'
+import type { Synced } from '../../../protocol/peers/sync.ts'
+import { Alarm, awaitAnswers, doubtOf, UsageError } from '../kit.ts'
 import { bulkOf } from './bulk.ts'
 import type { CallStore, FeedContext, HandlerCalls } from './context.ts'
 import { formatId, type ReadSettings, valueOfEntry } from './options.ts'
@@ -24,7 +28,7 @@ import type { FeedEntry, FeedGap } from './types.ts'
 
 /** A handler that blocks, such as one that syncs a file, would hold up heartbeats, signals and saving for a whole backlog. */
 const TURN_MS = 20
-/** How long nodes have to come up with the entry `from`. */
+/** How long holders have to find the entry `from` on their disks, once all nodes have answered. */
 const SEEK_MS = 10_000
 /** How often an idle reader looks whether entries are still on their way. */
 const BUSY_MS = 100
@@ -53,6 +57,10 @@ export class Reading {
   readonly #useless = new WeakMap<RemoteLog, readonly Range[]>()
   /** The origins whose writers have no disk. */
   readonly #transient = new RecentMap<string, true>(TRANSIENT_MAX)
+  /** The nodes that have not answered the search, and have not described their logs later. */
+  #unheard = new Set<Uuid>()
+  /** Undefined until the search for holders has ended. */
+  #synced: Synced | undefined
   #turnEndsAt = 0
   #handledAt: number
   /** Stands for the call of the handler that has not finished. */
@@ -91,7 +99,8 @@ export class Reading {
       authorOf: authority.rights.hasDevices ? (origin) => authority.authorOf(origin) : undefined,
       onDrop: () => this.#file && context.reports.handleDroppedWriter(),
     }
-    this.pulling.onHave = (have, { isTransient }) => {
+    this.pulling.onHave = (have, { uuid, isTransient }) => {
+      this.#unheard.delete(uuid)
       this.#seeking.handleHave(have)
       for (const { origin, isOwn } of have.logs) {
         if (isTransient && isOwn) this.#transient.set(origin, true)
@@ -111,15 +120,24 @@ export class Reading {
 
   /** Resolves after `pulling.end()`, when the handler has finished. @throws what a handler throws; UsageError if `from` is not found. */
   async run(): Promise<void> {
-    const { clock, reports } = this.#context
+    const { scope, clock, reports } = this.#context
     let unfound: Seeking['sought']
     const seekAlarm = new Alarm(clock, () => {
       unfound = this.#seeking.sought
       if (unfound !== undefined) this.pulling.end()
     })
     const idleAlarm: Alarm = new Alarm(clock, () => this.#checkIdle(idleAlarm))
-    if (this.#seeking.sought !== undefined) seekAlarm.within(SEEK_MS)
-    idleAlarm.set(this.#handledAt + this.#idleMs)
+    const searching = new AbortController()
+    if (this.#seeking.sought !== undefined || Number.isFinite(this.#idleMs)) {
+      const group = groupOfChannel(FEED_PREFIX + reports.feed)
+      void awaitAnswers(scope.lyre, group, searching.signal).then((synced) => {
+        if (synced === undefined) return
+        this.#synced = synced
+        this.#unheard = new Set(synced.missing.map(({ uuid }) => uuid))
+        if (this.#seeking.sought !== undefined) seekAlarm.within(SEEK_MS)
+        idleAlarm.set(this.#handledAt + this.#idleMs)
+      })
+    }
     try {
       await this.pulling.run(async (delivery) => {
         let isDone = true
@@ -131,12 +149,18 @@ export class Reading {
     } finally {
       this.#running = undefined
       this.#calls.disable()
+      searching.abort()
       for (const alarm of [seekAlarm, idleAlarm]) alarm.close()
     }
     if (unfound === undefined) return
+    const doubt = this.#doubt
     throw new UsageError(
-      `no present node knows the entry ${formatId({ ...unfound, to: undefined })} of the feed ${reports.feed}: check the id, or start its writer or a keeper`,
+      `no present node knows the entry ${formatId({ ...unfound, to: undefined })} of the feed ${reports.feed}${doubt ? `, and ${doubt}` : ''}: check the id, or start its writer or a keeper`,
     )
+  }
+
+  get #doubt(): string | undefined {
+    return this.#synced && doubtOf(this.#synced, ({ uuid }) => !this.#unheard.has(uuid))
   }
 
   #heldOf(remote: RemoteLog): Range[] {
@@ -158,6 +182,8 @@ export class Reading {
     if (clock.now() < idleAt) alarm.set(idleAt)
     else if (pulling.puller.isBusy(clock.uptime())) alarm.within(BUSY_MS)
     else {
+      const doubt = this.#doubt
+      if (doubt !== undefined) this.#context.reports.handleUnanswered(doubt)
       pulling.puller.warnNow(clock.uptime())
       pulling.proceed()
       pulling.end()

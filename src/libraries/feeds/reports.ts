@@ -110,6 +110,12 @@ export class Reports {
     this.#scope.warn('feed-waiting', text, { subject: this.feed, topic: `${this.feed} ${name}` })
   }
 
+  /** A reader ends after `idleMs`, without knowing what some nodes have. */
+  handleUnanswered(doubt: string): void {
+    const text = `entries of the feed ${this.feed} may remain unread, because ${doubt}: read again later`
+    this.#scope.tell('feed-waiting', text, { quietMs: 0 })
+  }
+
   /** The node stops while the handler runs. */
   handleCutOff(): void {
     const text = `the node stops before the reader of the feed ${this.feed} has finished its entry, which will come again: give stop() a longer lingerMs, and do not await it in the handler`

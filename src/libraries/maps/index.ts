@@ -24,7 +24,8 @@ export type {
 
 /**
  * Opens a map: keys and values that each node keeps on its disk and may change, also while it is alone. It starts the node, and resolves
- * when it has caught up with a node whose map is open, or has found none for `findMs`. The map closes when the node stops.
+ * when it has caught up with all nodes that have the map open. The warning `map-behind` names those that have not answered.
+ * The map closes when the node stops.
  * @param name 1 to 128 bytes of UTF-8 without `/`, `*` and control characters. Nodes with the same name share the map.
  * @throws UsageError if an argument is wrong, the node has no `state` or stops, or the map is open; the errors of start(), and those
  * of the disk if the file cannot be read; the reason of the signal.

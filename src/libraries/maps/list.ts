@@ -45,5 +45,10 @@ function knownMaps(lyre: Lyre): PeerMap[] {
 
 /** The peers that have a map open. */
 export function peersOf(lyre: Lyre, name: string): ReturnType<Lyre['peers']> {
-  return lyre.peersInGroup(groupOfChannel(MAP_PREFIX + name))
+  return lyre.peersInGroup(groupOfMap(name))
+}
+
+/** The group of the nodes that have a map open. */
+export function groupOfMap(name: string): string {
+  return groupOfChannel(MAP_PREFIX + name)
 }

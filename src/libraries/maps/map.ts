@@ -5,12 +5,22 @@ import { NEVER } from '../../../protocol/base/time.ts'
 import { type Entry, hasValue, isKey } from '../../../protocol/maps/entry.ts'
 import { Replica } from '../../../protocol/maps/replica.ts'
 import type { TableEvent } from '../../../protocol/maps/table.ts'
+import type { Synced } from '../../../protocol/peers/sync.ts'
 import { decodeValue } from '../../../protocol/values/values.ts'
-import { Alarm, noteWork, onAbort, refuseUnknownOptions, UsageError, Waiters } from '../kit.ts'
+import {
+  Alarm,
+  awaitAnswers,
+  doubtOf,
+  noteWork,
+  onAbort,
+  refuseUnknownOptions,
+  UsageError,
+  Waiters,
+} from '../kit.ts'
 import { Confirmations } from './confirmations.ts'
 import type { MapContext } from './context.ts'
 import { Exchange } from './exchange.ts'
-import { peersOf } from './list.ts'
+import { groupOfMap, peersOf } from './list.ts'
 import type { MapFile } from './map-file.ts'
 import {
   checkKey,
@@ -98,13 +108,40 @@ export class OpenMap extends EventEmitter<MapEvents> implements SharedMap {
     const limits = { signal: scope.signal, timeoutMs: NEVER }
     const poll = () => this.#replica.isOpen || undefined
     // The first sync covers what a killed process has left in the cache of the system.
-    await Promise.all([this.#writes.flush(), this.#waiters.wait(limits, { poll, late: () => '' })])
+    const [synced] = await Promise.all([
+      this.#search(),
+      this.#writes.flush(),
+      this.#waiters.wait(limits, { poll, late: () => '' }),
+    ])
+    this.#reportGaps(synced)
     await this.#writes.flush()
     const early = this.#early ?? []
     this.#early = undefined
     for (const conflict of early) this.#emitConflict(conflict)
     const { signal } = this.#settings
     scope.own(onAbort(signal, () => void this.close()))
+  }
+
+  /** With `findMs`, the program has said how long to look. */
+  async #search(): Promise<Synced | undefined> {
+    if (this.#settings.findMs !== undefined) return undefined
+    const { lyre, signal } = this.#context.scope
+    const synced = await awaitAnswers(lyre, groupOfMap(this.name), signal)
+    if (synced !== undefined) this.#exchange.run((now) => this.#replica.handleSearched(now))
+    return synced
+  }
+
+  /** Says what the map may lack when it opens. */
+  #reportGaps(synced: Synced | undefined): void {
+    const { scope, reports } = this.#context
+    const { isComplete = true, missing = [] } = synced ?? {}
+    const absent = missing.filter(({ uuid }) => scope.lyre.peer(uuid) === undefined)
+    const members = [...absent, ...peersOf(scope.lyre, this.name)]
+    const doubt = doubtOf({ isComplete, missing: members }, ({ uuid }) =>
+      this.#replica.hasHeard(uuid),
+    )
+    if (doubt !== undefined) reports.handleUnanswered(doubt)
+    else if (!this.#settings.isHolder && !this.#replica.isCaughtUp) reports.handleNoHolder()
   }
 
   get(key: string): unknown {

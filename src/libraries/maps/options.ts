@@ -20,7 +20,6 @@ import { MapError } from './errors.ts'
 import type { MapOptions, MapSetOptions, MapSyncOptions, MapWaitOptions } from './types.ts'
 
 export const WAIT_MS = 30_000
-const FIND_MS = 3_000
 /** A hundred years. */
 const EXPIRES_MAX_MS = 3_155_760_000_000
 /** A piece, and the largest entry after it. */
@@ -29,7 +28,7 @@ const MESSAGE_BYTES_MIN = 4 * PIECE_BYTES
 export interface MapSettings {
   readonly validators: KeyValidators | undefined
   readonly isHolder: boolean
-  readonly findMs: number
+  readonly findMs: number | undefined
   readonly signal: AbortSignal | undefined
 }
 
@@ -48,7 +47,7 @@ export function settingsOf(lyre: Lyre, name: string, options: MapOptions): MapSe
     findMs: true,
     signal: true,
   })
-  const { keys, memory = false, findMs = FIND_MS, signal } = options
+  const { keys, memory = false, findMs, signal } = options
   checkType('memory', memory, 'boolean')
   if (!memory && lyre.stableId === undefined) {
     throw new UsageError(
@@ -61,7 +60,7 @@ export function settingsOf(lyre: Lyre, name: string, options: MapOptions): MapSe
   return {
     validators: keys === undefined ? undefined : new KeyValidators(keys),
     isHolder: !memory,
-    findMs: checkNumber('findMs', findMs, { min: 0 }),
+    findMs: findMs === undefined ? undefined : checkNumber('findMs', findMs, { min: 0 }),
     signal: checkSignal(signal),
   }
 }

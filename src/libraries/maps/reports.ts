@@ -43,6 +43,16 @@ export class Reports {
     else this.#scope.raise('map-behind', text, about)
   }
 
+  handleUnanswered(doubt: string): void {
+    const text = `the map ${this.#name} may lack entries or show old ones, because ${doubt}: check the connections with lyre status`
+    this.#scope.tell('map-behind', text)
+  }
+
+  handleNoHolder(): void {
+    const text = `the map ${this.#name} looks empty, because no present node keeps it: start a program that opens it without memory, or lyre map keep`
+    this.#scope.tell('map-behind', text)
+  }
+
   handleUnwritten(error: unknown): void {
     const reason = error instanceof Error ? error.message : String(error)
     const text = `the map ${this.#name} cannot be saved, so this node refuses its own writes and confirms none of others: ${reason}`

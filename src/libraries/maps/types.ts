@@ -21,7 +21,7 @@ export interface MapOptions<Keys extends KeySchemas = KeySchemas> {
   readonly keys?: Keys | undefined
   /** Whether the node does without a disk. Its writes then resolve when another node has stored them. Default: false. */
   readonly memory?: boolean | undefined
-  /** How long openMap() looks for a node that has the map open. Default: 3,000. */
+  /** How long openMap() looks for a node that has the map open. Default: until all nodes have answered. */
   readonly findMs?: number | undefined
   /** Ends the opening, or closes the map. */
   readonly signal?: AbortSignal | undefined

@@ -9,9 +9,11 @@ import {
 } from '../../../../protocol/files/files.ts'
 import { PROBATION_MS_MAX } from '../../../../protocol/files/releases.ts'
 import {
+  awaitAnswers,
   checkNumber,
   checkType,
   copyOptions,
+  doubtOf,
   isOn,
   type Lyre,
   onAbort,
@@ -79,9 +81,13 @@ export class Updates {
     this.#scope.own(() => this.#end())
   }
 
-  /** Resolves when all known versions are done or have failed, also those whose trial a crash has interrupted. */
+  /**
+   * Resolves when all members of the group have answered, and their versions are done or have failed, also those whose trial a crash has
+   * interrupted. The warning `list-incomplete` names the members that have not answered.
+   */
   async settled(): Promise<void> {
     const run = this.#run
+    if (run !== undefined) await this.#search(run)
     await run?.ready
     for (;;) {
       const works = [...(run?.updaters.values() ?? [])].flatMap(({ work }) => work ?? [])
@@ -98,6 +104,15 @@ export class Updates {
   async close(): Promise<void> {
     this.#scope.close()
     await this.#turns.idle()
+  }
+
+  async #search({ scope }: Run): Promise<void> {
+    if (scope.lyre.state === 'stopped') return
+    const synced = await awaitAnswers(scope.lyre, this.#group, scope.signal)
+    const doubt = synced && doubtOf(synced)
+    if (doubt === undefined) return
+    const text = `settled() may have missed a version for ${this.#group}, because ${doubt}: call it again later`
+    scope.tell('list-incomplete', text)
   }
 
   #begin(): void {

@@ -198,7 +198,7 @@ t.test(
     const hall = await building.open('hall')
     await hall.set('limit', 20)
     const door = await building.open('door')
-    t.same([door.all(), door.warnings], [{ limit: 20 }, ['map-invalid']])
+    t.same([door.all(), door.warnings], [{ limit: 20 }, ['map-invalid', 'map-behind']])
     await building.run(60_000)
     t.same(door.problems(), ['map-behind'])
     await building.until(faulty.stop())
