@@ -13,6 +13,7 @@ import {
   withNetwork,
   withWait,
 } from '../../shared/flags.ts'
+import { describeMissing } from '../../shared/missing.ts'
 import { sortedOffers } from '../../shared/order.ts'
 import { findName, withPeer } from '../../shared/peer-flags.ts'
 import { defaultName } from '../../shared/person.ts'
@@ -27,8 +28,6 @@ import { Atomic } from './atomic.ts'
 import { Fetches, type FetchSettings } from './fetches.ts'
 
 const WAIT_MS = 10_000
-/** Other offers of the group arrive within this time after the first. */
-const QUIET_MS = 500
 const POLL_MS = 50
 
 /** Adds the flags of `lyre fetch`, and what it does. */
@@ -58,12 +57,12 @@ export function declare(verb: Verb): void {
     )
     .option('--trial <duration>', 'how long each command may take (default 60s)', parseTrial)
     .option('--max <size>', 'refuse larger offers (default 16G)', parseSize)
-  withWait(verb, 'how long to look for offers', { ms: WAIT_MS })
+  withWait(verb, 'how long to look for an offer', { ms: WAIT_MS })
   withNetwork(withJson(withName(verb, USER_NAME))).addHelpText(
     'after',
     `
 If it is interrupted, the same command goes on where it stopped. It ends when it
-has everything.
+has everything. The exit code is 1 if a member of the group does not answer.
 
 The commands of --then and --check run in a shell, with the variables
 LYRE_UPDATE_NAME, LYRE_UPDATE_FROM, LYRE_UPDATE_ID, LYRE_UPDATE_FOLDER,
@@ -136,7 +135,14 @@ function fetch(
         return 0
       }
       const lateAt = network.now + settings.wait
+      let synced = await lyre.synced({ group, signal, timeoutMs: settings.wait })
+      const isFinal = found.length > 0 && network.now < lateAt
       while (found.length === 0 && network.now < lateAt) await pause(POLL_MS)
+      // --wait limits only the search for the first offer.
+      if (found.length > 0 && !isFinal) synced = await lyre.synced({ group, signal })
+      const missing = synced.missing.filter((peer) => from === undefined || peer.name === from)
+      const isDoubtful = missing.length > 0 || (found.length > 0 && synced.missing.length === 0)
+      if (!synced.isComplete && isDoubtful) warn(describeMissing({ isComplete: false, missing }))
       // A trial that was interrupted is repeated also if no peer is there.
       if (found.length === 0) await work.done()
       signal.throwIfAborted()
@@ -153,13 +159,10 @@ function fetch(
         complain(`${why}, or wait longer with --wait while it reads large files`)
         return 1
       }
-      const quietAt = network.now + QUIET_MS
-      await work.done()
-      await pause(Math.max(0, quietAt - network.now))
       if (list) for (const offer of sortedOffers(found)) show(visit, offer)
       const isComplete = await work.done()
       signal.throwIfAborted()
-      return isComplete ? 0 : 1
+      return isComplete && (list || missing.length === 0) ? 0 : 1
     } finally {
       await atomic?.close()
     }

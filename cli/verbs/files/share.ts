@@ -1,6 +1,6 @@
 // `lyre share`: offers files to a group, and shows who has them.
 
-import { TimeoutError, UsageError } from '../../../src/index.ts'
+import { UsageError } from '../../../src/index.ts'
 import { type FleetMember, publish, type Share } from '../../../src/libraries/files/index.ts'
 import {
   formatDuration,
@@ -31,8 +31,6 @@ import { listOf } from './words.ts'
 const NAME = `${USER_NAME}; a new version needs the same one`
 /** How often it looks for a new version. */
 const TICK_MS = 2_000
-/** A peer that is here has entered within this time. */
-const MEETING_MS = 2_000
 /** The time limit of --expect. */
 const WAIT_MS = 600_000
 
@@ -121,12 +119,10 @@ function share(
   })
 }
 
-/** The right may have been given while this machine was off. Its first peer brings the latest list of devices. */
+/** The right may have been given while this machine was off. Its peers bring the latest list of devices. */
 async function learnRules({ lyre, signal }: Visit): Promise<void> {
   await lyre.start({ signal })
-  await lyre.waitForPeers(1, { signal, timeoutMs: MEETING_MS }).catch((error: unknown) => {
-    if (!(error instanceof TimeoutError)) throw error
-  })
+  await lyre.synced({ signal })
 }
 
 /**

@@ -11,19 +11,17 @@ import {
   PROBATION_MS,
   type Release,
 } from '../../../../protocol/files/releases.ts'
-import { type Lyre, pause, Scope, TimeoutError, UsageError } from '../../kit.ts'
+import { awaitAnswers, type Lyre, pause, Scope, TimeoutError, UsageError } from '../../kit.ts'
 import { filesOf } from '../hub.ts'
 import { usualSeries } from '../series.ts'
 import type { FileStore } from '../store.ts'
 import { tellOfOffer } from '../warnings.ts'
-import { Deployment, QUIET_MS, WAIT_MS } from './deployment.ts'
+import { Deployment, WAIT_MS } from './deployment.ts'
 import { checkOptions, type DeployOptions, type Rollout } from './options.ts'
 import { Past } from './past.ts'
 import { type FolderSnapshot, takeSnapshot } from './snapshot.ts'
 
 const LOOK_MS = 100
-/** In a network that never comes to rest, the look for machines ends after this time. */
-const LOOK_MS_MAX = 20_000
 
 /** What to deploy. */
 export interface DeployOrder extends DeployOptions {
@@ -118,22 +116,19 @@ function dataOf(
   )
 }
 
-/** Waits until the group has a member, and no further one has come for a moment. @throws TimeoutError; the signal's reason. */
+/** Waits until the group has a member, and all members have said what they have. @throws TimeoutError; the signal's reason. */
 async function lookAround(
   { lyre, signal }: Scope,
   { group, waitMs = WAIT_MS }: DeployOrder,
 ): Promise<void> {
   const { clock } = lyre
   const lateAt = clock.now() + waitMs
-  let [count, firstAt, lastAt] = [0, 0, 0]
+  const hasMember = (): boolean => lyre.peersInGroup(group).length > 0
   for (;;) {
+    if (hasMember()) await awaitAnswers(lyre, group, signal)
     signal.throwIfAborted()
-    const now = clock.now()
-    const members = lyre.peers().filter(({ groups }) => groups.includes(group)).length
-    if (count === 0) firstAt = now
-    if (members > count) [count, lastAt] = [members, now]
-    if (count > 0 && now >= Math.min(lastAt + QUIET_MS, firstAt + LOOK_MS_MAX)) return
-    if (count === 0 && now >= lateAt) {
+    if (hasMember()) return
+    if (clock.now() >= lateAt) {
       throw new TimeoutError(
         `no machine is in the group ${group}: start lyre fetch there, or wait longer (--wait)`,
       )

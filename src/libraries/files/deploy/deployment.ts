@@ -5,8 +5,9 @@ import type { OfferValue } from '../../../../protocol/files/files.ts'
 import { PieceSet } from '../../../../protocol/files/piece-set.ts'
 import type { Release, Stage } from '../../../../protocol/files/releases.ts'
 import type { Peer } from '../../../../protocol/peers/peer-record.ts'
+import type { Synced } from '../../../../protocol/peers/sync.ts'
 import { ID_HEADER } from '../../../../protocol/zre/zre.ts'
-import type { Alarm, Scope } from '../../kit.ts'
+import { type Alarm, awaitAnswers, type Scope } from '../../kit.ts'
 import { FleetView } from '../fleet-view.ts'
 import type { Holding } from '../holding.ts'
 import type { FilesHub } from '../hub.ts'
@@ -22,8 +23,11 @@ const TRIAL_MS = 60_000
 const UUID_DIGITS_MIN = 6
 /** How long to wait while no machine makes progress. */
 export const WAIT_MS = 600_000
-/** Machines answer within this time after each other. A later one still gets a turn, or takes the version from its peers. */
-export const QUIET_MS = 2_000
+/**
+ * A machine answers an offer after it has read its disk, and other members never do. One that takes longer still gets a turn, or takes
+ * the version from its peers.
+ */
+const DISK_MS = 2_000
 /** Changes that come within this time are handled together. */
 const STEP_MS = 50
 
@@ -33,6 +37,12 @@ export interface Content extends Pick<Holding, 'key' | 'manifest' | 'release'> {
   readonly value: OfferValue & { readonly release: Release }
   /** Undefined if only the machines have the files. */
   readonly read: Holding['read'] | undefined
+}
+
+interface Search {
+  readonly stage: Stage
+  /** Undefined until it has ended. */
+  result?: Synced & { readonly at: number }
 }
 
 /** One rollout. */
@@ -49,9 +59,8 @@ export class Deployment {
   /** What the program has seen last, and when that changed. */
   #shown = ''
   #movedAt = 0
-  /** When a machine or a stage came last. */
-  #stirredAt = 0
-  #stirred = ''
+  /** The wait until all members have got the offer in one stage. */
+  #search: Search | undefined
   /** Why the rollout cannot go on, if no machine is to blame. */
   #obstacle: string | undefined
   #end = (_error: unknown): void => {}
@@ -115,19 +124,30 @@ export class Deployment {
     const { id, name, files, bytes } = this.#holding.value
     const { data, stage } = this.#release
     const { machines } = this.#roster
-    const missing = [...new Set(this.#options.expect)].filter(
+    const expected = this.#options.expect ?? []
+    const unheard = (this.#search?.result?.missing ?? []).filter(
+      (member) =>
+        !machines.some(({ peer }) => peer.uuid === member.uuid || peer.name === member.name) &&
+        !expected.some((one) => this.#isCalled(member, one)),
+    )
+    const missing = [...new Set([...this.#absent, ...unheard.map((member) => member.name)])]
+    return { id, name, files, bytes, data, stage, machines, missing }
+  }
+
+  /** The expected names of which nothing was heard. */
+  get #absent(): string[] {
+    const { machines } = this.#roster
+    return (this.#options.expect ?? []).filter(
       (one) => !machines.some(({ peer }) => this.#isCalled(peer, one)),
     )
-    return { id, name, files, bytes, data, stage, machines, missing }
   }
 
   #step(): void {
     const now = this.#scope.lyre.clock.now()
     const records = this.#hub.machines.list().filter(({ group }) => group === this.#group)
     this.#roster.update(records, this.#fleet.list())
-    this.#noteStir(now)
     this.#steer(now)
-    this.#noteStir(now)
+    if (this.#search?.stage !== this.#release.stage) void this.#ask()
     const rollout = this.#rollout
     const shown = JSON.stringify(rollout, (key, value) => (key === 'peer' ? value.uuid : value))
     if (shown !== this.#shown) this.#movedAt = now
@@ -145,13 +165,41 @@ export class Deployment {
     const lateAt = this.#movedAt + trialMs + (this.#options.waitMs ?? WAIT_MS)
     const isOver = this.#isOver(rollout, now)
     if (isOver || now >= lateAt) this.#end(this.#errorOf(rollout, !isOver))
-    else this.#alarm.by(Math.min(lateAt, now + QUIET_MS / 4))
+    else this.#alarm.by(Math.min(lateAt, now + DISK_MS / 4))
   }
 
-  #noteStir(now: number): void {
-    const stirred = `${this.#roster.machines.length} ${this.#release.stage}`
-    if (stirred !== this.#stirred) this.#stirredAt = now
-    this.#stirred = stirred
+  async #ask(): Promise<void> {
+    const { lyre, signal } = this.#scope
+    const search: Search = { stage: this.#release.stage }
+    this.#search = search
+    const synced = await awaitAnswers(lyre, this.#group, signal)
+    if (synced === undefined) return
+    search.result = { ...synced, at: lyre.clock.now() }
+    this.#alarm.within(0)
+  }
+
+  /** Whether the members have got the offer in its present stage, and have had the time to read their disks. */
+  #hasWaited(now: number): boolean {
+    return now >= (this.#search?.result?.at ?? now) + DISK_MS
+  }
+
+  /** Whether each member is a known machine, or has had the time to answer. */
+  #knowsMachines(now: number): boolean {
+    if (this.#search?.result === undefined) return false
+    const known = new Set(this.#roster.machines.map(({ peer }) => peer.uuid))
+    const members = this.#scope.lyre.peersInGroup(this.#group)
+    return members.every(({ uuid }) => known.has(uuid)) || this.#hasWaited(now)
+  }
+
+  /** Whether the fleet has only machines that take no turns. None of them can pass before the last stage. */
+  #isUnstaged(now: number): boolean {
+    const { machines } = this.#roster
+    if (!machines.some(({ isHere }) => isHere) || machines.some(({ isStaged }) => isStaged))
+      return false
+    if (this.#absent.length > 0 || !this.#hasWaited(now)) return false
+    const isComplete = this.#search?.result?.isComplete === true
+    if (!isComplete) void this.#ask()
+    return isComplete
   }
 
   /** Gives turns, and changes the stage. */
@@ -172,16 +220,15 @@ export class Deployment {
         state === 'failed' && (isStaged || release.stage === 'open') && roster.isHeard(peer),
     )
     const reason = failed && `it has failed on ${failed.peer.name}: ${failed.reason}`
-    const isQuiet = now >= this.#stirredAt + QUIET_MS
     const enter = (stage: Stage, why?: string): void => {
       release = { ...release, stage, ...(why && { reason: why }) }
     }
     if (release.stage !== 'stopped' && reason !== undefined) enter('stopped', reason)
     const goesOn = release.stage !== 'stopped' && this.#obstacle === undefined
-    if (goesOn && (isQuiet || !roster.isAsking)) roster.advance()
-    const mayOpen =
-      roster.hasPassed || (isQuiet && roster.machines.every(({ isStaged }) => !isStaged))
-    if (goesOn && roster.isThrough && mayOpen) enter('open')
+    const hasAnswers = this.#hasWaited(now) || (this.#knowsMachines(now) && !roster.isAsking)
+    if (goesOn && (hasAnswers || (roster.hasPassed && !roster.isAsking))) roster.advance()
+    const isDue = goesOn && release.stage === 'staged' && roster.isThrough
+    if (isDue && (roster.hasPassed || this.#isUnstaged(now))) enter('open')
     const value = { ...named, release, turn: goesOn ? roster.turn : [] }
     if (JSON.stringify(value) === JSON.stringify(former.value)) return
     this.#holding = { ...former, value }
@@ -204,7 +251,7 @@ export class Deployment {
     return headers[ID_HEADER] === name || (name.length >= UUID_DIGITS_MIN && uuid.startsWith(name))
   }
 
-  #isOver({ stage, machines, missing }: Rollout, now: number): boolean {
+  #isOver({ stage, machines }: Rollout, now: number): boolean {
     if (this.#obstacle !== undefined) return true
     if (stage === 'stopped') {
       const isTrying = machines.some(({ isHere, state }) => isHere && state === 'trying')
@@ -214,10 +261,8 @@ export class Deployment {
     const isAwaited = (machine: RolloutMachine): boolean =>
       isOpen(machine.state) &&
       (machine.isHere || expect.some((name) => this.#isCalled(machine.peer, name)))
-    if (machines.length === 0 || missing.length > 0 || machines.some(isAwaited)) return false
-    return (
-      this.#roster.isThrough && this.#roster.hasStored(stage) && now >= this.#stirredAt + QUIET_MS
-    )
+    if (machines.length === 0 || this.#absent.length > 0 || machines.some(isAwaited)) return false
+    return this.#roster.isThrough && this.#roster.hasStored(stage) && this.#knowsMachines(now)
   }
 
   #errorOf(rollout: Rollout, isLate: boolean): RolloutError | undefined {
@@ -231,7 +276,8 @@ export class Deployment {
       this.#obstacle ??
         (stage === 'stopped' && `the rollout has stopped, because ${this.#release.reason}`),
       isLate && 'no machine has made progress in time (--wait)',
-      machines.length === 0 && `no machine of ${this.#group} follows ${name}`,
+      machines.length === 0 &&
+        `no machine of ${this.#group} follows ${name}: start lyre fetch --atomic there`,
       lacking.length > 0 && `without it: ${namesOf(lacking)}`,
       missing.length > 0 && `missing: ${missing.join(', ')}`,
       stage === 'open' &&

@@ -100,7 +100,7 @@ export interface Rollout {
   readonly stage: Stage
   /** Sorted by name. */
   readonly machines: readonly RolloutMachine[]
-  /** Expected names of which nothing was heard. */
+  /** Expected names of which nothing was heard, and the names of members of the group that do not answer. */
   readonly missing: readonly string[]
 }
 

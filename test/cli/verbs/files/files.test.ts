@@ -4,7 +4,9 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { Progress, sizeOf, timeOf } from '../../../../cli/terminal/progress.ts'
+import { publish } from '../../../../src/libraries/files/index.ts'
 import { callCommand, lyre, network } from '../../../support/command.ts'
+import { startNodes } from '../../../support/simulation.ts'
 
 t.test('what one command shares with a group, others fetch', async (t) => {
   const folder = t.testdir({ photos: { a: 'one', b: 'two' }, notes: 'three', ada: {}, bob: {} })
@@ -45,6 +47,20 @@ t.test('the commands say what is missing, and write nothing', async (t) => {
     errors: /nothing is offered to G: start lyre share/,
   })
   t.notOk(existsSync(to))
+})
+
+t.test('fetch names a member that does not answer, and fails unless it only lists', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'ada' }, { name: 'bob' })
+  for (const node of nodes) {
+    simulation.disk(node).writeFile(`/${node.name}`, 'x')
+    await simulation.runUntil(publish(node, 'G', [`/${node.name}`]))
+  }
+  await simulation.run(10_000)
+  simulation.crash(nodes[1])
+  const fetch = (...flags) => lyre(['fetch', '--group', 'G', ...flags], { simulation })
+  t.match(await fetch('--to', '/in'), { code: 1, text: 'ada', errors: 'no answer from bob' })
+  t.match(await fetch('--list'), { code: 0, text: 'ada', errors: 'no answer from bob' })
+  t.has(await fetch('--to', '/in', '--peer', 'ada'), { code: 0, errors: '' })
 })
 
 t.test('sizes, times and speeds are short', async (t) => {

@@ -187,6 +187,33 @@ t.test('a node that fetches without turns gets a release only in the last stage'
   t.match(machines, [{ isStaged: true }, { isStaged: false, state: 'done' }])
 })
 
+t.test('a release stays staged until a machine has passed, however late they come', async (t) => {
+  for (const expect of [undefined, ['a', 'b']]) {
+    const site = await createSite([])
+    const bystander = await site.node('bystander')
+    bystander.join('G')
+    site.simulation.schedule(() => void Promise.all([site.on('a'), site.on('b')]), 20_000)
+    await site.deploy('broken', { expect })
+    t.same(site.tried, ['a broken'])
+  }
+})
+
+t.test('a fleet in which no machine takes turns gets a release at once', async (t) => {
+  const site = await createSite([])
+  const plain = await site.node('plain')
+  offers(plain, 'G', (offer) => offer.fetch({ to: '/in' }))
+  await site.simulation.runUntil((await site.share('one')).stop())
+  t.match(await site.deploy('two'), { stage: 'open', machines: [{ state: 'done' }] })
+})
+
+t.test('a deploy fails if a member of the group does not answer, and names it', async (t) => {
+  const site = await createSite(['a', 'b'])
+  await site.simulation.run(5_000)
+  site.off('b')
+  const error = await site.deploy('one')
+  t.match(error, { message: /missing: b/, rollout: { stage: 'open', missing: ['b'] } })
+})
+
 t.test('going back needs no files, and reaches a machine that never had them', async (t) => {
   const site = await createSite(['b'])
   t.match(await site.deploy(undefined), { message: /no machine of G says which versions/ })
