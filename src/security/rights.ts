@@ -173,7 +173,7 @@ export class Rights {
     }
   }
 
-  /** The last node without a device key has left, so nothing of such nodes would be refused. */
+  /** All nodes that had no device key have one now, so nothing of such nodes would be refused. */
   forgetKeyOnly(): void {
     for (const [topic, { holder, code }] of this.#complaints ?? []) {
       if (code === 'would-refuse' && this.#gate?.standing.deviceOf(holder) === undefined)

@@ -6,8 +6,9 @@ import {
   type Spread,
   type SpreadOptions,
 } from '../../../src/devices/index.ts'
-import { type PeerDiagnostics, TimeoutError, UsageError } from '../../../src/index.ts'
-import { LOOK_MS, ownCommand } from '../../shared/flags.ts'
+import { TimeoutError, UsageError } from '../../../src/index.ts'
+import { ownCommand } from '../../shared/flags.ts'
+import { describeMissing } from '../../shared/missing.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import { type Visit, type VisitHooks, visit } from '../../shared/visit.ts'
 import type { ListSettings } from './flags.ts'
@@ -34,22 +35,13 @@ export function visitDevices(
     const { lyre, signal } = stage
     const list = devices(lyre)
     await lyre.start({ signal })
-    const poll = (): true | undefined =>
-      lyre.peers().some(({ device }) => device !== undefined) || undefined
+    const waiting = { timeoutMs: settings.wait, signal }
     const { devices: listed, revoked } = list.list()
     if (listed.length + revoked.length !== 1) {
-      await stage
-        .find({ timeoutMs: settings.scan ? settings.wait : Math.min(LOOK_MS, settings.wait), poll })
-        .catch(ignoreTimeout)
+      const synced = await lyre.synced(waiting)
+      if (synced.missing.length > 0) stage.warn(describeMissing(synced))
     }
-    // On a busy network, handshakes take longer than the pause that ends the search.
-    const isApproaching = ({ uuid, unreachable }: PeerDiagnostics): boolean =>
-      lyre.peer(uuid) === undefined && unreachable === null
-    const isSettled = (): true | undefined =>
-      !lyre.diagnostics().peers.some(isApproaching) || undefined
-    if (!isSettled())
-      await stage.find({ timeoutMs: settings.wait, poll: isSettled }).catch(ignoreTimeout)
-    return act({ ...stage, list, waiting: { timeoutMs: settings.wait, signal } })
+    return act({ ...stage, list, waiting })
   })
 }
 

@@ -5,7 +5,7 @@ import type { Surroundings } from '../../shared/surroundings.ts'
 import type { Verb } from '../../shared/verb.ts'
 import type { Questions } from '../../terminal/questions.ts'
 import { type DecisionSettings, reviewMaps, withDecision, withQuestions } from '../map/stranded.ts'
-import { ignoreTimeout, type ListVisit, report, visitDevices } from './change.ts'
+import { type ListVisit, report, visitDevices } from './change.ts'
 import { type ListSettings, withList } from './flags.ts'
 
 interface EnforceSettings extends ListSettings, DecisionSettings {
@@ -18,8 +18,9 @@ export function declareEnforce(verb: Verb): void {
     'after',
     `
 This cannot be undone. It first lists what nodes would have refused in the last
-day, so let your programs do all their work once before. Then it shows the
-entries of maps that no rule allows, and asks which to write again.`,
+day, and the nodes of that day that it would lock out. So let your programs do
+all their work once before. Then it shows the entries of maps that no rule
+allows, and asks which to write again.`,
   )
   verb.performs(enforce)
 }
@@ -39,7 +40,7 @@ async function enforceList(
 ): Promise<number> {
   const { list, lyre, waiting, say, tell, complain } = stage
   const isDue = !list.list().isEnforced && lyre.device?.roles.includes('owner')
-  const breaks = isDue ? await findBreaks(stage, settings.wait) : []
+  const breaks = isDue ? await findBreaks(stage) : []
   if (breaks.length > 0) {
     tell({ event: 'would-break', time: Date.now(), texts: breaks })
     say(
@@ -57,14 +58,10 @@ async function enforceList(
   return Math.max(code, await reviewMaps(stage, { ...settings, questions }))
 }
 
-async function findBreaks(
-  { lyre, list, waiting, find }: ListVisit,
-  timeoutMs: number,
-): Promise<string[]> {
+async function findBreaks({ lyre, list, waiting }: ListVisit): Promise<string[]> {
   const watch = lyre.watchStatus()
   const { absent, behind, unsaved } = await list.spread(waiting)
-  const hasAll = (): boolean => watch.list().every(({ state }) => state !== 'pending')
-  await find({ timeoutMs, poll: () => hasAll() || undefined }).catch(ignoreTimeout)
+  const { missing } = await lyre.synced(waiting)
   const statuses = watch.list()
   const mayJoin = list
     .list()
@@ -77,7 +74,7 @@ async function findBreaks(
       (name) =>
         `${name} cannot save the list, and would forget revocations: give its programs a state folder`,
     ),
-    ...[...behind, ...absent].map(
+    ...[...behind, ...absent, ...missing.map(({ name }) => name)].map(
       (name) => `${name} has not answered, so nothing is known about its programs`,
     ),
   ]

@@ -27,11 +27,11 @@ interface StatusSettings extends NodeSettings, WaitSettings {
   readonly optional?: readonly string[]
   /** Show each change until a signal arrives. */
   readonly watch?: true
+  /** --wait, if it was typed. Otherwise the search takes as long as a slow network needs. */
+  readonly searchMs?: number
 }
 
 const WAIT_MS = 4_000
-/** Each node has sent a beacon by then. */
-const LISTEN_MS = 1_200
 const POLL_MS = 100
 const WATCH_MS = 1_000
 const NAME_LENGTH_MAX = 40
@@ -62,6 +62,8 @@ export function declare(verb: Verb): void {
       commaSeparated(parseText),
     )
     .option('--watch', 'show the table again after each change, until Ctrl-C')
+  // Before withWait() puts in its default.
+  verb.hook('preAction', () => void verb.setOptionValue('searchMs', verb.getOptionValue('wait')))
   withWait(verb, 'how long to wait for missing nodes and answers', { ms: WAIT_MS })
   withNetwork(withJson(withName(verb))).addHelpText(
     'after',
@@ -84,9 +86,8 @@ Examples:
 function showStatus(settings: StatusSettings, surroundings: Surroundings): Promise<number> {
   return visit(settings, surroundings, async (visit) => {
     const { lyre, network, pause } = visit
-    const { expect = [], optional = [], wait } = settings
+    const { expect = [], optional = [], wait, searchMs: timeoutMs } = settings
     const watch = lyre.watchStatus()
-    const look = () => surveyOf(lyre, watch.list(), expect, optional)
     const isFinal = ({ doubts, nodes, devices = [] }: Survey) =>
       doubts.length === 0 &&
       !devices.some(isMissing) &&
@@ -96,7 +97,9 @@ function showStatus(settings: StatusSettings, surroundings: Surroundings): Promi
     }
     await lyre.start({ signal: visit.signal })
     const endAt = network.now + wait
-    await pause(Math.min(LISTEN_MS, wait))
+    const search = () => lyre.synced({ signal: visit.signal, timeoutMs })
+    let synced = await search()
+    const look = () => surveyOf(lyre, watch.list(), expect, optional, synced)
     while (!isFinal(look()) && network.now < endAt) await pause(POLL_MS)
     let survey = look()
     const known = survey.devices?.flatMap(({ name, roles }) => [name, ...roles]) ?? []
@@ -105,6 +108,7 @@ function showStatus(settings: StatusSettings, surroundings: Surroundings): Promi
     show(visit, survey)
     while (settings.watch) {
       await pause(WATCH_MS).catch(() => {})
+      if (!synced.isComplete) synced = await search().catch(() => synced)
       if (visit.signal.aborted) return 0
       const before = survey
       survey = look()
@@ -122,7 +126,10 @@ function show({ lyre, say, tell, warn }: Visit, survey: Survey): void {
   tell({ reply: 'status', ...survey })
   // The table is not divided: the terminal breaks the long texts of its last column.
   const layout = { widthMax: Number.POSITIVE_INFINITY }
-  const lines = [...nodes.flatMap(linesOf), ...(devices ?? []).filter(isMissing).map(lineOfMissing)]
+  const hasHeard = nodes.some(({ uuid }) => uuid !== null)
+  const missing = lyre.peers().length > 0 ? (devices ?? []).filter(isMissing) : []
+  const isCertain = hasHeard && doubts.length === 0
+  const lines = [...nodes.flatMap(linesOf), ...missing.map((row) => lineOfMissing(row, isCertain))]
   const shown = (cells: readonly string[]) =>
     cells.filter((_, index) => devices !== undefined || HEADS[index] !== 'DEVICE')
   if (lines.length > 0) say(tableOf(shown(HEADS), lines.map(shown), layout))
@@ -149,8 +156,10 @@ function isMissing({ state }: DeviceRow): boolean {
   return state === 'missing'
 }
 
-function lineOfMissing({ name }: DeviceRow): string[] {
-  const text = `missing: no node of this device is here. If it is gone for good: lyre revoke ${name}`
+/** @param isCertain whether this machine hears the network, and all nodes in it have answered. */
+function lineOfMissing({ name }: DeviceRow, isCertain: boolean): string[] {
+  const advice = isCertain ? `. If it is gone for good: lyre revoke ${name}` : ''
+  const text = `missing: no node of this device is here${advice}`
   return ['-', clean(name, NAME_LENGTH_MAX), '-', '-', clean(text)]
 }
 

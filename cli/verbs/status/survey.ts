@@ -1,6 +1,6 @@
 // Puts the answers of all peers together: a row for each node, also for those that are missing, and whether somebody was left out.
 
-import type { Device, Lyre, Peer, PeerStatus, Problem } from '../../../src/index.ts'
+import type { Device, Lyre, Peer, PeerStatus, Problem, Synced } from '../../../src/index.ts'
 import { compareTexts, sorted } from '../../shared/order.ts'
 import { isCalled } from '../../shared/peer-flags.ts'
 import { isNameless, isTab, isVisitor } from '../../shared/visitors.ts'
@@ -44,6 +44,7 @@ export function surveyOf(
   all: readonly PeerStatus[],
   expected: readonly string[],
   optional: readonly string[] = [],
+  synced: Synced = { isComplete: true, missing: [] },
 ): Survey {
   const listing = listingOf(lyre)
   const nodesHere = all.map(({ peer }) => peer).filter((peer) => !isTab(peer))
@@ -84,7 +85,7 @@ export function surveyOf(
     (one, other) =>
       compareTexts(one.name, other.name) || compareTexts(one.uuid ?? '', other.uuid ?? ''),
   )
-  const doubts = doubtsOf(lyre, all)
+  const doubts = doubtsOf(lyre, all, synced)
   const devices = listing && callRoll(lyre, listing, optional)
   const isBad = ({ state }: Row | DeviceRow) => state === 'problem' || state === 'missing'
   const isWell = doubts.length === 0 && !nodes.some(isBad) && !devices?.some(isBad)
@@ -119,21 +120,29 @@ function rowOf({ peer, state, uptimeMs, version, problems, omittedCount }: PeerS
   }
 }
 
-function doubtsOf(lyre: Lyre, all: readonly PeerStatus[]): string[] {
-  if (all.length === 0) return ['no peer has answered']
-  const doubts: string[] = []
+function doubtsOf(
+  lyre: Lyre,
+  all: readonly PeerStatus[],
+  { isComplete, missing }: Synced,
+): string[] {
+  if (all.length + missing.length === 0) return ['no peer has answered']
+  const doubts = isComplete || missing.length > 0 ? [] : ['the search for nodes did not end']
   const pending = all.filter(({ peer, state }) => state === 'pending' || peer.state !== 'entered')
-  if (pending.length > 0)
-    doubts.push(`no answer from ${listOf(pending.map(({ peer }) => peer.name))}`)
+  const absent = missing.filter(({ uuid }) => !all.some(({ peer }) => peer.uuid === uuid))
+  const silent = [...pending.map(({ peer }) => peer), ...absent]
+  if (silent.length > 0) doubts.push(`no answer from ${listOf(silent.map(({ name }) => name))}`)
+  if (all.length === 0) return doubts
   const unmet = lyre
     .diagnostics()
     .peers.filter(({ state, source }) => APPROACHING.includes(state) && source !== 'gossip')
+    .filter(({ uuid }) => !absent.some((peer) => peer.uuid === uuid))
     .filter(({ unreachable }) => !unreachable?.includes(LOCKED_OUT))
   if (unmet.length > 0)
     doubts.push(`no contact yet with ${listOf(unmet.map(({ endpoint }) => endpoint))}`)
+  // Earlier versions send no member lists, and a list does not count for nodes behind a gateway.
   const widest = all.reduce((one, other) => (other.peerCount > one.peerCount ? other : one))
   const moreCount = widest.peerCount + 1 - all.length
-  if (moreCount > unmet.length)
+  if (moreCount > unmet.length + absent.length)
     doubts.push(`${widest.peer.name} sees ${moreCount} more ${moreCount === 1 ? 'node' : 'nodes'}`)
   return doubts
 }

@@ -9,6 +9,7 @@ import { Warnings } from '../../base/warnings.ts'
 import { type Gate, REFUSED_MS } from '../../security/gate.ts'
 import { quoted, Rights } from '../../security/rights.ts'
 import type { Lyre } from '../lyre.ts'
+import { KeyOnlyNodes } from './key-only-nodes.ts'
 import type { DeviceContext } from './parts.ts'
 
 const DAY_MS = 86_400_000
@@ -24,6 +25,7 @@ export class DeviceProblems implements NodePart {
   readonly #context: DeviceContext
   readonly #gate: Gate
   readonly #warnings: Warnings
+  readonly #keyOnly: KeyOnlyNodes
   /** The name that libraries and the program have read. */
   readonly #firstName: string
   #lookAt = NEVER
@@ -35,6 +37,7 @@ export class DeviceProblems implements NodePart {
     this.#context = context
     this.#gate = context.gate
     this.#warnings = new Warnings(lyre)
+    this.#keyOnly = new KeyOnlyNodes(lyre, context.gate)
     this.#firstName = context.gate.ownName(context.givenName)
     context.gate.onMet = (claim) => this.#handleMet(claim)
   }
@@ -45,6 +48,7 @@ export class DeviceProblems implements NodePart {
 
   stop(): void {
     this.#lookAt = NEVER
+    this.#keyOnly.clear()
     for (const code of ['device-refused', 'device-renamed', 'device-copied', 'would-refuse']) {
       this.#warnings.clear(code)
     }
@@ -52,6 +56,7 @@ export class DeviceProblems implements NodePart {
 
   handleChange(): void {
     const { standing, holder, device, via } = this.#gate
+    this.#keyOnly.report()
     if (via !== undefined) return
     const { givenName } = this.#context
     const own = standing.devices.get(holder.id)
@@ -86,10 +91,9 @@ export class DeviceProblems implements NodePart {
     }
   }
 
-  handlePeer({ type, peer }: PeerChange, now: number): void {
-    if (type === 'exit' && !peer.device && this.#lyre.peers().every(({ device }) => device)) {
-      Rights.of(this.#lyre).forgetKeyOnly()
-    }
+  handlePeer(change: PeerChange, now: number): void {
+    const { type } = change
+    this.#keyOnly.handlePeer(change)
     if (type === 'enter' || type === 'exit') this.#lookAt = Math.min(this.#lookAt, now + LOOK_MS)
   }
 

@@ -128,6 +128,17 @@ t.test('enforce lists what would break, and changes nothing without --force', as
   t.equal(door.name, 'door/front')
 })
 
+t.test('enforce names a node with only the network key that has stopped', async (t) => {
+  const { on, found } = await begin(t)
+  const network = await found(false)
+  network.admit('door')
+  network.giveKey('timer')
+  const [door, timer] = await Promise.all([network.start('door'), network.start('timer')])
+  await Promise.all([door.waitForPeers(1), timer.waitForPeers(1)])
+  await timer.stop()
+  t.match(await on('laptop', 'devices enforce'), { code: 1, text: 'would be locked out: timer.' })
+})
+
 t.test('an owner gets the changes of others before it admits a machine', async (t) => {
   const { folder, flags, key, on, found } = await begin(t)
   const network = await found()

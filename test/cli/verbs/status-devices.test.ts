@@ -88,6 +88,13 @@ t.test('a revoked device that still runs is only a warning', async (t) => {
   t.match(await command('status'), { code: 0, text: /warning: reader is revoked/ })
 })
 
+t.test('status says nothing about devices if it has heard no peer', async (t) => {
+  const { simulation, command } = await house(t)
+  simulation.unplug('door')
+  simulation.unplug('reader')
+  t.match(await command('status'), { code: 1, text: /^$/, errors: /no peer has answered/ })
+})
+
 t.test('peers shows devices and roles', async (t) => {
   const { command } = await house(t)
   t.match((await command('peers')).lines, [/^NAME +DEVICE +ROLES +UUID/, /^lock +door +door +\w/])

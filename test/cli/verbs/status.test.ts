@@ -32,11 +32,11 @@ t.test('a problem fails, and a warning does not', async (t) => {
   nodes[0].report('filter-old', 'change\x1b[2J it\nsoon', { severity: 'warning' })
   t.match(await status(), {
     code: 0,
-    text: /pump .* warning: change\S+ it soon \(for 1 s\) \[filter-old\]/,
+    text: /pump .* warning: change\S+ it soon \(for 0 s\) \[filter-old\]/,
   })
   nodes[0].report('dry', 'no water', { subject: 'at' })
   const { code, text } = await status()
-  t.match([code, text], [1, /pump .* at: no water \(for 1 s\) \[dry\]\n +warning: change/])
+  t.match([code, text], [1, /pump .* at: no water \(for 0 s\) \[dry\]\n +warning: change/])
   t.notMatch(text, '\x1b')
   t.has(JSON.parse((await status('--json')).text), {
     reply: 'status',
@@ -86,12 +86,25 @@ t.test('a crash loop is in the row of its node, once', async (t) => {
   t.match(lines.slice(1), [/ok$/, /ok$/, /^pump .*peer-restarting/])
 })
 
-t.test('it says if a peer sees nodes that it does not', async (t) => {
+t.test('it finds a node that only a peer knows', async (t) => {
   const { simulation, nodes, status } = await house(t)
   const far = simulation.createLyre({ name: 'far', beacon: false, seeds: nodes[0].endpoint })
   await far.start()
   await simulation.run(20_000)
-  t.match(await status(), { code: 1, errors: /may be incomplete: pump sees 1 more node\n/ })
+  t.match(await status(), { code: 0, text: /\nfar .* ok\n/ })
+})
+
+t.test('it says if a peer counts nodes that no member list has brought', async (t) => {
+  const own = { problems: () => [], diagnostics: () => ({ peers: [] }) }
+  const peer = { name: 'pump', uuid: 'a'.repeat(32), state: 'entered', headers: {} }
+  const status = { peer, state: 'known', problems: [], omittedCount: 0, peerCount: 1 }
+  t.has(surveyOf(own, [status], []), { isWell: false, doubts: ['pump sees 1 more node'] })
+})
+
+t.test('it names a node that has died before it could meet it', async (t) => {
+  const { simulation, nodes, status } = await house(t)
+  simulation.crash(nodes[1])
+  t.match(await status(), { code: 1, errors: /may be incomplete: no answer from bed-2/ })
 })
 
 t.test('without any peer, it fails with hints', async (t) => {

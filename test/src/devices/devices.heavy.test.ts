@@ -141,6 +141,25 @@ t.test('shouts without the right are dropped, with the command that allows them'
   t.same([heard, problemOf(door, 'forbidden')], [['ALARM'], undefined])
 })
 
+t.test('a node with only the network key is remembered until it is paired', async (t) => {
+  const { simulation, network, start, node } = await begin(t, { enforce: false })
+  for (const machine of ['timer', 'bell']) network.giveKey(machine)
+  const [door, ...old] = await start(node('door'), node('timer'), node('bell'))
+  const told = () =>
+    door
+      .problems()
+      .map(({ text }) => text)
+      .join()
+  await simulation.runUntil(Promise.all(old.map((one) => one.stop())))
+  await simulation.run(100)
+  t.match(told(), 'would be locked out: bell, timer.')
+  const [paired] = await start(node('reader', { name: 'timer' }))
+  t.match(told(), 'would be locked out: bell.')
+  await simulation.runUntil(paired.stop())
+  await start(node('reader', { name: 'bell' }))
+  t.notMatch(told(), /locked out|may not join/)
+})
+
 t.test('until the list is enforced, nodes only warn', async (t) => {
   const { simulation, network, start, node } = await begin(t, { enforce: false })
   network.giveKey('old')
@@ -154,7 +173,7 @@ t.test('until the list is enforced, nodes only warn', async (t) => {
   t.match(problemOf(door, 'would-refuse'), /may not join/)
   await simulation.runUntil(old.stop())
   await simulation.run(100)
-  t.equal(problemOf(door, 'would-refuse'), undefined)
+  t.match(JSON.stringify(door.problems()), /would be locked out: old\./)
   t.match(problemOf(reader, 'would-refuse'), /lyre devices set reader --node cards$/)
   await start(old)
   await simulation.runUntil(devices(laptop).enforce())

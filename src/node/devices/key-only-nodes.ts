@@ -1,0 +1,95 @@
+// Remembers the nodes of the last day that had only the network key, so that `lyre devices enforce` can name those that sleep.
+
+import { isLoopback } from '../../../protocol/base/addresses.ts'
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import { hostOf } from '../../../protocol/peers/search.ts'
+import type { PeerChange } from '../../base/part.ts'
+import { Warnings } from '../../base/warnings.ts'
+import type { Gate } from '../../security/gate.ts'
+import { Rights } from '../../security/rights.ts'
+import type { Lyre } from '../lyre.ts'
+
+const DAY_MS = 86_400_000
+const NODES_MAX = 1_024
+const NAMES_MAX = 10
+
+/** The peers without a device key that one node has met. */
+export class KeyOnlyNodes {
+  readonly #lyre: Lyre
+  readonly #gate: Gate
+  readonly #warnings: Warnings
+  /** When each has left, by labelOf(). Undefined while it is here. */
+  readonly #leftAt = new RecentMap<string, number | undefined>(NODES_MAX)
+
+  constructor(lyre: Lyre, gate: Gate) {
+    this.#lyre = lyre
+    this.#gate = gate
+    this.#warnings = new Warnings(lyre)
+  }
+
+  handlePeer({ type, peer }: PeerChange): void {
+    if (type !== 'enter' && type !== 'exit') return
+    const label = labelOf(peer)
+    if (peer.device !== undefined) {
+      if (type === 'exit' || !this.#handlePaired(peer)) return
+    } else if (type === 'enter') this.#leftAt.set(label, undefined)
+    else if (this.#leftAt.has(label)) this.#leftAt.set(label, this.#lyre.clock.now())
+    this.report()
+    const isPaired = this.#leftAt.size === 0 && this.#lyre.peers().every(({ device }) => device)
+    if (isPaired) Rights.of(this.#lyre).forgetKeyOnly()
+  }
+
+  /** Names those that have left. The others are peers of the command, too. */
+  report(): void {
+    const { standing } = this.#gate
+    const now = this.#lyre.clock.now()
+    const gone: string[] = []
+    let endAt = now
+    for (const [label, at] of [...this.#leftAt]) {
+      if (at === undefined) continue
+      if (now - at >= DAY_MS) this.#leftAt.delete(label)
+      else gone.push(label)
+      endAt = Math.max(endAt, at + DAY_MS)
+    }
+    if (gone.length === 0 || standing.isEnforced || standing.allows(undefined, 'join', '')) {
+      this.#warnings.end('would-refuse')
+      return
+    }
+    const more = gone.length > NAMES_MAX ? ` and ${gone.length - NAMES_MAX} more` : ''
+    const text = `after lyre devices enforce, nodes that had only the network key in the last day would be locked out: ${gone.sort().slice(0, NAMES_MAX).join(', ')}${more}. Pair their machines and start them once, or run lyre allow key-only join`
+    this.#warnings.note('would-refuse', text, {
+      subject: 'key-only',
+      topic: 'key-only nodes',
+      severity: 'warning',
+      lastsMs: endAt - now,
+    })
+  }
+
+  clear(): void {
+    this.#leftAt.clear()
+    this.#warnings.end('would-refuse')
+  }
+
+  /** @returns whether a node has come back with a device key. Programs on this machine can have different keys. */
+  #handlePaired(peer: Peer): boolean {
+    const host = hostOf(peer.endpoint)
+    const labels = [isNameless(peer) ? [] : peer.name, isLoopback(host) ? [] : labelAt(host)].flat()
+    const known = labels.filter((label) => this.#leftAt.has(label))
+    for (const label of known) this.#leftAt.delete(label)
+    return known.length > 0
+  }
+}
+
+/** What stays the same when a program starts again. */
+function labelOf(peer: Peer): string {
+  return isNameless(peer) ? labelAt(hostOf(peer.endpoint)) : peer.name
+}
+
+function labelAt(host: string): string {
+  return `a node at ${host}`
+}
+
+function isNameless({ name, uuid }: Peer): boolean {
+  return name === uuid.slice(0, 6)
+}
