@@ -1,11 +1,8 @@
 // Decides which of the bridges of a site has the turn.
 // Spec: mqtt.md.
 
-import { type Lyre, listsOf, onAbort, Scope } from '../kit.ts'
+import { awaitAnswers, type Lyre, listsOf, onAbort, Scope } from '../kit.ts'
 import { listRoles, watchLeader, whileLeader } from '../leaders/index.ts'
-
-/** How long a new bridge looks for others, and meets the nodes of its site, before it connects without an election. */
-const MEET_MS = 500
 
 /** What the election needs of its bridge. */
 export interface Candidate {
@@ -65,9 +62,10 @@ export async function contend(
   })
   scope.own(unwatch)
   scope.own(() => turn?.ending.abort())
-  // The first election takes a whole lease, and a lone bridge need not wait for it.
-  scope.after(MEET_MS, () => {
-    if (candidate.isSiteOffline && !hasStandby(lyre, site)) begin()
+  // The first election takes a whole lease, and a lone bridge need not wait for it. It meets the nodes of its site first.
+  void awaitAnswers(lyre, '', scope.signal).then((synced) => {
+    const isAlone = synced !== undefined && !hasStandby(lyre, site)
+    if (candidate.isSiteOffline && isAlone) begin()
   })
   try {
     while (await whileLeader(lyre, roleOf(site), lead, { voters: 'none', signal })) {}

@@ -1,4 +1,5 @@
 import t from 'tap'
+import { LISTEN_MS } from '../../../../protocol/peers/search.ts'
 import { Simulation } from '../../../../sim/index.ts'
 import { callContext, defineService, serve } from '../../../../src/libraries/calls/index.ts'
 import { bridgeMqtt, forgetMqttNode } from '../../../../src/libraries/mqtt/index.ts'
@@ -61,10 +62,10 @@ function countOf(lyre, direction, outcome) {
 }
 
 t.test(
-  'a lone bridge is online within a second, and keeps its connection when it is elected',
+  'a lone bridge is online once it has listened for others, and keeps its connection when it is elected',
   async (t) => {
     const { simulation, broker, pi, running, run, warnings } = await startHouse(t)
-    t.ok(simulation.now < 1_000)
+    t.ok(simulation.now < LISTEN_MS + 500)
     t.equal(running.state, 'connected')
     await run(30_000)
     t.same(broker.texts(STATUS), ['online', 'online'])
