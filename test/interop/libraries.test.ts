@@ -49,6 +49,14 @@ async function startBoth(t: Test, first: Version, second: Version) {
   return { one: await start(first), other: await start(second), folder }
 }
 
+t.test('a former node passes the barrier, so a list has its values', async (t) => {
+  const { one, other } = await startBoth(t, 'former', 'current')
+  one.lyre.set('door', 'open')
+  await other.lyre.waitForPeers(1)
+  const found = await other.lyre.findValues('door')
+  t.match(found, { items: [{ value: 'open' }], isComplete: true })
+})
+
 for (const [first, second] of [
   ['former', 'current'],
   ['current', 'former'],

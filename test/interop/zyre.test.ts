@@ -63,6 +63,14 @@ async function pair(
   return { ours, theirs, uuid, beaconPort }
 }
 
+t.test('synced() counts zyre.js as a member, and sends it no shout', async (t) => {
+  const { ours, uuid } = await pair(t, { first: 'zyre', groups: ['CHAT'] })
+  t.same(await ours.lyre.synced({ group: 'CHAT' }), { isComplete: true, missing: [] })
+  t.match(ours.lyre.peersInGroup('CHAT'), [{ uuid }])
+  const { samples } = ours.lyre.metrics().lyre_messages_total
+  t.notOk(samples.some(({ labels, value }) => labels.command === 'shout' && value > 0))
+})
+
 for (const first of ['lyre', 'zyre'] as const) {
   t.test(`both enter with name and headers; ${first} started first`, async (t) => {
     const { ours, theirs, uuid } = await pair(t, { first })

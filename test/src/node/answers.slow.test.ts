@@ -40,3 +40,25 @@ for (const [network, { powerSaveMs, ...settings }] of Object.entries(NETWORKS)) 
     t.ok(toldCount <= times.length / 20, 'nearly all answers are complete')
   })
 }
+
+t.test('a question among 100 nodes on WiFi takes no more air than listening for 2 s', async (t) => {
+  const { simulation, ask } = await startDoors(t, 100, { wifi: 'n', fidelity: 'message' })
+  await simulation.run(40_000)
+  const airMsOf = async (act) => {
+    const endAt = simulation.now + 10_000
+    simulation.airtime({ reset: true })
+    await act()
+    await simulation.run(endAt - simulation.now)
+    return Math.round(simulation.airtime().mean * 10_000)
+  }
+  const listen = async (lyre) => {
+    lyre.want('door')
+    await simulation.sleep(2_000)
+  }
+  const idleMs = await airMsOf(() => {})
+  const listeningMs = (await airMsOf(() => ask(listen))) - idleMs
+  const asking = async () => t.has(await ask(QUESTIONS.values), { count: 100, isComplete: true })
+  const askingMs = (await airMsOf(asking)) - idleMs
+  t.comment(`${askingMs} ms of air for the question, ${listeningMs} ms for listening`)
+  t.ok(askingMs <= 1.2 * listeningMs)
+})
