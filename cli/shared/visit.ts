@@ -129,9 +129,13 @@ export async function visit(
           stage.complain(why, hints, fields),
         find: (options) => find(lyre, { ...options, network, signal: stage.signal }),
         search: (options) => search(lyre, { ...options, network, signal: stage.signal }),
-        gather: async (ask, wait) => {
-          if (wait !== undefined) await stage.pause(wait)
-          const answer = await ask({ signal: stage.signal })
+        gather: async (ask, wait = 0) => {
+          const endAt = network.now + wait
+          let answer = await ask({ signal: stage.signal })
+          if (network.now < endAt) {
+            await stage.pause(endAt - network.now)
+            answer = await ask({ signal: stage.signal })
+          }
           if (!answer.isComplete) stage.warn(describeMissing(answer))
           return answer
         },

@@ -6,6 +6,7 @@ import {
   type LookSettings,
   type NodeSettings,
   parseText,
+  SCAN_WAIT_MS,
   withJson,
   withLook,
   withName,
@@ -46,7 +47,8 @@ export function declare(verb: Verb): void {
   withNetwork(withJson(withName(verb))).addHelpText(
     'after',
     `
-With --count, --wait is how long to wait for peers to start (default 2s).
+With --count, --wait is how long to wait for peers to start (default 2s; 15s
+with --scan).
 
 Examples:
   lyre peers
@@ -60,7 +62,7 @@ Examples:
 
 function listPeers(settings: PeersSettings, surroundings: Surroundings): Promise<number> {
   const { wait, count } = settings
-  const timeoutMs = wait ?? COUNT_WAIT_MS
+  const timeoutMs = wait ?? (settings.scan ? SCAN_WAIT_MS : COUNT_WAIT_MS)
   const [group] = settings.group ?? []
   // A node can see the members of a group without joining it.
   return visit({ ...settings, group: [] }, surroundings, async (visit) => {

@@ -82,14 +82,9 @@ t.test('the default name is the one that peers see', async (t) => {
 
 t.test('a verb looks for as long as its help says, also with --scan', async (t) => {
   for (const [verb, ...args] of [
-    ['peers'],
     ['send', '--peer', 'ada', 'hi'],
-    ['values'],
-    ['services'],
     ['feed append', 'f', '1', '--memory'],
-    ['feed status'],
     ['fetch', '--group', 'G', '--list'],
-    ['leader list'],
     ['bench'],
   ] as const) {
     const [, usual = '', scan = ''] =
@@ -101,6 +96,18 @@ t.test('a verb looks for as long as its help says, also with --scan', async (t) 
       await lyre([...verb.split(' '), ...args, ...flags], { simulation })
       const seconds = Math.round((simulation.now - beganAt) / 1_000)
       t.equal(seconds * 1_000, parseDuration(told), [verb, ...flags].join(' '))
+    }
+  }
+})
+
+t.test('a list without peers listens for one round of discovery, or for --wait', async (t) => {
+  for (const verb of ['peers', 'values', 'services', 'feed status', 'leader list', 'map list']) {
+    t.match(HELPS.get(verb), 'look for at least this long')
+    for (const [seconds, ...flags] of [[2], [2, '--wait', '2s'], [15, '--scan']] as const) {
+      await using simulation = new Simulation({ seed: 1 })
+      simulation.createSubnet('lan', { bits: 24 })
+      await lyre([...verb.split(' '), ...flags], { simulation })
+      t.equal(Math.round(simulation.now / 1_000), seconds, [verb, ...flags].join(' '))
     }
   }
 })
