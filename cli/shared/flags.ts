@@ -96,9 +96,6 @@ export interface LookSettings {
   readonly wait?: number
 }
 
-/** How long verbs look for peers before they print a list. */
-export const LOOK_MS = 2_000
-
 /** Adds the flags that choose the network. --help lists them below all others. */
 export function withNetwork(command: Command): Command {
   command.optionsGroup(NETWORK)

@@ -147,6 +147,8 @@ export interface Given {
   /** Another clock for the real network. */
   readonly network?: Network
   readonly input?: string | Uint8Array
+  /** Whether standard error is a terminal. */
+  readonly isWatched?: boolean
   /** The only variables of the command. It does not inherit others. */
   readonly variables?: Readonly<Record<string, string>>
 }
@@ -161,6 +163,7 @@ class CalledProcess extends EventEmitter {
   constructor(args: readonly string[], given: Given) {
     super()
     if (given.input !== undefined) this.stdin.end(given.input)
+    if (given.isWatched) Object.assign(this.stderr, { isTTY: true })
     void this.#run(args, given)
   }
 

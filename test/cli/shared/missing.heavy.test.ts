@@ -116,13 +116,15 @@ t.test('call --all ends with 1 if a call fails, or a node cannot be reached', as
 })
 
 t.test('call names the peer that answered, also after another one has refused', async (t) => {
-  const { doors, run } = await start(t)
+  const { simulation, doors, run } = await start(t)
   const [first, second] = doors
   const who = defineService('who')
   const serving = serve(first, who, { name: () => first.name })
   const answerOf = ({ uuid, name }) => [{ reply: 'value', value: name, uuid, name }]
   t.same((await run('call who.name --json')).json, answerOf(first))
   t.has(await run('call who.name'), { text: 'door-1', errors: '' }, 'a script sees only the result')
+  const watched = await lyre(['call', 'who.name'], { simulation, isWatched: true })
+  t.has(watched, { text: 'door-1', errors: 'lyre: door-1 answered\n' })
   first.channel('lyre/calls').once('enter', () =>
     first.clock.defer(() => {
       serving.stop()
