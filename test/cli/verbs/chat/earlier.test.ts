@@ -113,6 +113,20 @@ t.test('after a lost connection, both sides get only what they missed', async (t
   t.ok((bob.ages[0] ?? 0) < 40_000, 'it is the second ok')
 })
 
+t.test('a line that is on its way over a slow link is not shown as an earlier one', async (t) => {
+  const { simulation, node, chat, settle } = createRoom(t)
+  const [ada, eve] = [await chat('ada'), await node('eve')]
+  await settle()
+  ada.say('before')
+  const bob = await chat('bob')
+  eve.once('join', () => {
+    simulation.setLink(eve, bob.lyre, { latencyMs: 1_500 })
+    eve.shout('CHAT', 'live')
+  })
+  await simulation.run(20_000)
+  t.same(bob.shown, ['ada: before (ada)'])
+})
+
 t.test('a room keeps its newest 64 KiB, and deleted lines do not come back', async (t) => {
   const { simulation, chat, stranger, settle } = createRoom(t)
   const ada = await chat('ada')
