@@ -131,8 +131,9 @@ export class OpenMap extends EventEmitter<MapEvents> implements SharedMap {
     return synced
   }
 
-  /** Says what the map may lack when it opens. */
+  /** Says what the map may lack when it opens, unless the program did not want to look for holders. */
   #reportGaps(synced: Synced | undefined): void {
+    if (this.#settings.findMs === 0) return
     const { scope, reports } = this.#context
     const { isComplete = true, missing = [] } = synced ?? {}
     const absent = missing.filter(({ uuid }) => scope.lyre.peer(uuid) === undefined)

@@ -86,6 +86,12 @@ t.test('a map without a disk says that no node keeps it', async (t) => {
   t.match(warnings, [/^map-behind: .* no present node keeps it/])
 })
 
+t.test('a program that does not look for holders gets no warning about them', async (t) => {
+  const { ask, warnings } = await arrive(t, async () => {})
+  await ask((lyre) => openMap(lyre, 'doors', { memory: true, findMs: 0 }))
+  t.same(warnings, [])
+})
+
 t.test('settled() waits for the version of a publisher behind a slow link', async (t) => {
   const { simulation, ask, warnings } = await arrive(t, share, SLOW)
   const readMain = (lyre) => simulation.disk(lyre).readFile('/opt/app/main', 'utf8')
