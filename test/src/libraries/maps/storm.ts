@@ -210,7 +210,8 @@ export class Storm {
   /** A visitor has no disk. It changes a key, and waits until one holder has stored that. */
   async #visit(lyre, random) {
     try {
-      const map = await openMap(lyre, 'doors', { memory: true })
+      // Without findMs, it would meet the noise, which never answers, and be ended before the map opens.
+      const map = await openMap(lyre, 'doors', { memory: true, findMs: 3_000 })
       const write = await this.#change({ lyre, map }, random)
       if (write === undefined) return false
       const { name, stored } = random.pick(this.#machines)
