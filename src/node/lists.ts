@@ -71,6 +71,7 @@ export class Lists {
   /** The lists that the program has asked for, each with a function that withdraws the warning about its first snapshot. */
   readonly #asked = new Map<string, (() => void) | undefined>()
   #isPeeking = false
+  /** Whether the node has waited for all nodes, whatever their groups. */
   #hasSynced = false
 
   constructor(node: ListsNode) {
@@ -80,7 +81,7 @@ export class Lists {
   /** As `lyre.synced()`. */
   async sync(options: SyncOptions & FindOptions, site = captureSite()): Promise<Synced> {
     const synced = await this.#node.sync(options, site)
-    if (options.listens !== 'never') this.#hasSynced = true
+    if (options.group === '') this.#hasSynced = true
     return synced
   }
 
@@ -88,6 +89,7 @@ export class Lists {
   async find<Item>(list: List<Item>, options: FindOptions): Promise<Found<Item>> {
     this.#node.warnOfUnknownOptions(list.findName, options)
     this.#asked.get(list.snapshotName)?.()
+    this.#asked.set(list.snapshotName, undefined)
     this.peek(list.read)
     const group = list.channel === undefined ? '' : groupOfChannel(list.channel)
     const { signal, timeoutMs } = options
