@@ -82,6 +82,8 @@ export class StatusValue {
     this.#context = context
     this.#alarm = context.scope.alarm(() => this.publish())
     context.scope.own(() => this.#set(undefined))
+    // A node that asks once must not get a status that is a second old.
+    context.scope.on(context.scope.lyre, 'join', ({ group }) => group === GROUP && this.publish())
   }
 
   publishSoon(): void {

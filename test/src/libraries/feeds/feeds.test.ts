@@ -1,7 +1,12 @@
 /** The API of feeds, between simulated machines. */
 
 import t from 'tap'
-import { DeliveryError, listFeeds, openFeed } from '../../../../src/libraries/feeds/index.ts'
+import {
+  DeliveryError,
+  findFeeds,
+  listFeeds,
+  openFeed,
+} from '../../../../src/libraries/feeds/index.ts'
 import { Farm, metric, numbers } from './farm.ts'
 
 t.test('a reader gets earlier and live entries once, also over its restarts', async (t) => {
@@ -105,6 +110,16 @@ t.test('the status has the backlog of each reader, and peers can list it', async
   await farm.until(sensor.feed.close())
   await farm.run(100)
   t.same(listFeeds(visitor), [])
+})
+
+t.test('a node that asks once gets the entries of a moment ago', async (t) => {
+  const farm = new Farm()
+  const sensor = await farm.open('sensor')
+  await farm.run(3_000)
+  await sensor.append(1)
+  const visitor = farm.simulation.createLyre()
+  await visitor.start()
+  t.has(await farm.until(findFeeds(visitor)), { items: [{ entries: 1 }], isComplete: true })
 })
 
 t.test('a reader without a disk has a backlog only while it is present', async (t) => {
