@@ -144,7 +144,7 @@ t.test('a pairing ends when it is closed, late or aborted', async (t) => {
   await t.rejects(late.done, new TimeoutError('no machine joined in time'))
   t.match(
     await late.done.catch(({ stack }) => stack),
-    /pairing\.test\.ts/,
+    /pairing\.heavy\.test\.ts/,
     'with the line that began it',
   )
   const leaving = new AbortController()

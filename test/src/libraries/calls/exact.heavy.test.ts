@@ -113,7 +113,7 @@ t.test(
     const [{ error }] = await failure(
       collect(all(ada, lamp).set()).then((all) => Promise.reject(all)),
     )
-    t.match(error, { ...named, stack: /exact\.test\.ts/ })
+    t.match(error, { ...named, stack: /exact\.heavy\.test\.ts/ })
   },
 )
 
