@@ -105,8 +105,10 @@ async function send(
     const { peers, ...synced } = await recipients(visit, settings)
     if (peers.length < count) return 1
     // Send in the same turn, so that no peer can leave in between.
+    const members = group === undefined ? peers : lyre.peersInGroup(group)
     const said = deliver(lyre, { to, group, peers, content })
-    const { confirmed, lost, missing } = await arrival(visit, said.count)
+    // A shout without the right goes to no member.
+    const { confirmed, lost, missing } = await arrival(visit, said.count === 0 ? [] : members)
     tell({ ...said, confirmed, lost, ...(group !== undefined && completenessOf(synced)) })
     if (!synced.isComplete && synced.missing.length === 0) warn(describeMissing(synced))
     const names = peers.map(({ name, uuid }) => clean(name) || uuid).join(', ')
@@ -187,14 +189,32 @@ function deliver(
  */
 async function arrival(
   { lyre, network, pause }: Visit,
-  count: number,
+  recipients: readonly Peer[],
 ): Promise<{ readonly confirmed: number; readonly lost: number; readonly missing: boolean }> {
+  // The counters of the node also have its answers to other peers, such as `lyre status`.
+  const awaited = new Set(recipients.map(({ uuid }) => uuid))
+  let [confirmed, lost] = [0, 0]
+  const isOpen = ({ uuid, waiting, unconfirmed }: Diagnostics['peers'][number]): boolean =>
+    awaited.has(uuid) && waiting + unconfirmed > 0
+  lyre.on('exit', ({ peer, lost: lostCount }) => {
+    if (lostCount > 0 && awaited.delete(peer.uuid)) lost++
+  })
   let hopelessAt = Number.POSITIVE_INFINITY
+  /** The recipients that have exited while the message still waited for them. */
+  const absent = new Set([...awaited].filter((uuid) => lyre.peer(uuid) === undefined))
   for (;;) {
-    const { messages, peers } = lyre.diagnostics()
-    const { confirmed, lost } = messages
-    if (confirmed + lost >= count) return { confirmed, lost, missing: false }
-    const open = peers.filter((peer) => peer.waiting > 0 || peer.unconfirmed > 0)
+    const open = lyre.diagnostics().peers.filter(isOpen)
+    for (const uuid of awaited) {
+      const isHere = lyre.peer(uuid) !== undefined
+      if (open.some((peer) => peer.uuid === uuid)) {
+        if (!isHere) absent.add(uuid)
+        continue
+      }
+      awaited.delete(uuid)
+      if (isHere || !absent.has(uuid)) confirmed++
+      else lost++
+    }
+    if (awaited.size === 0) return { confirmed, lost, missing: false }
     const missing = open.some((peer) => isOwed(peer) || peer.state !== 'entered')
     const hopeful = open.some((peer) => isOwed(peer) && peer.state !== 'silent')
     hopelessAt = hopeful ? Number.POSITIVE_INFINITY : Math.min(hopelessAt, network.now)

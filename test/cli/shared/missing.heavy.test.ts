@@ -155,3 +155,18 @@ t.test('a script behind pipe gets a complete answer to its only question', async
     missing: [{ name: 'door-1' }],
   })
 })
+
+t.test('send does not take its answers to other peers for confirmations', async (t) => {
+  const { simulation, doors, run } = await start(t)
+  const [late, watcher] = ['late', 'watcher'].map((name) => simulation.createLyre({ name }))
+  watcher.watchStatus()
+  await simulation.runUntil(watcher.start())
+  late.join('DOORS')
+  simulation.schedule(3_000, () => void late.start())
+  simulation.observe({
+    action: ({ action }) => action.type === 'shout' && simulation.partition([[doors[0]]]),
+  })
+  const { code, json } = await run('send --group DOORS --count 4 --wait 30s --json hi')
+  t.equal(code, 1)
+  t.has(json[0], { count: 4, confirmed: 3 })
+})
