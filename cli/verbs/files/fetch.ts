@@ -1,8 +1,8 @@
 // `lyre fetch`: gets the files that peers offer to a group.
 
 import { InvalidArgumentError } from 'commander'
-import { UsageError } from '../../../src/index.ts'
-import { type Offer, offers } from '../../../src/libraries/files/index.ts'
+import { type Peer, UsageError } from '../../../src/index.ts'
+import { findOffers, type Offer, offers } from '../../../src/libraries/files/index.ts'
 import {
   parsePath,
   parsePatience,
@@ -140,7 +140,8 @@ function fetch(
       while (found.length === 0 && network.now < lateAt) await pause(POLL_MS)
       // --wait limits only the search for the first offer.
       if (found.length > 0 && !isFinal) synced = await lyre.synced({ group, signal })
-      const missing = synced.missing.filter((peer) => from === undefined || peer.name === from)
+      const members = synced.missing.filter((peer) => from === undefined || peer.name === from)
+      const missing = await publishersAmong(visit, members)
       const isDoubtful = missing.length > 0 || (found.length > 0 && synced.missing.length === 0)
       if (!synced.isComplete && isDoubtful) warn(describeMissing({ isComplete: false, missing }))
       // A trial that was interrupted is repeated also if no peer is there.
@@ -167,6 +168,13 @@ function fetch(
       await atomic?.close()
     }
   })
+}
+
+/** The missing members that may have an offer. `lyre watch`, for example, is in each group and has none. */
+async function publishersAmong({ lyre, signal }: Visit, members: readonly Peer[]): Promise<Peer[]> {
+  if (members.length === 0) return []
+  const { missing } = await findOffers(lyre, { signal })
+  return members.filter(({ uuid }) => missing.some((peer) => peer.uuid === uuid))
 }
 
 function show({ say, tell }: Visit, { id, name, from, files, bytes, peers }: Offer): void {

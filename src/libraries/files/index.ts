@@ -1,5 +1,6 @@
 // Exports of 'lyre/files': files for a group, on the disk of a node.
 
+import { FILES_CHANNEL } from '../../../protocol/files/files.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { sha256 } from '../../system/hash.ts'
 import { systemHost } from '../../system/index.ts'
@@ -14,7 +15,6 @@ import {
   listsOf,
   refuseUnknownOptions,
   UsageError,
-  VALUES_CHANNEL,
   warnOfUnknownOptions,
 } from '../kit.ts'
 import { runDeploy } from './deploy/deploy.ts'
@@ -110,7 +110,7 @@ function offerList(lyre: Lyre): List<Offer> {
   return {
     snapshotName: 'listOffers()',
     findName: 'findOffers()',
-    channel: VALUES_CHANNEL,
+    channel: FILES_CHANNEL,
     read: () => knownOffers(storeOf(lyre), lyre),
   }
 }

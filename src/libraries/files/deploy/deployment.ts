@@ -1,7 +1,8 @@
 // Offers one release, and leads it through its stages.
 // Spec: releases.md.
 
-import type { OfferValue } from '../../../../protocol/files/files.ts'
+import { groupOfChannel } from '../../../../protocol/channels/channels.ts'
+import { FILES_CHANNEL, type OfferValue } from '../../../../protocol/files/files.ts'
 import { PieceSet } from '../../../../protocol/files/piece-set.ts'
 import type { Release, Stage } from '../../../../protocol/files/releases.ts'
 import type { Peer } from '../../../../protocol/peers/peer-record.ts'
@@ -172,9 +173,17 @@ export class Deployment {
     const { lyre, signal } = this.#scope
     const search: Search = { stage: this.#release.stage }
     this.#search = search
-    const synced = await awaitAnswers(lyre, this.#group, signal)
-    if (synced === undefined) return
-    search.result = { ...synced, at: lyre.clock.now() }
+    const members = await awaitAnswers(lyre, this.#group, signal)
+    const fetchers = members?.missing.length
+      ? await awaitAnswers(lyre, groupOfChannel(FILES_CHANNEL), signal)
+      : members
+    if (members === undefined || fetchers === undefined) return
+    // A member that has nothing to do with files, such as `lyre watch`, is no machine of the fleet.
+    const missing = members.missing.filter(({ uuid }) =>
+      fetchers.missing.some((peer) => peer.uuid === uuid),
+    )
+    const isComplete = members.isComplete || (members.missing.length > 0 && missing.length === 0)
+    search.result = { isComplete, missing, at: lyre.clock.now() }
     this.#alarm.within(0)
   }
 

@@ -63,6 +63,18 @@ t.test('fetch names a member that does not answer, and fails unless it only list
   t.has(await fetch('--to', '/in', '--peer', 'ada'), { code: 0, errors: '' })
 })
 
+t.test('fetch does not miss a member that has nothing to do with files', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'ada' }, { group: 'G' })
+  simulation.disk(nodes[0]).writeFile('/ada', 'x')
+  await simulation.runUntil(publish(nodes[0], 'G', ['/ada']))
+  await simulation.run(10_000)
+  simulation.crash(nodes[1])
+  t.has(await lyre(['fetch', '--group', 'G', '--to', '/in'], { simulation }), {
+    code: 0,
+    errors: '',
+  })
+})
+
 t.test('sizes, times and speeds are short', async (t) => {
   t.same([0, 999, 1_000, 1_048_576, 15_728_640, 2 ** 42].map(sizeOf), [
     '0 bytes',

@@ -214,6 +214,17 @@ t.test('a deploy fails if a member of the group does not answer, and names it', 
   t.match(error, { message: /missing: b/, rollout: { stage: 'open', missing: ['b'] } })
 })
 
+t.test('a deploy does not miss a member that has nothing to do with files', async (t) => {
+  const site = await createSite(['a'])
+  const watcher = site.simulation.createLyre({ networkKey: site.networkKey })
+  watcher.join('G')
+  await site.simulation.runUntil(watcher.start())
+  await site.simulation.run(5_000)
+  t.equal(watcher.peers().length, 1)
+  site.simulation.crash(watcher)
+  t.same(statesOf(await site.deploy('one')), ['done'])
+})
+
 t.test('going back needs no files, and reaches a machine that never had them', async (t) => {
   const site = await createSite(['b'])
   t.match(await site.deploy(undefined), { message: /no machine of G says which versions/ })
