@@ -31,6 +31,11 @@ export function groupOfChannel(name: string): string {
   return PREFIX + name
 }
 
+/** The group of those members of another group that only ask there, and have no answers for others (members.md 2.6). */
+export function idleGroupOf(group: string): string {
+  return `${PREFIX}lyre/idle/${group}`
+}
+
 /** The channel of a group, or undefined if it is a group of the application. */
 export function channelOfGroup(group: string): string | undefined {
   return group.startsWith(PREFIX) ? group.slice(PREFIX.length) : undefined

@@ -195,6 +195,7 @@ export class Harmony {
   handleSeed(endpoint: string, now: number): void {
     const core = this.#begin(now)
     if (core.endpoint === undefined || core.peers.has(endpoint)) return
+    core.search.handleSeed(endpoint)
     const isOurs = [core.endpoint, ...core.ownEndpoints.map((own) => own.endpoint)].includes(
       endpoint,
     )

@@ -20,6 +20,8 @@ export interface Member {
   readonly endpoint: string
   /** Empty if the endpoint is, or if the witness has no HELLO of the node. */
   readonly name: string
+  /** Whether the witness has heard the node announce itself. Other nodes may want to be found only by those that they dial. */
+  readonly isAnnounced: boolean
 }
 
 /** Asks a peer for its list. */
@@ -53,6 +55,8 @@ export const STANDINGS = ['unreachable', 'entering', 'evasive', 'outside', 'memb
 
 const [QUESTION, LIST] = [1, 2]
 const [HAS_SEARCHED, IS_SETTLED] = [1, 2]
+/** A bit beside the standing. */
+const IS_ANNOUNCED = 0x80
 const NAME_BYTES_MAX = 64
 
 /** Whether a list has the endpoint and the name of such a node, because the asker has to meet it. */
@@ -68,8 +72,10 @@ export function encodeMembers(message: MemberQuestion | MemberList): Uint8Array 
   writer.u8((hasSearched ? HAS_SEARCHED : 0) | (isSettled ? IS_SETTLED : 0)).u8(ways.length)
   for (const way of ways) writer.text1(way)
   writer.u32(members.length)
-  for (const { uuid, standing, endpoint, name } of members) {
-    writer.bytes(uuidToBytes(uuid)).u8(STANDINGS.indexOf(standing))
+  for (const { uuid, standing, endpoint, name, isAnnounced } of members) {
+    writer
+      .bytes(uuidToBytes(uuid))
+      .u8(STANDINGS.indexOf(standing) | (isAnnounced ? IS_ANNOUNCED : 0))
     if (isLocated(standing)) writer.text1(cut(endpoint, 255)).text1(cut(name, NAME_BYTES_MAX))
   }
   return writer.finish()
@@ -94,9 +100,10 @@ export function decodeMembers([bytes]: Frames): MemberQuestion | MemberList {
 
 function readMember(reader: Reader): Member {
   const uuid = bytesToUuid(reader.bytes(16))
-  const standing = STANDINGS[reader.u8()]
+  const byte = reader.u8()
+  const [standing, isAnnounced] = [STANDINGS[byte & ~IS_ANNOUNCED], (byte & IS_ANNOUNCED) !== 0]
   if (standing === undefined) throw new WireError('members.md 1.2', 'an unknown standing')
-  if (!isLocated(standing)) return { uuid, standing, endpoint: '', name: '' }
+  if (!isLocated(standing)) return { uuid, standing, endpoint: '', name: '', isAnnounced }
   const endpoint = canonicalEndpoint(reader.text1()) ?? ''
-  return { uuid, standing, endpoint, name: reader.text1() }
+  return { uuid, standing, endpoint, name: reader.text1(), isAnnounced }
 }

@@ -16,6 +16,7 @@ export const LISTEN_MS = 2_000
 /** A machine that is gone for good must not slow down all questions for ever. */
 const MISSED_MS = 86_400_000
 const MISSED_MAX = 256
+const SEEDS_MAX = 1_024
 
 /** The search of one node for others. */
 export class Search {
@@ -25,6 +26,17 @@ export class Search {
   endAt = NEVER
   /** When a peer last expired, by its host. Undefined until one does. */
   #expiredAt: RecentMap<string, number> | undefined
+  /** The endpoints that this node has dialled as seeds. Undefined until it does. */
+  #seeds: RecentMap<string, true> | undefined
+
+  handleSeed(endpoint: string): void {
+    this.#seeds ??= new RecentMap(SEEDS_MAX)
+    this.#seeds.set(endpoint, true)
+  }
+
+  isSeed(endpoint: string): boolean {
+    return this.#seeds?.has(endpoint) === true
+  }
 
   /** A peer has expired. A broken network may be the cause, unless it ran on this machine. */
   handleExpired(peer: PeerRecord, now: number): void {
@@ -47,6 +59,7 @@ export class Search {
     this.ways = []
     this.endAt = NEVER
     this.#expiredAt = undefined
+    this.#seeds = undefined
   }
 }
 

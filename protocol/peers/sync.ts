@@ -174,10 +174,11 @@ export class Sync {
   /** Whether a missing node may still answer. It also notes the progress of that node. */
   #awaits({ uuid, state }: Peer, now: number): boolean {
     const peer = this.#core.peers.get(uuid)
-    const isEvasive = peer?.present
+    const member = this.#witnesses.listed.get(uuid)
+    const isHopeless = peer?.present
       ? state !== 'entered'
-      : this.#witnesses.listed.get(uuid)?.standing === 'evasive'
-    if (isEvasive || (this.#failed.has(uuid) && !peer?.present)) return false
+      : member?.standing === 'evasive' || member?.isAwaited === false || this.#failed.has(uuid)
+    if (isHopeless) return false
     let reached = this.#reached.get(uuid)
     // Nodes that keep coming must not prolong the wait for ever.
     if (reached === undefined && this.#isLate(now)) return false

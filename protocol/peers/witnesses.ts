@@ -11,6 +11,12 @@ import type { PeerRecord } from './peer-record.ts'
 import { hostOf } from './search.ts'
 import { askMembers, isRumour } from './witnessing.ts'
 
+/** A node on a list. */
+export interface ListedMember extends Member {
+  /** False if this node has no way to meet it, and so only names it. */
+  readonly isAwaited: boolean
+}
+
 /** A peer that was asked. */
 interface Witness {
   askedAt: number
@@ -19,10 +25,11 @@ interface Witness {
   list: MemberList | undefined
 }
 
-/** One witness may have a partial view, or hang. */
+/** One witness may have a partial view, or hang. So may all on one machine. */
 const WITNESS_COUNT = 2
 /** Newcomers and earlier versions are no witnesses, so more peers are tried. */
-const ASKED_MAX = 6
+const ASKED_MAX = 8
+const ASKED_PER_MACHINE_MAX = 3
 /** While a listed node is missing, the witnesses are asked again, because it may have left. */
 const ASK_AGAIN_MS = 1_000
 /** How many nodes the lists of one wait can make this node dial. Most nodes are heard, or dial this node first. */
@@ -33,8 +40,8 @@ export class Witnesses {
   readonly #core: Core
   readonly #group: string
   readonly #asked = new Map<PeerRecord, Witness>()
-  /** The union of the lists, without the nodes that this node cannot expect to meet. */
-  #listed = new Map<Uuid, Member>()
+  /** The union of the lists, without the nodes of other networks. */
+  #listed = new Map<Uuid, ListedMember>()
   /** Whether a list has a node that gossip may bring, although this node cannot be sure. */
   #hasUnexplained = false
   readonly #dialled = new Set<Uuid>()
@@ -46,7 +53,7 @@ export class Witnesses {
     this.#group = group
   }
 
-  get listed(): ReadonlyMap<Uuid, Member> {
+  get listed(): ReadonlyMap<Uuid, ListedMember> {
     return this.#listed
   }
 
@@ -72,13 +79,14 @@ export class Witnesses {
   consider(peer: PeerRecord, hasPassed: (peer: PeerRecord) => boolean): boolean {
     const isFit =
       peer.resumable && peer.state === 'entered' && peer.mailbox.hasRoomForList && !this.has(peer)
-    if (!isFit || this.#asked.size >= ASKED_MAX || this.#core.search.ways.length === 0) return false
-    let count = 0
-    for (const [other, { list }] of this.#asked) {
-      const isHopeful = list === undefined ? !hasPassed(other) : list.hasSearched
-      if (other.state === 'entered' && isHopeful) count++
-    }
-    if (count >= WITNESS_COUNT) return false
+    const canFind = this.#core.search.ways.length > 0 || peer.source === 'seed'
+    if (!isFit || !canFind || this.#asked.size >= ASKED_MAX) return false
+    const isHopeful = (other: PeerRecord): boolean =>
+      other.state === 'entered' && (this.#asked.get(other)?.list?.hasSearched ?? !hasPassed(other))
+    const asked = [...this.#asked.keys()]
+    if (asked.filter(isHopeful).length >= WITNESS_COUNT) return false
+    const beside = asked.filter(({ endpoint }) => hostOf(endpoint) === hostOf(peer.endpoint))
+    if (beside.length >= ASKED_PER_MACHINE_MAX || beside.some(isHopeful)) return false
     this.#asked.set(peer, { askedAt: this.#core.now, isAsked: true, list: undefined })
     askMembers(this.#core, peer, this.#group)
     return true
@@ -94,11 +102,12 @@ export class Witnesses {
     }
   }
 
-  /** A list counts only as the answer to a question, and only from a peer that finds nodes in a way of this node. */
+  /** A list counts only as the answer to a question, and only from a peer that finds nodes in a way of this node, or is its seed. */
   handleList(peer: PeerRecord, list: MemberList): void {
     const witness = this.#asked.get(peer)
     if (!witness?.isAsked || list.group !== this.#group) return
-    if (!list.ways.some((way) => this.#core.search.ways.includes(way))) return
+    const sharesWay = list.ways.some((way) => this.#core.search.ways.includes(way))
+    if (!sharesWay && peer.source !== 'seed') return
     witness.isAsked = false
     witness.list = list
     this.#merge()
@@ -112,7 +121,7 @@ export class Witnesses {
   #merge(): void {
     const { options, peers } = this.#core
     const before = this.#listed
-    const listed = new Map<Uuid, Member>()
+    const listed = new Map<Uuid, ListedMember>()
     this.#listed = listed
     this.#hasUnexplained = false
     for (const [witness, { list }] of this.#asked) {
@@ -122,7 +131,10 @@ export class Witnesses {
         if (uuid === options.uuid || this.#left.has(uuid)) continue
         const isNews = rankOf(member) > rankOf(listed.get(uuid))
         const hasRoom = listed.has(uuid) || listed.size < options.limits.peersMax
-        if (isNews && hasRoom && this.#expects(member, witness, list)) listed.set(uuid, member)
+        if (!isNews || !hasRoom) continue
+        const isAwaited = this.#expects(member, witness, list)
+        if (isAwaited || this.#isBeyondSeed(member, witness))
+          listed.set(uuid, { ...member, isAwaited })
       }
     }
     for (const uuid of before.keys()) {
@@ -145,6 +157,16 @@ export class Witnesses {
     // A witness with another way may know nodes that no hub knows.
     if (ways.length > 1) this.#hasUnexplained = true
     return ways.length === 1 && member.standing !== 'entering'
+  }
+
+  /**
+   * Whether a member belongs to the network that this node has joined by a seed. The other peers of a seed may only be its clients, and the
+   * other peers of a gateway are another network.
+   */
+  #isBeyondSeed({ standing, endpoint, isAnnounced }: Member, witness: PeerRecord): boolean {
+    if (standing === 'entering') return false
+    if (this.#core.search.isSeed(endpoint)) return true
+    return isAnnounced && witness.source === 'seed' && !this.#isNeighbour(witness.endpoint, witness)
   }
 
   #isNeighbour(endpoint: string, witness: PeerRecord): boolean {

@@ -1,9 +1,10 @@
 // Answers a peer that asks whom this node knows, and passes the lists of peers to the waits of this node.
 // Spec: members.md 1 and 2.
 
+import { isLoopback } from '../base/addresses.ts'
 import { publicEndpoint } from '../base/endpoints.ts'
 import { WireError } from '../base/errors.ts'
-import { MEMBERS_GROUP } from '../channels/channels.ts'
+import { idleGroupOf, MEMBERS_GROUP } from '../channels/channels.ts'
 import type { Frames } from '../zre/zre.ts'
 import type { Core } from './core.ts'
 import {
@@ -15,12 +16,14 @@ import {
   type MemberQuestion,
   type Standing,
 } from './members.ts'
-import type { PeerRecord } from './peer-record.ts'
-import { LISTEN_MS } from './search.ts'
+import type { PeerRecord, Source } from './peer-record.ts'
+import { hostOf, LISTEN_MS } from './search.ts'
 import { post } from './speaking.ts'
 
 /** What a SHOUT has beside its content. */
 const HEADER_BYTES_MAX = 64
+/** The sources by which a node announces itself to all. */
+const ANNOUNCING: readonly Source[] = ['beacon', 'gossip', 'mdns']
 
 /** Asks a Lyre node for its list. Earlier versions do not answer. */
 export function askMembers(core: Core, peer: PeerRecord, group: string): void {
@@ -46,7 +49,8 @@ export function handleMembers(core: Core, peer: PeerRecord, content: Frames): vo
 /** What this node knows of another one. @param group empty: all peers are members. */
 export function standingOf(peer: PeerRecord, group: string): Standing {
   if (!peer.present) return peer.unreachable === undefined && !peer.met ? 'entering' : 'unreachable'
-  if (group !== '' && !peer.groups.has(group)) return 'outside'
+  const { groups } = peer
+  if (group !== '' && (!groups.has(group) || groups.has(idleGroupOf(group)))) return 'outside'
   return peer.state === 'entered' ? 'member' : 'evasive'
 }
 
@@ -58,6 +62,11 @@ export function isRumour({ source, proven }: PeerRecord): boolean {
 /** Whether this node has heard another one itself, which has not entered yet. */
 export function isEntering(peer: PeerRecord): boolean {
   return !peer.isSeed && !isRumour(peer) && standingOf(peer, '') === 'entering'
+}
+
+function isOnOwnMachine({ ownEndpoints }: Core, { endpoint }: PeerRecord): boolean {
+  const host = hostOf(endpoint)
+  return isLoopback(host) || ownEndpoints.some((own) => hostOf(own.endpoint) === host)
 }
 
 function answer(core: Core, asker: PeerRecord, { group, bytesMax }: MemberQuestion): void {
@@ -78,13 +87,17 @@ function listFor(core: Core, asker: PeerRecord, group: string): MemberList {
     peer.present
       ? peer.state !== 'entered' || now - peer.sinceAt < LISTEN_MS
       : peer.source !== 'list' && standingOf(peer, '') === 'entering'
+  // The nodes of one machine cannot reach the same nodes, so the asker needs a witness on another one.
+  const sharesBlindSpots =
+    isOnOwnMachine(core, asker) &&
+    others.some((peer) => peer.present && !isOnOwnMachine(core, peer))
   // Passing a rumour on would keep it alive.
   const known = others.filter((peer) => !isRumour(peer) || peer.unreachable !== undefined)
   return {
     type: 'list',
     group,
     ways: search.ways,
-    hasSearched: now >= search.endAt,
+    hasSearched: now >= search.endAt && !sharesBlindSpots,
     isSettled: !search.missesMachine(endpoints, now) && !others.some(isChanging),
     members: known.map((peer) => memberOf(peer, group)),
   }
@@ -92,10 +105,11 @@ function listFor(core: Core, asker: PeerRecord, group: string): MemberList {
 
 function memberOf(peer: PeerRecord, group: string): Member {
   const { uuid, name, source, liveness, sinceAt } = peer
+  const isAnnounced = liveness.beaconAt > sinceAt || ANNOUNCING.includes(source)
   // The program of this node has named it, so it may belong to another network.
-  const isPrivate = (source === 'seed' || source === 'manual') && liveness.beaconAt <= sinceAt
+  const isPrivate = !isAnnounced && (source === 'seed' || source === 'manual')
   const standing = isPrivate && peer.present ? 'outside' : standingOf(peer, group)
-  return { uuid, standing, endpoint: publicEndpoint(peer.endpoint), name }
+  return { uuid, standing, endpoint: publicEndpoint(peer.endpoint), name, isAnnounced }
 }
 
 function send(core: Core, peer: PeerRecord, bytes: Uint8Array): void {

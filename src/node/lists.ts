@@ -1,7 +1,7 @@
 // The lists of a node, such as its values or its servers: their complete form, and the warning about a snapshot that was too short.
 
 import { NEVER } from '../../protocol/base/time.ts'
-import { groupOfChannel } from '../../protocol/channels/channels.ts'
+import { groupOfChannel, idleGroupOf } from '../../protocol/channels/channels.ts'
 import type { Synced, SyncOptions } from '../../protocol/peers/sync.ts'
 import { type CallSite, captureSite } from '../base/call-site.ts'
 import type { WarningEvent } from '../base/events.ts'
@@ -45,6 +45,8 @@ export interface ListsNode {
   stateOf(channel: string | undefined): 'settled' | 'early' | 'short'
   sync(options: SyncOptions & FindOptions, site: CallSite): Promise<Synced>
   warnOfUnknownOptions(call: string, options: FindOptions): void
+  /** Joins or leaves a group that the program does not see. */
+  setMember(group: string, isMember: boolean): void
   beforeStop(hook: () => void): () => void
   warn(warning: WarningEvent): void
 }
@@ -83,6 +85,11 @@ export class Lists {
     const synced = await this.#node.sync(options, site)
     if (options.group === '') this.#hasSynced = true
     return synced
+  }
+
+  /** Says whether this node only asks in a channel. Peers then do not wait for it there, and do not miss it. */
+  setIdle(channel: string, isIdle: boolean): void {
+    this.#node.setMember(idleGroupOf(groupOfChannel(channel)), isIdle)
   }
 
   /** Waits for the complete list. */

@@ -662,6 +662,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
       },
       warnOfUnknownOptions: (call, options) =>
         warnOfUnknownOptions(this, call, options, { signal: true, timeoutMs: true }),
+      setMember: (group, isMember) => (isMember ? this.#join(group) : this.#leave(group)),
       beforeStop: (hook) => this.beforeStop(hook),
       warn: (warning) => this.emit('warning', warning),
     })

@@ -29,9 +29,24 @@ export class CallToAll {
   readonly #called = new Set<Uuid>()
   /** Set while more servers may turn up. */
   #search: Scope | undefined
-  #isSyncing = false
+  /** Whether the search for a first server lasts at least until all nodes have answered. */
+  readonly #isPatient: boolean
+  /** The running wait for all nodes. */
+  #census: Promise<void> | undefined
+  /** The result of a wait that found no server. */
+  #vain: Synced | undefined
 
-  constructor(hub: Hub, target: CallTarget, args: readonly unknown[], site: CallSite) {
+  constructor(
+    hub: Hub,
+    call: {
+      readonly target: CallTarget
+      readonly args: readonly unknown[]
+      readonly site: CallSite
+      readonly isPatient: boolean
+    },
+  ) {
+    const { target, args, site, isPatient } = call
+    this.#isPatient = isPatient
     this.#hub = hub
     this.#target = target
     this.#args = args
@@ -53,20 +68,28 @@ export class CallToAll {
     if (scope.isClosed) return
     const endAt = lyre.clock.now() + timeoutMs
     scope.own(this.#hub.watch(() => this.#look(endAt - lyre.clock.now())))
-    scope.after(Math.min(findMs, timeoutMs), () => this.#failUnlessCalled('unserved'))
+    scope.after(Math.min(findMs, timeoutMs), () => {
+      const census = this.#isPatient ? this.#census : undefined
+      if (census === undefined) this.#failUnlessCalled('unserved')
+      else void census.then(() => this.#failUnlessCalled('unserved'))
+    })
     scope.on(lyre, 'stop', () => this.#failUnlessCalled('stop'))
     this.#look(timeoutMs)
   }
 
-  /** The wait for the others begins with the first server, because those that start together announce themselves together. */
+  /** A first server that comes after the wait needs another one, because servers that start together announce themselves together. */
   #look(leftMs: number): void {
     this.#callNew()
-    if (this.#called.size === 0 || this.#isSyncing) return
-    this.#isSyncing = true
-    this.#hub.census.take(this.#target.timeoutMs, Math.max(0, leftMs)).then(
-      (synced) => this.#endSearch(synced),
+    if (this.#called.size === 0 && this.#vain !== undefined) return
+    const end = (synced: Synced): void => {
+      this.#census = undefined
+      if (this.#called.size > 0) this.#endSearch(synced)
+      else this.#vain = synced
+    }
+    this.#census ??= this.#hub.census.take(this.#target.timeoutMs, Math.max(0, leftMs)).then(
+      end,
       // The node has stopped, which each running call reports by itself.
-      () => this.#endSearch({ isComplete: true, missing: [] }),
+      () => end({ isComplete: true, missing: [] }),
     )
   }
 
@@ -137,7 +160,8 @@ export class CallToAll {
   }
 
   #failUnlessCalled(type: 'unserved' | 'stop'): void {
-    if (this.#called.size > 0) return
+    if (this.#called.size > 0 || this.#search === undefined) return
+    if (type === 'unserved' && this.#vain?.missing.length) this.#reportMissing(this.#vain)
     this.#hub.meter.count('out', this.#target, type)
     const request = this.#target
     this.#search?.close()

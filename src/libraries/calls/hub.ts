@@ -22,6 +22,7 @@ import {
   type Alarm,
   type Channel,
   type Lyre,
+  listsOf,
   type MetricSource,
   perNode,
   Scope,
@@ -41,6 +42,13 @@ const TURN_MS = 10
 
 /** The hub of a node. It is created at the first use of services. */
 export const hubOf = perNode((lyre) => new Hub(lyre))
+
+/** As hubOf(), for a node that calls. Until it serves something, all() on other nodes does not wait for it. */
+export const callerHubOf = perNode((lyre) => {
+  const hub = hubOf(lyre)
+  if (hub.runner.services.size === 0) listsOf(lyre).setIdle(CALLS_CHANNEL, true)
+  return hub
+})
 
 /** All calls of one node. */
 export class Hub {
@@ -130,6 +138,7 @@ export class Hub {
    */
   serve(entry: CatalogEntry, single: ReadonlySet<string>): void {
     this.#announcements.add(entry)
+    listsOf(this.lyre).setIdle(CALLS_CHANNEL, false)
     this.#callee.serve(entry.name, single)
   }
 

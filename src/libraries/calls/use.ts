@@ -17,7 +17,7 @@ import { CallToAll, type Reply } from './all.ts'
 import type { Server } from './announcements.ts'
 import { AnswerFiller } from './answer.ts'
 import { Call } from './call.ts'
-import { hubOf } from './hub.ts'
+import { callerHubOf } from './hub.ts'
 import { createRemote } from './remote.ts'
 import type { AnyService } from './service.ts'
 
@@ -31,7 +31,7 @@ export interface AllOptions {
    * Default: 30,000.
    */
   readonly timeoutMs?: number | undefined
-  /** How long to look for a peer that serves the service, in milliseconds. Default: 5,000. */
+  /** How long to look for a peer that serves the service, in milliseconds. Default: 5,000, and for all() until all nodes have answered if that is longer. */
   readonly findMs?: number | undefined
   /** Cancels the calls, which then fail with the signal's reason. */
   readonly signal?: AbortSignal | undefined
@@ -78,7 +78,7 @@ export function use<Methods extends object>(
   service: AnyService<Methods>,
   options: UseOptions = {},
 ): Remote<Methods> {
-  const hub = hubOf(lyre)
+  const hub = callerHubOf(lyre)
   warnOfUnknownOptions(lyre, 'use()', options, USE_OPTIONS)
   const { peer, timeoutMs, findMs, signal } = options
   const uuid = typeof peer === 'object' ? peer?.uuid : undefined
@@ -105,12 +105,13 @@ export function all<Methods extends object>(
   service: AnyService<Methods>,
   options: AllOptions = {},
 ): RemoteOfAll<Methods> {
-  const hub = hubOf(lyre)
+  const hub = callerHubOf(lyre)
   warnOfUnknownOptions(lyre, 'all()', options, ALL_OPTIONS)
+  const isPatient = options.findMs === undefined
   return createRemote(
     service,
     options,
-    (target, args, site) => new CallToAll(hub, target, args, site).replies,
+    (target, args, site) => new CallToAll(hub, { target, args, site, isPatient }).replies,
   ) as RemoteOfAll<Methods>
 }
 
@@ -130,15 +131,15 @@ function serverList(lyre: Lyre): List<Server> {
     snapshotName: 'servers()',
     findName: 'findServers()',
     channel: CALLS_CHANNEL,
-    read: () => hubOf(lyre).servers(),
-    isFollowed: () => hubOf(lyre).isWatched,
+    read: () => callerHubOf(lyre).servers(),
+    isFollowed: () => callerHubOf(lyre).isWatched,
   }
 }
 
 /** Calls back with servers() whenever a peer begins or ceases to serve something. @returns a function that ends this. */
 export function watchServers(lyre: Lyre, callback: (servers: Server[]) => void): () => void {
   if (typeof callback !== 'function') throw new UsageError('watchServers() needs a function')
-  const hub = hubOf(lyre)
+  const hub = callerHubOf(lyre)
   const scope = Scope.overRestarts(lyre)
   let isDue = false
   // One callback tells all changes of a turn.

@@ -3,14 +3,14 @@
 import t from 'tap'
 import { fromHex, toHex } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
-import { MEMBERS_GROUP } from '../../../protocol/channels/channels.ts'
+import { idleGroupOf, MEMBERS_GROUP } from '../../../protocol/channels/channels.ts'
 import { decodeMembers, encodeMembers } from '../../../protocol/peers/members.ts'
-import { endpointOf, Machine, uuidOf } from '../../support/harmony.ts'
+import { endpointOf, helloOf, Machine, uuidOf } from '../../support/harmony.ts'
 
 const BEACON = 'beacon:5670'
 
 function member(peer, standing = 'member', endpoint = endpointOf(peer)) {
-  return { uuid: uuidOf(peer), standing, endpoint, name: `p${peer}` }
+  return { uuid: uuidOf(peer), standing, endpoint, name: `p${peer}`, isAnnounced: true }
 }
 
 /** A node with Lyre peers 1 to `count`, which entered three seconds ago. */
@@ -20,12 +20,18 @@ class Node extends Machine {
   /** The peers that give signs of life. */
   alive = new Set()
 
-  constructor(count, { ways = [BEACON], hello = {}, ...options } = {}) {
+  constructor(count, { ways = [BEACON], hello = {}, hosts = {}, ...options } = {}) {
     super(options)
     this.harmony.start(endpointOf(0), [{ endpoint: endpointOf(0), bits: 16 }])
     this.harmony.handleSearch({ ways, ms: 2_000 }, 0)
     for (let peer = 1; peer <= count; peer++) {
-      this.enterLyre(peer, hello[peer])
+      const endpoint = peer in hosts ? `tcp://10.0.0.${hosts[peer]}:${peer}` : endpointOf(peer)
+      this.discover(peer, endpoint)
+      const contact = { continues: false, told: 0, read: 0, token: `token ${peer}` }
+      this.tokens.set(peer, contact.token)
+      this.up(peer, uuidOf(peer), { contact })
+      this.up(-peer, uuidOf(peer), { address: `10.0.0.${hosts[peer] ?? peer}`, contact })
+      this.say(-peer, helloOf(peer, { endpoint, ...hello[peer] }))
       this.alive.add(peer)
     }
     if (count > 0) this.pass(3_000)
@@ -102,8 +108,8 @@ const DONE = { isComplete: true, missing: [], isFinal: true }
 t.test('the messages have the bytes of the grammar (members.md 1.2)', async (t) => {
   const question = { type: 'question', group: 'G', bytesMax: 256 }
   const members = [
-    { uuid: uuidOf(1), standing: 'outside', endpoint: '', name: '' },
-    { uuid: uuidOf(2), standing: 'member', endpoint: 'tcp://a:1', name: 'b' },
+    { uuid: uuidOf(1), standing: 'outside', endpoint: '', name: '', isAnnounced: false },
+    { uuid: uuidOf(2), standing: 'member', endpoint: 'tcp://a:1', name: 'b', isAnnounced: true },
   ]
   const list = {
     type: 'list',
@@ -113,7 +119,7 @@ t.test('the messages have the bytes of the grammar (members.md 1.2)', async (t) 
     isSettled: false,
     members,
   }
-  const listHex = `02000101016700000002${uuidOf(1)}03${uuidOf(2)}04097463703a2f2f613a310162`
+  const listHex = `02000101016700000002${uuidOf(1)}03${uuidOf(2)}84097463703a2f2f613a310162`
   for (const [message, hex] of [
     [question, '01014700000100'],
     [list, listHex],
@@ -169,6 +175,39 @@ t.test('a witness says whether it has searched (members.md 2.1)', async (t) => {
   t.same([node.ask().hasSearched, node.harmony.isSearching(node.now)], [false, true])
 })
 
+t.test('a witness is none for a node on its own machine (members.md 2.1)', async (t) => {
+  const ask = (count) => new Node(count, { hosts: { 1: 0 } }).ask().hasSearched
+  t.same([ask(1), ask(2)], [true, false])
+})
+
+t.test('a member that only asks counts as outside (members.md 2.6)', async (t) => {
+  const node = new Node(2, { hello: { 2: { groups: ['G', idleGroupOf('G')] } } })
+  t.has(node.ask({ group: 'G' }).members, [{ standing: 'outside' }])
+  t.same(node.begin({ group: 'G' }).missing, [])
+})
+
+t.test('two witnesses are on two machines (members.md 3.1)', async (t) => {
+  const node = new Node(3, { hosts: { 2: 1 } })
+  node.begin()
+  t.same(node.take('shout'), [1, 3])
+})
+
+t.test('the network of a seed is named, but not its clients (members.md 3.7)', async (t) => {
+  const node = new Node(0, { ways: [] })
+  const far = (peer) => `tcp://10.1.0.${peer}:49152`
+  const contact = { continues: false, told: 0, read: 0, token: 'token' }
+  node.seed(far(1))
+  node.up(1, uuidOf(1), { contact })
+  node.up(-1, uuidOf(1), { address: '10.1.0.1', contact })
+  node.say(-1, helloOf(1, { endpoint: far(1) }))
+  node.seed(far(2))
+  node.begin()
+  const silent = (peer) => ({ ...member(peer, 'member', far(peer)), isAnnounced: false })
+  node.list(1, [silent(2), silent(3), member(4, 'member', far(4)), member(5, 'entering', far(5))])
+  t.same(node.answer(1), { isComplete: false, missing: ['p2', 'p4'], isFinal: true })
+  t.same(node.dials, [])
+})
+
 t.test('a witness whose peers have just changed is not settled (members.md 2.2)', async (t) => {
   const node = new Node(1)
   t.same([node.ask().isSettled, node.harmony.isMeeting], [true, false])
@@ -221,11 +260,11 @@ t.test('two witnesses and all barriers end a wait (members.md 3.1, 4.1 and 5.1)'
 })
 
 t.test('earlier versions and newcomers are no witnesses (members.md 3.1 and 5.1)', async (t) => {
-  const node = new Node(8)
+  const node = new Node(9)
   node.begin()
   node.list(1, [], { hasSearched: false })
   for (let round = 0; round < 8; round++) node.answer(...node.take('ping'))
-  t.same(node.take('shout'), [1, 2, 3, 4, 5, 6])
+  t.same(node.take('shout'), [1, 2, 3, 4, 5, 6, 7, 8])
   t.has(node.pass(1_900), { isComplete: false, isFinal: false })
   t.same(node.pass(100), DONE)
 })

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { TimeoutError, UsageError } from '../../../src/index.ts'
-import { all, servers, use, watchServers } from '../../../src/libraries/calls/index.ts'
+import { all, serve, servers, use, watchServers } from '../../../src/libraries/calls/index.ts'
 import { DOOR, equip, QUESTIONS, startDoors } from '../../support/fleet.ts'
 
 const namesOf = (peers) => peers.map(({ name }) => name).sort()
@@ -185,6 +185,52 @@ t.test('all() warns if its time ends before the search', async (t) => {
   const begunAt = simulation.now
   await simulation.runUntil(repliesOf(lyre))
   t.ok(simulation.now - begunAt < 200, 'a node that has listened once does not listen again')
+})
+
+t.test('programs on the machine of the asker do not hide a node', async (t) => {
+  const { simulation, doors } = await startDoors(t, 3, { links: { latencyMs: 10 } })
+  const [ada, bob, lyre] = ['ada', 'bob', 'laptop'].map((name) =>
+    simulation.createLyre({ name }, { machine: 'laptop' }),
+  )
+  simulation.partition([[lyre], [doors[0]]])
+  await simulation.runUntil(Promise.all([ada.start(), bob.start()]))
+  await simulation.run(10_000)
+  await simulation.runUntil(lyre.start())
+  t.has(await simulation.runUntil(synced(lyre, { group: 'DOORS' })), { missing: ['door-1'] })
+})
+
+t.test('all() does not miss a node that only calls, until that serves', async (t) => {
+  const { simulation } = await startDoors(t, 1)
+  const { lyre: colleague } = await startLaptop(simulation, { name: 'colleague' })
+  const repliesWhileAsleep = async () => {
+    await simulation.run(3_000)
+    simulation.pause(colleague)
+    const replies = await simulation.runUntil(repliesOf((await startLaptop(simulation)).lyre))
+    simulation.resume(colleague)
+    return replies
+  }
+  await simulation.runUntil(repliesOf(colleague))
+  t.same(await repliesWhileAsleep(), ['door-1 locked'])
+  serve(colleague, DOOR, { lock: () => 'locked' })
+  t.same(await repliesWhileAsleep(), ['colleague unreachable', 'door-1 locked'])
+})
+
+t.test('all() waits for a slow first server, and names one that it cannot reach', async (t) => {
+  const { simulation, doors, ask } = await startDoors(t, 2)
+  simulation.setLinks({ latencyMs: 750 })
+  t.has(await ask(async (lyre) => ({ replies: await repliesOf(lyre) })), {
+    replies: ['door-1 locked', 'door-2 locked'],
+  })
+  simulation.setLinks({})
+  await simulation.runUntil(doors[1].stop())
+  await startLaptop(simulation, { name: 'witness' })
+  await simulation.run(10_000)
+  const lyre = simulation.createLyre()
+  simulation.partition([[lyre], [doors[0]]])
+  await simulation.runUntil(lyre.start())
+  const replies = all(lyre, DOOR).lock()[Symbol.asyncIterator]()
+  t.has((await simulation.runUntil(replies.next())).value, { peer: { name: 'door-1' } })
+  await t.rejects(simulation.runUntil(replies.next()), { code: 'unserved' })
 })
 
 t.test('the first burst of calls is spread over all servers', async (t) => {
