@@ -216,9 +216,8 @@ t.test('a deploy fails if a member of the group does not answer, and names it', 
 
 t.test('a deploy does not miss a member that has nothing to do with files', async (t) => {
   const site = await createSite(['a'])
-  const watcher = site.simulation.createLyre({ networkKey: site.networkKey })
+  const watcher = await site.node('watcher')
   watcher.join('G')
-  await site.simulation.runUntil(watcher.start())
   await site.simulation.run(5_000)
   t.equal(watcher.peers().length, 1)
   site.simulation.crash(watcher)
