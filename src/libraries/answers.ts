@@ -3,7 +3,6 @@
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import type { Synced } from '../../protocol/peers/sync.ts'
 import { TimeoutError, UsageError } from '../errors.ts'
-import { listsOf } from '../node/lists.ts'
 import type { Lyre } from '../node/lyre.ts'
 
 const NAMES_MAX = 5
@@ -14,11 +13,11 @@ const NAMES_MAX = 5
  */
 export async function awaitAnswers(
   lyre: Lyre,
-  group: string,
+  group: string | undefined,
   signal: AbortSignal,
 ): Promise<Synced | undefined> {
   try {
-    const synced = await listsOf(lyre).sync({ group, listens: 'now', signal })
+    const synced = await lyre.synced({ group, signal })
     return signal.aborted ? undefined : synced
   } catch (error) {
     const hasEnded = signal.aborted || error instanceof TimeoutError || error instanceof UsageError

@@ -63,7 +63,7 @@ export async function contend(
   scope.own(unwatch)
   scope.own(() => turn?.ending.abort())
   // The first election takes a whole lease, and a lone bridge need not wait for it. It meets the nodes of its site first.
-  void awaitAnswers(lyre, '', scope.signal).then((synced) => {
+  void awaitAnswers(lyre, undefined, scope.signal).then((synced) => {
     const isAlone = synced !== undefined && !hasStandby(lyre, site)
     if (candidate.isSiteOffline && isAlone) begin()
   })
