@@ -207,7 +207,7 @@ export type {
   SeedOutcome,
   Trace,
 } from './peers/effects.ts'
-export { Harmony } from './peers/harmony.ts'
+export { Harmony, type RunningSync } from './peers/harmony.ts'
 export type { Jam } from './peers/jams.ts'
 export type {
   KeptMessages,
@@ -233,6 +233,7 @@ export type {
   PeerState,
   Source,
 } from './peers/peer-record.ts'
+export type { SyncContacts, Synced, SyncOptions, SyncState } from './peers/sync.ts'
 export {
   type CertificateFields,
   decodeCertificate,

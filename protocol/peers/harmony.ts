@@ -45,14 +45,14 @@ import { handleAnswer, startProbe } from './probing.ts'
 import { hearOverOurs } from './sharing.ts'
 import { askRead, measure, ping, shout, tellStatus, whisper, write } from './speaking.ts'
 import { pingSuspects } from './suspecting.ts'
-import { type Contacts, Sync, type SyncOptions, type SyncState } from './sync.ts'
+import { Sync, type SyncContacts, type SyncOptions, type SyncState } from './sync.ts'
 import { handleNoAnswer, handleReport, sweep } from './watching.ts'
 import { isEntering } from './witnessing.ts'
 
 /** A running wait for all nodes. Close it in any case. */
 export interface RunningSync {
   /** Sends what is due. Call it several times a second, and whenever a peer has entered or answered. */
-  step(contacts: Contacts, now: number): SyncState
+  step(contacts: SyncContacts, now: number): SyncState
   close(): void
 }
 

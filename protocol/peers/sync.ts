@@ -32,7 +32,7 @@ export interface SyncOptions {
 }
 
 /** Whether the hubs and seeds that the program has named have answered. `failed`: no hub can be reached. */
-export type Contacts = 'answered' | 'pending' | 'failed'
+export type SyncContacts = 'answered' | 'pending' | 'failed'
 
 /** The state of a wait. */
 export interface SyncState extends Synced {
@@ -83,7 +83,7 @@ export class Sync {
   }
 
   /** Sends what is due. Call it after the application has reacted to all events. */
-  step(contacts: Contacts, now: number): SyncState {
+  step(contacts: SyncContacts, now: number): SyncState {
     const { search, endpoint, options } = this.#core
     const hasStoodStill = now - this.#steppedAt > STANDSTILL_MS
     const isDeaf = endpoint === undefined || contacts === 'pending'

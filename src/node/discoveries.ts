@@ -7,7 +7,7 @@ import type { SeedOutcome } from '../../protocol/peers/effects.ts'
 import { handshakeMs } from '../../protocol/peers/liveness.ts'
 import type { Source } from '../../protocol/peers/peer-record.ts'
 import { LISTEN_MS } from '../../protocol/peers/search.ts'
-import type { Contacts } from '../../protocol/peers/sync.ts'
+import type { SyncContacts } from '../../protocol/peers/sync.ts'
 import type { WarningEvent } from '../base/events.ts'
 import type { AddressChange, NodePart, PartHandlers, PeerChange } from '../base/part.ts'
 import { Warnings } from '../base/warnings.ts'
@@ -104,7 +104,7 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
   }
 
   /** Whether the hubs and seeds of the options have answered or failed. Until then, silence says nothing (members.md 5.4). */
-  contacts(): Contacts {
+  contacts(): SyncContacts {
     const isUntried = ({ remembered, state, lastReason }: SeedDiagnostics): boolean =>
       !remembered && lastReason === null && state !== 'entered' && state !== 'self'
     if (this.#seeds?.diagnostics().some(isUntried)) return 'pending'

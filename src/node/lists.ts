@@ -20,6 +20,7 @@ export interface FindOptions {
 
 /** A list, and the nodes whose part of it may be missing. */
 export interface Found<Item> extends Synced {
+  /** The items of all nodes that have answered. */
   readonly items: Item[]
 }
 

@@ -6,7 +6,7 @@ import { channelOfGroup } from '../../protocol/channels/channels.ts'
 import type { Effect, PeerEvent, Trace } from '../../protocol/peers/effects.ts'
 import { handshakeMs } from '../../protocol/peers/liveness.ts'
 import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
-import type { Contacts } from '../../protocol/peers/sync.ts'
+import type { SyncContacts } from '../../protocol/peers/sync.ts'
 import { ZMTP_LIMITS } from '../../protocol/zmtp/zmtp.ts'
 import type { Headers } from '../../protocol/zre/zre.ts'
 import type { LyreEvent, WarningEvent } from '../base/events.ts'
@@ -164,7 +164,7 @@ export class Pump {
   }
 
   /** Whether the hubs and seeds of the options have answered. */
-  contacts(): Contacts {
+  contacts(): SyncContacts {
     return this.#phase === 'started' ? this.#parts.discoveries.contacts() : 'pending'
   }
 

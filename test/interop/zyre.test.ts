@@ -68,7 +68,7 @@ t.test('synced() counts zyre.js as a member, and sends it no shout', async (t) =
   t.same(await ours.lyre.synced({ group: 'CHAT' }), { isComplete: true, missing: [] })
   t.match(ours.lyre.peersInGroup('CHAT'), [{ uuid }])
   const { samples } = ours.lyre.metrics().lyre_messages_total
-  t.notOk(samples.some(({ labels, value }) => labels.command === 'shout' && value > 0))
+  t.notOk(samples.some(({ labels: { command }, value }) => command === 'shout' && value > 0))
 })
 
 for (const first of ['lyre', 'zyre'] as const) {
