@@ -57,7 +57,8 @@ const [QUESTION, LIST] = [1, 2]
 const [HAS_SEARCHED, IS_SETTLED] = [1, 2]
 /** A bit beside the standing. */
 const IS_ANNOUNCED = 0x80
-const NAME_BYTES_MAX = 64
+/** A list has this much of a name. */
+export const NAME_BYTES_MAX = 64
 
 /** Whether a list has the endpoint and the name of such a node, because the asker has to meet it. */
 export function isLocated(standing: Standing): boolean {

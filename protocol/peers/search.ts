@@ -2,6 +2,7 @@
 // Spec: members.md 2.
 
 import { isLoopback } from '../base/addresses.ts'
+import type { Uuid } from '../base/bytes.ts'
 import { parseEndpoint } from '../base/endpoints.ts'
 import { RecentMap } from '../base/recent-map.ts'
 import { NEVER } from '../base/time.ts'
@@ -28,6 +29,23 @@ export class Search {
   #expiredAt: RecentMap<string, number> | undefined
   /** The endpoints that this node has dialled as seeds. Undefined until it does. */
   #seeds: RecentMap<string, true> | undefined
+  /** The nodes for which a wait has waited in vain. Undefined until one does. */
+  #givenUp: RecentMap<Uuid, true> | undefined
+
+  /** A wait has given up on a node. Its record ends soon, and the next list would make it look new. */
+  handleGivenUp(uuid: Uuid): void {
+    this.#givenUp ??= new RecentMap(MISSED_MAX)
+    this.#givenUp.set(uuid, true)
+  }
+
+  hasGivenUp(uuid: Uuid): boolean {
+    return this.#givenUp?.has(uuid) === true
+  }
+
+  /** A node that a wait had given up on is a peer now. */
+  handleReached(uuid: Uuid): void {
+    this.#givenUp?.delete(uuid)
+  }
 
   handleSeed(endpoint: string): void {
     this.#seeds ??= new RecentMap(SEEDS_MAX)
@@ -60,6 +78,7 @@ export class Search {
     this.endAt = NEVER
     this.#expiredAt = undefined
     this.#seeds = undefined
+    this.#givenUp = undefined
   }
 }
 

@@ -1,12 +1,12 @@
 // One wait until this node has met all nodes that its peers know, and has their answers. It tells "not heard yet" from "not there".
 // Spec: members.md 5.
 
-import type { Uuid } from '../base/bytes.ts'
+import { cut, type Uuid } from '../base/bytes.ts'
 import { publicGroups } from '../channels/channels.ts'
 import { NO_HEADERS } from '../zre/zre.ts'
 import { Barriers } from './barriers.ts'
 import type { Core } from './core.ts'
-import { isLocated, type Member, type MemberList } from './members.ts'
+import { isLocated, type Member, type MemberList, NAME_BYTES_MAX } from './members.ts'
 import type { Peer, PeerRecord } from './peer-record.ts'
 import { LISTEN_MS } from './search.ts'
 import { Witnesses } from './witnesses.ts'
@@ -24,6 +24,8 @@ export interface Synced {
 export interface SyncOptions {
   /** Only the members of this group matter. Empty: all nodes do. */
   readonly group: string
+  /** Only the nodes with this name matter. Default: any name. */
+  readonly name?: string | undefined
   /**
    * How long to listen if no peer vouches for its list. `now`: from the beginning of this wait, because a broken network may just have
    * healed. `start`: from the start of the node. `never`: only nodes that are known or listed matter.
@@ -31,7 +33,7 @@ export interface SyncOptions {
   readonly listens: 'now' | 'start' | 'never'
 }
 
-/** Whether the hubs and seeds that the program has named have answered. `failed`: no hub can be reached. */
+/** Whether the hubs and seeds that the program has named have answered. `failed`: none of them can be reached. */
 export type SyncContacts = 'answered' | 'pending' | 'failed'
 
 /** The state of a wait. */
@@ -71,6 +73,7 @@ export class Sync {
     for (const peer of core.peers.values()) {
       const hasFailed = peer.present ? peer.state !== 'entered' : peer.unreachable !== undefined
       if (hasFailed) this.#failed.add(peer.uuid)
+      if (peer.present) core.search.handleReached(peer.uuid)
     }
   }
 
@@ -91,7 +94,7 @@ export class Sync {
     if (hasStoodStill || isDeaf) this.#listensUntil = now + LISTEN_MS
     this.#ask()
     const isVouched = contacts !== 'pending' && this.#witnesses.vouch
-    const missing = this.#missing(isVouched)
+    const missing = this.#missing(isVouched).filter((peer) => this.#mayHaveName(peer))
     const awaited = missing.filter((peer) => this.#awaits(peer, now))
     if (missing.length > 0) this.#witnesses.askAgain()
     const hasListened = now >= this.#listensUntil && this.#core.now >= search.endAt
@@ -99,6 +102,7 @@ export class Sync {
     // Listening is progress too, because a scan takes longer than the patience.
     if (!hasSearched && !isDeaf) this.#progressAt = now
     const isStuck = now - this.#progressAt >= this.#patienceMs
+    if (isStuck) for (const { uuid } of awaited) search.handleGivenUp(uuid)
     const isOver = isStuck || now - this.#begunAt >= 2 * Math.max(options.expiredTimeoutMs, 30_000)
     this.#steppedAt = now
     return {
@@ -118,13 +122,20 @@ export class Sync {
     const [barriers, witnesses] = [this.#barriers, this.#witnesses]
     const present = [...this.#core.peers.values()].filter((peer) => peer.present)
     const matters = (peer: PeerRecord): boolean =>
-      witnesses.has(peer) || standingOf(peer, this.#options.group) !== 'outside'
+      witnesses.has(peer) ||
+      (standingOf(peer, this.#options.group) !== 'outside' && this.#mayHaveName(peer))
     // First the answers, because a peer that has passed without a list leaves room for another witness.
     for (const peer of present) if (witnesses.has(peer)) barriers.advance(peer)
     for (const peer of present) {
       if (witnesses.consider(peer, (other) => barriers.hasPassed(other))) barriers.renew(peer)
       else if (matters(peer)) barriers.advance(peer)
     }
+  }
+
+  /** A node that has not said its name has its endpoint in its place, and a list has only the beginning of a name. */
+  #mayHaveName({ name, endpoint }: Pick<Peer, 'name' | 'endpoint'>): boolean {
+    const wanted = this.#options.name ?? name
+    return name === wanted || name === endpoint || name === cut(wanted, NAME_BYTES_MAX)
   }
 
   /** A witness outside the group is never missing, but its list may name a member. */
@@ -175,9 +186,10 @@ export class Sync {
   #awaits({ uuid, state }: Peer, now: number): boolean {
     const peer = this.#core.peers.get(uuid)
     const member = this.#witnesses.listed.get(uuid)
+    const hasFailed = this.#failed.has(uuid) || this.#core.search.hasGivenUp(uuid)
     const isHopeless = peer?.present
       ? state !== 'entered'
-      : member?.standing === 'evasive' || member?.isAwaited === false || this.#failed.has(uuid)
+      : member?.standing === 'evasive' || member?.isAwaited === false || hasFailed
     if (isHopeless) return false
     let reached = this.#reached.get(uuid)
     // Nodes that keep coming must not prolong the wait for ever.
@@ -185,8 +197,10 @@ export class Sync {
     reached ??= new Set()
     this.#reached.set(uuid, reached)
     const isSending = peer?.present && this.#core.now - peer.liveness.heardAt < STANDSTILL_MS
-    if (isSending || !reached.has(state)) this.#progressAt = now
-    reached.add(state)
+    // A dial is no progress until it is answered.
+    const stage = state === 'dialling' ? 'discovered' : state
+    if (isSending || !reached.has(stage)) this.#progressAt = now
+    reached.add(stage)
     return true
   }
 

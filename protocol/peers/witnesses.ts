@@ -3,6 +3,7 @@
 
 import { isAddress, isLoopback, isNear } from '../base/addresses.ts'
 import type { Uuid } from '../base/bytes.ts'
+import type { OwnEndpoint } from '../base/endpoints.ts'
 import type { Core } from './core.ts'
 import { know } from './dialling.ts'
 import { forget } from './disconnecting.ts'
@@ -25,7 +26,7 @@ interface Witness {
   list: MemberList | undefined
 }
 
-/** One witness may have a partial view, or hang. So may all on one machine. */
+/** For each network. One witness may have a partial view, or hang. So may all on one machine. */
 const WITNESS_COUNT = 2
 /** Newcomers and earlier versions are no witnesses, so more peers are tried. */
 const ASKED_MAX = 8
@@ -59,10 +60,20 @@ export class Witnesses {
 
   /** Whether the lists have all nodes that the discovery of this node could find. */
   get vouch(): boolean {
-    const { search, presentCount } = this.#core
-    const lists = [...this.#asked.values()].flatMap(({ list }) => (list?.hasSearched ? list : []))
-    const isCovered = (way: string): boolean => lists.some(({ ways }) => ways.includes(way))
-    const areSettled = lists.every(({ isSettled }) => isSettled)
+    const { search, presentCount, ownEndpoints } = this.#core
+    const searched = [...this.#asked].flatMap(([peer, { list }]) =>
+      list?.hasSearched ? { ...list, network: this.#networkOf(peer.endpoint) } : [],
+    )
+    const isUsed = (way: string, network?: OwnEndpoint): boolean =>
+      searched.some(
+        (list) => list.ways.includes(way) && (network === undefined || list.network === network),
+      )
+    // Beacons stay in their network, so each network needs a witness of its own.
+    const networks = ownEndpoints.filter(({ endpoint }) => !isLoopback(hostOf(endpoint)))
+    const isCovered = (way: string): boolean =>
+      isUsed(way) &&
+      (way === 'gossip' || networks.every((own) => isUsed(way, this.#networkOf(own.endpoint))))
+    const areSettled = searched.every(({ isSettled }) => isSettled)
     return presentCount > 0 && areSettled && !this.#hasUnexplained && search.ways.every(isCovered)
   }
 
@@ -84,7 +95,9 @@ export class Witnesses {
     const isHopeful = (other: PeerRecord): boolean =>
       other.state === 'entered' && (this.#asked.get(other)?.list?.hasSearched ?? !hasPassed(other))
     const asked = [...this.#asked.keys()]
-    if (asked.filter(isHopeful).length >= WITNESS_COUNT) return false
+    const network = this.#networkOf(peer.endpoint)
+    const near = asked.filter(({ endpoint }) => this.#networkOf(endpoint) === network)
+    if (near.filter(isHopeful).length >= WITNESS_COUNT) return false
     const beside = asked.filter(({ endpoint }) => hostOf(endpoint) === hostOf(peer.endpoint))
     if (beside.length >= ASKED_PER_MACHINE_MAX || beside.some(isHopeful)) return false
     this.#asked.set(peer, { askedAt: this.#core.now, isAsked: true, list: undefined })
@@ -173,7 +186,13 @@ export class Witnesses {
     const host = hostOf(endpoint)
     if (!isAddress(host) || (isLoopback(host) && !isLoopback(hostOf(witness.endpoint))))
       return false
-    return this.#core.ownEndpoints.some((own) => isNear(host, hostOf(own.endpoint), own.bits))
+    return this.#networkOf(endpoint) !== undefined
+  }
+
+  /** The first endpoint of this node on the network of another one. Undefined if that is behind a router. */
+  #networkOf(endpoint: string): OwnEndpoint | undefined {
+    const host = hostOf(endpoint)
+    return this.#core.ownEndpoints.find((own) => isNear(host, hostOf(own.endpoint), own.bits))
   }
 
   #dial({ uuid, endpoint }: Member): void {

@@ -4,7 +4,7 @@
 import { isLoopback } from '../base/addresses.ts'
 import { publicEndpoint } from '../base/endpoints.ts'
 import { WireError } from '../base/errors.ts'
-import { idleGroupOf, MEMBERS_GROUP } from '../channels/channels.ts'
+import { channelOfGroup, idleGroupOf, MEMBERS_GROUP } from '../channels/channels.ts'
 import type { Frames } from '../zre/zre.ts'
 import type { Core } from './core.ts'
 import {
@@ -22,6 +22,8 @@ import { post } from './speaking.ts'
 
 /** What a SHOUT has beside its content. */
 const HEADER_BYTES_MAX = 64
+/** Marks a node that joins every group only to show what is said there. */
+const OBSERVER_HEADER = 'lyre-observer'
 /** The sources by which a node announces itself to all. */
 const ANNOUNCING: readonly Source[] = ['beacon', 'gossip', 'mdns']
 
@@ -49,9 +51,14 @@ export function handleMembers(core: Core, peer: PeerRecord, content: Frames): vo
 /** What this node knows of another one. @param group empty: all peers are members. */
 export function standingOf(peer: PeerRecord, group: string): Standing {
   if (!peer.present) return peer.unreachable === undefined && !peer.met ? 'entering' : 'unreachable'
-  const { groups } = peer
-  if (group !== '' && (!groups.has(group) || groups.has(idleGroupOf(group)))) return 'outside'
+  if (group !== '' && !answersIn(peer, group)) return 'outside'
   return peer.state === 'entered' ? 'member' : 'evasive'
+}
+
+/** Whether a peer is in a group to take part, and not only to ask or to look (members.md 2.6). */
+function answersIn({ groups, headers }: PeerRecord, group: string): boolean {
+  const isLooking = headers[OBSERVER_HEADER] === 'yes' && channelOfGroup(group) === undefined
+  return groups.has(group) && !groups.has(idleGroupOf(group)) && !isLooking
 }
 
 /** Whether this node has only the word of a hub or a witness for a node, which may be long gone. */

@@ -90,16 +90,14 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
 
   #beginSearch(): void {
     const { harmony, settings } = this.#node
-    const { beaconPort: port, beaconIntervalMs } = settings
+    const { beaconPort: port } = settings
     const ways = [
       this.#beacon && `beacon:${port}`,
       this.#scan && `scan:${port}`,
       this.#mdns && `mdns:${port}`,
       this.#gossip && 'gossip',
     ].filter((way) => way !== undefined)
-    // A node with rare beacons is found by the first ones, so it need not wait for long.
-    const beaconsMs = this.#beacon ? Math.min(2 * beaconIntervalMs, SCAN_ROUND_MS) : 0
-    const ms = this.#scan ? SCAN_ROUND_MS : Math.max(LISTEN_MS, beaconsMs)
+    const ms = this.#scan ? SCAN_ROUND_MS : LISTEN_MS
     harmony.handleSearch({ ways, ms }, this.#handlers.now())
   }
 
@@ -107,11 +105,20 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
   contacts(): SyncContacts {
     const isUntried = ({ remembered, state, lastReason }: SeedDiagnostics): boolean =>
       !remembered && lastReason === null && state !== 'entered' && state !== 'self'
-    if (this.#seeds?.diagnostics().some(isUntried)) return 'pending'
+    const seeds = this.#seeds?.diagnostics() ?? []
+    if (seeds.some(isUntried)) return 'pending'
     const hubs = this.#gossip?.hubs() ?? []
     const isReached = hubs.some(({ state }) => state === 'connected' || state === 'self')
-    if (isReached || hubs.length === 0) return 'answered'
+    if (isReached) return 'answered'
+    if (hubs.length === 0) return this.#isCutOff(seeds) ? 'failed' : 'answered'
     return hubs.some(({ lastError }) => lastError === null) ? 'pending' : 'failed'
+  }
+
+  /** Whether the node has no peer, although its program has named one. */
+  #isCutOff(seeds: readonly SeedDiagnostics[]): boolean {
+    const isOther = ({ remembered, state }: SeedDiagnostics): boolean =>
+      !remembered && state !== 'self'
+    return this.#node.harmony.peerCount() === 0 && seeds.some(isOther)
   }
 
   get isPartial(): boolean {

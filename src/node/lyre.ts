@@ -23,7 +23,7 @@ import {
   TEXT_BYTES_MAX,
 } from '../../protocol/zre/zre.ts'
 import { captureSite } from '../base/call-site.ts'
-import { checkSignal } from '../base/checks.ts'
+import { checkSignal, checkType } from '../base/checks.ts'
 import { type Content, type ContentLimits, framesOf } from '../base/content.ts'
 import type { LyreEvents } from '../base/events.ts'
 import {
@@ -885,17 +885,26 @@ export class Lyre extends EventEmitter<LyreEvents> {
   /**
    * Waits until this node has met all nodes that its peers know, and they have answered all that it has sent. After that, peers() and
    * shout() leave out only the nodes that the result names. A timeout is no error, because the result says who is missing.
-   * @param options `group`: only the members of this group matter.
+   * @param options `group`: only the members of this group matter. `name`: only the nodes with this name do.
    * @throws UsageError if an option is wrong, or if start() is not called within 10 seconds; TimeoutError if the node stops; the
    * signal's reason if it is aborted.
    */
   async synced(
-    options: FindOptions & { readonly group?: string | undefined } = {},
+    options: FindOptions & {
+      readonly group?: string | undefined
+      readonly name?: string | undefined
+    } = {},
   ): Promise<Synced> {
-    warnOfUnknownOptions(this, 'synced()', options, { group: true, signal: true, timeoutMs: true })
+    warnOfUnknownOptions(this, 'synced()', options, {
+      group: true,
+      name: true,
+      signal: true,
+      timeoutMs: true,
+    })
     const { group, signal, timeoutMs } = options
+    const name = checkType('name', options.name, 'string')
     if (group !== undefined) checkGroup(group)
-    return this.#openLists().sync({ group: group ?? '', listens: 'now', signal, timeoutMs })
+    return this.#openLists().sync({ group: group ?? '', name, listens: 'now', signal, timeoutMs })
   }
 
   /**

@@ -53,9 +53,9 @@ class Node extends Machine {
     return this.state
   }
 
-  begin({ group = '', listens = 'now' } = {}) {
+  begin({ group = '', listens = 'now', name } = {}) {
     this.sent = []
-    this.sync = this.harmony.sync({ group, listens }, this.now)
+    this.sync = this.harmony.sync({ group, listens, name }, this.now)
     return this.step()
   }
 
@@ -184,6 +184,36 @@ t.test('a member that only asks counts as outside (members.md 2.6)', async (t) =
   const node = new Node(2, { hello: { 2: { groups: ['G', idleGroupOf('G')] } } })
   t.has(node.ask({ group: 'G' }).members, [{ standing: 'outside' }])
   t.same(node.begin({ group: 'G' }).missing, [])
+})
+
+t.test('an observer counts as outside, except in a channel (members.md 2.6)', async (t) => {
+  const groups = ['G', '~lyre/c']
+  const node = new Node(2, { hello: { 2: { groups, headers: { 'lyre-observer': 'yes' } } } })
+  t.same(
+    groups.map((group) => node.ask({ group }).members[0].standing),
+    ['outside', 'member'],
+  )
+})
+
+t.test('each network of a node needs a witness of its own (members.md 3.1 and 5.1)', async (t) => {
+  const node = new Node(3, { hosts: { 3: 200 } })
+  const homes = [0, 128].map((host) => ({ endpoint: endpointOf(host), bits: 25 }))
+  node.harmony.move(endpointOf(0), homes, node.now)
+  node.begin()
+  t.same(node.take('shout'), [1, 2, 3])
+  node.list(1)
+  node.list(3, [], { hasSearched: false })
+  t.notOk(node.answer(1, 2, 3).isFinal)
+  node.begin()
+  for (const peer of [1, 3]) node.list(peer)
+  t.same(node.answer(1, 2, 3), DONE)
+})
+
+t.test('a wait for a name awaits only nodes that may have it (members.md 5.2)', async (t) => {
+  const node = new Node(3)
+  node.discover(4)
+  node.begin({ name: 'p5' })
+  t.same(node.list(1, [member(5), member(6)]).missing, [endpointOf(4), 'p5'])
 })
 
 t.test('two witnesses are on two machines (members.md 3.1)', async (t) => {
@@ -453,6 +483,11 @@ t.test('a wait ends without progress, and in any case (members.md 5.5)', async (
   stuck.answer(1)
   t.notOk(stuck.pass(9_900).isFinal)
   t.same(stuck.pass(300), { isComplete: false, missing: ['p2'], isFinal: true })
+
+  stuck.pass(60_000)
+  stuck.begin()
+  stuck.list(1, [member(2)])
+  t.has(stuck.answer(1), { missing: ['p2'], isFinal: true }, 'a later wait only names it')
 
   const sending = new Node(1, { ways: [] })
   sending.begin()

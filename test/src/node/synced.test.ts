@@ -141,6 +141,13 @@ t.test('with gossip, the search begins when a hub answers, and fails without one
   t.has(await ask(synced, options), { isComplete: false, missing: [] })
 })
 
+t.test('a node whose only seed is down does not call its empty answer complete', async (t) => {
+  const { simulation, doors, ask } = await startDoors(t, 1)
+  const seeds = [doors[0].endpoint]
+  simulation.crash(doors[0], { by: 'power' })
+  t.has(await ask(synced, { seeds }), { isComplete: false, count: 0 })
+})
+
 t.test('a process that stands still during the wait listens again afterwards', async (t) => {
   const { simulation } = await startDoors(t, 3, { links: { latencyMs: 50 } })
   const { lyre } = await startLaptop(simulation)
