@@ -109,7 +109,7 @@ export async function findPeer(
     const [peer, ...others] = peersCalled(lyre, word)
     return peer && { peer, others }
   }
-  const { found, ...synced } = await search({ timeoutMs, poll })
+  const { found, ...synced } = await search({ timeoutMs, poll, name: word })
   if (found === undefined) {
     if (synced.missing.length > 0) warn(describeMissing(synced))
     const isClaimed = lyre.peerByStableId(word) !== undefined

@@ -70,6 +70,8 @@ interface Search<Found> {
   readonly poll: () => Found | undefined
   /** Only the members of this group matter. */
   readonly group?: string | undefined
+  /** Only the nodes with this name matter. */
+  readonly name?: string
   /** Whether the nodes that are known to be there may take longer than `timeoutMs` to answer. */
   readonly isPatient?: boolean
 }
@@ -107,16 +109,17 @@ export const REAL_NETWORK: Network = {
 
 /**
  * Creates a node that is a visitor, runs a verb with it, and stops it in any case.
- * @param settings `options`: more options for the node.
+ * @param settings `options`: more options for the node. `isObserver`: as for asVisitor().
  * @returns as perform() does.
  */
 export async function visit(
-  settings: NodeSettings & { readonly options?: LyreOptions },
+  settings: NodeSettings & { readonly options?: LyreOptions; readonly isObserver?: boolean },
   surroundings: Surroundings,
   act: (visit: Visit) => Promise<number>,
 ): Promise<number> {
   const { network = REAL_NETWORK, errors } = surroundings
-  const lyre = network.createLyre(asVisitor({ ...nodeOptions(settings), ...settings.options }))
+  const options = { ...nodeOptions(settings), ...settings.options }
+  const lyre = network.createLyre(asVisitor(options, settings.isObserver))
   try {
     for (const group of settings.group ?? []) lyre.join(group)
     return await perform(settings, surroundings, async (stage) => {
@@ -222,11 +225,16 @@ export async function search<Found>(
   lyre: Lyre,
   options: Search<Found> & { readonly signal: AbortSignal; readonly network?: Network },
 ): Promise<Searched<Found>> {
-  const { signal, timeoutMs, poll, group, isPatient, network = REAL_NETWORK } = options
+  const { signal, timeoutMs, poll, group, name, isPatient, network = REAL_NETWORK } = options
   const endAt = network.now + timeoutMs
   const leftMs = () => Math.max(0, endAt - network.now)
   for (;;) {
-    const synced = await lyre.synced({ group, signal, timeoutMs: isPatient ? undefined : leftMs() })
+    const synced = await lyre.synced({
+      group,
+      name,
+      signal,
+      timeoutMs: isPatient ? undefined : leftMs(),
+    })
     const found = poll()
     if (found !== undefined || leftMs() === 0) return { ...synced, found }
     await untilFound(lyre, { signal, timeoutMs: leftMs(), poll, network })

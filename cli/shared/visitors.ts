@@ -4,12 +4,14 @@
 import type { LyreOptions, Peer } from '../../src/index.ts'
 
 const HEADER = 'lyre-visitor'
+const OBSERVER_HEADER = 'lyre-observer'
 const TAB_HEADER = 'lyre-browser'
 const PUBLISHER_HEADER = 'lyre-publisher'
 
-/** Options for a node that is a visitor. */
-export function asVisitor(options: LyreOptions): LyreOptions {
-  return { ...options, headers: { ...options.headers, [HEADER]: 'yes' } }
+/** Options for a node that is a visitor. @param isObserver it joins every group only to show it, so other nodes do not miss it there. */
+export function asVisitor(options: LyreOptions, isObserver = false): LyreOptions {
+  const marks = { [HEADER]: 'yes', ...(isObserver && { [OBSERVER_HEADER]: 'yes' }) }
+  return { ...options, headers: { ...options.headers, ...marks } }
 }
 
 /** The headers of a visitor that offers files. Only the members of its group see the offer. */

@@ -69,7 +69,7 @@ function watch(settings: WatchSettings, surroundings: Surroundings): Promise<num
     ...(settings.trace && { trace: (told: Trace) => trace?.(told) }),
   }
   return visit(
-    { ...settings, options },
+    { ...settings, options, isObserver: isAll },
     surroundings,
     async ({ lyre, output, signal, say, tell }) => {
       const lines = new WatchOutput(lyre)

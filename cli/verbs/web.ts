@@ -90,7 +90,7 @@ function web(settings: WebSettings, surroundings: Surroundings): Promise<number>
   const { name = defaultName('web'), lan, listen, group, alias: aliases } = settings
   const { app, token, peersMax, readOnly, inTheClear, cert, certKey } = settings
   const host = listen?.host ?? (lan && '0.0.0.0')
-  const own = { ...settings, name, options: limitsOf(settings) }
+  const own = { ...settings, name, options: limitsOf(settings), isObserver: group === undefined }
   return visit(own, surroundings, async ({ lyre, signal, output, say, tell }) => {
     const place = { host, port: listen?.port, aliases, token, inTheClear, cert, certKey }
     const server = await serveWeb(lyre, { ...place, app, peersMax, readOnly, room: group?.[0] })

@@ -57,6 +57,9 @@ export function visitMaps(
   })
 }
 
+/** The nodes that have a map open are in the group of its channel (maps.md). */
+const MAP_GROUP_PREFIX = '~lyre/lyre/maps/'
+
 /** The flags without the state folder, which may belong to a running program. */
 export function withoutState<Settings extends NodeSettings>(settings: Settings): Settings {
   return { ...settings, state: undefined, remember: undefined }
@@ -71,7 +74,13 @@ export async function reachMap(
   const { lyre, signal } = stage
   const names = (): string[] => listMaps(lyre).map((map) => map.name)
   const poll = (): true | undefined => names().includes(name) || undefined
-  const { isComplete, missing } = await stage.search({ timeoutMs: waitMs, poll, isPatient: true })
+  const group = MAP_GROUP_PREFIX + name
+  const { isComplete, missing } = await stage.search({
+    timeoutMs: waitMs,
+    poll,
+    group,
+    isPatient: true,
+  })
   if (!isComplete) stage.warn(describeMissing({ isComplete, missing }))
   const viewed = await viewMap(lyre, name, {
     findMs: poll() ? Math.max(waitMs, SEARCH_MS) : 0,

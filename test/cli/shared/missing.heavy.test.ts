@@ -1,6 +1,7 @@
 /** Each command gives the whole answer, or names the nodes that are missing. */
 
 import t from 'tap'
+import { asVisitor } from '../../../cli/shared/visitors.ts'
 import { defineService, serve } from '../../../src/libraries/calls/index.ts'
 import { openMap } from '../../../src/libraries/maps/index.ts'
 import { lyre } from '../../support/command.ts'
@@ -27,11 +28,11 @@ async function start(t, settings = {}) {
     return { ...ended, json, tookMs: simulation.now - begunAt }
   }
   /** The nodes of later commands cannot reach the first door, while the other doors can. */
-  const hideFirst = () => {
+  const hideFirst = (hidden = doors[0]) => {
     const createLyre = simulation.createLyre.bind(simulation)
     simulation.createLyre = (options) => {
       const node = createLyre(options)
-      simulation.partition([[node], [doors[0]]])
+      simulation.partition([[node], [hidden]])
       return node
     }
   }
@@ -63,15 +64,19 @@ t.test('a list names the node that it cannot reach, and keeps its exit code', as
   t.match(await run('send --peer door-1 hello'), { code: 1, errors: NO_ANSWER })
 })
 
-t.test('map set and map get name the node that they cannot reach, and go on', async (t) => {
-  const { simulation, run, hideFirst } = await start(t)
-  const holder = simulation.createLyre({ name: 'holder', state: '/holder' })
-  await simulation.runUntil(holder.start())
-  await simulation.runUntil(openMap(holder, 'doors'))
-  hideFirst()
-  t.has(await run('map set doors limit 5'), { code: 0, errors: NO_ANSWER })
-  t.has(await run('map get doors limit'), { code: 0, text: '5', errors: NO_ANSWER })
-})
+t.test(
+  'map set and map get name a node with the map that they cannot reach, and go on',
+  async (t) => {
+    const { simulation, doors, run, hideFirst } = await start(t)
+    const holder = simulation.createLyre({ name: 'holder', state: '/holder' })
+    await simulation.runUntil(holder.start())
+    await simulation.runUntil(openMap(holder, 'doors'))
+    await simulation.runUntil(openMap(doors[0], 'doors', { memory: true }))
+    hideFirst()
+    t.has(await run('map set doors limit 5'), { code: 0, errors: NO_ANSWER })
+    t.has(await run('map get doors limit'), { code: 0, text: '5', errors: NO_ANSWER })
+  },
+)
 
 t.test('send and call --all reach everybody over a link that is slower than --wait', async (t) => {
   const { run } = await start(t, { links: { latencyMs: 400 } })
@@ -169,4 +174,27 @@ t.test('send does not take its answers to other peers for confirmations', async 
   const { code, json } = await run('send --group DOORS --count 4 --wait 30s --json hi')
   t.equal(code, 1)
   t.has(json[0], { count: 4, confirmed: 3 })
+})
+
+t.test('send does not miss a lyre watch that only looks at all groups', async (t) => {
+  const { simulation, run, hideFirst } = await start(t)
+  const watcher = simulation.createLyre(asVisitor({}, true))
+  watcher.join('DOORS')
+  await simulation.runUntil(watcher.start())
+  await simulation.run(3_000)
+  hideFirst(watcher)
+  t.has(await run('send --group DOORS hi'), { code: 0, errors: '' })
+})
+
+t.test('an unreachable bystander delays no command for one peer or one map', async (t) => {
+  const { simulation, run, hideFirst } = await start(t)
+  const holder = simulation.createLyre({ name: 'holder', state: '/holder' })
+  await simulation.runUntil(openMap(holder, 'site'))
+  await simulation.run(3_000)
+  hideFirst()
+  for (const words of ['send --peer door-2 hi', 'call --peer door-2 door.lock', 'map get site']) {
+    const { errors, tookMs } = await run(words)
+    t.notMatch(errors, /door-1/, words)
+    t.ok(tookMs < 1_000, `${words} took ${tookMs} ms`)
+  }
 })
