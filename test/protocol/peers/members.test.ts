@@ -137,6 +137,22 @@ t.test('the messages have the bytes of the grammar (members.md 1.2)', async (t) 
   t.equal(node.count('members-refused'), 1)
 })
 
+t.test('a list with a damaged byte is read or refused (members.md 1.2)', async (t) => {
+  const list = { type: 'list', group: '', ways: [BEACON], members: [member(2), member(3)] }
+  const bytes = encodeMembers({ ...list, hasSearched: true, isSettled: true })
+  const node = new Node(1)
+  for (const index of bytes.keys()) {
+    for (const value of [0, 0x7f, 0xff]) {
+      node.begin()
+      node.tell(1, bytes.with(index, value))
+      node.step()
+      node.sync.close()
+    }
+  }
+  t.ok(node.count('members-refused') > 0)
+  t.ok(node.harmony.peer(uuidOf(1)), 'its sender stays')
+})
+
 t.test('a witness lists what it knows of each node (members.md 1.1, 2.4 and 2.5)', async (t) => {
   const groups = { groups: ['G'] }
   const node = new Node(4, { hello: { 2: groups, 4: groups } })
