@@ -18,7 +18,7 @@ export const LOG_CHANNEL = 'lyre/log'
 const LOG_MARK = utf8(PREFIX + LOG_CHANNEL)
 
 /** The group of questions and answers about members (members.md). No node can join it, because no channel has its name. */
-export const MEMBERS_GROUP = `${PREFIX}lyre/members\n`
+export const MEMBERS_GROUP = '~lyre/lyre/members\n'
 
 /** What the first frame of a whisper says. `plain`: the rest is a whisper of the application itself. */
 export type ChannelMark =
