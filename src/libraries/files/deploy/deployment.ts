@@ -62,6 +62,8 @@ export class Deployment {
   #movedAt = 0
   /** The wait until all members have got the offer in one stage. */
   #search: Search | undefined
+  /** When the first search of this stage ended. No machine can make progress before, so that time does not count for `waitMs`. */
+  #searchedAt = Number.POSITIVE_INFINITY
   /** Why the rollout cannot go on, if no machine is to blame. */
   #obstacle: string | undefined
   #end = (_error: unknown): void => {}
@@ -148,7 +150,10 @@ export class Deployment {
     const records = this.#hub.machines.list().filter(({ group }) => group === this.#group)
     this.#roster.update(records, this.#fleet.list())
     this.#steer(now)
-    if (this.#search?.stage !== this.#release.stage) void this.#ask()
+    if (this.#search?.stage !== this.#release.stage) {
+      this.#searchedAt = Number.POSITIVE_INFINITY
+      void this.#ask()
+    }
     const rollout = this.#rollout
     const shown = JSON.stringify(rollout, (key, value) => (key === 'peer' ? value.uuid : value))
     if (shown !== this.#shown) this.#movedAt = now
@@ -163,7 +168,8 @@ export class Deployment {
       ({ isHere, state, reason }) => isHere && state === 'trying' && !reason,
     )
     const trialMs = isTrying ? TRIAL_MS + this.#release.probationMs : 0
-    const lateAt = this.#movedAt + trialMs + (this.#options.waitMs ?? WAIT_MS)
+    const lateAt =
+      Math.max(this.#movedAt, this.#searchedAt) + trialMs + (this.#options.waitMs ?? WAIT_MS)
     const isOver = this.#isOver(rollout, now)
     if (isOver || now >= lateAt) this.#end(this.#errorOf(rollout, !isOver))
     else this.#alarm.by(Math.min(lateAt, now + DISK_MS / 4))
@@ -184,6 +190,7 @@ export class Deployment {
     )
     const isComplete = members.isComplete || (members.missing.length > 0 && missing.length === 0)
     search.result = { isComplete, missing, at: lyre.clock.now() }
+    if (search === this.#search) this.#searchedAt = Math.min(this.#searchedAt, search.result.at)
     this.#alarm.within(0)
   }
 

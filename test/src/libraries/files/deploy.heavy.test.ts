@@ -224,6 +224,16 @@ t.test('a deploy does not miss a member that has nothing to do with files', asyn
   t.same(statesOf(await site.deploy('one')), ['done'])
 })
 
+t.test('the wait for an unreachable member does not use up the time of a deploy', async (t) => {
+  const site = await createSite(['a', 'b'])
+  await site.simulation.run(5_000)
+  const laptop = await site.laptop('one')
+  site.simulation.partition([[laptop], [site.nodes.b]])
+  const options = { probationMs: 0, waitMs: 3_000 }
+  const error = await site.simulation.runUntil(deploy(laptop, 'G', '/app', options).catch((e) => e))
+  t.match(error, { rollout: { stage: 'open' } })
+})
+
 t.test('going back needs no files, and reaches a machine that never had them', async (t) => {
   const site = await createSite(['b'])
   t.match(await site.deploy(undefined), { message: /no machine of G says which versions/ })
