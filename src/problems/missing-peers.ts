@@ -138,7 +138,7 @@ export class MissingPeers implements NodePart {
       else if (cause === 'link' || cause === 'restart') this.#handleLoss(peer, 'crash', now)
       else if (cause !== 'stop' && this.#silent.has(peer.uuid)) this.#end(keyOf(peer))
       this.#silent.delete(peer.uuid)
-      this.#newcomers.delete(peer.uuid)
+      this.#forgetNewcomers(cause === 'link' ? undefined : peer.uuid, now)
     }
   }
 
@@ -207,6 +207,15 @@ export class MissingPeers implements NodePart {
     this.#begin(absence, REASONS[reason], { afterMs, now })
   }
 
+  /** A run that has crashed stays for a moment, because the end of the run before it may be noticed later. */
+  #forgetNewcomers(left: Uuid | undefined, now: number): void {
+    const oldAt = this.#countAwakeMs(now) - this.#own.silentTimeoutMs - this.#checkMs
+    for (const [uuid, { enteredAt }] of this.#newcomers) {
+      const isOver = enteredAt < oldAt && this.#node.peer(uuid) === undefined
+      if (isOver || uuid === left) this.#newcomers.delete(uuid)
+    }
+  }
+
   #hasTwin(peer: Peer, others: readonly Peer[]): boolean {
     if (peer.name === this.#own.name) return true
     return others.some((other) => other.name === peer.name && keyOf(other) !== keyOf(peer))
@@ -224,7 +233,7 @@ export class MissingPeers implements NodePart {
     const follows = (one: Newcomer) =>
       one.enteredAt > since &&
       canReplace(identityOf(one.peer), { name, id, isVisitor, isTwin: false })
-    // The next run may have exited too, and its event is still to come.
+    // The next run may have exited too.
     const heir = others.findLast(isSame) ?? [...this.#newcomers.values()].find(follows)?.peer
     const newcomer = heir && this.#newcomers.get(heir.uuid)
     if (newcomer !== undefined) newcomer.enteredAt = enteredAt

@@ -86,6 +86,20 @@ t.test('runs of a program that overlap leave none of them missing', async (t) =>
   t.same(codesOf(ada), [])
 })
 
+t.test('a run that is missed before the one that it replaced is missed alone', async (t) => {
+  const { simulation, ada, bob } = await pair(t)
+  simulation.crash(bob)
+  await simulation.run(500)
+  const next = simulation.createLyre({ name: 'bob' })
+  await next.start()
+  await simulation.run(200)
+  simulation.crash(next, { by: 'kill' })
+  await simulation.run(15_000)
+  await simulation.createLyre({ name: 'bob' }).start()
+  await simulation.run(20_000)
+  t.same(codesOf(ada), [])
+})
+
 t.test('a witness that computes for seconds still knows that a program is back', async (t) => {
   const { simulation, ada, bob } = await pair(t)
   simulation.crash(bob)
