@@ -4,6 +4,7 @@
 import { bytesToUuid, cut, Reader, type Uuid, uuidToBytes, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 import { TEXT_BYTES_MAX } from '../zre/zre.ts'
+import { LOG_LEVELS } from './log.ts'
 
 /** With this header, a node says that the collector of its header X-ZRELOG also takes records in the channel. */
 export const LOG_CHANNEL_HEADER = 'lyre-collector'
@@ -46,7 +47,7 @@ export type BatchEntry =
 export interface LogBatch {
   readonly type: 'batch'
   readonly reader: number
-  /** 0 if the node waits for no confirmation. */
+  /** 0 if the node wants no confirmation of this batch. That of a later one covers it. */
   readonly number: number
   /** When it was sent, by the uptime of the node. */
   readonly sentAt: number
@@ -68,6 +69,13 @@ const [WISH, BATCH, OFFER] = [1, 2, 3]
 const [RECORD, GAP] = [1, 2]
 /** The end of the year 9999. */
 const MS_MAX = 253_402_300_799_999
+/** The place of the level in a record (log.md 2.4). */
+const LEVEL_AT = 3
+
+/** Whether an entry is an error or a warning, which a collector saves soon. */
+export function isSevere(entry: BatchEntry): boolean {
+  return entry.type === 'record' && Number(entry.octets[LEVEL_AT]) <= LOG_LEVELS.warning
+}
 
 /** Times are rounded, and kept within what the wire has. */
 export function encodeLogMessage(message: LogMessage): Uint8Array {

@@ -1,5 +1,5 @@
-// Sends the log of a node to the collectors among its peers. Each gets one small batch at a time, so logs neither fill the queue
-// of a peer nor delay other messages for long. For each collector, only a sequence for each level is stored.
+// Sends the log of a node to the collectors among its peers. Each has a window of unconfirmed batches, so logs neither fill the
+// queue of a peer nor delay other messages for long. For each collector, only a sequence for each level is stored.
 // Spec: log.md 7.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -10,10 +10,12 @@ import {
   BATCH_HEAD_BYTES,
   ENTRY_HEAD_BYTES,
   encodeLogMessage,
+  isSevere,
   type LogWish,
 } from './log-batches.ts'
 import { type Marks, markOf, type Order, type Packed, pack } from './log-packing.ts'
 import { chooseLatest, type LogRun, type OwnRun, urgentOf } from './log-run.ts'
+import { bytesOf, LogWindow, type Sent, STEP_BYTES, takeUpTo } from './log-window.ts'
 
 /** An instant by all clocks of a node: the monotonic one, the uptime, and the time since 1970. */
 export interface LogInstant {
@@ -35,14 +37,6 @@ export interface ReaderDiagnostics {
   readonly dropped: number
 }
 
-/** A batch that was sent, and the marks after it. */
-interface Sent {
-  readonly number: number
-  readonly marks: Marks
-  readonly bytes: number
-  readonly at: number
-}
-
 interface Reader {
   readonly uuid: Uuid
   wish: LogWish
@@ -50,12 +44,16 @@ interface Reader {
   bootMs: number
   /** The marks of what it has confirmed. */
   marks: Marks
-  /** The batches that it has not confirmed, and those that it has not saved. The oldest first. */
-  flights: Sent[]
+  readonly window: LogWindow
+  /** The batches that it has confirmed but not saved. The oldest first. */
   unsaved: Sent[]
   /** Whether it has got a batch of the present run in this contact. */
   hasMet: boolean
+  /** The number of the last batch that asked for a confirmation. */
   number: number
+  askedAt: number
+  /** The bytes of the batches behind that one. */
+  unaskedBytes: number
   pausedUntil: number
   /** The count of the run when there was last nothing to send. */
   doneCount: number
@@ -65,8 +63,15 @@ interface Reader {
 
 /** Records wait this long after a batch, unless they are errors or fill one. */
 const PAUSE_MS = 50
-/** Errors do not wait for confirmations until this much is on its way. Below the lower limit, they take other records with them. */
-const [CHATTER_BYTES_MAX, FLYING_BYTES_MAX] = [32_768, 131_072]
+/**
+ * A confirmation takes as much airtime as a small batch, so such a batch asks for one only after the shorter time. If no batch
+ * follows, an empty one asks after the longer time.
+ */
+const [ASK_MS, ASK_MS_MAX] = [500, 750]
+/** Errors do not wait for room in the window until this much of them is on its way. */
+const RUSHED_BYTES_MAX = 114_688
+/** They take other records with them until the window is exceeded by this much. */
+const EXCESS_BYTES_MAX = 16_384
 const UNSAVED_MAX = 64
 /** A collector that has not confirmed a batch after this time may never read the next one. */
 const READING_MS = 1_000
@@ -111,11 +116,14 @@ export class LogCourier {
     return this.#readers.size
   }
 
-  /** Whether each collector has confirmed all that it wants. poll() finds that out. */
+  /** Whether each collector was sent all that it wants. poll() finds that out. */
+  get isSent(): boolean {
+    return [...this.#readers.values()].every(({ doneCount }) => doneCount === this.#own.count)
+  }
+
+  /** Whether they have also confirmed it. */
   get isDone(): boolean {
-    return [...this.#readers.values()].every(
-      ({ flights, doneCount }) => flights.length === 0 && doneCount === this.#own.count,
-    )
+    return this.isSent && [...this.#readers.values()].every(({ window }) => !window.flights.length)
   }
 
   /** Whether a collector has received errors, or warnings of the application, and is about to save them. */
@@ -149,7 +157,7 @@ export class LogCourier {
     this.#isStopping = isStopping
   }
 
-  handleWish(uuid: Uuid, wish: LogWish, { at }: LogInstant): void {
+  handleWish(uuid: Uuid, wish: LogWish, { now, at }: LogInstant): void {
     const key = `${uuid} ${wish.reader}`
     if (wish.level === 0 || wish.bytesMax < BATCH_HEAD_BYTES + ENTRY_HEAD_BYTES) {
       this.#readers.delete(key)
@@ -162,7 +170,8 @@ export class LogCourier {
     reader.doneCount = -1
     this.#bootMs = reader.bootMs
     if (wish.keeps) this.#keptLevel = wish.level
-    for (const sent of takeUpTo(reader.flights, wish.confirmed)) {
+    const sent = reader.window.confirm(wish.confirmed, now)
+    if (sent !== undefined) {
       reader.marks = sent.marks
       // The later marks include the earlier ones.
       if (reader.unsaved.push(sent) > UNSAVED_MAX) reader.unsaved.splice(UNSAVED_MAX / 2, 1)
@@ -179,7 +188,7 @@ export class LogCourier {
     for (const [key, reader] of this.#readers) {
       if (reader.uuid !== uuid) continue
       this.#readers.delete(key)
-      this.#former.set(key, { ...reader, flights: [], hasMet: false })
+      this.#former.set(key, { ...reader, window: new LogWindow(), unaskedBytes: 0, hasMet: false })
     }
   }
 
@@ -188,8 +197,10 @@ export class LogCourier {
     const parcels: Parcel[] = []
     this.#wakeAt = NEVER
     for (const reader of this.#readers.values()) {
-      const parcel = instant.now >= this.#dueAt(reader) ? this.#next(reader, instant) : undefined
-      if (parcel !== undefined) parcels.push(parcel)
+      while (instant.now >= this.#dueAt(reader)) {
+        const parcel = this.#next(reader, instant)
+        if (parcel !== undefined) parcels.push(parcel)
+      }
       this.#wakeAt = Math.min(this.#wakeAt, this.#dueAt(reader))
     }
     return parcels
@@ -199,14 +210,15 @@ export class LogCourier {
   rush(instant: LogInstant): Parcel[] {
     const run = this.#own
     return [...this.#readers.values()].flatMap((reader) => {
-      const bytes = reader.flights.reduce((sum, sent) => sum + sent.bytes, 0)
+      const { flights, roomBytes } = reader.window
+      const rushedBytes = bytesOf(flights.filter(({ isRushed }) => isRushed))
       // Earlier runs come first, so that the collector tells of the restart behind them.
-      if (!reader.hasMet || bytes >= FLYING_BYTES_MAX) return []
+      if (!reader.hasMet || rushedBytes >= RUSHED_BYTES_MAX) return []
       const order = this.#orderOf(reader, run, instant)
-      const all = bytes < CHATTER_BYTES_MAX ? pack(run, order) : undefined
+      const all = roomBytes > -EXCESS_BYTES_MAX ? pack(run, order) : undefined
       const packed = all?.isFull === false ? all : pack(run, { ...order, level: LOG_LEVELS.error })
       if (packed.entries.length === 0) return []
-      return this.#send(reader, run, packed, instant)
+      return this.#send(reader, run, { ...packed, isRushed: true }, instant)
     })
   }
 
@@ -253,16 +265,8 @@ export class LogCourier {
     const siblings = [...this.#readers.values()].filter((reader) => reader.uuid === uuid)
     if (siblings.length >= READERS_MAX) return undefined
     const reader: Reader = this.#former.get(key) ?? {
-      ...{
-        uuid,
-        wish,
-        bootMs: 0,
-        marks: new Map(),
-        flights: [],
-        unsaved: [],
-        hasMet: false,
-        number: 0,
-      },
+      ...{ uuid, wish, bootMs: 0, marks: new Map(), window: new LogWindow(), unsaved: [] },
+      ...{ hasMet: false, number: 0, askedAt: -NEVER, unaskedBytes: 0 },
       ...{ pausedUntil: -NEVER, doneCount: -1, sent: 0, dropped: 0 },
     }
     this.#former.delete(key)
@@ -270,41 +274,54 @@ export class LogCourier {
     return reader
   }
 
-  #dueAt({ flights, doneCount, pausedUntil }: Reader): number {
-    if (flights.length > 0 || doneCount === this.#own.count) return NEVER
-    return this.#isStopping ? -NEVER : pausedUntil
+  #dueAt(reader: Reader): number {
+    const hasNext = reader.doneCount !== this.#own.count && hasRoom(reader)
+    const nextAt = hasNext ? reader.pausedUntil : NEVER
+    const dueAt = Math.min(nextAt, reader.unaskedBytes > 0 ? reader.askedAt + ASK_MS_MAX : NEVER)
+    return this.#isStopping && dueAt < NEVER ? -NEVER : dueAt
   }
 
   #next(reader: Reader, instant: LogInstant): Parcel | undefined {
     for (const run of this.runs) {
-      const packed = pack(run, this.#orderOf(reader, run, instant))
+      const packed = pack(run, { ...this.#orderOf(reader, run, instant), fillBytes: STEP_BYTES })
       if (packed.entries.length > 0 || (run === this.#own && !reader.hasMet))
         return this.#send(reader, run, packed, instant)
     }
     reader.doneCount = this.#own.count
-    return undefined
+    if (instant.now < this.#dueAt(reader)) return undefined
+    // An empty batch asks for the confirmation of the last ones.
+    const { marks } = this.#orderOf(reader, this.#own, instant)
+    return this.#send(reader, this.#own, { entries: [], bytes: 0, marks, isFull: false }, instant)
   }
 
   #orderOf(reader: Reader, run: LogRun, instant: LogInstant): Order {
     const { level, bytesMax } = reader.wish
-    const { marks } = reader.flights.at(-1) ?? reader
+    const { marks } = reader.window.flights.at(-1) ?? reader
     const at = presentOf(run, reader, instant)
     return { marks, level, bytesMax, at, isHurried: this.#isStopping }
   }
 
-  #send(reader: Reader, run: LogRun, packed: Packed, instant: LogInstant): Parcel {
+  #send(
+    reader: Reader,
+    run: LogRun,
+    packed: Packed & { readonly isRushed?: true },
+    instant: LogInstant,
+  ): Parcel {
+    const { now } = instant
+    const { entries, marks, isFull, isRushed = false } = packed
     const isOwn = run === this.#own
-    reader.number = (reader.number % 0xffff_ffff) + 1
-    const parcel = parcelOf(reader, run, packed, instant)
-    reader.flights.push({
-      number: reader.number,
-      marks: packed.marks,
-      bytes: parcel.message.length,
-      at: instant.now,
-    })
+    const unaskedBytes = reader.unaskedBytes + BATCH_HEAD_BYTES + packed.bytes
+    const isDue = now >= reader.askedAt + ASK_MS || unaskedBytes >= STEP_BYTES / 2
+    const asks = isDue || !reader.hasMet || this.#isStopping || entries.some(isSevere)
+    const number = (reader.number % 0xffff_ffff) + 1
+    const parcel = parcelOf({ ...reader, number: asks ? number : 0 }, run, packed, instant)
+    const bytes = parcel.message.length
+    reader.window.add({ number, marks, bytes, at: now, isRushed })
+    reader.unaskedBytes = asks ? 0 : reader.unaskedBytes + bytes
+    if (asks) [reader.number, reader.askedAt] = [number, now]
     reader.hasMet ||= isOwn
-    reader.pausedUntil = packed.isFull || !isOwn ? -NEVER : instant.now + PAUSE_MS
-    for (const entry of packed.entries) {
+    reader.pausedUntil = isFull || !isOwn ? -NEVER : now + PAUSE_MS
+    for (const entry of entries) {
       if (entry.type === 'record') reader.sent++
       else reader.dropped += entry.count
     }
@@ -312,7 +329,13 @@ export class LogCourier {
   }
 }
 
-function isReading({ flights: [oldest] }: Reader, now: number): boolean {
+/** Batches without a number are too small to fill the window alone, so a confirmation always makes room again. */
+function hasRoom({ window }: Reader): boolean {
+  return window.roomBytes >= STEP_BYTES / 2
+}
+
+function isReading({ window }: Reader, now: number): boolean {
+  const [oldest] = window.flights
   return oldest === undefined || now - oldest.at < READING_MS
 }
 
@@ -324,12 +347,6 @@ function parcelOf(reader: Reader, run: LogRun, { entries }: Packed, instant: Log
     ageMs: presentOf(run, reader, instant) - beganAt,
   })
   return { uuid: reader.uuid, message }
-}
-
-/** Removes the batches up to a number from a list. Numbers begin at 1 again after 2^32 - 1. */
-function takeUpTo(batches: Sent[], number: number): Sent[] {
-  if (number === 0) return []
-  return batches.splice(0, batches.findLastIndex((sent) => ((number - sent.number) | 0) >= 0) + 1)
 }
 
 /**

@@ -14,6 +14,8 @@ export interface Order {
   readonly level: number
   /** The largest message. */
   readonly bytesMax: number
+  /** Records of this size are sent together, unless one is larger. Default: 16 KiB. */
+  readonly fillBytes?: number
   /** The present instant, by the uptime of the run. */
   readonly at: number
   /** Gaps and the most severe records come first, because time may run out. Otherwise the oldest do. */
@@ -25,6 +27,8 @@ export interface Order {
 /** The content of a batch, and the marks after it. */
 export interface Packed {
   readonly entries: readonly BatchEntry[]
+  /** The size of the entries, at most. */
+  readonly bytes: number
   readonly marks: Marks
   readonly isFull: boolean
 }
@@ -39,8 +43,7 @@ interface Choice {
   readonly at: number
 }
 
-/** The records of this size are sent together, unless one is larger. */
-const BATCH_BYTES = 16_384
+const FILL_BYTES = 16_384
 
 /** What is gone, and was saved by some collector, is no loss for a new one. */
 export function markOf(marks: Marks, shelf: Shelf): number {
@@ -57,13 +60,17 @@ export function pack(run: LogRun, order: Order): Packed {
     .sort(([one], [other]) => one - other)
   for (let bytes = 0; ; ) {
     const next = choose(shelves, marks, order)
-    if (next === undefined) return { entries, marks, isFull: false }
+    if (next === undefined) return { entries, bytes, marks, isFull: false }
     const { level, shelf, sequence, count, record, at } = next
     const fits = record !== undefined && ENTRY_HEAD_BYTES + record.octets.length <= roomBytes
-    bytes += ENTRY_HEAD_BYTES + (fits ? record.octets.length : 0)
-    if (entries.length > 0 && bytes > Math.min(BATCH_BYTES, roomBytes)) {
-      return { entries, marks, isFull: true }
+    const entryBytes = ENTRY_HEAD_BYTES + (fits ? record.octets.length : 0)
+    if (
+      entries.length > 0 &&
+      bytes + entryBytes > Math.min(order.fillBytes ?? FILL_BYTES, roomBytes)
+    ) {
+      return { entries, bytes, marks, isFull: true }
     }
+    bytes += entryBytes
     const ageMs = order.at - at
     if (fits) entries.push({ type: 'record', ageMs, octets: record.octets })
     else entries.push({ type: 'gap', ageMs, level, sequence, count })

@@ -3,8 +3,7 @@
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { NEVER } from '../../protocol/base/time.ts'
-import { LOG_LEVELS } from '../../protocol/logging/log.ts'
-import type { LogBatch } from '../../protocol/logging/log-batches.ts'
+import { isSevere, type LogBatch } from '../../protocol/logging/log-batches.ts'
 import type { LoggingPeer } from '../../protocol/logging/log-collector.ts'
 
 /** The last batch of a peer. */
@@ -15,8 +14,6 @@ export interface Receipt {
 
 /** Each round may sync a disk. Nodes wait only for those of errors and warnings. */
 const [SEVERE_MS, CHATTER_MS] = [500, 30_000]
-/** The place of the level in a record (log.md 2.4). */
-const LEVEL_AT = 3
 
 /** The batches of one collector that nodes do not know to be saved. */
 export class Keeping {
@@ -34,10 +31,7 @@ export class Keeping {
   handleBatch(peer: LoggingPeer, { number, entries }: LogBatch, now: number): void {
     if (number === 0) return
     this.#fresh.set(peer.uuid, { peer, number })
-    const isSevere = entries.some(
-      (entry) => entry.type === 'record' && Number(entry.octets[LEVEL_AT]) <= LOG_LEVELS.warning,
-    )
-    const at = isSevere ? Math.max(now, this.#beganAt + SEVERE_MS) : now + CHATTER_MS
+    const at = entries.some(isSevere) ? Math.max(now, this.#beganAt + SEVERE_MS) : now + CHATTER_MS
     this.#freshAt = Math.min(this.#freshAt, at)
   }
 

@@ -370,8 +370,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
     this.#pacer = new Pacer(this.#handlers.exchange, {
       clock: this.#host.clock,
       diagnostics: () => outlets.diagnostics(),
-      // Collectors with a port of their own confirm nothing.
-      isDelivered: () => !outlets.sender.hasCollector && outlets.isFlushed,
+      isDelivered: () => outlets.isSent,
     })
     this.#host.watchEnd?.(this.#endHandler)
     this.#connect()

@@ -72,6 +72,12 @@ export class LogOutlets {
     return this.#isOff || (isDone && this.#host.clock.now() >= this.#metAt)
   }
 
+  /** Whether more records would push out none that a collector still needs. Collectors with a port of their own do not tell. */
+  get isSent(): boolean {
+    const isSent = this.#courier.isSent && this.#host.clock.now() >= this.#metAt
+    return !this.sender.hasCollector && (this.#isOff || isSent)
+  }
+
   /** See `LogCourier.hasUnseen()`. */
   hasUnsent({ isFlushed }: { readonly isFlushed: boolean }): boolean {
     if (this.#isOff || this.sender.hasCollector) return false

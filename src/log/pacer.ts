@@ -10,7 +10,7 @@ import type { LogSenderDiagnostics } from './sender.ts'
 export interface PacedLog {
   readonly clock: Pick<Clock, 'now' | 'timer'>
   diagnostics(): LogSenderDiagnostics
-  /** Whether each collector is known to have all records of the levels that it wants. */
+  /** Whether each collector is known to have been sent all records of the levels that it wants. */
   isDelivered(): boolean
 }
 

@@ -62,7 +62,7 @@ function create(recordsMax = 100) {
         world.now = Math.max(world.now, courier.pollTimeout() % Infinity || 0)
         for (const batch of world.poll()) {
           world.take(batch)
-          world.wish({ kept: batch.number, ...more, confirmed: batch.number })
+          if (batch.number > 0) world.wish({ kept: batch.number, ...more, confirmed: batch.number })
         }
       }
       return world.events()
@@ -115,15 +115,74 @@ t.test('a collector gets the levels that it wants, in their order (log.md 7.2)',
   t.equal(world.courier.readerCount, 8)
 })
 
-t.test('a collector that does not read has one small batch waiting (log.md 7.3)', async (t) => {
+t.test('a collector that does not read has two small batches waiting (log.md 7.3)', async (t) => {
   const world = create()
   for (let count = 0; count < 100; count++) world.log(INFO, 'x'.repeat(1_000))
   world.wish()
-  const [first, ...others] = world.poll()
-  t.same([first.entries.length, others], [14, []])
+  t.same(
+    world.poll().map(({ entries }) => entries.length),
+    [7, 7],
+  )
   world.now = 1e9
   t.same([world.poll(), world.courier.pollTimeout()], [[], Infinity])
 })
+
+/** Sends a backlog for 20 rounds. @returns the unconfirmed KiB after each round. @param pass confirms some batches, and takes them. */
+function flyingOf(pass) {
+  const world = create(1e4)
+  const flying = []
+  world.wish()
+  return Array.from({ length: 20 }, () => {
+    for (let count = 0; count < 400; count++) world.log(INFO, 'x'.repeat(1_000))
+    for (const { number } of pass(world, flying)) {
+      world.wish({ confirmed: number })
+      flying.push(...world.poll())
+    }
+    flying.push(...world.poll())
+    return 8 * flying.length
+  })
+}
+
+t.test('the window grows if confirmations are late but come together (log.md 7.3)', async (t) => {
+  for (const sleepMs of [1, 205, 2_000]) {
+    const sizes = flyingOf((world, flying) => {
+      world.now += sleepMs
+      return flying.splice(0)
+    })
+    t.ok(sizes[5] >= 256 && Math.max(...sizes) < 290, `${sizes}`)
+  }
+})
+
+t.test('the window stays small on a slow link (log.md 7.3)', async (t) => {
+  const sizes = flyingOf((world, flying) => {
+    world.now += 150
+    return flying.splice(0, 1)
+  })
+  t.equal(Math.max(...sizes), 16)
+})
+
+t.test(
+  'few batches of a trickle ask for a confirmation, and one covers all (log.md 7.9)',
+  async (t) => {
+    const world = create()
+    world.deliver()
+    const numbersAt = (now, level) => {
+      world.now = now
+      if (level !== undefined) world.log(level, 'x')
+      return world.poll().map(({ number }) => number)
+    }
+    t.same(
+      [200, 400, 600, 800].flatMap((now) => numbersAt(now, INFO)),
+      [0, 0, 2, 0],
+    )
+    t.same([numbersAt(900, WARNING), numbersAt(1_000, INFO)], [[3], [0]])
+    world.wish({ confirmed: 3 })
+    t.same([numbersAt(1_100), world.courier.isSent, world.courier.isDone], [[], true, false])
+    t.same(numbersAt(world.courier.pollTimeout()), [4])
+    world.wish({ confirmed: 4 })
+    t.same([world.now, numbersAt(2_000), world.courier.isDone], [1_650, [], true])
+  },
+)
 
 t.test('records wait a moment for others, and errors do not (log.md 7.3)', async (t) => {
   const world = create()

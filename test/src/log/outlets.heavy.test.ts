@@ -7,8 +7,8 @@ import { watchLogs } from '../../../src/index.ts'
 const LOGGING = { name: 'pi', log: { level: 'info' }, lonelyAfterMs: 86_400_000 }
 const FILE = 'state/lyre-log.json'
 
-function create(t) {
-  const simulation = new Simulation({ seed: 1 })
+function create(t, world = {}) {
+  const simulation = new Simulation({ seed: 1, ...world })
   t.teardown(() => simulation.stop())
   const lines = []
   const warnings = []
@@ -62,6 +62,25 @@ t.test('any number of collectors get the log, also of a node that begins later',
   await simulation.run(1_000)
   t.equal(texts().length, 6)
 })
+
+t.test(
+  'a node that saves power delivers each record once, over a reconnect (log.md 7.3)',
+  async (t) => {
+    const { simulation, collect, start, texts } = create(t, { fidelity: 'message', wifi: 'n' })
+    const pi = await start()
+    simulation.setMachine(pi, { powerSaveMs: 205 })
+    const collector = await collect()
+    const logged = []
+    for (let step = 0; step < 200; step++) {
+      while (logged.length < 10 * step)
+        pi.log('info', logged[logged.push(`${logged.length}`.padEnd(2_000)) - 1])
+      if (step === 20) simulation.moveTo(collector.lyre, '10.0.0.99')
+      await simulation.run(100)
+    }
+    await simulation.run(5_000)
+    t.same(texts().map(Number), logged.map(Number))
+  },
+)
 
 t.test('a job that stops at once delivers its records (log.md 7.8)', async (t) => {
   const { simulation, collect, start, texts, warnings, isSaved } = create(t)

@@ -1,0 +1,69 @@
+// The batches that a collector has not confirmed, and how many bytes they may have. The limit follows the speed of the link, because
+// other messages of the node wait behind them.
+// Spec: log.md 7.3.
+
+import type { Marks } from './log-packing.ts'
+
+/** A batch that was sent. */
+export interface Sent {
+  /** The number whose confirmation covers it: its own, or that of the next batch that has one. */
+  readonly number: number
+  /** The marks after it. */
+  readonly marks: Marks
+  readonly bytes: number
+  readonly at: number
+  /** An error has sent it, without waiting for room. */
+  readonly isRushed: boolean
+}
+
+const [WINDOW_BYTES_MIN, WINDOW_BYTES_MAX] = [16_384, 262_144]
+/** The least window has two batches, so that their confirmations show the speed of the link. */
+export const STEP_BYTES = WINDOW_BYTES_MIN / 2
+/**
+ * The window is twice what was confirmed within this time. A slow link spreads confirmations out. A sleeping station or a long way
+ * only delays them, so they still arrive together, and the window doubles with each round trip.
+ */
+const SAMPLE_MS = 50
+
+/** The unconfirmed batches for one collector in one contact. */
+export class LogWindow {
+  /** The oldest first. */
+  readonly flights: Sent[] = []
+  #confirmations: { readonly bytes: number; readonly at: number }[] = []
+  #bytesMax = WINDOW_BYTES_MIN
+  #bytes = 0
+
+  /** Negative if errors have exceeded the window, or if it has shrunk. */
+  get roomBytes(): number {
+    return this.#bytesMax - this.#bytes
+  }
+
+  add(sent: Sent): void {
+    this.flights.push(sent)
+    this.#bytes += sent.bytes
+  }
+
+  /** @returns the last batch that this number confirms for the first time. */
+  confirm(number: number, now: number): Sent | undefined {
+    const batches = takeUpTo(this.flights, number)
+    if (batches.length === 0) return undefined
+    const bytes = bytesOf(batches)
+    this.#bytes -= bytes
+    const recent = this.#confirmations.filter(({ at }) => now - at < SAMPLE_MS)
+    this.#confirmations = [...recent.slice(-WINDOW_BYTES_MAX / STEP_BYTES), { bytes, at: now }]
+    const sampleBytes = bytesOf(this.#confirmations)
+    this.#bytesMax = Math.min(WINDOW_BYTES_MAX, Math.max(WINDOW_BYTES_MIN, 2 * sampleBytes))
+    return batches.at(-1)
+  }
+}
+
+/** The sum of their bytes. */
+export function bytesOf(items: readonly { readonly bytes: number }[]): number {
+  return items.reduce((sum, { bytes }) => sum + bytes, 0)
+}
+
+/** Removes the batches up to a number from a list. Numbers begin at 1 again after 2^32 - 1. */
+export function takeUpTo(batches: Sent[], number: number): Sent[] {
+  if (number === 0) return []
+  return batches.splice(0, batches.findLastIndex((sent) => ((number - sent.number) | 0) >= 0) + 1)
+}
