@@ -18,7 +18,6 @@ export interface AnswerSink {
 }
 
 type Settle = (value: unknown) => void
-let settling: { readonly resolve: Settle; readonly reject: Settle } | undefined
 
 /** A promise of the result, and also a stream of the values. */
 export class Answer extends Promise<unknown> implements AsyncIterable<unknown> {
@@ -38,8 +37,8 @@ Object.defineProperty(Answer.prototype, 'constructor', { value: Promise })
 /** Fills an answer. */
 export class AnswerFiller implements AnswerSink {
   readonly answer: Answer
-  readonly #resolve: Settle
-  readonly #reject: Settle
+  #resolve!: Settle
+  #reject!: Settle
   #stream: ValueStream<unknown> | undefined
   /** Passes the result or the error to a loop that begins after it arrived. */
   #repeat: ((stream: ValueStream<unknown>) => void) | undefined
@@ -48,12 +47,10 @@ export class AnswerFiller implements AnswerSink {
 
   constructor() {
     this.answer = new Answer((resolve, reject) => {
-      settling = { resolve, reject }
+      this.#resolve = resolve
+      this.#reject = reject
     })
     this.answer.filler = this
-    const { resolve, reject } = settling as NonNullable<typeof settling>
-    this.#resolve = resolve
-    this.#reject = reject
   }
 
   open(): ValueStream<unknown> {
