@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import commonjs from '@rollup/plugin-commonjs'
 import { nodeResolve } from '@rollup/plugin-node-resolve'
+import { objectSizes } from './tools/build/object-sizes.mjs'
 import { builtPage } from './tools/build/page.mjs'
 import {
   builtins,
@@ -60,7 +61,7 @@ const OUTPUT = {
   hoistTransitiveImports: false,
   minifyInternalExports: false,
   sourcemap: true,
-  plugins: [inlinedSources()],
+  plugins: [objectSizes(), inlinedSources()],
 }
 
 /** A chunk is named after its last module, which imports the others: `src/node/lyre.ts` gives `src-node-lyre`. */
