@@ -1,5 +1,6 @@
 // Checks how much nodes dial, send and keep in memory, and that a stopped node keeps nothing. (I12, I13, I17)
 
+import type { ExitCause } from '../../protocol/peers/peer-record.ts'
 import type {
   ConnectionRecord,
   DatagramRecord,
@@ -120,7 +121,10 @@ export class LimitChecks {
       octets: (record) => write(record, record.bytes.length),
       message: (record) => write(record, MESSAGE_BYTES),
       connection: ({ type, node, other }) => {
-        if (type === 'opened' && other?.logPort === undefined) this.#quietOf(node).connectionCount++
+        if (type !== 'opened' || other?.logPort !== undefined) return
+        // TCP may deliver the last data of a killed peer far into the calm, and the search lasts from then on (harmony.md 6.3).
+        const isSeeking = this.#soughtBy(this.#nodes.get(node)).includes('link')
+        if (!isSeeking) this.#quietOf(node).connectionCount++
       },
     }
   }
@@ -139,7 +143,7 @@ export class LimitChecks {
 
   /** Checks that nodes keep no data about peers and connections that no longer exist. */
   #checkKept(node: JudgedNode): void {
-    const { simulated, contacts, exits } = node
+    const { simulated, contacts } = node
     if (simulated.lyre === undefined) return
     const { peers, connections, dials, arrivals, counters, log } = simulated.lyre.diagnostics()
     const check = (what: string, count: number, max: number) => {
@@ -148,9 +152,7 @@ export class LimitChecks {
     }
     check('counters', Object.keys(counters).length, COUNTERS_MAX)
     if (this.#nodes.isHostile) return
-    const since = this.#clock.now - SOUGHT_MS
-    let soughtCount = 0
-    for (const [uuid, at] of exits) if (at > since && !contacts.has(uuid)) soughtCount++
+    const soughtCount = this.#soughtBy(node).length
     const peersMax = contacts.size + soughtCount
     check('peers', peers.length, peersMax)
     check('connections to them', connections, 2 * peersMax)
@@ -160,6 +162,14 @@ export class LimitChecks {
     if (log.level === 'off' && simulated.logPort === undefined) {
       check('sockets to them', simulated.holds.connections, 2 * peersMax)
     }
+  }
+
+  /** The causes of the exits of those peers that a node may still look for. */
+  #soughtBy(node: JudgedNode | undefined): ExitCause[] {
+    const since = this.#clock.now - SOUGHT_MS
+    return [...(node?.exits ?? [])]
+      .filter(([uuid, { at }]) => at > since && !node?.contacts.has(uuid))
+      .map(([, { cause }]) => cause)
   }
 
   /** Checks that nodes that know each other send beacons and little else. */

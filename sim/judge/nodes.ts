@@ -2,6 +2,7 @@
 // themselves.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
+import type { ExitCause } from '../../protocol/peers/peer-record.ts'
 import type { LyreEvent } from '../../src/base/events.ts'
 import type { Action } from '../../src/node/simulation-hooks.ts'
 import type { NetworkKey } from '../../src/security/network-key.ts'
@@ -43,8 +44,8 @@ export class JudgedNode {
   /** When it last emitted an event. */
   eventAt = NOT_YET
   readonly contacts = new Map<Uuid, KnownPeer>()
-  /** When its application last got an `exit` of each peer. */
-  readonly exits = new Map<Uuid, number>()
+  /** The last `exit` of each peer that its application got. */
+  readonly exits = new Map<Uuid, { readonly at: number; readonly cause: ExitCause }>()
   /** The groups that it is in, and since when. */
   readonly groups = new Map<string, number>()
 
@@ -158,7 +159,7 @@ export class JudgedNodes {
     if (contact === undefined) return
     if (event.type === 'exit') {
       node.contacts.delete(uuid)
-      node.exits.set(uuid, this.#clock.now)
+      node.exits.set(uuid, { at: this.#clock.now, cause: event.cause })
       this.pairCount--
     } else if (event.type === 'join') {
       if (contact.groups === NO_GROUPS) contact.groups = new Set()
@@ -179,7 +180,7 @@ export class JudgedNodes {
       if (this.#byUuid.get(node.uuid) === node) this.#byUuid.delete(node.uuid)
     }
     for (const { exits } of this) {
-      for (const [uuid, at] of exits) if (at < before) exits.delete(uuid)
+      for (const [uuid, { at }] of exits) if (at < before) exits.delete(uuid)
     }
   }
 
