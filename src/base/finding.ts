@@ -50,6 +50,7 @@ export type FindingCode =
   | 'device-refused'
   | 'malformed-messages'
   | 'peers-there'
+  | 'only-local-peers'
 
 /** Something that affects whether a node finds peers. */
 export interface Finding {

@@ -92,6 +92,8 @@ export interface BeaconDiagnostics {
   >
   /** The last received datagram of each kind. */
   readonly last: Readonly<Partial<Record<BeaconKind, HeardBeacon>>>
+  /** `heard` and `last` without the datagrams of this machine. Missing if an older version wrote the diagnostics. */
+  readonly remote?: Pick<BeaconDiagnostics, 'heard' | 'last'>
   /**
    * Received datagrams by network and kind. Unknown networks are taken as /24, or /64 for IPv6. Above 32 networks, the rest is
    * counted as `other`.

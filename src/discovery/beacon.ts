@@ -1,7 +1,7 @@
 // Discovery by UDP beacons: sends a beacon at each interval, and receives those of other nodes. harmony.ts decides what to believe.
 // Spec: beacon.md.
 
-import { formatNetwork, isLinkLocal } from '../../protocol/base/addresses.ts'
+import { formatNetwork, isLinkLocal, isLoopback } from '../../protocol/base/addresses.ts'
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { formatEndpoint } from '../../protocol/base/endpoints.ts'
 import { WireError } from '../../protocol/base/errors.ts'
@@ -75,8 +75,10 @@ interface Verdict {
   gapMs: number
 }
 
-/** The datagrams of one kind from one network. */
+/** The datagrams of one kind from one network, either from this machine or from others. */
 interface BeaconCounter {
+  readonly kind: BeaconKind
+  readonly isLocal: boolean
   count: number
   verdict: Verdict | undefined
   port: number
@@ -126,7 +128,7 @@ export class BeaconDiscovery implements Discovery {
    * decoding it.
    */
   readonly #verdicts = new Map<number, Verdict>()
-  readonly #networks = new Map<string, Map<BeaconKind, BeaconCounter>>()
+  readonly #networks = new Map<string, BeaconCounter[]>()
   readonly #sharers = new PortSharers()
   #listener: { readonly socket: DatagramSocket; readonly multicast: string | null } | undefined
   #places: readonly Place[] = []
@@ -332,27 +334,9 @@ export class BeaconDiscovery implements Discovery {
 
   diagnostics(): BeaconDiagnostics {
     const now = this.#host.clock.now()
-    const heard = { ...NOTHING_HEARD }
-    const latest = new Map<BeaconKind, BeaconCounter>()
     const networks: Record<string, BeaconCounts> = {}
-    for (const [network, counters] of this.#networks) {
-      const counts: Partial<Record<BeaconKind, number>> = {}
-      for (const [kind, counter] of counters) {
-        counts[kind] = counter.count
-        heard[kind] = (heard[kind] ?? 0) + counter.count
-        const latestAt = latest.get(kind)?.at ?? Number.NEGATIVE_INFINITY
-        if (counter.at >= latestAt) latest.set(kind, counter)
-      }
-      networks[network] = counts
-    }
-    const last: Partial<Record<BeaconKind, HeardBeacon>> = {}
-    for (const [kind, { verdict, port, at }] of latest) {
-      if (verdict === undefined) continue
-      const { address, uuid, reason } = verdict
-      const found = kind === 'elsewhere' ? this.#unusedFor(address) : undefined
-      const by = found === undefined ? {} : { interface: found.name }
-      last[kind] = { address, port, uuid, reason, msAgo: Math.round(now - at), ...by }
-    }
+    for (const [network, counters] of this.#networks) networks[network] = countsOf(counters)
+    const counters = [...this.#networks.values()].flat()
     const failures = [...this.#failures.values()].map(({ at, ...failure }) => {
       return { ...failure, msAgo: Math.round(now - at) }
     })
@@ -366,10 +350,30 @@ export class BeaconDiscovery implements Discovery {
       failures,
       expected: this.#expectedCount,
       arrived: this.#arrivedCount,
-      heard,
-      last,
+      ...this.#summarize(counters, now),
+      remote: this.#summarize(
+        counters.filter(({ isLocal }) => !isLocal),
+        now,
+      ),
       networks,
     }
+  }
+
+  #summarize(
+    counters: readonly BeaconCounter[],
+    now: number,
+  ): Pick<BeaconDiagnostics, 'heard' | 'last'> {
+    const last: Partial<Record<BeaconKind, HeardBeacon>> = {}
+    for (const { kind, verdict, port, at } of counters.toSorted(
+      (one, other) => one.at - other.at,
+    )) {
+      if (verdict === undefined) continue
+      const { address, uuid, reason } = verdict
+      const found = kind === 'elsewhere' ? this.#unusedFor(address) : undefined
+      const by = found === undefined ? {} : { interface: found.name }
+      last[kind] = { address, port, uuid, reason, msAgo: Math.round(now - at), ...by }
+    }
+    return { heard: { ...NOTHING_HEARD, ...countsOf(counters) }, last }
   }
 
   /** The beacon of this node for an inbox at this port. */
@@ -563,16 +567,27 @@ export class BeaconDiscovery implements Discovery {
     const network = this.#networkNameOf(address)
     const isKnown = this.#networks.has(network) || this.#networks.size < NETWORKS_MAX
     const counters = this.#networkFor(isKnown ? network : 'other')
-    let counter = counters.get(kind)
+    const isLocal = this.#isLocal(address)
+    let counter = counters.find((one) => one.kind === kind && one.isLocal === isLocal)
     if (counter === undefined) {
-      counter = { count: 0, verdict: undefined, port: 0, at: 0 }
-      counters.set(kind, counter)
+      counter = { kind, isLocal, count: 0, verdict: undefined, port: 0, at: 0 }
+      counters.push(counter)
     }
     return counter
   }
 
-  #networkFor(name: string): Map<BeaconKind, BeaconCounter> {
-    const counters = this.#networks.get(name) ?? new Map<BeaconKind, BeaconCounter>()
+  /** Whether an address belongs to this machine. */
+  #isLocal(address: string): boolean {
+    const isAt = (own: NetworkInterface) => own.address === address
+    return (
+      isLoopback(address) ||
+      this.#places.some(({ chosen }) => isAt(chosen)) ||
+      this.#unused.some(isAt)
+    )
+  }
+
+  #networkFor(name: string): BeaconCounter[] {
+    const counters = this.#networks.get(name) ?? []
     this.#networks.set(name, counters)
     return counters
   }
@@ -602,6 +617,12 @@ export class BeaconDiscovery implements Discovery {
     const code = failureCodeOf(error)
     this.#failures.set(address, { name, address, to, count, error: error.message, code, at })
   }
+}
+
+function countsOf(counters: readonly BeaconCounter[]): BeaconCounts {
+  const counts: Partial<Record<BeaconKind, number>> = {}
+  for (const { kind, count } of counters) counts[kind] = (counts[kind] ?? 0) + count
+  return counts
 }
 
 function isIpv4({ chosen }: Place): boolean {

@@ -2,7 +2,6 @@
 // and tests get the same findings. Those about interfaces, beacons and peers are in findings/.
 
 import type { Finding, Severity } from '../base/finding.ts'
-import type { GossipDiagnostics } from '../discovery/gossip.ts'
 import type { MdnsDiagnostics } from '../discovery/mdns.ts'
 import { ofBeacons, ofNoBeacons } from './findings/beacons.ts'
 import { ofClones } from './findings/clones.ts'
@@ -11,6 +10,7 @@ import type { Evidence, SeedEvidence } from './findings/evidence.ts'
 import { ofInterfaces } from './findings/interfaces.ts'
 import { ofRefusedKeys } from './findings/outsiders.ts'
 import { ofPeers } from './findings/peers.ts'
+import { isLocalAddress, isLocalEndpoint, reachOf } from './findings/reach.ts'
 import { ofScan } from './findings/scan.ts'
 import { countOf, fine, listOf } from './findings/words.ts'
 
@@ -34,10 +34,10 @@ export function findingsOf(given: Evidence): Finding[] {
     ...ofScan(evidence),
     ...(evidence.beacon === null ? ofNoBeacons(evidence) : ofBeacons(evidence, evidence.beacon)),
     ...ofRefusedKeys(evidence),
-    ...ofGossip(evidence.gossip),
+    ...ofGossip(evidence),
     ...(evidence.seeds ?? []).flatMap(ofSeed),
     ...(identity?.problems.map((problem) => ofState(identity.folder, problem)) ?? []),
-    ...(evidence.mdns ?? []).flatMap(ofMdns),
+    ...(evidence.mdns ?? []).flatMap((line) => ofMdns(line, evidence)),
   ]
   return worstFirst(found)
 }
@@ -60,7 +60,8 @@ export function worstFirst<Found extends { readonly severity: Severity }>(
 
 const CONNECTED_HUBS: readonly string[] = ['connected', 'self']
 
-function ofGossip(gossip: GossipDiagnostics | null): Finding[] {
+function ofGossip(evidence: Evidence): Finding[] {
+  const { gossip } = evidence
   if (gossip === null) return []
   const found = gossip.hubs.map(({ endpoint, state, lastError }): Finding => {
     if (state === 'connected') return fine('hub-connected', `connected to the hub ${endpoint}`)
@@ -76,7 +77,13 @@ function ofGossip(gossip: GossipDiagnostics | null): Finding[] {
   const { told, secure, impostor, noise } = gossip.told
   const isConnected =
     gossip.clients > 0 || gossip.hubs.some(({ state }) => CONNECTED_HUBS.includes(state))
-  if (told === 0 && secure + impostor + noise > 0) {
+  const isLocal =
+    reachOf(evidence) === 'machine' &&
+    gossip.tuples.every(
+      ({ endpoint, state }) => state === 'gone' || isLocalEndpoint(evidence, endpoint),
+    )
+  const isEmpty = told === 0 || isLocal
+  if (isEmpty && secure + impostor + noise > 0) {
     const reasons = Object.values(gossip.last).map(({ reason }) => reason ?? '')
     found.push({
       code: 'gossip-leads-nowhere',
@@ -85,12 +92,12 @@ function ofGossip(gossip: GossipDiagnostics | null): Finding[] {
       why: 'they have another network key, or they are no nodes',
       remedy: 'check which programs are connected to the hub',
     })
-  } else if (told === 0 && isConnected) {
+  } else if (isEmpty && isConnected) {
     found.push({
       code: 'hub-alone',
       severity: 'warning',
-      seen: 'the gossip hubs report no other nodes',
-      why: 'no other node is connected to them',
+      seen: `the gossip hubs report no other ${isLocal ? 'machines' : 'nodes'}`,
+      why: `no other ${isLocal ? 'machine' : 'node'} is connected to them`,
       remedy: 'connect the other nodes to the same hub (gossipConnect, --gossip-connect)',
     })
   }
@@ -124,7 +131,7 @@ export function ofState(folder: string, problem: string): Finding {
   }
 }
 
-function ofMdns(line: MdnsDiagnostics): Finding[] {
+function ofMdns(line: MdnsDiagnostics, evidence: Evidence): Finding[] {
   const { open, lastError, port, instances, address, heard } = line
   const where = `at ${address}, port ${port}`
   if (!open) {
@@ -148,11 +155,11 @@ function ofMdns(line: MdnsDiagnostics): Finding[] {
       why: 'something on this machine blocks multicast',
       remedy: `let UDP port ${port} to 224.0.0.251 in at the firewall`,
     })
-  } else if (instances.length === 0) {
+  } else if (instances.every((instance) => isLocalAddress(evidence, instance.address))) {
     found.push({
       code: 'mdns-alone',
       severity: 'note',
-      seen: `multicast DNS finds no other node ${where}`,
+      seen: `multicast DNS finds no other ${instances.length === 0 ? 'node' : 'machine'} ${where}`,
       why: 'the other nodes do not use it, or the network does not carry multicast',
       remedy: 'switch it on at the other nodes too (mdns, --mdns)',
     })

@@ -288,7 +288,8 @@ function ofSurroundings(
   { facts, beaconPort, node }: Examined,
   found: readonly Finding[],
 ): Diagnosis[] {
-  const isAlone = !found.some(({ code }) => code === 'peers-there')
+  const codes = found.map(({ code }) => code)
+  const isAlone = !codes.includes('peers-there') || codes.includes('only-local-peers')
   // On loopback, the node needs no network.
   const isLocal = node?.interface?.chosen.every(({ loopback }) => loopback) === true
   const severity = isAlone && !isLocal ? 'warning' : 'note'

@@ -2,12 +2,17 @@
 
 import type { Finding, Severity } from '../../base/finding.ts'
 import type { ChosenInterface } from '../../base/whereabouts.ts'
-import type { BeaconDiagnostics, SendFailure } from '../../discovery/beacon-diagnostics.ts'
+import type {
+  BeaconDiagnostics,
+  BeaconKind,
+  SendFailure,
+} from '../../discovery/beacon-diagnostics.ts'
 import type { FailureCode } from '../../discovery/failure-codes.ts'
 import { networkOf } from '../../discovery/interfaces.ts'
 import type { Evidence } from './evidence.ts'
 import { hasNoNeighbours } from './interfaces.ts'
 import { ofOutsider } from './outsiders.ts'
+import { isCutOff, isOnLoopback, reachOf } from './reach.ts'
 import { couldScan } from './scan.ts'
 import { fine, isThere, listOf, nameOf, secondsOf } from './words.ts'
 
@@ -16,9 +21,10 @@ const MISSED_COUNT = 5
 const MISSED_MIN_MS = 5_000
 
 /** Findings about a node with `beacon: false`. */
-export function ofNoBeacons({ gossip, mdns, peers, seeds = [] }: Evidence): Finding[] {
+export function ofNoBeacons(evidence: Evidence): Finding[] {
+  const { gossip, mdns, seeds = [] } = evidence
   const hasOthers = gossip !== null || mdns !== null || seeds.length > 0
-  const isBlind = !hasOthers && !peers.some(isThere)
+  const isBlind = !hasOthers && isCutOff(evidence)
   return [
     {
       code: 'beacons-off',
@@ -34,11 +40,11 @@ export function ofNoBeacons({ gossip, mdns, peers, seeds = [] }: Evidence): Find
 
 /** Findings about sent and received beacons, for each interface. */
 export function ofBeacons(evidence: Evidence, beacon: BeaconDiagnostics): Finding[] {
-  const { interface: choice, peers } = evidence
+  const { interface: choice } = evidence
   // Quiet addresses send no beacons.
   const chosen = choice?.chosen.filter(({ quiet }) => quiet === undefined) ?? []
-  const { alive, secure, open = 0, foreign, otherVersion, impostor } = beacon.heard
-  const isAlone = !peers.some(isThere)
+  const telling = tellingBeacons(evidence, beacon)
+  const { alive, secure, open = 0, foreign, otherVersion, impostor } = telling.heard
   const failing = beacon.failures.map((failure) => ofFailure(beacon, failure))
   const lately = beacon.failures.filter(({ msAgo }) => !isOver(beacon, msAgo))
   const hearing = chosen.filter((each) => isHeardBack(beacon, each))
@@ -48,13 +54,21 @@ export function ofBeacons(evidence: Evidence, beacon: BeaconDiagnostics): Findin
   const unsent = lately.map(({ address }) => address)
   const deaf = chosen.filter((each) => !hearing.includes(each) && !unsent.includes(each.address))
   const elsewhere = ofElsewhere(evidence, beacon)
+  const strangeCount = secure + open + foreign + otherVersion + impostor
+  const isHeardElsewhere = elsewhere.length > 0 && telling.last.elsewhere !== undefined
   const found = [...failing, ...deaf.map((each) => ofDeafness(beacon, each)), ...elsewhere]
-  if (alive > 0) found.push(ofNeighbours(beacon, isAlone))
+  if (alive > 0) found.push(ofNeighbours(telling, isCutOff(evidence)))
   // Any received beacon shows that the network carries broadcasts.
-  else if (isOpen && secure + open + foreign + otherVersion + impostor + elsewhere.length === 0) {
+  else if (isOpen && strangeCount === 0 && !isHeardElsewhere) {
     found.push(ofSolitude(evidence, beacon, hearing))
   }
-  return [...found, ...ofStrangers(evidence, beacon, isAlone)]
+  return [...found, ...ofStrangers(evidence, beacon)]
+}
+
+/** The beacons that tell why peers are missing. For a node that has peers, those of its own machine do not. */
+function tellingBeacons(evidence: Evidence, beacon: BeaconDiagnostics): BeaconDiagnostics {
+  if (isOnLoopback(evidence) || reachOf(evidence) === 'nobody') return beacon
+  return { ...beacon, ...beacon.remote }
 }
 
 /** Advice for each reason why the operating system did not send a beacon. Other codes have no advice of their own. */
@@ -149,10 +163,10 @@ function ofDeafness(beacon: BeaconDiagnostics, chosen: ChosenInterface): Finding
 
 function ofSolitude(
   evidence: Evidence,
-  { port }: BeaconDiagnostics,
+  { port, heard }: BeaconDiagnostics,
   hearing: readonly ChosenInterface[],
 ): Finding {
-  const isAlone = !evidence.peers.some(isThere)
+  const whose = heard.alive > 0 ? 'beacons of its own machine' : 'its own beacons'
   const scan = couldScan(evidence, hearing) ? 'start the nodes with --scan (scan: true), or ' : ''
   const isLocal = hearing.every(({ loopback }) => loopback)
   const hasIpv4 = hearing.some(({ family }) => family === 'IPv4')
@@ -161,11 +175,11 @@ function ofSolitude(
   const [all, one] = hasIpv4 ? ['*', 'ITS-ADDRESS'] : ['[::]', '[ITS-ADDRESS]']
   return {
     code: 'only-own-beacons',
-    severity: isAlone ? 'warning' : 'note',
-    seen: `this node receives only its own beacons on ${listOf(hearing.map(nameOf))}, port ${port}`,
+    severity: isCutOff(evidence) ? 'warning' : 'note',
+    seen: `this node receives only ${whose} on ${listOf(hearing.map(nameOf))}, port ${port}`,
     why: isLocal
       ? 'no other node on this machine uses this beacon port'
-      : `no other node runs, or the others have another subnet or port, ${other}or the network blocks broadcasts, as many guest networks, VPNs and clouds do`,
+      : `no other machine runs a node, or the others have another subnet or port, ${other}or the network blocks broadcasts, as many guest networks, VPNs and clouds do`,
     remedy: isLocal
       ? `start another node on this machine with beaconPort ${port} (--port ${port})`
       : `check that all nodes have the same subnet and port; if the network blocks broadcasts, ${scan}start one node with --gossip-bind tcp://${all}:5671 and the others with --gossip-connect tcp://${one}:5671`,
@@ -187,11 +201,11 @@ function ofNeighbours(beacon: BeaconDiagnostics, isAlone: boolean): Finding {
 }
 
 /** Nodes on an interface that this node does not use, unless they are peers through another interface. */
-function ofElsewhere({ interface: choice, peers }: Evidence, beacon: BeaconDiagnostics): Finding[] {
+function ofElsewhere(evidence: Evidence, beacon: BeaconDiagnostics): Finding[] {
+  const { interface: choice, peers } = evidence
   const { address, uuid, msAgo, interface: name } = beacon.last.elsewhere ?? { msAgo: 0 }
   const used = choice?.chosen.map((chosen) => chosen.name) ?? []
-  const there = peers.filter(isThere)
-  const isKnown = there.some((peer) => peer.uuid === uuid)
+  const isKnown = peers.some((peer) => peer.uuid === uuid && isThere(peer))
   if (name === undefined || used.includes(name) || isKnown) return []
   const reason = choice?.skipped.find((skipped) => skipped.name === name)?.reason ?? 'it is new'
   const all = [...new Set([...used, name])]
@@ -199,7 +213,7 @@ function ofElsewhere({ interface: choice, peers }: Evidence, beacon: BeaconDiagn
   return [
     {
       code: 'neighbours-elsewhere',
-      severity: there.length > 0 || isOver(beacon, msAgo) ? 'note' : 'warning',
+      severity: severityOf(evidence, beacon, { kind: 'elsewhere', alone: 'warning' }),
       seen: `${beacon.heard.elsewhere} beacons of other nodes arrived on ${name}, the last from ${address}, ${secondsOf(msAgo)} ago; ${name} is not used: ${reason}`,
       why: 'this node does not connect to nodes on an interface that it does not use',
       remedy: `use ${name} too: ${flags.join(' ')}, or interface: ['${all.join("', '")}']`,
@@ -207,17 +221,26 @@ function ofElsewhere({ interface: choice, peers }: Evidence, beacon: BeaconDiagn
   ]
 }
 
-/** Beacons that do not lead to a peer. */
-function ofStrangers(
-  { security }: Evidence,
+/** How bad it is that beacons of a kind lead to no peer. @param alone the severity for a node without peers. */
+function severityOf(
+  evidence: Evidence,
   beacon: BeaconDiagnostics,
-  isAlone: boolean,
-): Finding[] {
+  { kind, alone }: { readonly kind: BeaconKind; readonly alone: Severity },
+): Severity {
+  const last = tellingBeacons(evidence, beacon).last[kind]
+  // Old beacons do not explain the current state.
+  if (last === undefined || isOver(beacon, last.msAgo)) return 'note'
+  // A developer may run all nodes on one laptop, beside the network of somebody else.
+  return ({ nobody: alone, machine: 'warning', network: 'note' } as const)[reachOf(evidence)]
+}
+
+/** Beacons that do not lead to a peer. */
+function ofStrangers(evidence: Evidence, beacon: BeaconDiagnostics): Finding[] {
+  const { security } = evidence
   const { heard, last, port } = beacon
   const found: Finding[] = []
-  // Old beacons do not explain the current state.
-  const graded = (kind: keyof typeof last, severity: Severity): Severity =>
-    isOver(beacon, last[kind]?.msAgo ?? 0) ? 'note' : severity
+  const graded = (kind: BeaconKind, alone: Severity): Severity =>
+    severityOf(evidence, beacon, { kind, alone })
   const of = (kind: 'secure' | 'open' | 'foreign' | 'otherVersion' | 'impostor' | 'noise') => {
     const { address = '', msAgo = 0 } = last[kind] ?? {}
     return `the last from ${address}, ${secondsOf(msAgo)} ago`
@@ -225,7 +248,7 @@ function ofStrangers(
   if (heard.impostor > 0) {
     found.push({
       code: 'duplicate-uuid',
-      severity: graded('impostor', 'problem'),
+      severity: isOver(beacon, last.impostor?.msAgo ?? 0) ? 'note' : 'problem',
       seen: `${heard.impostor} beacons have the uuid of this node, but another address, ${of('impostor')}`,
       why: 'another node has the same uuid, or something repeats the beacons of this node; peers cannot tell them apart',
       remedy:
@@ -235,18 +258,18 @@ function ofStrangers(
   if (heard.secure > 0) {
     const whose = security ? 'another sealed network' : 'a sealed network'
     const seen = `${heard.secure} beacons come from nodes of ${whose}, ${of('secure')}`
-    const severity = graded('secure', isAlone ? 'problem' : 'note')
+    const severity = graded('secure', 'problem')
     found.push(ofOutsider(security ? 'other-key' : 'sealed', { seen, severity }))
   }
   if ((heard.open ?? 0) > 0) {
     const seen = `${heard.open} beacons come from nodes that do not encrypt, ${of('open')}`
-    const severity = graded('open', isAlone ? 'problem' : 'note')
+    const severity = graded('open', 'problem')
     found.push(ofOutsider('open', { seen, severity }))
   }
   if (heard.foreign > 0) {
     found.push({
       code: 'foreign-network',
-      severity: graded('foreign', isAlone ? 'warning' : 'note'),
+      severity: graded('foreign', 'warning'),
       seen: `${heard.foreign} beacons come from another subnet, ${of('foreign')}`,
       why: 'this node does not connect to nodes of another subnet, because it usually cannot reach them',
       remedy:
@@ -256,7 +279,7 @@ function ofStrangers(
   if (heard.otherVersion > 0) {
     found.push({
       code: 'other-version',
-      severity: graded('otherVersion', isAlone ? 'warning' : 'note'),
+      severity: graded('otherVersion', 'warning'),
       seen: `${heard.otherVersion} beacons have an unknown version or size, ${of('otherVersion')}`,
       why: 'this node cannot connect to their senders',
       remedy:

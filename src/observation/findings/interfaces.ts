@@ -10,7 +10,8 @@ import {
   type SkippedInterface,
 } from '../../discovery/interfaces.ts'
 import type { Evidence } from './evidence.ts'
-import { fine, isThere, listOf, nameOf, secondsOf } from './words.ts'
+import { isCutOff } from './reach.ts'
+import { fine, listOf, nameOf, secondsOf } from './words.ts'
 
 const WORSE = {
   virtual: {
@@ -76,12 +77,10 @@ export function hasNoNeighbours(chosen: ChosenInterface): boolean {
   return chosen.family === 'IPv4' && !chosen.loopback && prefixOf(chosen) === 32
 }
 
-function ofHost(
-  chosen: ChosenInterface,
-  { interface: choice, gossip, peers, seeds = [] }: Evidence,
-): Finding {
+function ofHost(chosen: ChosenInterface, evidence: Evidence): Finding {
+  const { interface: choice, gossip, seeds = [] } = evidence
   const hasOthers = choice?.chosen.some((one) => !one.loopback && !hasNoNeighbours(one)) === true
-  const isFine = hasOthers || gossip !== null || seeds.length > 0 || peers.some(isThere)
+  const isFine = hasOthers || gossip !== null || seeds.length > 0 || !isCutOff(evidence)
   return {
     code: 'no-neighbours',
     severity: isFine ? 'note' : 'warning',

@@ -4,10 +4,20 @@ import type { PeerDiagnostics } from '../../../protocol/peers/peer-record.ts'
 import type { Finding } from '../../base/finding.ts'
 import { isRefusalOfList } from '../../security/gate.ts'
 import { type CodedEvidence, type CodedPeer, isMalformed } from './codes.ts'
+import { reachOf } from './reach.ts'
 import { countOf, fine, isThere, listOf, peerName } from './words.ts'
 
+const ONLY_LOCAL: Finding = {
+  code: 'only-local-peers',
+  severity: 'note',
+  seen: 'all peers run on this machine',
+  why: 'programs of one machine see each other also while it is cut off from the network',
+  remedy: 'nothing, if all your nodes run here; otherwise follow the warnings about other machines',
+}
+
 /** Findings about peers that are here, and about those that cannot be reached. */
-export function ofPeers({ peers, endpoint, counters = {} }: CodedEvidence): Finding[] {
+export function ofPeers(evidence: CodedEvidence): Finding[] {
+  const { peers, endpoint, counters = {} } = evidence
   const refusing = peers.filter(({ unreachable }) => isRefusalOfList(unreachable))
   const lost = peers.filter((peer) => peer.unreachable !== null && !refusing.includes(peer))
   const oneWay = lost.filter(({ state }) => state === 'greeted')
@@ -35,6 +45,7 @@ export function ofPeers({ peers, endpoint, counters = {} }: CodedEvidence): Find
   // The sign says who dialled: this node has accepted the negative ones.
   const undialled = shared.filter(({ connections }) => connections.inbound < 0)
   if (undialled.length > 0) found.push(ofOneWay(undialled))
+  if (reachOf(evidence) === 'machine') found.push(ONLY_LOCAL)
   if (there.length > 0) {
     found.push(
       fine(

@@ -5,11 +5,13 @@ import type { ChosenInterface } from '../../base/whereabouts.ts'
 import { isTooLarge, SCAN_REMEDY } from '../../discovery/scan.ts'
 import type { Evidence } from './evidence.ts'
 import { hasNoNeighbours } from './interfaces.ts'
-import { fine, isThere } from './words.ts'
+import { isCutOff } from './reach.ts'
+import { fine } from './words.ts'
 
 /** One finding for each subnet of a node that scans. */
-export function ofScan({ scan, peers }: Evidence): Finding[] {
-  const isAlone = !peers.some(isThere)
+export function ofScan(evidence: Evidence): Finding[] {
+  const { scan } = evidence
+  const isAlone = isCutOff(evidence)
   return (scan ?? []).map(({ name, network, refusal, addresses, reached, rounds }): Finding => {
     if (refusal !== null) {
       return {

@@ -165,7 +165,7 @@ t.test('a firewall is a warning only if traffic is missing', async (t) => {
   ])
 })
 
-t.test('WSL and containers are recognised, and blamed if no peer answers', async (t) => {
+t.test('WSL and containers are recognised, and blamed if no other machine answers', async (t) => {
   const wsl2 = machine({ release: '5.15.153.1-microsoft-standard-WSL2' })
   const wsl1 = machine({ files: { '/proc/version': 'Linux version 4.4.0-19041-Microsoft' } })
   t.match(await found(wsl2, 'wsl', { node: await node() }), [
@@ -175,7 +175,10 @@ t.test('WSL and containers are recognised, and blamed if no peer answers', async
       remedy: /networkingMode=mirrored.*gossip-connect/,
     },
   ])
-  t.match(await found(wsl1, 'wsl', { node: await node({ alone: false }) }), [
+  const beside = await node({ alone: false })
+  t.match(await found(wsl2, 'wsl', { node: beside }), [{ severity: 'warning' }], 'a local peer')
+  const peers = beside.peers.map((peer) => ({ ...peer, endpoint: 'tcp://10.1.0.9:49152' }))
+  t.match(await found(wsl1, 'wsl', { node: { ...beside, peers } }), [
     { severity: 'note', seen: 'this is WSL 1', remedy: /firewall of Windows/ },
   ])
   for (const [kind, has] of [
