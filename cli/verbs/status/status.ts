@@ -1,6 +1,6 @@
 // `lyre status`: what is wrong in the whole installation, in one table and in the exit code.
 
-import { type Problem, UsageError } from '../../../src/index.ts'
+import { findingsOf, type Problem, UsageError } from '../../../src/index.ts'
 import {
   type NodeSettings,
   parseText,
@@ -128,7 +128,8 @@ function show({ lyre, say, tell, warn }: Visit, survey: Survey): void {
   const layout = { widthMax: Number.POSITIVE_INFINITY }
   const hasHeard = nodes.some(({ uuid }) => uuid !== null)
   const missing = lyre.peers().length > 0 ? (devices ?? []).filter(isMissing) : []
-  const isCertain = hasHeard && doubts.length === 0
+  const isCutOff = findingsOf(lyre.diagnostics()).some(({ code }) => code === 'only-local-peers')
+  const isCertain = hasHeard && !isCutOff && doubts.length === 0
   const lines = [...nodes.flatMap(linesOf), ...missing.map((row) => lineOfMissing(row, isCertain))]
   const shown = (cells: readonly string[]) =>
     cells.filter((_, index) => devices !== undefined || HEADS[index] !== 'DEVICE')

@@ -95,6 +95,15 @@ t.test('status says nothing about devices if it has heard no peer', async (t) =>
   t.match(await command('status'), { code: 1, text: /^$/, errors: /no peer has answered/ })
 })
 
+t.test('status suggests no revocation if it has heard only its own machine', async (t) => {
+  const { simulation, on } = await house(t)
+  simulation.unplug('reader')
+  await simulation.run(120_000)
+  const { code, text } = await on('door')('status')
+  t.equal(code, 1)
+  t.match(text, /\n- +reader +- +- +missing: no node of this device is here(\n|$)/)
+})
+
 t.test('peers shows devices and roles', async (t) => {
   const { command } = await house(t)
   t.match((await command('peers')).lines, [/^NAME +DEVICE +ROLES +UUID/, /^lock +door +door +\w/])
