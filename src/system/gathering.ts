@@ -31,8 +31,13 @@ let promptCount = 0
 
 /** Implements Clock.gather(). */
 export function gather(callback: () => void, amount: () => number): void {
-  gathering.push({ callback, amount })
-  if (gathering.length === 1 && !isReading) setImmediate(endTurn)
+  if (gathering.length > 0) {
+    gathering.push({ callback, amount })
+    return
+  }
+  // push() would allocate room for 17 entries, and most turns have one.
+  gathering = [{ callback, amount }]
+  if (!isReading) setImmediate(endTurn)
 }
 
 /** A stream begins to handle bytes that arrived. endRead() has to follow. */

@@ -43,7 +43,7 @@ export class FairTurns<Taker extends TurnTaker> {
     this.#cost += cost
     if (this.#isEndAwaited || this.#cost < TURN_COST_MIN) return
     this.#isEndAwaited = true
-    this.#clock.defer(() => this.#end())
+    this.#clock.defer(this.#end)
   }
 
   /** The cost that a connection may still have in this turn. */
@@ -59,7 +59,8 @@ export class FairTurns<Taker extends TurnTaker> {
     this.#resting.push(taker)
   }
 
-  #end(): void {
+  /** A closure inside spend() would make each of its calls allocate. */
+  readonly #end = (): void => {
     const takers = this.#resting
     this.#resting = []
     this.#turn++

@@ -558,7 +558,13 @@ export class Mesh {
   #schedule(link: Link): void {
     if (link.dirty) return
     link.dirty = true
-    if (this.#dirty.push(link) === 1) this.#host.clock.gather(this.#flushAll, this.#dirtyBytes)
+    if (this.#dirty.length > 0) {
+      this.#dirty.push(link)
+      return
+    }
+    // push() would allocate room for 17 links, and most turns have one.
+    this.#dirty = [link]
+    this.#host.clock.gather(this.#flushAll, this.#dirtyBytes)
   }
 
   readonly #flushAll = () => {
@@ -582,19 +588,15 @@ export class Mesh {
     const mailbox = this.#mailboxOf(link)
     let more = true
     this.#write(link, mailbox)
-    while (more && this.#roomOf(link) > 0) {
-      more = false
-      const roomBytes = this.#roomOf(link)
-      while (mailbox !== undefined && link.outputBytes < roomBytes) {
-        const command = mailbox.poll()
-        more = command !== undefined
-        if (command === undefined) break
-        link.send(command, mailbox.sequence)
-      }
+    let roomBytes = this.#roomOf(link)
+    while (more && roomBytes > 0) {
+      more = mailbox !== undefined && fill(link, mailbox, roomBytes)
+      if (link.outputBytes === 0) break
       this.#write(link, mailbox)
+      roomBytes = this.#roomOf(link)
     }
     // While there is room, the mailbox gives its messages to the link directly.
-    if (this.#roomOf(link) <= 0) mailbox?.detach()
+    if (roomBytes <= 0) mailbox?.detach()
     else mailbox?.attach(link)
     if (link.ending && !more) {
       link.ended = true
@@ -640,6 +642,16 @@ export class Mesh {
     if (link.confirmed > 0) link.token = kept.token
     mailbox.confirmCount(link.confirmed, link.repeat(kept, link.confirmed))
   }
+}
+
+/** Moves messages from a mailbox to its link, until that has queued so many bytes. @returns whether more may wait. */
+function fill(link: Link, mailbox: Mailbox, bytes: number): boolean {
+  do {
+    const command = mailbox.poll()
+    if (command === undefined) return false
+    link.send(command, mailbox.sequence)
+  } while (link.outputBytes < bytes)
+  return true
 }
 
 /** libzmq closes the connection without a reason when it does not accept our greeting (zmtp.md 2.4). */
