@@ -11,18 +11,19 @@ const ROUNDING_MS = 0.001
 
 /** Converts between the time of the caller and the time in which this node has run. */
 export class AwakeClock {
-  #now = 0
+  /** The time of the present input. Only advance() sets it. */
+  now: number
   #sleptMs = 0
   #wokeAt = -NEVER
 
-  /** The time of the present input. */
-  get now(): number {
-    return this.#now
+  constructor() {
+    // A field that begins as a number is copied to the heap for each call that takes it (docs/adr/0007).
+    this.now = 0
   }
 
   /** For how long the node has run since it last slept. */
   get awakeMs(): number {
-    return this.#now - this.#wokeAt
+    return this.now - this.#wokeAt
   }
 
   /**
@@ -31,10 +32,12 @@ export class AwakeClock {
    * @returns whether the node has slept.
    */
   advance(callerNow: number, dueAt: number): boolean {
-    this.#now = callerNow - this.#sleptMs
-    if (this.#now - dueAt <= LATE_MS) return false
+    const now = callerNow - this.#sleptMs
+    // All messages of a read have the same time, and storing it again would allocate.
+    if (now !== this.now) this.now = now
+    if (now - dueAt <= LATE_MS) return false
     this.#sleptMs = callerNow - dueAt
-    this.#now = dueAt
+    this.now = dueAt
     this.#wokeAt = dueAt
     return true
   }

@@ -89,8 +89,9 @@ export class Pump {
   #isDraining = false
   /** When the first part has something to do. Parts are not asked for each message. */
   #partsAt = NEVER
-  /** The last time that Harmony got, and for how many more commands it is recent enough. */
-  #toldAt = Number.NEGATIVE_INFINITY
+  /** The last time that Harmony got. With an initial number here, V8 would allocate a copy of it for each message. */
+  #toldAt: number
+  /** For how many more commands that time is recent enough. */
   #commandCount = 0
 
   constructor(node: NodeContext, handlers: PumpHandlers) {
@@ -101,6 +102,7 @@ export class Pump {
     this.#emit = emit
     this.#started = started
     this.#checked = checked
+    this.#toldAt = Number.NEGATIVE_INFINITY
     this.stopHooks = new StopHooks(
       waiters,
       () => this.now(),
