@@ -212,7 +212,8 @@ export class Reader {
   }
 
   u16(): number {
-    return this.u8() * 0x100 + this.u8()
+    const start = this.#take(2)
+    return (this.#bytes[start] as number) * 0x100 + (this.#bytes[start + 1] as number)
   }
 
   u32(): number {
@@ -257,13 +258,13 @@ export class Reader {
   }
 
   #take(count: number): number {
-    if (count > this.left) {
+    const start = this.#offset
+    if (count > this.#end - start) {
       throw new WireError(
         this.#rule,
         `${count} bytes were announced, but only ${this.left} arrived`,
       )
     }
-    const start = this.#offset
     this.#offset = start + count
     return start
   }

@@ -293,11 +293,10 @@ export class Mailbox {
     const wire = this.#wire
     const isNext = this.#waitingCount === 0 && this.#open && this.#hello === undefined
     if (isNext && wire !== undefined && wire.outputBytes < this.#wireBytesMax) {
-      if (isContent(message)) {
+      if (this.#number(message)) {
         this.#counts.sent++
         this.#isUnasked = true
       }
-      this.#number(message)
       wire.send(message, this.#sequence)
     } else {
       this.#keep(message)
@@ -356,17 +355,20 @@ export class Mailbox {
     return command
   }
 
-  /** Gives the next sequence to a message that leaves now, and counts it. */
-  #number(command: ZreCommand): void {
+  /** Gives the next sequence to a message that leaves now, and counts it. @returns whether it came from the application. */
+  #number(command: ZreCommand): boolean {
     this.#sequence = (this.#sequence + 1) & 0xffff
     this.#writtenMessages++
     if (isContent(command)) {
       this.#writtenContents++
       this.#counts.unconfirmed++
-    } else if (command.type === 'ping') {
+      return true
+    }
+    if (command.type === 'ping') {
       this.#lastPinged = { number: ++this.#pingCount, mark: this.mark() }
       this.#pinged ??= this.#lastPinged
     }
+    return false
   }
 
   /** The current position. Pass it to confirm() when the peer has read everything up to here. */

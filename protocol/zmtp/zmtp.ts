@@ -146,9 +146,16 @@ const ENDED_STATE: State = { type: 'closed', error: undefined }
 /** A message object for the next connection that reads. Quiet connections have none. */
 let spareMessage: ZmtpMessage | undefined
 
+function takeMessage(): ZmtpMessage {
+  const message = spareMessage ?? new ZmtpMessage()
+  spareMessage = undefined
+  return message
+}
+
 /** One end of a connection. It takes and returns bytes; its owner has the stream. It keeps memory only while it needs it. */
 export class ZmtpConnection {
   readonly #socketType: AnySocketType
+  readonly #publishes: boolean
   readonly #limits: ZmtpLimits
   #messageBytesMax: number
   #isTrusted = false
@@ -194,6 +201,7 @@ export class ZmtpConnection {
     now: number,
   ) {
     this.#socketType = options.socketType
+    this.#publishes = options.socketType.endsWith('PUB')
     this.#state = { type: 'greeting', mechanism: options.mechanism }
     const { seal } = options.mechanism
     this.#sealed = seal && new SealedTraffic(seal)
@@ -219,10 +227,6 @@ export class ZmtpConnection {
   /** Whether the other side knows PING, which is part of ZMTP since 3.1. */
   get heartbeats(): boolean {
     return this.ready && this.#minor >= 1
-  }
-
-  get #publishes(): boolean {
-    return this.#socketType === 'PUB' || this.#socketType === 'XPUB'
   }
 
   /** Takes bytes of the stream, in pieces of any size. They belong to the connection now: frames are views of them. */
@@ -323,7 +327,7 @@ export class ZmtpConnection {
    * @param head contains the first frame, which is copied.
    */
   send(frames: readonly Uint8Array[], head?: Writer): void {
-    assert(this.ready, 'a message was sent before the handshake')
+    assert(this.#isReady, 'a message was sent before the handshake')
     this.#writer().message(frames, head)
   }
 
@@ -334,7 +338,7 @@ export class ZmtpConnection {
 
   /** Queues the result of encode(), which is copied. The connection has to be ready. */
   sendEncoded(bytes: Uint8Array): void {
-    assert(this.ready, 'a message was sent before the handshake')
+    assert(this.#isReady, 'a message was sent before the handshake')
     this.#writer().raw(bytes)
   }
 
@@ -542,7 +546,8 @@ export class ZmtpConnection {
 
   #readTraffic(now: number): ZmtpEvent | 'starved' | undefined {
     const input = this.#reader()
-    const message = this.#writeTo()
+    this.#message ??= takeMessage()
+    const message = this.#message
     if (this.#framesCount === 0 && input.pair(this.#messageBytesMax)) {
       if (message.octets !== input.octets) message.octets = input.octets
       message.start = input.start
@@ -574,14 +579,6 @@ export class ZmtpConnection {
       throw new WireError('zmtp.md 3.4', `a message has more than ${messageFramesMax} frames`)
     }
     return undefined
-  }
-
-  /** Returns the object for the message that is arriving. */
-  #writeTo(): ZmtpMessage {
-    if (this.#message !== undefined) return this.#message
-    this.#message = spareMessage ?? new ZmtpMessage()
-    spareMessage = undefined
-    return this.#message
   }
 
   /** Frees the message object. */

@@ -1094,7 +1094,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
       this.#teller.handleEvent(given)
       this.#watches?.handleEvent(given)
     }
-    if (event === undefined || isOfChannel(event) || this.#isForbidden(event)) {
+    if (event === undefined || this.#isHidden(event)) {
       this.#hooks?.handleWake()
       this.#waiters.settle()
       return
@@ -1102,8 +1102,11 @@ export class Lyre extends EventEmitter<LyreEvents> {
     this.#tell(event)
   }
 
-  #isForbidden(event: LyreEvent): boolean {
-    if (!this.#rights.hasDevices || event.type !== 'shout') return false
+  /** Whether it is about the group of a channel that this node has not opened, or a shout without the right. */
+  #isHidden(event: LyreEvent): boolean {
+    if (event.type === 'join' || event.type === 'leave')
+      return channelOfGroup(event.group) !== undefined
+    if (event.type !== 'shout' || !this.#rights.hasDevices) return false
     return this.#rights.refusal(event.peer, 'shout', event.group) !== undefined
   }
 
@@ -1156,12 +1159,5 @@ const UUID_DIGITS = 32
 function wrongUuid(given: unknown): UsageError {
   return new UsageError(
     `${String(given)} is not a uuid of 32 lower-case hexadecimal digits; peersByName() finds peers by their names`,
-  )
-}
-
-/** Whether it is about the group of a channel that this node has not opened. */
-function isOfChannel(event: LyreEvent): boolean {
-  return (
-    (event.type === 'join' || event.type === 'leave') && channelOfGroup(event.group) !== undefined
   )
 }
