@@ -23,7 +23,7 @@ const VAIN_DIAL_MS = 50
 /** How many unanswered dials one source may cause before its rate is limited, for each dial that may be in progress. */
 const VAIN_DIALS_SHARE = 4
 /** TCP and ZMTP take one round trip each. */
-export const DIAL = { roundTripCount: 2, patienceMs: 150 }
+export const DIAL = { roundTripCount: 2, patienceMs: 50 }
 /** Puts a waiting peer before or behind all that have the usual place. */
 const PLACES_APART = 2 ** 40
 /** The order of waiting peers, by what is known about them and their source. */

@@ -33,8 +33,8 @@ const PAUSE_MS_MAX = 4_000
 const LATE_COUNT_MAX = 6
 /** After this time without an attempt, the least delay is forgotten, because the network may be another one. */
 const MEMORY_MS = 5_000
-/** The time for each node of the crowd for which a first dial keeps its place. */
-const [UNSURE_MS_PER_NODE, UNSURE_MS_MAX] = [170, 5_000]
+/** The delay that is assumed for each node of the crowd, until a first dial has been answered or has timed out. */
+const [GUESS_MS_PER_NODE, GUESS_MS_MAX] = [10, 1_000]
 
 /** What one attempt is. */
 export interface Attempt {
@@ -68,7 +68,7 @@ export class Pace {
   /** The delays of the last three answers. */
   #lastMs: number[] = []
   #lateCount = 0
-  #hasTimedOut = false
+  #isMeasured = false
   #lateAt = -NEVER
   #activeAt = -NEVER
   #answeredAt = -NEVER
@@ -95,7 +95,7 @@ export class Pace {
       this.#earnedRoom = 0
       this.#leastMs = NEVER
       this.#lastMs = []
-      this.#hasTimedOut = false
+      this.#isMeasured = false
     }
     this.#activeAt = now
     this.#beganAts.push(now)
@@ -105,7 +105,7 @@ export class Pace {
   handleEnd(beganAt: number, now: number): void {
     this.#remove(beganAt, now)
     if (now - beganAt < TIMED_OUT_MS) return
-    this.#hasTimedOut = true
+    this.#isMeasured = true
     if (this.#attempt.kind !== 'retry') return
     this.#room = 1
     this.#pausedUntil = now + PAUSE_MS_MAX
@@ -117,6 +117,7 @@ export class Pace {
     const isOldest = !this.#beganAts.some((at) => at < beganAt && now - at < this.#patienceMs)
     this.#remove(beganAt, now)
     this.#answeredAt = now
+    this.#isMeasured = true
     const { isLate, excessMs } = this.#judge(ms)
     if (!isLate) {
       // Room that was not used says nothing about the network.
@@ -155,10 +156,9 @@ export class Pace {
     if (kind === 'retry') return NEVER
     const { crowdCount, roundTrips } = this.#surroundings
     const slowMs = roundTripCount * Math.min(PAUSE_MS_MAX, 2 * roundTrips.longestMs)
-    // Only a timeout tells dead peers from those whose answers wait in a queue.
-    const isUnsure = kind === 'first' && !this.#hasTimedOut && crowdCount > FEW_PEERS
-    const unsureMs = isUnsure ? Math.min(UNSURE_MS_MAX, UNSURE_MS_PER_NODE * crowdCount) : 0
-    return Math.max(patienceMs, slowMs, unsureMs)
+    const isGuessed = kind === 'first' && !this.#isMeasured
+    const guessMs = isGuessed ? Math.min(GUESS_MS_MAX, GUESS_MS_PER_NODE * crowdCount) : 0
+    return Math.max(patienceMs, slowMs, guessMs)
   }
 
   /** Takes in a delay. @returns `excessMs`: by how much the last answers are late. One lost packet hardly changes that. */

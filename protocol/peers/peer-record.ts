@@ -99,6 +99,8 @@ export class PeerRecord {
   greetedAt = -NEVER
   /** Since when it has been expected. While it is present: when it entered. */
   sinceAt: number
+  /** When discovery last reported it. */
+  reportedAt: number
   /** Whether it has ever sent a HELLO. Until then, anybody may have invented it with one datagram. */
   proven = false
   /** Whether it has ever entered. */
@@ -133,6 +135,7 @@ export class PeerRecord {
     this.addressBook = new AddressBook(identity.endpoint, now)
     this.source = identity.source
     this.sinceAt = now
+    this.reportedAt = now
     this.liveness = new Liveness(now)
     this.link = { state: 'down', downAt: now }
   }

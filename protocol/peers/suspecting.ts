@@ -20,11 +20,13 @@ export function planPings(core: Core, quiet: readonly PeerRecord[]): void {
   const { now, options, suspects } = core
   const holdMs = HOLD_STEPS * sweepIntervalMs(options)
   const silenceMs = ({ liveness }: PeerRecord) => liveness.silenceMs(options, now)
-  suspects.handleAbsence(quiet, (peer) => silenceMs(peer) >= options.evasiveTimeoutMs, now)
+  suspects.handleReturns((peer) => isQuiet(silenceMs(peer), options), now)
   if (quiet.length === 0) {
     suspects.handleSweep([], 'works', { now, holdMs })
     return
   }
+  const away = quiet.filter((peer) => silenceMs(peer) >= options.evasiveTimeoutMs)
+  if (away.length > FEW_PEERS) suspects.handleOutage(quiet)
   const isRemote = remoteTest(core)
   const waiting = quiet.filter((peer) => needsPing(core, peer))
   for (const peer of waiting) if (!isRemote(peer)) measure(core, peer)

@@ -1,9 +1,9 @@
 // The quiet peers that wait to be pinged, and the connections that wait to be replaced. If many peers fall silent together, the
 // cause is in the network, and a node that pinged and dialled them all would fill that network as soon as it is back.
-// Spec: harmony.md 4.14, 4.15 and 5.17.
+// Spec: harmony.md 4.14 to 4.16 and 5.17.
 
 import { NEVER } from '../base/time.ts'
-import { FEW_PEERS, Pace, type Surroundings } from './pace.ts'
+import { Pace, type Surroundings } from './pace.ts'
 import type { PeerRecord } from './peer-record.ts'
 
 /** Why the connection to a peer is to be replaced. */
@@ -28,7 +28,7 @@ export class Suspects {
   /** How many may be pinged before the next check or the next answer. */
   #allowance = NEVER
   #isDeaf = false
-  /** The peers that became evasive together with many others, and have not been heard since. */
+  /** The peers that fell silent together with many others, and have not been heard since. */
   readonly #absent = new Set<PeerRecord>()
   #backAt = -NEVER
   #holdUntil = -NEVER
@@ -54,7 +54,7 @@ export class Suspects {
     return this.#isCutOff
   }
 
-  /** When a peer was last heard again that had become evasive together with many others. */
+  /** When a peer was last heard again that had fallen silent together with many others. */
   get backAt(): number {
     return this.#backAt
   }
@@ -77,14 +77,13 @@ export class Suspects {
     this.#allowance = this.#isDeaf || now < this.#holdUntil ? 1 : NEVER
   }
 
-  /** Notes which of many absent peers are back. @param isAway whether a peer has been silent for the evasive timeout. */
-  handleAbsence(
-    quiet: readonly PeerRecord[],
-    isAway: (peer: PeerRecord) => boolean,
-    now: number,
-  ): void {
-    const away = quiet.filter(isAway)
-    if (away.length > FEW_PEERS) for (const peer of away) this.#absent.add(peer)
+  /** Many peers have fallen silent together. Each counts once, because one that pauses again and again says nothing about the others. */
+  handleOutage(quiet: readonly PeerRecord[]): void {
+    if (this.#absent.size === 0) for (const peer of quiet) this.#absent.add(peer)
+  }
+
+  /** Notes which of these peers are back. */
+  handleReturns(isAway: (peer: PeerRecord) => boolean, now: number): void {
     for (const peer of this.#absent) {
       if (peer.present && isAway(peer)) continue
       this.#absent.delete(peer)

@@ -39,8 +39,12 @@ interface Report {
 /** A node was reported at an endpoint. A beacon is also a sign of life. */
 export function handleReport(core: Core, report: Report): void {
   const peer = core.peers.get(report.uuid)
-  if (peer === undefined) know(core, report)
-  else if (peer.addressBook.has(report.endpoint)) handleKnownPlace(core, peer, report)
+  if (peer === undefined) {
+    know(core, report)
+    return
+  }
+  peer.reportedAt = core.now
+  if (peer.addressBook.has(report.endpoint)) handleKnownPlace(core, peer, report)
   else handleNewPlace(core, peer, report.endpoint)
 }
 
@@ -164,8 +168,7 @@ function watch(core: Core, peer: PeerRecord): 'quiet' | undefined {
     if (!peer.isWatchful) assure(core, peer)
     return undefined
   }
-  // A crowd whose network has just come back needs time to be heard.
-  if (silence === 'expired' && now - core.suspects.backAt >= options.expiredTimeoutMs / 2) {
+  if (silence === 'expired' && !isSpared(core, ms)) {
     core.end(peer, { cause: 'expired', reason: `nothing came for ${Math.round(ms)} ms` })
     return undefined
   }
@@ -175,6 +178,12 @@ function watch(core: Core, peer: PeerRecord): 'quiet' | undefined {
     core.effects.push({ type, peer: peer.view() })
   }
   return 'quiet'
+}
+
+/** A crowd whose network has just come back needs time to be heard, but a dead peer has to go in the end (harmony.md 4.16). */
+function isSpared({ now, options, suspects }: Core, silenceMs: number): boolean {
+  const { expiredTimeoutMs } = options
+  return now - suspects.backAt < expiredTimeoutMs / 2 && silenceMs < 2 * expiredTimeoutMs
 }
 
 /** Whether a peer has had no chance to answer, although the own link may work (harmony.md 4.14). */

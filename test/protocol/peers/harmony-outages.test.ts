@@ -70,6 +70,28 @@ t.test(
   },
 )
 
+t.test('a peer that pauses again and again keeps no dead ones (harmony.md 4.16)', async (t) => {
+  const village = cutOff(ALL.slice(0, 15))
+  const lines: string[] = []
+  for (const at of [9_000, 20_000, 34_000]) {
+    lines.push(...village.until(at))
+    village.machine.discover(10)
+  }
+  t.equal(countOf(lines, 'exit'), 14)
+})
+
+t.test('returning peers delay an exit to twice its time at most (harmony.md 4.16)', async (t) => {
+  const village = cutOff()
+  const lines: string[] = []
+  for (const peer of [1, 2, 3, 4, 5]) {
+    lines.push(...village.until(13_000 + 10_000 * peer))
+    village.running.add(peer)
+    village.dead.delete(peer)
+    village.machine.harmony.handleActivity(-peer, village.machine.now)
+  }
+  t.equal(countOf(lines, 'exit'), 36)
+})
+
 t.test(
   'quiet peers are pinged at a pace, and not called evasive unasked (harmony.md 4.14)',
   async (t) => {

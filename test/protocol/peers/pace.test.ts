@@ -115,8 +115,18 @@ t.test('a dead peer holds the next one back for a short time (harmony.md 7.12)',
   t.equal(waitMs({ roundTripMs: 1 }), 150)
   t.equal(waitMs({ roundTripMs: 100 }), 400)
   t.equal(waitMs({ kind: 'first' }), 150)
-  t.equal(waitMs({ kind: 'first', crowdCount: 20 }), 3_400, 'in a crowd, it may wait in a queue')
+  t.equal(waitMs({ kind: 'first', crowdCount: 50 }), 500, 'in a crowd, it may wait in a queue')
 })
+
+t.test(
+  'after an answer, strangers that do not answer count as dead (harmony.md 7.12)',
+  async (t) => {
+    const rounds = new Rounds({ kind: 'first', crowdCount: 100 })
+    rounds.of(5)
+    t.equal(rounds.begin(), 2)
+    t.equal(rounds.pace.nextAt, 155)
+  },
+)
 
 t.test(
   'after a timeout, strangers that do not answer count as dead (harmony.md 7.12)',
