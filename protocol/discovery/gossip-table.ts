@@ -10,6 +10,7 @@ import { Queue } from '../base/queue.ts'
 import { NEVER } from '../base/time.ts'
 import {
   formatLocation,
+  GOODBYE_TTL,
   type GossipMessage,
   LEASE_MAX_MS,
   type Location,
@@ -54,6 +55,8 @@ const GOSSIP_REASONS: Readonly<Record<GossipKind, string | null>> = {
 export interface Contact {
   readonly role: 'hub' | 'client'
   readonly leases: boolean
+  /** Whether it understands goodbyes. */
+  readonly goodbyes?: boolean
   readonly address: string
   /** Our own address on that connection. */
   readonly localAddress?: string
@@ -116,6 +119,8 @@ export type GossipEffect =
       readonly isNews: boolean
       /** Set once, if the entry is not dialled because of its host name, and its node has had time to dial us (gossip.md 3.14). */
       readonly isOverdue?: true
+      /** Set once, if another side has told that the node said goodbye (gossip.md 4.9). */
+      readonly hasLeft?: true
     }
 
 /** This node, and the limits of the table. */
@@ -141,9 +146,11 @@ interface Tuple extends Location {
   state: TupleState
   /** When to report that its host name is not dialled. Infinity if it has none, and afterwards. */
   overdueAt: number
-  /** When the entry ends. If its node is gone: when it is tried again, and since when it is gone. */
+  /** When the entry ends. If it is gone without a goodbye: when it is tried again. */
   until: number
   goneAt: number
+  /** If it is gone: whether its node has said goodbye. */
+  hasLeft: boolean
 }
 
 /** The endpoints of this node. */
@@ -189,6 +196,8 @@ const PING_LYRE_MS = 2_000
 const PROBE_EACH = 4
 const ANSWER_MS = 5_000
 const CORRECT_MS = 1_000
+/** A lease that comes back over other connections seems to end later, by the time of its way. */
+const ECHO_MS = 1_000
 /** How many HELLOs in a row a client may send. Each is answered by the whole table, so it counts like much news. */
 const HELLOS_MAX = 16
 /** Nodes that are gone are tried again at the latest after this time, and then forgotten (gossip.md 4.7). */
@@ -321,7 +330,14 @@ export class GossipTable {
   /** A node has said GOODBYE (gossip.md 4.8). */
   handleGoodbye(uuid: Uuid, now: number): void {
     const tuple = this.#tuples.get(uuid)
-    if (tuple !== undefined && tuple.state !== 'gone') this.#bury(tuple, now)
+    if (tuple !== undefined) this.#dismiss(tuple, { now })
+  }
+
+  /** This node stops. Nodes that it has not met get no GOODBYE, so they hear it from the hubs (gossip.md 4.9). */
+  leave(): void {
+    for (const line of this.#lines.values()) {
+      if (line.greeted && line.goodbyes) this.#tellOwn(line, GOODBYE_TTL)
+    }
   }
 
   /** Does everything that is due. Calling it too early is harmless. */
@@ -388,6 +404,7 @@ export class GossipTable {
   /** @returns how it was judged, or undefined if its connection is closed because of it. */
   #judge(line: GossipLink, told: Told, now: number): GossipKind | undefined {
     const { uuid, value } = told
+    if (line.goodbyes && told.ttlMs === GOODBYE_TTL) return this.#judgeGoodbye(line, told, now)
     if (uuid === this.#options.uuid) {
       if (this.#isOwn(value)) return 'known'
       // An entry with a long lease would otherwise be believed for that long.
@@ -398,6 +415,9 @@ export class GossipTable {
     const leaseMs = line.leases ? Math.min(told.ttlMs, LEASE_MAX_MS) : 0
     const known = this.#tuples.get(uuid)
     if (known?.value === value) {
+      // A lease from before the goodbye may still be on its way (gossip.md 4.8).
+      const isRenewed = line.uuid === uuid || now + leaseMs > known.until + ECHO_MS
+      if (hasLeft(known) && !(leaseMs > 0 && isRenewed)) return 'gone'
       // The connection was down, so perhaps it was this node that was away (gossip.md 4.7).
       const isFresh = now - line.openedAt < ANSWER_MS
       if (known.state === 'gone' && isFresh) known.until = Math.min(known.until, now)
@@ -413,6 +433,20 @@ export class GossipTable {
     return this.#spend(line, { cost: 1, now })
       ? this.#learn(line, told, { leaseMs, now })
       : undefined
+  }
+
+  #judgeGoodbye(line: GossipLink, { uuid, value }: Told, now: number): GossipKind {
+    if (uuid === this.#options.uuid) {
+      // This node has started again.
+      if (this.#mayCorrect(line, now)) this.#tellOwn(line)
+      return 'known'
+    }
+    const tuple = this.#tuples.get(uuid)
+    if (tuple?.value === value && this.#dismiss(tuple, { now, except: line })) {
+      const { endpoint } = tuple
+      this.#effects.push({ type: 'ask', uuid, endpoint, isNews: false, hasLeft: true })
+    }
+    return 'gone'
   }
 
   /** Extends the lease of a known entry if the new one is longer. */
@@ -461,6 +495,7 @@ export class GossipTable {
       overdueAt: isOurs && hasName(endpoint) ? now + OVERDUE_MS : NEVER,
       until: now + (isLeased ? leaseMs : ttlMs),
       goneAt: NEVER,
+      hasLeft: false,
     }
     const isRemembered = this.#takePlace(uuid, line.address)
     // Only pass on remembered entries. Others would circulate for ever.
@@ -512,7 +547,7 @@ export class GossipTable {
     } else if (now - tuple.goneAt >= GONE_MAX_MS) {
       this.#tuples.delete(tuple.uuid)
       this.#places.free(tuple.uuid)
-    } else if (now >= tuple.until) {
+    } else if (now >= tuple.until && !tuple.hasLeft) {
       const retryMs = Math.max(this.#options.ttlMs, RETRY_SHARE * (now - tuple.goneAt))
       tuple.until = now + Math.min(RETRY_MAX_MS, retryMs)
       this.#announce(tuple, true)
@@ -532,6 +567,23 @@ export class GossipTable {
     tuple.state = 'gone'
     tuple.goneAt = now
     tuple.until = now + this.#options.ttlMs
+    tuple.hasLeft = false
+  }
+
+  /** Notes the goodbye of a node, and passes it on. @returns whether it is news. */
+  #dismiss(
+    tuple: Tuple,
+    { now, except }: { readonly now: number; readonly except?: GossipLink },
+  ): boolean {
+    if (hasLeft(tuple)) return false
+    if (tuple.state !== 'leased') tuple.until = now
+    tuple.state = 'gone'
+    tuple.goneAt = now
+    tuple.hasLeft = true
+    for (const line of this.#lines.values()) {
+      if (line !== except && line.greeted && line.goodbyes) this.#publish(line, tuple, GOODBYE_TTL)
+    }
+    return true
   }
 
   #announce({ uuid, endpoint, dialable }: Tuple, isNews: boolean): void {
@@ -652,6 +704,10 @@ function ownEndpointFor(
   }
   const home = homes.find((home) => parseEndpoint(home.endpoint)?.host === localAddress)
   return home?.endpoint ?? endpoint
+}
+
+function hasLeft(tuple: Tuple): boolean {
+  return tuple.state === 'gone' && tuple.hasLeft
 }
 
 function hasName(endpoint: string): boolean {

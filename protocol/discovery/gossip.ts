@@ -19,6 +19,10 @@ export type GossipMessage =
 
 /** The property of READY with which a side says who it is, and that it understands leases (gossip.md 4.1 and 3.10). */
 export const LEASE_PROPERTY = 'X-Gossip-Lease'
+/** The property of READY with which a side says that it understands goodbyes (gossip.md 4.9). */
+export const GOODBYE_PROPERTY = 'X-Gossip-Goodbye'
+/** Between such sides, this `ttlMs` says that the node has left. */
+export const GOODBYE_TTL = 0xffff_ffff
 /** The longest value that is read, in bytes of UTF-8. A valid location has at most 296 (gossip.md 2.2). */
 export const GOSSIP_VALUE_BYTES_MAX = 65_536
 /** The longest lease (gossip.md 4.6). */

@@ -33,6 +33,8 @@ const ABSENT_WAIT_MS = 250
 const MISSING_WAIT_MS = 500
 /** The longest time that a missing peer stays without a sign of life, so that long timeouts do not hide a crash. */
 const MISSING_MS_MAX = 3_000
+/** After this time without a report, gossip no longer believes in a node. */
+const UNREPORTED_MS = 3_000
 
 /** Adds a node. @returns undefined if there are too many. */
 export function know(
@@ -127,12 +129,18 @@ export function handleDialFailure(core: Core, peer: PeerRecord, failure: DialFai
   core.probes.withdraw(peer)
   core.change(peer, 'lose-ours')
   // The time for this peer ended earlier, but its dial could still have succeeded (harmony.md 6.3).
-  if (core.now - peer.sinceAt >= core.options.expiredTimeoutMs) {
+  const isOverdue = core.now - peer.sinceAt >= core.options.expiredTimeoutMs
+  if (isOverdue || (failure.nobodyListens && isOldGossip(core, peer))) {
     forget(core, peer, reason)
     return
   }
   peer.addressBook.handleOutcome(outcome, core.now)
   core.dials.retry(peer)
+}
+
+/** Gossip reports a node each second until its entry ends (gossip.md 5.3). */
+function isOldGossip({ now }: Core, { source, proven, reportedAt }: PeerRecord): boolean {
+  return source === 'gossip' && !proven && now - reportedAt >= UNREPORTED_MS
 }
 
 function outcomeOf(

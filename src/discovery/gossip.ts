@@ -10,6 +10,7 @@ import { NEVER } from '../../protocol/base/time.ts'
 import {
   decodeGossip,
   encodeGossip,
+  GOODBYE_PROPERTY,
   GOSSIP_VALUE_BYTES_MAX,
   LEASE_PROPERTY,
 } from '../../protocol/discovery/gossip.ts'
@@ -55,7 +56,7 @@ export interface GossipOptions {
 }
 
 /** The callbacks of gossip. */
-export interface GossipHandlers extends Omit<DiscoveryHandlers, 'goodbye'> {
+export interface GossipHandlers extends DiscoveryHandlers {
   /** Looks up a peer that has entered. `quietMs`: the time since its last data. */
   peer(uuid: Uuid, now: number): { readonly endpoint: string; readonly quietMs: number } | undefined
   /** A node was found that must not be dialled. */
@@ -141,7 +142,10 @@ export class GossipDiscovery implements Discovery {
     const accepts = (key: string | undefined) => membership.accepts(key)
     this.#table = new GossipTable({ ...options, publicKey, accepts })
     this.#names = new Names(options.uuid)
-    const others = new Map([[LEASE_PROPERTY, encodeIdentity(options.uuid)]])
+    const others = new Map([
+      [LEASE_PROPERTY, encodeIdentity(options.uuid)],
+      [GOODBYE_PROPERTY, new Uint8Array()],
+    ])
     this.#connections = new ServiceConnections(
       host,
       {
@@ -207,8 +211,11 @@ export class GossipDiscovery implements Discovery {
     this.#settle(now)
   }
 
-  /** Closes everything. Hubs get no notice that the node leaves, because peers get a GOODBYE. */
+  /** Says goodbye, and closes everything. It does not wait for hubs, because the peers of this node pass its GOODBYE on too. */
   async stop(): Promise<void> {
+    this.#table.leave()
+    this.#drain(this.#host.clock.now())
+    this.#connections.flushAll()
     this.#isStopped = true
     this.#unlisten?.()
     this.#unlisten = undefined
@@ -223,7 +230,9 @@ export class GossipDiscovery implements Discovery {
     { uuid, cause }: { readonly uuid: Uuid; readonly cause: ExitCause },
     now: number,
   ): void {
-    if (cause === 'goodbye') this.#table.handleGoodbye(uuid, now)
+    if (cause !== 'goodbye') return
+    this.#table.handleGoodbye(uuid, now)
+    this.#settle(now)
   }
 
   handleTimeout(now: number): void {
@@ -362,6 +371,7 @@ export class GossipDiscovery implements Discovery {
         const contact: Contact = {
           role: target === undefined ? 'client' : 'hub',
           leases: lease !== undefined,
+          goodbyes: lease !== undefined && event.metadata.has(GOODBYE_PROPERTY.toLowerCase()),
           uuid: lease && decodeIdentity(lease),
           address: stream.remoteAddress,
           localAddress: stream.localAddress,
@@ -410,7 +420,10 @@ export class GossipDiscovery implements Discovery {
       case 'ask': {
         const { uuid, endpoint, isNews } = effect
         const peer = this.#handlers.peer(uuid, now)
-        if (peer !== undefined && isSamePlace(peer.endpoint, endpoint)) {
+        if (effect.hasLeft) {
+          // A peer that has entered gets the GOODBYE itself, after its last messages.
+          if (peer === undefined) this.#handlers.goodbye(uuid)
+        } else if (peer !== undefined && isSamePlace(peer.endpoint, endpoint)) {
           this.#table.handleSeen({ uuid, quietMs: peer.quietMs }, now)
         } else if (effect.type === 'alive' && (isNews || peer === undefined)) {
           this.#handlers.alive(uuid, endpoint)

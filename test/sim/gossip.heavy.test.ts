@@ -55,6 +55,24 @@ for (const fidelity of FIDELITIES) {
     await simulation.stop()
   })
 
+  t.test(`nobody dials a job after its goodbye, even if they never met, ${fidelity}`, async (t) => {
+    const simulation = new Simulation({ seed: 13, fidelity })
+    const { gossipConnect } = await hubOf(simulation)
+    const [ada] = await nodesOf(simulation, ['ada'], { gossipConnect })
+    const advertise = 'tcp://10.200.0.1:49152'
+    await simulation.run(1_000)
+    const job = simulation.createLyre({ gossipConnect, advertise, beacon: false })
+    await job.start()
+    await simulation.runUntil(() => stateOf(ada, job.uuid) === 'leased')
+    await simulation.runUntil(job.stop())
+    await simulation.run(1_000)
+    const dialsOf = () => ada.diagnostics().counters['dial-failed'] ?? 0
+    const before = dialsOf()
+    await simulation.run(10 * TTL_MS)
+    t.equal(dialsOf(), before)
+    await simulation.stop()
+  })
+
   t.test(`a node that loses power is forgotten within its time to live, ${fidelity}`, async (t) => {
     const simulation = new Simulation({ seed: 12, fidelity })
     const { hub, gossipConnect } = await hubOf(simulation)

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import t from 'tap'
-import type { GossipMessage } from '../../../protocol/discovery/gossip.ts'
+import { GOODBYE_TTL, type GossipMessage } from '../../../protocol/discovery/gossip.ts'
 import { type GossipEffect, GossipTable } from '../../../protocol/discovery/gossip-table.ts'
 import { Circle, endpointOf, TTL_MS, uuidOf } from '../../support/gossip.ts'
 import { holds } from '../../support/holds.ts'
@@ -311,7 +311,7 @@ t.test('a node vouches from when it last heard of the other (gossip.md 4.3)', as
   t.equal(seen(9_000, 16_000), 'hearsay 14000 ', 'it would not be for much longer')
   t.equal(seen(5_000, 16_000), 'leased 25000 1 publish 5 25000')
   table.handleGoodbye(uuidOf(5), 20_000)
-  t.equal(seen(25_000, 20_000), 'gone 30000 ')
+  t.equal(seen(25_000, 20_000), 'gone 21000 ')
   t.equal(seen(1_000, 20_000), 'leased 29000 1 publish 5 29000')
 })
 
@@ -437,17 +437,59 @@ t.test('a gone tuple returns if its node enters or is leased (gossip.md 4.7)', a
   t.equal(plain.tuples.get(uuidOf(9)), endpointOf(9), 'others are told as of something new')
 })
 
-t.test('a node that says GOODBYE is gone at once (gossip.md 4.8)', async (t) => {
+t.test('after its GOODBYE, a node is not tried for an hour (gossip.md 4.8)', async (t) => {
   const table = alone()
-  table.handleOpen(1, { ...HUB, leases: true }, 0)
+  table.handleOpen(1, { ...CLIENT, leases: true }, 0)
+  table.handleMessage(1, { type: 'hello' }, 0)
   table.handleMessage(1, publish(5, 20_000), 0)
-  table.handleGoodbye(uuidOf(5), 10)
-  table.handleGoodbye(uuidOf(5), 20)
-  table.handleGoodbye(uuidOf(6), 20)
-  t.match(table.diagnostics(10).tuples, [{ state: 'gone', msLeft: TTL_MS }])
-  table.handleMessage(1, publish(5, 20_000), 30)
-  t.match(table.diagnostics(30).tuples, [{ state: 'leased' }], 'it has started again')
+  drain(table)
+  for (const index of [5, 5, 6]) table.handleGoodbye(uuidOf(index), 10)
   table.handleSeen({ uuid: uuidOf(6), quietMs: 0 }, 0)
+  t.match(table.diagnostics(10).tuples, [{ state: 'gone' }])
+  for (let now = 1_000; now <= 3_601_000; now += 10_000) table.handleTimeout(now)
+  t.notMatch(words(table).join(), /alive|publish 5/)
+  t.same(table.diagnostics(3_601_000).tuples, [])
+})
+
+t.test(
+  'only a new announcement brings a node back after its GOODBYE (gossip.md 4.8)',
+  async (t) => {
+    const stateAfter = (contact, message: GossipMessage) => {
+      const table = alone()
+      table.handleOpen(1, { ...HUB, leases: true }, 0)
+      table.handleMessage(1, publish(5, 20_000), 0)
+      table.handleGoodbye(uuidOf(5), 10)
+      table.handleOpen(2, { ...HUB, leases: true, ...contact }, 20)
+      table.handleMessage(2, message, 30)
+      return table.diagnostics(30).tuples[0].state
+    }
+    t.equal(stateAfter({}, publish(5, 20_000)), 'gone', 'an echo of its last lease')
+    t.equal(stateAfter({ leases: false }, publish(5)), 'gone', 'a hub that never forgets')
+    t.equal(stateAfter({}, publish(5, 30_000)), 'leased')
+    t.equal(stateAfter({ uuid: uuidOf(5) }, publish(5, 20_000)), 'leased')
+    t.equal(stateAfter({}, publish(5, 20_000, 'tcp://10.0.0.5:99')), 'leased')
+  },
+)
+
+t.test('a goodbye goes once to each side that understands it (gossip.md 4.9)', async (t) => {
+  const table = alone()
+  for (const connection of [1, 2, 3]) {
+    table.handleOpen(connection, { ...HUB, leases: true, goodbyes: connection < 3 }, 0)
+  }
+  table.handleMessage(1, publish(5, 20_000), 0)
+  drain(table)
+  const after = (message: GossipMessage) => {
+    table.handleMessage(1, message, 10)
+    return words(table)
+  }
+  t.same(after(publish(5, GOODBYE_TTL, 'tcp://10.0.0.5:99')), [], 'that of an earlier start')
+  t.same(after(publish(6, GOODBYE_TTL)), [], 'that of an unknown node')
+  t.same(after(publish(5, GOODBYE_TTL)), [`2 publish 5 ${GOODBYE_TTL}`, 'ask 5'])
+  t.same(after(publish(5, GOODBYE_TTL)), [])
+  t.same(after(publish(1, GOODBYE_TTL)), [`1 publish 1 ${TTL_MS}`], 'this node runs again')
+  t.same(after(publish(1, GOODBYE_TTL)), [])
+  table.leave()
+  t.same(words(table), [`1 publish 1 ${GOODBYE_TTL}`, `2 publish 1 ${GOODBYE_TTL}`])
 })
 
 t.test('a node that has not entered is reported every second (gossip.md 5.1)', async (t) => {

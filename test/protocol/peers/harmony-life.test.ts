@@ -389,6 +389,22 @@ t.test('gossip is no sign of life, and hurries no dial (gossip.md 5.2)', async (
   t.ok((waits.at(-1) ?? 0) >= 1_000, `they come after ${waits} ms`)
 })
 
+t.test('a refusal ends the dials to a node that gossip has given up (gossip.md 5.3)', async (t) => {
+  const isKnownAfter = (source, { toldAt = 0, nobodyListens = true }) => {
+    const machine = new Machine()
+    machine.discover(1, endpointOf(1), source)
+    machine.at(toldAt)
+    machine.discover(1, endpointOf(1), source)
+    machine.at(3_000)
+    machine.link(1, { type: 'lost', reason: 'refused', nobodyListens })
+    return machine.diagnostics().peers.length === 1
+  }
+  t.notOk(isKnownAfter('gossip', {}))
+  t.ok(isKnownAfter('gossip', { toldAt: 2_000 }))
+  t.ok(isKnownAfter('gossip', { nobodyListens: false }), 'the network may come back')
+  t.ok(isKnownAfter('beacon', {}), 'beacons may be rare')
+})
+
 t.test('sweeps are more frequent if the evasive timeout is short (harmony.md 4.6)', async (t) => {
   const timeouts = { evasiveTimeoutMs: 100, silentTimeoutMs: 101, expiredTimeoutMs: 170 }
   const machine = new Machine(timeouts)

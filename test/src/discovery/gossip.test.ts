@@ -40,6 +40,7 @@ class Gossiper {
       { uuid: uuidOf(index), ...OPEN, ...rest, ...options },
       {
         alive: (uuid, endpoint) => this.told.push(`${Number.parseInt(uuid, 16)} ${endpoint}`),
+        goodbye: () => undefined,
         peer: (uuid) => {
           const endpoint = this.entered.get(uuid)
           const quietMs = this.quiet.has(uuid) ? TTL_MS : 0
