@@ -2,6 +2,7 @@
 // Start it: npm run example -- log-collector [interface] [port]. Press Ctrl-C for a summary.
 // In another terminal, start a node that logs: npx lyre chat --log-level info --interface 127.0.0.1
 
+import { stripVTControlCharacters } from 'node:util'
 import { createCollector, type LogLine } from 'lyre'
 
 const LOST_PEERS_MAX = 3
@@ -13,9 +14,9 @@ const collector = createCollector({
   node: { name: 'log-collector', interface: address, beaconPort: Number(port) },
 })
 
-/** Removes control characters, because a node could send some that change the terminal. */
+/** Removes colours and control characters, because a node could send some that change the terminal. */
 function show(line: string): void {
-  console.log(line.replaceAll(/\p{Cc}/gu, ' '))
+  console.log(stripVTControlCharacters(line).replaceAll(/\p{Cc}/gu, ' '))
 }
 
 function nameOf({ name, uuid, hash }: LogLine['node']): string {

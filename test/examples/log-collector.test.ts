@@ -13,9 +13,9 @@ t.test('the collector prints warnings and a summary', async (t) => {
   await example.next('collecting at tcp://127.0.0.1:')
   const { lyre } = createNode(t, { name: 'kitchen', beaconPort, log: { level: 'info' } })
   lyre.log('info', 'all is well')
-  lyre.log('warning', 'the soup boils over\x1b[2J')
+  lyre.log('warning', 'the soup \x1b[31mboils\x07over\x1b[2J')
   await lyre.start()
-  await example.next('kitchen: warning: the soup boils over [2J')
+  await example.next('kitchen: warning: the soup boils over')
   const { sender } = await startLogger(t, { name: 'cellar', beaconPort })
   for (const cause of ['expired', 'goodbye', 'link', 'expired']) {
     sender.log(entryOf(cause, { event: 4, peer: PEER, fields: { cause } }))

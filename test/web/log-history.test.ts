@@ -4,7 +4,9 @@ import t from 'tap'
 import { partsOf, summaryOf } from '../../web/page/log/fields.ts'
 import { LogList } from '../../web/page/log/log-list.ts'
 import { LogHistory } from '../../web/server/log/log-history.ts'
+import { rowOf } from '../../web/server/log/log-rows.ts'
 import type { LogQuery, LogRow } from '../../web/shared/log.ts'
+import { recordLine } from '../support/log-lines.ts'
 
 const ALL = { level: 'info', search: '' } as const
 const ROW = { node: 'ada', address: '', level: 'info', event: 'text', text: '', fields: '' }
@@ -121,4 +123,10 @@ t.test('an error shows its stack and its causes apart from the other fields', as
   })
   t.equal(summaryOf(json, 'failed'), 'bed=3  error=jam')
   t.equal(summaryOf(json, 'uncaught exception: jam'), 'bed=3')
+})
+
+t.test('a row has the words of coloured output, without its escape sequences', async (t) => {
+  const line = recordLine(1, { text: '\x1b[31mERROR\x1b[0m disk', fields: { why: '\x1b[1mfull' } })
+  const row = rowOf(line, { at: 0, id: 1 }, () => undefined)
+  t.has(row, { text: 'ERROR disk', fields: '{"why":"full"}' })
 })

@@ -8,6 +8,7 @@ import {
   type LogLine,
   UsageError,
 } from '../../../src/index.ts'
+import { uncoloured } from '../../../src/json/uncoloured.ts'
 import { parseDuration, parseText } from '../../shared/flags.ts'
 import { isCalled, withPeerFilter } from '../../shared/peer-flags.ts'
 import { repeated, SharedFlag } from '../../shared/verb.ts'
@@ -111,7 +112,7 @@ export function filterOf(wishes: LogWishes): (line: LogLine) => boolean {
 /** Whether a value has a text in lower case, in any key or value at any depth. */
 function contains(value: unknown, wanted: string): boolean {
   if (typeof value !== 'object' || value === null)
-    return String(value).toLowerCase().includes(wanted)
+    return uncoloured(String(value)).toLowerCase().includes(wanted)
   const parts: unknown[] = Array.isArray(value) ? value : Object.entries(value)
   return parts.some((part) => contains(part, wanted))
 }

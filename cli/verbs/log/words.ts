@@ -1,6 +1,7 @@
 // Describes log records for people: in columns, with a colour for each node, and with missing records and wrong clocks.
 
 import type { LogLine, LogLineNode } from '../../../src/index.ts'
+import { uncoloured } from '../../../src/json/uncoloured.ts'
 import { Recent } from '../../shared/recent.ts'
 import { clean } from '../../terminal/controls.ts'
 import { Sheet } from '../../terminal/sheet.ts'
@@ -42,7 +43,7 @@ export class LogWords {
     switch (line.event) {
       case 'record': {
         const clock = this.#clockOf(id, line)
-        const { record, stacks } = splitStacks(line.record)
+        const { record, stacks } = splitStacks(uncoloured(line.record))
         const first = this.#sheet.row({ id, name }, this.#whatOf(record), time)
         const row = [first, ...stacks].join('\n')
         return clock === undefined

@@ -1,6 +1,7 @@
 // Turns the lines of a watch into the rows of the page.
 
 import type { LogLine, LogLineRecord } from '../../../src/index.ts'
+import { uncoloured } from '../../../src/json/uncoloured.ts'
 import { LEVELS, type LogPlace, type LogRow } from '../../shared/log.ts'
 
 /** Undefined if the peer is unknown. */
@@ -19,8 +20,8 @@ export function rowOf(line: LogLine, { at, id }: LogPlace, nameOf: NameOf): LogR
     const text = `${count} ${level} ${count === 1 ? 'record is' : 'records are'} missing`
     return row(levelOf(level), 'gap', text)
   }
-  const { level, event, text } = line.record
-  return row(levelOf(level), event, text, fieldsOf(line.record, nameOf))
+  const record = uncoloured(line.record)
+  return row(levelOf(record.level), record.event, record.text, fieldsOf(record, nameOf))
 }
 
 function levelOf(name: string): LogRow['level'] {

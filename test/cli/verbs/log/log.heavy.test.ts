@@ -35,11 +35,11 @@ t.test('records are shown at once in columns, with a summary at the end', async 
       event: 4,
       group: 'CHAT',
       peer: { uuid: kitchen.lyre.uuid, endpoint: 'tcp://127.0.0.1:1' },
-      fields: { cause: 'expired', seconds: 3, bad: '\x1b[2J' },
+      fields: { cause: 'expired', seconds: 3, bad: '\x1b[2J\x1b[31mred\x07' },
     }),
   )
   await log.next(
-    'cellar    error    exit     kitchen  [CHAT]  two ⏎ lines  cause=expired  seconds=3  bad=[2J',
+    'cellar    error    exit     kitchen  [CHAT]  two ⏎ lines  cause=expired  seconds=3  bad=red',
   )
   log.process.kill('SIGINT')
   const { code, errors, text } = await ended(log)
