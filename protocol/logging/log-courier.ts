@@ -90,6 +90,8 @@ export class LogCourier {
   readonly #former = new RecentMap<string, Reader>(FORMER_MAX)
   #bootMs: number | undefined
   #keptLevel: number | undefined
+  /** The count of the run at the last flush(). */
+  #flushedCount = 0
   #isStopping = false
   #wakeAt = NEVER
 
@@ -132,6 +134,23 @@ export class LogCourier {
     return [...this.#readers.values()].some(({ unsaved }) =>
       urgent.some((shelf) => (unsaved.at(-1)?.marks.get(shelf) ?? 0) > shelf.safe),
     )
+  }
+
+  /**
+   * Whether records have reached no collector that keeps them, although the last one wanted their level. What the node logs about its
+   * own end, after flush(), does not count.
+   */
+  get hasStranded(): boolean {
+    return [...this.#own.shelves].some(([level, shelf]) => {
+      const { last, lastText, given } = shelf
+      if (level > (this.#keptLevel ?? NEVER) || last <= given) return false
+      return lastText > given || (shelf.get(given + 1)?.place ?? 0) < this.#flushedCount
+    })
+  }
+
+  /** Whether a collector that keeps records is reading them. */
+  hasKeeper(now: number): boolean {
+    return [...this.#readers.values()].some((reader) => reader.wish.keeps && isReading(reader, now))
   }
 
   /**
@@ -226,6 +245,7 @@ export class LogCourier {
   flush(instant: LogInstant): Parcel[] {
     const parcels: Parcel[] = []
     const run = this.#own
+    this.#flushedCount = run.count
     for (const reader of this.#readers.values()) {
       const order = this.#orderOf(reader, run, instant)
       const firsts = chooseLatest(
@@ -239,10 +259,12 @@ export class LogCourier {
         parcels.push(parcelOf({ ...reader, number: 0 }, run, packed, instant))
         marks = packed.marks
       }
-      if (!reader.wish.keeps || !isReading(reader, instant.now)) continue
+      if (!isReading(reader, instant.now)) continue
       for (const [level, shelf] of run.shelves) {
         const hasGap = (firsts.get(shelf) ?? shelf.last + 1) > markOf(order.marks, shelf) + 1
-        if (level <= order.level && !hasGap) shelf.given = shelf.last
+        if (level > order.level || hasGap) continue
+        shelf.seen = shelf.last
+        if (reader.wish.keeps) shelf.given = shelf.last
       }
     }
     return parcels
@@ -295,8 +317,9 @@ export class LogCourier {
   }
 
   #orderOf(reader: Reader, run: LogRun, instant: LogInstant): Order {
-    const { level, bytesMax } = reader.wish
-    const { marks } = reader.window.flights.at(-1) ?? reader
+    const { level, bytesMax, keeps } = reader.wish
+    const sent = (reader.window.flights.at(-1) ?? reader).marks
+    const marks = keeps || run === this.#own ? sent : withoutSeen(run, sent)
     const at = presentOf(run, reader, instant)
     return { marks, level, bytesMax, at, isHurried: this.#isStopping }
   }
@@ -332,6 +355,13 @@ export class LogCourier {
 /** Batches without a number are too small to fill the window alone, so a confirmation always makes room again. */
 function hasRoom({ window }: Reader): boolean {
   return window.roomBytes >= STEP_BYTES / 2
+}
+
+/** A job that cron starts would send its saved runs to a viewer again and again. Only those with errors are worth that (log.md 8.4). */
+function withoutSeen(run: LogRun, marks: Marks): Marks {
+  const seen = [...run.shelves.values()].filter((shelf) => shelf.seenBefore > markOf(marks, shelf))
+  if (seen.length === 0 || urgentOf(run).length > 0) return marks
+  return new Map([...marks, ...seen.map((shelf) => [shelf, shelf.seenBefore] as const)])
 }
 
 function isReading({ window }: Reader, now: number): boolean {

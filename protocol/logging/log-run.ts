@@ -61,7 +61,9 @@ export class Shelf<Kept extends KeptRecord = KeptRecord> {
   /** The same for records that such a collector has received. */
   given: number
   /** The same for records that any collector has received. */
-  seen = 0
+  seen: number
+  /** The same when the run was restored. */
+  readonly seenBefore: number
   /** When the last record was made that is no longer here. */
   droppedAt: number
   readonly #records = new Map<number, Kept>()
@@ -70,10 +72,12 @@ export class Shelf<Kept extends KeptRecord = KeptRecord> {
   #bytes = 0
 
   /** @param before what was counted before the first record that is added. */
-  constructor({ count = 0, safe = 0, given = 0, droppedAt = 0 } = {}) {
+  constructor({ count = 0, safe = 0, given = 0, seen = 0, droppedAt = 0 } = {}) {
     this.#last = count
     this.safe = safe
     this.given = given
+    this.seen = seen
+    this.seenBefore = seen
     this.droppedAt = droppedAt
   }
 

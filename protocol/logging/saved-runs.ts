@@ -26,6 +26,8 @@ interface SavedLevel {
   readonly level: number
   readonly safe: number
   readonly given: number
+  /** Missing in the files of an earlier Lyre. */
+  readonly seen?: number
   /** The sequence before that of the first record. */
   readonly count: number
   readonly droppedAt: number
@@ -67,7 +69,8 @@ function countsOf(first: DatedRun, runs: readonly DatedRun[]): DatedRun {
     const [last, safe] = [shelf.last, Math.max(shelf.safe, shelf.given)]
     const before = shelves.get(level)
     const counts = { count: (before?.last ?? safe) + last - safe, safe: before?.safe ?? safe }
-    shelves.set(level, new Shelf({ ...counts, droppedAt: first.dates.endedAt }))
+    const seen = (before?.seen ?? safe) + Math.max(0, shelf.seen - safe)
+    shelves.set(level, new Shelf({ ...counts, seen, droppedAt: first.dates.endedAt }))
   }
   return { ...first, shelves }
 }
@@ -79,7 +82,8 @@ function saveShelf(level: number, shelf: Shelf, first = shelf.last + 1): SavedLe
     return { event, timeMs, at, place, peer, group, text, fields }
   })
   const droppedAt = shelf.get(first - 1)?.at ?? shelf.droppedAt
-  return { level, safe: shelf.safe, given: shelf.given, count: first - 1, droppedAt, records }
+  const { safe, given, seen } = shelf
+  return { level, safe, given, seen, count: first - 1, droppedAt, records }
 }
 
 /** @param bootId that of this machine now. @throws an error of any kind if the content is damaged. */
@@ -98,7 +102,7 @@ function restoreShelf(
   { node, epoch }: Pick<LogRun, 'node' | 'epoch'>,
   { level, records, ...before }: SavedLevel,
 ): Shelf {
-  checkCounts(level - 1, 255 - level, before.safe, before.given, before.count)
+  checkCounts(level - 1, 255 - level, before.safe, before.given, before.seen ?? 0, before.count)
   checkTimes(before.droppedAt)
   const shelf = new Shelf(before)
   for (const { at, place, ...record } of records) {

@@ -60,9 +60,14 @@ export class LogOutlets {
     const own = this.sender.run
     const courier = new LogCourier(own)
     this.#courier = courier
-    const times = { instant: () => this.sender.clock.read(), bootId: () => node.bootId() }
     this.#lastWords =
-      node.file && new LastWords(node.file, { own, courier, clock: host.clock, ...times })
+      node.file &&
+      new LastWords(node.file, {
+        ...{ own, courier, clock: host.clock },
+        instant: () => this.sender.clock.read(),
+        bootId: () => node.bootId(),
+        sooner: () => node.sooner(),
+      })
   }
 
   /** Whether stop() need not wait any longer. */
@@ -104,9 +109,9 @@ export class LogOutlets {
     this.sender.log(entry)
     const { level, event } = entry
     if (level === LOG_LEVELS.error) this.rush()
-    if (level === LOG_LEVELS.error || (level === LOG_LEVELS.warning && event === LOG_EVENTS.text)) {
-      this.#lastWords?.handleChange(this.#host.clock.now(), { isSevere: true })
-    }
+    const isSevere =
+      level === LOG_LEVELS.error || (level === LOG_LEVELS.warning && event === LOG_EVENTS.text)
+    this.#lastWords?.handleChange({ isSevere })
     this.#sendSoon()
   }
 
@@ -199,9 +204,8 @@ export class LogOutlets {
     this.#isServing = true
     this.#node.exchange.serve({
       handleWish: (uuid, wish) => {
-        const instant = this.sender.clock.read()
-        this.#courier.handleWish(uuid, wish, instant)
-        this.#lastWords?.handleChange(instant.now, { isSevere: false })
+        this.#courier.handleWish(uuid, wish, this.sender.clock.read())
+        this.#lastWords?.handleChange({ isSevere: false })
         this.#send()
       },
       handleExit: (uuid) => this.#courier.handleExit(uuid),

@@ -169,9 +169,11 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     )
   }
 
-  saveLog(saved: SavedRuns): boolean {
+  saveLog(saved: SavedRuns, { canWait }: { readonly canWait: boolean }): boolean {
     // Indented fields could make the file too large to read.
-    return this.#save(LOG, `${JSON.stringify({ lyre: 'log', ...saved })}\n`)
+    const text = `${JSON.stringify({ lyre: 'log', ...saved })}\n`
+    if (canWait) this.#saveSoon(LOG, text)
+    return canWait || this.#save(LOG, text)
   }
 
   /** Calls back while this node has the folder, also if it is not started. Does nothing if another node has it. */

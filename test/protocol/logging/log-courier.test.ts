@@ -441,6 +441,49 @@ t.test(
   },
 )
 
+t.test(
+  'records are stranded until a collector that keeps them has them (log.md 8.3)',
+  async (t) => {
+    const world = create()
+    const { courier, run } = world
+    const state = () => [courier.hasKeeper(world.now), courier.hasStranded]
+    const logOwn = () => run.add({ level: INFO, event: LOG_EVENTS.stop }, 0, 0)
+    logOwn()
+    world.deliver({ keeps: false })
+    courier.flush(world.instant())
+    t.same(state(), [false, true])
+    world.log(DEBUG, 'not wanted')
+    world.deliver()
+    courier.flush(world.instant())
+    logOwn()
+    t.same(state(), [true, false], 'its own records after the goodbye do not count')
+    world.log(INFO, 'too late')
+    t.same(state(), [true, true])
+  },
+)
+
+t.test('a viewer gets a saved run again only if it has errors (log.md 8.4)', async (t) => {
+  for (const [level, keeps, count] of [
+    [INFO, false, 0],
+    [INFO, true, 40],
+    [ERROR, false, 40],
+  ]) {
+    const world = create()
+    const runs = Array.from({ length: 40 }, (_, index) => {
+      const run = runOf(index.toString(16).padStart(32, 'a'))
+      world.log(level, 'x', run)
+      run.shelves.get(level).seen = 1
+      return run
+    })
+    world.courier.carry(carry(runs))
+    const counts = world.deliver({ keeps }).map((one) => one.count ?? Number('record' in one))
+    t.equal(
+      counts.reduce((sum, count) => sum + count, 0),
+      count,
+    )
+  }
+})
+
 t.test('a damaged file of runs is refused (log.md 8.2)', async (t) => {
   const run = runOf()
   create().log(ERROR, 'text', run)

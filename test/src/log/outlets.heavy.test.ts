@@ -155,6 +155,98 @@ for (const [how, end] of [
   )
 }
 
+/** Runs jobs that log 20 readings each, as cron does. */
+async function runJobs({ simulation, start }, count, options = {}) {
+  for (let run = 0; run < count; run++) {
+    const job = await start({ state: 'state', ...options })
+    for (let reading = 0; reading < 20; reading++) job.log('info', 'reading')
+    await simulation.runUntil(job.stop())
+    await simulation.run(5_000)
+  }
+}
+
+t.test(
+  'each record of jobs without a collector arrives once, or is counted (log.md 8.3)',
+  async (t) => {
+    for (const keepUuid of [false, true]) {
+      const world = create(t)
+      await runJobs(world, 40, { keepUuid })
+      await world.collect()
+      await runJobs(world, 3, { keepUuid })
+      const ofJobs = world.lines.filter(({ node }) => node.name === 'pi')
+      const lost = ofJobs.reduce((sum, { count = 0 }) => sum + count, 0)
+      const own = ['text', 'start', 'stop']
+      const arrived = ofJobs.filter(({ record }) => own.includes(record?.event)).length
+      t.equal(arrived + lost, 43 * 22)
+      t.same(JSON.parse(world.simulation.disk('pi').readFile(FILE, 'utf8')).runs, [])
+    }
+  },
+)
+
+t.test(
+  'a run without a collector and without records of the program arrives too (log.md 8.3)',
+  async (t) => {
+    const { simulation, collect, start, lines } = create(t)
+    await simulation.runUntil((await start({ state: 'state' })).stop())
+    await start({ state: 'state' })
+    await collect()
+    t.ok(lines.some(({ record }) => record?.event === 'stop'))
+  },
+)
+
+t.test(
+  'a viewer sees each job once, and leaves it for a collector that keeps (log.md 8.4)',
+  async (t) => {
+    const world = create(t)
+    await world.collect({ keeps: false })
+    await runJobs(world, 40, { keepUuid: true })
+    const told = () => world.texts().filter((text) => text !== 'restart')
+    t.same(told(), Array(800).fill('reading'))
+    await world.collect()
+    await runJobs(world, 1, { keepUuid: true })
+    t.ok(told().includes('gap') && told().length > 1_200)
+  },
+)
+
+t.test('jobs whose collector is there write no logs (log.md 8.3)', async (t) => {
+  const world = create(t)
+  await world.collect({ level: 'debug' })
+  await runJobs(world, 3, { log: { level: 'debug' } })
+  t.notOk(world.isSaved())
+})
+
+for (const by of ['power', 'kill']) {
+  t.test(`records that no collector has got outlast an end by ${by} (log.md 8.3)`, async (t) => {
+    const { simulation, collect, start, texts } = create(t)
+    const pi = await start({ state: 'state' })
+    pi.log('info', 'reading')
+    await simulation.run(3_000)
+    simulation.crash(pi, { by })
+    await start({ state: 'state' })
+    await collect()
+    t.same(texts(), ['reading', 'restart'])
+  })
+}
+
+t.test(
+  'chatter without a collector is rarely written, and delays no error (log.md 8.3)',
+  async (t) => {
+    const { simulation, start } = create(t)
+    const pi = await start({ state: 'state' })
+    void pi.every(1_000, () => pi.log('info', 'reading'))
+    const read = () => simulation.disk('pi').readFile(FILE, 'utf8')
+    const texts = new Set()
+    for (let second = 0; second < 3_600; second += 10) {
+      await simulation.run(10_000)
+      texts.add(read())
+    }
+    t.ok(texts.size > 5 && texts.size < 15, `${texts.size} writes in an hour`)
+    pi.log('error', 'the pump has stalled')
+    await simulation.run(2_100)
+    t.match(read(), 'the pump has stalled')
+  },
+)
+
 t.test('last words stay until a collector keeps them (log.md 7.5)', async (t) => {
   const { simulation, collect, start, texts } = create(t)
   let pi = await start({ state: 'state' })
@@ -164,7 +256,8 @@ t.test('last words stay until a collector keeps them (log.md 7.5)', async (t) =>
     pi = await start({ state: 'state' })
     await simulation.runUntil((await collect({ keeps })).stop())
   }
-  t.same(texts(), ['once', 'restart', 'once', 'restart'])
+  // The second and the third run have ended without a collector that keeps, so they come later too.
+  t.same(texts(), ['once', 'restart', 'once', 'restart', 'restart', 'restart'])
 })
 
 t.test(
