@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import commonjs from '@rollup/plugin-commonjs'
 import { nodeResolve } from '@rollup/plugin-node-resolve'
+import { nodeChunks } from './tools/build/chunks.mjs'
 import { objectSizes } from './tools/build/object-sizes.mjs'
 import { builtPage } from './tools/build/page.mjs'
 import {
@@ -64,8 +65,9 @@ const OUTPUT = {
   plugins: [objectSizes(), inlinedSources()],
 }
 
-/** A chunk is named after its last module, which imports the others: `src/node/lyre.ts` gives `src-node-lyre`. */
-function chunkName({ moduleIds }) {
+/** Unless chunks.mjs has named it, a chunk is named after its last module, which imports the others: `src/json/events.ts` gives `src-json-events`. */
+function chunkName({ name, moduleIds }) {
+  if (name.startsWith('main/')) return `chunks/${name}`
   // The helpers of plugins have no file, and their ids begin with a zero byte.
   const id = moduleIds.at(-1)
   const path = id.startsWith('\0') ? id.slice(1).toLowerCase() : id.slice(resolve('.').length + 1)
@@ -79,6 +81,7 @@ const commonJs = {
     builtPage(),
     typeScript({ version }),
     builtins(),
+    nodeChunks(),
     optionalPackages(),
     nodeResolve({ exportConditions: ['node'] }),
     commonjs({ include: /node_modules/ }),

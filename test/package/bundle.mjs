@@ -27,6 +27,10 @@ const BUNDLERS = {
   'esbuild with require': (source, target) =>
     BUNDLERS.esbuild(source, target, { banner: { js: BANNER } }),
 
+  // Conditions of the user switch off `module`, by which packages usually recognize a bundler.
+  'esbuild with conditions': (source, target) =>
+    BUNDLERS.esbuild(source, target, { conditions: ['production'] }),
+
   async rollup(source, target) {
     const plugins = [
       nodeResolve({ preferBuiltins: true, exportConditions: ['node'] }),

@@ -82,11 +82,32 @@ t.test(
       const program = `process.setSourceMapsEnabled(${isMapped}); require('lyre').createLyre({ beaconPort: -1 })`
       return (await runProgram(project, process.execPath, ['-e', program])).stderr
     }
-    t.match(await stackOf(false), /at new Lyre \(.*src-node-lyre\.js:\d+/)
+    t.match(await stackOf(false), /at new Lyre \(.*src-node\.js:\d+/)
     const [, line] = /at new Lyre \(.*src.node.lyre\.ts:(\d+)/.exec(await stackOf(true))
     t.match(read('src/node/lyre.ts').split('\n')[line - 1], 'resolveOptions(')
   },
 )
+
+t.test('a node loads a part only if its options ask for it', async (t) => {
+  const program = `const { createLyre } = require('lyre')
+    const hasDiscovery = () => Object.keys(require.cache).some((path) => path.endsWith('src-discovery.js'))
+    const visit = async (options) => {
+      const lyre = createLyre({ interface: '127.0.0.1', beacon: false, ...options })
+      await lyre.start()
+      lyre.diagnostics()
+      await lyre.stop()
+      console.log(hasDiscovery())
+    }
+    visit({}).then(() => visit({ gossipBind: 'inproc://hub' }))`
+  const { stdout } = await runProgram(project, process.execPath, ['-e', program])
+  t.equal(stdout, 'false\ntrue\n')
+})
+
+t.test('Node.js imports Lyre without its parser for CommonJS', async (t) => {
+  const program = `import 'lyre'; console.log(process.moduleLoadList.join().includes('cjs-module-lexer'))`
+  const args = ['--input-type=module', '-e', program]
+  t.equal((await runProgram(project, process.execPath, args)).stdout, 'false\n')
+})
 
 t.test('no file contains the path where it was built', async (t) => {
   t.same(
@@ -145,8 +166,8 @@ t.test('package linters find no problem', async (t) => {
 })
 
 t.test('the code of a node is Latin-1, because V8 would keep it in twice the memory', async (t) => {
-  const chunks = packed.filter((path) => /^dist\/chunks\/(src-node|protocol)-.*\.js$/.test(path))
-  t.ok(chunks.includes('dist/chunks/src-node-lyre.js'))
+  const chunks = packed.filter((path) => /^dist\/chunks\/main\/.*\.js$/.test(path))
+  t.ok(chunks.includes('dist/chunks/main/src-node.js'))
   t.same(
     chunks.filter((path) => /[\u0100-\uffff]/.test(read(path))),
     [],

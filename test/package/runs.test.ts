@@ -8,7 +8,15 @@ import { readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import t, { type Test } from 'tap'
 import { freePort } from '../support/nodes.ts'
-import { createProject, type Ended, ROOT, runProgram, SPOKEN, TIMEOUT_MS } from './project.ts'
+import {
+  createProject,
+  type Ended,
+  ROOT,
+  runProgram,
+  SPOKEN,
+  TIMEOUT_MS,
+  temporaryFolder,
+} from './project.ts'
 
 const ENTRIES = [
   'lyre',
@@ -157,6 +165,14 @@ for (const command of commandsIn(LYRE_OTHER_RUNTIMES)) {
     ] as const) {
       quiet(t, await talk(folder, command, 'index.js'), `${SPOKEN}\n`, way)
     }
+  })
+  if (basename(command[0] ?? '') !== 'bun') continue
+
+  t.test('Bun makes a program one independent file', async (t) => {
+    const folder = temporaryFolder(t)
+    const args = ['build', 'index.js', '--target=node', `--outfile=${join(folder, 'one.mjs')}`]
+    t.match(await run(projects.module, command, args), { code: 0 })
+    quiet(t, await talk(folder, [process.execPath], 'one.mjs'), `${SPOKEN}\n`, 'Node.js runs it')
   })
 }
 

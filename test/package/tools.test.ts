@@ -143,6 +143,7 @@ t.test('a bundler makes a program one independent file', async (t) => {
     ['esbuild', commonjs, 'require.cjs', 'esbuild.cjs', SPOKEN],
     ['esbuild', module, 'import.mjs', 'esbuild.mjs', withoutMdns],
     ['esbuild with require', module, 'import.mjs', 'require.mjs', SPOKEN],
+    ['esbuild with conditions', module, 'import.mjs', 'conditions.mjs', withoutMdns],
     ['rollup', module, 'import.mjs', 'rollup.mjs', SPOKEN],
     ['webpack', commonjs, 'require.cjs', 'webpack.cjs', SPOKEN],
     ['webpack', module, 'import.mjs', 'import.cjs', SPOKEN],

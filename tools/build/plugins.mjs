@@ -5,20 +5,25 @@ import { isBuiltin } from 'node:module'
 import { posix, resolve } from 'node:path'
 import { transform } from 'esbuild'
 
-/**
- * Removes the types. Of package.json, the command only needs the version. V8 keeps the source of each file, and with one character
- * beyond Latin-1, that takes twice the memory.
- */
+/** Removes the types. Of package.json, the command only needs the version. */
 export function typeScript({ version }) {
   return {
     name: 'typescript',
     load: (id) =>
       id === resolve('package.json') ? `export default { version: '${version}' }` : null,
-    transform: (code, id) =>
-      id.endsWith('.ts')
-        ? transform(code, { loader: 'ts', target: 'node20.19', sourcemap: true, charset: 'ascii' })
-        : null,
+    transform: (code, id) => (id.endsWith('.ts') ? compile(code) : null),
   }
+}
+
+/**
+ * V8 keeps the source of each file, comments included, and with one character beyond Latin-1, that takes twice the memory. esbuild drops
+ * the comments in classes only together with the white space, so a second pass lays the code out again.
+ */
+async function compile(source) {
+  const options = { target: 'node20.19', charset: 'ascii' }
+  const dense = { ...options, loader: 'ts', minifyWhitespace: true, sourcemap: 'inline' }
+  const { code } = await transform(source, dense)
+  return transform(code, { ...options, sourcemap: true })
 }
 
 /** Where a bundler makes an ES module of Lyre, there is no `require` for the modules of Node.js, but this function of `process`. */
@@ -72,6 +77,7 @@ export function entryFiles({ libraries, standIns, adapters, version }) {
         const names = hasDefault ? [...exports, 'default'] : exports
         const whole = hasDefault ? "export * as default from './index.js'\n" : ''
         emit(`${name}.mjs`, `export { ${names.join(', ')} } from './index.js'\n`)
+        emit(`${name}-node.mjs`, requiring(exports, hasDefault))
         emit(`${name}.d.mts`, `export * from './index.js'\n${whole}`)
         if (source !== `${name}.ts`) emit(`${name}.d.ts`, handOn(name, source, 'js'))
       }
@@ -85,6 +91,18 @@ export function entryFiles({ libraries, standIns, adapters, version }) {
     // npm makes it executable when it installs Lyre, and not when a linked checkout is built again.
     writeBundle: () => chmodSync('dist/src/cli/main.js', 0o755),
   }
+}
+
+/**
+ * The ES module for Node.js, which would compile a parser in WebAssembly to import CommonJS (docs/adr/0008). Bun's bundler takes this
+ * file too. It gives each module a `require` of its own, and follows only that one.
+ */
+function requiring(names, hasDefault) {
+  return `import { createRequire } from 'node:module'
+const hasOwnRequire = typeof require === 'function' && require !== globalThis.require
+const entry = hasOwnRequire ? require('./index.js') : createRequire(import.meta.url)('./index.js')
+export const { ${names.join(', ')} } = entry
+${hasDefault ? 'export default entry\n' : ''}`
 }
 
 /** The declarations of an entry whose source lies elsewhere. tsc has written those of the source. */

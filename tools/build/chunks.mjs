@@ -1,0 +1,102 @@
+// Decides which files a node loads when it starts, because Node.js pays for each file and for each byte. Left alone, Rollup would cut a
+// node into dozens of files, because each verb of the command uses other modules.
+
+import { posix, relative, resolve, sep } from 'node:path'
+
+const ENTRY = 'src/index.ts'
+
+/** Sockets must not load a node. So the modules that both use, and those that sockets load for CURVE, have chunks of their own. */
+const SHARED = { shared: ['src/zeromq/index.ts'], curve: ['protocol/security/curve.ts'] }
+
+/**
+ * The parts that a program asks for by an option or a call. Each is loaded on first use, with all that only it imports. A peer must
+ * never cause that, because the files of Lyre may have been replaced since the start.
+ */
+const ON_DEMAND = {
+  state: ['src/node/state.ts'],
+  discovery: ['src/discovery/gossip.ts', 'src/discovery/mdns.ts', 'src/discovery/seeds.ts'],
+  devices: [
+    'src/security/own-device.ts',
+    'src/node/devices/device-problems.ts',
+    'src/node/devices/list-saver.ts',
+    'src/node/devices/list-spreader.ts',
+  ],
+  receiver: ['src/log/receiver.ts'],
+  stream: ['src/log/stream.ts', 'src/system/line-stream.ts'],
+  pairing: ['src/pairing/pairing.ts'],
+}
+const CLASS_NAME = /^[A-Z][a-z]/
+
+/** Puts the modules of the main entry into a few chunks, and requires those of `ON_DEMAND` on first use. */
+export function nodeChunks() {
+  let parts
+  const isOnDemand = ({ moduleIds }) => Object.hasOwn(ON_DEMAND, parts.get(moduleIds[0]))
+  const isOfNode = ({ moduleIds }) => parts.get(moduleIds[0]) === 'node'
+  return {
+    name: 'node-chunks',
+    buildEnd(error) {
+      if (error === undefined) parts = partsOf(this)
+    },
+    outputOptions: (options) => ({
+      ...options,
+      manualChunks: (id) => (parts.has(id) ? `main/${layerOf(id)}-${parts.get(id)}` : undefined),
+      onlyExplicitManualChunks: true,
+    }),
+    // A part imports from the node that loads it. That is no cycle at run time, because the node has been loaded by then.
+    onLog: (_, { code }) => code !== 'CIRCULAR_CHUNK',
+    renderChunk(code, chunk, _, { chunks }) {
+      if (!isOfNode(chunk) && chunk.facadeModuleId !== resolve(ENTRY)) return null
+      const defer = (line, name, call, path) => {
+        const file = posix.join(chunk.fileName, '..', path)
+        if (!isOnDemand(chunks[file])) return line
+        // A node creates its parts when it starts, but could read a constant or call a function at any time.
+        const other = chunk.importedBindings[file].find((each) => !CLASS_NAME.test(each))
+        if (isOfNode(chunk) && other !== undefined) {
+          this.error(
+            `A node may import only classes from ON_DEMAND. Move ${other} to another file.`,
+          )
+        }
+        return `let ${name} = new Proxy({}, { get: (_, key) => (${name} = ${call})[key] });`
+      }
+      const requires = /^const ([\w$]+) = (require\('(\.[^']+)'\));$/gm
+      // Lines stay where they are.
+      return { code: code.replaceAll(requires, defer), map: null }
+    },
+  }
+}
+
+/** `lyre/protocol` must not load the layers above it, and the simulator needs nothing of `src/system/`. */
+function layerOf(id) {
+  const path = relative('.', id).replaceAll(sep, '/')
+  return /^(?:src\/)?(protocol|system)\//.exec(path)?.[1] ?? 'src'
+}
+
+/** Gives each module of the main entry to the first part that imports it. So a part needs only earlier ones. */
+function partsOf(context) {
+  const left = importsOf(context, [ENTRY], [])
+  const parts = new Map()
+  const take = (part, ids) => {
+    for (const id of ids) if (left.delete(id)) parts.set(id, part)
+  }
+  left.delete(resolve(ENTRY))
+  const roots = Object.values(ON_DEMAND).flat()
+  for (const [part, paths] of Object.entries(SHARED)) take(part, importsOf(context, paths, []))
+  take('node', importsOf(context, [ENTRY], roots))
+  for (const [part, paths] of Object.entries(ON_DEMAND)) {
+    take(part, importsOf(context, paths, roots))
+  }
+  return parts
+}
+
+/** These modules and all that they import, directly or not, without passing one of `stops`. */
+function importsOf(context, paths, stops) {
+  const stopIds = stops.map((path) => resolve(path))
+  const found = new Set(paths.map((path) => resolve(path)))
+  for (const importer of found) {
+    const info = context.getModuleInfo(importer) ?? context.error(`${importer} is not in the build`)
+    for (const id of info.importedIds) {
+      if (!stopIds.includes(id) && !context.getModuleInfo(id).isExternal) found.add(id)
+    }
+  }
+  return found
+}
