@@ -12,6 +12,7 @@ export const NO_BYTES: Uint8Array = new Uint8Array(0)
 const encoder = new TextEncoder()
 // Keep a byte order mark: without it, two different group names would become equal.
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
+const HEX_DIGITS = '0123456789abcdef'
 const UUID_TEXT = /^[0-9a-f]{32}$/
 /** The first size of a Writer's memory. V8 keeps arrays up to this size in its own heap. */
 const START_BYTES = 64
@@ -35,8 +36,8 @@ export function bytesToUuid(bytes: Uint8Array): Uuid {
   const units = new Array<number>(32)
   for (let index = 0; index < 16; index++) {
     const octet = bytes[index] as number
-    units[2 * index] = hexDigit(octet >> 4)
-    units[2 * index + 1] = hexDigit(octet & 0xf)
+    units[2 * index] = HEX_DIGITS.charCodeAt(octet >> 4)
+    units[2 * index + 1] = HEX_DIGITS.charCodeAt(octet & 0xf)
   }
   // A string that is joined from parts would be flattened again at each lookup in a map, for each beacon.
   return String.fromCharCode(...units)
@@ -45,16 +46,18 @@ export function bytesToUuid(bytes: Uint8Array): Uuid {
 /** Two lower-case hexadecimal digits for each byte. For short arrays. */
 export function toHex(bytes: Uint8Array): string {
   const units: number[] = []
-  for (const octet of bytes) units.push(hexDigit(octet >> 4), hexDigit(octet & 0xf))
+  for (const octet of bytes)
+    units.push(HEX_DIGITS.charCodeAt(octet >> 4), HEX_DIGITS.charCodeAt(octet & 0xf))
   return String.fromCharCode(...units)
 }
 
 /** The bytes of valid hexadecimal digits. */
 export function fromHex(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length / 2)
-  for (let index = 0; index < bytes.length; index++) {
-    bytes[index] =
-      16 * hexValue(text.charCodeAt(2 * index)) + hexValue(text.charCodeAt(2 * index + 1))
+  for (let index = 0; index < text.length; index++) {
+    const digit = text.charCodeAt(index)
+    const value = (digit & 0xf) + (digit > 0x39 ? 9 : 0)
+    bytes[index >> 1] = 16 * (bytes[index >> 1] as number) + value
   }
   return bytes
 }
@@ -71,8 +74,8 @@ export function createUuid(random: Uint8Array): Uuid {
 export function isUuidOf(bytes: Uint8Array, start: number, uuid: Uuid): boolean {
   for (let index = 0; index < 16; index++) {
     const octet = bytes[start + index] as number
-    if (hexDigit(octet >> 4) !== uuid.charCodeAt(2 * index)) return false
-    if (hexDigit(octet & 0xf) !== uuid.charCodeAt(2 * index + 1)) return false
+    if (HEX_DIGITS.charCodeAt(octet >> 4) !== uuid.charCodeAt(2 * index)) return false
+    if (HEX_DIGITS.charCodeAt(octet & 0xf) !== uuid.charCodeAt(2 * index + 1)) return false
   }
   return true
 }
@@ -141,14 +144,6 @@ function isText(octets: Uint8Array, start: number, text: string): boolean {
     if (octets[start + index] !== text.charCodeAt(index)) return false
   }
   return true
-}
-
-function hexValue(digit: number): number {
-  return (digit & 0xf) + (digit > 0x39 ? 9 : 0)
-}
-
-function hexDigit(value: number): number {
-  return value < 10 ? 0x30 + value : 0x57 + value
 }
 
 /** A new array with the bytes of all parts. */

@@ -2,7 +2,7 @@
 // Spec: zmtp.md 4, after 37/ZMTP "The NULL Security Mechanism".
 
 import { assert } from '../base/assert.ts'
-import { fromUtf8, NO_BYTES, Reader, Writer } from '../base/bytes.ts'
+import { fromUtf8, NO_BYTES, Reader, utf8, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 
 /** The types of the sockets of nodes. */
@@ -141,7 +141,7 @@ export function begins(body: Uint8Array, name: Uint8Array): boolean {
 
 /** Encodes the name of a command, with which its body begins. */
 export function commandName(name: string): Uint8Array {
-  return new Writer().text1(name).finish()
+  return utf8(String.fromCharCode(name.length) + name)
 }
 
 /** Splits the body of a command. Undefined if it has no complete name. */

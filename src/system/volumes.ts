@@ -2,7 +2,7 @@
 // call, syncfs(), so the program `sync` of the system makes it.
 
 import { execFile } from 'node:child_process'
-import fs from 'node:fs/promises'
+import fs from 'node:fs'
 import { release } from 'node:os'
 import { dirname, resolve } from 'node:path'
 
@@ -19,7 +19,7 @@ function reportsErrors(): boolean {
 
 /** Whether a folder is on one of the usual file systems of Linux, whose calls wait for no network and no other program. */
 export async function isLocal(folder: string): Promise<boolean> {
-  return process.platform === 'linux' && TRUSTED.includes((await fs.statfs(folder)).type)
+  return process.platform === 'linux' && TRUSTED.includes((await fs.promises.statfs(folder)).type)
 }
 
 /** Syncs the file systems of the folders that these paths are in. @returns whether that has succeeded. */
@@ -28,7 +28,8 @@ export async function syncVolumes(paths: readonly string[]): Promise<boolean> {
   try {
     const volumes = new Map<number, string>()
     const folders = [...new Set(paths.map((path) => dirname(path)))]
-    const add = async (folder: string) => volumes.set((await fs.stat(folder)).dev, resolve(folder))
+    const add = async (folder: string) =>
+      volumes.set((await fs.promises.stat(folder)).dev, resolve(folder))
     await Promise.all(folders.map(add))
     for (const folder of volumes.values()) {
       if (!(await isLocal(folder))) return false
