@@ -3,12 +3,21 @@
 
 debian gcc libzmq3-dev nats-server mosquitto python3-zmq
 npm_packages tools/bench/rivals
+rivals=net,zeromq,libzmq,zyre,mqtt
+if command -v micromamba >/dev/null; then
+  [ -d dist-bench/conda ] ||
+    plain 300 micromamba create --yes --quiet --prefix "$PWD/dist-bench/conda" --override-channels --channel conda-forge libzenohc
+  rivals+=,zenoh
+else
+  skipped "zenoh, because micromamba is missing"
+fi
 # The gate needs quiet cores.
 catch_up
 plain 400 npm run bench -- --gate
 # That has compiled the benchmarks.
 bench=(node dist-bench/bench/bench.js)
-plain 200 "${bench[@]}" --case whisper --size 100 --rounds 1 --rival net,zeromq,libzmq,zyre,mqtt
+plain 200 "${bench[@]}" --case whisper --size 100 --rounds 1 --rival "$rivals"
+plain 300 "${bench[@]}" --case aged,collections,launch --rounds 1 --rival net
 plain 200 "${bench[@]}" feeds --rounds 1 --ms 50 --waiting 1000
 plain 200 "${bench[@]}" mqtt --case shouts --rounds 1 --shouts 1
 plain 200 "${bench[@]}" sockets --rounds 1 --percent 1 --case request curve-100 import --rival zeromq pyzmq libzmq

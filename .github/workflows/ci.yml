@@ -52,7 +52,7 @@ jobs:
           persist-credentials: false
       # git refuses a checkout that belongs to another user.
       - run: chown -R root .
-      - if: matrix.stage == 'check'
+      - if: matrix.stage == 'check' || matrix.stage == 'bench'
         uses: mamba-org/setup-micromamba@v2
       - run: .ci/run "$STAGE"
         env:

@@ -4,6 +4,7 @@ import type { Socket } from 'node:net'
 import { createLyre, type Lyre, type LyreOptions } from 'lyre'
 import { bridgeMqtt, type MqttBridgeOptions } from 'lyre/mqtt'
 import { connect, connectAsync } from 'mqtt'
+import { ageProcess } from './aging.ts'
 import { fail, obey, tell } from './contender.ts'
 
 /** What a process does. */
@@ -122,6 +123,7 @@ const ROLES = {
 }
 
 process.on('uncaughtException', fail)
+if (task.role !== 'bare') await ageProcess(createLyre)
 obey({
   ...(await ROLES[task.role]()),
   report,

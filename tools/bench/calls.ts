@@ -9,6 +9,8 @@ import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import { createLyre, type Lyre, type Peer } from 'lyre'
 import { defineService, serve, use } from 'lyre/services'
+import { ageNode } from './aging.ts'
+import type { Visit } from './visitor.ts'
 
 interface Sum {
   add(one: number, other: number): number
@@ -40,6 +42,16 @@ async function usedBy(child: ChildProcess): Promise<number> {
 function used(): number {
   const { user, system } = process.cpuUsage()
   return user + system
+}
+
+/** Ages this process with peers that call and are called. */
+async function ageWithCalls(): Promise<void> {
+  const lyre = createLyre({ interface: '127.0.0.1', beacon: false })
+  const visit = defineService<Visit>('visit')
+  serve(lyre, visit, { greet: () => 'hello' })
+  await lyre.start()
+  await ageNode(lyre, { hasCalls: true }, (peer) => use(lyre, visit, { peer }).greet())
+  await lyre.stop()
 }
 
 /** The other process: answers whispers and calls. */
@@ -112,5 +124,6 @@ async function measure(): Promise<void> {
   await once(child, 'exit')
 }
 
+await ageWithCalls()
 const [port] = process.argv.slice(2)
 await (port === undefined ? measure() : answer(Number(port)))

@@ -3,10 +3,13 @@
  * second, less time or less memory, so a ratio above 1 always means that Lyre wins.
  */
 
-import { LOAD } from './contender.ts'
+import { COLLECTED_TRIPS, LOAD } from './contender.ts'
 import {
+  agedTrial,
   type Contestant,
+  collectionsTrial,
   idleTrial,
+  launchTrial,
   logTrial,
   memoryTrial,
   roundTripTrial,
@@ -64,7 +67,11 @@ const ONE_WAY = 'lyre whisper'
 const RATE: Metric = { unit: 'messages/s', better: 'more' }
 const P50: Metric = { unit: 'p50 us', better: 'less' }
 const P99: Metric = { unit: 'p99 us', better: 'less' }
-const ALL = ['net', 'zeromq', 'libzmq', 'zyre', 'mqtt']
+const MESH_START: readonly Metric[] = [
+  { unit: 'seconds', better: 'less' },
+  { unit: 'cpu ms/link', better: 'less' },
+]
+const ALL = ['net', 'zeromq', 'libzmq', 'zenoh', 'zyre', 'mqtt']
 
 const WHISPER: Readonly<Record<number, Readonly<Record<string, number>>>> = {
   20: { net: 0.6, zeromq: 25, libzmq: 1.2 },
@@ -125,10 +132,7 @@ const CURVES: Readonly<Record<string, Case>> = {
     simulated('groups', ['join us', 'shout us']),
   ),
   'scale-start': curve('so many nodes in two processes, as start', [10, 25, 50, 100], {
-    metrics: [
-      { unit: 'seconds', better: 'less' },
-      { unit: 'cpu ms/link', better: 'less' },
-    ],
+    metrics: MESH_START,
     trial: startTrial,
   }),
   'scale-shout': curve('one to so many peers in one process, 100 octets', [10, 25, 50, 100], {
@@ -151,6 +155,15 @@ export const CASES: Readonly<Record<string, Case>> = {
     metrics: [RATE],
     goals: (bytes) => times(RATE, WHISPER[bytes]),
     trial: whisper,
+  },
+  aged: {
+    about:
+      "whisper: the sender's processor time after peers have come and gone, in that of a new one",
+    sizes: [100],
+    rivals: [],
+    metrics: [{ unit: 'of new', better: 'less' }],
+    goals: () => most({ 'of new': 1.1 }),
+    trial: agedTrial,
   },
   sealed: {
     about: 'whisper in a sealed network, and libzmq with CURVE',
@@ -176,6 +189,14 @@ export const CASES: Readonly<Record<string, Case>> = {
     metrics: [P50, P99],
     goals: () => [],
     trial: (contestant, bytes) => roundTripTrial(contestant, { bytes, role: 'ping', loaded: true }),
+  },
+  collections: {
+    about: `full collections of the side that asks, in ${COLLECTED_TRIPS} round trips`,
+    sizes: [102_400],
+    rivals: ['net'],
+    metrics: [{ unit: 'collections', better: 'less' }],
+    goals: () => most({ collections: 10 }),
+    trial: collectionsTrial,
   },
   turn: {
     about: 'one message in each turn of the event loop',
@@ -207,12 +228,24 @@ export const CASES: Readonly<Record<string, Case>> = {
     trial: (contestant, bytes) => streamTrial(contestant, { bytes, role: 'send', callers: 25 }),
   },
   start: {
-    about: '100 nodes in two processes: seconds from none of them to each knowing all others',
+    about:
+      '100 nodes in two processes: seconds until each knows all others, and processor time for each entry',
+    sizes: [],
+    rivals: ['net'],
+    metrics: MESH_START,
+    goals: () => [{ contender: 'net', unit: 'cpu ms/link', times: 0.4 }],
+    trial: (contestant) => startTrial(contestant, 100),
+  },
+  launch: {
+    about: 'the sensor of the README until its node has started, beyond bare Node.js',
     sizes: [],
     rivals: [],
-    metrics: [{ unit: 'seconds', better: 'less' }],
-    goals: () => [],
-    trial: (contestant) => startTrial(contestant, 100),
+    metrics: [
+      { unit: 'ms', better: 'less' },
+      { unit: 'rss MiB', better: 'less' },
+    ],
+    goals: () => most({ ms: 80, 'rss MiB': 12.5 }),
+    trial: launchTrial,
   },
   memory: {
     about:

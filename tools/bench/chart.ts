@@ -32,6 +32,7 @@ const COLOURS: Readonly<Record<string, string>> = {
   'lyre whisper': '#e69f00',
   net: '#8c8c8c',
   libzmq: '#0072b2',
+  zenoh: '#7b5ea7',
   zeromq: '#56b4e9',
   zyre: '#009e73',
   mqtt: '#cc79a7',

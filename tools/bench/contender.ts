@@ -2,22 +2,23 @@
  * Code that the programs of all contenders share, so that all are measured in the same way. A contender defines how it opens
  * listening ends and calling ends, and how an end sends. The roles below define what is sent when, and what
  * is counted. A program gets its task as its argument, reads words from stdin and prints lines of JSON. It
- * ends with its stdin. libzmq.c does the same in C.
+ * ends with its stdin. libzmq.c and zenoh.c do the same in C.
  */
 
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setImmediate as turn } from 'node:timers/promises'
+import { GCProfiler } from 'node:v8'
 import { RIVALS } from './paths.ts'
 
 /** The task of one program. */
 export interface Task {
   /**
    * A listener counts its messages or sends them back. A caller sends without end, sends without end and logs half
-   * of the time, or waits for each answer.
+   * of the time, or waits for each answer and measures either the time or the full collections.
    */
-  readonly role: 'hear' | 'echo' | 'send' | 'turn' | 'log' | 'ping'
+  readonly role: 'hear' | 'echo' | 'send' | 'turn' | 'log' | 'ping' | 'collect'
   readonly bytes: number
   /** The number of ends in this process. */
   readonly count: number
@@ -35,6 +36,8 @@ export interface Task {
   readonly logged: boolean
   /** Whether the connections are encrypted. Only for Lyre and libzmq. */
   readonly sealed: boolean
+  /** Whether peers come and go before the measurement. Only for Lyre. */
+  readonly aged: boolean
   /** The build of Lyre. Only for Lyre. */
   readonly lyre: string
 }
@@ -65,6 +68,8 @@ const COUNT_MS = 1_000
 /** The number of round trips before the measurement, and its length. */
 const PING_WARM_MS = 500
 const PING_MS = 1_500
+/** The round trips in which full collections are counted. */
+export const COLLECTED_TRIPS = 10_000
 /** A receiver without messages for this long gets no more. */
 const STALLED_MS = 20_000
 /** Intervals with and without a log alternate, so that a busy machine affects both in the same way. */
@@ -89,6 +94,7 @@ export async function serve(contender: Contender): Promise<void> {
   if (task.role === 'hear') await hear(contender, task)
   else if (task.role === 'echo') await echo(contender, task)
   else if (task.role === 'ping') await ping(contender, task)
+  else if (task.role === 'collect') await countCollections(contender, task)
   else if (task.role === 'log') await logging(contender, task)
   else await send(contender, task)
 }
@@ -158,8 +164,10 @@ async function send(contender: Contender, task: Task): Promise<void> {
   let stopped = false
   obey({
     go: async () => {
+      const from = process.cpuUsage()
       const counts = await Promise.all(ends.map((end) => stream(end, payload, () => stopped)))
-      tell('sent', { count: counts.reduce((sum, count) => sum + count, 0) })
+      const cpuMs = process.cpuUsage(from).user / 1_000
+      tell('sent', { count: counts.reduce((sum, count) => sum + count, 0), cpuMs })
     },
     stop: () => {
       stopped = true
@@ -281,6 +289,24 @@ async function ping(contender: Contender, task: Task): Promise<void> {
     go: () => {
       from = performance.now()
       next()
+    },
+  })
+  tell('ready')
+}
+
+async function countCollections(contender: Contender, task: Task): Promise<void> {
+  const payload = Buffer.alloc(task.bytes, MARK)
+  const profiler = new GCProfiler()
+  let tripCount = 0
+  const ends = await contender.call(task, () => {
+    if (++tripCount < COLLECTED_TRIPS) return void ends[0]?.send(payload)
+    const full = profiler.stop().statistics.filter(({ gcType }) => gcType === 'MarkSweepCompact')
+    tell('collections', { count: full.length })
+  })
+  obey({
+    go: () => {
+      profiler.start()
+      void ends[0]?.send(payload)
     },
   })
   tell('ready')

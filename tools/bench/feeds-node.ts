@@ -1,5 +1,7 @@
 /** One process of `npm run bench -- feeds`. Its argument is a task as JSON, and it answers with lines of JSON. */
 
+import { createLyre } from 'lyre'
+import { ageProcess } from './aging.ts'
 import { fail, obey, tell } from './contender.ts'
 import { CLIENTS, type Place } from './feeds-clients.ts'
 
@@ -99,5 +101,6 @@ process.on('uncaughtException', fail)
 obey({
   memory: () => tell('memory', { rssBytes: process.resourceUsage().maxRSS * 1_024 - idleBytes }),
 })
+if (task.client === 'lyre') await ageProcess(createLyre)
 const ROLES = { safe: measureRate, read: measureRate, fill: hold, hold, drain }
 await ROLES[task.role]()

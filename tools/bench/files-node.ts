@@ -2,6 +2,7 @@
 
 import { createLyre } from 'lyre'
 import { offers, publish } from 'lyre/files'
+import { ageProcess } from './aging.ts'
 
 /** What a node says when it is ready, after each MiB, when it has everything, when it sees a version, and when it is asked. */
 export interface FilesReport {
@@ -22,6 +23,7 @@ export interface FilesReport {
 const REPORT_BYTES = 1_048_576
 
 const [role, path = '', whispers] = process.argv.slice(2)
+await ageProcess(createLyre)
 const lyre = createLyre({ name: role, interface: 'eth0' })
 await lyre.start()
 const idleBytes = process.memoryUsage.rss()

@@ -212,7 +212,8 @@ for (let machine = 0; machine <= RECEIVERS; machine++) {
   shell(`ip netns add m${machine}
     ip link add name port${machine} up master switch type veth peer name eth0 netns m${machine}
     ip -n m${machine} addr add 10.9.0.${machine + 1}/24 brd + dev eth0
-    ip -n m${machine} link set eth0 up`)
+    ip -n m${machine} link set eth0 up
+    ip -n m${machine} link set lo up`)
 }
 for (const [name, measure] of Object.entries(MEASURES)) {
   if (chosen.length > 0 && !chosen.includes(name)) continue

@@ -5,65 +5,20 @@
  *   libzmq hear|echo|send|ping BYTES LOADED SEALED [ENDPOINT]
  */
 
-#include <poll.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <time.h>
-#include <unistd.h>
 #include <zmq.h>
 
-#define WARM_MS 500
-#define COUNT_MS 1000
-#define PING_WARM_MS 500
-#define PING_MS 1500
-#define STALLED_MS 20000
-#define BREATH_MS 5
-#define WAIT_MS 2
-#define LOAD_BYTES 1024
-#define LOAD_PER_MS 10
-#define LOAD_MARK 0x4c
-#define MARK 0x2a
+#include "contender.h"
+
 /* Content of this size or more is sent by reference. The library copies smaller content faster than it counts references. */
 #define REFERENCE_BYTES 4096
-#define SAMPLES_MAX 4000000
 
 static const uint8_t HEADER[8];
 static void *mailbox;
-static size_t bytes;
-static uint8_t *payload;
-
-static double now_ms(void)
-{
-    struct timespec at;
-    clock_gettime(CLOCK_MONOTONIC, &at);
-    return at.tv_sec * 1e3 + at.tv_nsec / 1e6;
-}
 
 static void fail(const char *reason)
 {
     printf("{\"event\":\"failed\",\"reason\":\"%s: %s\"}\n", reason, zmq_strerror(zmq_errno()));
     exit(1);
-}
-
-/* The next word on stdin within this time, or an empty one. Its number goes to *number. */
-static const char *word(int wait_ms, uint64_t *number)
-{
-    static char text[64];
-    struct pollfd input = { .fd = STDIN_FILENO, .events = POLLIN };
-    if (poll(&input, 1, wait_ms) <= 0)
-        return "";
-    ssize_t length = read(STDIN_FILENO, text, sizeof text - 1);
-    if (length <= 0)
-        exit(0);
-    text[length] = 0;
-    char *rest = strpbrk(text, " \n");
-    if (rest != NULL) {
-        *number = strtoull(rest, NULL, 10);
-        *rest = 0;
-    }
-    return text;
 }
 
 /* Encrypts with CURVE. The keys are no secret. */
@@ -80,13 +35,6 @@ static void seal(int listens)
     zmq_setsockopt(mailbox, ZMQ_CURVE_PUBLICKEY, public_key, 41);
     if (zmq_setsockopt(mailbox, ZMQ_CURVE_SERVERKEY, public_key, 41) < 0)
         fail("could not encrypt");
-}
-
-static void await_go(void)
-{
-    uint64_t none = 0;
-    while (strcmp(word(-1, &none), "go") != 0)
-        ;
 }
 
 static void keep(void *data, void *hint)
@@ -153,7 +101,7 @@ static void hear(void)
             counted = total;
         } else if (state == COUNTING && now - from_at >= COUNT_MS) {
             state = TOLD;
-            printf("{\"event\":\"rate\",\"perSecond\":%.1f}\n", (total - counted) / (now - from_at) * 1e3);
+            tell_rate(total - counted, from_at);
         } else if (!heard && expected == UINT64_MAX) {
             uint64_t number = 0;
             if (strcmp(word(0, &number), "expect") == 0)
@@ -166,25 +114,6 @@ static void hear(void)
             fail("what arrived is not what was sent");
         }
     }
-}
-
-static void send_all(void)
-{
-    const uint64_t every = bytes > 4096 ? 1 : 64;
-    uint64_t total = 0, none = 0;
-    await_go();
-    double turned_at = now_ms();
-    for (;;) {
-        send_content(payload, bytes);
-        if (++total % every != 0 || now_ms() - turned_at < BREATH_MS)
-            continue;
-        if (strcmp(word(0, &none), "stop") == 0)
-            break;
-        turned_at = now_ms();
-    }
-    printf("{\"event\":\"sent\",\"count\":%llu}\n", (unsigned long long) total);
-    for (;;)
-        word(-1, &none);
 }
 
 static void echo(int loaded)
@@ -218,12 +147,6 @@ static void echo(int loaded)
     }
 }
 
-static int compare(const void *one, const void *other)
-{
-    double difference = *(const double *) one - *(const double *) other;
-    return (difference > 0) - (difference < 0);
-}
-
 static void ping(void)
 {
     double *samples = malloc(SAMPLES_MAX * sizeof *samples);
@@ -244,12 +167,7 @@ static void ping(void)
         if (now - from > PING_WARM_MS)
             samples[count++] = (now - sent_at) * 1e3;
     }
-    qsort(samples, count, sizeof *samples, compare);
-    printf("{\"event\":\"trips\",\"p50Us\":%.2f,\"p99Us\":%.2f,\"count\":%zu}\n",
-           samples[(count - 1) / 2], samples[(size_t) ((count - 1) * 0.99)], count);
-    uint64_t none = 0;
-    for (;;)
-        word(-1, &none);
+    tell_trips(samples, count);
 }
 
 int main(int argc, char **argv)
@@ -262,11 +180,8 @@ int main(int argc, char **argv)
     }
     if (argc < 5)
         return 2;
-    setvbuf(stdout, NULL, _IOLBF, 0);
+    prepare(argv[2]);
     const char *role = argv[1];
-    bytes = strtoull(argv[2], NULL, 10);
-    payload = malloc(bytes);
-    memset(payload, MARK, bytes);
     int listens = strcmp(role, "hear") == 0 || strcmp(role, "echo") == 0;
     mailbox = zmq_socket(zmq_ctx_new(), listens ? ZMQ_ROUTER : ZMQ_DEALER);
     int wait_ms = WAIT_MS;
@@ -284,7 +199,7 @@ int main(int argc, char **argv)
     } else if (argc < 6 || zmq_connect(mailbox, argv[5]) < 0) {
         fail("could not connect");
     }
-    printf("{\"event\":\"ready\",\"addresses\":[\"%s\"]}\n", endpoint);
+    tell_ready(endpoint);
     if (strcmp(role, "hear") == 0)
         hear();
     else if (strcmp(role, "echo") == 0)
@@ -293,4 +208,5 @@ int main(int argc, char **argv)
         ping();
     else
         send_all();
+    await_end();
 }

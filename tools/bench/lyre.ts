@@ -7,6 +7,7 @@ import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { pathToFileURL } from 'node:url'
 import type { Lyre, Peer } from 'lyre'
+import { ageNode } from './aging.ts'
 import { type Contender, type End, fail, type Hear, serve, type Task } from './contender.ts'
 
 const GROUP = 'BENCH'
@@ -31,6 +32,15 @@ async function open(task: Task, index: number, hear: Hear): Promise<Lyre> {
   lyre.on('shout', ({ content }) => hear(content[0] as Uint8Array, index))
   await lyre.start()
   return lyre
+}
+
+/** Opens the nodes of this process, which has aged when it returns. */
+async function openAll(task: Task, hear: Hear): Promise<Lyre[]> {
+  const { count, aged, sealed, lyre } = task
+  const lyres = await Promise.all(Array.from({ length: count }, (_, at) => open(task, at, hear)))
+  const options = sealed ? { networkKey: NETWORK_KEY } : {}
+  if (aged) await ageNode(lyres[0] as Lyre, { lyre, options })
+  return lyres
 }
 
 /** The greeting, the READY and a subscription to level info of a SUB that speaks ZMTP 3.0. */
@@ -93,25 +103,21 @@ function shouter(lyre: Lyre, count: number): End['send'] {
 }
 
 const contender: Contender = {
-  listen: (task, hear) =>
+  listen: async (task, hear) =>
+    (await openAll(task, hear)).map((lyre) => {
+      lyre.join(GROUP)
+      let send: End['send'] | undefined
+      lyre.on('enter', ({ peer }) => {
+        send = whisperer(lyre, peer)
+      })
+      return {
+        address: `${lyre.uuid} ${lyre.endpoint}`,
+        send: (content: Uint8Array) => send?.(content),
+      }
+    }),
+  call: async (task, hear) =>
     Promise.all(
-      Array.from({ length: task.count }, async (_, index) => {
-        const lyre = await open(task, index, hear)
-        lyre.join(GROUP)
-        let send: End['send'] | undefined
-        lyre.on('enter', ({ peer }) => {
-          send = whisperer(lyre, peer)
-        })
-        return {
-          address: `${lyre.uuid} ${lyre.endpoint}`,
-          send: (content: Uint8Array) => send?.(content),
-        }
-      }),
-    ),
-  call: (task, hear) =>
-    Promise.all(
-      Array.from({ length: task.count }, async (_, index) => {
-        const lyre = await open(task, index, hear)
+      (await openAll(task, hear)).map(async (lyre) => {
         for (const address of task.addresses) {
           const [uuid = '', endpoint = ''] = address.split(' ')
           lyre.requirePeer({ uuid, endpoint })

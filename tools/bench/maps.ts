@@ -7,11 +7,10 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { createLyre } from 'lyre'
 import { initDevices } from 'lyre/devices'
 import { openMap } from 'lyre/maps'
+import { ageProcess, collect } from './aging.ts'
 
 const KEYS = 50_000
 /** Together they have almost 8 MiB. */
@@ -19,9 +18,7 @@ const VALUE_LENGTH = 165
 const IN_FLIGHT = 500
 const LOOPBACK = { interface: '127.0.0.1', beacon: false, lonelyAfterMs: 0 }
 
-setFlagsFromString('--expose-gc')
-const gc = runInNewContext('gc') as () => void
-
+await ageProcess(createLyre)
 for (const isSigned of [false, true]) {
   const folder = mkdtempSync(join(tmpdir(), 'lyre-bench-'))
   try {
@@ -71,6 +68,6 @@ async function time<Result>(name: string, act: () => Promise<Result>): Promise<R
 }
 
 function heapMiB(): number {
-  gc()
+  collect()
   return process.memoryUsage().heapUsed / 2 ** 20
 }

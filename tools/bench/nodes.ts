@@ -8,6 +8,7 @@ import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { pathToFileURL } from 'node:url'
 import type { Lyre } from 'lyre'
+import { ageNode, ageProcess } from './aging.ts'
 import { fail, obey, sleep, tell } from './contender.ts'
 
 /** The task of one program. */
@@ -33,12 +34,16 @@ if (task.role === 'start') await start()
 else if (task.role === 'rest') await rest()
 else await bare()
 
+async function load(): Promise<typeof import('lyre')> {
+  return import(pathToFileURL(task.lyre).href)
+}
+
 async function create(): Promise<Lyre> {
-  const { createLyre }: typeof import('lyre') = await import(pathToFileURL(task.lyre).href)
-  return createLyre({ interface: '127.0.0.1', beaconPort: task.port })
+  return (await load()).createLyre({ interface: '127.0.0.1', beaconPort: task.port })
 }
 
 async function start(): Promise<void> {
+  await ageProcess((await load()).createLyre, { lyre: task.lyre })
   const lyres = await Promise.all(Array.from({ length: task.count }, create))
   obey({
     go: async () => {
@@ -60,6 +65,7 @@ async function start(): Promise<void> {
 async function rest(): Promise<void> {
   const lyre = await create()
   await lyre.start()
+  await ageNode(lyre, { lyre: task.lyre })
   observe(
     () => lyre.peers().length,
     async (count) => void (await lyre.waitForPeers(count, { timeoutMs: FOUND_MS })),

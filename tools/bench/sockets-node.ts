@@ -6,6 +6,7 @@
 import { once } from 'node:events'
 import { createRequire } from 'node:module'
 import { parentPort, Worker } from 'node:worker_threads'
+import { age } from './aging.ts'
 import { fail, obey, tell } from './contender.ts'
 import { argumentsOf, taskOf } from './sockets-task.ts'
 
@@ -14,6 +15,7 @@ interface Socket {
   readonly lastEndpoint: string | null
   bind(address: string): Promise<void>
   connect(address: string): void
+  close(): void
   send(content: Uint8Array): Promise<void>
   receive(): Promise<Buffer[]>
 }
@@ -75,6 +77,20 @@ function request(socket: Socket): Run {
   }
 }
 
+/** Two sockets of the measured kinds connect, exchange a message and close. */
+async function visit(): Promise<void> {
+  const isRequest = task.role === 'req' || task.role === 'rep'
+  const server = new (isRequest ? Reply : Pull)(keysOf('server'))
+  const client = new (isRequest ? Request : Push)(keysOf('client'))
+  await server.bind('tcp://127.0.0.1:*')
+  client.connect(server.lastEndpoint ?? '')
+  await Promise.all(
+    isRequest ? [request(client)(1), reply(server)(1)] : [push(client)(1), pull(server)(1)],
+  )
+  client.close()
+  server.close()
+}
+
 async function pushToThread(): Promise<Run> {
   const argv = [entry, ...argumentsOf({ ...task, role: 'pull' })]
   const worker = new Worker(new URL(import.meta.url), { argv })
@@ -102,6 +118,7 @@ async function start(): Promise<{ run: Run; addresses?: string[] }> {
   return { run: task.role === 'push' ? push(socket) : request(socket) }
 }
 
+await age(visit)
 const { run, addresses } = await start()
 if (parentPort === null) {
   process.on('uncaughtException', fail)

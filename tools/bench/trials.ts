@@ -6,8 +6,11 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import type { BareMeshTask } from './bare-mesh.ts'
 import type { Task } from './contender.ts'
 import type { CrowdTask } from './crowd.ts'
+import { mediansOf } from './figures.ts'
 import type { NodesTask } from './nodes.ts'
 import { programPath, RIVALS, ROOT } from './paths.ts'
 import { type Line, type Program, withPrograms } from './program.ts'
@@ -31,11 +34,32 @@ export type Values = Readonly<Record<string, number>>
 
 const INSTALL = 'npm ci --prefix tools/bench/rivals'
 
+/** Debian has no zenoh, so conda-forge's is installed here. */
+const CONDA = join(ROOT, 'dist-bench/conda')
+
+/** A library in C. */
+interface Library {
+  readonly flags: readonly string[]
+  /** What to do if a program cannot be compiled with it. */
+  readonly advice: string
+}
+
+const LIBZMQ: Library = {
+  flags: ['-lzmq'],
+  advice:
+    'libzmq needs cc and the headers of libzmq; on Debian run `apt-get install gcc libzmq3-dev`',
+}
+const ZENOH: Library = {
+  flags: [`-I${CONDA}/include`, `-L${CONDA}/lib`, `-Wl,-rpath,${CONDA}/lib`, '-lzenohc'],
+  advice: `zenoh needs cc and libzenohc; run \`micromamba create --prefix ${CONDA} --channel conda-forge libzenohc\``,
+}
+
 /** The rivals and their packages. */
 const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   net: [],
   zeromq: ['zeromq'],
   libzmq: [],
+  zenoh: [],
   zyre: ['zeromq', 'zyre.js'],
   mqtt: ['mqtt', 'aedes'],
 }
@@ -74,25 +98,28 @@ export function rival(name: string): Contestant | string {
     return `${name} needs ${missing.join(' and ')}; run \`${INSTALL}\``
   }
   if (name === 'libzmq') return compileLibzmq()
+  if (name === 'zenoh') return compileZenoh()
   const versions = Object.fromEntries(packages.map((each) => [each, versionIn(folderOf(each))]))
   const contestant = { name, versions, command: (task: Task) => node(name, task) }
   if (name !== 'mqtt') return contestant
   return { ...contestant, broker: [process.execPath, programPath('mqtt'), 'broker'] }
 }
 
-/** Compiles the program in C of that name, if there are a compiler and libzmq. @returns also the version of libzmq, or what is missing. */
-export function compile(name: string): { binary: string; version: string } | string {
+/** Compiles the program in C of that name, if there are a compiler and the library. @returns also the version of the library, or what is missing. */
+export function compile(
+  name: string,
+  { flags, advice } = LIBZMQ,
+): { binary: string; version: string } | string {
   const binary = join(ROOT, 'dist-bench', name)
   const source = join(ROOT, `tools/bench/${name}.c`)
-  const { status, stderr, error } = spawnSync('cc', ['-O2', '-o', binary, source, '-lzmq'])
+  const { status, stderr, error } = spawnSync('cc', ['-O2', '-o', binary, source, ...flags])
   if (status !== 0) {
     const reason = error?.message ?? String(stderr).trim()
-    return `libzmq needs cc and the headers of libzmq; on Debian run \`apt-get install gcc libzmq3-dev\`\n${reason}`
+    return `${advice}\n${reason}`
   }
   return { binary, version: spawnSync(binary, ['version'], { encoding: 'utf8' }).stdout.trim() }
 }
 
-/** The contender in C. */
 function compileLibzmq(): Contestant | string {
   const compiled = compile('libzmq')
   if (typeof compiled === 'string') return compiled
@@ -111,6 +138,24 @@ function compileLibzmq(): Contestant | string {
   }
 }
 
+function compileZenoh(): Contestant | string {
+  const compiled = compile('zenoh', ZENOH)
+  if (typeof compiled === 'string') return compiled
+  const { binary, version } = compiled
+  return {
+    name: 'zenoh',
+    versions: { zenoh: version },
+    // A session does not report a port that the system has chosen.
+    command: ({ role, bytes, loaded, port, addresses: [address = `tcp/127.0.0.1:${port}`] }) => [
+      binary,
+      role,
+      String(bytes),
+      loaded ? '1' : '0',
+      address,
+    ],
+  }
+}
+
 function versionIn(folder: string): string {
   return JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')).version
 }
@@ -122,25 +167,64 @@ function node(file: string, task: object, flags: readonly string[] = []): readon
 /** The number of ends at each side, and their roles. */
 export interface Scene {
   readonly bytes: number
-  readonly role: 'send' | 'turn' | 'log' | 'ping'
+  readonly role: 'send' | 'turn' | 'log' | 'ping' | 'collect'
   readonly listeners?: number
   readonly callers?: number
   readonly loaded?: boolean
   readonly sealed?: boolean
+  /** Default: true. */
+  readonly aged?: boolean
 }
 
-/** Messages a second, received by all listeners together. */
+/** Messages a second, received by all listeners together. Also the sender's processor time for each, without that of the kernel. */
 export function streamTrial(contestant: Contestant, scene: Scene): Promise<Values> {
   return withPrograms(async (start) => {
     const { listener, caller } = await open(contestant, scene, start)
     caller.tell('go')
     const { perSecond } = await listener.told('rate')
     caller.tell('stop')
-    const { count } = await caller.told('sent')
+    const { count, cpuMs } = await caller.told('sent')
     listener.tell('expect', Number(count))
     await listener.told('settled')
-    return { 'messages/s': Number(perSecond) }
+    return { 'messages/s': Number(perSecond), 'sender ns': (Number(cpuMs) * 1e6) / Number(count) }
   })
+}
+
+/** How much more processor time a whisper takes in an aged process than in a new one. */
+export async function agedTrial(contestant: Contestant, bytes: number): Promise<Values> {
+  const costOf = async (aged: boolean) =>
+    Number((await streamTrial(contestant, { bytes, role: 'send', aged }))['sender ns'])
+  return { 'of new': (await costOf(true)) / (await costOf(false)) }
+}
+
+/** The full collections of the side that asks, during a fixed number of round trips. */
+export function collectionsTrial(contestant: Contestant, bytes: number): Promise<Values> {
+  return withPrograms(async (start) => {
+    const { caller } = await open(contestant, { bytes, role: 'collect' }, start)
+    caller.tell('go')
+    return { collections: Number((await caller.told('collections')).count) }
+  })
+}
+
+/** The time and the memory that a sensor has needed when its node has started, beyond those of bare Node.js. */
+export async function launchTrial({ lyre = '' }: Contestant): Promise<Values> {
+  // What `import 'lyre'` gives Node.js. Earlier builds have only the second file.
+  const entries = ['index-node.mjs', 'index.mjs'].map((name) => join(dirname(lyre), name))
+  const entry = pathToFileURL(entries.find(existsSync) ?? lyre).href
+  const launch = (...args: string[]) =>
+    withPrograms(async (start) => {
+      const command = [process.execPath, programPath('launch'), String(freePorts()), ...args]
+      const { values: [ms = 0, bytes = 0] = [] } = await start('the sensor', command).told(
+        'launched',
+      )
+      return { ms, bytes }
+    })
+  const extras: Values[] = []
+  while (extras.length < LAUNCHES) {
+    const [bare, sensor] = [await launch(), await launch(entry)]
+    extras.push({ ms: sensor.ms - bare.ms, 'rss MiB': (sensor.bytes - bare.bytes) / 2 ** 20 })
+  }
+  return mediansOf(extras)
 }
 
 /** How much longer a message takes while its sender logs. */
@@ -170,12 +254,16 @@ export function roundTripTrial(contestant: Contestant, scene: Scene): Promise<Va
  * The seconds from the first start until each node knows all others, with half of them in each of two processes, and
  * the processor time of both for each peer of each node.
  */
-export function startTrial({ lyre = '' }: Contestant, total: number): Promise<Values> {
+export function startTrial({ lyre }: Contestant, total: number): Promise<Values> {
   return withPrograms(async (start) => {
-    const task = { role: 'start', total, port: freePorts(), lyre } as const
+    const task = { total, port: freePorts() }
     const halves = [Math.floor(total / 2), Math.ceil(total / 2)].map((count, half) => {
-      const own: NodesTask = { ...task, count }
-      return start(`half ${half + 1} of the nodes`, node('nodes', own))
+      const first = half * (total - count)
+      const command =
+        lyre === undefined
+          ? node('bare-mesh', { ...task, count, first } satisfies BareMeshTask)
+          : node('nodes', { ...task, count, role: 'start', lyre } satisfies NodesTask)
+      return start(`half ${half + 1} of the nodes`, command)
     })
     await Promise.all(halves.map((half) => half.told('ready')))
     const startedAt = performance.now()
@@ -228,6 +316,8 @@ export function idleTrial(contestant: Contestant, count: number): Promise<Values
   })
 }
 
+/** One launch is too short to be measured alone. */
+const LAUNCHES = 5
 /** Peers that enter before the measurement, so that compiled code and grown tables do not count. */
 const WARM_COUNT = 400
 /** A thousand nodes have a million connections, and take minutes and gigabytes. */
@@ -270,19 +360,19 @@ type Start = (name: string, command: readonly string[]) => Program
 
 async function open(
   contestant: Contestant,
-  { bytes, role, listeners = 1, callers = 1, loaded = false, sealed = false }: Scene,
+  { bytes, role, listeners = 1, callers = 1, loaded = false, sealed = false, aged = true }: Scene,
   start: Start,
 ): Promise<{ readonly listener: Program; readonly caller: Program }> {
   const { name } = contestant
   const broker = await openBroker(contestant, start)
   const logged = role === 'log'
-  const common = { bytes, loaded, sealed, logged, broker, lyre: '', addresses: [] }
+  const common = { bytes, loaded, sealed, aged, logged, broker, lyre: '', addresses: [] }
   const port = freePorts()
   const listener = start(
     `the receiver of ${name}`,
     contestant.command({
       ...common,
-      role: role === 'ping' ? 'echo' : 'hear',
+      role: role === 'ping' || role === 'collect' ? 'echo' : 'hear',
       port,
       count: listeners,
       others: callers,

@@ -9,6 +9,7 @@ import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { createLyre } from 'lyre'
+import { ageProcess } from './aging.ts'
 
 const OWNERS = 100
 const CHANGING = 50
@@ -18,6 +19,7 @@ const LOOPBACK = { interface: '127.0.0.1', beacon: false, lonelyAfterMs: 0 }
 
 type Owner = { readonly uuid: string; readonly endpoint: string }
 
+await ageProcess(createLyre)
 if (process.argv[2] === 'owners') await own()
 else await measure()
 

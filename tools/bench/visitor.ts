@@ -1,0 +1,44 @@
+/** The peers that age a node: at each `come` a new node meets it, and at `go` that node stops. */
+
+import { pathToFileURL } from 'node:url'
+import type { Lyre, LyreOptions } from 'lyre'
+import { fail, obey, tell } from './contender.ts'
+
+/** The task of the program. */
+export interface VisitorTask {
+  readonly host: { readonly uuid: string; readonly endpoint: string }
+  /** The main entry of the build. Default: that of this checkout. */
+  readonly lyre?: string
+  /** What a visitor needs to reach the host, such as a key. */
+  readonly options?: LyreOptions
+  /** Whether a visitor offers the service `visit`, and calls that of the host. */
+  readonly hasCalls?: boolean
+}
+
+/** The service `visit`. */
+export interface Visit {
+  greet(): string
+}
+
+const task: VisitorTask = JSON.parse(process.argv[2] ?? '{}')
+process.on('uncaughtException', fail)
+const { createLyre }: typeof import('lyre') = await import(
+  task.lyre === undefined ? 'lyre' : pathToFileURL(task.lyre).href
+)
+let lyre: Lyre
+
+async function come(): Promise<void> {
+  lyre = createLyre({ interface: '127.0.0.1', beacon: false, ...task.options })
+  await lyre.start()
+  lyre.requirePeer(task.host)
+  await lyre.waitForPeers(1)
+  if (task.hasCalls) {
+    const { defineService, serve, use } = await import('lyre/services')
+    const visit = defineService<Visit>('visit')
+    await use(lyre, visit).greet()
+    serve(lyre, visit, { greet: () => 'hello' })
+  }
+  tell('come')
+}
+
+obey({ come, go: () => lyre.stop().then(() => tell('go')) })
