@@ -67,7 +67,7 @@ const OUTPUT = {
 
 /** Unless chunks.mjs has named it, a chunk is named after its last module, which imports the others: `src/json/events.ts` gives `src-json-events`. */
 function chunkName({ name, moduleIds }) {
-  if (name.startsWith('main/')) return `chunks/${name}`
+  if (name.startsWith('src/')) return name
   // The helpers of plugins have no file, and their ids begin with a zero byte.
   const id = moduleIds.at(-1)
   const path = id.startsWith('\0') ? id.slice(1).toLowerCase() : id.slice(resolve('.').length + 1)

@@ -166,8 +166,8 @@ t.test('package linters find no problem', async (t) => {
 })
 
 t.test('the code of a node is Latin-1, because V8 would keep it in twice the memory', async (t) => {
-  const chunks = packed.filter((path) => /^dist\/chunks\/main\/.*\.js$/.test(path))
-  t.ok(chunks.includes('dist/chunks/main/src-node.js'))
+  const chunks = packed.filter((path) => /^dist\/src\/[^/]*\.js$/.test(path))
+  t.ok(chunks.includes('dist/src/src-node.js'))
   t.same(
     chunks.filter((path) => /[\u0100-\uffff]/.test(read(path))),
     [],

@@ -39,7 +39,8 @@ export function nodeChunks() {
     },
     outputOptions: (options) => ({
       ...options,
-      manualChunks: (id) => (parts.has(id) ? `main/${layerOf(id)}-${parts.get(id)}` : undefined),
+      // They lie beside the entry, because Node.js resolves a path once for each folder that requires it.
+      manualChunks: (id) => (parts.has(id) ? `src/${layerOf(id)}-${parts.get(id)}` : undefined),
       onlyExplicitManualChunks: true,
     }),
     // A part imports from the node that loads it. That is no cycle at run time, because the node has been loaded by then.
