@@ -1,12 +1,12 @@
 // Decides which files a node loads when it starts, because Node.js pays for each file and for each byte. Left alone, Rollup would cut a
 // node into dozens of files, because each verb of the command uses other modules.
 
-import { posix, relative, resolve, sep } from 'node:path'
+import { posix, resolve, sep } from 'node:path'
 
 const ENTRY = 'src/index.ts'
 
-/** Sockets must not load a node. So the modules that both use, and those that sockets load for CURVE, have chunks of their own. */
-const SHARED = { shared: ['src/zeromq/index.ts'], curve: ['protocol/security/curve.ts'] }
+/** Sockets must not load a node, also not for CURVE. So the modules that both use have chunks of their own. */
+const SOCKETS = ['src/zeromq/index.ts', 'protocol/security/curve.ts']
 
 /**
  * The parts that a program asks for by an option or a call. Each is loaded on first use, with all that only it imports. A peer must
@@ -66,10 +66,9 @@ export function nodeChunks() {
   }
 }
 
-/** `lyre/protocol` must not load the layers above it, and the simulator needs nothing of `src/system/`. */
+/** `lyre/protocol` must not load the layers above it. */
 function layerOf(id) {
-  const path = relative('.', id).replaceAll(sep, '/')
-  return /^(?:src\/)?(protocol|system)\//.exec(path)?.[1] ?? 'src'
+  return id.startsWith(resolve('protocol') + sep) ? 'protocol' : 'src'
 }
 
 /** Gives each module of the main entry to the first part that imports it. So a part needs only earlier ones. */
@@ -81,7 +80,7 @@ function partsOf(context) {
   }
   left.delete(resolve(ENTRY))
   const roots = Object.values(ON_DEMAND).flat()
-  for (const [part, paths] of Object.entries(SHARED)) take(part, importsOf(context, paths, []))
+  take('shared', importsOf(context, SOCKETS, []))
   take('node', importsOf(context, [ENTRY], roots))
   for (const [part, paths] of Object.entries(ON_DEMAND)) {
     take(part, importsOf(context, paths, roots))
