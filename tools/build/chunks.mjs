@@ -5,8 +5,8 @@ import { posix, resolve, sep } from 'node:path'
 
 const ENTRY = 'src/index.ts'
 
-/** Sockets must not load a node, also not for CURVE. So the modules that both use have chunks of their own. */
-const SOCKETS = ['src/zeromq/index.ts', 'protocol/security/curve.ts']
+/** Sockets, their CURVE and `lyre --help` must not load a node. So the modules that they share with it have chunks of their own. */
+const WITHOUT_NODE = ['src/zeromq/index.ts', 'protocol/security/curve.ts', 'cli/main.ts']
 
 /**
  * The parts that a program asks for by an option or a call. Each is loaded on first use, with all that only it imports. A peer must
@@ -80,7 +80,7 @@ function partsOf(context) {
   }
   left.delete(resolve(ENTRY))
   const roots = Object.values(ON_DEMAND).flat()
-  take('shared', importsOf(context, SOCKETS, []))
+  take('shared', importsOf(context, WITHOUT_NODE, []))
   take('node', importsOf(context, [ENTRY], roots))
   for (const [part, paths] of Object.entries(ON_DEMAND)) {
     take(part, importsOf(context, paths, roots))
