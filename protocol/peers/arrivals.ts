@@ -83,7 +83,7 @@ export class Arrivals {
     if (loser === connection) return { arrival: undefined, evicted: undefined }
     const evicted = loser === undefined ? undefined : this.#arrivals.get(loser)
     const deadline = now + this.#helloMs
-    const arrival = { ...visitor, connection, deadline, ignoredCount: 0, hello: undefined }
+    const arrival = { connection, deadline, ignoredCount: 0, hello: undefined, ...visitor }
     this.#arrivals.set(connection, arrival)
     this.#remember(arrival, Number.POSITIVE_INFINITY)
     return { arrival, evicted }

@@ -20,8 +20,12 @@ export function callRolls(core: Core): void {
   rolls.sweep(now - options.expiredTimeoutMs)
   if (core.presentCount <= FEW_PEERS || suspects.isCutOff) return
   const freshMs = quietMs(options)
-  const peers = [...core.peers.values()].filter((peer) => peer.present && peer.resumption.keepsRoll)
-  if (peers.filter(({ liveness }) => now - liveness.beaconAt >= freshMs).length <= FEW_PEERS) return
+  let unheardCount = 0
+  for (const peer of core.peers.values()) {
+    if (now - peer.liveness.beaconAt >= freshMs && keepsRoll(peer)) unheardCount++
+  }
+  if (unheardCount <= FEW_PEERS) return
+  const peers = [...core.peers.values()].filter(keepsRoll)
   const [intervalMs, stepMs] = [freshMs * INTERVAL_SHARE, sweepIntervalMs(options)]
   const due = watchersAmong(core, peers)
     .filter((peer) => now - rolls.askedAt(peer) + 0.9 * stepMs > intervalMs)
@@ -32,6 +36,10 @@ export function callRolls(core: Core): void {
     core.effects.push({ type: 'roll', connection, command: rolls.call(peer, now) })
     measure(core, peer)
   }
+}
+
+function keepsRoll({ present, resumption }: PeerRecord): boolean {
+  return present && resumption.keepsRoll
 }
 
 /** The first by their uuids that answer, so that all nodes choose the same. A newcomer may be a command that ends in a moment. */

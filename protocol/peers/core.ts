@@ -1,8 +1,9 @@
 // The state that all parts of the peer machine share. A part changes records and adds effects. It does not end a contact or let a
 // peer enter itself: it notes that decision here, and harmony.ts carries out all decisions in order.
 
+import { isLoopback } from '../base/addresses.ts'
 import type { Uuid } from '../base/bytes.ts'
-import type { OwnEndpoint } from '../base/endpoints.ts'
+import { type OwnEndpoint, parseEndpoint } from '../base/endpoints.ts'
 import { Queue } from '../base/queue.ts'
 import { NEVER } from '../base/time.ts'
 import type { Headers } from '../zre/zre.ts'
@@ -80,6 +81,8 @@ export class Core {
   /** The endpoint of this node; undefined while it is stopped. */
   endpoint: string | undefined
   ownEndpoints: readonly OwnEndpoint[] = []
+  /** The hosts in these endpoints. */
+  #ownHosts = new Set<string | undefined>()
   headers: Headers
   /** How many peers are present. */
   presentCount = 0
@@ -112,6 +115,19 @@ export class Core {
   /** Whether many nodes meet on a slow network, where each packet counts (harmony.md 7.14). */
   get isCrowded(): boolean {
     return this.crowdCount > FEW_PEERS && this.roundTrips.isSlow
+  }
+
+  /** The node has started or moved. */
+  handleEndpoints(endpoint: string, homes: readonly OwnEndpoint[]): void {
+    this.endpoint = endpoint
+    this.ownEndpoints = homes
+    const endpoints = [endpoint, ...homes.map((own) => own.endpoint)]
+    this.#ownHosts = new Set(endpoints.map((own) => parseEndpoint(own)?.host))
+  }
+
+  /** Whether a peer is on another machine. A firewall does not stop the programs of its own one. */
+  isRemote({ addressBook: { reportedBy } }: PeerRecord): boolean {
+    return !this.#ownHosts.has(reportedBy) && !isLoopback(reportedBy)
   }
 
   /** The contact with a peer is over. The first reason in an input counts. */

@@ -73,8 +73,7 @@ export class Harmony {
     const core = this.#core
     core.headers = headers
     core.connections.finish()
-    core.endpoint = endpoint
-    core.ownEndpoints = homes
+    core.handleEndpoints(endpoint, homes)
   }
 
   /**
@@ -86,8 +85,7 @@ export class Harmony {
     const greeted = [...core.peers.values()].filter(({ contact }) => contact === 'greeted')
     const before = greeted.map((peer) => toldEndpoint(core, peer))
     this.#begin(now)
-    core.endpoint = endpoint
-    core.ownEndpoints = homes
+    core.handleEndpoints(endpoint, homes)
     for (const [index, peer] of greeted.entries()) {
       if (toldEndpoint(core, peer) === before[index]) continue
       takeBack(core, peer, 'it knows only an old endpoint of this node')

@@ -89,13 +89,12 @@ export class Jams {
   }
 
   list(now: number): Jam[] {
+    if (this.#out.size + this.#in.size === 0) return []
     const of = (blockages: Map<PeerRecord, Blockage>, direction: Jam['direction']): Jam[] =>
       [...blockages]
         .filter(([peer, { jamAt }]) => peer.present && now >= jamAt)
         .map(([peer, { cause }]) => ({ peer: peer.view(), direction, cause }))
-    return this.#out.size + this.#in.size === 0
-      ? []
-      : [...of(this.#out, 'out'), ...of(this.#in, 'in')]
+    return [...of(this.#out, 'out'), ...of(this.#in, 'in')]
   }
 
   clear(): void {

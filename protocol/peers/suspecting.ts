@@ -8,7 +8,6 @@ import { FEW_PEERS } from './pace.ts'
 import type { PeerRecord } from './peer-record.ts'
 import { measure } from './speaking.ts'
 import type { Renewal } from './suspects.ts'
-import { remoteTest } from './turns.ts'
 
 /** If more than a few peers are silent, only so many of them are dialled at a time. */
 const SCOUT_COUNT = 2
@@ -27,7 +26,7 @@ export function planPings(core: Core, quiet: readonly PeerRecord[]): void {
   }
   const away = quiet.filter((peer) => silenceMs(peer) >= options.evasiveTimeoutMs)
   if (away.length > FEW_PEERS) suspects.handleOutage(quiet)
-  const isRemote = remoteTest(core)
+  const isRemote = (peer: PeerRecord) => core.isRemote(peer)
   const waiting = quiet.filter((peer) => needsPing(core, peer))
   for (const peer of waiting) if (!isRemote(peer)) measure(core, peer)
   const remote = [...core.peers.values()].filter((peer) => peer.present && isRemote(peer))

@@ -225,7 +225,8 @@ function propertiesOf(contact: Uint8Array, jam: JamClaim | undefined): Map<strin
 
 /** Converts bytes to a token. */
 export function tokenOf(octets: Uint8Array): ContactToken {
-  return String.fromCharCode(...octets)
+  // A spread would make an iterator result for each byte.
+  return Reflect.apply(String.fromCharCode, undefined, octets)
 }
 
 function octetsOf(token: ContactToken): Uint8Array {

@@ -201,7 +201,9 @@ export class Pump {
       interface: watcher?.diagnostics() ?? null,
       ...this.#parts.diagnostics(),
       peers: peers.map((peer) => {
-        return { ...peer, backlogBytes: mesh?.backlogBytes(peer.connections.outbound) ?? 0 }
+        return Object.assign(peer, {
+          backlogBytes: mesh?.backlogBytes(peer.connections.outbound) ?? 0,
+        })
       }),
       messages,
       connections,

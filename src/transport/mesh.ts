@@ -496,14 +496,14 @@ export class Mesh {
       case 'ready': {
         link.up = true
         this.#handshakes.free(connection)
-        const { uuid, sequence, agreement, claim } = event
-        if (agreement !== undefined) link.agree(agreement)
+        const { uuid, sequence, agreement: contact, claim } = event
+        if (contact !== undefined) link.agree(contact)
         const { remoteAddress: address } = stream
         // Node.js keeps each address that it was asked for, and only a dialled connection needs this one.
         const localAddress = connection > 0 ? stream.localAddress : ''
         const answers = link.heartbeats
-        const up = { type: 'up', uuid, address, answers, sequence, localAddress } as const
-        this.#handlers.link(connection, { ...up, contact: agreement, ...(claim && { claim }) })
+        const up = { type: 'up', uuid, address, answers, sequence, localAddress, contact } as const
+        this.#handlers.link(connection, claim === undefined ? up : { claim, ...up })
         break
       }
       case 'pong': {

@@ -162,7 +162,7 @@ class ZmtpLink extends Link {
         const uuid = decodeIdentity(event.identity)
         const sequence = decodeSequence(event.metadata.get(SEQUENCE_PROPERTY.toLowerCase()))
         const agreed = this.#contact?.agreement
-        const agreement = agreed && { ...agreed, ...promisesOf(event.metadata) }
+        const agreement = agreed && Object.assign(promisesOf(event.metadata), agreed)
         const claim = this.#terms?.claim
         this.#contact = undefined
         this.#terms = undefined

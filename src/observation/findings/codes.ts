@@ -27,7 +27,7 @@ export function withCodes(evidence: Evidence): CodedEvidence {
     ...evidence,
     interface: choice && choiceWithCodes(choice),
     beacon: beacon && { ...beacon, failures: failures ?? [] },
-    peers: peers.map((peer) => ({ ...peer, unreachableCode: unreachableCodeOf(peer) })),
+    peers: peers.map((peer) => ({ unreachableCode: unreachableCodeOf(peer), ...peer })),
   }
 }
 
