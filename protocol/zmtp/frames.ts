@@ -36,6 +36,7 @@ const LARGE_COPIED_BYTES = 32_768
 const QUIET_BYTES_MAX = 512
 /** An incomplete body of at least this size gets memory of its own. A smaller one stays in the input until the rest arrives. */
 const GATHER_BYTES_MIN = 512
+const NO_BUFFER = NO_BYTES.buffer
 /**
  * Allocates memory with a buffer of its own. The bytes may have any value until they are written: clearing them first made
  * messages of 1 KiB to 1 MiB take 3 to 8 % longer.
@@ -68,7 +69,7 @@ export class FrameReader {
   /** Bytes that arrived. Those from #from to before #to are unread. */
   #memory: Uint8Array = NO_BYTES
   /** The buffer of #memory, because to ask #memory for it takes as long as to make a view of it. */
-  #buffer: ArrayBufferLike = NO_BYTES.buffer
+  #buffer: ArrayBufferLike = NO_BUFFER
   #offset = 0
   #from = 0
   #to = 0
@@ -303,7 +304,8 @@ export class FrameReader {
     this.octets = NO_BYTES
     if (this.#from === this.#to && !this.#isLent && (this.#isQuiet || !this.#isWindow)) {
       if (this.#isQuiet) this.#windowBytes = 0
-      this.#use(NO_BYTES)
+      this.#memory = NO_BYTES
+      this.#buffer = NO_BUFFER
       this.#isWindow = false
       this.#from = 0
       this.#to = 0

@@ -281,9 +281,9 @@ export class ZmtpConnection {
     try {
       for (let count = 0; this.#state.type !== 'closed'; count++) {
         if (count === FRAMES_AT_ONCE) return { type: 'passed' }
-        const state: State = this.#state
+        const state = this.#state
         const event =
-          'mechanism' in state ? this.#readHandshake(state, now) : this.#readTraffic(now)
+          state.type === 'ready' ? this.#readTraffic(now) : this.#readHandshake(state, now)
         if (event === 'starved') {
           if (this.#sealed?.open(this.#reader(), this.#messageBytesMax)) continue
           if (this.#framesCount === 0) this.#forget()

@@ -47,7 +47,8 @@ export class LibraryListeners {
 
   /** @returns whether the event has a listener. */
   tell(type: unknown, event: unknown): boolean {
-    const entries = this.#byType.get(type)
+    // Most nodes have no library, and a lookup for each message would cost a hundredth of it.
+    const entries = this.#byType.size > 0 ? this.#byType.get(type) : undefined
     if (entries === undefined) return false
     for (const { listener } of entries) {
       try {

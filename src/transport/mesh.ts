@@ -63,6 +63,8 @@ export const LATE_MS = 1_000
 const HELD_BYTES_MAX = 16_384
 /** Each message counts as this many bytes toward the share that its link has of a turn. */
 const MESSAGE_COST = 512
+/** All meshes with nothing to write share this list, which never changes. */
+const NO_LINKS: Link[] = []
 
 /** All connections of one node. Accepted connections have numbers below 0, and dialled ones have numbers above 0. */
 export class Mesh {
@@ -87,7 +89,7 @@ export class Mesh {
   #acceptedCount = 0
   #wakeAt = Number.POSITIVE_INFINITY
   /** Links that wait for the next write. */
-  #dirty: Link[] = []
+  #dirty = NO_LINKS
   /** Ends the lingering of stop(). */
   #stopped: (() => void) | undefined
   /** Streams that have not reported their close, including those that we closed. */
@@ -569,7 +571,7 @@ export class Mesh {
 
   readonly #flushAll = () => {
     const links = this.#dirty
-    this.#dirty = []
+    this.#dirty = NO_LINKS
     for (const link of links) this.#flush(link)
   }
 
