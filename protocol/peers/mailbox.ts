@@ -293,10 +293,13 @@ export class Mailbox {
     const wire = this.#wire
     const isNext = this.#waitingCount === 0 && this.#open && this.#hello === undefined
     if (isNext && wire !== undefined && wire.outputBytes < this.#wireBytesMax) {
-      if (this.#number(message)) {
+      // Only messages of the application have bytes, so most need no look at their content.
+      const isCounted = message.bytes > 0 || isContent(message)
+      if (isCounted) {
         this.#counts.sent++
         this.#isUnasked = true
       }
+      this.#number(message, isCounted)
       wire.send(message, this.#sequence)
     } else {
       this.#keep(message)
@@ -351,24 +354,21 @@ export class Mailbox {
       this.#hello = undefined
       this.#sequence = 0
     }
-    this.#number(command)
+    this.#number(command, isContent(command))
     return command
   }
 
-  /** Gives the next sequence to a message that leaves now, and counts it. @returns whether it came from the application. */
-  #number(command: ZreCommand): boolean {
+  /** Gives the next sequence to a message that leaves now, and counts it. @param isCounted whether it came from the application. */
+  #number(command: ZreCommand, isCounted: boolean): void {
     this.#sequence = (this.#sequence + 1) & 0xffff
     this.#writtenMessages++
-    if (isContent(command)) {
+    if (isCounted) {
       this.#writtenContents++
       this.#counts.unconfirmed++
-      return true
-    }
-    if (command.type === 'ping') {
+    } else if (command.type === 'ping') {
       this.#lastPinged = { number: ++this.#pingCount, mark: this.mark() }
       this.#pinged ??= this.#lastPinged
     }
-    return false
   }
 
   /** The current position. Pass it to confirm() when the peer has read everything up to here. */
