@@ -193,9 +193,12 @@ export const CASES: Readonly<Record<string, Case>> = {
   collections: {
     about: `full collections of the side that asks, in ${COLLECTED_TRIPS} round trips`,
     sizes: [102_400],
-    rivals: ['net'],
-    metrics: [{ unit: 'collections', better: 'less' }],
-    goals: () => most({ collections: 10 }),
+    rivals: [],
+    metrics: [
+      { unit: 'when new', better: 'less' },
+      { unit: 'when aged', better: 'less' },
+    ],
+    goals: () => most({ 'when new': 10, 'when aged': 10 }),
     trial: collectionsTrial,
   },
   turn: {

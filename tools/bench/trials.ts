@@ -198,12 +198,14 @@ export async function agedTrial(contestant: Contestant, bytes: number): Promise<
 }
 
 /** The full collections of the side that asks, during a fixed number of round trips. */
-export function collectionsTrial(contestant: Contestant, bytes: number): Promise<Values> {
-  return withPrograms(async (start) => {
-    const { caller } = await open(contestant, { bytes, role: 'collect' }, start)
-    caller.tell('go')
-    return { collections: Number((await caller.told('collections')).count) }
-  })
+export async function collectionsTrial(contestant: Contestant, bytes: number): Promise<Values> {
+  const countOf = (aged: boolean) =>
+    withPrograms(async (start) => {
+      const { caller } = await open(contestant, { bytes, role: 'collect', aged }, start)
+      caller.tell('go')
+      return Number((await caller.told('collections')).count)
+    })
+  return { 'when new': await countOf(false), 'when aged': await countOf(true) }
 }
 
 /** The time and the memory that a sensor has needed when its node has started, beyond those of bare Node.js. */
