@@ -385,6 +385,11 @@ export interface Disk {
   /** Copies a file with its mode. Both share their blocks until one changes, if the disk can do that. Simulated disks and hosts of users may lack it. */
   cloneFile?(from: string, to: string): Promise<void>
   /**
+   * Says why a reboot loses even the synced files at a path, which need not exist: it is in a tmpfs, on a RAM disk, or under an overlay
+   * that writes to one. Undefined if it is not, or if the system does not tell: only Linux does. Simulated disks and hosts of users may lack it.
+   */
+  whyVolatile?(path: string): Promise<string | undefined>
+  /**
    * Calls back after an entry of a folder has changed, with its name if the system tells it. Folders inside need their own call.
    * Systems can miss changes, as on network drives. Watching does not keep the process alive.
    * @returns a function that ends the calls.

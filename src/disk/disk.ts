@@ -62,7 +62,7 @@ export function createDisk(fs: FileSystem): Disk {
       if (paths.length >= MANY && (await fs.syncVolumes?.(paths))) return
       await forEachAtOnce(paths, sync)
     },
-    ...cloningOf(fs),
+    ...optionalOf(fs),
     stat: atPath(fs, 'stat'),
     lstat: atPath(fs, 'lstat'),
     async readdir(path, options?: unknown) {
@@ -115,9 +115,19 @@ function renaming({ request }: FileSystem): Disk['rename'] {
   return async (from, to) => await request('rename', checkPath(from), checkPath(to))
 }
 
-function cloningOf({ cloneFile }: FileSystem): Pick<Disk, 'cloneFile'> {
-  if (cloneFile === undefined) return {}
-  return { cloneFile: async (from, to) => await cloneFile(checkPath(from), checkPath(to)) }
+/** The members that a disk has only if its file system can do their work. */
+function optionalOf({ cloneFile, memoryOf }: FileSystem): Pick<Disk, 'cloneFile' | 'whyVolatile'> {
+  const members: ReturnType<typeof optionalOf> = {}
+  if (cloneFile !== undefined) {
+    members.cloneFile = async (from, to) => await cloneFile(checkPath(from), checkPath(to))
+  }
+  if (memoryOf !== undefined) {
+    members.whyVolatile = async (path) => {
+      const memory = memoryOf(checkPath(path))
+      return memory && `${path} is in memory (${memory}), so a reboot loses what is saved there`
+    }
+  }
+  return members
 }
 
 function descriptorOf(

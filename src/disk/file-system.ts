@@ -52,6 +52,8 @@ export interface FileSystem {
   ): Promise<ReturnType<FileCalls[Name]>>
   /** Syncs the whole file systems that have these paths. @returns false if it cannot promise that all of them are synced. */
   syncVolumes?(paths: readonly string[]): Promise<boolean>
+  /** What keeps a folder only in memory, such as `a tmpfs`. */
+  readonly memoryOf?: (path: string) => string | undefined
   readonly cloneFile?: Disk['cloneFile']
   readonly startBulkWriter?: StartBulkWriter
   readonly watch: Disk['watch']

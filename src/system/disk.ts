@@ -12,6 +12,7 @@ import { systemClock } from './clock.ts'
 import { decodePath, encodePath } from './file-names.ts'
 import { occupy } from './folder-socket.ts'
 import { describeProcess, isRunning } from './processes.ts'
+import { memoryOf } from './volatile.ts'
 import { syncVolumes } from './volumes.ts'
 import { startBulkWriter } from './writer-thread.ts'
 
@@ -30,6 +31,7 @@ export const systemFiles: FileSystem = {
   call: (name, ...args) => decode(functionOf(name, 'Sync')(...encode(name, args))) as never,
   request: (name, ...args) => request(name, encode(name, args)) as never,
   syncVolumes,
+  memoryOf,
   cloneFile: (from, to) =>
     fs.promises.copyFile(encodePath(from), encodePath(to), fs.constants.COPYFILE_FICLONE),
   startBulkWriter,
