@@ -7,6 +7,7 @@ import { type Proof, readProof } from './signatures.ts'
 
 /** It begins like the key of an offer, so all nodes with files get the value. Earlier ones ignore it. */
 const KEY = /^lyre\/files\/machine-[\da-f]{8}\/(.+)$/s
+const PACKAGES_KEY = /^lyre\/files\/packages-[\da-f]{8}\/(.+)$/s
 const SERIES = /^[\da-f]{32}$/
 const STATES: readonly MachineState[] = [
   'refused',
@@ -81,6 +82,21 @@ export function machineKey(place: number, group: string): string {
 /** The group in such a key, or undefined if it is another one. */
 export function groupOfMachine(key: string): string | undefined {
   return KEY.exec(key)?.[1]
+}
+
+/** The key of the live value with which a machine asks for packages. @param place as for machineKey(). */
+export function packagesKey(place: number, group: string): string {
+  return machineKey(place, group).replace('machine', 'packages')
+}
+
+/** Whether a live value asks for the packages of an application (releases.md 4.2). */
+export function asksForPackages(
+  key: string,
+  value: unknown,
+  { group, name }: { readonly group: string; readonly name: string },
+): boolean {
+  if (PACKAGES_KEY.exec(key)?.[1] !== group) return false
+  return value === true || (Array.isArray(value) && value.includes(name))
 }
 
 /** Reads the live value, and cuts it to its limits. @returns undefined if it is none (releases.md 4.1). */

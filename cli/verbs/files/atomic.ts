@@ -17,6 +17,8 @@ import { runTrial } from './trial.ts'
 interface AtomicOptions extends Pick<Surroundings, 'variables'>, Pick<UpdateOptions, 'accept'> {
   readonly settings: FetchSettings
   readonly group: string
+  /** Of the offers that it takes. Empty for all. */
+  readonly names: readonly string[]
 }
 
 /** The updates of one command. */
@@ -30,7 +32,7 @@ export class Atomic {
 
   /** @throws UsageError if there is a command, and the network is not sealed. */
   constructor(visit: Visit, fetches: Fetches, options: AtomicOptions) {
-    const { settings, group, accept, variables } = options
+    const { settings, group, names, accept, variables } = options
     const { to = '', overwrite, max, then, check, probation } = settings
     const running = (
       flag: '--then' | '--check',
@@ -46,6 +48,7 @@ export class Atomic {
         check: running('--check', check),
         probationMs: probation,
       },
+      packages: settings.packages && (names.length === 0 || names),
       onUpdate: (update) => this.#show(update),
       onProgress: (progress, offer) => fetches.advance(offer, progress),
     })

@@ -35,6 +35,8 @@ interface DeploySettings extends NodeSettings {
   readonly exclude?: readonly string[]
   readonly data?: readonly string[]
   readonly notData?: readonly string[]
+  /** Undefined: the machines decide. */
+  readonly packages?: boolean
   readonly expect?: readonly string[]
   readonly batch?: number
   /** In milliseconds. */
@@ -51,6 +53,8 @@ export function declare(verb: Verb): void {
     .option('--data <path>', 'a file or folder in it that all versions share', listed)
     .option('--not-data <path>', 'one that an earlier --data has named by mistake', listed)
     .option('--exclude <pattern>', 'leave out what matches, as in .gitignore', listed)
+    .option('--packages', 'also send its packages (default: if a machine asks for them)')
+    .option('--no-packages', 'send only the folder')
     .option('--expect <peers>', 'machines that have to get it: pi1,pi2', commaSeparated(parseText))
     .option(
       '--probation <duration>',
@@ -94,11 +98,14 @@ function run(
     )
   if (folder === undefined && !back)
     throw new UsageError('name the folder to deploy, or add --back')
-  if (back && (exclude ?? data ?? notData) !== undefined) {
-    throw new UsageError(
-      `--back sends no files: leave out ${exclude ? '--exclude' : data ? '--data' : '--not-data'}`,
-    )
+  const forFiles = {
+    '--exclude': exclude,
+    '--data': data,
+    '--not-data': notData,
+    [settings.packages ? '--packages' : '--no-packages']: settings.packages,
   }
+  const [flag] = Object.entries(forFiles).find(([, value]) => value !== undefined) ?? []
+  if (back && flag !== undefined) throw new UsageError(`--back sends no files: leave out ${flag}`)
   const options = { want: [], headers: PUBLISHER_HEADERS }
   return visit({ ...settings, name, options }, surroundings, async (visit) => {
     const { lyre, network, signal, say, warn, complain } = visit
@@ -131,6 +138,7 @@ function run(
               exclude,
               data,
               notData,
+              packages: settings.packages,
               onProgress: reading.onProgress,
             })
       report.end(rollout, true)

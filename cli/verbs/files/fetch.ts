@@ -56,6 +56,7 @@ export function declare(verb: Verb): void {
       parsePatience,
     )
     .option('--trial <duration>', 'how long each command may take (default 60s)', parseTrial)
+    .option('--packages', 'ask lyre deploy to also send the packages of the application')
     .option('--max <size>', 'refuse larger offers (default 16G)', parseSize)
   withWait(verb, 'how long to look for an offer', { ms: WAIT_MS })
   withNetwork(withJson(withName(verb, USER_NAME))).addHelpText(
@@ -104,6 +105,9 @@ function fetch(
     throw new UsageError('--probation is how long a check has to succeed: add --check COMMAND')
   }
   const isAtomic = !list && (settings.atomic || (settings.then ?? settings.check) !== undefined)
+  if (settings.packages && !isAtomic) {
+    throw new UsageError('--packages is for updates: add --atomic, or --then COMMAND')
+  }
   return visit({ ...settings, name, options: { want: [] } }, surroundings, async (visit) => {
     const { lyre, network, signal, say, warn, complain, pause } = visit
     lyre.on('warning', ({ code, text }) => code === 'offer-failed' && complain(clean(text), []))
@@ -116,7 +120,7 @@ function fetch(
     const fetches = new Fetches(visit, settings, to ?? '')
     const { variables } = surroundings
     const atomic = isAtomic
-      ? new Atomic(visit, fetches, { settings, group, accept, variables })
+      ? new Atomic(visit, fetches, { settings, group, names, accept, variables })
       : undefined
     const work = atomic ?? fetches
     offers(lyre, group, (offer) => {

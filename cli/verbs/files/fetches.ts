@@ -35,6 +35,8 @@ export interface FetchSettings extends NodeSettings, WaitSettings {
   readonly probation?: number
   /** How long each command may take, in milliseconds. */
   readonly trial?: number
+  /** Ask deploys for the packages of the application. */
+  readonly packages?: true
   /** The most bytes that an offer may take. */
   readonly max?: number
 }

@@ -17,6 +17,7 @@ import {
   UsageError,
   warnOfUnknownOptions,
 } from '../kit.ts'
+import { listContents, type VersionEntry } from './deploy/contents.ts'
 import { runDeploy } from './deploy/deploy.ts'
 import {
   DEPLOY_OPTIONS,
@@ -37,6 +38,7 @@ export type { Attributes, FileEntry, LeftOutEntry } from '../../../protocol/file
 export type { FailedEntry, FleetState } from '../../../protocol/files/fleet.ts'
 export type { AsideSummary, MachineState } from '../../../protocol/files/machines.ts'
 export type { Stage } from '../../../protocol/files/releases.ts'
+export type { VersionEntry } from './deploy/contents.ts'
 export {
   type DeployOptions,
   type Rollout,
@@ -164,6 +166,20 @@ export async function deployBack(
     group,
     folder: undefined,
   })
+}
+
+/**
+ * The entries that deploy() sends of a folder with the option `packages`, sorted by name. So each folder comes before its entries.
+ * @throws UsageError if the folder has entries that cannot be sent, or a package is not installed; the signal's reason.
+ */
+export async function listVersion(
+  folder: string,
+  options: Pick<DeployOptions, 'exclude' | 'signal'> = {},
+): Promise<VersionEntry[]> {
+  refuseUnknownOptions('listVersion()', options, { exclude: true, signal: true })
+  if (typeof folder !== 'string' || folder === '')
+    throw new UsageError('listVersion() needs the path of a folder')
+  return await listContents(createStore(systemHost.disk, sha256), folder, options)
 }
 
 /** A node on a host without a disk, and a wrapper of a node that passes none on, use the disk of this machine. */

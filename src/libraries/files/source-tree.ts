@@ -107,6 +107,11 @@ export class SourceTree {
     return listing
   }
 
+  /** As look(), for a caller that does not watch the entries. */
+  list(signal: AbortSignal | undefined): Promise<Listing> {
+    return this.look({ signal, onFolder() {}, async onTop() {}, onExcluded() {} })
+  }
+
   /** Patterns begin at each shared folder, like a .gitignore in it. They also choose among several paths, as in `share *`. */
   isExcluded(name: string, isFolder: boolean): boolean {
     if (this.#rules === undefined) return false
@@ -119,14 +124,18 @@ export class SourceTree {
     return isExcluded
   }
 
-  /** The patterns that may not do what their user meant, with the reason. Call it once, after the first look. */
-  doubts(): string[] {
+  /**
+   * The patterns that may not do what their user meant, with the reason. Call it once, after the first look.
+   * @param mayMiss whether a pattern is also meant for other entries than these.
+   */
+  doubts(mayMiss: (pattern: string) => boolean = () => false): string[] {
     const excluded = [...(this.#excluded ?? [])]
     this.#excluded = undefined
     return this.#patterns.flatMap((pattern, index) => {
       const relative = [...this.#relative.values()].map((all) => all[index] ?? '')
       const rules = ignore({ ignoreCase: false }).add([anchored(pattern), ...relative])
-      if (/^\s*$|^[#!]/.test(pattern) || excluded.some((path) => rules.ignores(path))) {
+      const isExempt = /^\s*$|^[#!]/.test(pattern) || mayMiss(pattern)
+      if (isExempt || excluded.some((path) => rules.ignores(path))) {
         return doubtAbout(pattern) ?? []
       }
       return (

@@ -4,7 +4,13 @@ import t from 'tap'
 import { Editions } from '../../../protocol/files/editions.ts'
 import { readOffer, writeOffer } from '../../../protocol/files/files.ts'
 import { outdo, readLineage, replaces } from '../../../protocol/files/lineage.ts'
-import { groupOfMachine, machineKey, readMachine } from '../../../protocol/files/machines.ts'
+import {
+  asksForPackages,
+  groupOfMachine,
+  machineKey,
+  packagesKey,
+  readMachine,
+} from '../../../protocol/files/machines.ts'
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import { readRelease } from '../../../protocol/files/releases.ts'
 
@@ -143,5 +149,18 @@ t.test(
       [groupOfMachine(machineKey(5, 'a/b')), groupOfMachine('lyre/files/x/G')],
       ['a/b', undefined],
     )
+  },
+)
+
+t.test(
+  'a machine asks for the packages of all or some applications (releases.md 4.2)',
+  async (t) => {
+    const asks = (key, value) => asksForPackages(key, value, { group: 'a/b', name: 'app' })
+    const values = [true, ['shop', 'app'], ['shop'], 'app', false, null]
+    t.same(
+      values.map((value) => asks(packagesKey(5, 'a/b'), value)),
+      [true, true, false, false, false, false],
+    )
+    t.same([asks(packagesKey(5, 'b'), true), asks(machineKey(5, 'a/b'), true)], [false, false])
   },
 )

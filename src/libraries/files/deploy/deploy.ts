@@ -5,15 +5,25 @@ import { bytesToUuid } from '../../../../protocol/base/bytes.ts'
 import { offerKey, TITLE_LENGTH_MAX } from '../../../../protocol/files/files.ts'
 import { FLEET_WISH } from '../../../../protocol/files/fleet.ts'
 import { outdo } from '../../../../protocol/files/lineage.ts'
+import { asksForPackages } from '../../../../protocol/files/machines.ts'
 import {
   DATA_MAX,
   isData,
   PROBATION_MS,
   type Release,
 } from '../../../../protocol/files/releases.ts'
-import { awaitAnswers, type Lyre, pause, Scope, TimeoutError, UsageError } from '../../kit.ts'
+import {
+  awaitAnswers,
+  knownValues,
+  type Lyre,
+  pause,
+  Scope,
+  TimeoutError,
+  UsageError,
+} from '../../kit.ts'
 import { filesOf } from '../hub.ts'
 import { usualSeries } from '../series.ts'
+import { Sources } from '../sources.ts'
 import type { FileStore } from '../store.ts'
 import { tellOfOffer } from '../warnings.ts'
 import { Deployment, WAIT_MS } from './deployment.ts'
@@ -45,8 +55,12 @@ export async function runDeploy(
   scope.own(lyre.want(FLEET_WISH))
   return await scope.run(async () => {
     const { signal } = scope
-    const snapshot =
-      folder === undefined ? undefined : await takeSnapshot(store, folder, { ...order, signal })
+    const sources = new Sources(store)
+    const take = async (packages: boolean | undefined): Promise<FolderSnapshot | undefined> =>
+      folder === undefined
+        ? undefined
+        : await takeSnapshot(store, sources, { ...order, folder, packages, signal })
+    let snapshot = await take(order.packages)
     for (const doubt of snapshot?.doubts ?? []) tellOfOffer(scope, doubt)
     await scope.started('deploy() needs a node that runs')
     await lookAround(scope, order)
@@ -54,6 +68,9 @@ export async function runDeploy(
       order.name ?? snapshot?.name.slice(0, TITLE_LENGTH_MAX) ?? Past.onlyNameIn(hub, group)
     const refusal = hub.signatures.ownRefusal('update', name)
     if (refusal !== undefined) throw new UsageError(`${name} cannot be deployed: ${refusal}`)
+    if (order.packages === undefined && arePackagesWanted(lyre, group, name)) {
+      snapshot = await take(true)
+    }
     const past = new Past(hub, group, name)
     past.refuseRival()
     const paths = dataOf(past, snapshot)
@@ -82,6 +99,10 @@ export async function runDeploy(
     signal.throwIfAborted()
     return await new Deployment(scope, hub, content, order).run()
   })
+}
+
+function arePackagesWanted(lyre: Lyre, group: string, name: string): boolean {
+  return knownValues(lyre).some(({ key, value }) => asksForPackages(key, value, { group, name }))
 }
 
 /** The data paths of a release. @throws UsageError if there are too many, or they do not fit those of earlier ones. */

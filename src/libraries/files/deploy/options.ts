@@ -44,6 +44,11 @@ export interface DeployOptions extends RolloutOptions {
   readonly data?: readonly string[] | undefined
   /** Paths that earlier deploys have named as data by mistake. Machines put their content aside. */
   readonly notData?: readonly string[] | undefined
+  /**
+   * Whether the version includes the packages that the project of the folder needs in production. Default: if a machine asks for them
+   * with the option `packages` of updates().
+   */
+  readonly packages?: boolean | undefined
   /** Called while the files are read. */
   readonly onProgress?: ((progress: ReadProgress) => void) | undefined
 }
@@ -65,6 +70,7 @@ export const DEPLOY_OPTIONS: OptionNames<DeployOptions> = {
   exclude: true,
   data: true,
   notData: true,
+  packages: true,
   onProgress: true,
 }
 
@@ -127,6 +133,7 @@ export function checkOptions(options: DeployOptions): void {
   checkInteger('batch', batch, { min: 1, max: TURN_MAX })
   checkNumber('waitMs', waitMs, { min: 1, max: PROBATION_MS_MAX })
   checkSignal(signal)
+  checkType('packages', options.packages, 'boolean')
   for (const key of ['onRollout', 'onProgress'] as const) checkType(key, options[key], 'function')
   for (const key of ['expect', 'data', 'notData'] as const) {
     const list: unknown = options[key] ?? []

@@ -5,10 +5,11 @@ import { isData } from '../../../../protocol/files/releases.ts'
 import { UsageError } from '../../kit.ts'
 import { relativeTo } from '../exclusions.ts'
 import { type Listing, SourceTree } from '../source-tree.ts'
-import { type Snapshot, Sources } from '../sources.ts'
+import type { Snapshot, Sources } from '../sources.ts'
 import type { FileStore } from '../store.ts'
 import { listOf } from '../title.ts'
 import type { DeployOptions } from './options.ts'
+import { isAboutPackages, withPackages } from './packages.ts'
 
 /** So much stays in memory, so that a build may begin during the rollout. The rest is read again, and checked. */
 const KEPT_BYTES_MAX = 268_435_456
@@ -24,22 +25,26 @@ export interface FolderSnapshot extends Pick<Snapshot, 'manifest' | 'version' | 
   readonly doubts: readonly string[]
 }
 
-/** @throws UsageError if the folder changes meanwhile, or has entries that cannot be sent; the signal's reason. */
+/**
+ * @param sources does not hash a file again that an earlier snapshot has read.
+ * @throws UsageError if the folder changes meanwhile, or has entries that cannot be sent; the signal's reason.
+ */
 export async function takeSnapshot(
   store: FileStore,
-  folder: string,
-  options: DeployOptions,
+  sources: Sources,
+  options: DeployOptions & { readonly folder: string },
 ): Promise<FolderSnapshot> {
-  const { signal } = options
-  const tree = new SourceTree(store, [folder], options.exclude)
-  const look = (): Promise<Listing> =>
-    tree.look({ signal, onFolder() {}, async onTop() {}, onExcluded() {} })
+  const { folder, signal, packages, exclude = [] } = options
+  const tree = new SourceTree(store, [folder], exclude)
+  const look = async (): Promise<Listing> => {
+    const own = await tree.list(signal)
+    return packages ? await withPackages(store, own, options) : own
+  }
   const [name, listing] = [store.nameOf(folder), await look()]
   if (listing.get(name)?.kind === 'file') {
     throw new UsageError(`${folder} is a file: deploy the folder that it is in`)
   }
-  const doubts = tree.doubts()
-  const sources = new Sources(store)
+  const doubts = tree.doubts((pattern) => packages !== false && isAboutPackages(pattern))
   const reading = await sources.read(listing, options)
   const refuseChange = (changed: string | undefined): void => {
     if (changed === undefined) return
@@ -78,7 +83,11 @@ export async function takeSnapshot(
   }
 }
 
-function refuseIncomplete(folder: string, { files, leftOut }: Manifest): void {
+/** @throws UsageError if the application would not work with what arrives. */
+export function refuseIncomplete(
+  folder: string,
+  { files, leftOut }: Pick<Manifest, 'files' | 'leftOut'>,
+): void {
   if (leftOut.length > 0) {
     throw new UsageError(
       `${folder} has entries that cannot be sent: ${listOf(leftOut)}. Replace them, or exclude them (--exclude)`,

@@ -25,6 +25,11 @@ export interface UpdateOptions extends Pick<FetchOptions, 'to' | 'overwrite' | '
   readonly check?: ((trial: Trial) => unknown) | undefined
   /** How long `check` has to succeed, unless the version was deployed with a time of its own. Default: 30,000. */
   readonly probationMs?: number | undefined
+  /**
+   * Asks each deploy to include the packages that the application needs. A list asks only for the applications with these names.
+   * Default: false.
+   */
+  readonly packages?: boolean | readonly string[] | undefined
   /** Called at each step. Without it, a failure is the `warning` `offer-failed`. */
   readonly onUpdate?: ((update: Update) => void) | undefined
   readonly onProgress?: ((progress: FetchProgress, offer: Offer) => void) | undefined
@@ -40,6 +45,7 @@ export const UPDATE_OPTIONS: OptionNames<UpdateOptions> = {
   trialMs: true,
   check: true,
   probationMs: true,
+  packages: true,
   onUpdate: true,
   onProgress: true,
 }

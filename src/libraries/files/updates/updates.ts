@@ -7,6 +7,8 @@ import {
   type OfferValue,
   seriesOf,
 } from '../../../../protocol/files/files.ts'
+import { placeOf } from '../../../../protocol/files/fleet.ts'
+import { packagesKey } from '../../../../protocol/files/machines.ts'
 import { PROBATION_MS_MAX } from '../../../../protocol/files/releases.ts'
 import {
   awaitAnswers,
@@ -75,6 +77,7 @@ export class Updates {
     this.#group = group
     const to = tools.store.disk.path.resolve(options.to)
     this.#options = { ...copyOptions(options, UPDATE_OPTIONS), to }
+    this.#askForPackages()
     this.#begin()
     this.#scope.on(lyre, 'start', () => this.#begin())
     this.#scope.on(lyre, 'stop', () => this.#end())
@@ -113,6 +116,14 @@ export class Updates {
     if (doubt === undefined) return
     const text = `settled() may have missed a version for ${this.#group}, because ${doubt}: call it again later`
     scope.tell('list-incomplete', text)
+  }
+
+  #askForPackages(): void {
+    const [{ lyre }, { to, packages }, group] = [this.#hub, this.#options, this.#group]
+    if (!packages) return
+    const key = packagesKey(placeOf(`${to} ${packages}`), group)
+    lyre.set(key, packages, { group })
+    this.#scope.own(() => lyre.set(key, undefined))
   }
 
   #begin(): void {
@@ -375,6 +386,7 @@ function check(lyre: Lyre, options: UpdateOptions | undefined): void {
     checkType(name, options?.[name], 'function')
   }
   checkBytesMax(options?.bytesMax)
+  if (!Array.isArray(options?.packages)) checkType('packages', options?.packages, 'boolean')
   checkNumber('trialMs', trialMs, { min: 1, max: TRIAL_MS_MAX })
   checkNumber('probationMs', probationMs, { min: 0, max: PROBATION_MS_MAX })
   if ((trial ?? check) !== undefined && !lyre.isSealed) {

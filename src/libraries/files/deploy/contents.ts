@@ -1,0 +1,57 @@
+// Lists what a version of a folder has, for programs that bring it to a machine in their own way.
+
+import { leavingLinks } from '../../../../protocol/files/links.ts'
+import { UsageError } from '../../kit.ts'
+import { type SourceEntry, SourceTree } from '../source-tree.ts'
+import type { FileStore } from '../store.ts'
+import type { DeployOptions } from './options.ts'
+import { withPackages } from './packages.ts'
+import { refuseIncomplete } from './snapshot.ts'
+
+/** A file, folder or link of a version. */
+export type VersionEntry = {
+  /** Its path in the version, with `/`, and without the name of the folder in front. */
+  readonly name: string
+} & (
+  | {
+      readonly kind: 'file'
+      /** Where it is on this machine. */
+      readonly path: string
+      readonly bytes: number
+      readonly mode: number
+      /** In milliseconds since 1970. */
+      readonly modifiedAt: number
+    }
+  | { readonly kind: 'folder'; readonly mode: number; readonly modifiedAt: number }
+  | { readonly kind: 'link'; readonly target: string; readonly modifiedAt: number }
+)
+
+/** As listVersion(), with the files on `store`. */
+export async function listContents(
+  store: FileStore,
+  folder: string,
+  { exclude, signal }: Pick<DeployOptions, 'exclude' | 'signal'>,
+): Promise<VersionEntry[]> {
+  const top = store.nameOf(folder)
+  const own = await new SourceTree(store, [folder], exclude).list(signal)
+  if (own.get(top)?.kind === 'file') {
+    throw new UsageError(`${folder} is a file: name the folder that it is in`)
+  }
+  const entries = [...(await withPackages(store, own, { folder, exclude, signal })).values()]
+  const all = (kind: SourceEntry['kind']): SourceEntry[] =>
+    entries.filter((entry) => entry.kind === kind)
+  const links = all('link').map((link) => ({ target: '', ...link }))
+  const unread = all('other').map((entry) => ({ reason: '', ...entry }))
+  const leftOut = [...unread, ...leavingLinks({ folders: all('folder'), links })]
+  refuseIncomplete(folder, { files: all('file'), leftOut })
+  return entries
+    .filter(({ name }) => name !== top)
+    .sort((one, other) => (one.name < other.name ? -1 : 1))
+    .map(({ kind, path, bytes, mode, modifiedAt, target = '', ...entry }) => {
+      const name = entry.name.slice(top.length + 1)
+      if (kind === 'file') return { name, kind, path, bytes, mode, modifiedAt }
+      return kind === 'link'
+        ? { name, kind, target, modifiedAt }
+        : { name, kind: 'folder', mode, modifiedAt }
+    })
+}

@@ -1,0 +1,136 @@
+// Adds the packages of a project to the listing of one of its folders.
+
+import ignore from 'ignore'
+import { foldersOf, parentOf } from '../../../../protocol/files/file-names.ts'
+import { FILES_MAX } from '../../../../protocol/files/files.ts'
+import { UsageError } from '../../kit.ts'
+import { type Listing, type SourceEntry, SourceTree } from '../source-tree.ts'
+import type { FileStore } from '../store.ts'
+import { type Package, readProject } from './project.ts'
+
+/** node-gyp leaves a link to Python in `node_gyp_bins`. */
+const NO_PART_OF_A_PACKAGE = ['/node_modules', '.git', '.npmrc', 'node_gyp_bins']
+/** Other patterns are meant for the application: `test/` or `*.md` may break a package. */
+const PACKAGE_PATTERN = /^\/?node_modules\/[^*]/
+
+/** Where the packages lie in a version. */
+interface Layout {
+  readonly places: Map<Package, string>
+  /** From the name of each link to that of its target. */
+  readonly links: Map<string, string>
+}
+
+/** Whether a pattern of `exclude` applies to the packages. */
+export function isAboutPackages(pattern: string): boolean {
+  return PACKAGE_PATTERN.test(pattern)
+}
+
+/**
+ * @param listing of `folder`. It stays as it is if it has packages already, or if the folder belongs to no project.
+ * @throws UsageError if a package is not installed, or there are too many files; the signal's reason.
+ */
+export async function withPackages(
+  store: FileStore,
+  listing: Listing,
+  options: {
+    readonly folder: string
+    readonly exclude?: readonly string[] | undefined
+    readonly signal?: AbortSignal | undefined
+  },
+): Promise<Listing> {
+  const { folder, exclude = [], signal } = options
+  const top = store.nameOf(folder)
+  if (listing.get(top)?.kind !== 'folder') return listing
+  // Tools keep their caches in folders such as node_modules/.cache.
+  const hasOwn = [...listing.keys()].some((name) => /^[^/]+\/node_modules\/[^.]/.test(name))
+  const project = hasOwn ? undefined : await readProject(store, await store.resolve(folder))
+  if (project === undefined) return listing
+  const path = await store.resolve(store.join(project.folder, 'package.json'))
+  const [description] = (await new SourceTree(store, [path]).list(signal)).values()
+  if (description === undefined) return listing
+  const made = { path, bytes: 0, mode: 0o755, modifiedAt: description.modifiedAt, version: '' }
+  const { places, links } = layOut(project, top)
+  const entries: SourceEntry[] = [{ ...description, name: `${top}/package.json` }]
+  for (const [one, place] of places) {
+    for (const entry of await entriesOf(store, one, signal)) {
+      entries.push({ ...entry, name: `${place}/${entry.name}` })
+    }
+  }
+  for (const [name, place] of [...links, ...commandsOf(project, places, top)]) {
+    entries.push({ ...made, name, kind: 'link', target: wayFrom(name, place) })
+  }
+  const rules = ignore({ ignoreCase: false }).add(exclude.filter(isAboutPackages))
+  const kept = entries.filter(({ name }) => !rules.ignores(name.slice(top.length + 1)))
+  const folders = foldersOf(kept.map(({ name }) => name)).map(
+    (name): SourceEntry => ({ ...made, name, kind: 'folder' }),
+  )
+  const all = new Map([...folders, ...kept, ...listing.values()].map((one) => [one.name, one]))
+  if ([...all.values()].filter(({ kind }) => kind === 'file').length <= FILES_MAX) return all
+  throw new UsageError(
+    `${folder} and its packages have more than ${FILES_MAX} files: move the packages that it does not need to devDependencies`,
+  )
+}
+
+/**
+ * Gives each package one place, so that its module exists once. That is at the top if the name is free there, and else in the first
+ * package that needs it. Others that would not find it get a link.
+ */
+function layOut(project: Package, top: string): Layout {
+  const places = new Map<Package, string>()
+  const links = new Map<string, string>()
+  const taken = new Map<string, Package>()
+  const find = (from: string, name: string): Package | undefined =>
+    from === ''
+      ? undefined
+      : (taken.get(`${from}/node_modules/${name}`) ?? find(parentOf(from), name))
+  const serve = (user: Package, from: string): void => {
+    for (const [name, needed] of user.dependencies) {
+      const found = find(from, name)
+      if (found === needed) continue
+      const place = `${found === undefined ? top : from}/node_modules/${name}`
+      const known = places.get(needed)
+      taken.set(place, needed)
+      if (known === undefined) places.set(needed, place)
+      else links.set(place, known)
+    }
+  }
+  serve(project, top)
+  // The loop also reaches the packages that it adds, each after those that it lies in.
+  for (const [user, place] of places) serve(user, place)
+  return { places, links }
+}
+
+/** The entries of a package, by their names in it. Of one that is only linked into the project, those that npm would publish. */
+async function entriesOf(
+  store: FileStore,
+  { folder, fields: { files, main, bin } }: Package,
+  signal: AbortSignal | undefined,
+): Promise<SourceEntry[]> {
+  const listing = await new SourceTree(store, [folder], NO_PART_OF_A_PACKAGE).list(signal)
+  const entries = [...listing.values()]
+    .filter(({ name }) => name.includes('/'))
+    .map((entry) => ({ ...entry, name: entry.name.slice(entry.name.indexOf('/') + 1) }))
+  const isInstalled = folder.split(store.disk.path.sep).includes('node_modules')
+  if (isInstalled || !Array.isArray(files)) return entries
+  const commands = typeof bin === 'string' ? [bin] : Object.values(Object(bin))
+  const patterns = [...files, 'package.json', main ?? 'index.js', ...commands]
+  const published = ignore().add(patterns.map((one) => String(one).replace(/^(\.?\/)?(?!!)/, '/')))
+  return entries.filter(({ name }) => published.ignores(name))
+}
+
+/** The links of `node_modules/.bin`, for the packages that the project names. */
+function commandsOf(project: Package, places: Layout['places'], top: string): [string, string][] {
+  return [...project.dependencies].flatMap(([name, one]) => {
+    const { bin } = one.fields
+    const commands = typeof bin === 'string' ? [[name, bin]] : Object.entries(Object(bin))
+    return commands.map(([command, file]): [string, string] => [
+      `${top}/node_modules/.bin/${String(command).split('/').at(-1)}`,
+      `${places.get(one)}/${String(file).replace(/^\.\//, '')}`,
+    ])
+  })
+}
+
+/** The relative target of a link. Both names lie below the same `node_modules` at the top. */
+function wayFrom(link: string, target: string): string {
+  return '../'.repeat(link.split('/').length - 3) + target.split('/').slice(2).join('/')
+}
