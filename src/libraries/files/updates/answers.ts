@@ -2,8 +2,8 @@
 // Spec: releases.md.
 
 import type { Answer } from '../../../../protocol/files/machines.ts'
+import type { UpdateState, Version } from '../../../../protocol/files/update-state.ts'
 import type { Update } from './options.ts'
-import type { UpdateState, Version } from './state.ts'
 
 /** The answer of one folder. */
 export class Answers {

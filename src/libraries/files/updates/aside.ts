@@ -10,6 +10,7 @@ import {
   OWNER,
   orAbsent,
   readList,
+  targetAt,
 } from './entries.ts'
 import { ASIDE, CURRENT, type Home, linkTo } from './home.ts'
 import type { Move, Mover } from './moves.ts'
@@ -90,7 +91,8 @@ export class Aside {
     }
     const errors = await this.#mover.moveAll([...moves.values()])
     for (const [name, move] of moves) {
-      if (!errors.has(move)) this.#unreported.push({ name, path: move.to, reason: reasonOf(name) })
+      if (errors.has(move)) home.chores.fail(`put aside ${move.from}`, errors.get(move))
+      else this.#unreported.push({ name, path: move.to, reason: reasonOf(name) })
     }
     return [...moves].flatMap(([name, move]) => (errors.has(move) ? [name] : []))
   }
@@ -102,7 +104,8 @@ export class Aside {
     for (const [name, place] of displaced) {
       if (visible.isShipped(name) || isData(name)) continue
       const path = this.#home.at(place, name)
-      if (await this.#moveBack(name, place, visible).catch(() => false)) displaced.delete(name)
+      const moving = this.#moveBack(name, place, visible)
+      if (await this.#home.chores.attempt(`bring back ${path}`, moving)) displaced.delete(name)
       else this.#unreported.push({ name, path, reason: REASONS.notBack })
     }
     if (displaced.size < count) await this.#writeDisplaced(displaced)
@@ -139,10 +142,11 @@ export class Aside {
     const [from, to] = [home.at(place, name), visible.pathOf(name)]
     const link = `../${linkTo(CURRENT, name)}`
     if ((await store.look(from)) === undefined) return true
-    if ((await disk.readlink(from).catch(() => '')) === link) return true
+    if ((await targetAt(disk, from)) === link) return true
     if (!(await makeFoldersAbove(disk, visible.folder, name, visible.folder))) return false
     if ((await store.look(to)) !== undefined && !(await isSameFile(disk, from, to))) return false
-    return (await this.#mover.moveAll([{ from, to, link }])).size === 0
+    for (const error of (await this.#mover.moveAll([{ from, to, link }])).values()) throw error
+    return true
   }
 
   async #readDisplaced(): Promise<Map<string, string>> {

@@ -152,7 +152,7 @@ export async function restoreTree(
     }
     await store.syncAll([...new Set(outermost.map((name) => left.pathOf(parentOf(name))))])
   } finally {
-    await removeAll(disk, draft).catch(() => undefined)
+    await home.chores.attempt(`remove ${draft}`, removeAll(disk, draft))
   }
 }
 

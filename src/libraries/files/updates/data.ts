@@ -15,9 +15,12 @@ import {
   copyRights,
   databaseOf,
   foldersAbove,
+  ifAllowed,
   leadsTo,
   makeFoldersAbove,
   orAbsent,
+  orUnreachable,
+  targetAt,
   USUAL_MODES,
 } from './entries.ts'
 import { CURRENT, DATA, type Home, linkTo } from './home.ts'
@@ -107,6 +110,7 @@ export class SharedData {
         }
         merged.push(name)
       } else {
+        // If the disk refuses a second name, two renames do the same, and report their own errors.
         const isReplaced = await this.#replaceFile(name, from, isInUse).catch(() => false)
         if (!isReplaced) await this.#aside.clear(this.#folder, name, REASONS.earlier, from)
         if (!isInUse) this.#lateSaves.set(name, stampOf(stats))
@@ -140,7 +144,7 @@ export class SharedData {
     const { store, disk } = this.#home
     if (this.#data.has(name)) return
     const own = visible.pathOf(name)
-    if ((await disk.readlink(own).catch(() => '')) === linkTo(DATA, name)) {
+    if ((await targetAt(disk, own)) === linkTo(DATA, name)) {
       await changeFolder(disk, disk.path.dirname(own), () => disk.unlink(own))
       await disk.sync(disk.path.dirname(own))
     }
@@ -174,7 +178,7 @@ export class SharedData {
       let isChanged = false
       for (const one of (await orAbsent(disk.readdir(path))) ?? []) {
         const name = `${folder}/${one}`
-        const target = isRemoved(name) && (await disk.readlink(this.#pathOf(name)).catch(() => ''))
+        const target = isRemoved(name) && (await targetAt(disk, this.#pathOf(name)))
         if (target !== linkTo(CURRENT, name)) continue
         await disk.unlink(this.#pathOf(name))
         isChanged = true
@@ -189,7 +193,7 @@ export class SharedData {
     const attributes = new AttributeWriter(store, this.#home.path, mark)
     const drafts: string[] = []
     for (const [name, seeds] of this.#seedsOf(manifest)) {
-      if (await disk.stat(left.pathOf(name)).catch(() => undefined)) continue
+      if (await orUnreachable(disk.stat(left.pathOf(name)))) continue
       if (!left.wasLinked(name) && (await store.look(this.#pathOf(name)))) continue
       for (const { file, draft } of seeds) {
         await store.remove(draft)
@@ -262,9 +266,8 @@ export class SharedData {
       tree.record.expect({ name, kind: 'link', content: target })
     }
     for (const folder of above) {
-      // Only its owner can change a folder.
       const stats = await disk.lstat(tree.pathOf(folder))
-      await copyRights(disk, this.#pathOf(folder), stats).catch(() => undefined)
+      await ifAllowed(copyRights(disk, this.#pathOf(folder), stats))
       changed.add(this.#pathOf(folder))
     }
     await store.syncAll([...changed])

@@ -12,13 +12,37 @@ export const COMPANIONS: readonly string[] = ['-wal', '-shm', '-journal']
 export const OWNER = 0o700
 const OWNER_WRITES = 0o200
 const HASH_BYTES = 32
+const ABSENT = ['ENOENT', 'ENOTDIR']
+const UNREACHABLE = [...ABSENT, 'EACCES', 'EPERM', 'ELOOP', 'ENAMETOOLONG']
 
 /** Resolves to undefined if there is nothing at the path of a call. */
-export async function orAbsent<Result>(call: Promise<Result>): Promise<Result | undefined> {
+export function orAbsent<Result>(call: Promise<Result>): Promise<Result | undefined> {
+  return unless(ABSENT, call)
+}
+
+/** The same, also if this user may not look there, or if links form a loop. */
+export function orUnreachable<Result>(call: Promise<Result>): Promise<Result | undefined> {
+  return unless(UNREACHABLE, call)
+}
+
+/** Sets an owner, a mode or a date, unless the entry belongs to another user, or its file system has none. */
+export function ifAllowed(call: Promise<unknown>): Promise<unknown> {
+  return unless([...UNREACHABLE, 'EINVAL', 'ENOTSUP', 'ENOSYS'], call)
+}
+
+/** @returns undefined if the entry is no link. Windows reports that as UNKNOWN. */
+export function targetAt(disk: Disk, path: string): Promise<string | undefined> {
+  return unless([...UNREACHABLE, 'EINVAL', 'UNKNOWN'], disk.readlink(path))
+}
+
+async function unless<Result>(
+  codes: readonly string[],
+  call: Promise<Result>,
+): Promise<Result | undefined> {
   try {
     return await call
   } catch (error) {
-    if (isMissing(error)) return undefined
+    if (codes.includes(`${codeOf(error)}`)) return undefined
     throw error
   }
 }
@@ -44,8 +68,8 @@ export async function isSameFile(disk: Disk, one: string, other: string): Promis
 
 /** Whether a path leads through links to the entry at another one. */
 export async function leadsTo(disk: Disk, path: string, entry: string): Promise<boolean> {
-  const real = await disk.realpath(path).catch(() => undefined)
-  return real !== undefined && real === (await disk.realpath(entry).catch(() => undefined))
+  const real = await orUnreachable(disk.realpath(path))
+  return real !== undefined && real === (await orUnreachable(disk.realpath(entry)))
 }
 
 /** The hashes of the pieces of a file, one after the other. */
@@ -131,7 +155,7 @@ export async function changeFolder(
     await act()
   } finally {
     if (isLocked) await disk.chmod(folder, mode & 0o7777)
-    await disk.utimes(folder, mtimeMs / 1_000, mtimeMs / 1_000).catch(() => undefined)
+    await ifAllowed(disk.utimes(folder, mtimeMs / 1_000, mtimeMs / 1_000))
   }
 }
 
@@ -150,8 +174,9 @@ export async function removeAll(disk: Disk, path: string): Promise<void> {
 
 /** Reads a note of Lyre in JSON. @returns an empty list if it is absent or damaged. */
 export async function readList<Item>(disk: Disk, path: string): Promise<Item[]> {
+  const text = (await orUnreachable(disk.readFile(path, 'utf8'))) ?? ''
   try {
-    const list: unknown = JSON.parse(await disk.readFile(path, 'utf8'))
+    const list: unknown = JSON.parse(text)
     return Array.isArray(list) ? list : []
   } catch {
     return []

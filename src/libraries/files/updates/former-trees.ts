@@ -88,8 +88,12 @@ export class FormerTrees {
     const trash = home.at(`${tree.name}.draft`)
     await removeAll(home.disk, trash)
     await home.disk.rename(tree.folder, trash)
-    if (!tree.name.includes('.'))
-      await home.disk.symlink(CURRENT, tree.folder).catch(() => undefined)
+    if (!tree.name.includes('.')) {
+      await home.chores.attempt(
+        `make the link ${tree.folder}`,
+        home.disk.symlink(CURRENT, tree.folder),
+      )
+    }
     await home.disk.sync(home.path)
     await removeAll(home.disk, trash)
   }

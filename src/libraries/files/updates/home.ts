@@ -13,7 +13,7 @@
 
 import type { Disk } from '../../kit.ts'
 import type { FileStore } from '../store.ts'
-import type { Version } from './state.ts'
+import { Chores } from './chores.ts'
 
 export const CURRENT = 'current'
 export const DATA = 'data'
@@ -32,6 +32,7 @@ export class Home {
   readonly path: string
   /** Lyre's own files in the home are named after it, whatever series a version is from. */
   readonly mark: string
+  readonly chores = new Chores()
 
   /** @param to an absolute path. */
   constructor(store: FileStore, to: string, name: string) {
@@ -46,11 +47,6 @@ export class Home {
   at(...names: string[]): string {
     return this.disk.path.join(this.path, ...names)
   }
-}
-
-/** The name of the tree of a version. */
-export function nameOf({ id }: Version): string {
-  return id.slice(0, 16)
 }
 
 /** The target of a link in a tree that leads to the same name in another folder of the home. */

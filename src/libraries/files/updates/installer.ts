@@ -1,16 +1,14 @@
 // Takes one version through fetch, switch and trial, and owns the stored state. The updater chooses the version.
 
 import type { Manifest } from '../../../../protocol/files/files.ts'
-import { isOn, onAbort, pause, type Scope, UsageError } from '../../kit.ts'
-import { internalsOf, type Offer } from '../offer.ts'
-import { CURRENT, nameOf } from './home.ts'
-import type { Update, UpdateOptions } from './options.ts'
 import {
   afterTrial,
   carriesAll,
   FOUND,
   failureOf,
   idOf,
+  isSame,
+  nameOf,
   type Pending,
   type UpdateState,
   unlessEmpty,
@@ -19,10 +17,14 @@ import {
   visibleIn,
   withData,
   withProofs,
-} from './state.ts'
+} from '../../../../protocol/files/update-state.ts'
+import { isOn, onAbort, pause, type Scope, UsageError } from '../../kit.ts'
+import { internalsOf, type Offer } from '../offer.ts'
+import { CURRENT } from './home.ts'
+import type { Update, UpdateOptions } from './options.ts'
 import { type Arrival, Trees } from './trees.ts'
 import { triesVersions, tryOnce, tryVersion } from './trial.ts'
-import { isDiskFull, isSame, type Versions } from './versions.ts'
+import { isDiskFull, type Versions } from './versions.ts'
 
 /** A version that takes the machine down each time has to fail, too. */
 const ATTEMPTS_MAX = 10
@@ -117,6 +119,7 @@ export class Installer {
         `${this.#versions.home.at(CURRENT)} leads to ${nameOf(byHand)}, but the installed version of ${offer.name} is ${nameOf(current ?? version)}: deploy the version that should run (lyre deploy, or lyre deploy --back), or restore the link and restart the application`,
       )
     }
+    const isUntidy = isNewDeploy && this.#versions.home.chores.reset()
     const manifest = await this.#manifestOf(offer, version)
     this.#refuse(await this.#versions.inTheWay(topsOf(manifest)))
     await this.#fetch(offer, version, manifest, [], confirm)
@@ -152,7 +155,7 @@ export class Installer {
     }
     await this.#insist(() => trees.restore(this.#state, arrival, announce), confirm)
     await this.#insist(() => trees.show(this.#state), confirm)
-    if (byHand !== undefined) await trees.tidy(this.#state)
+    if (byHand !== undefined || isUntidy) await trees.tidy(this.#state)
     if (isNewDeploy) await this.#checkAgain(offer)
     if (isLater) {
       const needsStart = isNewDeploy ? undefined : this.#state.needsStart
@@ -176,6 +179,7 @@ export class Installer {
     const { current } = before
     if (isSame(current, version)) return await this.keep(offer, confirm)
     const manifest = await this.#manifestOf(offer, version)
+    versions.home.chores.reset()
     await this.#trees.tidy(before, version)
     await this.#insist(() => versions.checkLinks(), confirm)
     const strangers = await versions.inTheWay(topsOf(manifest))
@@ -344,7 +348,9 @@ export class Installer {
       await this.#save({ ...state, pending: state.pending && { ...state.pending, attempts: 1 } })
     }
     // The version has passed in any case, and the next update repeats this.
-    await this.#retire(confirm).catch(() => this.#signal.throwIfAborted())
+    const retiring = this.#retire(confirm).then(() => true)
+    const isRetired = await this.#versions.home.chores.attempt('put aside former data', retiring)
+    if (!isRetired) this.#signal.throwIfAborted()
     await this.#trees.tidy(this.#state)
     this.#end(errorNow())
   }

@@ -1,11 +1,19 @@
-// Local files that are not shared data. They move to the version that becomes visible. A release gets only those from before the first one.
+// Moves local files to the version that becomes visible, by the table of local-rules.ts.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import { isWithin } from '../target/names.ts'
 import { type Aside, REASONS } from './aside.ts'
 import type { DataPaths } from './data.ts'
-import { changeFolder, databaseOf, isSameFile, makeFoldersAbove, orAbsent } from './entries.ts'
+import {
+  changeFolder,
+  databaseOf,
+  isSameFile,
+  makeFoldersAbove,
+  orAbsent,
+  orUnreachable,
+} from './entries.ts'
 import { CURRENT, type Home, linkTo } from './home.ts'
+import { type EntryKind, LOCAL_RULES, type SwitchKind } from './local-rules.ts'
 import type { Move, Mover } from './moves.ts'
 import type { LocalEntry, Tree } from './tree.ts'
 
@@ -14,12 +22,10 @@ export interface Carrying {
   readonly from: Tree
   readonly to: Tree
   readonly data: DataPaths
-  /** These names move in any case, with all below them. */
+  /** The entries of the row `kept`, with all below them. */
   readonly kept: ReadonlySet<string>
-  /** These names move unless one of the two versions ships them. */
   readonly carried: DataPaths
-  /** `added`: also what the left version does not ship. `all`: also its changed files that the other version lacks. */
-  readonly others: 'none' | 'added' | 'all'
+  readonly kind: SwitchKind
 }
 
 /** The local files of one tree, on their way to another one. */
@@ -39,11 +45,8 @@ export class LocalFiles {
 
   /** Removes the links that forward from a tree to the visible one. */
   static async removeForwards({ disk }: Home, tree: Tree): Promise<void> {
-    const enters = (name: string): Promise<boolean> =>
-      disk.readdir(tree.pathOf(name)).then(
-        () => true,
-        () => false,
-      )
+    const enters = async (name: string): Promise<boolean> =>
+      (await orUnreachable(disk.readdir(tree.pathOf(name)))) !== undefined
     for (const [name, place] of (await tree.scan({ enters, isQuick: true })).links) {
       const path = tree.pathOf(name)
       if (place !== CURRENT) continue
@@ -53,10 +56,11 @@ export class LocalFiles {
 
   /** Looks for them, which takes much longer than to move them. */
   async find(): Promise<void> {
-    const { from, to, kept, carried, others } = this.#carrying
-    if (others === 'none' && kept.size + carried.names.size === 0) return
+    const { from, to, kept, carried, kind } = this.#carrying
+    const isSelective = LOCAL_RULES.added[kind] === 'stays'
+    if (isSelective && kept.size + carried.names.size === 0) return
     const { locals } = await from.scan({
-      enters: (name) => (others === 'none' && carried.isAbove(name)) || to.survey.isFolder(name),
+      enters: (name) => (isSelective && carried.isAbove(name)) || to.survey.isFolder(name),
       isKept: (name) => isWithin(name, kept),
       isQuick: true,
     })
@@ -90,16 +94,21 @@ export class LocalFiles {
     return (await this.#home.store.look(this.#carrying.from.pathOf(name)))?.kind !== 'folder'
   }
 
+  async #kindOf(name: string): Promise<EntryKind> {
+    const { from, to, data, kept, carried } = this.#carrying
+    if (data.has(name)) return 'data'
+    if (isWithin(name, kept)) return 'kept'
+    if (to.isShipped(name)) return 'shadowed'
+    if (!(await to.survey.isFolder(parentOf(name))) && (await from.isCache(name))) return 'cache'
+    if (from.isShipped(name)) return 'changed'
+    return carried.has(name) ? 'carried' : 'added'
+  }
+
+  /** Whether the rules move an entry, and the other tree has no later one. */
   async #isCarried({ name, stats }: LocalEntry): Promise<boolean> {
     const { disk } = this.#home
-    const { from, to, data, kept, carried, others } = this.#carrying
-    if (data.has(name)) return false
-    if (!isWithin(name, kept)) {
-      if ((others === 'none' && !carried.has(name)) || to.isShipped(name)) return false
-      if (others !== 'all' && from.isShipped(name)) return false
-      // Python would take the folder with the cache for the package that the version has removed.
-      if (!(await to.survey.isFolder(parentOf(name))) && (await from.isCache(name))) return false
-    }
+    const { to, kind } = this.#carrying
+    if (LOCAL_RULES[await this.#kindOf(name)][kind] === 'stays') return false
     const database = stats.isFile() ? databaseOf(name) : undefined
     if (database && (await to.survey.look(database))?.kind === 'file') return false
     const there = await orAbsent(disk.lstat(to.pathOf(name)))

@@ -14,12 +14,12 @@ import {
 } from '../../../../protocol/files/files.ts'
 import { PieceSet } from '../../../../protocol/files/piece-set.ts'
 import { PieceTable } from '../../../../protocol/files/piece-table.ts'
+import { nameOf, type Version } from '../../../../protocol/files/update-state.ts'
 import { forEachAtOnce } from '../../kit.ts'
 import type { Holding } from '../holding.ts'
 import { type EntryState, WriteRecord } from '../target/record.ts'
-import { copyFile, hashesOf, OWNER, orAbsent, USUAL_MODES } from './entries.ts'
-import { type Home, nameOf, placeOf } from './home.ts'
-import type { Version } from './state.ts'
+import { copyFile, hashesOf, OWNER, orAbsent, orUnreachable, USUAL_MODES } from './entries.ts'
+import { type Home, placeOf } from './home.ts'
 
 /** The part of a holding that comes from the disk. */
 export type Served = Pick<Holding, 'manifest' | 'held' | 'read' | 'release'>
@@ -56,6 +56,7 @@ export class Originals {
         return await disk.chmod(to, USUAL_MODES.file)
       }
     }
+    // The fetch brings each file that cannot be copied, and reports its own errors.
     await forEachAtOnce(files, (file) => copy(file).catch(() => undefined))
   }
 
@@ -68,13 +69,19 @@ export class Originals {
     await disk.sync(path)
   }
 
-  /** The encoded manifest whose hash is the id of the version, if it is available. */
+  /** The encoded manifest whose hash is the id of the version, if it is available. It never rejects. */
   async manifestOf(version: Version): Promise<Uint8Array | undefined> {
     const stored = await this.#readManifest(version)
     if (stored !== undefined) return stored
+    // A tree that was changed or removed gives no manifest, and peers have to send it.
     const rebuilt = await this.#rebuildManifest(version).catch(() => undefined)
     // Rebuilding reads all large files.
-    if (rebuilt !== undefined) await this.saveManifest(version, rebuilt).catch(() => undefined)
+    if (rebuilt !== undefined) {
+      await this.#home.chores.attempt(
+        `write ${this.#manifestPath(version)}`,
+        this.saveManifest(version, rebuilt),
+      )
+    }
     return rebuilt
   }
 
@@ -88,7 +95,7 @@ export class Originals {
     const held = new PieceSet(pieces.count)
     const paths: string[] = []
     await forEachAtOnce(files.entries(), async ([index, file]) => {
-      const path = await this.#find(version, file).catch(() => undefined)
+      const path = await orUnreachable(this.#find(version, file))
       if (path === undefined) return
       paths[index] = path
       const [first, end] = pieces.rangeOf(index)
@@ -96,7 +103,8 @@ export class Originals {
     })
     const read = async (piece: number): Promise<Uint8Array | undefined> => {
       const { file, offset, bytes } = pieces.placeOf(piece)
-      const content = await store.read(paths[file] ?? '', offset, bytes).catch(() => undefined)
+      const reading = orAbsent(store.read(paths[file] ?? '', offset, bytes))
+      const content = await this.#home.chores.attempt('read a version for its peers', reading)
       const hash = content && bytesToId(store.hash(content))
       return hash === bytesToId(pieces.hashOf(piece)) ? content : undefined
     }
@@ -114,9 +122,9 @@ export class Originals {
   }
 
   async #readManifest(version: Version): Promise<Uint8Array | undefined> {
-    const encoded = await this.#home.disk
-      .readFile(this.#manifestPath(version))
-      .catch(() => undefined)
+    const { chores, disk } = this.#home
+    const path = this.#manifestPath(version)
+    const encoded = await chores.attempt(`read ${path}`, orAbsent(disk.readFile(path)))
     return encoded && this.#isOf(version, encoded) ? encoded : undefined
   }
 

@@ -6,7 +6,7 @@ import type { FileStore } from '../store.ts'
 import { isWithin } from '../target/names.ts'
 import { type EntryState, fileStateOf } from '../target/record.ts'
 import { bareName, DataPaths } from './data.ts'
-import { databaseOf, foldersAbove } from './entries.ts'
+import { databaseOf, foldersAbove, orUnreachable } from './entries.ts'
 import { DATA } from './home.ts'
 import type { LocalEntry, Rights, Tree } from './tree.ts'
 
@@ -137,6 +137,6 @@ function statesOf(store: FileStore, manifest: Manifest, { record }: Tree): Entry
 async function canCopy(store: FileStore, tree: Tree, local: LocalEntry): Promise<boolean> {
   const { name, stats, hasCompanions } = local
   if (hasCompanions || !stats.isFile()) return stats.isSymbolicLink()
-  const start = await store.read(tree.pathOf(name), 0, SQLITE_START.length).catch(() => undefined)
+  const start = await orUnreachable(store.read(tree.pathOf(name), 0, SQLITE_START.length))
   return start !== undefined && String.fromCharCode(...start) !== SQLITE_START
 }

@@ -17,12 +17,12 @@ import {
   readMachine,
   type Stop,
 } from '../../../../protocol/files/machines.ts'
+import { hasLapsed } from '../../../../protocol/files/update-choice.ts'
+import { idOf, type UpdateState, type Version } from '../../../../protocol/files/update-state.ts'
 import { type Scope, UsageError } from '../../kit.ts'
 import type { Holding } from '../holding.ts'
 import type { FilesHub } from '../hub.ts'
 import type { FileStore } from '../store.ts'
-import { hasLapsed } from './choice.ts'
-import { idOf, type UpdateState, type Version } from './state.ts'
 import type { Versions } from './versions.ts'
 
 type Size = Omit<KeptVersion, 'at'>
@@ -57,13 +57,14 @@ export class Presence {
     })
   }
 
-  /** Offers the current version, unless the node does so already. Errors of the disk only mean that it cannot. */
+  /** Offers the current version, unless the node does so already. It never rejects. */
   async serve(state: UpdateState): Promise<void> {
     const { key, name, from, current, previous } = state
     const { hub, scope } = this.#context
     const sizes = new Map<string, Size>()
     for (const version of [current, previous]) {
-      const size = version && (this.#sizes.get(version.id) ?? (await this.#sizeOf(version)))
+      const size =
+        version && (this.#sizes.get(version.id) ?? (await this.#attempt(this.#sizeOf(version))))
       if (size !== undefined) sizes.set(size.id, size)
     }
     this.#sizes = sizes
@@ -72,7 +73,7 @@ export class Presence {
     if (current === undefined || size === undefined || hub.isSource(key)) return
     if (hasLapsed(hub, state, current)) return
     if (own?.id === current.id && own.release?.mark === current.release?.mark) return
-    const content = await this.#versions.serve(current).catch(() => undefined)
+    const content = await this.#attempt(this.#versions.serve(current))
     if (content === undefined || scope.isClosed) return
     const { at, replaces, release, signed } = current
     const facts = { name, from, at, replaces, release, signed, source: false, full: false }
@@ -117,24 +118,24 @@ export class Presence {
     unlessUsedUp(() => hub.lyre.set(said.key, JSON.parse(said.text), { group }))
   }
 
+  #attempt<Result>(act: Promise<Result>): Promise<Result | undefined> {
+    return this.#versions.home.chores.attempt('offer its version to peers', act)
+  }
+
   #withdraw(): void {
     if (this.#holding !== undefined) this.#context.hub.remove(this.#holding)
     this.#holding = undefined
   }
 
   async #sizeOf(version: Version): Promise<Size | undefined> {
-    try {
-      const encoded = await this.#versions.manifestOf(version)
-      if (encoded === undefined) return undefined
-      const manifest = decodeManifest(encoded)
-      const size = { id: version.id, ...sizeOf(manifest.files) }
-      if (manifest.isPlain) return size
-      const plain = plainManifestIn(encoded)
-      const id = bytesToId(this.#context.store.hash(plain))
-      return { ...size, plain: { id, ...sizeOf(decodeManifest(plain).files) } }
-    } catch {
-      return undefined
-    }
+    const encoded = await this.#versions.manifestOf(version)
+    if (encoded === undefined) return undefined
+    const manifest = decodeManifest(encoded)
+    const size = { id: version.id, ...sizeOf(manifest.files) }
+    if (manifest.isPlain) return size
+    const plain = plainManifestIn(encoded)
+    const id = bytesToId(this.#context.store.hash(plain))
+    return { ...size, plain: { id, ...sizeOf(decodeManifest(plain).files) } }
   }
 }
 

@@ -17,6 +17,7 @@ export interface Program {
 
 /** All processes but this one. */
 export async function listPrograms(disk: Disk): Promise<Program[]> {
+  // Processes end at any moment, and those of other users hide their files.
   const read = (path: string): Promise<string> => disk.readFile(path, 'utf8').catch(() => '')
   const follow = (path: string): Promise<string> => disk.readlink(path).catch(() => '')
   const list = (path: string): Promise<string[]> => disk.readdir(path).catch(() => [])

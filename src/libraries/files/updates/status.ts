@@ -1,10 +1,10 @@
 // What the status of a node says about its updates: the versions that it has, and the updates that fail, wait or have stopped halfway.
 
 import type { OfferValue } from '../../../../protocol/files/files.ts'
+import { idOf, type UpdateState } from '../../../../protocol/files/update-state.ts'
 import type { Scope } from '../../kit.ts'
 import { shortId } from '../title.ts'
 import type { Update } from './options.ts'
-import { idOf, type UpdateState } from './state.ts'
 
 /** A publisher finishes a file, or comes back, within this time. */
 const WAITING_MS = 60_000
@@ -76,6 +76,17 @@ export class FolderStatus {
     scope.tell('update-put-aside', `${text} has put aside ${places.join(', ')}${more}`, {
       topic: topic + id,
     })
+  }
+
+  /** @param failures of the steps that have not held up an update. */
+  handleChores(name: string, [first, ...others]: readonly string[]): void {
+    const topic = this.#topic
+    if (first === undefined) this.#scope.clear('update-step-failed', topic)
+    else {
+      const more = others.length > 0 ? `, and ${others.length} more` : ''
+      const text = `the updater ${first}${more}. Remove the cause, and deploy again`
+      this.#scope.note('update-step-failed', text, { subject: name, topic })
+    }
   }
 
   /** @param conflict undefined if the last offer has none. */

@@ -6,7 +6,7 @@ import type { FileStore } from '../store.ts'
 import { isDraftName } from '../target/names.ts'
 import { contentOf, type WriteRecord } from '../target/record.ts'
 import { Survey } from '../target/survey.ts'
-import { databaseOf, foldersAbove, hashesOf, orAbsent, readList } from './entries.ts'
+import { databaseOf, foldersAbove, hashesOf, orAbsent, orUnreachable, readList } from './entries.ts'
 import { DATA, LINK_DRAFT, linkTo, OWN_START, placeOf } from './home.ts'
 
 const COPIES = `${OWN_START}copies`
@@ -102,7 +102,7 @@ export class Tree {
   async isCache(name: string): Promise<boolean> {
     if (name.split('/').includes('__pycache__')) return true
     const tag = this.#store.look(this.pathOf(`${name}/CACHEDIR.TAG`))
-    return (await tag.catch(() => undefined)) !== undefined
+    return (await orUnreachable(tag)) !== undefined
   }
 
   /** The folder of the home into which an entry leads, if it is a link of Lyre. */

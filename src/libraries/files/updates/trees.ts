@@ -3,6 +3,16 @@
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import { decodeManifest, type Manifest, seriesOf } from '../../../../protocol/files/files.ts'
+import {
+  carriesAll,
+  FOUND,
+  isSame,
+  leftIn,
+  nameOf,
+  type UpdateState,
+  type Version,
+  visibleIn,
+} from '../../../../protocol/files/update-state.ts'
 import { inTheWay } from '../target/failures.ts'
 import { recordName } from '../target/record.ts'
 import { Aside, REASONS } from './aside.ts'
@@ -10,23 +20,23 @@ import { buildTree, restoreTree } from './building.ts'
 import { DataPaths, SharedData } from './data.ts'
 import { orAbsent, removeAll, USUAL_MODES } from './entries.ts'
 import { FormerTrees } from './former-trees.ts'
-import { type Home, nameOf } from './home.ts'
+import type { Home } from './home.ts'
 import { type Carrying, LocalFiles } from './local-files.ts'
+import { switchKindOf } from './local-rules.ts'
 import { Mover } from './moves.ts'
 import type { PutAside } from './options.ts'
 import { pinOutwardLinks } from './outward-links.ts'
 import { type Plan, planTree } from './plan.ts'
 import { listPrograms } from './programs.ts'
-import { carriesAll, FOUND, leftIn, type UpdateState, type Version, visibleIn } from './state.ts'
 import { Tree } from './tree.ts'
-import { isSame, type Versions } from './versions.ts'
+import type { Versions } from './versions.ts'
 
 /** What a version has in the home beside its tree. */
 const BELONGING = /^([\da-f]{16}|found)\.(?:link|original|manifest)$/
 /** Only Lyre writes into these. */
 const DRAFT = /^(?:[\da-f]{16}|found|\d+)(?:\.\d+)?\.(?:draft|seed)$/
 
-type Sides = Pick<Carrying, 'from' | 'to' | 'others'>
+type Sides = Pick<Carrying, 'from' | 'to' | 'kind'>
 
 /** What a switch needs of a plan. The rest grows with the number of files. */
 export type Outline = Pick<Plan, 'moved' | 'before' | 'data' | 'shared' | 'carried'>
@@ -144,7 +154,10 @@ export class Trees {
       isDue = true
       work = work.then(async () => {
         isDue = false
-        await this.#collect(state, shared, { from, to, others: 'none' }).catch(() => undefined)
+        // Only the entries with known names are watched, as in a deploy.
+        const collecting = this.#collect(state, shared, { from, to, kind: 'deploy' })
+        // It has the name of the task that repeats it.
+        await this.#home.chores.attempt(`clean up ${from.folder}`, collecting)
       })
       return work
     }
@@ -154,6 +167,7 @@ export class Trees {
           if (one === undefined || names.has(`${folder}/${one}`)) void collect()
         })
       } catch {
+        // The folder is absent, or the system has no more watchers. tidy() collects these files.
         return []
       }
     })
@@ -201,14 +215,14 @@ export class Trees {
   /** Frees the room of a build that no switch follows. It never rejects. */
   async removeDrafts(): Promise<void> {
     const home = this.#home
-    for (const name of await home.disk.readdir(home.path).catch(() => [])) {
-      if (DRAFT.test(name)) await removeAll(home.disk, home.at(name)).catch(() => undefined)
-    }
+    const names = await home.chores.attempt(`list ${home.path}`, home.disk.readdir(home.path))
+    for (const name of names ?? []) if (DRAFT.test(name)) await this.#remove(name)
   }
 
   /** Makes the disk show the version that the state names. Resolves when that would survive a power cut. */
   async show(state: UpdateState): Promise<void> {
     const versions = this.#versions
+    const { chores } = this.#home
     const { pending } = state
     const [visible, left] = [visibleIn(state), leftIn(state)]
     const isReturn = pending?.kind === 'return'
@@ -219,39 +233,44 @@ export class Trees {
     const to = visible && (await this.#treeOf(nameOf(visible)))
     const from = left && (await this.has(left)) ? await this.#treeOf(nameOf(left)) : undefined
     // Nothing that the failed version has done may keep the previous one from starting.
-    const attempt = (act: Promise<unknown>): Promise<unknown> =>
-      isReturn ? act.catch(() => undefined) : act
-    await attempt(this.#shareData(state, from, to))
-    if (isReturn && to !== undefined) await attempt(LocalFiles.removeForwards(this.#home, to))
-    const others = pending?.version.release ? 'none' : isReturn ? 'added' : 'all'
-    const local = from && to && this.#localFiles(state, { from, to, others })
-    if (local !== undefined) await attempt(local.find())
+    const attempt = (task: string, act: Promise<unknown>): Promise<unknown> =>
+      isReturn ? chores.attempt(task, act) : act
+    await attempt('move the data', this.#shareData(state, from, to))
+    if (isReturn && to !== undefined) {
+      await attempt(`remove the links in ${to.folder}`, LocalFiles.removeForwards(this.#home, to))
+    }
+    const local = from && to && this.#localFiles(state, { from, to, kind: switchKindOf(state) })
+    if (local !== undefined) await attempt('find the local files', local.find())
     if (left !== undefined && isSame(await versions.linked(), left)) {
-      await this.#former
-        .noteUsers(nameOf(left), await versions.namesIn(left))
-        .catch(() => undefined)
+      const noting = this.#former.noteUsers(nameOf(left), await versions.namesIn(left))
+      await chores.attempt('note the programs of the previous version', noting)
     }
     await versions.switchTo(visible)
-    if (local !== undefined) await attempt(local.move())
+    if (local !== undefined) await attempt(`move the local files of ${from?.folder}`, local.move())
     await versions.finishSwitch(visible, left)
     if (to === undefined) return
     const [data, carried] = [new DataPaths(state.data), new DataPaths(state.carried)]
     // A full disk must not hold up the version for these steps.
     if (pending !== undefined) {
-      await this.#aside.putBack(to, (name) => data.has(name)).catch(() => undefined)
+      await chores.attempt(
+        'bring back local files',
+        this.#aside.putBack(to, (name) => data.has(name)),
+      )
     }
-    await this.#sharedData(data)
-      .addForwards(to, (name) => to.isShipped(name) || carried.has(name))
-      .catch(() => undefined)
+    const isWanted = (name: string): boolean => to.isShipped(name) || carried.has(name)
+    await chores.attempt(
+      'make the links beside the data',
+      this.#sharedData(data).addForwards(to, isWanted),
+    )
   }
 
   /**
    * Collects what programs have written into former trees, and removes what no version needs. It never rejects: what cannot be moved or
-   * removed stays, until the next call.
+   * removed is a failed chore, and stays until the next call.
    * @param coming a version whose originals stay.
    */
   async tidy(state: UpdateState, coming?: Version): Promise<void> {
-    await this.#tidy(state, coming).catch(() => undefined)
+    await this.#home.chores.attempt(`clean up ${this.#home.path}`, this.#tidy(state, coming))
   }
 
   async #tidy(state: UpdateState, coming: Version | undefined): Promise<void> {
@@ -264,16 +283,21 @@ export class Trees {
     await this.removeDrafts()
     for (const name of await home.disk.readdir(home.path)) {
       const [, version] = BELONGING.exec(name) ?? []
-      if (version === undefined || kept.includes(version)) continue
-      await removeAll(home.disk, home.at(name)).catch(() => undefined)
+      if (version !== undefined && !kept.includes(version)) await this.#remove(name)
     }
     const names = (await this.#former.list()).filter((name) => !shown.includes(name))
     const programs = names.every((name) => kept.includes(name)) ? [] : await listPrograms(home.disk)
     for (const name of names) {
       const removes = !kept.includes(name) && !(await this.#former.isInUse(name, programs))
-      await this.#clean(state, name, removes).catch(() => undefined)
+      await home.chores.attempt(`clean up ${home.at(name)}`, this.#clean(state, name, removes))
     }
     await this.#former.limitForwards()
+  }
+
+  async #remove(name: string): Promise<void> {
+    const { chores, disk } = this.#home
+    const path = this.#home.at(name)
+    await chores.attempt(`remove ${path}`, removeAll(disk, path))
   }
 
   async #clean(state: UpdateState, name: string, removes: boolean): Promise<void> {
@@ -283,9 +307,8 @@ export class Trees {
     const isShown = current !== undefined && (await this.has(current))
     const to = isShown ? await this.#treeOf(nameOf(current)) : undefined
     const shared = this.#sharedData(data)
-    const others = current?.release === undefined ? 'added' : 'none'
     if (to === undefined) await shared.gather(from, false)
-    else await this.#collect(state, shared, { from, to, others })
+    else await this.#collect(state, shared, { from, to, kind: switchKindOf(state) })
     await this.#former.clean(from, to, { data, carried: new DataPaths(state.carried) }, removes)
   }
 
@@ -295,7 +318,7 @@ export class Trees {
     if (await shared.gather(sides.from, false)) await shared.gather(sides.to, true)
     const local = this.#localFiles({ ...state, pending: undefined }, sides)
     await local.find()
-    await local.move().catch(() => undefined)
+    await this.#home.chores.attempt(`move the local files of ${sides.from.folder}`, local.move())
   }
 
   async #shareData(state: UpdateState, left?: Tree, visible?: Tree): Promise<void> {

@@ -1,6 +1,21 @@
-// Follows the offers of one series for one folder: chooses a version, lets the installer bring it, and reports each step.
+// Follows the offers of one series for one folder: takes the steps that its machine chooses, and reports them.
 
 import { UNFINISHED } from '../../../../protocol/files/changes.ts'
+import {
+  type Choice,
+  editionOf,
+  failureIn,
+  floorAt,
+  hasLapsed,
+  type Verdict,
+} from '../../../../protocol/files/update-choice.ts'
+import {
+  type Delay,
+  type Setback,
+  type Step,
+  UpdateMachine,
+} from '../../../../protocol/files/update-machine.ts'
+import { failureOf, idOf, type UpdateState } from '../../../../protocol/files/update-state.ts'
 import { type Alarm, isOn, pause, Scope, TimeoutError, UsageError } from '../../kit.ts'
 import { IncompleteFetchError, OfferEndedError } from '../errors.ts'
 import { fleetOf } from '../fleet.ts'
@@ -8,25 +23,23 @@ import { internalsOf, type Offer } from '../offer.ts'
 import { explain } from '../problems.ts'
 import { listOf, shortId } from '../title.ts'
 import { Answers } from './answers.ts'
-import { type Choice, choose, editionOf, failureIn, floorAt, hasLapsed } from './choice.ts'
 import { Installer } from './installer.ts'
 import type { Update, UpdateOptions } from './options.ts'
 import { Presence, type PresenceContext } from './presence.ts'
-import { failureOf, idOf, type UpdateState, type Version, versionOf } from './state.ts'
 import type { FolderStatus } from './status.ts'
 import type { Versions } from './versions.ts'
-
-const WAIT_MS = 500
-/** A publisher that has just met this machine names its version within this time. If it takes longer, the update follows later. */
-const NAMING_MS = 10_000
-/** The pause after an error doubles each time. */
-const RETRY_MS = [30_000, 3_600_000] as const
 
 /** The release was stopped, or its publisher has left, while the machine fetched it. */
 class TurnEndedError extends Error {}
 
 /** The version that the events are about. */
 type Subject = Pick<Update, 'id' | 'name' | 'from' | 'offer'>
+
+/** What a report has beside its state. */
+interface Details extends Partial<Pick<Update, 'error' | 'putAside'>> {
+  /** On an offer that waits or is outdated. */
+  readonly verdict?: Verdict | undefined
+}
 
 /** What an updater needs from its call of updates(). The closing of the scope ends all work. */
 export interface UpdaterContext extends PresenceContext {
@@ -47,29 +60,34 @@ export class Updater {
   readonly #installer: Installer
   readonly #presence: Presence
   readonly #answers: Answers
+  readonly #machine: UpdateMachine<Offer>
   #subject: Subject
-  /** The latest offer, until it is done or has failed its trial. */
-  #wanted: Offer | undefined
-  /** Why that is not taken for now. News of peers can change this. */
-  #doubt: Choice['verdict'] | undefined
-  /** The highest `at` of the offers that were installed or have failed since the start. */
-  #handledAt = -1
-  /** The last release that a deploy has offered since the start. */
-  #offered: Version | undefined
-  #endListing = (): void => {}
-  #isDue = false
+  /** Ends the wait for a manifest, if its offer is no longer wanted. */
+  #checkListing = (): void => {}
   #work: Promise<void> | undefined
-  #retryMs: number = RETRY_MS[0]
 
   constructor(context: UpdaterContext, versions: Versions, state: UpdateState) {
     this.#context = context
     this.#versions = versions
     this.#signal = context.scope.signal
-    this.#retry = context.scope.alarm(() => this.start())
+    this.#retry = context.scope.alarm(() => {
+      this.#machine.handleTimeout(context.hub.lyre.clock.now())
+      this.#retry.set(this.#machine.pollTimeout())
+    })
+    this.#machine = new UpdateMachine({
+      known: context.hub,
+      overwrite: isOn(context.options.overwrite),
+      state: () => this.state,
+      describe: (offer) => ({ key: internalsOf(offer).key, value: internalsOf(offer).version }),
+      hasPeers: (offer) => offer.peers.length > 0,
+      isUnfinished: (offer) => unfinishedOf(offer).length > 0,
+      onRelease: (mark) => this.#answers.handleOffer(mark),
+      onDue: () => this.#wake(),
+    })
     this.#installer = new Installer(
       {
         ...context,
-        report: this.#report.bind(this),
+        report: (state, error, putAside) => this.#report(state, { error, putAside }),
         floorAt: (state) => floorAt(context.hub, state),
       },
       versions,
@@ -96,27 +114,8 @@ export class Updater {
   }
 
   /** Finishes a pending switch, and then turns to the offer. */
-  start(offer: Offer | undefined = this.#wanted): void {
-    if (offer !== undefined && this.#prefersWanted(offer)) return
-    const version = offer && internalsOf(offer).renew().version
-    // Peers offer an earlier release again when a later one has stopped, whose publisher still waits for the answer.
-    const isAwaited = this.#context.hub
-      .keys()
-      .some((key) => this.#context.hub.hasPublisher(key, this.#offered?.id ?? ''))
-    if (version?.release !== undefined && (!isAwaited || this.#hasPublisher(offer))) {
-      this.#answers.handleOffer(version.release.mark)
-      if (
-        this.#hasPublisher(offer) ||
-        version.at > ((this.#offered ?? this.state.offered)?.at ?? 0)
-      ) {
-        this.#offered = { ...versionOf(version), replaces: undefined, release: undefined }
-      }
-    }
-    if (offer !== this.#wanted) this.#endListing()
-    this.#wanted = offer
-    this.#doubt = undefined
-    this.#retry.clear()
-    this.#wake()
+  start(offer?: Offer): void {
+    this.#machine.handleOffer(offer)
   }
 
   /** The program does not accept this version. */
@@ -129,23 +128,15 @@ export class Updater {
 
   /** The holders of an offer have changed. */
   handleHolders(key: string): void {
-    const wanted = this.#wanted
-    if (key !== this.state.key && key !== (wanted && internalsOf(wanted).key)) return
-    this.#context.status.handleRelease(this.state, this.#hasPublisher())
-    if (wanted !== undefined && this.#doubt !== undefined) {
-      if (wanted.peers.length + Number(this.#hasPublisher(wanted)) === 0) return
-      if (this.#choose(wanted).verdict !== this.#doubt) this.start()
-    }
-    // A retry has its own time.
-    if (this.#retryMs === RETRY_MS[0] && this.#news() !== undefined) this.#wake()
+    if (!this.#machine.follows(key)) return
+    this.#showRelease()
+    this.#machine.handleHolders()
   }
 
   /** The list of devices has changed. */
   handleList(): void {
-    // A version whose signer has lost its right says nothing about later ones.
-    this.#handledAt = -1
-    this.handleHolders(this.state.key)
-    this.#wake()
+    this.#showRelease()
+    this.#machine.handleList()
   }
 
   /** Call it after the scope has closed. */
@@ -153,277 +144,181 @@ export class Updater {
     await this.#work
     this.#versions.unlock()
     // A node is not told about a version that it serves, and the next updater has to finish this one.
-    this.#wanted?.close()
-  }
-
-  /** Peers may offer the application in several series, whose offers come in any order. */
-  #prefersWanted(offer: Offer): boolean {
-    const wanted = this.#wanted
-    if (wanted === undefined || this.#hasPublisher(offer)) return false
-    const [own, other] = [internalsOf(wanted).renew(), internalsOf(offer)]
-    if (own.key === other.key || own.version.release?.stage === 'stopped') return false
-    return (
-      this.#hasPublisher(wanted) || (wanted.peers.length > 0 && own.version.at > other.version.at)
-    )
+    this.#machine.wanted?.close()
   }
 
   #wake(): void {
-    this.#isDue = true
+    this.#checkListing()
+    this.#retry.set(this.#machine.pollTimeout())
     this.#tellPeers()
     this.#work ??= this.#run()
   }
 
   async #run(): Promise<void> {
     const { scope } = this.#context
+    const machine = this.#machine
     // Events may call start(), which has to see that this runs.
     await undefined
-    while (this.#isDue && !scope.isClosed) {
-      this.#isDue = false
+    while (machine.isDue && !scope.isClosed) {
       try {
-        await this.#step()
-        this.#retryMs = RETRY_MS[0]
+        for (let step = machine.pollStep(); step; step = machine.pollStep()) await this.#take(step)
       } catch (error) {
-        if (scope.isClosed || error instanceof TimeoutError) break
-        this.#handleError(error)
+        const isEnd = scope.isClosed || error instanceof TimeoutError
+        machine.handleSetback(
+          isEnd ? 'superseded' : this.#reportError(error),
+          scope.lyre.clock.now(),
+        )
+        if (isEnd) break
+        this.#retry.set(machine.pollTimeout())
       }
       await this.#show()
     }
     this.#work = undefined
   }
 
-  #handleError(error: unknown): void {
-    if (error instanceof OfferEndedError) {
-      this.#report('outdated', error)
-      return
-    }
-    const cause = explain(error, { name: this.#subject.name, to: this.#context.options.to })
-    this.#report('failed', cause instanceof Error ? cause : new Error(String(cause)))
-    if (this.#isDue) return
-    this.#retry.within(this.#retryMs)
-    this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS[1])
-  }
-
-  async #step(): Promise<void> {
+  #take(step: Step<Offer>): Promise<void> | void {
     const installer = this.#installer
-    const offer = this.#doubt === undefined ? this.#wanted : undefined
-    if (this.state.pending === undefined) await this.#show()
-    // A machine that only serves its version needs no lock, and may have a card that cannot be written.
-    if ((offer ?? this.state.pending ?? this.#news()) === undefined) return
-    if (offer !== undefined) this.#subject = subjectOf(offer)
-    await installer.open()
-    const { pending, name, from } = this.state
-    if (pending !== undefined) {
-      this.#subject = { id: pending.version.id, name, from, offer: undefined }
-      await installer.resume(pending)
-    }
-    const news = this.#news()
-    if (news !== undefined) await installer.amend(news)
-    if (offer === undefined || offer !== this.#wanted) return
-    this.#subject = subjectOf(offer)
-    const doubt = await this.#install(offer)
-    if (offer !== this.#wanted) return
-    this.#doubt = doubt
-    if (doubt === undefined) this.#wanted = undefined
-    // News may have come while it decided.
-    else this.handleHolders(internalsOf(offer).key)
-  }
-
-  /** What peers have said, and the state lacks. A folder without a version has nothing to remember. */
-  #news(): Pick<UpdateState, 'current' | 'offered'> | undefined {
-    const { key, current, offered: stored } = this.state
-    if (current === undefined) return undefined
-    const { at, replaces, release, signed } = editionOf(this.#context.hub, key, current)
-    const offered = this.#offered ?? stored
-    const known = JSON.stringify([current.at, current.replaces, current.release, stored?.at])
-    const isKnown = JSON.stringify([at, replaces, release, offered?.at]) === known
-    if (isKnown && signed?.signature === current.signed?.signature) return undefined
-    return { current: { ...current, at, replaces, release, ...(signed && { signed }) }, offered }
-  }
-
-  /** @returns why the offer is not taken for now. */
-  async #install(offer: Offer): Promise<Choice['verdict'] | undefined> {
-    const { verdict, rival } = await this.#awaitPublisher(offer)
-    const { version } = internalsOf(offer).renew()
-    const { name, from } = offer
-    const { status, options } = this.#context
-    status.handleConflict(rival && { name, ids: [offer.id, rival.id] })
-    status.handleVoid(verdict === 'held' && this.state.current === undefined ? version : undefined)
-    if (verdict === 'take' || verdict === 'same') {
-      // Peers offer the current version again when a later one has failed.
-      if (verdict === 'same' && version.at <= this.#handledAt) return undefined
-      try {
-        await this.#bring(offer, verdict)
-      } catch (error) {
-        if (!(error instanceof TurnEndedError)) throw error
-        this.#report('outdated', error)
-        return 'held'
+    switch (step.kind) {
+      case 'show':
+        return this.#show()
+      case 'open':
+        if (step.offer !== undefined) this.#subject = subjectOf(step.offer)
+        return installer.open()
+      case 'resume': {
+        const { name, from } = this.state
+        this.#subject = { id: step.pending.version.id, name, from, offer: undefined }
+        return installer.resume(step.pending)
       }
-      this.#handledAt = Math.max(this.#handledAt, version.at)
-      return undefined
+      case 'amend':
+        return installer.amend(step.change)
+      case 'begin':
+        this.#subject = subjectOf(step.offer)
+        return
+      case 'waiting': {
+        const error = new Error(describeDelay(step.offer, step.delay))
+        return this.#report('waiting', { error, verdict: this.#machine.choose(step.offer).verdict })
+      }
+      case 'pause':
+        return this.#pause(step.ms)
+      case 'chosen':
+        return this.#showChoice(step.offer, step.choice)
+      case 'declined':
+        return this.#decline(step.offer, step.choice)
+      case 'fetching':
+        return this.#report('fetching')
+      case 'list':
+        return this.#list(step.offer)
+      case 'keep':
+      case 'replace':
+        return installer[step.kind](step.offer, () => this.#confirm(step.offer))
+      case 'superseded':
+        throw endOf(step.offer)
     }
+  }
+
+  #reportError(error: unknown): Setback {
+    const { name, offer } = this.#subject
+    if (error instanceof OfferEndedError || error instanceof TurnEndedError) {
+      this.#report('outdated', { error, verdict: offer && this.#machine.choose(offer).verdict })
+      return error instanceof TurnEndedError ? 'halted' : 'superseded'
+    }
+    const cause = explain(error, { name, to: this.#context.options.to })
+    this.#report('failed', { error: cause instanceof Error ? cause : new Error(String(cause)) })
+    return 'error'
+  }
+
+  #showChoice(offer: Offer, { verdict, rival }: Choice): void {
+    const { version } = internalsOf(offer).renew()
+    const { status } = this.#context
+    status.handleConflict(rival && { name: offer.name, ids: [offer.id, rival.id] })
+    status.handleVoid(verdict === 'held' && this.state.current === undefined ? version : undefined)
+  }
+
+  /** Says why an offer is not taken. @throws UsageError if only the user can change that. */
+  #decline(offer: Offer, { verdict, rival }: Choice): void {
+    const { name, from } = offer
+    const say = (state: Update['state'], text?: string): void =>
+      this.#report(state, { error: text === undefined ? undefined : new Error(text), verdict })
     if (verdict === 'foreign') {
       throw new UsageError(
-        `${name} in ${options.to} was deployed, and ${from} shares it in another series: use lyre deploy there, or set overwrite (--overwrite)`,
+        `${name} in ${this.#context.options.to} was deployed, and ${from} shares it in another series: use lyre deploy there, or set overwrite (--overwrite)`,
       )
     }
     if (verdict === 'failed') {
-      const advice = 'It is not tried again: publish a changed version'
-      const failure = failureIn(this.state, version)
-      this.#handledAt = Math.max(this.#handledAt, version.at)
-      this.#report('failed', new Error(`${name} has failed before: ${failure}. ${advice}`))
-      return undefined
-    }
-    if (verdict === 'refused') this.#report('outdated', new Error(this.#refusalOf(offer)))
-    else if (verdict === 'outdated') this.#report('outdated')
-    else if (rival === undefined)
-      this.#report('outdated', new Error(`the rollout of ${name} has stopped`))
-    else {
-      const both = `${shortId(offer.id)} nor ${shortId(rival.id)}`
-      this.#report(
-        'waiting',
-        new Error(
-          `neither version ${both} of ${name} replaces the other: deploy the right one again`,
-        ),
+      const failure = failureIn(this.state, internalsOf(offer).version)
+      say(
+        'failed',
+        `${name} has failed before: ${failure}. It is not tried again: publish a changed version`,
       )
-    }
-    return verdict
+    } else if (rival !== undefined) {
+      const both = `${shortId(offer.id)} nor ${shortId(rival.id)}`
+      say(
+        'waiting',
+        `neither version ${both} of ${name} replaces the other: deploy the right one again`,
+      )
+    } else say('outdated', this.#haltOf(offer, verdict))
   }
 
-  /** A publisher that is here soon gives this machine its turn, or names its version. */
-  async #awaitPublisher(offer: Offer): Promise<Choice> {
-    for (let waitedMs = 0; ; waitedMs += WAIT_MS) {
-      const choice = this.#choose(offer)
-      const { verdict } = choice
-      const isUnnamed = (verdict === 'conflict' || verdict === 'outdated') && waitedMs < NAMING_MS
-      const isInLine =
-        verdict === 'held' && internalsOf(offer).renew().version.release?.stage !== 'stopped'
-      if (!(isUnnamed || isInLine) || offer !== this.#wanted || !this.#hasPublisher(offer))
-        return choice
-      if (isInLine && waitedMs === 0)
-        this.#report('waiting', new Error(`${offer.name} waits for its turn`))
-      await this.#pause()
-    }
+  /** @throws if the installer has to give up the offer. */
+  #confirm(offer: Offer): void {
+    const halt = this.#haltOf(offer, this.#machine.choose(offer).verdict)
+    if (halt !== undefined) throw new TurnEndedError(halt)
+    if (offer !== this.#machine.wanted) throw endOf(offer)
   }
 
-  async #bring(offer: Offer, verdict: 'take' | 'same'): Promise<void> {
-    const installer = this.#installer
-    const internals = internalsOf(offer)
-    this.#report('fetching')
-    const stored = await this.#versions.manifestOf(internals.version).catch(() => undefined)
-    if (stored !== undefined) internals.setManifest(stored)
-    await this.#list(offer)
-    const confirm = (): void => {
-      const { verdict } = this.#choose(offer)
-      if (verdict === 'refused') throw new TurnEndedError(this.#refusalOf(offer))
-      if (verdict === 'held') {
-        throw new TurnEndedError(`the rollout of ${offer.name} has stopped`)
-      }
-      this.#refuseEnded(offer)
-    }
-    if (verdict === 'same') return await installer.keep(offer, confirm)
-    await this.#waitUntilWhole(offer)
-    const { state } = this
-    const failed = state.failed.filter(
-      (one) =>
-        ![one.id, one.plainId].includes(offer.id) && !hasLapsed(this.#context.hub, state, one),
-    )
-    if (failed.length < state.failed.length) await installer.amend({ failed })
-    await installer.replace(offer, confirm)
-  }
-
-  /** @throws OfferEndedError if another version comes meanwhile; the reason of the signal. */
-  async #waitUntilWhole(offer: Offer): Promise<void> {
-    const lack = this.#lackOf(offer)
-    if (lack === undefined) return
-    this.#report('waiting', new Error(lack))
-    do {
-      await this.#pause()
-      this.#refuseEnded(offer)
-    } while (this.#lackOf(offer) !== undefined)
-    this.#report('fetching')
+  /** Why a verdict forbids an offer, if it does. */
+  #haltOf(offer: Offer, verdict: Verdict): string | undefined {
+    const { key, version } = internalsOf(offer)
+    if (verdict === 'refused') return this.#context.hub.signatures.refusal(key, version, 'update')
+    return verdict === 'held' ? `the rollout of ${offer.name} has stopped` : undefined
   }
 
   /** Until a machine has the manifest, no publisher knows what it waits for. So any other offer ends this wait. */
   async #list(offer: Offer): Promise<void> {
+    const internals = internalsOf(offer)
+    const stored = await this.#versions.manifestOf(internals.version)
+    if (stored !== undefined) internals.setManifest(stored)
     const scope = Scope.overRestarts(this.#context.hub.lyre, this.#signal)
-    this.#endListing = () =>
-      scope.end(new OfferEndedError(`there is a newer version of ${offer.name}`))
-    if (offer !== this.#wanted) this.#endListing()
-    await scope.run(() => internalsOf(offer).manifest(scope.signal))
-  }
-
-  #refuseEnded(offer: Offer): void {
-    if (offer === this.#wanted) return
-    throw new OfferEndedError(`there is a newer version of ${offer.name}`)
-  }
-
-  /** Why an offer may be only a part of a version, if it may. */
-  #lackOf(offer: Offer): string | undefined {
-    const unfinished = offer.leftOut.filter(({ reason }) => reason === UNFINISHED)
-    if (unfinished.length > 0) {
-      return `${offer.name} waits for ${listOf(unfinished)}: if that is no part of it, exclude it at the publisher (--exclude)`
-    }
-    const { current } = this.state
-    // Peers cannot pass on less than a publisher with an earlier Lyre offers.
-    const hasPlain = current !== undefined && idOf(current) !== undefined && !current.plainId
-    const isWhole = hasPlain || internalsOf(offer).version.plain !== undefined
-    if (isWhole || this.#hasPublisher(offer)) return undefined
-    return `${offer.name} waits for its publisher, because the peers have it without links and permissions: start it, or update Lyre on them`
+    this.#checkListing = () => offer === this.#machine.wanted || scope.end(endOf(offer))
+    this.#checkListing()
+    await scope.run(() => internals.manifest(scope.signal))
   }
 
   /** @throws the reason of the signal. */
-  async #pause(): Promise<void> {
-    await pause(this.#context.hub.lyre.clock, WAIT_MS, this.#signal)
+  async #pause(ms: number): Promise<void> {
+    await pause(this.#context.hub.lyre.clock, ms, this.#signal)
     this.#signal.throwIfAborted()
   }
 
-  #refusalOf(offer: Offer): string | undefined {
-    const { key, version } = internalsOf(offer)
-    return this.#context.hub.signatures.refusal(key, version, 'update')
-  }
-
-  #choose(offer: Offer): Choice {
-    const { key, version: value } = internalsOf(offer)
-    const { hub, options } = this.#context
-    return choose(hub, this.state, { key, value }, isOn(options.overwrite))
-  }
-
-  /** Without an offer: of the current version. */
-  #hasPublisher(offer?: Offer): boolean {
-    const { key, current } = this.state
-    const { hub } = this.#context
-    return offer
-      ? hub.hasPublisher(internalsOf(offer).key, offer.id)
-      : hub.hasPublisher(key, current?.id ?? '')
+  #showRelease(): void {
+    const { state } = this
+    const { hub, status } = this.#context
+    status.handleRelease(state, hub.hasPublisher(state.key, state.current?.id ?? ''))
   }
 
   async #show(): Promise<void> {
     await this.#presence.serve(this.state)
     const { state } = this
     this.#context.status.handleSigner(state, hasLapsed(this.#context.hub, state, state.current))
-    this.#context.status.handleRelease(this.state, this.#hasPublisher())
+    this.#context.status.handleChores(state.name, this.#versions.home.chores.failures)
+    this.#showRelease()
     this.#tellPeers()
   }
 
   #tellPeers(): void {
     const { state } = this
-    this.#presence.say(
-      { ...state, offered: this.#offered ?? state.offered },
-      this.#answers.answerIn(state),
-    )
+    this.#presence.say({ ...state, offered: this.#machine.offered }, this.#answers.answerIn(state))
   }
 
   /** Tells the program and the publisher. */
-  #report(state: Update['state'], error?: Error, putAside?: Update['putAside']): void {
+  #report(state: Update['state'], { error, putAside, verdict }: Details = {}): void {
     const { hub, options, report, status } = this.#context
     const { current, pending } = this.state
     const { id, offer } = this.#subject
     const { key = this.state.key, version } = (offer && internalsOf(offer)) ?? {}
     const has = current && idOf(current)
     const isEnd = state === 'done' || state === 'failed'
-    const isIdle =
-      state === 'outdated' ||
-      (state === 'waiting' && offer && this.#choose(offer).verdict !== 'take')
+    const isIdle = state === 'outdated' || (state === 'waiting' && verdict !== 'take')
     if (state === 'returning') offer?.close()
     if (!isIdle) {
       fleetOf(hub.lyre).say(key, {
@@ -436,20 +331,31 @@ export class Updater {
     }
     const mark = version?.release?.mark ?? pending?.version.release?.mark
     // That a machine waits for its turn is no reason to show.
-    const isHeld = isIdle && offer && this.#choose(offer).verdict === 'held'
+    const shown = verdict === 'held' ? undefined : error
     if (mark !== undefined)
-      this.#answers.handleUpdate(
-        mark,
-        { state, error: isHeld ? undefined : error, putAside },
-        isIdle === true,
-      )
+      this.#answers.handleUpdate(mark, { state, error: shown, putAside }, isIdle)
     this.#tellPeers()
     const update = { ...this.#subject, state, has, error, ...(putAside?.length && { putAside }) }
-    status.handleUpdate(update, { stored: this.state, isIdle: isIdle === true })
+    status.handleUpdate(update, { stored: this.state, isIdle })
     report(update)
   }
 }
 
 function subjectOf(offer: Offer): Subject {
   return { id: offer.id, name: offer.name, from: offer.from, offer }
+}
+
+function endOf({ name }: Offer): OfferEndedError {
+  return new OfferEndedError(`there is a newer version of ${name}`)
+}
+
+function unfinishedOf({ leftOut }: Offer): Offer['leftOut'] {
+  return leftOut.filter(({ reason }) => reason === UNFINISHED)
+}
+
+function describeDelay(offer: Offer, delay: Delay): string {
+  if (delay === 'turn') return `${offer.name} waits for its turn`
+  return delay === 'unfinished'
+    ? `${offer.name} waits for ${listOf(unfinishedOf(offer))}: if that is no part of it, exclude it at the publisher (--exclude)`
+    : `${offer.name} waits for its publisher, because the peers have it without links and permissions: start it, or update Lyre on them`
 }

@@ -10,6 +10,7 @@ import {
 import { placeOf } from '../../../../protocol/files/fleet.ts'
 import { packagesKey } from '../../../../protocol/files/machines.ts'
 import { PROBATION_MS_MAX } from '../../../../protocol/files/releases.ts'
+import type { UpdateState } from '../../../../protocol/files/update-state.ts'
 import {
   awaitAnswers,
   checkNumber,
@@ -29,8 +30,8 @@ import { type FilesHub, filesOf } from '../hub.ts'
 import { checkBytesMax, internalsOf, type Offer } from '../offer.ts'
 import { tellOfOffer, warnOfOffer } from '../warnings.ts'
 import { watchOffers } from '../watch.ts'
+import { orAbsent, targetAt } from './entries.ts'
 import { UPDATE_OPTIONS, type Update, type UpdateOptions } from './options.ts'
-import type { UpdateState } from './state.ts'
 import { UpdatesStatus } from './status.ts'
 import { Updater } from './updater.ts'
 import { homeOf, homesIn, Versions, type VersionsDisk } from './versions.ts'
@@ -174,12 +175,17 @@ export class Updates {
   async #resume(run: Run): Promise<void> {
     const { to } = this.#options
     const states = new Map<string, UpdateState>()
-    // The first offer reports an error of the disk.
-    for (const home of await homesIn(this.#tools.store.disk, to).catch(() => [])) {
-      const state = await new Versions(this.#tools, to, home).load().catch(() => undefined)
+    // The first offer tries again.
+    const warn = (error: Error): undefined =>
+      void warnOfOffer(this.#scope, `cannot read the versions in ${to}: ${error.message}`)
+    for (const home of (await homesIn(this.#tools.store.disk, to).catch(warn)) ?? []) {
+      const state = await new Versions(this.#tools, to, home).load().catch(warn)
       if (state !== undefined && groupOfOffer(state.key) === this.#group) states.set(home, state)
     }
-    const shown = await this.#homesBehind(await this.#tools.store.list(to).catch(() => []))
+    const finding = orAbsent(this.#tools.store.list(to)).then((names = []) =>
+      this.#homesBehind(names),
+    )
+    const shown = (await finding.catch(warn)) ?? []
     for (const [home, state] of states) {
       if (run.scope.isClosed) return
       // Another series has taken the folder over, and a machine has one version of an application.
@@ -258,10 +264,7 @@ export class Updates {
     const { disk, join } = this.#tools.store
     const homes = []
     for (const name of names) {
-      const [home] = (await disk.readlink(join(this.#options.to, name)).catch(() => '')).split(
-        '/',
-        1,
-      )
+      const [home] = (await targetAt(disk, join(this.#options.to, name)))?.split('/', 1) ?? []
       if (home) homes.push(home)
     }
     return homes

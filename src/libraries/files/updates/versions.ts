@@ -2,14 +2,20 @@
 // or an error.
 
 import { utf8 } from '../../../../protocol/base/bytes.ts'
+import {
+  isSame,
+  nameOf,
+  type UpdateState,
+  type Version,
+} from '../../../../protocol/files/update-state.ts'
 import { closeAfter, codeOf, type Disk, type Storage, UsageError } from '../../kit.ts'
 import type { FileStore } from '../store.ts'
 import { isFull } from '../target/failures.ts'
 import { markOf } from '../target/record.ts'
-import { leadsTo, OWNER, orAbsent, USUAL_MODES } from './entries.ts'
-import { CURRENT, Home, nameOf, OWN_START } from './home.ts'
+import { ifAllowed, leadsTo, OWNER, orAbsent, USUAL_MODES } from './entries.ts'
+import { CURRENT, Home, OWN_START } from './home.ts'
 import { Originals, type Served } from './originals.ts'
-import { decodeState, encodeState, type UpdateState, type Version } from './state.ts'
+import { decodeState, encodeState } from './state.ts'
 
 const HOME = /^\.lyre-[\da-f]{8}$/
 const TREE = /^(?:[\da-f]{16}|found)$/
@@ -77,7 +83,7 @@ export class Versions {
     await makeOpenFolder(disk, this.home.path)
     // A strict umask of an earlier Lyre, or a crash before the mode was set, would hide all versions.
     if (((await disk.stat(this.home.path)).mode & 0o777) === OWNER) {
-      await disk.chmod(this.home.path, USUAL_MODES.folder).catch(() => undefined)
+      await ifAllowed(disk.chmod(this.home.path, USUAL_MODES.folder))
     }
     await disk.sync(this.#to)
     try {
@@ -136,8 +142,13 @@ export class Versions {
     await disk.rename(draft, this.#at(STATE))
     await disk.sync(this.home.path)
     await unlessFull(disk.writeFile(draft, new Uint8Array(bytes.length + SPARE_BYTES)))
+    const copy = this.#at(STATE_COPY)
+    const isCopied = await this.home.chores.attempt(
+      `write ${copy}`,
+      write(copy).then(() => true),
+    )
     // An outdated copy would be worse than none.
-    await write(this.#at(STATE_COPY)).catch(() => disk.rm(this.#at(STATE_COPY), { force: true }))
+    if (!isCopied) await disk.rm(copy, { force: true })
   }
 
   /** @throws UsageError if this disk cannot replace one link by another. */
@@ -254,11 +265,6 @@ export class Versions {
   }
 }
 
-/** Whether two versions have the same folder. */
-export function isSame(one: Version | undefined, other: Version): boolean {
-  return one !== undefined && nameOf(one) === nameOf(other)
-}
-
 /** Makes a folder and its parents, so that all users can pass them whatever the umask is. */
 async function makeOpenFolder(disk: Disk, path: string): Promise<void> {
   const parent = disk.path.dirname(path)
@@ -266,8 +272,7 @@ async function makeOpenFolder(disk: Disk, path: string): Promise<void> {
   if (parent !== path) await makeOpenFolder(disk, parent)
   await disk.mkdir(path, { recursive: true })
   const { mode } = await disk.stat(path)
-  // A disk without modes refuses this.
-  await disk.chmod(path, (mode & 0o7777) | USUAL_MODES.folder).catch(() => undefined)
+  await ifAllowed(disk.chmod(path, (mode & 0o7777) | USUAL_MODES.folder))
   await disk.sync(parent)
 }
 

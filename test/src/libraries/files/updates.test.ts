@@ -63,6 +63,34 @@ t.test('the status has the version, and a failed update until the next one passe
   t.same(await statusAfter('two'), [])
 })
 
+t.test('a failed move or clean-up is a problem until an update has repeated it', async (t) => {
+  for (const [call, pattern, text] of [
+    ['rm', /\.manifest$/, /cannot remove \S+manifest: EIO/],
+    ['rename', /app\/saved$/, /cannot move the local files of \S+: EIO/],
+  ]) {
+    const fleet = await withFirst()
+    const problemsAfter = async (main) => {
+      await fleet.update({ 'app/main': main })
+      await fleet.simulation.run(1_000)
+      return fleet.bob.problems().filter(({ code }) => code === 'update-step-failed')
+    }
+    await fleet.restart({
+      trial({ isReturn }) {
+        if (isReturn || fleet.read('app/main') !== 'broken') return true
+        fleet.disk.writeFile('/opt/app/saved/rows', 'rows')
+        return false
+      },
+    })
+    const working = fleet.bob.disk[call]
+    fleet.bob.disk[call] = (path, ...more) =>
+      pattern.test(path) ? Promise.reject(failure('EIO')) : working(path, ...more)
+    t.match(await problemsAfter('broken'), [{ subject: 'app', text }])
+    fleet.bob.disk[call] = working
+    t.same(await problemsAfter('two'), [])
+    t.equal(fleet.read('app/saved/rows'), 'rows')
+  }
+})
+
 t.test('a restart does not hide a failed update, and brings back no mended one', async (t) => {
   const fleet = await withFirst()
   const problemsAfter = async (text) => {

@@ -1,12 +1,32 @@
 // Decides whether a machine takes an offered version.
-// Spec: releases.md.
+// Spec: releases.md, updater.md.
 
-import { isSameContent, type ReleasedEdition } from '../../../../protocol/files/editions.ts'
-import type { OfferValue } from '../../../../protocol/files/files.ts'
-import { type Edition, namedAt, replaces } from '../../../../protocol/files/lineage.ts'
-import type { FilesHub } from '../hub.ts'
-import { FOUND, idOf, type UpdateState, type Version } from './state.ts'
-import { isSame } from './versions.ts'
+import type { Uuid } from '../base/bytes.ts'
+import { type Editions, isSameContent, type ReleasedEdition } from './editions.ts'
+import type { OfferId, OfferValue } from './files.ts'
+import { type Edition, namedAt, replaces } from './lineage.ts'
+import type { Proof } from './signatures.ts'
+import { FOUND, idOf, isSame, type UpdateState, type Version } from './update-state.ts'
+
+/** What a node knows about the offers of its peers now. Keys are those of the offers. */
+export interface Knowledge {
+  readonly lyre: { readonly uuid: Uuid }
+  readonly editions: Pick<Editions, 'complete'>
+  readonly signatures: {
+    readonly isEnforced: boolean
+    allows(
+      key: string,
+      value: Pick<OfferValue, 'name' | 'from' | 'signed'>,
+      right: 'update',
+    ): boolean
+    floorOf(name: string, right: 'update', proofs: readonly Proof[] | undefined): Proof | undefined
+  }
+  keys(): readonly string[]
+  versions(key: string): readonly OfferValue[]
+  /** The versions that this node may take. */
+  admitted(key: string): readonly OfferValue[]
+  hasPublisher(key: string, id: OfferId): boolean
+}
 
 /**
  * `same`: the machine has these files. `failed`: they have failed here. `outdated`: its own version replaces them. `conflict`: neither
@@ -36,26 +56,30 @@ export interface Candidate {
 }
 
 /** A stored version, with all that the node has learnt about it since. */
-export function editionOf(hub: FilesHub, key: string, version: Version): Version & ReleasedEdition {
+export function editionOf(
+  known: Knowledge,
+  key: string,
+  version: Version,
+): Version & ReleasedEdition {
   const { plainId: id } = version
-  return hub.editions.complete(key, { ...version, plain: id === undefined ? undefined : { id } })
+  return known.editions.complete(key, { ...version, plain: id === undefined ? undefined : { id } })
 }
 
 /** Whether a stored version is unsigned in an enforced list, or its signer has lost the right. It then orders no other version. */
 export function hasLapsed(
-  hub: FilesHub,
+  known: Knowledge,
   { key, name, from }: UpdateState,
   version: Version | undefined,
 ): boolean {
   return (
     version !== undefined &&
-    !hub.signatures.allows(key, { name, from, signed: version.signed }, 'update')
+    !known.signatures.allows(key, { name, from, signed: version.signed }, 'update')
   )
 }
 
 /** The `at` that a new version has to exceed in an enforced list. Undefined in other networks. */
 export function floorAt(
-  { signatures }: FilesHub,
+  { signatures }: Knowledge,
   { name, proofs }: UpdateState,
 ): number | undefined {
   if (!signatures.isEnforced) return undefined
@@ -74,20 +98,20 @@ export function failureIn(
 
 /** @param overwrite whether the user lets other publishers replace the folder. */
 export function choose(
-  hub: FilesHub,
+  known: Knowledge,
   state: UpdateState,
   { key, value: said }: Candidate,
   overwrite: boolean,
 ): Choice {
-  const value = hub.editions.complete(key, said)
-  if (!hub.signatures.allows(key, value, 'update')) return { verdict: 'refused' }
-  const floor = floorAt(hub, state) ?? -1
-  const current = state.current && editionOf(hub, state.key, state.current)
-  const hasPublisher = hub.hasPublisher(key, value.id)
+  const value = known.editions.complete(key, said)
+  if (!known.signatures.allows(key, value, 'update')) return { verdict: 'refused' }
+  const floor = floorAt(known, state) ?? -1
+  const current = state.current && editionOf(known, state.key, state.current)
+  const hasPublisher = known.hasPublisher(key, value.id)
   const isHere = isSame(state.current, value)
   if (failureIn(state, value) !== undefined && !isHere) return { verdict: 'failed' }
   const isKnown = isHere && value.release?.mark === current?.release?.mark
-  if (!isKnown && !hasTurn(hub, key, value)) return { verdict: 'held' }
+  if (!isKnown && !hasTurn(known, key, value)) return { verdict: 'held' }
   if (!isKnown && value.at <= floor) return { verdict: 'outdated' }
   if (isHere) return { verdict: 'same' }
   if (value.id === current?.plainId) return { verdict: 'outdated' }
@@ -99,28 +123,28 @@ export function choose(
   // The state is lost, so the version that is visible may be the later one.
   const isUnknown = current?.at === 0 && current.id !== FOUND.id && idOf(current) === undefined
   if (isUnknown && !hasPublisher) return { verdict: 'conflict', rival: current }
-  const valid = hasLapsed(hub, state, state.current) ? undefined : current
+  const valid = hasLapsed(known, state, state.current) ? undefined : current
   if (valid !== undefined && replaces(valid, value)) return { verdict: 'outdated' }
   // This machine may never have had the versions that its own has replaced, and so has no proof of them.
   const isNamed = current !== undefined && value.at <= (namedAt(current, value) ?? -1)
   if (valid !== current && isNamed && !hasPublisher) return { verdict: 'outdated' }
   const others: Edition[] = [
     ...(valid ? [valid] : []),
-    ...hub.admitted(key).filter(({ at }) => at > floor),
+    ...known.admitted(key).filter(({ at }) => at > floor),
   ]
   const rival = others.find((one) => !isSameContent(one, value) && !replaces(value, one))
   return rival === undefined ? { verdict: 'take' } : { verdict: 'conflict', rival }
 }
 
 /** While its publisher is here, a release comes in turns, also in the last stage. */
-export function hasTurn(hub: FilesHub, key: string, said: OfferValue): boolean {
-  const { release } = hub.editions.complete(key, said)
+function hasTurn(known: Knowledge, key: string, said: OfferValue): boolean {
+  const { release } = known.editions.complete(key, said)
   if (release === undefined) return true
   if (release.stage === 'stopped') return false
-  const publisher = hub
+  const publisher = known
     .versions(key)
     .find((one) => one.source && one.release?.mark === release.mark)
-  return publisher?.turn?.includes(hub.lyre.uuid) ?? release.stage === 'open'
+  return publisher?.turn?.includes(known.lyre.uuid) ?? release.stage === 'open'
 }
 
 /**

@@ -1,0 +1,311 @@
+// Chooses the next step in the updates of one folder. Its caller takes the step, and then asks for the next one.
+// Spec: updater.md.
+
+import { NEVER } from '../base/time.ts'
+import {
+  type Candidate,
+  type Choice,
+  choose,
+  editionOf,
+  hasLapsed,
+  type Knowledge,
+  type Verdict,
+} from './update-choice.ts'
+import { idOf, type Pending, type UpdateState, type Version, versionOf } from './update-state.ts'
+
+const WAIT_MS = 500
+/** A publisher that has just met this machine names its version within this time. If it takes longer, the update follows later. */
+const NAMING_MS = 10_000
+const RETRY_MS_MIN = 30_000
+const RETRY_MS_MAX = 3_600_000
+
+/** Why an offer waits. `unfinished`: its publisher has files that still change. `plain`: peers have it without links and modes. */
+export type Delay = 'turn' | 'unfinished' | 'plain'
+
+/** How a step has failed. `halted`: the offer may no longer be taken. `superseded`: another offer has come. */
+export type Setback = 'halted' | 'superseded' | 'error'
+
+/** One thing to do. updater.md has their meanings. */
+export type Step<Offer> =
+  | { readonly kind: 'show' | 'fetching' }
+  | { readonly kind: 'open'; readonly offer: Offer | undefined }
+  | { readonly kind: 'resume'; readonly pending: Pending }
+  | { readonly kind: 'amend'; readonly change: Partial<UpdateState> }
+  | { readonly kind: 'pause'; readonly ms: number }
+  | { readonly kind: 'waiting'; readonly offer: Offer; readonly delay: Delay }
+  | { readonly kind: 'chosen' | 'declined'; readonly offer: Offer; readonly choice: Choice }
+  | { readonly kind: 'begin' | 'list' | 'keep' | 'replace' | 'superseded'; readonly offer: Offer }
+
+type Steps<Offer, Result = void> = Generator<Step<Offer>, Result, void>
+
+/** What the machine asks its caller, and tells it. No call waits. */
+export interface UpdateContext<Offer> {
+  readonly known: Knowledge
+  /** Whether the user lets other publishers replace the folder. */
+  readonly overwrite: boolean
+  /** The stored state, after all steps so far. */
+  state(): UpdateState
+  describe(offer: Offer): Candidate
+  /** Whether a peer has pieces of it. */
+  hasPeers(offer: Offer): boolean
+  /** Whether its manifest names files that are still being written. */
+  isUnfinished(offer: Offer): boolean
+  /** A deploy expects an answer to the release with this mark. */
+  onRelease(mark: string): void
+  /** There may be steps to take. */
+  onDue(): void
+}
+
+/** The decisions of one updater. It works in rounds, each of which brings the folder as far as it can go for now. */
+export class UpdateMachine<Offer> {
+  readonly #context: UpdateContext<Offer>
+  /** The latest offer, until it is done or has failed its trial. */
+  #wanted: Offer | undefined
+  /** Why that is not taken for now. News of peers can change this. */
+  #doubt: Verdict | undefined
+  /** The highest `at` of the offers that were installed or have failed since the start. */
+  #handledAt = -1
+  /** The last release that a deploy has offered since the start. */
+  #offered: Version | undefined
+  #round: Steps<Offer> | undefined
+  /** The offer that the round installs. */
+  #taken: Offer | undefined
+  #isDue = false
+  #retryAt = NEVER
+  #retryMs = RETRY_MS_MIN
+
+  constructor(context: UpdateContext<Offer>) {
+    this.#context = context
+  }
+
+  get wanted(): Offer | undefined {
+    return this.#wanted
+  }
+
+  /** The last release that a deploy has offered, also if it is not stored yet. */
+  get offered(): Version | undefined {
+    return this.#offered ?? this.#context.state().offered
+  }
+
+  /** Whether pollStep() would begin another round. */
+  get isDue(): boolean {
+    return this.#isDue
+  }
+
+  /** The program has accepted an offer. Without one, the machine looks at its state and at the last offer again. */
+  handleOffer(offer: Offer | undefined = this.#wanted): void {
+    if (offer !== undefined && this.#prefersWanted(offer)) return
+    this.#wanted = offer
+    this.#doubt = undefined
+    this.#retryAt = NEVER
+    if (offer !== undefined) this.#noteRelease(offer)
+    this.#wake()
+  }
+
+  /** Whether news about the offers with this key concern the folder. */
+  follows(key: string): boolean {
+    const { state, describe } = this.#context
+    return key === state().key || key === (this.#wanted && describe(this.#wanted).key)
+  }
+
+  /** The holders of an offer that it follows have changed. */
+  handleHolders(): void {
+    const wanted = this.#wanted
+    if (wanted !== undefined && this.#doubt !== undefined) {
+      if (!this.#context.hasPeers(wanted) && !this.#hasPublisher(wanted)) return
+      if (this.choose(wanted).verdict !== this.#doubt) this.handleOffer()
+    }
+    // A retry has its own time.
+    if (this.#retryMs === RETRY_MS_MIN && this.#news() !== undefined) this.#wake()
+  }
+
+  /** The list of devices has changed. */
+  handleList(): void {
+    // A version whose signer has lost its right says nothing about later ones.
+    this.#handledAt = -1
+    this.handleHolders()
+    this.#wake()
+  }
+
+  /** The last step has failed, which ends the round (updater.md 3.1 and 3.2). */
+  handleSetback(setback: Setback, now: number): void {
+    this.#round = undefined
+    if (setback === 'halted') {
+      this.#conclude('held')
+      this.#retryMs = RETRY_MS_MIN
+    } else if (setback === 'error' && !this.#isDue) {
+      this.#retryAt = Math.min(this.#retryAt, now + this.#retryMs)
+      this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS_MAX)
+    }
+  }
+
+  handleTimeout(now: number): void {
+    if (now < this.#retryAt) return
+    this.#retryAt = NEVER
+    this.handleOffer()
+  }
+
+  pollTimeout(): number {
+    return this.#retryAt
+  }
+
+  /** Call it when the last step is done. @returns undefined at the end of a round. */
+  pollStep(): Step<Offer> | undefined {
+    if (this.#round === undefined && this.#isDue) {
+      this.#isDue = false
+      this.#round = this.#steps()
+    }
+    const step = this.#round?.next().value ?? undefined
+    if (step === undefined) this.#round = undefined
+    return step
+  }
+
+  /** The verdict on an offer at this moment. */
+  choose(offer: Offer): Choice {
+    const { known, state, describe, overwrite } = this.#context
+    return choose(known, state(), describe(offer), overwrite)
+  }
+
+  *#steps(): Steps<Offer> {
+    const { state } = this.#context
+    const offer = this.#doubt === undefined ? this.#wanted : undefined
+    if (state().pending === undefined) yield { kind: 'show' }
+    // A machine that only serves its version needs no lock, and may have a card that cannot be written.
+    if ((offer ?? state().pending ?? this.#news()) !== undefined) {
+      yield { kind: 'open', offer }
+      const { pending } = state()
+      if (pending !== undefined) yield { kind: 'resume', pending }
+      const change = this.#news()
+      if (change !== undefined) yield { kind: 'amend', change }
+      this.#taken = offer
+      if (offer !== undefined && offer === this.#wanted) this.#conclude(yield* this.#install(offer))
+    }
+    this.#retryMs = RETRY_MS_MIN
+  }
+
+  /** @param doubt why the offer of the round is not taken for now. */
+  #conclude(doubt: Verdict | undefined): void {
+    if (this.#taken !== this.#wanted) return
+    this.#doubt = doubt
+    if (doubt === undefined) this.#wanted = undefined
+    // News may have come during the round.
+    else this.handleHolders()
+  }
+
+  /** @returns why the offer is not taken for now. */
+  *#install(offer: Offer): Steps<Offer, Verdict | undefined> {
+    yield { kind: 'begin', offer }
+    const choice = yield* this.#awaitPublisher(offer)
+    const { verdict } = choice
+    const { at } = this.#valueOf(offer)
+    yield { kind: 'chosen', offer, choice }
+    if (verdict === 'take' || verdict === 'same') {
+      // Peers offer the current version again when a later one has failed.
+      if (verdict === 'same' && at <= this.#handledAt) return undefined
+      yield { kind: 'fetching' }
+      yield { kind: 'list', offer }
+      if (verdict === 'same') yield { kind: 'keep', offer }
+      else yield* this.#replace(offer)
+    } else {
+      yield { kind: 'declined', offer, choice }
+      if (verdict !== 'failed') return verdict
+    }
+    this.#handledAt = Math.max(this.#handledAt, at)
+    return undefined
+  }
+
+  /** A publisher that is here soon gives this machine its turn, or names its version (updater.md 2.2). */
+  *#awaitPublisher(offer: Offer): Steps<Offer, Choice> {
+    for (let waitedMs = 0; ; waitedMs += WAIT_MS) {
+      const choice = this.choose(offer)
+      const { verdict } = choice
+      const isUnnamed = (verdict === 'conflict' || verdict === 'outdated') && waitedMs < NAMING_MS
+      const isInLine = verdict === 'held' && this.#valueOf(offer).release?.stage !== 'stopped'
+      if (!(isUnnamed || isInLine) || offer !== this.#wanted || !this.#hasPublisher(offer))
+        return choice
+      if (isInLine && waitedMs === 0) yield { kind: 'waiting', offer, delay: 'turn' }
+      yield { kind: 'pause', ms: WAIT_MS }
+    }
+  }
+
+  *#replace(offer: Offer): Steps<Offer> {
+    const { known, describe } = this.#context
+    const delay = this.#lackOf(offer)
+    if (delay !== undefined) {
+      yield { kind: 'waiting', offer, delay }
+      do {
+        yield { kind: 'pause', ms: WAIT_MS }
+        if (offer !== this.#wanted) yield { kind: 'superseded', offer }
+      } while (this.#lackOf(offer) !== undefined)
+      yield { kind: 'fetching' }
+    }
+    const [state, { id }] = [this.#context.state(), describe(offer).value]
+    const failed = state.failed.filter(
+      (one) => ![one.id, one.plainId].includes(id) && !hasLapsed(known, state, one),
+    )
+    if (failed.length < state.failed.length) yield { kind: 'amend', change: { failed } }
+    yield { kind: 'replace', offer }
+  }
+
+  /** Why an offer may be only a part of a version, if it may (updater.md 2.3). */
+  #lackOf(offer: Offer): Delay | undefined {
+    const { state, describe, isUnfinished } = this.#context
+    if (isUnfinished(offer)) return 'unfinished'
+    const { current } = state()
+    // Peers cannot pass on less than a publisher with an earlier Lyre offers.
+    const hasPlain = current !== undefined && idOf(current) !== undefined && !current.plainId
+    const isWhole = hasPlain || describe(offer).value.plain !== undefined
+    return isWhole || this.#hasPublisher(offer) ? undefined : 'plain'
+  }
+
+  /** What peers have said, and the state lacks. A folder without a version has nothing to remember. */
+  #news(): Pick<UpdateState, 'current' | 'offered'> | undefined {
+    const { key, current, offered: stored } = this.#context.state()
+    if (current === undefined) return undefined
+    const { at, replaces, release, signed } = editionOf(this.#context.known, key, current)
+    const { offered } = this
+    const before = JSON.stringify([current.at, current.replaces, current.release, stored?.at])
+    const isKnown = JSON.stringify([at, replaces, release, offered?.at]) === before
+    if (isKnown && signed?.signature === current.signed?.signature) return undefined
+    return { current: { ...current, at, replaces, release, ...(signed && { signed }) }, offered }
+  }
+
+  #noteRelease(offer: Offer): void {
+    const { known, onRelease } = this.#context
+    const value = this.#valueOf(offer)
+    const hasPublisher = this.#hasPublisher(offer)
+    // Peers offer an earlier release again when a later one has stopped, whose publisher still waits for the answer.
+    const isAwaited = known.keys().some((key) => known.hasPublisher(key, this.#offered?.id ?? ''))
+    if (value.release === undefined || (isAwaited && !hasPublisher)) return
+    if (hasPublisher || value.at > (this.offered?.at ?? 0)) {
+      this.#offered = { ...versionOf(value), replaces: undefined, release: undefined }
+    }
+    onRelease(value.release.mark)
+  }
+
+  /** Peers may offer the application in several series, whose offers come in any order (updater.md 2.1). */
+  #prefersWanted(offer: Offer): boolean {
+    const { describe, hasPeers } = this.#context
+    const wanted = this.#wanted
+    if (wanted === undefined || this.#hasPublisher(offer)) return false
+    const [own, other] = [this.#valueOf(wanted), describe(offer)]
+    if (describe(wanted).key === other.key || own.release?.stage === 'stopped') return false
+    return this.#hasPublisher(wanted) || (hasPeers(wanted) && own.at > other.value.at)
+  }
+
+  #wake(): void {
+    this.#isDue = true
+    this.#context.onDue()
+  }
+
+  /** With all that peers have said about it since it was offered. */
+  #valueOf(offer: Offer): Candidate['value'] {
+    const { key, value } = this.#context.describe(offer)
+    return this.#context.known.editions.complete(key, value)
+  }
+
+  #hasPublisher(offer: Offer): boolean {
+    const { key, value } = this.#context.describe(offer)
+    return this.#context.known.hasPublisher(key, value.id)
+  }
+}

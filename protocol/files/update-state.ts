@@ -1,0 +1,164 @@
+// What a machine remembers about the versions of one offer, and how that changes. Each step of an update is stored before it is
+// taken, so that it can be repeated after a crash.
+// Spec: updater.md.
+
+import type { OfferId, OfferValue } from './files.ts'
+import type { Lineage } from './lineage.ts'
+import type { Release } from './releases.ts'
+import { type Proof, type SignedFacts, withProof } from './signatures.ts'
+
+const FAILED_MAX = 64
+
+/** A version of an offer. */
+export interface Version {
+  /** That of the offer, or `found`. */
+  readonly id: string
+  /** The id under which earlier versions of Lyre pass on the plain files of this version. */
+  readonly plainId?: string | undefined
+  /** Above that of the versions that it replaces. */
+  readonly at: number
+  readonly replaces?: Lineage | undefined
+  readonly release?: Release | undefined
+  readonly signed?: SignedFacts | undefined
+}
+
+/** What is stored of an offer. */
+export function versionOf({ id, plain, at, replaces, release, signed }: OfferValue): Version {
+  return { id, plainId: plain?.id, at, replaces, release, ...(signed && { signed }) }
+}
+
+/** Only a version that came with an offer has a whole id. */
+export function idOf({ id }: Version): OfferId | undefined {
+  return id.length === 64 ? id : undefined
+}
+
+/** The name of the tree of a version. */
+export function nameOf({ id }: Version): string {
+  return id.slice(0, 16)
+}
+
+/** Whether two versions have the same folder. */
+export function isSame(one: Version | undefined, other: Version): boolean {
+  return one !== undefined && nameOf(one) === nameOf(other)
+}
+
+/** Stands for the files that were in the folder before the first update. */
+export const FOUND: Version = { id: 'found', at: 0 }
+
+/** A switch of versions that is not over. */
+export interface Pending {
+  /** `trial`: the version is visible. `return`: it has failed, and the current one is visible again. */
+  readonly kind: 'trial' | 'return'
+  readonly version: Version
+  /** How often the trial has begun. */
+  readonly attempts: number
+  /** What moves along with the switch: our copies of what the publisher could not offer, and shipped databases that are in use. */
+  readonly leftOut: readonly string[]
+  /** The data paths of the version, if its release takes some back. */
+  readonly data?: readonly string[] | undefined
+  /** The options with which the switch began. Only an updater that has them may end it. */
+  readonly needs?: readonly ('trial' | 'check')[] | undefined
+  /** Set for a return from a version that could not become visible. It has not failed. */
+  readonly isUntried?: true | undefined
+}
+
+/** The versions of one offer in one folder. */
+export interface UpdateState {
+  /** The key, the name and the publisher of the offer. */
+  readonly key: string
+  readonly name: string
+  readonly from: string
+  /** The last version that has passed. */
+  readonly current?: Version | undefined
+  readonly previous?: Version | undefined
+  readonly pending?: Pending | undefined
+  /** The last release that a deploy has offered, whatever became of it. */
+  readonly offered?: Version | undefined
+  /** The paths that releases have named as data, and that all versions share. A folder may end with `/`. */
+  readonly data?: readonly string[] | undefined
+  /** Paths that are no longer data, until their content has been put aside. */
+  readonly retired?: readonly string[] | undefined
+  /** The local entries from before the first release. They move to each version that becomes visible and does not ship them. */
+  readonly carried?: readonly string[] | undefined
+  /** Set if peers have named the release of the current version, until its local entries are listed in `carried`. */
+  readonly inherits?: true | undefined
+  /** Set from before missing files come back until the version has been started and checked with them. */
+  readonly needsStart?: true | undefined
+  /** The highest proof of each device whose versions have run here. */
+  readonly proofs?: readonly Proof[] | undefined
+  /** The oldest first. */
+  readonly failed: readonly (Version & { readonly reason: string })[]
+}
+
+/** The version that users of the folder see. */
+export function visibleIn({ pending, current }: UpdateState): Version | undefined {
+  return pending?.kind === 'trial' ? pending.version : current
+}
+
+/** The version that was visible before the pending switch. */
+export function leftIn({ pending, current }: UpdateState): Version | undefined {
+  return pending?.kind === 'trial' ? current : pending?.version
+}
+
+/** Why a version has failed, if it has. */
+export function failureOf({ failed }: UpdateState, id: string): string | undefined {
+  return failed.find((version) => version.id === id || version.plainId === id)?.reason
+}
+
+/** Whether all local entries still move along, because the machine has applied no release. */
+export function carriesAll({ current, inherits }: UpdateState): boolean {
+  return inherits === true || current?.release === undefined
+}
+
+/** The state in which only these paths are data. */
+export function withData(state: UpdateState, data: readonly string[] | undefined): UpdateState {
+  if (data === undefined) return state
+  const retired = (state.data ?? []).filter((path) => !data.includes(path))
+  return { ...state, data: unlessEmpty(data), retired: unlessEmpty(retired) }
+}
+
+/** The state with the proof of its current version. */
+export function withProofs(state: UpdateState): UpdateState {
+  const signed = state.current?.signed
+  return signed ? { ...state, proofs: withProof(state.proofs ?? [], signed) } : state
+}
+
+/** The state stores no empty lists of paths. */
+export function unlessEmpty<Item>(list: readonly Item[]): readonly Item[] | undefined {
+  return list.length > 0 ? list : undefined
+}
+
+/** The state after the pending trial has ended. @param failure undefined if it has succeeded. */
+export function afterTrial(state: UpdateState, failure: string | undefined): UpdateState {
+  const { current, previous, pending, failed } = state
+  if (pending === undefined) return state
+  const { version } = pending
+  if (pending.kind === 'return') {
+    const add = (one: UpdateState['failed'][number]) =>
+      failure === undefined || one.id !== version.id
+        ? one
+        : { ...one, reason: `${one.reason}; then the previous version failed, too: ${failure}` }
+    return { ...state, pending: undefined, failed: failed.map(add) }
+  }
+  if (failure === undefined) {
+    return {
+      ...withData(state, pending.data),
+      current: version,
+      previous: current,
+      needsStart: undefined,
+      pending: undefined,
+    }
+  }
+  return {
+    ...state,
+    previous: previous?.id === version.id ? undefined : previous,
+    pending: {
+      kind: 'return',
+      version,
+      attempts: 0,
+      leftOut: pending.leftOut,
+      needs: pending.needs,
+    },
+    failed: [...failed, { ...version, reason: failure }].slice(-FAILED_MAX),
+  }
+}

@@ -1,0 +1,37 @@
+// Steps whose failure must not hold up an update or a rollback, such as the removal of an old version. It becomes a problem instead.
+
+/** The failed steps of one home. */
+export class Chores {
+  readonly #failures = new Map<string, string>()
+
+  /** Sentences for people, such as `cannot remove PATH: EIO`. */
+  get failures(): string[] {
+    return [...this.#failures].map(([task, reason]) => `cannot ${task}: ${reason}`)
+  }
+
+  /**
+   * Waits for a step, and never rejects. A success ends an earlier failure of the same task.
+   * @param task the words that follow "cannot". @returns undefined if it has failed.
+   */
+  async attempt<Result>(task: string, act: Promise<Result>): Promise<Result | undefined> {
+    try {
+      const result = await act
+      this.#failures.delete(task)
+      return result
+    } catch (error) {
+      this.fail(task, error)
+      return undefined
+    }
+  }
+
+  fail(task: string, error: unknown): void {
+    this.#failures.set(task, error instanceof Error ? error.message : String(error))
+  }
+
+  /** Call it before the steps are repeated. @returns whether one had failed. */
+  reset(): boolean {
+    const hasFailed = this.#failures.size > 0
+    this.#failures.clear()
+    return hasFailed
+  }
+}
