@@ -5,7 +5,6 @@ import { NEVER } from '../../../protocol/base/time.ts'
 import { Editions } from '../../../protocol/files/editions.ts'
 import { outdo } from '../../../protocol/files/lineage.ts'
 import { choose } from '../../../protocol/files/update-choice.ts'
-import { UpdateMachine } from '../../../protocol/files/update-machine.ts'
 import {
   afterTrial,
   carriesAll,
@@ -16,6 +15,7 @@ import {
   visibleIn,
   withProofs,
 } from '../../../protocol/files/update-state.ts'
+import { UpdateMachine } from '../../../protocol/files/updater.ts'
 
 const idOf = (number) => number.toString(16).padStart(2, '0').repeat(32)
 const offerOf = (number, earlier = [], more = {}) =>

@@ -9,13 +9,13 @@ import {
   hasLapsed,
   type Verdict,
 } from '../../../../protocol/files/update-choice.ts'
+import { failureOf, idOf, type UpdateState } from '../../../../protocol/files/update-state.ts'
 import {
   type Delay,
   type Setback,
   type Step,
   UpdateMachine,
-} from '../../../../protocol/files/update-machine.ts'
-import { failureOf, idOf, type UpdateState } from '../../../../protocol/files/update-state.ts'
+} from '../../../../protocol/files/updater.ts'
 import { type Alarm, isOn, pause, Scope, TimeoutError, UsageError } from '../../kit.ts'
 import { IncompleteFetchError, OfferEndedError } from '../errors.ts'
 import { fleetOf } from '../fleet.ts'
