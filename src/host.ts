@@ -221,6 +221,8 @@ export interface WriteOptions {
   readonly isSecret?: boolean
   /** Whether everybody may read a new file that is no secret, whatever the umask is. Default: false. */
   readonly isPublic?: boolean
+  /** The absolute path of a file whose owner, group and mode a new file gets, as far as the system allows that. */
+  readonly like?: string | undefined
 }
 
 /** A folder of small text files. If the folder cannot be used, all methods throw a UsageError whose `cause` has the `code` of the system. */

@@ -45,6 +45,8 @@ export interface Replacement {
   readonly isSecret: boolean
   /** Whether a new file gets `mode` whatever the umask is. */
   readonly isPublic?: boolean
+  /** As in `WriteOptions`. */
+  readonly like?: string | undefined
   /** 12 hexadecimal digits for the name of a draft. They differ at each call. */
   draw(): string
   /** By folder: when it was last searched for old drafts. Without it, each replacement lists its folder. */
@@ -131,7 +133,7 @@ function* renameDraft(
   old: DiskStats | undefined,
   isRetry = false,
 ): Steps {
-  const { bytes, mode, isSecret } = content
+  const { bytes, mode, isSecret, like } = content
   const folder = disk.path.dirname(target)
   const draft = disk.path.join(folder, draftName(content.draw()))
   let opened: StepFile
@@ -147,6 +149,7 @@ function* renameDraft(
       yield* removeOldDrafts(disk, folder, stats.mtimeMs, content)
       if (old !== undefined) yield* inherit(file, stats, old, isSecret)
       else if (content.isPublic) yield* attempt(() => file.chmod(mode))
+      else if (like !== undefined) yield* imitate(disk, file, like, isSecret)
       yield file.write(bytes, 0, bytes.length, 0)
       yield file.sync()
     })
@@ -167,6 +170,15 @@ function* inherit(file: StepFile, stats: DiskStats, old: DiskStats, isSecret: bo
     yield file.chmod(old.mode & 0o7777 & ~(isSecret ? EVERYBODY : 0))
   } catch (error) {
     if (stats.mode !== old.mode) throw error
+  }
+}
+
+/** The file keeps its own mode if it cannot get the owner and group of the model, because that mode would open it to others. */
+function* imitate(disk: StepDisk, file: StepFile, path: string, isSecret: boolean): Steps {
+  try {
+    yield* inherit(file, yield* call(file.stat()), yield* call(disk.stat(path)), isSecret)
+  } catch (error) {
+    if (!isMissing(error) && !IRREPLACEABLE.includes(codeOf(error))) throw error
   }
 }
 

@@ -78,7 +78,7 @@ export async function initDevicesAt(host: Host, options: InitOptions): Promise<F
     writeKeyFile(host.storage, options.networkKey, key)
   }
   // Nodes ignore a key without a network, so the list counts only once all of it is on the disk.
-  writeDeviceKey(host.storage, path, { ...pair, network: undefined })
+  writeDeviceKey(host.storage, path, { ...pair, network: undefined }, options.networkKey)
   device.folder.write(signed.map((bytes) => list.decode(bytes)))
   writeDeviceKey(host.storage, path, { ...pair, network })
   return {

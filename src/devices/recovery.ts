@@ -239,7 +239,7 @@ export async function openRecoveryAt(
     throw new UsageError(`this recovery key is not that of the network to which ${path} belongs`)
   }
   const key = saved ?? { ...signingPairOf(ciphers), network: undefined }
-  if (saved === undefined) writeDeviceKey(host.storage, path, key)
+  if (saved === undefined) writeDeviceKey(host.storage, path, key, options.networkKey)
   const gatherAs = async (device: OwnDevice, formerId?: string): Promise<Recovery> => {
     const lyre = createLyre({
       ...options.node,

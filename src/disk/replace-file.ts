@@ -10,7 +10,7 @@ import {
 } from '../base/replacing.ts'
 import type { WriteOptions } from '../host.ts'
 import { type FileSystem, UNSYNCABLE } from './file-system.ts'
-import { makeFolder, readUpTo, syncFolder, writeAll } from './steps.ts'
+import { exists, makeFolder, readUpTo, syncFolder, writeAll } from './steps.ts'
 
 const CHANGES: readonly string[] = ['write', 'ftruncate', 'rename']
 
@@ -24,7 +24,7 @@ export function replaceFile(
   text: string,
   options: WriteOptions,
 ): void {
-  makeFolder(fs, fs.path.dirname(path))
+  makeFolderOf(fs, path, options)
   const steps = replace(diskOf(fs), path, contentOf(fs, text, options))
   for (let next = steps.next(); !next.done; ) next = steps.next(next.value)
 }
@@ -41,7 +41,7 @@ export async function replaceFileSoon(
   isLatest: () => boolean,
   options: WriteOptions = {},
 ): Promise<void> {
-  makeFolder(fs, fs.path.dirname(path))
+  makeFolderOf(fs, path, options)
   const disk = diskOf({
     ...fs,
     call(name, ...args) {
@@ -63,10 +63,22 @@ export async function replaceFileSoon(
   await awaitSteps(replace({ ...disk, sync }, path, contentOf(fs, text, options)))
 }
 
+/** A public file is of no use in a folder that the umask has closed. */
+function makeFolderOf(fs: FileSystem, path: string, { isPublic }: WriteOptions): void {
+  const folder = fs.path.dirname(path)
+  if (exists(fs, folder)) return
+  makeFolder(fs, folder)
+  try {
+    if (isPublic) fs.call('chmod', folder, 0o755)
+  } catch {
+    // FAT has no modes.
+  }
+}
+
 function contentOf(fs: FileSystem, text: string, options: WriteOptions): Replacement {
-  const { isSecret = false, isPublic = false } = options
+  const { isSecret = false, isPublic = false, like } = options
   const bytes = new TextEncoder().encode(text)
-  return { bytes, mode: isSecret ? 0o600 : 0o644, isSecret, isPublic, draw: () => fs.draw() }
+  return { bytes, mode: isSecret ? 0o600 : 0o644, isSecret, isPublic, like, draw: () => fs.draw() }
 }
 
 function diskOf(fs: FileSystem): StepDisk {

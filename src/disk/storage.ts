@@ -50,7 +50,11 @@ function folderOf(fs: FileSystem, given: string): Folder {
         return status?.isFile() ? status.mtimeMs : undefined
       }),
     write: (name, text, options = {}) => {
-      warnOfUnknownOptions(undefined, 'write()', options, { isSecret: true, isPublic: true })
+      warnOfUnknownOptions(undefined, 'write()', options, {
+        isSecret: true,
+        isPublic: true,
+        like: true,
+      })
       latest.delete(name)
       held?.renew()
       at('write', name, (path) => replaceFile(fs, path, text, options))

@@ -54,7 +54,12 @@ export async function joinAsDevice(
   let renewalCount = 0
   do {
     if (message.isRenewal) renewalCount++
-    device = new OwnDevice(host, path, keyFor(host, ciphers, path, renewalCount), network)
+    device = new OwnDevice(
+      host,
+      path,
+      keyFor({ host, ciphers }, { path, keyPath }, renewalCount),
+      network,
+    )
     device.prepare(ciphers)
     const signature = device.notary.sign(device.pair(), 'ADMISSION', talk.challenge)
     talk.send({ type: 'device', id: device.id, signature, name: cut(joining.name, TEXT_BYTES_MAX) })
@@ -85,12 +90,16 @@ export async function joinAsDevice(
  * The key is on the disk before it is sent, so that a pairing that is repeated after a power cut gives the same device. A renewed one
  * waits in a file of its own, because the present one has to go on working if the owner refuses.
  */
-function keyFor(host: Host, ciphers: Ciphers, path: string, renewalCount: number): DeviceKey {
+function keyFor(
+  { host, ciphers }: { readonly host: Host; readonly ciphers: Ciphers },
+  { path, keyPath }: { readonly path: string; readonly keyPath: string },
+  renewalCount: number,
+): DeviceKey {
   const place = renewalCount === 0 ? path : nextPathOf(path)
   const saved = renewalCount < 2 ? readDeviceKey(host.storage, place) : undefined
   if (saved !== undefined) return saved
   const key = { ...signingPairOf(ciphers), network: undefined }
-  writeDeviceKey(host.storage, place, key)
+  writeDeviceKey(host.storage, place, key, keyPath)
   return key
 }
 

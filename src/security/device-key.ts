@@ -45,12 +45,23 @@ export function readDeviceKey(storage: Storage, path: string): DeviceKey | undef
   return { ...pair, network: network as string | undefined }
 }
 
-/** Returns when the key is on the disk. @throws UsageError if it cannot be written. */
-export function writeDeviceKey(storage: Storage, path: string, key: DeviceKey): void {
+/**
+ * Returns when the key is on the disk.
+ * @param networkKeyPath a new file gets the owner, group and mode of this one, because the same services need both.
+ * @throws UsageError if it cannot be written.
+ */
+export function writeDeviceKey(
+  storage: Storage,
+  path: string,
+  key: DeviceKey,
+  networkKeyPath?: string,
+): void {
   const { folder, name } = placeOf(storage, path)
+  const model = networkKeyPath === undefined ? undefined : placeOf(storage, networkKeyPath)
+  const like = model?.folder.realPathOf?.(model.name)
   const pair = { publicKey: toHex(key.publicKey), secretKey: toHex(key.secretKey) }
   const content = { lyre: 'device', warning: WARNING, network: key.network, ...pair }
-  folder.write(name, `${JSON.stringify(content, undefined, 2)}\n`, { isSecret: true })
+  folder.write(name, `${JSON.stringify(content, undefined, 2)}\n`, { isSecret: true, like })
 }
 
 /** Draws a key pair, or completes the one with this secret half. */
