@@ -69,6 +69,7 @@ export class Shelf<Kept extends KeptRecord = KeptRecord> {
   readonly #records = new Map<number, Kept>()
   #last: number
   #lastText = 0
+  #lastNews = 0
   #bytes = 0
 
   /** @param before what was counted before the first record that is added. */
@@ -95,6 +96,11 @@ export class Shelf<Kept extends KeptRecord = KeptRecord> {
     return this.#lastText
   }
 
+  /** The sequence of the last record that is not the regular status. */
+  get lastNews(): number {
+    return this.#lastNews
+  }
+
   get size(): number {
     return this.#records.size
   }
@@ -111,6 +117,7 @@ export class Shelf<Kept extends KeptRecord = KeptRecord> {
     this.#records.set(++this.#last, record)
     this.#bytes += record.octets.length
     if (record.event === LOG_EVENTS.text) this.#lastText = this.#last
+    if (record.event !== LOG_EVENTS.status) this.#lastNews = this.#last
   }
 
   /** Removes the oldest record if there are too many. */

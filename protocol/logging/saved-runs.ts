@@ -3,7 +3,7 @@
 
 import { isUuid, type Uuid } from '../base/bytes.ts'
 import { decodeLog, encodeLog, type LogRecordV2 } from './log.ts'
-import { chooseLatest, type KeptRecord, type LogRun, Shelf } from './log-run.ts'
+import { chooseLatest, type KeptRecord, type LogRun, Shelf, urgentOf } from './log-run.ts'
 
 /** A run, and the boot of its machine. */
 export interface DatedRun extends LogRun {
@@ -44,21 +44,34 @@ interface SavedRecord extends Pick<LogRecordV2, 'event' | 'timeMs' | 'group' | '
 const LIMITS = { recordsMax: 512, bytesMax: 131_072 }
 /** The first crash of a loop often has another cause than the later ones. */
 const [FIRST_RUNS_MAX, LAST_RUNS_MAX] = [8, 24]
+/** Runs without errors or warnings have places of their own, so that they push out no crash. */
+const HEALTHY_RUNS_MAX = 8
 
 /** Chooses the most severe of the records that are not safe, and of these the latest of each run. @param runs the oldest first. */
 export function saveRuns(all: readonly DatedRun[]): SavedRuns {
-  const middle = all.slice(FIRST_RUNS_MAX, -LAST_RUNS_MAX)
-  const runs = all.flatMap((run) =>
-    run === middle[0] ? countsOf(run, middle) : middle.includes(run) ? [] : run,
-  )
+  const urgent = all.filter((run) => urgentOf(run).length > 0)
+  const healthy = all.filter((run) => !urgent.includes(run))
+  const counted = [
+    urgent.slice(FIRST_RUNS_MAX, -LAST_RUNS_MAX),
+    healthy.slice(0, -HEALTHY_RUNS_MAX),
+  ]
+  const runs = counted.reduce(withCountsOf, all)
   // The last of this list is served first.
-  const firsts = chooseLatest([...runs.slice(1), ...runs.slice(0, 1)], ({ safe }) => safe, LIMITS)
+  const order = [...runs.filter((run) => run !== urgent[0]), ...urgent.slice(0, 1)]
+  const firsts = chooseLatest(order, ({ safe }) => safe, LIMITS)
   return {
     runs: runs.map(({ node, name, epoch, beganAt, bootId, dates, shelves }) => ({
       ...{ node, name, epoch, beganAt, bootId, dates },
       levels: [...shelves].map(([level, shelf]) => saveShelf(level, shelf, firsts.get(shelf))),
     })),
   }
+}
+
+/** Replaces some runs by one that counts their records. */
+function withCountsOf(all: readonly DatedRun[], some: readonly DatedRun[]): readonly DatedRun[] {
+  return all.flatMap((run) =>
+    run === some[0] ? countsOf(run, some) : some.includes(run) ? [] : run,
+  )
 }
 
 /** The first of several runs, with the counts of all and without records. A collector gets them as gaps. */

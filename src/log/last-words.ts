@@ -188,14 +188,11 @@ function keyOf({ node, epoch }: LogRun): string {
   return `${node} ${epoch}`
 }
 
-/**
- * Changes with each error and each record of the application, and when all of a level are safe. It does not change with what the node
- * logs about its own end.
- */
+/** Changes with each record except the regular status, which would wear out the card, and when all of a level are safe. */
 function essenceOf(runs: readonly LogRun[]): string {
   const lastsOf = ({ shelves }: LogRun) =>
-    Array.from(shelves, ([level, { last, lastText, safe }]) => {
-      const its = level === LOG_LEVELS.error ? last : lastText
+    Array.from(shelves, ([level, { last, lastNews, safe }]) => {
+      const its = level === LOG_LEVELS.error ? last : lastNews
       return its > safe ? [`${level}:${its}`] : []
     })
   return runs.map((run) => `${keyOf(run)} ${lastsOf(run).flat()}`).join('\n')

@@ -411,6 +411,24 @@ t.test('the saved file has the errors of each run before any chatter (log.md 8.1
   )
 })
 
+t.test('healthy runs push no crash out, and old ones are only counted (log.md 8.1)', async (t) => {
+  const world = create()
+  let runs = []
+  for (let index = 0; index < 60; index++) {
+    const run = runOf(index.toString(16).padStart(32, 'a'))
+    world.log(index === 10 ? ERROR : INFO, `run ${index}`, run)
+    runs = carry([...runs, run])
+  }
+  world.courier.carry(runs)
+  const events = world.deliver()
+  const told = wordsOf(events).filter((text) => text.startsWith('run'))
+  t.same([told.length, told[0], told[1]], [9, 'run 10', 'run 52'])
+  t.has(
+    events.filter(({ type }) => type === 'gap'),
+    [{ count: 51 }],
+  )
+})
+
 t.test(
   'runs that find no room are no loss if a collector has received them (log.md 8.1)',
   async (t) => {

@@ -204,7 +204,9 @@ t.test(
     t.same(told(), Array(800).fill('reading'))
     await world.collect()
     await runJobs(world, 1, { keepUuid: true })
-    t.ok(told().includes('gap') && told().length > 1_200)
+    t.ok(told().includes('gap'))
+    const readings = told().filter((text) => text === 'reading')
+    t.equal(readings.length, 20 * (41 + 9), 'the keeper gets eight saved jobs and the new one')
   },
 )
 
@@ -225,6 +227,26 @@ for (const by of ['power', 'kill']) {
     await start({ state: 'state' })
     await collect()
     t.same(texts(), ['reading', 'restart'])
+  })
+}
+
+for (const end of ['stop', 'kill']) {
+  t.test(`what peers did after the last write outlasts a ${end} (log.md 8.3)`, async (t) => {
+    const { simulation, collect, start, lines } = create(t)
+    const pi = await start({ state: 'state' })
+    pi.log('warning', 'low battery')
+    await simulation.run(5_000)
+    const visitor = simulation.createLyre()
+    await visitor.start()
+    await simulation.run(1_000)
+    await simulation.runUntil(visitor.stop())
+    await simulation.run(20_000)
+    if (end === 'stop') await simulation.runUntil(pi.stop())
+    else simulation.crash(pi, { by: 'kill' })
+    await start({ state: 'state' })
+    await collect()
+    const events = lines.map(({ record }) => record?.event)
+    t.same([events.includes('exit'), events.includes('stop')], [true, end === 'stop'])
   })
 }
 
