@@ -103,12 +103,6 @@ t.test('a node loads a part only if its options ask for it', async (t) => {
   t.equal(stdout, 'false\ntrue\n')
 })
 
-t.test('Node.js imports Lyre without its parser for CommonJS', async (t) => {
-  const program = `import 'lyre'; console.log(process.moduleLoadList.join().includes('cjs-module-lexer'))`
-  const args = ['--input-type=module', '-e', program]
-  t.equal((await runProgram(project, process.execPath, args)).stdout, 'false\n')
-})
-
 t.test('no file contains the path where it was built', async (t) => {
   t.same(
     packed.filter((path) => read(path).includes(ROOT)),

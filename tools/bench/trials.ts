@@ -210,9 +210,7 @@ export async function collectionsTrial(contestant: Contestant, bytes: number): P
 
 /** The time and the memory that a sensor has needed when its node has started, beyond those of bare Node.js. */
 export async function launchTrial({ lyre = '' }: Contestant): Promise<Values> {
-  // What `import 'lyre'` gives Node.js. Earlier builds have only the second file.
-  const entries = ['index-node.mjs', 'index.mjs'].map((name) => join(dirname(lyre), name))
-  const entry = pathToFileURL(entries.find(existsSync) ?? lyre).href
+  const entry = pathToFileURL(join(dirname(lyre), 'index.mjs')).href
   const launch = (...args: string[]) =>
     withPrograms(async (start) => {
       const command = [process.execPath, programPath('launch'), String(freePorts()), ...args]

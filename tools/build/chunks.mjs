@@ -9,8 +9,8 @@ const ENTRY = 'src/index.ts'
 const WITHOUT_NODE = ['src/zeromq/index.ts', 'protocol/security/curve.ts', 'cli/main.ts']
 
 /**
- * The parts that a program asks for by an option or a call. Each is loaded on first use, with all that only it imports. A peer must
- * never cause that, because the files of Lyre may have been replaced since the start.
+ * The parts that a program asks for by an option. Each is loaded when a node is created or started, with all that only it imports. A
+ * running node loads none, because the files of Lyre may have been replaced since the start.
  */
 const ON_DEMAND = {
   state: ['src/node/state.ts'],
@@ -21,8 +21,7 @@ const ON_DEMAND = {
     'src/node/devices/list-saver.ts',
     'src/node/devices/list-spreader.ts',
   ],
-  receiver: ['src/log/receiver.ts'],
-  stream: ['src/log/stream.ts', 'src/system/line-stream.ts'],
+  // It loads its cryptography on first use anyway.
   pairing: ['src/pairing/pairing.ts'],
 }
 const CLASS_NAME = /^[A-Z][a-z]/

@@ -77,7 +77,6 @@ export function entryFiles({ libraries, standIns, adapters, version }) {
         const names = hasDefault ? [...exports, 'default'] : exports
         const whole = hasDefault ? "export * as default from './index.js'\n" : ''
         emit(`${name}.mjs`, `export { ${names.join(', ')} } from './index.js'\n`)
-        emit(`${name}-node.mjs`, requiring(exports, hasDefault))
         emit(`${name}.d.mts`, `export * from './index.js'\n${whole}`)
         if (source !== `${name}.ts`) emit(`${name}.d.ts`, handOn(name, source, 'js'))
       }
@@ -91,18 +90,6 @@ export function entryFiles({ libraries, standIns, adapters, version }) {
     // npm makes it executable when it installs Lyre, and not when a linked checkout is built again.
     writeBundle: () => chmodSync('dist/src/cli/main.js', 0o755),
   }
-}
-
-/**
- * The ES module for Node.js, which would compile a parser in WebAssembly to import CommonJS (docs/adr/0008). Bun's bundler takes this
- * file too. It gives each module a `require` of its own, and follows only that one.
- */
-function requiring(names, hasDefault) {
-  return `import { createRequire } from 'node:module'
-const hasOwnRequire = typeof require === 'function' && require !== globalThis.require
-const entry = hasOwnRequire ? require('./index.js') : createRequire(import.meta.url)('./index.js')
-export const { ${names.join(', ')} } = entry
-${hasDefault ? 'export default entry\n' : ''}`
 }
 
 /** The declarations of an entry whose source lies elsewhere. tsc has written those of the source. */
