@@ -129,7 +129,8 @@ export function choose(
   const isNamed = current !== undefined && value.at <= (namedAt(current, value) ?? -1)
   if (valid !== current && isNamed && !hasPublisher) return { verdict: 'outdated' }
   const others: Edition[] = [
-    ...(valid ? [valid] : []),
+    // No publisher has to name a version that only this machine has.
+    ...(valid && !valid.isLocal ? [valid] : []),
     ...known.admitted(key).filter(({ at }) => at > floor),
   ]
   const rival = others.find((one) => !isSameContent(one, value) && !replaces(value, one))

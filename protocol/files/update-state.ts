@@ -3,7 +3,7 @@
 // Spec: updater.md.
 
 import type { OfferId, OfferValue } from './files.ts'
-import type { Lineage } from './lineage.ts'
+import { type Lineage, outdo } from './lineage.ts'
 import type { Release } from './releases.ts'
 import { type Proof, type SignedFacts, withProof } from './signatures.ts'
 
@@ -20,6 +20,8 @@ export interface Version {
   readonly replaces?: Lineage | undefined
   readonly release?: Release | undefined
   readonly signed?: SignedFacts | undefined
+  /** Set if it was installed from a folder of this machine. Peers do not know it. */
+  readonly isLocal?: true | undefined
 }
 
 /** What is stored of an offer. */
@@ -27,7 +29,21 @@ export function versionOf({ id, plain, at, replaces, release, signed }: OfferVal
   return { id, plainId: plain?.id, at, replaces, release, ...(signed && { signed }) }
 }
 
-/** Only a version that came with an offer has a whole id. */
+/** A version from this machine. It replaces those that have run or failed here (updater.md 2.7). */
+export function localVersionOf(
+  { current, failed }: UpdateState,
+  { id, plain }: Pick<OfferValue, 'id' | 'plain'>,
+): Version {
+  // Local versions do not name each other, so that any number of them leaves room for the next deploy.
+  const start = current?.isLocal ? current : { at: 0, replaces: {} }
+  const had = [...(current ? [current] : []), ...failed]
+    .filter((one) => !one.isLocal && idOf(one) !== undefined)
+    .map((one) => ({ ...one, plain: { id: one.plainId ?? one.id } }))
+  const { at, replaces } = outdo({ id, at: start.at, replaces: start.replaces }, had)
+  return { id, plainId: plain?.id, at, replaces, isLocal: true }
+}
+
+/** Only a version whose manifest was known has a whole id. */
 export function idOf({ id }: Version): OfferId | undefined {
   return id.length === 64 ? id : undefined
 }

@@ -170,7 +170,7 @@ export class UpdateMachine<Offer> {
     const { state } = this.#context
     const offer = this.#doubt === undefined ? this.#wanted : undefined
     if (state().pending === undefined) yield { kind: 'show' }
-    // A machine that only serves its version needs no lock, and may have a card that cannot be written.
+    // A machine that only serves its version may have an SD card that cannot be written.
     if ((offer ?? state().pending ?? this.#news()) !== undefined) {
       yield { kind: 'open', offer }
       const { pending } = state()

@@ -7,8 +7,9 @@ import { offers, publish } from '../../src/libraries/files/index.ts'
 import { internalsOf, Offer } from '../../src/libraries/files/offer.ts'
 import { createStore } from '../../src/libraries/files/store.ts'
 import { Installer } from '../../src/libraries/files/updates/installer.ts'
+import { supplyOf } from '../../src/libraries/files/updates/supply.ts'
 import { Versions } from '../../src/libraries/files/updates/versions.ts'
-import { Scope } from '../../src/libraries/kit.ts'
+import { pause, Scope } from '../../src/libraries/kit.ts'
 
 export const hash = (bytes) => new Uint8Array(createHash('sha256').update(bytes).digest())
 
@@ -20,6 +21,15 @@ function laterThan({ current }, value, data) {
   return { ...value, at, release: data && { mark, ...paths, probationMs: 10_000, stage: 'open' } }
 }
 
+function contextOf({ options, steps }, scope) {
+  const { signal, lyre } = scope
+  return {
+    ...{ options, signal, trials: { options, scope } },
+    pause: (ms) => pause(lyre.clock, ms, signal),
+    report: (state, error, putAside = []) => steps.push({ state, error, putAside }),
+  }
+}
+
 /** The trial fails if `app/main` has the word "broken". */
 export async function createMachine({ seed = 1, home = '.lyre-0123abcd', ...options } = {}) {
   const simulation = new Simulation({ seed })
@@ -27,7 +37,7 @@ export async function createMachine({ seed = 1, home = '.lyre-0123abcd', ...opti
   let lyre = simulation.createLyre({ name: 'bob' }, { machine: 'shelf' })
   const disk = simulation.disk(lyre)
   const run = (promise) => simulation.runUntil(promise, { timeoutMs: 300_000 })
-  let [store, share, installer] = []
+  let [store, share, installer, scope] = []
   let count = 0
   const seen = new Map()
   const machine = {
@@ -59,10 +69,9 @@ export async function createMachine({ seed = 1, home = '.lyre-0123abcd', ...opti
       await lyre.start()
       store = createStore(lyre.disk, hash)
       machine.versions = new Versions({ store, storage: undefined }, '/opt', home)
-      const report = (state, error, putAside = []) => machine.steps.push({ state, error, putAside })
-      const context = { options: machine.options, scope: Scope.overRestarts(lyre), report }
+      scope = Scope.overRestarts(lyre)
       const state = { key: '', name: 'app', from: 'ada', failed: [] }
-      installer = new Installer(context, machine.versions, state)
+      installer = new Installer(contextOf(machine, scope), machine.versions, state)
       await run(installer.open())
     },
     amend: (change) => run(installer.amend(change)),
@@ -92,7 +101,8 @@ export async function createMachine({ seed = 1, home = '.lyre-0123abcd', ...opti
     /** Begins to install an offer. With `data`, it is a release. */
     begin({ key, value: said }, data = undefined, confirm = () => {}) {
       const value = laterThan(installer.state, said, data)
-      return installer.replace(new Offer(store, filesOf(lyre), { key, value }), confirm)
+      const offer = new Offer(store, filesOf(lyre), { key, value })
+      return installer.replace(supplyOf(offer, scope, machine.options), confirm)
     },
     /** @returns the last step. */
     async install(offer, data = undefined) {

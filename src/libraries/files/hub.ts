@@ -194,9 +194,7 @@ export class FilesHub {
   /** Joins a group, because only its members learn of its offers. @throws UsageError if its name is wrong. */
   join(group: string): void {
     if (pairOf(group) !== undefined) return
-    if (new TextEncoder().encode(group).length > GROUP_BYTES_MAX) {
-      throw new UsageError(`a group for files has a name of at most ${GROUP_BYTES_MAX} bytes`)
-    }
+    checkGroup(group)
     if (!this.lyre.ownGroups().includes(group)) this.lyre.join(group)
   }
 
@@ -580,4 +578,10 @@ function putRecord(
   else holders.set(peer.uuid, { peer, value })
   if (holders.size === 0) records.delete(key)
   else records.set(key, holders)
+}
+
+/** @throws UsageError if the name does not fit into the key of an offer. */
+export function checkGroup(group: string): void {
+  if (new TextEncoder().encode(group).length <= GROUP_BYTES_MAX) return
+  throw new UsageError(`a group for files has a name of at most ${GROUP_BYTES_MAX} bytes`)
 }

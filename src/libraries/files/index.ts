@@ -30,6 +30,12 @@ import { filesOf } from './hub.ts'
 import type { Offer } from './offer.ts'
 import { PUBLISH_OPTIONS, type PublishOptions, Share } from './share.ts'
 import { createStore, type FileStore } from './store.ts'
+import {
+  INSTALL_OPTIONS,
+  type InstalledVersion,
+  type InstallVersionOptions,
+  installFolder,
+} from './updates/local-version.ts'
 import type { UpdateOptions } from './updates/options.ts'
 import { Updates } from './updates/updates.ts'
 import { knownOffers, PRIVATE, watchOffers } from './watch.ts'
@@ -53,6 +59,7 @@ export type { Holder } from './holding.ts'
 export type { FetchedFile, FetchOptions, Offer, ReadFileOptions } from './offer.ts'
 export type { PublishOptions, Share } from './share.ts'
 export type { ReadProgress } from './sources.ts'
+export type { InstalledVersion, InstallVersionOptions } from './updates/local-version.ts'
 export type { PutAside, Trial, Update, UpdateOptions } from './updates/options.ts'
 export type { Updates } from './updates/updates.ts'
 
@@ -126,6 +133,22 @@ export function updates(lyre: Lyre, group: string, options: UpdateOptions): Upda
   const store = storeOf(lyre)
   const host = store.disk === systemHost.disk ? systemHost : hostOf(lyre)
   return new Updates({ store, storage: host?.storage }, lyre, group, options)
+}
+
+/**
+ * Makes a folder of this machine the active version in the folder of updates(), without a network and without a trial. Data and local
+ * files stay, and the version before is kept. Peers do not get the version, and any deploy that the machine has not had replaces it.
+ * @returns when the version would survive a power cut. After a cut, the next call or updates() finishes the switch.
+ * @throws UsageError if an option is wrong, the folder cannot be read completely, the disk is full, or updates() has the folder.
+ */
+export async function installVersion(
+  folder: string,
+  options: InstallVersionOptions,
+): Promise<InstalledVersion> {
+  refuseUnknownOptions('installVersion()', options, INSTALL_OPTIONS)
+  const { disk, storage, clock } = systemHost
+  const tools = { store: createStore(disk, sha256), storage }
+  return await installFolder(tools, clock, folder, copyOptions(options ?? {}, INSTALL_OPTIONS))
 }
 
 /**

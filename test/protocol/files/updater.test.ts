@@ -11,6 +11,7 @@ import {
   FOUND,
   failureOf,
   leftIn,
+  localVersionOf,
   versionOf,
   visibleIn,
   withProofs,
@@ -128,7 +129,7 @@ t.test('a pending switch comes before the offer (updater.md 1.1)', async (t) => 
   t.same([folder.machine.wanted, folder.machine.isDue, folder.run()], [undefined, false, ''])
 })
 
-t.test('only news make an idle machine lock its folder (updater.md 1.2 and 1.3)', async (t) => {
+t.test('only news make an idle machine open its folder (updater.md 1.2 and 1.3)', async (t) => {
   const folder = createFolder(released(ONE, 'staged'))
   const { machine } = folder
   machine.handleOffer()
@@ -235,6 +236,20 @@ t.test('the current version is checked once (updater.md 2.6)', async (t) => {
   t.same([again(), again()], ['open keep', 'open'])
   folder.machine.handleList()
   t.equal(again(), 'open keep')
+})
+
+t.test('a local version gives way only to one that is new here (updater.md 2.7)', async (t) => {
+  const folder = createFolder(TWO, { failed: [{ id: idOf(4), at: 4 }] })
+  for (let number = 10; number < 30; number++) {
+    folder.state.current = localVersionOf(folder.state, offerOf(number))
+  }
+  const verdictOf = (value) => folder.machine.choose({ key: 'k', value }).verdict
+  const later = offerOf(0, [TWO])
+  t.same([ONE, TWO, later, BESIDE].map(verdictOf), ['outdated', 'outdated', 'take', 'take'])
+  t.equal(folder.state.current.at, 5)
+  for (const current of [undefined, FOUND]) {
+    t.same(localVersionOf({ current, failed: [] }, { id: ONE.id }).replaces, {})
+  }
 })
 
 t.test('the pause after an error doubles, up to an hour (updater.md 3.1)', async (t) => {

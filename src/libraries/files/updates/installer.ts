@@ -13,36 +13,34 @@ import {
   type UpdateState,
   unlessEmpty,
   type Version,
-  versionOf,
   visibleIn,
   withData,
   withProofs,
 } from '../../../../protocol/files/update-state.ts'
-import { isOn, onAbort, pause, type Scope, UsageError } from '../../kit.ts'
-import { internalsOf, type Offer } from '../offer.ts'
+import { isOn, UsageError } from '../../kit.ts'
 import { CURRENT } from './home.ts'
 import type { Update, UpdateOptions } from './options.ts'
+import type { Confirm, Supply } from './supply.ts'
 import { type Arrival, Trees } from './trees.ts'
-import { triesVersions, tryOnce, tryVersion } from './trial.ts'
+import { type TrialContext, triesVersions, tryOnce, tryVersion } from './trial.ts'
 import { isDiskFull, type Versions } from './versions.ts'
 
 /** A version that takes the machine down each time has to fail, too. */
 const ATTEMPTS_MAX = 10
 const FULL_MS = 5_000
-/** How often a fetch asks whether its version is still wanted. */
-const CONFIRM_MS = 5_000
 const REASON_LENGTH_MAX = 300
 const FLAGS = { trial: '--then', check: '--check' } as const
-
-/** Throws if a fetch or a wait for room has to end. */
-type Confirm = () => void
 
 /** What an installer needs from its updater. */
 export interface InstallerContext {
   /** `to` is absolute. */
   readonly options: UpdateOptions
-  /** Its closing ends all work. */
-  readonly scope: Scope
+  /** Ends all work. */
+  readonly signal: AbortSignal
+  /** Absent without a node. */
+  readonly trials?: TrialContext
+  /** Ends early if the signal is aborted meanwhile. */
+  pause(ms: number): Promise<void>
   /** The `at` that a version has to exceed, if that is not the one of the current version. */
   floorAt?(state: UpdateState): number | undefined
   /** A step of the version that is being installed. */
@@ -61,7 +59,7 @@ export class Installer {
     this.#context = context
     this.#versions = versions
     this.#trees = new Trees(versions, (ms) => this.#pause(ms))
-    this.#signal = context.scope.signal
+    this.#signal = context.signal
     this.#state = state
   }
 
@@ -101,28 +99,40 @@ export class Installer {
     await this.#settle(pending.version)
   }
 
+  /** Ends an interrupted switch. If that needs a trial, the current version returns, and the other one has not failed. */
+  async resumeWithoutTrial(): Promise<void> {
+    const { pending } = this.#state
+    if (pending === undefined) return
+    const { version, leftOut, needs, isUntried } = pending
+    await this.resume(
+      needs || isUntried ? { kind: 'return', version, leftOut, attempts: 0 } : pending,
+    )
+  }
+
   /**
    * The version is here already. The fetch checks its originals, and missing files come back.
-   * @param confirm as in replace(). @throws if this is a new deploy, and the version does not work; or if it is none, and an operator has linked another version.
+   * @param confirm as in replace(). @throws if this is a new deploy, and the version does not work; or if peers offer it, and an operator has replaced it.
    */
-  async keep(offer: Offer, confirm: Confirm = () => {}): Promise<void> {
-    const { key } = internalsOf(offer)
+  async keep(supply: Supply, confirm: Confirm): Promise<void> {
+    const { key, name, from, version } = supply
     const trees = this.#trees
-    const version = versionOf(internalsOf(offer).version)
     const { current, data = [] } = this.#state
     const { release } = version
     const isLater = version.at > (this.#context.floorAt?.(this.#state) ?? current?.at ?? 0)
     const isNewDeploy = isLater && release !== undefined && release.mark !== current?.release?.mark
     const byHand = await trees.linkedByHand(this.#state)
-    if (byHand !== undefined && !isNewDeploy) {
+    // Peers offer the version after each start, which is no reason to undo the work of an operator.
+    const isAsked = isNewDeploy || supply.isLocal === true
+    if (byHand !== undefined && !isAsked) {
       throw new UsageError(
-        `${this.#versions.home.at(CURRENT)} leads to ${nameOf(byHand)}, but the installed version of ${offer.name} is ${nameOf(current ?? version)}: deploy the version that should run (lyre deploy, or lyre deploy --back), or restore the link and restart the application`,
+        `${this.#versions.home.at(CURRENT)} leads to ${nameOf(byHand)}, but the installed version of ${name} is ${nameOf(current ?? version)}: deploy the version that should run (lyre deploy, or lyre deploy --back), or restore the link and restart the application`,
       )
     }
-    const isUntidy = isNewDeploy && this.#versions.home.chores.reset()
-    const manifest = await this.#manifestOf(offer, version)
-    this.#refuse(await this.#versions.inTheWay(topsOf(manifest)))
-    await this.#fetch(offer, version, manifest, [], confirm)
+    const isUntidy = isAsked && this.#versions.home.chores.reset()
+    const manifest = await supply.manifest(await this.#versions.manifestOf(version))
+    const strangers = await this.#versions.inTheWay(topsOf(manifest))
+    if (!isAsked || !isOn(this.#context.options.overwrite)) this.#refuse(strangers)
+    await this.#fetch(supply, manifest, [], confirm)
     const arrival = { version, manifest, key, found: [], overwrite: false }
     const announce = (): Promise<void> => this.#save({ ...this.#state, needsStart: true }, confirm)
     if (!(await trees.has(version))) {
@@ -154,31 +164,31 @@ export class Installer {
       await this.#retire(confirm)
     }
     await this.#insist(() => trees.restore(this.#state, arrival, announce), confirm)
+    if (strangers.length > 0) {
+      await announce()
+      await this.#insist(() => trees.evict(strangers), confirm)
+    }
     await this.#insist(() => trees.show(this.#state), confirm)
     if (byHand !== undefined || isUntidy) await trees.tidy(this.#state)
-    if (isNewDeploy) await this.#checkAgain(offer)
+    if (isNewDeploy) await this.#checkAgain(supply)
     if (isLater) {
       const needsStart = isNewDeploy ? undefined : this.#state.needsStart
-      await this.#save(
-        { ...this.#state, key, name: offer.name, from: offer.from, current: version, needsStart },
-        confirm,
-      )
+      await this.#save({ ...this.#state, key, name, from, current: version, needsStart }, confirm)
     }
     this.#end(undefined)
   }
 
   /** @param confirm called during the fetch, before the switch, and while the disk is full. It throws if the version is no longer wanted. */
-  async replace(offer: Offer, confirm: Confirm): Promise<void> {
-    const { key } = internalsOf(offer)
-    const version = versionOf(internalsOf(offer).version)
+  async replace(supply: Supply, confirm: Confirm): Promise<void> {
+    const { key, name, from, version } = supply
     const versions = this.#versions
     const { options } = this.#context
     const overwrite = isOn(options.overwrite)
     await this.#retire(confirm)
     const before = this.#state
     const { current } = before
-    if (isSame(current, version)) return await this.keep(offer, confirm)
-    const manifest = await this.#manifestOf(offer, version)
+    if (isSame(current, version)) return await this.keep(supply, confirm)
+    const manifest = await supply.manifest(await this.#versions.manifestOf(version))
     versions.home.chores.reset()
     await this.#trees.tidy(before, version)
     await this.#insist(() => versions.checkLinks(), confirm)
@@ -188,7 +198,7 @@ export class Installer {
     const isFirst = current === undefined || current.id === FOUND.id
     const isJudged = isFirst && strangers.every(({ isLink }) => !isLink)
     if (!isJudged && !overwrite) this.#refuse(strangers)
-    await this.#fetch(offer, version, manifest, found, confirm)
+    await this.#fetch(supply, manifest, found, confirm)
     this.#refuse(
       (await versions.inTheWay(topsOf(manifest))).filter(({ name }) => !found.includes(name)),
     )
@@ -206,7 +216,9 @@ export class Installer {
       await this.#trees.admitData(plan)
       const state: UpdateState = {
         ...this.#state,
-        ...{ key, name: offer.name, from: offer.from },
+        key,
+        name,
+        from,
         current: current ?? (found.length > 0 ? FOUND : undefined),
         data: unlessEmpty(plan.shared.paths),
         carried: unlessEmpty(plan.carried.paths),
@@ -230,12 +242,12 @@ export class Installer {
   }
 
   /** @throws if the visible version does not work. */
-  async #checkAgain({ id, name, from }: Offer): Promise<void> {
+  async #checkAgain({ version, name, from }: Supply): Promise<void> {
     const { needsStart } = this.#state
-    const { options } = this.#context
-    const facts = { id, name, from, folder: options.to, isReturn: false, attempt: 1 }
+    const { options, trials } = this.#context
+    const facts = { id: version.id, name, from, folder: options.to, isReturn: false, attempt: 1 }
     for (const step of needsStart ? (['trial', 'check'] as const) : (['check'] as const)) {
-      const failure = options[step] && (await tryOnce(this.#context, step, facts))
+      const failure = options[step] && trials && (await tryOnce(trials, step, facts))
       if (failure === undefined) continue
       throw new Error(
         `${name} is here already, but does not work: ${failure.slice(0, REASON_LENGTH_MAX)}`,
@@ -243,23 +255,14 @@ export class Installer {
     }
   }
 
-  /** No peer is asked for the manifest of a version that is here. */
-  async #manifestOf(offer: Offer, version: Version): Promise<Manifest> {
-    const stored = await this.#versions.manifestOf(version)
-    if (stored !== undefined) internalsOf(offer).setManifest(stored)
-    return await internalsOf(offer).manifest(this.#signal)
-  }
-
   /** Completes the originals of a version. @param found the names in `to` that were there before. */
   async #fetch(
-    offer: Offer,
-    version: Version,
+    supply: Supply,
     manifest: Manifest,
     found: readonly string[],
     confirm: Confirm,
   ): Promise<void> {
-    const [{ options, scope }, signal] = [this.#context, this.#signal]
-    const { bytesMax, onProgress } = options
+    const { version } = supply
     const { home, originals } = this.#versions
     const { current } = this.#state
     const isOther = current !== undefined && !isSame(current, version)
@@ -269,32 +272,8 @@ export class Installer {
     if (isOther && like === undefined) trees.push(home.at(nameOf(current)))
     if (found.length > 0 && like === undefined) trees.push(home.to)
     await this.#insist(() => originals.begin(version, manifest, trees), confirm)
-    // The fetch waits by itself, for room and for peers that may never come back.
-    const ending = new AbortController()
-    const forget = onAbort(signal, () => ending.abort(signal.reason))
-    const alarm = scope.alarm(() => {
-      try {
-        confirm()
-        alarm.within(CONFIRM_MS)
-      } catch (error) {
-        ending.abort(error)
-      }
-    })
-    alarm.within(CONFIRM_MS)
-    try {
-      signal.throwIfAborted()
-      await internalsOf(offer).fetch({
-        ...{ to: originals.folderOf(version), like, series: home.mark, bytesMax },
-        ...{ overwrite: true, signal: ending.signal },
-        onProgress: (progress) => {
-          if (!signal.aborted) onProgress?.(progress, offer)
-        },
-      })
-    } finally {
-      alarm.clear()
-      forget()
-    }
-    const encoded = await internalsOf(offer).encodedManifest(signal)
+    const place = { to: originals.folderOf(version), like, series: home.mark }
+    const encoded = await supply.fill(place, confirm)
     await this.#insist(() => originals.saveManifest(version, encoded), confirm)
   }
 
@@ -371,15 +350,15 @@ export class Installer {
 
   /** @returns why the visible version fails, if it does. */
   async #try({ kind, attempts }: Pending): Promise<string | undefined> {
-    const { options } = this.#context
+    const { options, trials } = this.#context
     const { name, from } = this.#state
     const version = visibleIn(this.#state)
-    if (!triesVersions(options) || version === undefined) return undefined
+    if (trials === undefined || !triesVersions(options) || version === undefined) return undefined
     if (attempts > ATTEMPTS_MAX) return `its trial was interrupted ${ATTEMPTS_MAX} times`
     if (kind === 'trial') this.#context.report('trying')
     const facts = { id: idOf(version), name, from, folder: options.to }
     const trial = { ...facts, isReturn: kind === 'return', attempt: attempts }
-    const failure = await tryVersion(this.#context, trial, version.release?.probationMs)
+    const failure = await tryVersion(trials, trial, version.release?.probationMs)
     return failure?.slice(0, REASON_LENGTH_MAX)
   }
 
@@ -409,10 +388,9 @@ export class Installer {
     }
   }
 
-  /** Ends early if the signal is aborted meanwhile. */
   #pause(ms: number): Promise<void> {
     this.#signal.throwIfAborted()
-    return pause(this.#context.scope.lyre.clock, ms, this.#signal)
+    return this.#context.pause(ms)
   }
 }
 

@@ -71,7 +71,7 @@ export class Presence {
     if (key !== this.#holding?.key) this.#withdraw()
     const [size, own] = [current && sizes.get(current.id), hub.own(key)]
     if (current === undefined || size === undefined || hub.isSource(key)) return
-    if (hasLapsed(hub, state, current)) return
+    if (current.isLocal || hasLapsed(hub, state, current)) return
     if (own?.id === current.id && own.release?.mark === current.release?.mark) return
     const content = await this.#attempt(this.#versions.serve(current))
     if (content === undefined || scope.isClosed) return

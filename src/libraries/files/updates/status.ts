@@ -132,7 +132,7 @@ export class FolderStatus {
   /** @param hasLapsed whether the current version lacks the signature of a device that may update. */
   handleSigner({ name, current }: UpdateState, hasLapsed: boolean): void {
     const topic = `${this.#topic} signer`
-    if (!hasLapsed || current === undefined || idOf(current) === undefined) {
+    if (!hasLapsed || current === undefined || current.isLocal || idOf(current) === undefined) {
       this.#scope.clear('update-unfinished', topic)
       return
     }

@@ -118,6 +118,15 @@ export class Trees {
     await restoreTree(this.#home, this.#aside, materials, announce)
   }
 
+  /** Puts aside what has taken the place of our links in `TO`. */
+  async evict(strangers: readonly { readonly name: string }[]): Promise<void> {
+    for (const { name } of strangers) {
+      await this.#versions.replaceByLink(name, () =>
+        this.#aside.clear(this.#home.to, name, REASONS.inTheWay),
+      )
+    }
+  }
+
   /** Frees the shared place for the data paths of a plan. Call it before they are stored. */
   async admitData({ before, shared }: Outline): Promise<void> {
     await this.#sharedData(before).removeForwards(

@@ -27,6 +27,7 @@ import { Installer } from './installer.ts'
 import type { Update, UpdateOptions } from './options.ts'
 import { Presence, type PresenceContext } from './presence.ts'
 import type { FolderStatus } from './status.ts'
+import { supplyOf } from './supply.ts'
 import type { Versions } from './versions.ts'
 
 /** The release was stopped, or its publisher has left, while the machine fetched it. */
@@ -61,6 +62,7 @@ export class Updater {
   readonly #presence: Presence
   readonly #answers: Answers
   readonly #machine: UpdateMachine<Offer>
+  readonly #claiming: Promise<void> | undefined
   #subject: Subject
   /** Ends the wait for a manifest, if its offer is no longer wanted. */
   #checkListing = (): void => {}
@@ -86,7 +88,10 @@ export class Updater {
     })
     this.#installer = new Installer(
       {
-        ...context,
+        options: context.options,
+        signal: this.#signal,
+        trials: context,
+        pause: (ms) => pause(context.hub.lyre.clock, ms, this.#signal),
         report: (state, error, putAside) => this.#report(state, { error, putAside }),
         floorAt: (state) => floorAt(context.hub, state),
       },
@@ -97,6 +102,8 @@ export class Updater {
     const { name, from, pending, current } = state
     this.#subject = { id: pending?.version.id ?? '', name, from, offer: undefined }
     this.#answers = new Answers(state)
+    // The lock keeps installVersion() out. If it fails, the next update tries again, and reports why.
+    this.#claiming = current && versions.lock().catch(() => undefined)
     const { key } = this.state
     if (current !== undefined) context.hub.editions.learn(key, editionOf(context.hub, key, current))
   }
@@ -158,7 +165,7 @@ export class Updater {
     const { scope } = this.#context
     const machine = this.#machine
     // Events may call start(), which has to see that this runs.
-    await undefined
+    await this.#claiming
     while (machine.isDue && !scope.isClosed) {
       try {
         for (let step = machine.pollStep(); step; step = machine.pollStep()) await this.#take(step)
@@ -209,8 +216,10 @@ export class Updater {
       case 'list':
         return this.#list(step.offer)
       case 'keep':
-      case 'replace':
-        return installer[step.kind](step.offer, () => this.#confirm(step.offer))
+      case 'replace': {
+        const supply = supplyOf(step.offer, this.#context.scope, this.#context.options)
+        return installer[step.kind](supply, () => this.#confirm(step.offer))
+      }
       case 'superseded':
         throw endOf(step.offer)
     }

@@ -311,7 +311,9 @@ export class Updates {
       refuse(refusal)
       return
     }
-    const dormant = isEnforced ? run.dormant.get(name) : undefined
+    const namesake = run.dormant.get(name)
+    // A version from this machine has no publisher that the program could accept.
+    const dormant = isEnforced || namesake?.state.current?.isLocal ? namesake : undefined
     const { home, state } = dormant ?? {
       home: homeOf(seriesOf(key)),
       state: { key, name, from, failed: [] },
@@ -370,11 +372,12 @@ function namesakeOf({ updaters }: Run, name: string): Updater | undefined {
   return [...updaters.values()].find(({ state }) => state.name === name)
 }
 
-/** The updater of the series of an offer. Where releases are involved, the name is enough. */
+/** The updater of the series of an offer. Where releases or versions from this machine are involved, the name is enough. */
 function followerOf({ updaters }: Run, offer: Offer): Updater | undefined {
   const { key, version } = internalsOf(offer)
   const isNamesake = ({ state }: Updater): boolean =>
-    state.name === offer.name && (version.release ?? state.current?.release) !== undefined
+    state.name === offer.name &&
+    (version.release ?? state.current?.release ?? state.current?.isLocal) !== undefined
   const all = [...updaters.values()]
   return all.find(({ state }) => state.key === key) ?? all.find(isNamesake)
 }

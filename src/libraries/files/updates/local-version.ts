@@ -1,0 +1,205 @@
+// Makes a folder of this machine the active version, without a node.
+
+import {
+  decodeManifest,
+  type Manifest,
+  offerKey,
+  seriesOf,
+  TITLE_LENGTH_MAX,
+} from '../../../../protocol/files/files.ts'
+import { localVersionOf, type UpdateState } from '../../../../protocol/files/update-state.ts'
+import { type Host, type OptionNames, UsageError } from '../../kit.ts'
+import { Destination } from '../destination.ts'
+import { checkGroup } from '../hub.ts'
+import { explain } from '../problems.ts'
+import { seriesFor } from '../series.ts'
+import { SourceTree } from '../source-tree.ts'
+import { type Snapshot, Sources } from '../sources.ts'
+import type { FileStore } from '../store.ts'
+import type { Schedule } from '../target/placing.ts'
+import { listOf } from '../title.ts'
+import { Installer } from './installer.ts'
+import type { PutAside, Update } from './options.ts'
+import type { Place } from './supply.ts'
+import { homeOf, homesIn, Versions, type VersionsDisk } from './versions.ts'
+
+/** Where a version from this machine goes. */
+export interface InstallVersionOptions {
+  /** The folder that updates() keeps. The version appears in it under the name of its own folder. */
+  readonly to: string
+  /** The group of those updates. */
+  readonly group: string
+  /** The name under which later versions are deployed. Default: that of the folder. */
+  readonly name?: string | undefined
+}
+
+/** The names of all options. */
+export const INSTALL_OPTIONS: OptionNames<InstallVersionOptions> = {
+  to: true,
+  group: true,
+  name: true,
+}
+
+/** The active version after installVersion(). */
+export interface InstalledVersion {
+  readonly id: string
+  /** False if the machine had these files already. */
+  readonly isNew: boolean
+  /** What was in the way or left over, and is now in another place. */
+  readonly putAside: readonly PutAside[]
+  /** The steps that have failed without holding up the version, such as the removal of an old one. */
+  readonly warnings: readonly string[]
+}
+
+/** As installVersion(), on this disk. */
+export async function installFolder(
+  tools: VersionsDisk,
+  clock: Pick<Host['clock'], 'now' | 'timer'>,
+  folder: string,
+  options: InstallVersionOptions,
+): Promise<InstalledVersion> {
+  const { store } = tools
+  check(folder, options)
+  const { group, name = store.nameOf(folder).slice(0, TITLE_LENGTH_MAX) } = options
+  const to = store.disk.path.resolve(options.to)
+  const snapshot = await readFolder(store, folder)
+  const fresh = seriesFor(store.hash, `installed\0${name}`)
+  const versions = (await findHome(tools, to, name)) ?? new Versions(tools, to, homeOf(fresh))
+  const schedule: Schedule = (ms, callback) => {
+    const timer = clock.timer(callback)
+    timer.set(clock.now() + ms)
+    return () => timer.set(Number.POSITIVE_INFINITY)
+  }
+  const putAside: PutAside[] = []
+  const context = {
+    options: { to, overwrite: true },
+    signal: new AbortController().signal,
+    pause: (ms: number) => new Promise<void>((resolve) => schedule(ms, resolve)),
+    report(state: Update['state'], _?: Error, entries: readonly PutAside[] = []): void {
+      if (state === 'full') throw new UsageError(`the disk of ${to} is full: make room`)
+      putAside.push(...entries)
+    },
+  }
+  const installer = new Installer(context, versions, {
+    key: offerKey(fresh, group),
+    name,
+    from: '',
+    failed: [],
+  })
+  try {
+    await installer.open()
+    await installer.resumeWithoutTrial()
+    const { state } = installer
+    const same = await sameManifest(versions, state, decodeManifest(snapshot.manifest))
+    const encoded = same ?? snapshot.manifest
+    const manifest = decodeManifest(encoded)
+    const version = (same && state.current) ?? localVersionOf(state, snapshot.version)
+    const fill = async (place: Place): Promise<Uint8Array> => {
+      const destination = new Destination(store, {
+        ...place,
+        folder: place.to,
+        id: version.plainId ?? version.id,
+        at: version.at,
+        manifest,
+        overwrite: true,
+        delete: false,
+        signal: context.signal,
+        schedule,
+        insist: async (act) => void (await act()),
+        checkOrder() {},
+        onCheck() {},
+      })
+      await copyPieces(snapshot, destination, folder)
+      return encoded
+    }
+    const key = offerKey(seriesOf(state.key), group)
+    const supply = { key, name, from: state.from, version, isLocal: true, fill }
+    await installer.replace({ ...supply, manifest: async () => manifest }, () => {})
+    if (installer.state.key !== key) await installer.amend({ key })
+    return { id: version.id, isNew: !same, putAside, warnings: versions.home.chores.failures }
+  } catch (error) {
+    throw explain(error, { name, to })
+  } finally {
+    versions.unlock()
+  }
+}
+
+function check(folder: string, { to, group, name = 'app' }: InstallVersionOptions): void {
+  const texts = { 'the path of a folder': folder, 'the option to': to, 'the option group': group }
+  for (const [what, text] of Object.entries(texts)) {
+    if (typeof text !== 'string' || text === '')
+      throw new UsageError(`installVersion() needs ${what}`)
+  }
+  checkGroup(group)
+  if (typeof name !== 'string' || name === '' || name.length > TITLE_LENGTH_MAX) {
+    throw new UsageError(`name has to be a string of 1 to ${TITLE_LENGTH_MAX} characters`)
+  }
+}
+
+/** @throws UsageError unless all of it can be read. */
+async function readFolder(store: FileStore, folder: string): Promise<Snapshot> {
+  const hooks = { onFolder() {}, async onTop() {}, onExcluded() {} }
+  const listing = await new SourceTree(store, [folder]).look(hooks)
+  if (listing.get(store.nameOf(folder))?.kind === 'file') {
+    throw new UsageError(`${folder} is a file: install the folder that it is in`)
+  }
+  const sources = new Sources(store)
+  const snapshot = sources.describe(await sources.read(listing))
+  if (snapshot.leftOut.length === 0) return snapshot
+  throw new UsageError(
+    `${folder} has entries that cannot be installed: ${listOf(snapshot.leftOut)}. Replace or remove them`,
+  )
+}
+
+/** The home of an application. If another series has taken its folder over, there are several, and the visible one counts. */
+async function findHome(
+  tools: VersionsDisk,
+  to: string,
+  name: string,
+): Promise<Versions | undefined> {
+  let found: Versions | undefined
+  for (const home of await homesIn(tools.store.disk, to)) {
+    const versions = new Versions(tools, to, home)
+    const state = await versions.load()
+    if (state?.name !== name) continue
+    const strangers = await versions.inTheWay(await versions.namesIn(state.current))
+    if (found === undefined || (state.current && strangers.length === 0)) found = versions
+  }
+  return found
+}
+
+/** The manifest of the current version, if that has the same entries. Dates do not count, because a copy often changes them. */
+async function sameManifest(
+  versions: Versions,
+  { current }: UpdateState,
+  manifest: Manifest,
+): Promise<Uint8Array | undefined> {
+  const describe = ({ files, folders, links, hashes }: Manifest): string =>
+    JSON.stringify([files, folders, links, hashes.join()], (key, value) =>
+      key === 'modifiedAt' ? 0 : value,
+    )
+  const stored = current && (await versions.manifestOf(current))
+  return stored && describe(decodeManifest(stored)) === describe(manifest) ? stored : undefined
+}
+
+async function copyPieces(
+  snapshot: Snapshot,
+  destination: Destination,
+  folder: string,
+): Promise<void> {
+  try {
+    await destination.check()
+    const needless = await destination.begin()
+    for (let piece = 0; piece < destination.pieces.count; piece++) {
+      if (needless.has(piece)) continue
+      const content = await snapshot.read(piece)
+      if (content === undefined) {
+        throw new UsageError(`${folder} has changed while it was read: wait until it is finished`)
+      }
+      await destination.write(piece, content)
+    }
+    await destination.end()
+  } finally {
+    await destination.close()
+  }
+}

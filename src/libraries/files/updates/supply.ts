@@ -1,0 +1,84 @@
+// Where an installer gets a version from: the peers that offer it.
+
+import type { Manifest } from '../../../../protocol/files/files.ts'
+import { type Version, versionOf } from '../../../../protocol/files/update-state.ts'
+import { onAbort, type Scope } from '../../kit.ts'
+import { internalsOf, type Offer } from '../offer.ts'
+import type { UpdateOptions } from './options.ts'
+
+/** How often a fetch asks whether its version is still wanted. */
+const CONFIRM_MS = 5_000
+
+/** Throws if a fetch or a wait for room has to end. */
+export type Confirm = () => void
+
+/** The folder for the originals of a version. */
+export interface Place {
+  readonly to: string
+  /** The originals of another version, which may have some of the files. */
+  readonly like: string | undefined
+  /** After which Lyre's own files in both folders are named. */
+  readonly series: string
+}
+
+/** A version, and the way to its files. */
+export interface Supply {
+  /** The key, the name and the publisher of its offer. */
+  readonly key: string
+  readonly name: string
+  readonly from: string
+  readonly version: Version
+  /** Set if the files come from this machine. */
+  readonly isLocal?: boolean
+  /** @param stored the encoded manifest, if the machine has it. */
+  manifest(stored: Uint8Array | undefined): Promise<Manifest>
+  /** Completes the originals, and resolves when they would survive a power cut. @returns the encoded manifest. */
+  fill(place: Place, confirm: Confirm): Promise<Uint8Array>
+}
+
+/** The version of an offer. The closing of the scope ends its fetch. */
+export function supplyOf(offer: Offer, scope: Scope, options: UpdateOptions): Supply {
+  const internals = internalsOf(offer)
+  const { signal } = scope
+  const { bytesMax, onProgress } = options
+  return {
+    key: internals.key,
+    name: offer.name,
+    from: offer.from,
+    version: versionOf(internals.version),
+    manifest(stored) {
+      if (stored !== undefined) internals.setManifest(stored)
+      return internals.manifest(signal)
+    },
+    async fill(place, confirm) {
+      // The fetch waits by itself, for room and for peers that may never come back.
+      const ending = new AbortController()
+      const forget = onAbort(signal, () => ending.abort(signal.reason))
+      const alarm = scope.alarm(() => {
+        try {
+          confirm()
+          alarm.within(CONFIRM_MS)
+        } catch (error) {
+          ending.abort(error)
+        }
+      })
+      alarm.within(CONFIRM_MS)
+      try {
+        signal.throwIfAborted()
+        await internals.fetch({
+          ...place,
+          bytesMax,
+          overwrite: true,
+          signal: ending.signal,
+          onProgress: (progress) => {
+            if (!signal.aborted) onProgress?.(progress, offer)
+          },
+        })
+      } finally {
+        alarm.clear()
+        forget()
+      }
+      return await internals.encodedManifest(signal)
+    },
+  }
+}
