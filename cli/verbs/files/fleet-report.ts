@@ -112,7 +112,8 @@ export class FleetReport {
     } else if (isDiskFull) say(`the disk of ${name} is full: make room there, and it goes on`)
     else if (state === 'trying') say(`${name} is trying the new version`)
     else if (state === 'done') {
-      say(`${name} has ${lacks.length === 0 ? 'everything' : 'all that its earlier Lyre can get'}`)
+      const all = this.#share.omissions.length === 0 ? 'everything' : 'all that was offered'
+      say(`${name} has ${lacks.length === 0 ? all : 'all that its earlier Lyre can get'}`)
     }
     return now
   }

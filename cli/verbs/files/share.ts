@@ -71,7 +71,8 @@ Examples:
   lyre share *.pdf --group OPS --count 3
   lyre share app --group UPDATES --exclude .git --expect pi1,pi2 --wait 5m
 
-Exit codes: 0: done; 1: a machine failed or is missing; 2: wrong usage.`,
+Exit codes: 0: done; 1: a machine failed or is missing, or a file was left out;
+2: wrong usage.`,
   )
   verb.performs(share)
 }
@@ -114,8 +115,13 @@ function share(
       const why = shortfallOf(fleet, { missing, count })
       complain(isLate ? `the time is up (--wait): ${why}` : why, fleet.length > 0 ? [] : undefined)
     }
-    report.tellResult(fleet, standing)
-    return isSuccess ? 0 : 1
+    const { leftOut } = share
+    if (leftOut.length > 0) {
+      complain(`the version lacks ${listOf(leftOut)}: repair that, or exclude it (--exclude)`, [])
+    }
+    const isWhole = isSuccess && leftOut.length === 0
+    report.tellResult(fleet, { ...standing, isSuccess: isWhole })
+    return isWhole ? 0 : 1
   })
 }
 

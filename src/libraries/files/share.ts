@@ -288,6 +288,12 @@ export class Share {
     this.#warned.clear()
     this.#outdo()
     if (former !== undefined) this.#warnOfOmissions(former)
+    for (const folder of snapshot.emptyFolders) {
+      if (former?.emptyFolders.includes(folder)) continue
+      this.#warn(
+        `${folder} is empty, so peers keep their copies of its files: check that its disk is mounted`,
+      )
+    }
     this.#warnOfLacks()
   }
 

@@ -2,7 +2,7 @@
 
 import { concatenate, cut, isEqual } from '../../../protocol/base/bytes.ts'
 import { RESTLESS } from '../../../protocol/files/changes.ts'
-import { foldersOf, sortOutPlain } from '../../../protocol/files/file-names.ts'
+import { foldersOf, parentOf, sortOutPlain } from '../../../protocol/files/file-names.ts'
 import {
   type Attributes,
   bytesToId,
@@ -31,6 +31,7 @@ const PASSING: readonly unknown[] = ['EBUSY', 'EMFILE', 'ENFILE', 'ENOMEM', 'EAG
  * small ones in memory.
  */
 const KEPT = { filesMin: 256, fileBytesMax: 16_384, bytesMax: 33_554_432 }
+const MAYBE_UNMOUNTED = 'it is empty, as if its disk were not mounted'
 const EMPTY: Read = { hashes: new Uint8Array(), content: undefined }
 
 /** A file that was read. */
@@ -68,6 +69,8 @@ export interface Snapshot {
   readonly manifest: Uint8Array
   readonly version: Pick<OfferValue, 'id' | 'files' | 'bytes' | 'pieces' | 'plain'>
   readonly leftOut: readonly LeftOutEntry[]
+  /** The shared folders that have no entries. The manifest also lists them as left out, so that receivers keep their copies. */
+  readonly emptyFolders: readonly string[]
   /** What does not reach earlier versions of Lyre. */
   readonly lacks: readonly LeftOutEntry[]
   /** Reads a piece. @returns undefined if the file has changed. @throws if the disk fails. */
@@ -153,7 +156,12 @@ export class Sources {
       leftOut: [...unread, ...leaving],
     }
     checkContent(manifest)
-    const encoded = encodeManifest(manifest, plain.length)
+    const emptyFolders = emptyTopsOf(sorted)
+    const spared = emptyFolders.map((name) => ({ name, reason: MAYBE_UNMOUNTED }))
+    const encoded = encodeManifest(
+      { ...manifest, leftOut: [...manifest.leftOut, ...spared] },
+      plain.length,
+    )
     if (encoded.length > MANIFEST_BYTES_MAX || manifest.leftOut.length > FILES_MAX) {
       throw new UsageError('these files are too many or too large: share them in several offers')
     }
@@ -163,6 +171,7 @@ export class Sources {
       manifest: encoded,
       version: { id: idOf(encoded), ...sizeOf(files), plain: plainVersion },
       leftOut: manifest.leftOut,
+      emptyFolders,
       lacks: lacksOf(manifest, plain.length),
       read: readerOf(this.#store, files, hashes, reads),
     }
@@ -230,6 +239,13 @@ function checkContent({ files, folders, links, leftOut }: Manifest): void {
   if (leftOut.length > 0) throw new UsageError(`there are no files to share: ${listOf(leftOut)}`)
   if (folders.some(({ name }) => name.includes('/'))) return
   throw new EmptyShareError('there are no files to share')
+}
+
+function emptyTopsOf(entries: readonly SourceEntry[]): string[] {
+  const filled = new Set(entries.map(({ name }) => parentOf(name)))
+  return entries.flatMap(({ name, kind }) =>
+    kind === 'folder' && parentOf(name) === '' && !filled.has(name) ? name : [],
+  )
 }
 
 function lacksOf({ files, folders, links }: Manifest, plainCount: number): LeftOutEntry[] {

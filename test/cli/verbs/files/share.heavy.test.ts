@@ -1,9 +1,11 @@
 /** When `lyre share` ends, and what it says about the fleet. */
 
+import { symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { standingOf } from '../../../../cli/verbs/files/goal.ts'
 import { callCommand, lyre, network } from '../../../support/command.ts'
+import { NEEDS_LINKS } from '../../../support/platform.ts'
 
 /** `a:done b:failed`. `rejected` has failed its trial, and `left` has exited while it was fetching. */
 function fleetOf(text) {
@@ -128,3 +130,18 @@ t.test('--wait ends the wait for a machine that is missing', async (t) => {
     errors: 'the time is up (--wait): 0 machines done; missing: ada',
   })
 })
+
+t.test(
+  'an entry that is left out makes it end with 1, unless it is excluded',
+  NEEDS_LINKS,
+  async (t) => {
+    const folder = t.testdir({ app: { a: 'x' } })
+    symlinkSync(folder, join(folder, 'app/outside'))
+    const node = ['--group', 'G', ...(await network())]
+    callCommand(t, ['fetch', '--to', join(folder, 'to'), '--name', 'ada', '--watch', ...node])
+    const share = ['share', join(folder, 'app'), '--expect', 'ada', ...node]
+    const { code, lines } = await lyre([...share, '--json'])
+    t.match([code, ...lines.slice(-2)], [1, /version lacks app\/outside.*--exclude/, '"ok":false'])
+    t.match(await lyre([...share, '--exclude', 'outside']), { code: 0 })
+  },
+)

@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto'
 import t from 'tap'
-import { offers } from '../../../../src/libraries/files/index.ts'
+import { offers, updates } from '../../../../src/libraries/files/index.ts'
 import { internalsOf } from '../../../../src/libraries/files/offer.ts'
 import { Share } from '../../../../src/libraries/files/share.ts'
 import { createStore } from '../../../../src/libraries/files/store.ts'
@@ -319,4 +319,26 @@ t.test('a folder that may be empty is offered from its first file on', async (t)
   await run(disk.writeFile('/app/log', 'first'))
   await run(() => seen.length > 0)
   t.match(seen, [{ id: waiting.id, name: 'app', files: 1 }])
+})
+
+t.test('one empty folder of several deletes no copies (files.md 6.4)', async (t) => {
+  const paths = ['/docs', '/photos']
+  const { simulation, bob, disk, run, warnings, share } = await start(t, ['/docs/a', '/photos/b'])
+  let count = 0
+  offers(bob, 'G', (offer) => offer.fetch({ to: '/copy', delete: true }).then(() => count++))
+  updates(bob, 'G', { to: '/atomic' })
+  const copies = async (wanted: number) => {
+    await run(() => count === wanted)
+    await simulation.run(10_000)
+    return ['/copy', '/atomic'].map((to) => simulation.disk(bob).readFile(`${to}/photos/b`, 'utf8'))
+  }
+  const first = await share({ paths, name: 'both' })
+  await copies(1)
+  await run(disk.rm('/photos/b'))
+  t.same(await copies(2), ['/photos/b', '/photos/b'])
+  t.match(warnings, [/photos is empty/])
+  first.close()
+  await run(disk.writeFile('/docs/a', 'new'))
+  await share({ paths, name: 'both' })
+  t.same(await copies(3), ['/photos/b', '/photos/b'], 'also if the offer begins without the disk')
 })
