@@ -8,11 +8,16 @@ import {
   type Updates,
   updates,
 } from '../../../src/libraries/files/index.ts'
+import { childVariablesOf } from '../../shared/child-variables.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import type { Visit } from '../../shared/visit.ts'
 import { clean } from '../../terminal/controls.ts'
 import type { Fetches, FetchSettings } from './fetches.ts'
 import { runTrial } from './trial.ts'
+
+const TRIAL_MS = 60_000
+/** runTrial() keeps the time itself, so that it can say what a command that hangs has printed. */
+const NO_LIMIT_MS = 2 ** 31 - 1
 
 interface AtomicOptions extends Pick<Surroundings, 'variables'>, Pick<UpdateOptions, 'accept'> {
   readonly settings: FetchSettings
@@ -34,15 +39,19 @@ export class Atomic {
   constructor(visit: Visit, fetches: Fetches, options: AtomicOptions) {
     const { settings, group, names, accept, variables } = options
     const { to = '', overwrite, max, then, check, probation } = settings
+    const limitMs = settings.trial ?? TRIAL_MS
+    const inherited = childVariablesOf(variables, settings.state)
     const running = (
       flag: '--then' | '--check',
       command: string | undefined,
     ): UpdateOptions['trial'] =>
-      command === undefined ? undefined : (trial) => runTrial({ flag, command }, trial, variables)
+      command === undefined
+        ? undefined
+        : (trial) => runTrial({ flag, command, limitMs }, trial, inherited)
     this.#visit = visit
     this.#fetches = fetches
     this.#updates = updates(visit.lyre, group, {
-      ...{ to, accept, overwrite, bytesMax: max, trialMs: settings.trial },
+      ...{ to, accept, overwrite, bytesMax: max, trialMs: NO_LIMIT_MS },
       ...{
         trial: running('--then', then),
         check: running('--check', check),

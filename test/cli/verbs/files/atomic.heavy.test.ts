@@ -52,6 +52,28 @@ t.test('--trial ends a command that hangs', NEEDS_SIGNALS, async (t) => {
   t.notOk(existsSync(at('to/app')))
 })
 
+t.test(
+  'a program that the command starts outlives the fetcher, and its output too',
+  NEEDS_SIGNALS,
+  async (t) => {
+    const { at, node } = await setUp(t)
+    await callCommand(t, ['share', at('app'), ...node]).next('version')
+    const daemon = '(while kill -0 $PPID 2>&-; do sleep 0.1; done; seq 50000; echo alive) &'
+    const fetch = startCommand(t, ['fetch', '--to', at('to'), '--then', daemon, ...node])
+    t.equal(await fetch.exited, 0)
+    t.match(fetch.errors, /\n50000\nalive\n$/)
+  },
+)
+
+t.test('a command does not get the state folder of the fetcher', NEEDS_SIGNALS, async (t) => {
+  const { at, node } = await setUp(t)
+  await callCommand(t, ['share', at('app'), ...node]).next('version')
+  const free = '[ -z "$LYRE_STATE" ]'
+  const flags = ['--to', at('to'), '--then', free, '--check', free, '--probation', '0s']
+  const variables = { LYRE_STATE: at('state') }
+  t.match(await lyre(['fetch', ...flags, ...node], { variables }), { code: 0 })
+})
+
 t.test('the command ends when the fetcher is killed', NEEDS_SIGNALS, async (t) => {
   const { at, node } = await setUp(t)
   callCommand(t, ['share', at('app'), ...node])
@@ -103,7 +125,7 @@ t.test(
   NEEDS_SIGNALS,
   async (t) => {
     const { at, node } = await setUp(t)
-    const check = '[ $LYRE_UPDATE_STEP != check ]'
+    const check = 'seq 1000 1090; echo "no $LYRE_UPDATE_STEP" >/dev/stderr; exit 1'
     callCommand(t, [
       'fetch',
       '--name',
@@ -118,7 +140,10 @@ t.test(
     const flags = ['--probation', '0s', '--data', 'db/', '--exclude', 'odl']
     const { code, text, errors } = await lyre(['deploy', at('app'), ...flags, ...node])
     t.match(text, /2 files, 4 bytes\ndata that all versions share: app\/db\/\n.*\npi +- +failed/s)
-    t.match(errors, /"odl" matches nothing.*has failed on pi: .*command of --check ended with 1/s)
+    t.match(
+      errors,
+      /"odl" matches nothing.*has failed on pi: .*command of --check ended with 1.*1090 \| no check/s,
+    )
     t.equal(code, 1)
   },
 )

@@ -1,0 +1,24 @@
+// Chooses what a failure repeats of the output of its command.
+
+import { stripVTControlCharacters } from 'node:util'
+import { hideSecrets } from '../../../src/index.ts'
+import { clean } from '../../terminal/controls.ts'
+
+const LINES_MAX = 8
+const LINE_LENGTH_MAX = 240
+/** The failure of a version and that of its rollback have to fit into one answer of a machine. */
+const LENGTH_MAX = 700
+const SEPARATOR = ' | '
+/** Node.js ends the report of an error with so many of these lines that they would push its message out. */
+const NOISE = /^[\s^{}]*$|^\s+at |^Node\.js v\d/
+
+/** The last lines that say something, as one line. Peers get it, so it has no secrets. */
+export function lastLinesOf(output: string): string {
+  const lines = hideSecrets(stripVTControlCharacters(output))
+    .split(/[\r\n]/)
+    .filter((line) => !NOISE.test(line))
+    .slice(-LINES_MAX)
+    .map((line) => clean(line.trim(), LINE_LENGTH_MAX))
+  while (lines.join(SEPARATOR).length > LENGTH_MAX) lines.shift()
+  return lines.join(SEPARATOR)
+}
