@@ -2,7 +2,7 @@
 // Spec: releases.md.
 
 import { type OfferId, type OfferValue, readOffer, type SeriesId } from './files.ts'
-import { isData, isMark, readReason, type Stage } from './releases.ts'
+import { isData, isMark, readReason, readStage, type Stage } from './releases.ts'
 import { type Proof, readProof } from './signatures.ts'
 
 /** It begins like the key of an offer, so all nodes with files get the value. Earlier ones ignore it. */
@@ -18,6 +18,8 @@ const STATES: readonly MachineState[] = [
   'failed',
 ]
 const ASIDE_MAX = 3
+/** The reason of an answer has room for the last lines of two commands. */
+const ANSWER_LENGTH_MAX = 2_000
 
 /** How far a machine is with a release. `refused`: its program does not accept the offer. `waiting`: for its turn. */
 export type MachineState = 'refused' | 'waiting' | 'fetching' | 'trying' | 'done' | 'failed'
@@ -25,6 +27,8 @@ export type MachineState = 'refused' | 'waiting' | 'fetching' | 'trying' | 'done
 /** A version that a machine has on its disk. */
 export type KeptVersion = Pick<OfferValue, 'id' | 'at' | 'files' | 'bytes' | 'pieces' | 'plain'> & {
   readonly proof?: Proof | undefined
+  /** The last stage that the machine has heard of. A version that was shared is `open`. */
+  readonly stage?: Stage | undefined
 }
 
 /** A release that has failed its trial. */
@@ -126,13 +130,22 @@ export function readMachine(value: unknown): MachineValue | undefined {
 }
 
 function readKept(value: unknown): KeptVersion | undefined {
-  const { at, plain, proof }: Record<string, unknown> = Object(value)
+  const { at, plain, proof, stage }: Record<string, unknown> = Object(value)
   const own = { ...Object(value), held: 0 }
   const versions = plain === undefined ? own : { ...Object(plain), held: 0, whole: own }
   const offer = readOffer({ ...versions, at, name: '', from: '' })
   if (offer === undefined) return undefined
   const { id, files, bytes, pieces } = offer
-  const kept = { id, at: offer.at, files, bytes, pieces, plain: offer.plain }
+  const known = readStage(stage)
+  const kept = {
+    id,
+    at: offer.at,
+    files,
+    bytes,
+    pieces,
+    plain: offer.plain,
+    ...(known && { stage: known }),
+  }
   return proof === undefined ? kept : { ...kept, proof: readProof(proof) }
 }
 
@@ -143,8 +156,8 @@ function readAnswer(value: unknown): Answer | undefined {
   const { names, count, reason: why }: Record<string, unknown> = Object(aside)
   const hasAside = Array.isArray(names) && Number.isSafeInteger(count)
   return {
-    ...{ mark, state: known, reason: readReason(reason) },
-    stage: stage === 'staged' || stage === 'open' || stage === 'stopped' ? stage : undefined,
+    ...{ mark, state: known, reason: readReason(reason, ANSWER_LENGTH_MAX) },
+    stage: readStage(stage),
     aside: hasAside
       ? {
           names: names.slice(0, ASIDE_MAX).flatMap((one) => readReason(one) ?? []),

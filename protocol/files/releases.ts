@@ -40,8 +40,8 @@ export function isMark(value: unknown): value is string {
 }
 
 /** A reason of a peer, cut to its limit. */
-export function readReason(value: unknown): string | undefined {
-  return typeof value === 'string' ? value.slice(0, REASON_LENGTH_MAX) : undefined
+export function readReason(value: unknown, lengthMax = REASON_LENGTH_MAX): string | undefined {
+  return typeof value === 'string' ? value.slice(0, lengthMax) : undefined
 }
 
 /** @returns undefined if the value is no stage. */

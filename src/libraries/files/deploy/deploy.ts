@@ -6,12 +6,7 @@ import { offerKey, TITLE_LENGTH_MAX } from '../../../../protocol/files/files.ts'
 import { FLEET_WISH } from '../../../../protocol/files/fleet.ts'
 import { outdo } from '../../../../protocol/files/lineage.ts'
 import { asksForPackages } from '../../../../protocol/files/machines.ts'
-import {
-  DATA_MAX,
-  isData,
-  PROBATION_MS,
-  type Release,
-} from '../../../../protocol/files/releases.ts'
+import { PROBATION_MS } from '../../../../protocol/files/releases.ts'
 import {
   awaitAnswers,
   knownValues,
@@ -26,6 +21,7 @@ import { usualSeries } from '../series.ts'
 import { Sources } from '../sources.ts'
 import type { FileStore } from '../store.ts'
 import { tellOfOffer } from '../warnings.ts'
+import { dataOf } from './data-paths.ts'
 import { Deployment, WAIT_MS } from './deployment.ts'
 import { checkOptions, type DeployOptions, type Rollout } from './options.ts'
 import { Past } from './past.ts'
@@ -71,9 +67,9 @@ export async function runDeploy(
     if (order.packages === undefined && arePackagesWanted(lyre, group, name)) {
       snapshot = await take(true)
     }
-    const past = new Past(hub, group, name)
+    const past = new Past(hub, group, name, order.expect)
     past.refuseRival()
-    const paths = dataOf(past, snapshot)
+    const paths = dataOf(past, snapshot, (text) => tellOfOffer(scope, text))
     const version = snapshot?.version ?? past.previous()
     const release = {
       mark: bytesToUuid(lyre.randomBytes(16)).slice(0, 16),
@@ -103,38 +99,6 @@ export async function runDeploy(
 
 function arePackagesWanted(lyre: Lyre, group: string, name: string): boolean {
   return knownValues(lyre).some(({ key, value }) => asksForPackages(key, value, { group, name }))
-}
-
-/** The data paths of a release. @throws UsageError if there are too many, or they do not fit those of earlier ones. */
-function dataOf(
-  past: Past,
-  snapshot: FolderSnapshot | undefined,
-): Pick<Release, 'data' | 'notData'> {
-  const byName = (paths: readonly string[] = []): Map<string, string> =>
-    new Map(paths.map((path) => [path.replace(/\/$/, ''), path]))
-  const [data, notData] = [byName(past.data), byName(past.notData)]
-  for (const [name, path] of byName(snapshot?.data)) {
-    data.set(name, path)
-    notData.delete(name)
-  }
-  for (const [name, path] of byName(snapshot?.notData)) {
-    if (!data.has(name) && !notData.has(name)) {
-      throw new UsageError(`${path} is no data path: leave it out of notData (--not-data)`)
-    }
-    notData.set(name, data.get(name) ?? path)
-  }
-  for (const name of notData.keys()) data.delete(name)
-  const lists = { data: [...data.values()].sort(), notData: [...notData.values()].sort() }
-  const [top] = lists.data.find((path) => !path.startsWith(`${snapshot?.name}/`))?.split('/') ?? []
-  if (snapshot !== undefined && top !== undefined) {
-    throw new UsageError(
-      `the machines have the data of ${past.name} in the folder ${top}, and ${snapshot.name} would begin without it: deploy a link that is called ${top}`,
-    )
-  }
-  if (Object.values(lists).every(isData)) return lists
-  throw new UsageError(
-    `a release has at most ${DATA_MAX.paths} data paths (--data), with ${DATA_MAX.length} characters together: name their folders`,
-  )
 }
 
 /** Waits until the group has a member, and all members have said what they have. @throws TimeoutError; the signal's reason. */

@@ -4,10 +4,9 @@
 import { groupOfChannel } from '../../../../protocol/channels/channels.ts'
 import { FILES_CHANNEL, type OfferValue } from '../../../../protocol/files/files.ts'
 import { PieceSet } from '../../../../protocol/files/piece-set.ts'
-import type { Release, Stage } from '../../../../protocol/files/releases.ts'
+import { type Release, readReason, type Stage } from '../../../../protocol/files/releases.ts'
 import type { Peer } from '../../../../protocol/peers/peer-record.ts'
 import type { Synced } from '../../../../protocol/peers/sync.ts'
-import { ID_HEADER } from '../../../../protocol/zre/zre.ts'
 import { type Alarm, awaitAnswers, type Scope } from '../../kit.ts'
 import { FleetView } from '../fleet-view.ts'
 import type { Holding } from '../holding.ts'
@@ -16,12 +15,11 @@ import { Succession } from '../succession.ts'
 import { shortId } from '../title.ts'
 import { type Rollout, RolloutError, type RolloutMachine, type RolloutOptions } from './options.ts'
 import { Past } from './past.ts'
-import { isOpen, Roster } from './roster.ts'
+import { isCalled, isOpen, Roster } from './roster.ts'
 
 const BATCH = 5
 /** The usual time limit of a trial, during which a machine shows no progress. */
 const TRIAL_MS = 60_000
-const UUID_DIGITS_MIN = 6
 /** How long to wait while no machine makes progress. */
 export const WAIT_MS = 600_000
 /**
@@ -66,6 +64,8 @@ export class Deployment {
   #searchedAt = Number.POSITIVE_INFINITY
   /** Why the rollout cannot go on, if no machine is to blame. */
   #obstacle: string | undefined
+  /** Why a machine has failed. The release has only the beginning of this text. */
+  #failure: string | undefined
   #end = (_error: unknown): void => {}
 
   constructor(scope: Scope, hub: FilesHub, content: Content, options: RolloutOptions) {
@@ -237,8 +237,9 @@ export class Deployment {
     )
     const reason = failed && `it has failed on ${failed.peer.name}: ${failed.reason}`
     const enter = (stage: Stage, why?: string): void => {
-      release = { ...release, stage, ...(why && { reason: why }) }
+      release = { ...release, stage, ...(why && { reason: readReason(why) }) }
     }
+    this.#failure = reason ?? this.#failure
     if (release.stage !== 'stopped' && reason !== undefined) enter('stopped', reason)
     const goesOn = release.stage !== 'stopped' && this.#obstacle === undefined
     const hasAnswers = this.#hasWaited(now) || (this.#knowsMachines(now) && !roster.isAsking)
@@ -260,11 +261,8 @@ export class Deployment {
     return signatures.ownRefusal('update', value.name)
   }
 
-  /** A node chooses its headers, and can try uuids until one begins as it likes. */
-  #isCalled({ name: own, uuid, headers, device }: Peer, name: string): boolean {
-    if (own === name || uuid === name) return true
-    if (this.#hub.signatures.isEnforced) return device?.name === name && device.via === undefined
-    return headers[ID_HEADER] === name || (name.length >= UUID_DIGITS_MIN && uuid.startsWith(name))
+  #isCalled(peer: Peer, name: string): boolean {
+    return isCalled(peer, name, this.#hub.signatures.isEnforced)
   }
 
   #isOver({ stage, machines }: Rollout, now: number): boolean {
@@ -290,7 +288,8 @@ export class Deployment {
       some.map(({ peer }) => peer.name).join(', ')
     const parts = [
       this.#obstacle ??
-        (stage === 'stopped' && `the rollout has stopped, because ${this.#release.reason}`),
+        (stage === 'stopped' &&
+          `the rollout has stopped, because ${this.#failure ?? this.#release.reason}`),
       isLate && 'no machine has made progress in time (--wait)',
       machines.length === 0 &&
         `no machine of ${this.#group} follows ${name}: start lyre fetch --atomic there`,

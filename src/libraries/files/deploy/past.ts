@@ -3,24 +3,32 @@
 import type { ReleasedEdition } from '../../../../protocol/files/editions.ts'
 import { groupOfOffer, type OfferValue } from '../../../../protocol/files/files.ts'
 import type { KeptVersion, MachineValue } from '../../../../protocol/files/machines.ts'
+import { latestOf, type MachineVersions, rollbackOf } from '../../../../protocol/files/rollback.ts'
 import { UsageError } from '../../kit.ts'
 import type { FilesHub } from '../hub.ts'
 import type { MachineRecord } from '../machines.ts'
 import { rivalsOf } from '../succession.ts'
 import { shortId } from '../title.ts'
+import { isCalled } from './roster.ts'
 
 /** One application, as the peers show it now. */
 export class Past {
   readonly name: string
   /** Of its offers. That which most peers follow comes first. */
   readonly keys: readonly string[]
+  /** Whether the user has said which machines count. */
+  readonly hasNamedMachines: boolean
+  /** The data paths of the machines whose word does not count. */
+  readonly claims: readonly { readonly machine: string; readonly paths: readonly string[] }[]
   readonly #offered: readonly OfferValue[]
   readonly #hub: FilesHub
   readonly #machines: readonly MachineRecord[]
   /** Those whose word counts. In an enforced list none does, because the publisher would sign it. */
   readonly #believed: readonly MachineRecord[]
+  /** Those whose data paths count: also the machines that the user has named. */
+  readonly #vouched: readonly MachineRecord[]
 
-  constructor(hub: FilesHub, group: string, name: string) {
+  constructor(hub: FilesHub, group: string, name: string, expect: readonly string[] = []) {
     const keys = hub.keys().filter((key) => groupOfOffer(key) === group)
     const offered = keys.flatMap((key) =>
       rivalsOf(hub, key, true).flatMap((value) => (value.name === name ? { key, value } : [])),
@@ -33,6 +41,13 @@ export class Past {
       .list()
       .filter((one) => one.group === group && one.value.name === name)
     this.#believed = enforced === undefined ? this.#machines : []
+    const isVouched = ({ peer }: MachineRecord): boolean =>
+      enforced === undefined || expect.some((one) => isCalled(peer, one, true))
+    this.hasNamedMachines = expect.length > 0
+    this.#vouched = this.#machines.filter(isVouched)
+    this.claims = this.#machines.flatMap((one) =>
+      isVouched(one) ? [] : { machine: one.peer.name, paths: one.value.data ?? [] },
+    )
     // Machines with an earlier Lyre only offer, and cannot change their series. Others can, so they count less.
     const votes = new Map<string, number>()
     for (const { key } of offered) votes.set(key, (votes.get(key) ?? 0) + 1)
@@ -70,7 +85,7 @@ export class Past {
   get data(): string[] {
     return [
       ...this.#offered.flatMap(({ release }) => release?.data ?? []),
-      ...this.#believed.flatMap(({ value }) => value.data ?? []),
+      ...this.#vouched.flatMap(({ value }) => value.data ?? []),
     ]
   }
 
@@ -99,39 +114,25 @@ export class Past {
   }
 
   /**
-   * The version that machines ran before the latest one, which may have reached none of them.
+   * The last version that the fleet ran before the latest one.
    * @throws UsageError if no machine has it.
    */
   previous(): KeptVersion {
     const { isEnforced } = this.#hub.signatures
     const values = this.#machines.map(({ value }) => (isEnforced ? this.#provenOf(value) : value))
-    const latest = latestOf(
-      values.flatMap(({ current, offered, stop }) =>
-        [current ?? [], offered ?? [], stop ?? []].flat(),
-      ),
-    )
-    const before = values.flatMap(
-      ({ current, previous }) =>
-        (current?.id === latest?.id || (isEnforced && !current) ? previous : current) ?? [],
-    )
-    const { id } = latestOf(before) ?? {}
-    const whole = before.find((one) => one.id === id && one.files > 0)
-    if (whole !== undefined) {
-      const { proof: _, ...version } = whole
+    const chosen = rollbackOf(values, this.#offered)
+    if (chosen !== undefined) {
+      const { proof: _, stage: __, ...version } = chosen
       return version
     }
     const signed = isEnforced ? ' with the signature of a device that may update' : ''
     throw new UsageError(
-      `no machine that is here has the previous version of ${this.name}${signed}: deploy its folder`,
+      `no machine that is here has the previous version of ${this.name}${signed}, and failed rollouts do not count: deploy its folder`,
     )
   }
 
   /** The versions of a machine that a device with the right has signed. */
-  #provenOf({
-    current,
-    previous,
-    offered,
-  }: MachineValue): Pick<MachineValue, 'current' | 'previous' | 'offered' | 'stop'> {
+  #provenOf({ current, previous, offered }: MachineValue): MachineVersions {
     const prove = (kept: KeptVersion | undefined): KeptVersion | undefined => {
       if (kept?.proof?.id !== kept?.id || kept === undefined) return undefined
       const { proof } = kept
@@ -144,8 +145,4 @@ export class Past {
     }
     return { current: prove(current), previous: prove(previous), offered: prove(offered) }
   }
-}
-
-function latestOf<One extends { readonly at: number }>(all: readonly One[]): One | undefined {
-  return all.toSorted((one, other) => other.at - one.at)[0]
 }

@@ -6,11 +6,13 @@ import { RecentMap } from '../../../../protocol/base/recent-map.ts'
 import type { OfferId } from '../../../../protocol/files/files.ts'
 import { type Stage, TURN_MAX } from '../../../../protocol/files/releases.ts'
 import type { Peer } from '../../../../protocol/peers/peer-record.ts'
+import { ID_HEADER } from '../../../../protocol/zre/zre.ts'
 import type { FleetMember } from '../fleet-view.ts'
 import type { MachineRecord } from '../machines.ts'
 import type { RolloutMachine } from './options.ts'
 
 const MACHINES_MAX = 4_096
+const UUID_DIGITS_MIN = 6
 
 /** The release of a rollout. */
 export interface RosterSubject {
@@ -211,6 +213,17 @@ export class Roster {
 /** Whether a machine in this state may still get the version. */
 export function isOpen(state: RolloutMachine['state']): boolean {
   return state === 'waiting' || state === 'fetching' || state === 'trying'
+}
+
+/** Whether a name of `expect` means this peer. A node chooses its headers, and can try uuids until one begins as it likes. */
+export function isCalled(
+  { name: own, uuid, headers, device }: Peer,
+  name: string,
+  isEnforced: boolean,
+): boolean {
+  if (own === name || uuid === name) return true
+  if (isEnforced) return device?.name === name && device.via === undefined
+  return headers[ID_HEADER] === name || (name.length >= UUID_DIGITS_MIN && uuid.startsWith(name))
 }
 
 function otherOf({

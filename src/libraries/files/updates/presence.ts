@@ -102,6 +102,7 @@ export class Presence {
         ...(this.#sizes.get(id) ?? { id, ...none, plain }),
         at: version.at,
         proof: version.signed,
+        stage: version === state.offered ? undefined : (version.release?.stage ?? 'open'),
       }
     }
     const stop = stopOf(state, hub.lyre.name)

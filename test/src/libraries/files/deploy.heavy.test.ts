@@ -268,6 +268,27 @@ t.test(
   },
 )
 
+t.test('going back skips each version whose rollout has failed', async (t) => {
+  for (const texts of [
+    ['one', 'not b', 'still not b'],
+    ['one', 'not b', 'two'],
+    ['one', 'not b', 'broken'],
+    ['one', 'two', 'not b', undefined],
+  ]) {
+    const site = await createSite(['a', 'b'])
+    for (const text of [...texts, undefined]) await site.deploy(text)
+    t.same(site.texts(), ['one', 'one'], texts.join())
+  }
+})
+
+t.test('going back is refused if the machines here have only failed versions', async (t) => {
+  const site = await createSite(['a', 'b'])
+  for (const text of ['one', 'not b', 'still not b']) await site.deploy(text)
+  site.off('b')
+  await site.simulation.run(60_000)
+  t.match(await site.deploy(undefined), { message: /has the previous version of app/ })
+})
+
 t.test('a data path can be taken back, and stays so beside a machine that was off', async (t) => {
   const site = await createSite(['a', 'b'])
   await site.deploy({ main: 'one', 'lib/x': 'one' }, { data: ['lib', 'db.json'] })

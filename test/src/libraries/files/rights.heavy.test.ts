@@ -184,6 +184,34 @@ t.test('a member that claims to be a machine steers no rollout of named machines
   t.same(fleet.tried.slice(length), ['pi1 broken', 'pi1 one'], 'its success hurries nothing')
 })
 
+/** pi1 has had `db` and `main` as data from a device that is revoked, and pi2 is new. */
+async function loseSigner(t) {
+  const fleet = await setUp(t)
+  const [laptop, thief] = [await fleet.start('laptop'), await fleet.start('thief')]
+  await fleet.follow('pi1')
+  await fleet.wait(fleet.deploy(thief, 'one', { data: ['db/', 'main'] }))
+  await fleet.change(laptop, (list) => list.revoke('thief'))
+  await fleet.follow('pi2')
+  return { fleet, deploy: (options) => fleet.wait(fleet.deploy(laptop, 'two', options)) }
+}
+
+t.test('the data paths of named machines outlast their signer (signatures.md 3.3)', async (t) => {
+  const { deploy } = await loseSigner(t)
+  t.same((await deploy({ expect: ['pi1', 'pi2'] })).data, ['app/db/', 'app/main'])
+})
+
+t.test('the word of any machine makes no shipped file data', async (t) => {
+  const { deploy } = await loseSigner(t)
+  await t.rejects(deploy({}), /pi1 has app\/main as data.*--data.*--not-data/)
+  t.same((await deploy({ notData: ['main'] })).data, ['app/db/'])
+})
+
+t.test('the data paths of a machine that is not named only cause a warning', async (t) => {
+  const { fleet, deploy } = await loseSigner(t)
+  t.same((await deploy({ expect: ['pi2'] })).data, [])
+  t.match(fleet.warnings.join('\n'), /laptop offer-failed pi1 has app\/db\/, app\/main as data/)
+})
+
 t.test('a member cannot pass for an expected machine by its name or uuid', async (t) => {
   const fleet = await setUp(t)
   const builder = await fleet.start('builder')

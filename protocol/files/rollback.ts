@@ -1,0 +1,48 @@
+// Chooses the version to which a rollback returns.
+// Spec: releases.md.
+
+import type { OfferValue } from './files.ts'
+import type { KeptVersion, MachineValue } from './machines.ts'
+
+/** What a machine says about its versions. */
+export type MachineVersions = Pick<MachineValue, 'current' | 'previous' | 'offered' | 'stop'>
+
+/**
+ * The last version that the fleet ran before the latest one, which may have reached no machine (releases.md 4.3).
+ * @param offers have the stages that machines with an earlier Lyre do not name.
+ * @returns undefined if no machine can serve it.
+ */
+export function rollbackOf(
+  machines: readonly MachineVersions[],
+  offers: readonly Pick<OfferValue, 'id' | 'release'>[],
+): KeptVersion | undefined {
+  const latest = latestOf(
+    machines.flatMap(({ current, offered, stop }) =>
+      [current ?? [], offered ?? [], stop ?? []].flat(),
+    ),
+  )
+  const kept = machines
+    .flatMap(({ current, previous }) => [current ?? [], previous ?? []].flat())
+    .filter(({ id }) => id !== latest?.id)
+  const stages = [
+    ...kept,
+    ...offers.map(({ id, release }) => ({ id, stage: release?.stage ?? 'open' })),
+  ].filter(({ stage }) => stage !== undefined)
+  const countOf = ({ id }: KeptVersion): number =>
+    machines.filter(({ current, previous }) => id === current?.id || id === previous?.id).length
+  const hasSpread = (version: KeptVersion): boolean =>
+    stages.some(({ id, stage }) => id === version.id && stage === 'open') ||
+    countOf(version) === Math.max(2, machines.length)
+  const guesses = kept
+    .filter((version) => !stages.some(({ id }) => id === version.id))
+    .sort((one, other) => countOf(other) - countOf(one) || one.at - other.at)
+  const chosen = latestOf(kept.filter(hasSpread)) ?? guesses[0]
+  return kept.find(({ id, files }) => id === chosen?.id && files > 0)
+}
+
+/** That with the highest `at`. */
+export function latestOf<One extends { readonly at: number }>(
+  all: readonly One[],
+): One | undefined {
+  return all.toSorted((one, other) => other.at - one.at)[0]
+}

@@ -1,0 +1,65 @@
+// Decides which paths a release names as data.
+// Spec: releases.md and signatures.md.
+
+import { decodeManifest } from '../../../../protocol/files/files.ts'
+import { DATA_MAX, isData, type Release } from '../../../../protocol/files/releases.ts'
+import { UsageError } from '../../kit.ts'
+import type { Past } from './past.ts'
+import type { FolderSnapshot } from './snapshot.ts'
+
+/** Paths by their name without a last `/`. */
+type Paths = Map<string, string>
+
+/**
+ * @param warn gets the paths that only machines outside `expect` have as data.
+ * @throws UsageError if there are too many, or they do not fit those of earlier releases.
+ */
+export function dataOf(
+  past: Past,
+  snapshot: FolderSnapshot | undefined,
+  warn: (text: string) => void,
+): Pick<Release, 'data' | 'notData'> {
+  const [data, notData] = [byName(past.data), byName(past.notData)]
+  const claimed = byName(past.claims.flatMap(({ paths }) => paths))
+  for (const [name, path] of byName(snapshot?.data)) {
+    data.set(name, path)
+    notData.delete(name)
+  }
+  for (const [name, path] of byName(snapshot?.notData)) {
+    if (![data, notData, claimed].some((paths) => paths.has(name))) {
+      throw new UsageError(`${path} is no data path: leave it out of notData (--not-data)`)
+    }
+    notData.set(name, data.get(name) ?? path)
+  }
+  for (const { machine, paths } of past.claims) {
+    const open = [...byName(paths)].filter(([name]) => !data.has(name) && !notData.has(name))
+    if (open.length === 0 || snapshot === undefined) continue
+    const doubted = past.hasNamedMachines ? open : open.filter(shippedBy(snapshot))
+    const doubt = `${machine} has ${doubted.map(([, path]) => path).join(', ')} as data, but no signed version says so: name each path with --data, or with --not-data`
+    if (past.hasNamedMachines) warn(doubt)
+    else if (doubted.length > 0) throw new UsageError(doubt)
+    else for (const [name, path] of open) data.set(name, path)
+  }
+  for (const name of notData.keys()) data.delete(name)
+  const lists = { data: [...data.values()].sort(), notData: [...notData.values()].sort() }
+  const [top] = lists.data.find((path) => !path.startsWith(`${snapshot?.name}/`))?.split('/') ?? []
+  if (snapshot !== undefined && top !== undefined) {
+    throw new UsageError(
+      `the machines have the data of ${past.name} in the folder ${top}, and ${snapshot.name} would begin without it: deploy a link that is called ${top}`,
+    )
+  }
+  if (Object.values(lists).every(isData)) return lists
+  throw new UsageError(
+    `a release has at most ${DATA_MAX.paths} data paths (--data), with ${DATA_MAX.length} characters together: name their folders`,
+  )
+}
+
+function byName(paths: readonly string[] = []): Paths {
+  return new Map(paths.map((path) => [path.replace(/\/$/, ''), path]))
+}
+
+/** No version replaces a file at a data path, so a machine that invents one could keep code from being updated. */
+function shippedBy({ manifest }: FolderSnapshot): (path: [string, string]) => boolean {
+  const { files, links } = decodeManifest(manifest)
+  return ([top]) => [...files, ...links].some(({ name }) => `${name}/`.startsWith(`${top}/`))
+}
