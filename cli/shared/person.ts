@@ -38,7 +38,7 @@ export function withIdentity(settings: NodeSettings): NodeSettings {
   try {
     const state = mkdtempSync(join(tmpdir(), 'lyre-chat-'))
     process.on('exit', () => rmSync(state, { recursive: true, force: true }))
-    return { ...settings, state }
+    return { ...settings, state, allowVolatile: true }
   } catch {
     return settings
   }

@@ -84,6 +84,7 @@ interface Searched<Found> extends Synced {
 /** Warnings about the node itself. Every verb writes them to standard error. */
 export const OWN_WARNINGS: readonly string[] = [
   'state-unwritten',
+  'disk-volatile',
   'state-copied',
   'no-interface',
   'scan-refused',

@@ -74,7 +74,7 @@ async function pair(pi: (typeof PIS)[number]) {
 
 // The variables of the user must not lead a program to another network, key or state.
 const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('LYRE_'))
-const own = { LYRE_INTERFACE: '127.0.0.1', LYRE_PORT: String(beaconPort) }
+const own = { LYRE_INTERFACE: '127.0.0.1', LYRE_PORT: String(beaconPort), LYRE_ALLOW_VOLATILE: '1' }
 const env = { ...Object.fromEntries(inherited), ...own }
 
 /** Starts a program, and again after each end, as systemd would. */

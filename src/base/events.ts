@@ -26,6 +26,7 @@ export interface WarningEvent {
    * `not-dialled`: multicast DNS or gossip reports a node that is not safe to dial, and that has not entered.
    * `round-stuck`: a round of every() does not end. `contact-stuck`: messages to or from a peer do not get through.
    * `value-invalid`: typedValues() hides a value of a peer, because it fails its validator.
+   * `disk-volatile`: the node saves in a folder that is only in memory (option `allowVolatile`).
    *
    * Of a network with a key for each device: `forbidden`: a node lacks a right. `would-refuse`: it would, if the list were enforced.
    * `device-refused`: this machine or another one is revoked or not listed. `device-copied`: two machines have the same device key.
@@ -64,6 +65,7 @@ export interface WarningEvent {
     | 'update-put-aside'
     | 'no-interface'
     | 'state-unwritten'
+    | 'disk-volatile'
     | 'stop-hook-failed'
     | 'document-refused'
     | 'handler-failed'

@@ -23,6 +23,8 @@ export interface NodeContext {
   readonly harmony: Harmony
   /** What is wrong right now. */
   readonly problems: Problems
+  /** Checks the state folder. Undefined if there is nothing to report. */
+  readonly volatile?: NodePart | undefined
   /** The parts that only a node with a device key has. */
   readonly deviceParts?: readonly NodePart[] | undefined
 }

@@ -53,6 +53,7 @@ import type { Metrics } from '../observation/metrics.ts'
 import { type ReportOptions, reportOwn } from '../problems/own-problems.ts'
 import { StatusTeller } from '../problems/status-teller.ts'
 import { type StatusWatch, StatusWatches } from '../problems/status-watch.ts'
+import { VolatileFolders } from '../problems/volatile-folders.ts'
 import type { Gate } from '../security/gate.ts'
 import { Membership } from '../security/membership.ts'
 import { Rights } from '../security/rights.ts'
@@ -118,6 +119,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
   /** Undefined until the application asks for a list, or waits for all nodes. */
   #lists: Lists | undefined
   readonly #problems: Problems
+  /** Undefined if the disk cannot tell, or with `allowVolatile`. */
+  readonly #volatile: VolatileFolders | undefined
   readonly #teller: StatusTeller
   /** Undefined until the first call of watchStatus(). */
   #watches: StatusWatches | undefined
@@ -169,7 +172,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
     this.#rights = new Rights(this, gate, woke)
     const deviceParts = gate && this.#createDeviceParts(gate)
     const core = { host, settings, uuid, name, identity, membership, harmony, problems }
-    const node = { ...core, deviceParts }
+    this.#volatile = VolatileFolders.of(this, core)
+    const node = { ...core, deviceParts, volatile: this.#volatile }
     this.#problems = problems
     this.#membership = membership
     this.#quietPeers = new QuietPeers(
@@ -297,6 +301,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
       // An ext4 that has turned read-only after an error refuses each sync, but its files can still be read.
       if (codeOf(error) !== 'EROFS') throw error
     })
+    if (this.#volatile) await this.#volatile.checkState(disk.path.join(diskPath, name))
     return disk.path.join(await disk.realpath(diskPath), name)
   }
 
@@ -1014,6 +1019,17 @@ export class Lyre extends EventEmitter<LyreEvents> {
    */
   report(code: string, text: string, options: ReportOptions = {}): () => void {
     return reportOwn(this.#problems, this, { code, text, options })
+  }
+
+  /**
+   * Reports the problem `disk-volatile` if a reboot would lose what is saved at this path, unless `allowVolatile` is set. Lyre does this
+   * for the state folder and for updates.
+   * @returns a function that ends the problem.
+   * @throws UsageError if the path is no string.
+   */
+  reportVolatile(path: string): () => void {
+    if (typeof path !== 'string') throw new UsageError('reportVolatile() takes a path')
+    return this.#volatile?.add(path) ?? (() => {})
   }
 
   /**

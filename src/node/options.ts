@@ -44,6 +44,11 @@ export interface LyreOptions {
    */
   readonly remember?: boolean | undefined
   /**
+   * Whether the state folder, updates and saved logs may be in memory, where a reboot loses them. Default: false: the node works, but
+   * has the problem `disk-volatile`.
+   */
+  readonly allowVolatile?: boolean | undefined
+  /**
    * The key of a sealed network: `savedNetworkKey()` for that of `lyre secure`, the path or the text of a key file, or what
    * pairWith() returned. The node then encrypts everything, and talks only with nodes that have the same key. Default: an open network, which anybody can read.
    */

@@ -68,6 +68,7 @@ export interface Settings {
   readonly state: string | undefined
   readonly keepUuid: boolean
   readonly remember: boolean
+  readonly allowVolatile: boolean
   readonly networkKey: string | NetworkKey | undefined
   readonly deviceKey: string | undefined
   readonly beacon: boolean
@@ -138,6 +139,7 @@ export function resolveOptions(given: LyreOptions, stableId?: string): Settings 
     mdns: checkType('mdns', options.mdns, 'boolean') ?? false,
     scan: resolveScan(options),
     ipv6: checkType('ipv6', options.ipv6, 'boolean'),
+    allowVolatile: checkType('allowVolatile', options.allowVolatile, 'boolean') ?? false,
     awaitInterface: checkType('awaitInterface', options.awaitInterface, 'boolean') ?? false,
     interfaces: resolveInterfaces(options.interface ?? []),
     mailboxPorts: { from, to: checkInteger('mailboxPort', ports.to, { min: from, max: 65_535 }) },
@@ -167,6 +169,7 @@ const OPTIONS: OptionNames<LyreOptions> = {
   state: true,
   keepUuid: true,
   remember: true,
+  allowVolatile: true,
   networkKey: true,
   deviceKey: true,
   beacon: true,

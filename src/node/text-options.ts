@@ -89,6 +89,12 @@ export const TEXT_OPTIONS = {
     variable: 'LYRE_REMEMBER',
     what: 'with --state: reconnect to earlier peers',
   },
+  allowVolatile: {
+    option: 'allowVolatile',
+    flag: '--allow-volatile',
+    variable: 'LYRE_ALLOW_VOLATILE',
+    what: 'do not report folders that a reboot empties',
+  },
   gossipBind: {
     option: 'gossipBind',
     flag: '--gossip-bind <endpoint>',

@@ -48,7 +48,8 @@ export function memoryOf(path: string): string | undefined {
 
 function nearestFolder(path: string): string {
   const status = fs.statSync(encodePath(path), { throwIfNoEntry: false })
-  return status?.isDirectory() || dirname(path) === path ? path : nearestFolder(dirname(path))
+  if (status === undefined) return dirname(path) === path ? path : nearestFolder(dirname(path))
+  return status.isDirectory() ? path : dirname(fs.realpathSync(encodePath(path)))
 }
 
 /**

@@ -1,11 +1,15 @@
 /** The folders of tests. supervisor.ts removes them when all that their test has started has ended. */
 
-import { mkdtempSync, realpathSync } from 'node:fs'
+import { existsSync, mkdtempSync, realpathSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { memoryOf } from '../../src/system/volatile.ts'
 
 const folders = new WeakMap<object, string[]>()
+
+// Nodes report a state folder that is in memory, as /tmp is on many systems. /var/tmp has to survive a reboot.
+if (memoryOf(tmpdir()) && existsSync('/var/tmp')) process.env.TMPDIR = '/var/tmp'
 
 /** An empty folder. Unlike `t.testdir()`, it is a new one at each call, and lies outside of the project. */
 export function newFolder(t: object): string {

@@ -20,6 +20,9 @@ export const NEEDS_LINKS = { skip: !canLink() && 'this user cannot create symbol
 /** For tests of the files below /proc. */
 export const NEEDS_PROC = { skip: process.platform !== 'linux' && 'only Linux has /proc' }
 
+/** For tests of a folder in memory. */
+export const NEEDS_SHM = { skip: process.platform !== 'linux' && 'only Linux has /dev/shm' }
+
 /** For tests that remove a folder while a file in it is open. */
 export const NEEDS_UNLINK = { skip: IS_WINDOWS && 'Windows keeps the name of an open file' }
 

@@ -6,12 +6,14 @@ import type { Visit } from '../../shared/visit.ts'
 import { counted } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
 import { Progress, sizeOf } from '../../terminal/progress.ts'
+import { VolatileMachines } from './volatile-machines.ts'
 import { listOf, shortOf, tableOfMachines } from './words.ts'
 
 /** Says each change once. */
 export class RolloutReport {
   readonly #visit: Visit
   readonly #progress: Progress
+  readonly #volatile: VolatileMachines
   #last: Rollout | undefined
   /** What was said last about each machine, by uuid. */
   #said = new Map<string, string>()
@@ -19,6 +21,7 @@ export class RolloutReport {
   constructor(visit: Visit) {
     this.#visit = visit
     this.#progress = new Progress(visit.network)
+    this.#volatile = new VolatileMachines(visit.lyre)
   }
 
   get hasBegun(): boolean {
@@ -70,6 +73,10 @@ export class RolloutReport {
       warn(
         `the version had no probation on ${namesOf(unchecked)}: add --check COMMAND to lyre fetch there`,
       )
+    }
+    for (const [text, names] of this.#volatile.among(machines)) {
+      warn(`on ${listOf(names)}, ${clean(text)} there`)
+      tell({ event: 'warning', time: Date.now(), code: 'disk-volatile', text, names })
     }
     tell({
       event: 'rollout',

@@ -174,7 +174,10 @@ async function collect(settings: LogSettings, surroundings: Surroundings): Promi
       flush()
       stores.keep()
     })
-    collector.on('starting', (lyre) => showOwnWarnings(lyre, stage))
+    collector.on('starting', (lyre) => {
+      showOwnWarnings(lyre, stage)
+      for (const path of stores.paths) lyre.reportVolatile(path)
+    })
     try {
       await collector.start({ signal })
       const { lyre } = collector

@@ -69,6 +69,10 @@ export class Stores {
     this.#trustAll()
   }
 
+  get paths(): string[] {
+    return this.#stores.map(({ path }) => path)
+  }
+
   /** Whether a write or a sync has failed. */
   get isIncomplete(): boolean {
     return this.#hasFailed

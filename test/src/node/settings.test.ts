@@ -30,6 +30,7 @@ t.test('each option has its documented default', async (t) => {
     scan: false,
     ipv6: undefined,
     awaitInterface: false,
+    allowVolatile: false,
     interfaces: [],
     mailboxPorts: { from: 0, to: 0 },
     advertise: undefined,

@@ -24,8 +24,9 @@ function memoriesAfter(t: Test, script: string, ...paths: string[]): (string | u
 
 for (const type of ['tmpfs', 'ramfs']) {
   t.test(`a ${type} is found, also through a link and below it`, NEEDS_MOUNTS, async (t) => {
-    const script = `mount -t ${type} none layers; ln -s layers link`
-    t.same(memoriesAfter(t, script, 'layers', 'link/not/there'), [`a ${type}`, `a ${type}`])
+    const script = `mount -t ${type} none layers; ln -s layers link; touch layers/db; ln -s layers/db db`
+    const memory = `a ${type}`
+    t.same(memoriesAfter(t, script, 'layers', 'link/not/there', 'db'), [memory, memory, memory])
   })
 }
 
@@ -42,6 +43,12 @@ for (const [what, script] of [
     t.same(memoriesAfter(t, script, 'the root/opt/file', 'the root/new'), [memory, memory])
   })
 }
+
+t.test('a RAM disk is found by the name of its device', NEEDS_MOUNTS, async (t) => {
+  // A real one would outlive the namespace. An overlay takes any name for its device.
+  const script = OVERLAY.replace('overlay -o', '/dev/zram7 -o')
+  t.same(memoriesAfter(t, script, 'the root/opt'), ['the RAM disk /dev/zram7'])
+})
 
 t.test('with a real disk', NEEDS_MOUNTS, async (t) => {
   const options = { skip: (await disk.whyVolatile?.('.')) ?? false }

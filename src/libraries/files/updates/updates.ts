@@ -142,6 +142,7 @@ export class Updates {
       for (const updater of run.updaters.values()) updater.handleHolders(key)
     }
     scope.own(offers.close)
+    scope.own(lyre.reportVolatile(this.#options.to))
     scope.own(this.#hub.watch(handleHolders))
     const run: Run = {
       scope,
