@@ -117,7 +117,7 @@ async function appendValues(
         warn(
           isEmpty
             ? 'nothing was appended, because the input had no value; entries of earlier calls still wait in --state'
-            : 'no reader or keeper has fetched the entries yet; they are safe in --state',
+            : 'no reader or keeper has fetched the entries yet; they wait in --state',
         )
       }
       return isWhole ? 0 : 1
