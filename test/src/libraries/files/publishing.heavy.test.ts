@@ -321,7 +321,7 @@ t.test('a folder that may be empty is offered from its first file on', async (t)
   t.match(seen, [{ id: waiting.id, name: 'app', files: 1 }])
 })
 
-t.test('one empty folder of several deletes no copies (files.md 6.4)', async (t) => {
+t.test('one empty folder of several deletes no copies', async (t) => {
   const paths = ['/docs', '/photos']
   const { simulation, bob, disk, run, warnings, share } = await start(t, ['/docs/a', '/photos/b'])
   let count = 0

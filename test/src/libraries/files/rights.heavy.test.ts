@@ -195,7 +195,7 @@ async function loseSigner(t) {
   return { fleet, deploy: (options) => fleet.wait(fleet.deploy(laptop, 'two', options)) }
 }
 
-t.test('the data paths of named machines outlast their signer (signatures.md 3.3)', async (t) => {
+t.test('the data paths of named machines outlast their signer', async (t) => {
   const { deploy } = await loseSigner(t)
   t.same((await deploy({ expect: ['pi1', 'pi2'] })).data, ['app/db/', 'app/main'])
 })
