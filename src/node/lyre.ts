@@ -119,7 +119,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
   /** Undefined until the application asks for a list, or waits for all nodes. */
   #lists: Lists | undefined
   readonly #problems: Problems
-  /** Undefined if the disk cannot tell, or with `allowVolatile`. */
+  /** Undefined without a state folder, if the disk cannot tell, or with `allowVolatile`. */
   readonly #volatile: VolatileFolders | undefined
   readonly #teller: StatusTeller
   /** Undefined until the first call of watchStatus(). */
@@ -172,7 +172,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     this.#rights = new Rights(this, gate, woke)
     const deviceParts = gate && this.#createDeviceParts(gate)
     const core = { host, settings, uuid, name, identity, membership, harmony, problems }
-    this.#volatile = VolatileFolders.of(this, core)
+    this.#volatile = identity && VolatileFolders.of(this, core)
     const node = { ...core, deviceParts, volatile: this.#volatile }
     this.#problems = problems
     this.#membership = membership
@@ -1029,7 +1029,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
    */
   reportVolatile(path: string): () => void {
     if (typeof path !== 'string') throw new UsageError('reportVolatile() takes a path')
-    return this.#volatile?.add(path) ?? (() => {})
+    const folders = VolatileFolders.of(this, { host: this.#host, settings: this.#settings })
+    return folders?.add(path) ?? (() => {})
   }
 
   /**

@@ -74,7 +74,7 @@ export class NodeParts {
       new LonelyWarning(node, handlers),
       outsiders,
       identity && new CloneWarning(identity, handlers),
-      identity && node.volatile,
+      node.volatile,
       new FindingProblems(problems, handlers),
       new ContactProblems(problems, () => harmony.jams(), handlers.warn),
       missing,

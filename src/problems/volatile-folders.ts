@@ -12,7 +12,7 @@ const REMEDY =
 interface Saver {
   readonly host: Pick<Host, 'disk'>
   readonly settings: { readonly allowVolatile: boolean }
-  readonly identity: { readonly diskPath: string } | undefined
+  readonly identity?: { readonly diskPath: string } | undefined
 }
 
 /** The folders in which one node saves. */
