@@ -105,6 +105,16 @@ const TASKS: Readonly<Record<string, Readonly<Record<string, VerbEntry>>>> = {
       what: 'seal the network, so that only members can read and talk',
       load: () => import('./verbs/secure.ts'),
     },
+    install: {
+      what: 'put an application on machines, with keys and updates',
+      load: () => import('./verbs/install/install.ts'),
+    },
+    // `lyre install` starts it.
+    installer: {
+      what: 'do the work of lyre install on this machine',
+      load: () => import('./verbs/install/serve.ts'),
+      isHidden: true,
+    },
     pair: {
       what: 'let another machine join a sealed network',
       load: () => import('./verbs/pair.ts'),

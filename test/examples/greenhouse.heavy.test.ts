@@ -1,7 +1,6 @@
-/** The watering of examples/greenhouse/ without faults, its tutorial and its units. */
+/** The watering of examples/greenhouse/ without faults, and its tutorial. */
 
-import { spawnSync } from 'node:child_process'
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { openMap } from 'lyre/maps'
@@ -13,7 +12,6 @@ import pump from '../../examples/greenhouse/pump.ts'
 import { rules, withdrawn } from '../../examples/greenhouse/rules.ts'
 import sensor from '../../examples/greenhouse/sensor.ts'
 import voter from '../../examples/greenhouse/voter.ts'
-import { NEEDS_SIGNALS } from '../support/platform.ts'
 
 const FOLDER = fileURLToPath(new URL('../../examples/greenhouse', import.meta.url))
 
@@ -117,38 +115,4 @@ t.test('the tutorial gives the rules that the scenario tests', async (t) => {
     Array.from(lines, ([, words]) => words),
     [`everyone ${withdrawn.join()} '*' --remove`, ...rules.map((rule) => rule.join(' '))],
   )
-})
-
-t.test('a version passes its trial only if programs run with it', NEEDS_SIGNALS, async (t) => {
-  const variables = `RUNTIME_DIRECTORY='${t.testdir()}'`
-  const passes = (before: string, after: string) =>
-    [
-      ['trial', before],
-      ['check', after],
-    ].every(([step, pids]) => {
-      const mocks = `systemctl() { [ $1 = restart ] || printf '${pids}'; }; ${variables}; LYRE_UPDATE_STEP=${step}`
-      return spawnSync('sh', ['-c', `${mocks}\n${read('try-update.sh')}`]).status === 0
-    })
-  t.ok(passes('7\n\n8\n', '7\n\n8\n'))
-  t.notOk(passes('7\n\n8\n', '7\n\n9\n'), 'one has crashed and runs again')
-  t.notOk(passes('7\n\n0\n', '7\n\n0\n'), 'one does not start')
-  t.notOk(passes('', ''), 'none is enabled')
-})
-
-const isAbsent = spawnSync('systemd-analyze', ['--version']).error !== undefined
-const skip = isAbsent && 'there is no systemd-analyze here; the Debian package systemd has it'
-t.test('systemd accepts the units', { skip }, async (t) => {
-  const folder = t.testdir()
-  const verify = (name: string, unit: string) => {
-    const path = join(folder, name)
-    writeFileSync(path, unit.replace(/(?<=^ExecStart=)\S+/m, process.execPath))
-    const { status, stderr } = spawnSync('systemd-analyze', ['verify', path], { encoding: 'utf8' })
-    return { status, complaints: stderr }
-  }
-  for (const name of ['greenhouse@.service', 'greenhouse-updates.service']) {
-    t.same(verify(name, read(name)), { status: 0, complaints: '' }, name)
-    t.match(read(name), /^Environment=.*LYRE_DEVICE_KEY=/m, 'it never runs without rules')
-  }
-  const wrong = read('greenhouse@.service').replace('Restart=always', 'Restart=sometimes')
-  t.match(verify('wrong@.service', wrong).complaints, /sometimes/, 'it would have said so')
 })

@@ -1,0 +1,169 @@
+// Decides how a machine gets into the network: it has the keys already, gets the network key, or is admitted as a device.
+
+import { readFileSync } from 'node:fs'
+import { devices, hasDevices, type ListedDevice } from '../../../src/devices/index.ts'
+import {
+  looksLikeKey,
+  NetworkKey,
+  openPairing,
+  readNetworkKey,
+  UsageError,
+} from '../../../src/index.ts'
+import { ownCommand } from '../../shared/flags.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { visit } from '../../shared/visit.ts'
+import type { InstallFlags } from './flags.ts'
+import type { Findings } from './machine/installer.ts'
+import { PAIRING_MS } from './machine/keys.ts'
+import { KEYS, NETWORK_KEY } from './machine/machine.ts'
+import type { Settings } from './settings.ts'
+import type { Target } from './ssh.ts'
+
+/** What this computer knows of its network. */
+export interface Membership {
+  readonly key: NetworkKey | undefined
+  /** Undefined in a network with one shared key. */
+  readonly devices: readonly ListedDevice[] | undefined
+}
+
+/** The way of one machine into the network. */
+export interface Admission {
+  /** For people. */
+  readonly what: string
+  /** The name that the list of devices has for it. */
+  readonly name?: string
+  perform?(target: Target, settings: Settings, signal: AbortSignal): Promise<void>
+}
+
+/** @throws UsageError if the flags do not fit the network. */
+export async function readMembership(
+  flags: InstallFlags,
+  surroundings: Surroundings,
+): Promise<Membership> {
+  const { key: given, local } = flags
+  const key =
+    given === undefined
+      ? undefined
+      : looksLikeKey(given)
+        ? NetworkKey.parse(given)
+        : readNetworkKey(given)
+  let listed: readonly ListedDevice[] | undefined
+  if (given !== undefined) {
+    await visit(networkFlags(flags), surroundings, async ({ lyre, signal }) => {
+      if (!hasDevices(lyre)) return 0
+      // Another owner may have given a name, or revoked a key.
+      if (!local && !flags.dryRun) await lyre.start({ signal }).then(() => lyre.synced({ signal }))
+      listed = devices(lyre).list().devices
+      return 0
+    })
+  } else if (!local) {
+    throw new UsageError(`updates need a sealed network: first run ${ownCommand()} secure`)
+  }
+  if ((flags.role ?? flags.node) !== undefined && (listed === undefined || local)) {
+    throw new UsageError(
+      `--${flags.role ? 'role' : 'node'} is for a device that an owner admits over ssh: ${local ? 'leave it out' : `first run ${ownCommand()} devices init`}`,
+    )
+  }
+  return { key, devices: listed }
+}
+
+/** The flags for a node of this command, which does not join the group of the machines. */
+export function networkFlags(flags: InstallFlags): Omit<InstallFlags, 'group'> {
+  const { group: _, ...others } = flags
+  return others
+}
+
+/** @param name that of the machine, unless it is a device already. @throws Error if it cannot get in. */
+export function planAdmission(
+  flags: InstallFlags,
+  membership: Membership,
+  findings: Findings,
+  name: string,
+): Admission {
+  const { key, devices: listed } = membership
+  const { network, device: id, offered } = findings.keys
+  const keeping = { what: `keep the keys in ${KEYS}` }
+  if (flags.invitation !== undefined) return planInvitation(flags.invitation, findings)
+  if (key === undefined) {
+    if (network !== undefined) return keeping
+    throw new Error(
+      `there is no ${NETWORK_KEY}: name the network key with --key, or give an image an --invitation`,
+    )
+  }
+  // The text of a rotated key also has the former one.
+  const isOfOtherNetwork = network !== undefined && !key.format().includes(network)
+  if (isOfOtherNetwork && !flags.replace) {
+    throw new Error(`${NETWORK_KEY} is the key of another network: --replace replaces it`)
+  }
+  const isCurrent = network === key.publicKey
+  if (listed === undefined) {
+    if (isCurrent) return keeping
+    return {
+      what: 'hand over the network key',
+      perform: (target) => target.saveKey(key.format(), isOfOtherNetwork),
+    }
+  }
+  const device = listed.find((one) => one.id === offered) ?? listed.find((one) => one.id === id)
+  const { as = device?.name ?? name, role: roles, node: nodes } = flags
+  const isSame = (wanted: readonly string[] | undefined, given: readonly string[] = []): boolean =>
+    wanted === undefined || wanted.join() === given.join()
+  if (
+    isCurrent &&
+    as === device?.name &&
+    id === device.id &&
+    isSame(roles, device.roles) &&
+    isSame(nodes, device.nodes)
+  ) {
+    return { ...keeping, name: as }
+  }
+  if (flags.local) {
+    throw new Error(
+      `this network has a key for each device: give an image an --invitation, or first run lyre pair --join --key ${NETWORK_KEY}`,
+    )
+  }
+  if (as !== device?.name && listed.some((one) => one.name === as)) {
+    throw new Error(
+      `another device is called ${as}: choose a name with --as, or first run lyre revoke ${as}`,
+    )
+  }
+  return {
+    name: as,
+    what: `admit it as the device ${as} (${(roles ?? device?.roles)?.join(', ') || 'no role'})`,
+    async perform(target, settings, signal) {
+      const { deviceKey, interface: wanted, scan } = flags
+      const pairing = await openPairing({
+        networkKey: key,
+        deviceKey,
+        as,
+        roles,
+        nodes,
+        interface: wanted,
+        scan,
+        signal,
+        forMs: 2 * PAIRING_MS,
+      })
+      try {
+        await Promise.all([
+          pairing.done,
+          target.join({ code: pairing.code, from: pairing.name }, settings),
+        ])
+      } catch (error) {
+        throw new Error(`it was not admitted over the local network: ${(error as Error).message}`)
+      } finally {
+        await pairing.close()
+      }
+    },
+  }
+}
+
+function planInvitation(path: string, { isBooted, keys }: Findings): Admission {
+  if (isBooted) {
+    throw new Error(
+      `--invitation is for images. Here, first run lyre pair --join --invitation ${path} --key ${NETWORK_KEY}`,
+    )
+  }
+  if (keys.device !== undefined)
+    throw new Error(`all copies of the image would be one device: delete ${KEYS}`)
+  const text = readFileSync(path, 'utf8')
+  return { what: 'copy the invitation', perform: (target) => target.saveInvitation(text) }
+}

@@ -1,0 +1,303 @@
+// The steps of an installation on the machine itself. Each is atomic, and their order lets a power cut leave services that run:
+// new units stay inactive until one rename switches the generation, and units that are no longer needed become inactive with it.
+
+import { createHash, randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { lstatSync } from 'node:fs'
+import { createServer } from 'node:net'
+import { hostname, networkInterfaces } from 'node:os'
+import { disk } from '../../../../src/index.ts'
+import { installVersion, type PutAside } from '../../../../src/libraries/files/index.ts'
+import type { Surroundings } from '../../../shared/surroundings.ts'
+import { packageOf } from '../own-files.ts'
+import type { Changes, Settings } from '../settings.ts'
+import { needsCopyOfNode, readSettings, variablesOf, writeGeneration } from './generation.ts'
+import { type Piece, writePieces } from './incoming.ts'
+import {
+  join,
+  type PairingCode,
+  type PublicKeys,
+  publicKeysOf,
+  saveKey,
+  shareKeys,
+} from './keys.ts'
+import {
+  APPS,
+  COMMAND,
+  currentOf,
+  ENABLED,
+  INSTALLATIONS,
+  INVITATION,
+  KEYS,
+  Machine,
+  runCommand,
+  UNITS,
+} from './machine.ts'
+import { Services } from './services.ts'
+import { type FoundUnit, findUnits, preserve, refuseForeign, settingsOf } from './takeover.ts'
+import { unitsOf, updatesUnitOf } from './units.ts'
+
+/** What the installer finds before it changes anything. */
+export interface Findings {
+  readonly hostName: string
+  readonly node: { readonly path: string; readonly needsCopy: boolean }
+  /** False in an image that is being built. */
+  readonly isBooted: boolean
+  /** Why the next boot would lose an installation. */
+  readonly whyVolatile: string | undefined
+  readonly keys: PublicKeys
+  /** The settings that the application has now. */
+  readonly settings: Changes
+  readonly units: readonly Omit<FoundUnit, 'text'>[]
+}
+
+/** This file is gone if a later run has removed the files that had arrived. */
+const BEGUN = '.begun'
+const PLACES = [APPS, KEYS, UNITS, '/var/lib']
+/** The names of folders that a run writes for itself. */
+const OF_A_RUN = /^[\da-f]{12}(\.incoming)?$/
+
+/** The installer of this process. @throws Error unless it runs as root on Linux. */
+export function createInstaller(app: string, { file, variables }: Surroundings): Installer {
+  if (process.platform !== 'linux') throw new Error('only Linux with systemd is supported')
+  if (process.getuid?.() !== 0) throw new Error('only root can install: run this with sudo')
+  // The services read what root writes here, whatever umask sudo has.
+  process.umask(0o022)
+  const { SUDO_USER: user } = variables
+  const options = { node: process.execPath, lyre: packageOf(file), hostName: hostname(), user }
+  return new Installer(new Machine({ ...options, root: '', run: runCommand }), app)
+}
+
+/** One run for one application. Arguments and results are JSON, because they may travel over ssh. */
+export class Installer {
+  readonly #machine: Machine
+  readonly #app: string
+  readonly #home: string
+  readonly #id = randomBytes(6).toString('hex')
+  #prepared: Promise<void> | undefined
+  #services: Services | undefined
+
+  constructor(machine: Machine, app: string) {
+    this.#machine = machine
+    this.#app = app
+    this.#home = `${INSTALLATIONS}/${app}`
+  }
+
+  /** Changes nothing. @throws Error if the name of the application is taken. */
+  async look(): Promise<Findings> {
+    const [machine, app] = [this.#machine, this.#app]
+    const found = findUnits(machine, app)
+    refuseForeign(machine, app, found)
+    const reasons = await Promise.all(PLACES.map((place) => disk.whyVolatile?.(machine.at(place))))
+    return {
+      hostName: machine.options.hostName,
+      node: { path: machine.options.node, needsCopy: needsCopyOfNode(machine) },
+      isBooted: await this.#isBooted(),
+      whyVolatile: reasons.find((reason) => reason !== undefined),
+      keys: publicKeysOf(machine),
+      settings: readSettings(machine, app) ?? settingsOf(app, found),
+      units: found.map(({ name, author }) => ({ name, author })),
+    }
+  }
+
+  async receive(pieces: readonly Piece[]): Promise<void> {
+    this.#prepared ??= this.#locked(async () => {
+      // A run that was interrupted has left its files, and the card may have no room for more.
+      await this.#tidy()
+      await this.#machine.write(`${this.#incoming}/${BEGUN}`, '')
+    })
+    await this.#prepared
+    await writePieces(this.#machine.at(`${this.#incoming}/${this.#app}`), pieces)
+  }
+
+  saveKey(text: string, isOfOtherNetwork: boolean): Promise<void> {
+    return saveKey(this.#machine, text, isOfOtherNetwork)
+  }
+
+  saveInvitation(text: string): Promise<void> {
+    return this.#machine.write(INVITATION, text, 0o600)
+  }
+
+  join(code: PairingCode, settings: Settings): Promise<void> {
+    return join(this.#machine, code, variablesOf(this.#machine, this.#app, settings))
+  }
+
+  /** Switches to the files that have arrived, and starts the services. @returns warnings. */
+  install(settings: Settings): Promise<string[]> {
+    const [machine, app] = [this.#machine, this.#app]
+    return this.#locked(async () => {
+      if (machine.read(`${this.#incoming}/${BEGUN}`) === undefined) {
+        throw new Error(`another lyre install of ${app} has begun there meanwhile`)
+      }
+      const isBooted = await this.#isBooted()
+      await shareKeys(machine)
+      await machine.run('sync', '--file-system', machine.at(KEYS))
+      const isInvited = machine.read(INVITATION) !== undefined
+      const installation = { app, settings, isInvited, groups: [...machine.groups().keys()] }
+      const units = unitsOf(installation)
+      await writeGeneration(machine, `${this.#home}/${this.#id}`, installation)
+      if (isBooted) await machine.attempt('systemctl', 'stop', updatesUnitOf(app))
+      const warnings: string[] = []
+      try {
+        const options = { to: machine.at(APPS), group: settings.group }
+        const version = await installVersion(machine.at(`${this.#incoming}/${app}`), options)
+        warnings.push(...version.warnings, ...describePutAside(version.putAside))
+        await this.#switchTo(units, settings, isBooted)
+      } catch (error) {
+        if (isBooted) await machine.attempt('systemctl', 'start', updatesUnitOf(app))
+        throw error
+      }
+      warnings.push(...(await this.#linkCommand(app)))
+      if (isBooted) {
+        await machine.run('systemctl', 'daemon-reload')
+        this.#services = new Services(machine, [...units.keys()])
+        await this.#services.restart()
+      }
+      // With --local, this process may run from the former generation, and still load parts of it.
+      if (!machine.options.lyre.startsWith(this.#home)) await this.#tidy()
+
+      return warnings
+    })
+  }
+
+  /** Waits until the services have started. @returns the addresses of the machine. @throws Error if one ends. */
+  async settle(): Promise<string[]> {
+    await this.#services?.settle()
+    return Object.values(networkInterfaces()).flatMap((all = []) =>
+      all.map(({ address }) => address),
+    )
+  }
+
+  /** @returns the end of the journal. @throws Error if a service has ended. */
+  async check(): Promise<string> {
+    await this.#services?.check()
+    return (await this.#services?.journal()) ?? ''
+  }
+
+  /** Removes the services and Lyre. The application, its data and the keys stay. */
+  remove(): Promise<void> {
+    const [machine, app] = [this.#machine, this.#app]
+    return this.#locked(async () => {
+      const isBooted = await this.#isBooted()
+      await machine.remove(currentOf(app))
+      await this.#removeUnits(findUnits(machine, app), isBooted)
+      if (isBooted) await machine.run('systemctl', 'daemon-reload')
+      const apps = machine.list(INSTALLATIONS)
+      await this.#linkCommand(apps.find((other) => machine.list(currentOf(other)).length > 0))
+      await this.#tidy()
+    })
+  }
+
+  /** Removes what an unfinished run has written for itself. */
+  async close(): Promise<void> {
+    const isCurrent = (await this.#machine.targetOf(currentOf(this.#app))) === this.#id
+    await this.#machine.remove(this.#incoming)
+    if (!isCurrent) await this.#machine.remove(`${this.#home}/${this.#id}`)
+  }
+
+  get #incoming(): string {
+    return `${this.#home}/${this.#id}.incoming`
+  }
+
+  async #switchTo(
+    units: ReadonlyMap<string, string>,
+    settings: Settings,
+    isBooted: boolean,
+  ): Promise<void> {
+    const [machine, app] = [this.#machine, this.#app]
+    const found = findUnits(machine, app)
+    const write = async ([name, text]: readonly [string, string]): Promise<void> => {
+      const former = found.find((unit) => unit.name === name)
+      if (former?.author === 'hand') await preserve(machine, app, former, true)
+      await machine.write(`${UNITS}/${name}`, text)
+      await machine.link(`${ENABLED}/${name}`, `${UNITS}/${name}`)
+    }
+    const running = machine.list(`${currentOf(app)}/units`)
+    const isInUse = ([name]: readonly [string, string]): boolean =>
+      running.includes(name) || found.some((unit) => unit.name === name && unit.author === 'hand')
+    for (const unit of units) if (!isInUse(unit)) await write(unit)
+    await this.#unlinkState(settings)
+    await machine.link(currentOf(app), this.#id)
+    for (const unit of units) if (isInUse(unit)) await write(unit)
+    await this.#removeUnits(
+      found.filter(({ name }) => !units.has(name)),
+      isBooted,
+    )
+  }
+
+  async #removeUnits(units: readonly FoundUnit[], isBooted: boolean): Promise<void> {
+    const machine = this.#machine
+    for (const unit of units) {
+      if (unit.author === 'hand') await preserve(machine, this.#app, unit, false)
+      await machine.remove(`${ENABLED}/${unit.name}`)
+      if (isBooted && !unit.name.endsWith('@.service'))
+        await machine.attempt('systemctl', 'stop', unit.name)
+      await machine.remove(`${UNITS}/${unit.name}`)
+    }
+  }
+
+  /**
+   * The state lies in /var/lib/private. For a single program, systemd makes /var/lib/APP a link to it, and for named ones a folder of
+   * links. It fails if it finds the other kind.
+   */
+  async #unlinkState({ programs }: Settings): Promise<void> {
+    const machine = this.#machine
+    const path = `/var/lib/${this.#app}`
+    const status = lstatSync(machine.at(path), { throwIfNoEntry: false })
+    const isSingle = programs.some(({ name }) => name === '')
+    if (status === undefined || status.isSymbolicLink() === isSingle) return
+    const links = isSingle ? machine.list(path).map((name) => `${path}/${name}`) : [path]
+    const targets = await Promise.all(links.map((link) => machine.targetOf(link)))
+    if (targets.every((target) => target?.includes(`private/${this.#app}`)))
+      await machine.remove(path)
+  }
+
+  /** Lets the command `lyre` be that of an application, or removes it. @returns warnings. */
+  async #linkCommand(app: string | undefined): Promise<string[]> {
+    const machine = this.#machine
+    const isOurs = (await machine.targetOf(COMMAND))?.startsWith(INSTALLATIONS)
+    if (!isOurs && lstatSync(machine.at(COMMAND), { throwIfNoEntry: false })) {
+      return [
+        `${COMMAND} is another program, and stays: run ${currentOf(this.#app)}/lyre.sh status instead`,
+      ]
+    }
+    if (app === undefined) await machine.remove(COMMAND)
+    else await machine.link(COMMAND, `${currentOf(app)}/lyre.sh`)
+    return []
+  }
+
+  async #tidy(): Promise<void> {
+    const machine = this.#machine
+    const current = await machine.targetOf(currentOf(this.#app))
+    for (const name of machine.list(this.#home)) {
+      if (OF_A_RUN.test(name) && name !== current) await machine.remove(`${this.#home}/${name}`)
+    }
+  }
+
+  async #isBooted(): Promise<boolean> {
+    const { output } = await this.#machine.attempt('systemctl', 'is-system-running')
+    return !['', 'offline', 'unknown'].includes(output.trim())
+  }
+
+  /** The lock is an abstract socket, which ends with its process, so no power cut leaves one behind. */
+  async #locked<Result>(act: () => Promise<Result>): Promise<Result> {
+    const name = createHash('sha256').update(this.#machine.at(this.#home)).digest('hex')
+    const lock = createServer().listen(`\0lyre-install-${name}`)
+    await once(lock, 'listening').catch(() => {
+      throw new Error(
+        `another lyre install of ${this.#app} runs there: try again when it has ended`,
+      )
+    })
+    try {
+      return await act()
+    } finally {
+      lock.close()
+    }
+  }
+}
+
+function describePutAside([first, ...others]: readonly PutAside[]): string[] {
+  if (first === undefined) return []
+  const more = others.length === 0 ? '' : `, and ${others.length} more beside it`
+  return [`${first.name} is no part of the new version, and is now ${first.path}${more}`]
+}

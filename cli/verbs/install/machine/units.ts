@@ -1,0 +1,162 @@
+// The texts of the systemd units, and of the scripts that they and people run.
+
+import { commandOf, type Program, type Settings, type Variable } from '../settings.ts'
+import { APPS, currentOf, INVITATION, KEY_GROUP, NETWORK_KEY } from './machine.ts'
+
+/** What the texts depend on. */
+export interface Installation {
+  readonly app: string
+  readonly settings: Settings
+  /** The Unix groups of the machine. */
+  readonly groups: readonly string[]
+  /** Whether the machine waits for its admission at its first boot. */
+  readonly isInvited: boolean
+}
+
+export const MARK =
+  '# Written by lyre install, which replaces this file. Add settings with systemctl edit.'
+export const MAIN = 'lyre/dist/src/cli/main.js'
+const HARDWARE_GROUPS = ['gpio', 'i2c', 'spi', 'dialout', 'video', 'audio']
+const USER_LENGTH_MAX = 31
+
+export function unitOf(app: string, { name }: Program): string {
+  return name === '' ? `${app}.service` : `${app}@${name}.service`
+}
+
+export function updatesUnitOf(app: string): string {
+  return `${app}-updates.service`
+}
+
+/** The units by their names. That of the updates comes last. */
+export function unitsOf(installation: Installation): Map<string, string> {
+  const { app, settings } = installation
+  const units = settings.programs.map(
+    (one) => [unitOf(app, one), programUnit(installation, one)] as const,
+  )
+  return new Map([...units, [updatesUnitOf(app), updatesUnit(installation)]])
+}
+
+function programUnit({ app, settings, groups }: Installation, program: Program): string {
+  const [file, ...args] = commandOf(program, settings)
+  const state = program.name === '' ? app : `${app}/${program.name}`
+  const words = [`${APPS}/${app}/${file}`, ...args].map(unitWord)
+  return unit(app, unitOf(app, program), `Lyre program ${state}`, [
+    `ExecStart=${currentOf(app)}/node --max-semi-space-size=2 ${words.join(' ')}`,
+    `WorkingDirectory=${APPS}/${app}`,
+    'DynamicUser=yes',
+    '# By default, the user is named after the unit, and a group such as src or video may have that name.',
+    `User=${`lyre-${app.replaceAll('.', '_')}`.slice(0, USER_LENGTH_MAX)}`,
+    `SupplementaryGroups=${[KEY_GROUP, ...HARDWARE_GROUPS.filter((one) => groups.includes(one))].join(' ')}`,
+    `StateDirectory=${state}`,
+    `Environment=LYRE_STATE=/var/lib/${state}`,
+  ])
+}
+
+function updatesUnit({ app, settings: { name, group }, isInvited }: Installation): string {
+  const current = currentOf(app)
+  const flags = [
+    `${unitWord(`--group=${group}`)} ${name === undefined ? '--name=%H' : unitWord(`--name=${name}`)}`,
+    `--to ${APPS} --overwrite --packages --watch --trial 5m`,
+    `--then "sh ${current}/trial.sh" --check "sh ${current}/trial.sh"`,
+  ]
+  return unit(app, updatesUnitOf(app), `Lyre updates of ${app}`, [
+    `ExecStart=${isInvited ? `/bin/sh ${current}/join.sh ` : ''}${current}/node ${current}/${MAIN} fetch ${app} ${flags.join(' \\\n  ')}`,
+    `RuntimeDirectory=${app}-updates`,
+    '# Only lyre fetch gets SIGTERM, so it can tell a shutdown from a failed trial.',
+    'KillMode=mixed',
+  ])
+}
+
+function unit(app: string, name: string, description: string, lines: readonly string[]): string {
+  return `${MARK}
+
+[Unit]
+Description=${description}
+# A unit of an unfinished installation does not start.
+ConditionPathExists=${currentOf(app)}/units/${name}
+StartLimitIntervalSec=0
+
+[Service]
+Type=exec
+${lines.join('\n')}
+EnvironmentFile=-/etc/default/${app}
+EnvironmentFile=${currentOf(app)}/variables
+Restart=always
+RestartSec=5
+
+[Install]
+WantedBy=multi-user.target
+`
+}
+
+/** The command of `--then` and `--check`. It is a shell script because a check runs every two seconds, and Node.js starts slowly. */
+export function trialScript({ app, settings }: Installation): string {
+  return `# Restarts the programs for a trial. A check fails unless the same processes still run, because systemd restarts those that crash.
+units='${settings.programs.map((one) => unitOf(app, one)).join(' ')}'
+[ "$LYRE_UPDATE_STEP" = check ] || systemctl restart $units
+read -r now _ < /proc/uptime
+now=\${now%.*}
+for unit in $units; do
+  seen=$RUNTIME_DIRECTORY/$unit
+  state=$(echo $(systemctl show --property=SubState,InvocationID "$unit"))
+  at=0 before=
+  [ "$LYRE_UPDATE_STEP" = check ] && [ -f "$seen" ] && read -r at before < "$seen"
+  # A deploy of the same files checks without a trial, and an earlier probation says nothing about that.
+  [ -n "$before" ] && [ $((now - at)) -lt 120 ] || before=$state
+  case $state in *SubState=running*) [ "$state" = "$before" ] && echo "$now $state" > "$seen" && continue ;; esac
+  rm -f "$seen"
+  id=\${before#*InvocationID=}
+  journalctl --sync
+  journalctl --quiet --no-pager --output=cat --lines=40 "_SYSTEMD_INVOCATION_ID=\${id%% *}" >&2
+  echo "$unit has ended" >&2
+  exit 1
+done
+`
+}
+
+/** Waits for the admission of an invited machine, and then runs its arguments. */
+export function joinScript(app: string): string {
+  return `set -e
+${currentOf(app)}/node ${currentOf(app)}/${MAIN} pair --join --invitation ${INVITATION}
+chgrp -R ${KEY_GROUP} ${NETWORK_KEY}*
+chmod -R g+rX ${NETWORK_KEY}*
+exec "$@"
+`
+}
+
+/** The command `lyre` for shells. @param variables those that choose the network. */
+export function commandScript(app: string, variables: readonly Variable[]): string {
+  const defaults = [['LYRE_KEY_FILE', NETWORK_KEY] as const, ...variables].map(
+    ([name, value]) => `[ -n "$${name}" ] || export ${name}=${shellWord(value)}`,
+  )
+  const lyre = `${currentOf(app)}/node ${currentOf(app)}/${MAIN}`
+  return `#!/bin/sh
+${defaults.join('\n')}
+# A session that began before the installation lacks the group that may read the key.
+if [ ! -r ${NETWORK_KEY} ] && command -v sg > /dev/null && id -nG "$(id -un)" | tr ' ' '\\n' | grep -qx ${KEY_GROUP}; then
+  count=0 words=
+  for word; do
+    count=$((count + 1))
+    export "WORD_$count=$word"
+    words="$words \\"\\$WORD_$count\\""
+  done
+  exec sg ${KEY_GROUP} -c "exec ${lyre}$words"
+fi
+exec ${lyre} "$@"
+`
+}
+
+/** The text of an `EnvironmentFile`. */
+export function variablesFile(variables: readonly Variable[]): string {
+  return variables
+    .map(([name, value]) => `${name}="${value.replaceAll(/["\\$`]/g, '\\$&')}"\n`)
+    .join('')
+}
+
+export function shellWord(text: string): string {
+  return `'${text.replaceAll("'", "'\\''")}'`
+}
+
+function unitWord(text: string): string {
+  return `"${text.replaceAll(/["\\]/g, '\\$&').replaceAll(/[%$]/g, '$&$&')}"`
+}

@@ -1,0 +1,37 @@
+// Lists the files that the command `lyre` needs to run, with its packages. They become the updater's own copy of Lyre.
+
+import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { join, sep } from 'node:path'
+import { UsageError } from '../../../src/index.ts'
+
+const NEEDED = /\.([cm]?js|json)$/
+
+/** The folder of the package. @param file that of the command. @throws UsageError if it is a bundle. */
+export function packageOf(file: string): string {
+  const real = realpathSync(file)
+  const suffix = sep + join('dist', 'src', 'cli', 'main.js')
+  if (real.endsWith(suffix)) return real.slice(0, -suffix.length)
+  throw new UsageError(
+    'lyre install copies its own package, so it does not run from a bundle: use npx lyre install',
+  )
+}
+
+/** From the name of each file in the copy, with `/`, to its path. @param top the only subfolder that the package needs. */
+export function ownFiles(folder: string, top = 'dist'): Map<string, string> {
+  const manifest = join(folder, 'package.json')
+  const names = readdirSync(join(folder, top), { recursive: true, encoding: 'utf8' })
+    .map((name) => join(top, name).replaceAll(sep, '/'))
+    .filter((name) => NEEDED.test(name) && !name.startsWith('node_modules/'))
+  const files = new Map(['package.json', ...names].map((name) => [name, join(folder, name)]))
+  const { dependencies = {} } = JSON.parse(readFileSync(manifest, 'utf8'))
+  for (const name of Object.keys(dependencies)) {
+    const places = createRequire(manifest).resolve.paths(name) ?? []
+    const found = places.map((place) => join(place, name)).find(existsSync)
+    if (found === undefined) throw new UsageError(`the package ${name} is missing: run npm install`)
+    for (const [inner, path] of ownFiles(realpathSync(found), '.')) {
+      files.set(`node_modules/${name}/${inner}`, path)
+    }
+  }
+  return files
+}

@@ -1,0 +1,71 @@
+// Looks at a machine from the network, as `lyre status` does.
+
+import type { Peer, Problem } from '../../../src/index.ts'
+import { hintsOfSearch } from '../../shared/peer-flags.ts'
+import type { Visit } from '../../shared/visit.ts'
+import { isNameless, isVisitor } from '../../shared/visitors.ts'
+
+/** How the network sees a machine. */
+export interface Presence {
+  /** Why it is not ok. */
+  readonly faults: readonly string[]
+  readonly warnings: readonly string[]
+}
+
+/** A sound program has these problems while its partners on other machines are not installed yet. */
+const ABOUT_OTHERS = [
+  'no-majority',
+  'no-leader',
+  'round-failed',
+  'feed-waiting',
+  'map-behind',
+  'peer-missing',
+  'peer-restarting',
+]
+const POLL_MS = 200
+
+/** Waits until the updater and all other nodes of a machine have answered, and have no problem. */
+export async function awaitPresence(
+  { lyre, network, signal, pause }: Visit,
+  machine: { readonly name: string; readonly addresses: readonly string[] },
+  waitMs: number,
+): Promise<Presence> {
+  const { name, addresses } = machine
+  const watch = lyre.watchStatus()
+  const isThere = (peer: Peer): boolean => addresses.includes(addressOf(peer))
+  const look = (): Presence => {
+    const all = watch.list()
+    const own = all.filter(({ peer }) => isThere(peer) && !(isVisitor(peer) && isNameless(peer)))
+    const twin = all.find(({ peer }) => peer.name === name && !isThere(peer))
+    const isFault = ({ severity, code }: Problem): boolean =>
+      severity === 'problem' && !ABOUT_OTHERS.includes(code)
+    const told = (isChosen: (problem: Problem) => boolean): string[] =>
+      own.flatMap(({ peer, problems }) =>
+        problems.filter(isChosen).map(({ text, code }) => `${peer.name}: ${text} [${code}]`),
+      )
+    const faults = [
+      ...own
+        .filter(({ state }) => state === 'pending')
+        .map(({ peer }) => `${peer.name} does not answer`),
+      ...told(isFault),
+    ]
+    if (twin !== undefined) {
+      faults.push(
+        `the machine at ${addressOf(twin.peer)} is also called ${name}: choose another name with --as`,
+      )
+    }
+    if (!own.some(({ peer }) => peer.name === name)) {
+      faults.push(`this computer does not find ${name} in the network`, ...hintsOfSearch(lyre))
+    }
+    return { faults, warnings: told((problem) => !isFault(problem)) }
+  }
+  await lyre.start({ signal })
+  const endAt = network.now + waitMs
+  await lyre.synced({ signal, timeoutMs: waitMs })
+  while (look().faults.length > 0 && network.now < endAt) await pause(POLL_MS)
+  return look()
+}
+
+function addressOf({ endpoint }: Peer): string {
+  return endpoint.replace(/^tcp:\/\/\[?|(%.*)?\]?:\d+$/g, '')
+}

@@ -1,0 +1,95 @@
+// What a machine remembers of its installation, and how the flags of a later run change that.
+
+import { UsageError } from '../../../src/index.ts'
+
+/** One service of an application. */
+export interface Program {
+  /** Empty for the only program of an application that names none. */
+  readonly name: string
+  /** Its file and arguments. Default: the main file, with the name as its last argument. */
+  readonly command?: readonly string[]
+}
+
+/** The installation of one application on one machine. */
+export interface Settings {
+  /** The name of the machine in the network. Default: its host name at each boot. */
+  readonly name?: string | undefined
+  readonly group: string
+  /** The main file and its arguments. */
+  readonly main: readonly string[]
+  readonly programs: readonly Program[]
+  readonly variables: readonly Variable[]
+  /** Patterns as in .gitignore. */
+  readonly exclude: readonly string[]
+}
+
+export type Variable = readonly [name: string, value: string]
+
+/** The settings that flags name. An empty value removes a variable. */
+export type Changes = { readonly [Key in keyof Settings]?: Settings[Key] | undefined }
+
+export const DEFAULT_GROUP = 'FLEET'
+/** Such a name needs no escapes in a path, a shell or the name of a unit. */
+export const PLAIN_NAME = /^[A-Za-z\d][\w.-]{0,62}$/
+export const PLAIN_NAME_RULE = 'up to 63 letters, digits and _.-, with a letter or digit first'
+/** The units set these, and another value would open the network or let two nodes share a folder. */
+const RESERVED = ['LYRE_KEY_FILE', 'LYRE_DEVICE_KEY', 'LYRE_OPEN', 'LYRE_STATE']
+
+/** @param layers later ones win, and variables add up. */
+export function merge(...layers: readonly Changes[]): Settings {
+  const last = <Key extends keyof Settings>(key: Key): Changes[Key] =>
+    layers.findLast((layer) => layer[key] !== undefined)?.[key]
+  const variables = new Map(layers.flatMap((layer) => layer.variables ?? []))
+  return {
+    name: last('name'),
+    group: last('group') ?? DEFAULT_GROUP,
+    main: last('main') ?? [],
+    programs: [
+      ...new Map(last('programs')?.map((one) => [one.name, one]) ?? [['', { name: '' }]]).values(),
+    ],
+    variables: [...variables].filter(([, value]) => value !== ''),
+    exclude: last('exclude') ?? [],
+  }
+}
+
+/** The file and the arguments of a program. Empty if it needs a main file, and there is none. */
+export function commandOf({ name, command }: Program, { main }: Settings): readonly string[] {
+  return command ?? (name === '' || main.length === 0 ? main : [...main, name])
+}
+
+/** Reads `NAME=FILE ARGUMENTS`, or names between commas. @throws UsageError */
+export function parsePrograms(text: string): Program[] {
+  const [, name, command] = /^([^=]*)=(.*)$/s.exec(text) ?? []
+  const programs =
+    name === undefined || command === undefined
+      ? text.split(',').map((one) => ({ name: one.trim() }))
+      : [{ name, command: parseCommand(command) }]
+  if (programs.every((one) => PLAIN_NAME.test(one.name))) return programs
+  throw new UsageError(`The name of a program has ${PLAIN_NAME_RULE}.`)
+}
+
+/** Reads a file and its arguments. Quotes keep spaces in a word, and nothing else is special. @throws UsageError */
+export function parseCommand(text: string): string[] {
+  const [file, ...args] = splitWords(parseLine(text))
+  if (file) return [file.replace(/^\.\//, ''), ...args]
+  throw new UsageError('It has to be a file of the application, and may have arguments.')
+}
+
+/** @throws UsageError */
+export function parseVariable(text: string): Variable {
+  const [, name, value = ''] = /^([A-Za-z_]\w*)=(.*)$/.exec(parseLine(text)) ?? []
+  if (name === undefined) throw new UsageError('It has to be NAME=VALUE, or NAME= to remove one.')
+  if (RESERVED.includes(name)) throw new UsageError(`lyre install sets ${name} itself.`)
+  return [name, value]
+}
+
+/** A line break would begin another setting in a unit. @throws UsageError */
+export function parseLine(text: string): string {
+  if (!/\p{Cc}/u.test(text)) return text
+  throw new UsageError('It must not have line breaks or other control characters.')
+}
+
+export function splitWords(text: string): string[] {
+  const words = text.match(/(?:"[^"]*"|'[^']*'|\S)+/g) ?? []
+  return words.map((word) => word.replaceAll(/"([^"]*)"|'([^']*)'/g, '$1$2'))
+}

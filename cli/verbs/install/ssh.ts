@@ -1,0 +1,94 @@
+// Reaches the installer of another machine through the system's ssh, so that the keys and the configuration of the user apply.
+
+import { spawn } from 'node:child_process'
+import { createInterface } from 'node:readline'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { bootstrapOf, PASSWORD_PROMPT } from './bootstrap.ts'
+import type { Installer } from './machine/installer.ts'
+import { PREFIX, type Reply, type Request } from './serve.ts'
+
+/** The methods of an installer, here or on another machine. */
+export type Target = Pick<Installer, keyof Installer>
+
+interface SshOptions extends Pick<Surroundings, 'variables' | 'signal'> {
+  readonly app: string
+  /** From packLyre(). */
+  readonly pack: Uint8Array
+  /** @param attempt 1, and one more after each wrong password. */
+  readonly askPassword: (attempt: number) => Promise<string>
+}
+
+/** Without these, ssh waits for hours for a machine that has lost its power. */
+const KEEP_ALIVE = ['-o', 'ServerAliveInterval=10', '-o', 'ServerAliveCountMax=6']
+const ERROR_LINES_MAX = 20
+
+/** Uses one connection, so ssh asks for a password or passphrase at most once. @throws Error with the last words of ssh or sudo. */
+export async function connect(host: string, options: SshOptions): Promise<Target> {
+  const { app, pack, variables, signal, askPassword } = options
+  const child = spawn('ssh', ['-T', ...KEEP_ALIVE, '--', host, 'sh'], { env: variables, signal })
+  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
+  const closed = new Promise((resolve) => child.on('close', resolve))
+  const errors: string[] = []
+  let attempt = 0
+  let isConnected = false
+  child.on('error', ({ message }) => errors.push(`cannot run ssh: ${message}`))
+  // The end of the output reports a broken connection.
+  child.stdin.on('error', () => {})
+  createInterface({ input: child.stderr }).on('line', (line) => {
+    if (!line.endsWith(PASSWORD_PROMPT)) return void errors.push(line)
+    askPassword(++attempt).then(
+      (password) => child.stdin.write(`${password}\n`),
+      ({ message }: Error) => {
+        errors.push(message)
+        child.stdin.end()
+      },
+    )
+  })
+
+  async function exchange(data: string | Uint8Array): Promise<unknown> {
+    child.stdin.write(data)
+    for (let next = await lines.next(); !next.done; next = await lines.next()) {
+      const at = next.value.indexOf(PREFIX)
+      if (at < 0) continue
+      const { result, error }: Reply = JSON.parse(next.value.slice(at + PREFIX.length))
+      if (error !== undefined) throw new Error(error)
+      return result
+    }
+    await closed
+    signal.throwIfAborted()
+    const what = isConnected
+      ? 'the connection has ended. Run the same command again to finish the installation'
+      : 'cannot start the installer with ssh and sudo'
+    throw new Error([what, ...errors.filter(Boolean).slice(-ERROR_LINES_MAX)].join('\n'))
+  }
+
+  const close = async (): Promise<void> => {
+    child.stdin.end()
+    await closed
+  }
+  const remote =
+    (method: Request['method']) =>
+    (...args: readonly unknown[]) =>
+      exchange(`${JSON.stringify({ method, args })}\n`) as Promise<never>
+  try {
+    await exchange(bootstrapOf(app, pack))
+    isConnected = true
+    errors.length = 0
+    await exchange(pack)
+  } catch (error) {
+    await close()
+    throw error
+  }
+  return {
+    look: remote('look'),
+    receive: remote('receive'),
+    saveKey: remote('saveKey'),
+    saveInvitation: remote('saveInvitation'),
+    join: remote('join'),
+    install: remote('install'),
+    settle: remote('settle'),
+    check: remote('check'),
+    remove: remote('remove'),
+    close,
+  }
+}
