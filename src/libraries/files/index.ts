@@ -4,6 +4,7 @@ import { FILES_CHANNEL } from '../../../protocol/files/files.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { sha256 } from '../../system/hash.ts'
 import { systemHost } from '../../system/index.ts'
+import { systemPlatform } from '../../system/platform.ts'
 import {
   copyOptions,
   type Disk,
@@ -132,14 +133,15 @@ function offerList(lyre: Lyre): List<Offer> {
 export function updates(lyre: Lyre, group: string, options: UpdateOptions): Updates {
   const store = storeOf(lyre)
   const host = store.disk === systemHost.disk ? systemHost : hostOf(lyre)
-  return new Updates({ store, storage: host?.storage }, lyre, group, options)
+  const platform = host === systemHost ? systemPlatform : undefined
+  return new Updates({ store, storage: host?.storage, platform }, lyre, group, options)
 }
 
 /**
  * Makes a folder of this machine the active version in the folder of updates(), without a network and without a trial. Data and local
  * files stay, and the version before is kept. Peers do not get the version, and any deploy that the machine has not had replaces it.
  * @returns when the version would survive a power cut. After a cut, the next call or updates() finishes the switch.
- * @throws UsageError if an option is wrong, the folder cannot be read completely, the disk is full, or updates() has the folder.
+ * @throws UsageError if an option is wrong, the folder cannot be read completely or has addons for other machines, the disk is full, or updates() has the folder.
  */
 export async function installVersion(
   folder: string,
@@ -147,7 +149,7 @@ export async function installVersion(
 ): Promise<InstalledVersion> {
   refuseUnknownOptions('installVersion()', options, INSTALL_OPTIONS)
   const { disk, storage, clock } = systemHost
-  const tools = { store: createStore(disk, sha256), storage }
+  const tools = { store: createStore(disk, sha256), storage, platform: systemPlatform }
   return await installFolder(tools, clock, folder, copyOptions(options ?? {}, INSTALL_OPTIONS))
 }
 

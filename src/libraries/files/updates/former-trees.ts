@@ -39,7 +39,7 @@ export class FormerTrees {
     const roots = [home.to, await disk.realpath(home.to), home.at(CURRENT)]
     const paths = roots.flatMap((root) => tops.map((top) => disk.path.join(root, top)))
     const others = (await this.list()).filter((name) => name !== tree)
-    const earlier = (await Promise.all(others.map((name) => this.#usersOf(name)))).flat()
+    const earlier = (await Promise.all(others.map((name) => this.usersOf(name)))).flat()
     const ids = programs
       .filter((program) => paths.some((path) => leadsInto(program.arguments, path)))
       .map(({ id }) => id)
@@ -50,7 +50,7 @@ export class FormerTrees {
 
   async isInUse(tree: string, programs: readonly Program[]): Promise<boolean> {
     const folder = await this.#home.disk.realpath(this.#home.at(tree))
-    const users = await this.#usersOf(tree)
+    const users = await this.usersOf(tree)
     return programs.some(
       (program) =>
         users.includes(program.id) || leadsInto([...program.paths, ...program.arguments], folder),
@@ -164,7 +164,8 @@ export class FormerTrees {
     return entries
   }
 
-  #usersOf(tree: string): Promise<string[]> {
+  /** The ids of the processes that noteUsers() has found. */
+  usersOf(tree: string): Promise<string[]> {
     return readList(this.#home.disk, this.#home.at(tree, USERS))
   }
 

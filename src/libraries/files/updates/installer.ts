@@ -18,8 +18,10 @@ import {
   withProofs,
 } from '../../../../protocol/files/update-state.ts'
 import { isOn, UsageError } from '../../kit.ts'
+import { refuseForeignAddons } from './addons.ts'
 import { CURRENT } from './home.ts'
 import type { Update, UpdateOptions } from './options.ts'
+import { listPrograms, type Program } from './programs.ts'
 import type { Confirm, Supply } from './supply.ts'
 import { type Arrival, Trees } from './trees.ts'
 import { type TrialContext, triesVersions, tryOnce, tryVersion } from './trial.ts'
@@ -28,6 +30,8 @@ import { isDiskFull, type Versions } from './versions.ts'
 /** A version that takes the machine down each time has to fail, too. */
 const ATTEMPTS_MAX = 10
 const FULL_MS = 5_000
+/** The program of the previous version has this many seconds to exit after the probation. */
+const EXIT_SECONDS = 10
 const REASON_LENGTH_MAX = 300
 const FLAGS = { trial: '--then', check: '--check' } as const
 
@@ -202,6 +206,11 @@ export class Installer {
     this.#refuse(
       (await versions.inTheWay(topsOf(manifest))).filter(({ name }) => !found.includes(name)),
     )
+    // A share may be a mirror of packages for other machines.
+    if (versions.platform !== undefined && (version.release || supply.isLocal)) {
+      const originals = versions.originals.folderOf(version)
+      await refuseForeignAddons(versions.home.store, originals, manifest, versions.platform)
+    }
     const arrival: Arrival = { version, manifest, key, found, overwrite }
     confirm()
     await this.#insist(() => this.#trees.gatherLinkedByHand(before), confirm)
@@ -246,13 +255,17 @@ export class Installer {
     const { needsStart } = this.#state
     const { options, trials } = this.#context
     const facts = { id: version.id, name, from, folder: options.to, isReturn: false, attempt: 1 }
+    if (trials === undefined || !triesVersions(options)) return
+    const before = await listPrograms(this.#versions.home.disk)
+    let failure: string | undefined
     for (const step of needsStart ? (['trial', 'check'] as const) : (['check'] as const)) {
-      const failure = options[step] && trials && (await tryOnce(trials, step, facts))
-      if (failure === undefined) continue
-      throw new Error(
-        `${name} is here already, but does not work: ${failure.slice(0, REASON_LENGTH_MAX)}`,
-      )
+      failure ??= options[step] && (await tryOnce(trials, step, facts))
     }
+    failure ??= await this.#findStale(version, before)
+    if (failure === undefined) return
+    throw new Error(
+      `${name} is here already, but does not work: ${failure.slice(0, REASON_LENGTH_MAX)}`,
+    )
   }
 
   /** Completes the originals of a version. @param found the names in `to` that were there before. */
@@ -358,8 +371,29 @@ export class Installer {
     if (kind === 'trial') this.#context.report('trying')
     const facts = { id: idOf(version), name, from, folder: options.to }
     const trial = { ...facts, isReturn: kind === 'return', attempt: attempts }
-    const failure = await tryVersion(trials, trial, version.release?.probationMs)
+    const isDeploy = kind === 'trial' && version.release !== undefined
+    const before = isDeploy ? await listPrograms(this.#versions.home.disk) : undefined
+    const failure =
+      (await tryVersion(trials, trial, version.release?.probationMs)) ??
+      (before && (await this.#findStale(version, before)))
     return failure?.slice(0, REASON_LENGTH_MAX)
+  }
+
+  /** @returns the failure of a deploy after which a former version runs. */
+  async #findStale(version: Version, before: readonly Program[]): Promise<string | undefined> {
+    const { chores, to } = this.#versions.home
+    for (let seconds = 0; ; seconds++) {
+      const stale = await chores.attempt(
+        'look for programs of former versions',
+        this.#trees.findStale(version, before),
+      )
+      if (stale === undefined) return undefined
+      if (seconds === EXIT_SECONDS) {
+        return `the old version still runs, as process ${stale.pid}: let the trial (--then) end it, and start the program by its path in ${to}. With pm2, use delete and start, because restart keeps the old folder`
+      }
+      await this.#pause(1_000)
+      this.#signal.throwIfAborted()
+    }
   }
 
   #end(error: Error | undefined): void {

@@ -2,13 +2,18 @@
 
 import { type Disk, forEachAtOnce } from '../../kit.ts'
 
-/** The field of /proc/PID/stat with the start of the process, counted from the one after its name. */
-const START_FIELD = 19
+/** Fields of /proc/PID/stat, counted from the one after the name of the process. */
+const FIELDS = { parent: 1, start: 19 }
 
 /** Another process. */
 export interface Program {
   /** No other process has it, also after a restart of the machine. */
   readonly id: string
+  readonly pid: string
+  /** Whether it has started this process, also through others. */
+  readonly isAncestor: boolean
+  /** Its command line. */
+  readonly words: readonly string[]
   /** Its working folder, its executable and its open files, without links. */
   readonly paths: readonly string[]
   /** Its arguments as absolute paths. Node.js and Python do not keep their script open. */
@@ -24,19 +29,26 @@ export async function listPrograms(disk: Disk): Promise<Program[]> {
   const pids = (await list('/proc')).filter((name) => /^\d+$/.test(name))
   if (pids.length === 0) return []
   const [own, boot] = [await follow('/proc/self'), await read('/proc/sys/kernel/random/boot_id')]
+  const statOf = async (pid: string): Promise<string[]> => {
+    const stat = await read(`/proc/${pid}/stat`)
+    return stat.slice(stat.lastIndexOf(')') + 2).split(' ')
+  }
+  const ancestors = new Set([own])
+  for (const pid of ancestors) ancestors.add((await statOf(pid))[FIELDS.parent] ?? own)
   const programs: Program[] = []
   await forEachAtOnce(pids, async (pid) => {
     const folder = `/proc/${pid}`
-    const words = await read(`${folder}/cmdline`)
+    const line = await read(`${folder}/cmdline`)
     // Threads of the kernel and processes that have ended have no arguments.
-    if (pid === own || words === '') return
-    const stat = await read(`${folder}/stat`)
-    const start = stat.slice(stat.lastIndexOf(')') + 2).split(' ')[START_FIELD]
+    if (pid === own || line === '') return
+    const id = `${boot.trim()} ${pid} ${(await statOf(pid))[FIELDS.start]}`
     const cwd = await follow(`${folder}/cwd`)
     const paths = [cwd, await follow(`${folder}/exe`)]
     for (const fd of await list(`${folder}/fd`)) paths.push(await follow(`${folder}/fd/${fd}`))
-    const resolved = words.split('\0').map((word) => disk.path.resolve('/', cwd, word))
-    programs.push({ id: `${boot.trim()} ${pid} ${start}`, paths, arguments: resolved })
+    const resolved = line.split('\0').map((word) => disk.path.resolve('/', cwd, word))
+    // A program that has set its title has one word with spaces.
+    const words = line.split(/\0[^\0]/.test(line) ? '\0' : /[ \0]/).filter(Boolean)
+    programs.push({ id, pid, isAncestor: ancestors.has(pid), words, paths, arguments: resolved })
   })
   return programs
 }

@@ -4,6 +4,7 @@ import type { OfferValue } from '../../../../protocol/files/files.ts'
 import { idOf, type UpdateState } from '../../../../protocol/files/update-state.ts'
 import type { Scope } from '../../kit.ts'
 import { shortId } from '../title.ts'
+import type { HandChange } from './hand-changes.ts'
 import type { Update } from './options.ts'
 
 /** A publisher finishes a file, or comes back, within this time. */
@@ -86,6 +87,19 @@ export class FolderStatus {
       const more = others.length > 0 ? `, and ${others.length} more` : ''
       const text = `the updater ${first}${more}. Remove the cause, and deploy again`
       this.#scope.note('update-step-failed', text, { subject: name, topic })
+    }
+  }
+
+  /** @param change undefined if the active version is the installed one. */
+  handleHandChange({ name, current }: UpdateState, change: HandChange | undefined): void {
+    const topic = this.#topic
+    if (change === undefined) this.#scope.clear('update-replaced', topic)
+    else {
+      const advice = change.isWhole
+        ? 'Deploy again'
+        : 'Deploy the change, or remove the file and deploy again'
+      const text = `version ${shortId(current?.id ?? '')} was ${change.isWhole ? 'replaced' : 'changed'} by hand: ${change.text}. ${advice}`
+      this.#scope.note('update-replaced', text, { subject: name, topic })
     }
   }
 

@@ -87,6 +87,12 @@ export class Tree {
     return ['file', 'folder', 'link'].some((kind) => this.record.statesOf(name, kind).length > 0)
   }
 
+  /** Whether a shipped entry is as Lyre wrote it. Only a file with another size or date is read. */
+  async isUnchanged(name: string): Promise<boolean> {
+    const stats = await orAbsent(this.#store.disk.lstat(this.pathOf(name)))
+    return stats !== undefined && (await this.#isOurs(name, stats, { isQuick: true }))
+  }
+
   /** The folders in which Lyre has made links to the data, also to paths that are no longer data paths. */
   foldersAboveData(): Set<string> {
     const linked = this.record.names().filter((name) => this.wasLinked(name))
@@ -178,7 +184,11 @@ export class Tree {
     return { entries, links, locals, strays }
   }
 
-  async #isOurs(name: string, stats: DiskStats, { isQuick }: ScanOptions): Promise<boolean> {
+  async #isOurs(
+    name: string,
+    stats: DiskStats,
+    { isQuick }: Pick<ScanOptions, 'isQuick'>,
+  ): Promise<boolean> {
     const states = isQuick && stats.isFile() ? this.record.statesOf(name, 'file') : []
     const modifiedAt = Math.floor(stats.mtimeMs)
     if (states.some((one) => one.bytes === stats.size && one.modifiedAt === modifiedAt)) return true

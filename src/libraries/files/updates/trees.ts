@@ -13,6 +13,7 @@ import {
   type Version,
   visibleIn,
 } from '../../../../protocol/files/update-state.ts'
+import { codeOf, UsageError } from '../../kit.ts'
 import { inTheWay } from '../target/failures.ts'
 import { recordName } from '../target/record.ts'
 import { Aside, REASONS } from './aside.ts'
@@ -27,7 +28,8 @@ import { Mover } from './moves.ts'
 import type { PutAside } from './options.ts'
 import { pinOutwardLinks } from './outward-links.ts'
 import { type Plan, planTree } from './plan.ts'
-import { listPrograms } from './programs.ts'
+import { listPrograms, type Program } from './programs.ts'
+import { findStaleProgram } from './stale-programs.ts'
 import { Tree } from './tree.ts'
 import type { Versions } from './versions.ts'
 
@@ -92,6 +94,11 @@ export class Trees {
       const tree = await this.#treeOf(nameOf(version))
       await this.#sharedData(new DataPaths(state.data)).gather(tree, false)
     }
+  }
+
+  /** A process that runs a former version in place of this one. @param before the processes from before its trial. */
+  findStale(visible: Version, before: readonly Program[]): Promise<Program | undefined> {
+    return findStaleProgram(this.#home, this.#former, nameOf(visible), before)
   }
 
   /** Compares the visible tree with a version. */
@@ -399,7 +406,8 @@ export class Trees {
       await versions.replaceByLink(name, async () => {
         if ((await store.look(place)) !== undefined)
           return await this.#aside.clear(to, name, REASONS.inTheWay)
-        if (!isLink) return await disk.rename(path, place)
+        if (!isLink)
+          return await disk.rename(path, place).catch((error) => refuseFixed(path, error))
         const target = await disk.readlink(path)
         await disk.symlink(isAbsolute(target) ? target : `../../${target}`, place)
         await disk.sync(folder)
@@ -425,4 +433,17 @@ export class Trees {
 
 function outlineOf({ moved, before, data, shared, carried }: Plan): Outline {
   return { moved, before, data, shared, carried }
+}
+
+/** Throws the error of a rename, with its cause if the folder can never be renamed. */
+function refuseFixed(path: string, cause: unknown): never {
+  const reasons = new Map<unknown, string>([
+    [
+      'EXDEV',
+      "it is in the lower layer of an overlay, such as a container's image: replace it by a copy of itself, or leave it out of the image",
+    ],
+    ['EBUSY', 'it is a mount point: mount the folder above it instead'],
+  ])
+  const reason = reasons.get(codeOf(cause))
+  throw reason ? new UsageError(`${path} cannot be moved, because ${reason}`, { cause }) : cause
 }

@@ -23,6 +23,7 @@ import { internalsOf, type Offer } from '../offer.ts'
 import { explain } from '../problems.ts'
 import { listOf, shortId } from '../title.ts'
 import { Answers } from './answers.ts'
+import { HandChanges } from './hand-changes.ts'
 import { Installer } from './installer.ts'
 import type { Update, UpdateOptions } from './options.ts'
 import { Presence, type PresenceContext } from './presence.ts'
@@ -61,6 +62,7 @@ export class Updater {
   readonly #installer: Installer
   readonly #presence: Presence
   readonly #answers: Answers
+  readonly #handChanges: HandChanges
   readonly #machine: UpdateMachine<Offer>
   readonly #claiming: Promise<void> | undefined
   #subject: Subject
@@ -99,6 +101,12 @@ export class Updater {
       state,
     )
     this.#presence = new Presence(context, versions, context.path)
+    this.#handChanges = new HandChanges(
+      context.scope,
+      versions,
+      () => this.state,
+      (change) => context.status.handleHandChange(this.state, change),
+    )
     const { name, from, pending, current } = state
     this.#subject = { id: pending?.version.id ?? '', name, from, offer: undefined }
     this.#answers = new Answers(state)
@@ -309,6 +317,7 @@ export class Updater {
     await this.#presence.serve(this.state)
     const { state } = this
     this.#context.status.handleSigner(state, hasLapsed(this.#context.hub, state, state.current))
+    this.#handChanges.renew()
     this.#context.status.handleChores(state.name, this.#versions.home.chores.failures)
     this.#showRelease()
     this.#tellPeers()

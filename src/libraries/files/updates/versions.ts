@@ -12,6 +12,7 @@ import { closeAfter, codeOf, type Disk, type Storage, UsageError } from '../../k
 import type { FileStore } from '../store.ts'
 import { isFull } from '../target/failures.ts'
 import { markOf } from '../target/record.ts'
+import type { Platform } from './addons.ts'
 import { ifAllowed, leadsTo, OWNER, orAbsent, USUAL_MODES } from './entries.ts'
 import { CURRENT, Home, OWN_START } from './home.ts'
 import { Originals, type Served } from './originals.ts'
@@ -29,6 +30,8 @@ export interface VersionsDisk {
   readonly store: FileStore
   /** Undefined if the disk has no locks. */
   readonly storage: Storage | undefined
+  /** Absent on a simulated machine. */
+  readonly platform?: Platform | undefined
 }
 
 /** The name of the folder with the versions of a series. */
@@ -50,6 +53,7 @@ export function isDiskFull(error: unknown): boolean {
 export class Versions {
   readonly home: Home
   readonly originals: Originals
+  readonly platform: Platform | undefined
   readonly #tools: VersionsDisk
   readonly #disk: Disk
   readonly #to: string
@@ -59,6 +63,7 @@ export class Versions {
   constructor(tools: VersionsDisk, to: string, home: string) {
     this.home = new Home(tools.store, to, home)
     this.originals = new Originals(this.home)
+    this.platform = tools.platform
     this.#tools = tools
     this.#disk = tools.store.disk
     this.#to = to

@@ -1,0 +1,7 @@
+// What native addons have to be built for.
+
+/** The system and the processor of this process. */
+export const systemPlatform: { readonly system: string; readonly processor: string } = {
+  system: process.platform,
+  processor: process.arch,
+}
