@@ -27,6 +27,7 @@ const ENTRIES: Readonly<Record<string, () => Promise<object>>> = {
 /** The functions that need the real machine. */
 const REFUSED: ReadonlyMap<string, RegExp> = new Map([
   ['lyre', /^(createCollector|openPairing|pairWith|replaceNetworkKey)$/],
+  ['lyre/files', /^(installVersion|listVersion)$/],
   ['lyre/devices', /^(initDevices|createInvitation|admitInvited|acceptInvitation|openRecovery)$/],
 ])
 

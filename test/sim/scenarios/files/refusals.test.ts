@@ -35,6 +35,7 @@ const CASES = [
   ['createGzip()', 'uses real zlib streams'],
   ['serveWeb()', 'uses serveWeb() of lyre/web'],
   ["await pairWith('123456')", 'uses pairWith() of lyre'],
+  ["await installVersion('absent')", 'uses installVersion() of lyre/files'],
   ['await import(process.title)', 'loads node by a computed name'],
   [
     "await startLyre({ interface: '127.0.0.1' })",
@@ -47,7 +48,7 @@ const CASES = [
 ]
 const HEAD = `import { createRequire } from 'module'; import fs from 'node:fs'; import net from 'net'; import { execFile } from 'node:child_process'
   import { Worker } from 'node:worker_threads'; import { promisify } from 'node:util'; import { createGzip } from 'node:zlib'
-  import { disk, pairWith, startLyre } from 'lyre'; import { serveWeb } from 'lyre/web'; setInterval(() => {}, 1_000)`
+  import { disk, pairWith, startLyre } from 'lyre'; import { serveWeb } from 'lyre/web'; import { installVersion } from 'lyre/files'; setInterval(() => {}, 1_000)`
 
 t.test(
   'it fails the run although the program catches it, and names the line and the way out',
