@@ -10,6 +10,8 @@ import { type Package, readProject } from './project.ts'
 
 /** node-gyp leaves a link to Python in `node_gyp_bins`. */
 const NO_PART_OF_A_PACKAGE = ['/node_modules', '.git', '.npmrc', 'node_gyp_bins']
+/** Of Lyre's thousands of files, about 140 run. A Pi would write each of the others twice for each version. */
+const NO_PART_OF_LYRE = ['/*', '!/package.json', '!/LICENSE', '!/dist', '*.ts', '*.mts', '*.map']
 /** Other patterns are meant for the application: `test/` or `*.md` may break a package. */
 const PACKAGE_PATTERN = /^\/?node_modules\/[^*]/
 
@@ -103,10 +105,11 @@ function layOut(project: Package, top: string): Layout {
 /** The entries of a package, by their names in it. Of one that is only linked into the project, those that npm would publish. */
 async function entriesOf(
   store: FileStore,
-  { folder, fields: { files, main, bin } }: Package,
+  { folder, fields: { name: title, files, main, bin } }: Package,
   signal: AbortSignal | undefined,
 ): Promise<SourceEntry[]> {
-  const listing = await new SourceTree(store, [folder], NO_PART_OF_A_PACKAGE).list(signal)
+  const leftOut = title === 'lyre' ? NO_PART_OF_LYRE : NO_PART_OF_A_PACKAGE
+  const listing = await new SourceTree(store, [folder], leftOut).list(signal)
   const entries = [...listing.values()]
     .filter(({ name }) => name.includes('/'))
     .map((entry) => ({ ...entry, name: entry.name.slice(entry.name.indexOf('/') + 1) }))

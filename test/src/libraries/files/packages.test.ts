@@ -171,3 +171,16 @@ t.test('packages travel if a machine asks for them, unless the deploy decides', 
   await site.on('b', { packages: ['app'] })
   t.same([await run('three'), await run('four', { packages: false })], [true, false])
 })
+
+t.test('of Lyre itself, only the files that run travel', async (t) => {
+  const names = ['LICENSE', 'dist/a.js', 'dist/a.js.map', 'dist/a.d.ts', 'dist/a.d.mts', 'src/a.ts']
+  const files = await filesOf(t, {
+    'package.json': JSON.stringify(uses('lyre')),
+    'node_modules/lyre/package.json': '{ "name": "lyre" }',
+    ...Object.fromEntries(names.map((name) => [`node_modules/lyre/${name}`, ''])),
+  })
+  t.same(
+    files.flatMap((name) => /^node_modules\/lyre\/(.*)/.exec(name)?.[1] ?? []),
+    ['LICENSE', 'dist/a.js', 'package.json'],
+  )
+})
