@@ -55,6 +55,7 @@ async function run(
   return perform(flags, surroundings, async ({ say, tell, warn, complain, signal }) => {
     const names = new Set<string>()
     const setUp = async (host: string): Promise<Result> => {
+      if (pack) say(clean(`${host}: connecting`))
       const askPassword = (attempt: number) => passwords.ask(host, attempt)
       const target: Target = pack
         ? await connect(host, { app, pack, signal, askPassword, variables: surroundings.variables })

@@ -107,7 +107,7 @@ export class Installer {
       await this.#machine.write(`${this.#incoming}/${BEGUN}`, '')
     })
     await this.#prepared
-    await writePieces(this.#machine.at(`${this.#incoming}/${this.#app}`), pieces)
+    writePieces(this.#machine.at(`${this.#incoming}/${this.#app}`), pieces)
   }
 
   saveKey(text: string, isOfOtherNetwork: boolean): Promise<void> {
@@ -298,6 +298,6 @@ export class Installer {
 
 function describePutAside([first, ...others]: readonly PutAside[]): string[] {
   if (first === undefined) return []
-  const more = others.length === 0 ? '' : `, and ${others.length} more beside it`
-  return [`${first.name} is no part of the new version, and is now ${first.path}${more}`]
+  const more = others.length === 0 ? '' : `; ${others.length} more were put aside`
+  return [`the former ${first.name} is now ${first.path}${more}`]
 }
