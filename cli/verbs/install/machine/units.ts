@@ -93,23 +93,44 @@ WantedBy=multi-user.target
 export function trialScript({ app, settings }: Installation): string {
   return `# Restarts the programs for a trial. A check fails unless the same processes still run, because systemd restarts those that crash.
 units='${settings.programs.map((one) => unitOf(app, one)).join(' ')}'
-[ "$LYRE_UPDATE_STEP" = check ] || systemctl restart $units
-read -r now _ < /proc/uptime
-now=\${now%.*}
-for unit in $units; do
-  seen=$RUNTIME_DIRECTORY/$unit
-  state=$(echo $(systemctl show --property=SubState,InvocationID "$unit"))
-  at=0 before=
-  [ "$LYRE_UPDATE_STEP" = check ] && [ -f "$seen" ] && read -r at before < "$seen"
-  # A deploy of the same files checks without a trial, and an earlier probation says nothing about that.
-  [ -n "$before" ] && [ $((now - at)) -lt 120 ] || before=$state
-  case $state in *SubState=running*) [ "$state" = "$before" ] && echo "$now $state" > "$seen" && continue ;; esac
-  rm -f "$seen"
-  id=\${before#*InvocationID=}
-  journalctl --sync
-  journalctl --quiet --no-pager --output=cat --lines=40 "_SYSTEMD_INVOCATION_ID=\${id%% *}" >&2
-  echo "$unit has ended" >&2
-  exit 1
+
+check() {
+  read -r now _ < /proc/uptime
+  now=\${now%.*} pids=
+  for unit in $units; do
+    seen=$RUNTIME_DIRECTORY/$unit
+    state=$(echo $(systemctl show --property=SubState,InvocationID,MainPID "$unit"))
+    pid=\${state#*MainPID=}
+    pids="$pids \${pid%% *}" at=0 before=
+    [ -f "$seen" ] && read -r at before < "$seen"
+    # A deploy of the same files checks without a trial, and an earlier probation says nothing about that.
+    [ -n "$before" ] && [ $((now - at)) -lt 120 ] || before=$state
+    case $state in *SubState=running*) [ "$state" = "$before" ] && echo "$now $state" > "$seen" && continue ;; esac
+    rm -f "$seen"
+    id=\${before#*InvocationID=}
+    journalctl --sync
+    journalctl --quiet --no-pager --output=cat --lines=40 "_SYSTEMD_INVOCATION_ID=\${id%% *}" >&2
+    echo "$unit has ended" >&2
+    exit 1
+  done
+}
+
+[ "$LYRE_UPDATE_STEP" = check ] && { check; exit 0; }
+for unit in $units; do rm -f "$RUNTIME_DIRECTORY/$unit"; done
+systemctl restart $units
+check
+# A slow machine could spend the whole probation on loading. So the trial lasts until the programs mostly wait, or for two minutes.
+end=$((now + 120)) quiet=0 busy=0
+while [ $quiet -lt 3 ] && [ $now -lt $end ]; do
+  sleep 1
+  last=$busy busy=0 quiet=$((quiet + 1))
+  for pid in $pids; do
+    read -r ran waited _ < /proc/$pid/schedstat && busy=$((busy + (ran + waited) / 1000000))
+    read -r line < /proc/$pid/stat && case $line in *') '[RD]' '*) quiet=0 ;; esac
+  done 2> /dev/null
+  since=$now
+  check
+  [ $((busy - last)) -lt $((now > since ? 500 * (now - since) : 500)) ] || quiet=0
 done
 `
 }

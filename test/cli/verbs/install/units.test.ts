@@ -24,7 +24,7 @@ t.test('arguments and variables stay text', NEEDS_PROC, async (t) => {
 t.test('a version passes only while the processes of its trial run', NEEDS_PROC, async (t) => {
   const RUNTIME_DIRECTORY = t.testdir()
   const step = (LYRE_UPDATE_STEP: string, state: string, id: string) => {
-    const mocks = `systemctl() { [ $1 = restart ] || printf 'SubState=${state}\\nInvocationID=${id}\\n'; }; journalctl() { echo "$5"; }`
+    const mocks = `systemctl() { [ $1 = restart ] || printf 'SubState=${state}\\nInvocationID=${id}\\n'; }; sleep() { :; }; journalctl() { echo "$5"; }`
     const env = { PATH: process.env.PATH, RUNTIME_DIRECTORY, LYRE_UPDATE_STEP }
     const { status, stderr } = spawnSync('sh', ['-c', `${mocks}\n${trialScript(INSTALLATION)}`], {
       env,
@@ -42,6 +42,28 @@ t.test('a version passes only while the processes of its trial run', NEEDS_PROC,
   )
   t.equal(step('trial', 'auto-restart', 'a'), failure, 'it does not start')
 })
+
+t.test(
+  'a trial waits for a program that loads slowly, and so sees it crash',
+  NEEDS_PROC,
+  async (t) => {
+    const env = {
+      PATH: process.env.PATH,
+      RUNTIME_DIRECTORY: t.testdir(),
+      LYRE_UPDATE_STEP: 'trial',
+    }
+    // The shell itself is the program, which runs when it looks. It crashes in the tenth round.
+    const mocks = `count=0
+    sleep() { count=$((count + 1)); }
+    systemctl() { [ $1 = restart ] || echo SubState=$([ $count -lt 10 ] && echo running || echo dead) MainPID=$$; }
+    journalctl() { :; }`
+    const { status, stderr } = spawnSync('sh', ['-c', `${mocks}\n${trialScript(INSTALLATION)}`], {
+      env,
+      encoding: 'utf8',
+    })
+    t.same([status, stderr], [1, 'app@pump.service has ended\n'])
+  },
+)
 
 const isAbsent = spawnSync('systemd-analyze', ['--version']).error !== undefined
 const skip = isAbsent && 'there is no systemd-analyze here; the Debian package systemd has it'
