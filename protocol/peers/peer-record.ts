@@ -250,6 +250,10 @@ export class PeerRecord {
     this.epoch++
   }
 
+  handleReport(now: number): void {
+    this.reportedAt = now
+  }
+
   /** @returns whether that is news. */
   handleUnreachable(reason: string): boolean {
     const isNews = this.unreachable === undefined

@@ -19,13 +19,12 @@ export function planPings(core: Core, quiet: readonly PeerRecord[]): void {
   const { now, options, suspects } = core
   const holdMs = HOLD_STEPS * sweepIntervalMs(options)
   const silenceMs = ({ liveness }: PeerRecord) => liveness.silenceMs(options, now)
-  suspects.handleReturns((peer) => isQuiet(silenceMs(peer), options), now)
+  // A peer that computes for seconds again and again says nothing about the others when it is back.
+  suspects.handleAbsence(quiet, (peer) => silenceMs(peer) >= options.expiredTimeoutMs / 2, now)
   if (quiet.length === 0) {
     suspects.handleSweep([], 'works', { now, holdMs })
     return
   }
-  const away = quiet.filter((peer) => silenceMs(peer) >= options.evasiveTimeoutMs)
-  if (away.length > FEW_PEERS) suspects.handleOutage(quiet)
   const isRemote = (peer: PeerRecord) => core.isRemote(peer)
   const waiting = quiet.filter((peer) => needsPing(core, peer))
   for (const peer of waiting) if (!isRemote(peer)) measure(core, peer)

@@ -3,7 +3,7 @@
 // Spec: harmony.md 4.14 to 4.16 and 5.17.
 
 import { NEVER } from '../base/time.ts'
-import { Pace, type Surroundings } from './pace.ts'
+import { FEW_PEERS, Pace, type Surroundings } from './pace.ts'
 import type { PeerRecord } from './peer-record.ts'
 
 /** Why the connection to a peer is to be replaced. */
@@ -77,13 +77,14 @@ export class Suspects {
     this.#allowance = this.#isDeaf || now < this.#holdUntil ? 1 : NEVER
   }
 
-  /** Many peers have fallen silent together. Each counts once, because one that pauses again and again says nothing about the others. */
-  handleOutage(quiet: readonly PeerRecord[]): void {
-    if (this.#absent.size === 0) for (const peer of quiet) this.#absent.add(peer)
-  }
-
-  /** Notes which of these peers are back. */
-  handleReturns(isAway: (peer: PeerRecord) => boolean, now: number): void {
+  /** Notes which of many absent peers are back. @param isAway whether a peer has been silent for longer than a pause. */
+  handleAbsence(
+    quiet: readonly PeerRecord[],
+    isAway: (peer: PeerRecord) => boolean,
+    now: number,
+  ): void {
+    const away = quiet.filter(isAway)
+    if (away.length > FEW_PEERS) for (const peer of away) this.#absent.add(peer)
     for (const peer of this.#absent) {
       if (peer.present && isAway(peer)) continue
       this.#absent.delete(peer)

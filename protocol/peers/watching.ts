@@ -43,7 +43,7 @@ export function handleReport(core: Core, report: Report): void {
     know(core, report)
     return
   }
-  peer.reportedAt = core.now
+  peer.handleReport(core.now)
   if (peer.addressBook.has(report.endpoint)) handleKnownPlace(core, peer, report)
   else handleNewPlace(core, peer, report.endpoint)
 }

@@ -80,6 +80,17 @@ t.test('a peer that pauses again and again keeps no dead ones (harmony.md 4.16)'
   t.equal(countOf(lines, 'exit'), 14)
 })
 
+t.test('a few long absences do not hide a later outage (harmony.md 4.16)', async (t) => {
+  const village = cutOff(ALL.slice(0, 15))
+  village.until(18_000)
+  for (const peer of ALL.slice(1, 15)) village.machine.discover(peer)
+  village.running.clear()
+  for (const peer of ALL) village.dead.add(peer)
+  village.until(42_000)
+  village.machine.discover(40)
+  t.equal(countOf(village.until(52_000), 'exit'), 0)
+})
+
 t.test('returning peers delay an exit to twice its time at most (harmony.md 4.16)', async (t) => {
   const village = cutOff()
   const lines: string[] = []
