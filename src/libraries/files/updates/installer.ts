@@ -313,7 +313,8 @@ export class Installer {
       return failure === undefined ? undefined : new Error(`${name} has failed: ${failure}`)
     }
     for (let { pending } = this.#state; pending !== undefined; { pending } = this.#state) {
-      if (pending.isUntried) await this.#withdraw(before, new Error('its switch was interrupted'))
+      // The version has not failed. If the cause lasts, the next attempt reports it.
+      if (pending.isUntried) return this.#withdraw(before)
       if (pending.kind === 'return') this.#context.report('returning', errorNow())
       // After a restart, nothing would end the wait of a version that is not yet visible.
       const mayWait =
@@ -333,7 +334,9 @@ export class Installer {
           throw error
         }
         await this.amend({ pending: { ...pending, kind: 'return', isUntried: true } })
-        await this.#withdraw(before, error as Error, confirm)
+        await this.#withdraw(before)
+        confirm?.()
+        throw new UsageError(`${name} cannot become visible: ${(error as Error).message}`)
       }
       const failure = await this.#trees.followSaves(this.#state, this.#try.bind(this, pending))
       const state = afterTrial(this.#state, failure)
@@ -348,17 +351,10 @@ export class Installer {
   }
 
   /** Takes back the switch to a version that was never tried. */
-  async #withdraw(
-    { key, name, from }: UpdateState,
-    cause: Error,
-    confirm?: Confirm,
-  ): Promise<never> {
-    const message = `${this.#state.name} cannot become visible: ${cause.message}`
+  async #withdraw({ key, name, from }: UpdateState): Promise<void> {
     await this.#insist(() => this.#trees.show(this.#state))
     await this.amend({ key, name, from, pending: undefined })
     await this.#trees.removeDrafts()
-    confirm?.()
-    throw new UsageError(message)
   }
 
   /** @returns why the visible version fails, if it does. */
