@@ -7,6 +7,9 @@ import { type CodedEvidence, type CodedPeer, isMalformed } from './codes.ts'
 import { reachOf } from './reach.ts'
 import { countOf, fine, isThere, listOf, peerName } from './words.ts'
 
+/** A node that still sends beacons is running. */
+const BEACON_MS_MAX = 3_000
+
 const ONLY_LOCAL: Finding = {
   code: 'only-local-peers',
   severity: 'note',
@@ -19,10 +22,12 @@ const ONLY_LOCAL: Finding = {
 export function ofPeers(evidence: CodedEvidence): Finding[] {
   const { peers, endpoint, counters = {} } = evidence
   const refusing = peers.filter(({ unreachable }) => isRefusalOfList(unreachable))
-  const lost = peers.filter((peer) => peer.unreachable !== null && !refusing.includes(peer))
+  const there = peers.filter(isThere)
+  const lost = peers.filter(
+    (peer) => peer.unreachable !== null && !refusing.includes(peer) && !hasEnded(peer, there),
+  )
   const oneWay = lost.filter(({ state }) => state === 'greeted')
   const unreachable = lost.filter(({ state }) => state !== 'greeted')
-  const there = peers.filter(isThere)
   const full = lost.filter(({ unreachableCode }) => unreachableCode === 'files-exhausted')
   const broken = Object.entries(counters).filter(([reason]) => isMalformed(reason))
   const found: Finding[] = []
@@ -55,6 +60,15 @@ export function ofPeers(evidence: CodedEvidence): Finding[] {
     )
   }
   return found
+}
+
+/** A node has crashed if it was a peer and its port is closed, or if its port belongs to another peer now. No firewall is in the way. */
+function hasEnded(peer: CodedPeer, there: readonly PeerDiagnostics[]): boolean {
+  const wasReached = peer.epoch > 0 && peer.name !== ''
+  const isClosed =
+    wasReached && peer.unreachableCode === 'refused' && peer.beaconMsAgo >= BEACON_MS_MAX
+  const isTaken = peer.unreachable === 'another peer is at its endpoint'
+  return isClosed || (isTaken && there.some(({ endpoint }) => endpoint === peer.endpoint))
 }
 
 function ofRefusing(peers: readonly PeerDiagnostics[]): Finding {

@@ -593,3 +593,13 @@ t.test('a peer with a malformed HELLO is not blamed on a firewall', async (t) =>
   t.match(codes({ peers: [peer({ state: 'entered' })], counters }), [/^note malformed-messages/])
   t.match(codes({ peers: [dave], counters: { 'refused: zmtp.md 1.1': 1 } }), [/inbound-blocked/])
 })
+
+t.test('a node that has crashed is not taken for one behind a firewall', async (t) => {
+  const isBlamed = (...peers) =>
+    findingsOf(node({ peers })).some(({ code }) => code === 'peer-unreachable')
+  const former = { state: 'discovered', unreachable: 'connect ECONNREFUSED', epoch: 1 }
+  t.notOk(isBlamed(peer({ ...former, beaconMsAgo: 5_000 })))
+  t.ok(isBlamed(peer({ ...former, beaconMsAgo: 500 })), 'its beacons say that it runs')
+  const replaced = peer({ state: 'discovered', unreachable: 'another peer is at its endpoint' })
+  t.notOk(isBlamed(replaced, peer({ state: 'entered' })))
+})
