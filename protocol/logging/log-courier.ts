@@ -14,7 +14,7 @@ import {
   type LogWish,
 } from './log-batches.ts'
 import { type Marks, markOf, type Order, type Packed, pack } from './log-packing.ts'
-import { chooseLatest, type LogRun, type OwnRun, urgentOf } from './log-run.ts'
+import { chooseLatest, type LogRun, type OwnRun, type Shelf, urgentOf } from './log-run.ts'
 import { bytesOf, LogWindow, type Sent, STEP_BYTES, takeUpTo } from './log-window.ts'
 
 /** An instant by all clocks of a node: the monotonic one, the uptime, and the time since 1970. */
@@ -154,15 +154,19 @@ export class LogCourier {
   }
 
   /**
-   * Whether errors, or warnings of the application, have reached no collector.
+   * Whether errors or records of the application have reached no collector. Below warnings, only the levels that collectors want count.
    * @param flushedAt when flush() has sent them to the present collectors, if it has.
    */
   hasUnseen(flushedAt: number | undefined): boolean {
-    const levels = [...this.#readers.values()]
+    const readers = [...this.#readers.values()]
+    const wished = readers.map(({ wish }) => wish.level)
+    const wanted = wished.length > 0 ? Math.max(...wished) : (this.#keptLevel ?? LOG_LEVELS.info)
+    const levels = readers
       .filter((reader) => flushedAt !== undefined && isReading(reader, flushedAt))
       .map(({ wish }) => wish.level)
     const sentLevel = Math.max(0, ...levels)
-    return urgentOf(this.#own, ({ seen }, level) => (level <= sentLevel ? NEVER : seen)).length > 0
+    const markOf = ({ seen }: Shelf, level: number) => (level <= sentLevel ? NEVER : seen)
+    return urgentOf(this.#own, markOf, Math.max(wanted, LOG_LEVELS.warning)).length > 0
   }
 
   /** Sets the runs whose last records were saved. */

@@ -154,14 +154,16 @@ export interface LogRun {
 /**
  * The shelves that have an error, or a warning of the application, that is not safe.
  * @param markOf the sequence up to which records count as safe.
+ * @param levelMax includes less severe records of the application.
  */
 export function urgentOf(
   { shelves }: LogRun,
   markOf: (shelf: Shelf, level: number) => number = ({ safe }) => safe,
+  levelMax: number = LOG_LEVELS.warning,
 ): Shelf[] {
   return [...shelves].flatMap(([level, shelf]) => {
     const last = level === LOG_LEVELS.error ? shelf.last : shelf.lastText
-    return level <= LOG_LEVELS.warning && last > markOf(shelf, level) ? [shelf] : []
+    return level <= levelMax && last > markOf(shelf, level) ? [shelf] : []
   })
 }
 

@@ -124,7 +124,7 @@ const STATUS_INTERVAL_MS = 30_000
 const LATE_MIN_MS = 1_000
 
 const UNSENT =
-  'the node has ended, and errors or warnings in its log have reached no collector: run lyre log --save, or set the option state (--state), which keeps them for the next start'
+  'the node has ended, and records in its log have reached no collector: run lyre log --save, or set the option state (--state), which keeps them for the next start'
 
 const NOTHING: LogSenderDiagnostics = {
   records: 0,
@@ -514,7 +514,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
     const { peer, group = '', text = '', fields } = rest
     if (this.#isRecorded(level)) {
       const [number, what] = [LOG_LEVELS[level], LOG_EVENTS[event]]
-      this.#hasNews ||= level === 'error' || (level === 'warning' && event === 'text')
+      this.#hasNews ||= level === 'error' || event === 'text'
       this.#outlets?.log({ level: number, event: what, peer, group, text, fields })
     }
     const channel = CHANNELS[event]

@@ -141,7 +141,9 @@ export class Stores {
       },
       recovered: (count) => {
         endProblem?.()
-        complain(`saving to ${path} works again; ${count} lines were lost`)
+        complain(
+          `saving to ${path} works again; ${count} lines were not saved, unless their nodes send them again`,
+        )
       },
       locked: () => warn(`another program has locked ${path}; lines wait until it has finished`),
       replaced: (former, next) => {

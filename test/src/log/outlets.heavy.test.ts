@@ -96,13 +96,14 @@ t.test('a job that stops at once delivers its records (log.md 7.8)', async (t) =
   )
 })
 
-t.test('a job whose errors reach nobody is warned, and one with only chatter is not', async (t) => {
+t.test('a job whose records reach nobody is warned, unless they are for debugging', async (t) => {
   const { simulation, start, warnings } = create(t)
   for (const [level, expected] of [
-    ['info', []],
-    ['error', ['log-unsent']],
+    ['debug', []],
+    ['info', ['log-unsent']],
+    ['error', ['log-unsent', 'log-unsent']],
   ]) {
-    const job = await start()
+    const job = await start({ log: { level: 'debug' } })
     job.log(level, 'x')
     await simulation.runUntil(job.stop())
     t.same(warnings, expected)
