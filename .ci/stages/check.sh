@@ -9,7 +9,8 @@ if command -v micromamba >/dev/null; then
   linters=$temporary/linters
   plain 300 micromamba create --yes --quiet --prefix "$linters" --override-channels --channel conda-forge actionlint shellcheck
   plain 60 "$linters/bin/actionlint" -shellcheck "$linters/bin/shellcheck"
-  plain 60 "$linters/bin/shellcheck" --severity=warning .ci/run .ci/idle .ci/*.sh .ci/stages/*.sh test/network/run
+  plain 60 "$linters/bin/shellcheck" --severity=warning .ci/run .ci/idle .ci/*.sh .ci/stages/*.sh test/network/run \
+    test/systemd/{build-images,examine-disk}
 else
   skipped "actionlint and shellcheck, because micromamba is missing"
 fi

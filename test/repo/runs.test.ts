@@ -9,7 +9,7 @@ import { filesOfSuite, testsIn } from '../support/suites.ts'
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 const ON_LINUX = { skip: process.platform !== 'linux' && '.ci/run needs Linux' }
 /** These run on the versions of Node.js that they name themselves. */
-const WITH_OWN_VERSIONS = /^test\/package\//
+const WITH_OWN_VERSIONS = /^test\/(package|systemd)\//
 
 function linesOf(command, ...args) {
   return execFileSync(command, args, { cwd: ROOT, encoding: 'utf8' }).trim().split('\n')

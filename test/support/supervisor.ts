@@ -23,7 +23,7 @@ const [, FILE = ''] = process.argv
 const PROJECT = fileURLToPath(new URL('../..', import.meta.url))
 
 /** Other tests may share browsers, brokers and nodes, which outlive the test that first uses them. */
-const IS_QUICK = !/^test.(browser|interop|mqtt|network|package)\b|\.slow\.test\.ts$/.test(
+const IS_QUICK = !/^test.(browser|interop|mqtt|network|package|systemd)\b|\.slow\.test\.ts$/.test(
   relative(PROJECT, FILE),
 )
 

@@ -1,0 +1,59 @@
+/** The computer of the user: a project with the packed package, a home of its own, and a terminal. */
+
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { cpSync, mkdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { stripVTControlCharacters } from 'node:util'
+import { STEP_MS } from './emulator.ts'
+import type { Lan } from './lan.ts'
+
+/** A command in a terminal. */
+export interface Typed {
+  /** All that the terminal has shown so far. */
+  readonly output: string
+  readonly hasEnded: boolean
+  readonly ended: Promise<{ code: number; output: string }>
+}
+
+export class Laptop {
+  readonly home: string
+  readonly project: string
+  readonly #lan: Lan
+  readonly #env: NodeJS.ProcessEnv
+
+  constructor(lan: Lan) {
+    const { LYRE_PROJECT = '', PATH } = process.env
+    const HOME = join(lan.folder, 'home')
+    this.home = HOME
+    this.project = join(HOME, 'my-project')
+    this.#lan = lan
+    const quietNpm = { npm_config_update_notifier: 'false', npm_config_progress: 'false' }
+    this.#env = { HOME, PATH: `${lan.bin}:${PATH}`, ...quietNpm }
+    mkdirSync(HOME)
+    cpSync(LYRE_PROJECT, this.project, { recursive: true, verbatimSymlinks: true })
+  }
+
+  /** Types a command in the project's folder, and the password of sudo whenever it is asked for. */
+  type(command: string): Typed {
+    // `script` provides the terminal.
+    const args = ['--quiet', '--return', '--command', command, '/dev/null']
+    const child = spawn('script', args, { cwd: this.project, env: this.#env, timeout: STEP_MS })
+    const typed = {
+      output: '',
+      hasEnded: false,
+      ended: once(child, 'close').then(([code]) => {
+        typed.hasEnded = true
+        return { code, output: typed.output }
+      }),
+    }
+    child.stdin.on('error', () => {})
+    child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
+      const text = stripVTControlCharacters(chunk).replaceAll('\r', '')
+      typed.output += text
+      if (text !== '' && /password.*: ?$/i.test(typed.output)) child.stdin.write('raspberry\r')
+    })
+    this.#lan.owner.teardown(() => void child.kill('SIGKILL'))
+    return typed
+  }
+}
