@@ -1,6 +1,13 @@
 // Writes the files of a version, which arrive in pieces, into a folder. installVersion() copies them from there, so they need no sync.
 
-import { appendFileSync, mkdirSync, symlinkSync, utimesSync } from 'node:fs'
+import {
+  appendFileSync,
+  lutimesSync,
+  mkdirSync,
+  readdirSync,
+  symlinkSync,
+  utimesSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import type { VersionEntry } from '../../../../src/libraries/files/index.ts'
 
@@ -27,4 +34,14 @@ export function writePieces(folder: string, pieces: readonly Piece[]): void {
       utimesSync(path, entry.modifiedAt / 1_000, entry.modifiedAt / 1_000)
     }
   }
+}
+
+/** Dates are part of a version's id, and the folders and links got theirs from this machine. Without them, all machines show one id. */
+export function clearDates(folder: string): void {
+  for (const entry of readdirSync(folder, { withFileTypes: true })) {
+    const path = join(folder, entry.name)
+    if (entry.isDirectory()) clearDates(path)
+    else if (entry.isSymbolicLink()) lutimesSync(path, 0, 0)
+  }
+  utimesSync(folder, 0, 0)
 }

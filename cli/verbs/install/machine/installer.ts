@@ -12,7 +12,7 @@ import type { Surroundings } from '../../../shared/surroundings.ts'
 import { packageOf } from '../own-files.ts'
 import type { Changes, Settings } from '../settings.ts'
 import { needsCopyOfNode, readSettings, variablesOf, writeGeneration } from './generation.ts'
-import { type Piece, writePieces } from './incoming.ts'
+import { clearDates, type Piece, writePieces } from './incoming.ts'
 import {
   join,
   type PairingCode,
@@ -140,7 +140,9 @@ export class Installer {
       const warnings: string[] = []
       try {
         const options = { to: machine.at(APPS), group: settings.group }
-        const version = await installVersion(machine.at(`${this.#incoming}/${app}`), options)
+        const folder = machine.at(`${this.#incoming}/${app}`)
+        clearDates(folder)
+        const version = await installVersion(folder, options)
         warnings.push(...version.warnings, ...describePutAside(version.putAside))
         await this.#switchTo(units, settings, isBooted)
       } catch (error) {

@@ -1,7 +1,7 @@
 /** The steps on a machine, in a folder that stands for its root. */
 
 import * as fs from 'node:fs'
-import { dirname } from 'node:path'
+import { basename, dirname } from 'node:path'
 import t, { type Test } from 'tap'
 import { Installer } from '../../../../cli/verbs/install/machine/installer.ts'
 import { ENABLED, Machine, UNITS } from '../../../../cli/verbs/install/machine/machine.ts'
@@ -232,3 +232,19 @@ t.test(
     )
   },
 )
+
+t.test('machines that get the same files have the same version', NEEDS_PROC, async (t) => {
+  const idAfterInstall = async () => {
+    const { root, machine, receive } = begin(t, 'app')
+    const installer = new Installer(machine, 'app')
+    await receive(installer)
+    await installer.receive([
+      { entry: { name: 'bin', kind: 'folder' } },
+      { entry: { name: 'bin/start', kind: 'link', target: '../main.js' } },
+    ])
+    await installer.saveKey(KEY, false)
+    await installer.install(merge({ main: ['main.js'] }))
+    return basename(dirname(fs.realpathSync(`${root}/opt/lyre/app`)))
+  }
+  t.equal(await idAfterInstall(), await idAfterInstall())
+})
