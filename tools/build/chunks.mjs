@@ -6,7 +6,10 @@ import { posix, resolve, sep } from 'node:path'
 const ENTRY = 'src/index.ts'
 
 /** Sockets, their CURVE and `lyre --help` must not load a node. So the modules that they share with it have chunks of their own. */
-const WITHOUT_NODE = ['src/zeromq/index.ts', 'protocol/security/curve.ts', 'cli/main.ts']
+const WITHOUT_NODE = {
+  shared: ['src/zeromq/index.ts'],
+  common: ['protocol/security/curve.ts', 'cli/main.ts'],
+}
 
 /**
  * The parts that a program asks for by an option. Each is loaded when a node is created or started, with all that only it imports. A
@@ -79,7 +82,8 @@ function partsOf(context) {
   }
   left.delete(resolve(ENTRY))
   const roots = Object.values(ON_DEMAND).flat()
-  take('shared', importsOf(context, WITHOUT_NODE, []))
+  for (const [part, paths] of Object.entries(WITHOUT_NODE))
+    take(part, importsOf(context, paths, []))
   take('node', importsOf(context, [ENTRY], roots))
   for (const [part, paths] of Object.entries(ON_DEMAND)) {
     take(part, importsOf(context, paths, roots))
