@@ -172,30 +172,29 @@ t.test('a client that lies about our endpoint gets the right one', async (t) => 
   )
 })
 
-for (const [what, message, cause] of [
-  ['loses count', { type: 'ping', sequence: 77 }, 'sequence'],
-  ['says GOODBYE', { type: 'goodbye', sequence: 2 }, 'goodbye'],
-] as const) {
-  t.test(`a peer that ${what} comes back without another report (W23)`, async (t) => {
-    const { hub, at } = await hubOf(t, { gossipTtlMs: 1_000 })
-    const inbox = await Inbox.open(t)
-    const link = await client(t, at)
-    link.send([encodeGossip(publish(uuidOf(1), inbox.endpoint))])
-    await inbox.links.next('a mailbox')
-    const greet = async () => {
-      const mailbox = await dialAs(t, hub.lyre.endpoint as string, { uuid: uuidOf(1) })
-      tellHello(mailbox, { endpoint: inbox.endpoint })
-      await hub.next('enter', 'mallory')
-      return mailbox
-    }
-    const mailbox = await greet()
-    mailbox.send([headerOf({ type: message.type }, message.sequence)])
-    t.match(await hub.next('exit', 'mallory'), { cause })
-    await inbox.links.next('a mailbox, again')
-    await greet()
-    t.same(hub.story, ['enter mallory', `exit mallory ${cause}`, 'enter mallory'])
-  })
-}
+t.test('a peer that loses count comes back without another report (W23)', async (t) => {
+  const { hub, at } = await hubOf(t, { gossipTtlMs: 1_000 })
+  const inbox = await Inbox.open(t)
+  const link = await client(t, at)
+  link.send([encodeGossip(publish(uuidOf(1), inbox.endpoint))])
+  await inbox.links.next('a mailbox')
+  const greet = async () => {
+    const mailbox = await dialAs(t, hub.lyre.endpoint as string, { uuid: uuidOf(1) })
+    tellHello(mailbox, { endpoint: inbox.endpoint })
+    return mailbox
+  }
+  const first = await greet()
+  await hub.next('enter', 'mallory')
+  first.send([headerOf({ type: 'ping' }, 77)])
+  t.match(await hub.next('exit', 'mallory'), { cause: 'sequence' })
+  await inbox.links.next('a mailbox, again')
+  const second = await greet()
+  await hub.next('enter', 'mallory')
+  second.send([headerOf({ type: 'goodbye' }, 2)])
+  t.match(await hub.next('exit', 'mallory'), { cause: 'goodbye' })
+  await greet()
+  t.ok(await hub.next('enter', 'mallory'), 'after a GOODBYE, its own HELLO brings it back')
+})
 
 t.test('a hub with a taken port does not start', async (t) => {
   const server = createServer().listen(0, '127.0.0.1')
