@@ -6,7 +6,7 @@ import { FILES_MAX } from '../../../../protocol/files/files.ts'
 import { UsageError } from '../../kit.ts'
 import { type Listing, type SourceEntry, SourceTree } from '../source-tree.ts'
 import type { FileStore } from '../store.ts'
-import { type Package, readProject } from './project.ts'
+import { namesPackages, type Package, readProject } from './project.ts'
 
 /** node-gyp leaves a link to Python in `node_gyp_bins`. */
 const NO_PART_OF_A_PACKAGE = ['/node_modules', '.git', '.npmrc', 'node_gyp_bins']
@@ -27,25 +27,44 @@ export function isAboutPackages(pattern: string): boolean {
   return PACKAGE_PATTERN.test(pattern)
 }
 
+/** The folder, and what to leave out of its packages. */
+interface PackingOptions {
+  readonly folder: string
+  readonly exclude?: readonly string[] | undefined
+  readonly signal?: AbortSignal | undefined
+}
+
 /**
- * @param listing of `folder`. It stays as it is if it has packages already, or if the folder belongs to no project.
+ * The entries of an installed application. Its service runs as another user, and the same files have to be the same version from each
+ * computer, so only the usual modes remain.
+ * @param listing of `folder`.
  * @throws UsageError if a package is not installed, or there are too many files; the signal's reason.
  */
 export async function withPackages(
   store: FileStore,
   listing: Listing,
-  options: {
-    readonly folder: string
-    readonly exclude?: readonly string[] | undefined
-    readonly signal?: AbortSignal | undefined
-  },
+  options: PackingOptions,
+): Promise<Listing> {
+  const all = await addPackages(store, listing, options)
+  const modeOf = ({ kind, mode }: SourceEntry): number =>
+    kind !== 'file' || mode & 0o100 ? 0o755 : 0o644
+  return new Map(Array.from(all, ([name, entry]) => [name, { ...entry, mode: modeOf(entry) }]))
+}
+
+/** The listing stays as it is if the folder belongs to no project, or has packages that no package.json of its own names. */
+async function addPackages(
+  store: FileStore,
+  listing: Listing,
+  options: PackingOptions,
 ): Promise<Listing> {
   const { folder, exclude = [], signal } = options
   const top = store.nameOf(folder)
   if (listing.get(top)?.kind !== 'folder') return listing
+  const real = await store.resolve(folder)
   // Tools keep their caches in folders such as node_modules/.cache.
   const hasOwn = [...listing.keys()].some((name) => /^[^/]+\/node_modules\/[^.]/.test(name))
-  const project = hasOwn ? undefined : await readProject(store, await store.resolve(folder))
+  if (hasOwn && !(await namesPackages(store, real))) return listing
+  const project = await readProject(store, real)
   if (project === undefined) return listing
   const path = await store.resolve(store.join(project.folder, 'package.json'))
   const [description] = (await new SourceTree(store, [path]).list(signal)).values()
@@ -66,7 +85,10 @@ export async function withPackages(
   const folders = foldersOf(kept.map(({ name }) => name)).map(
     (name): SourceEntry => ({ ...made, name, kind: 'folder' }),
   )
-  const all = new Map([...folders, ...kept, ...listing.values()].map((one) => [one.name, one]))
+  const own = [...listing.values()].filter(
+    ({ name }) => !hasOwn || !`${name}/`.startsWith(`${top}/node_modules/`),
+  )
+  const all = new Map([...folders, ...kept, ...own].map((one) => [one.name, one]))
   if ([...all.values()].filter(({ kind }) => kind === 'file').length <= FILES_MAX) return all
   throw new UsageError(
     `${folder} and its packages have more than ${FILES_MAX} files: move the packages that it does not need to devDependencies`,

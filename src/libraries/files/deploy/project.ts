@@ -31,6 +31,12 @@ export async function readProject(store: FileStore, folder: string): Promise<Pac
   return project
 }
 
+/** Whether a folder has a package.json with dependencies. */
+export async function namesPackages(store: FileStore, folder: string): Promise<boolean> {
+  const own = await readPackage(store, folder)
+  return own !== undefined && needsOf(own).size > 0
+}
+
 async function addDependencies(store: FileStore, project: Package): Promise<void> {
   const packages = new Map([[project.folder, project]])
   const offers: { readonly user: Package; readonly name: string; readonly folder: string }[] = []

@@ -134,6 +134,21 @@ t.test('a folder with its own packages gets no others', async (t) => {
   t.same(await packagesOf(t, project), ['b'])
 })
 
+t.test('a folder that names its dependencies gets those, wherever they lie', async (t) => {
+  const app = { ...uses('hoisted', 'nested'), devDependencies: { tool: '*' } }
+  const inner = { 'app/node_modules/nested': {}, 'app/node_modules/tool': {} }
+  const workspace = { '.': {}, 'node_modules/hoisted': {}, app, ...inner }
+  t.same(await packagesOf(t, workspace), ['hoisted', 'nested'])
+})
+
+t.test('a service can read all files, whatever modes they have here', NEEDS_LINKS, async (t) => {
+  const app = join(write(t, { 'app/secret': '', 'app/run': '' }), 'app')
+  fs.chmodSync(join(app, 'secret'), 0o600)
+  fs.chmodSync(join(app, 'run'), 0o770)
+  const modes = Object.fromEntries((await listVersion(app)).map(({ name, mode }) => [name, mode]))
+  t.has(modes, { secret: 0o644, run: 0o755 })
+})
+
 t.test('a package.json without dependencies stays, and does not hide the project', async (t) => {
   const root = write(t, { '.': uses('a'), 'node_modules/a': {}, app: { type: 'module' } })
   const listed = await listVersion(join(root, 'app'))
