@@ -2,7 +2,6 @@
 // Start it: npm run example -- log-collector [interface] [port]. Press Ctrl-C for a summary.
 // In another terminal, start a node that logs: npx lyre chat --log-level info --interface 127.0.0.1
 
-import { stripVTControlCharacters } from 'node:util'
 import { createCollector, type LogLine } from 'lyre'
 
 const LOST_PEERS_MAX = 3
@@ -16,7 +15,7 @@ const collector = createCollector({
 
 /** Removes colours and control characters, because a node could send some that change the terminal. */
 function show(line: string): void {
-  console.log(stripVTControlCharacters(line).replaceAll(/\p{Cc}/gu, ' '))
+  console.log(line.replaceAll(/\p{Cc}\[[\d;]*[A-Za-z]/gu, '').replaceAll(/\p{Cc}/gu, ' '))
 }
 
 function nameOf({ name, uuid, hash }: LogLine['node']): string {
