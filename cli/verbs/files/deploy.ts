@@ -37,6 +37,7 @@ interface DeploySettings extends NodeSettings {
   readonly notData?: readonly string[]
   /** Undefined: the machines decide. */
   readonly packages?: boolean
+  readonly withoutPackages?: boolean
   readonly expect?: readonly string[]
   readonly batch?: number
   /** In milliseconds. */
@@ -54,7 +55,7 @@ export function declare(verb: Verb): void {
     .option('--not-data <path>', 'one that an earlier --data has named by mistake', listed)
     .option('--exclude <pattern>', 'leave out what matches, as in .gitignore', listed)
     .option('--packages', 'also send its packages (default: if a machine asks for them)')
-    .option('--no-packages', 'send only the folder')
+    .option('--without-packages', 'send only the folder')
     .option('--expect <peers>', 'machines that have to get it: pi1,pi2', commaSeparated(parseText))
     .option(
       '--probation <duration>',
@@ -98,11 +99,14 @@ function run(
     )
   if (folder === undefined && !back)
     throw new UsageError('name the folder to deploy, or add --back')
+  if (settings.packages && settings.withoutPackages)
+    throw new UsageError('leave out either --packages or --without-packages')
   const forFiles = {
     '--exclude': exclude,
     '--data': data,
     '--not-data': notData,
-    [settings.packages ? '--packages' : '--no-packages']: settings.packages,
+    '--packages': settings.packages,
+    '--without-packages': settings.withoutPackages,
   }
   const [flag] = Object.entries(forFiles).find(([, value]) => value !== undefined) ?? []
   if (back && flag !== undefined) throw new UsageError(`--back sends no files: leave out ${flag}`)
@@ -138,7 +142,7 @@ function run(
               exclude,
               data,
               notData,
-              packages: settings.packages,
+              packages: settings.withoutPackages ? false : settings.packages,
               onProgress: reading.onProgress,
             })
       report.end(rollout, true)

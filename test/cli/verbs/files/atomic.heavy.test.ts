@@ -126,7 +126,7 @@ t.test(
   async (t) => {
     const { at, node } = await setUp(t)
     const check = 'seq 1000 1090; echo "no $LYRE_UPDATE_STEP" >/dev/stderr; exit 1'
-    callCommand(t, [
+    startCommand(t, [
       'fetch',
       '--name',
       'pi',
