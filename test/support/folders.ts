@@ -9,7 +9,7 @@ import { memoryOf } from '../../src/system/volatile.ts'
 const folders = new WeakMap<object, string[]>()
 
 // Nodes report a state folder that is in memory, as /tmp is on many systems. /var/tmp has to survive a reboot.
-if (memoryOf(tmpdir()) && existsSync('/var/tmp')) process.env.TMPDIR = '/var/tmp'
+if (memoryOf(tmpdir()) && existsSync('/var/tmp')) Object.assign(process.env, { TMPDIR: '/var/tmp' })
 
 /** An empty folder. Unlike `t.testdir()`, it is a new one at each call, and lies outside of the project. */
 export function newFolder(t: object): string {
