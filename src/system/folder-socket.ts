@@ -12,7 +12,7 @@ const SOCKET = /^\.lyre-[\da-f]{12}\.sock$/
 const ATTEMPTS_MAX = 10
 /** Contenders that have seen each other try again within this time. */
 const PAUSE_MS_MAX = 100
-/** A thread starts within this time, also on a machine that boots. */
+/** A thread starts within this time, except on a machine that is overloaded. */
 const PROBE_MS = 20_000
 const [UNKNOWN, LISTENS, ENDED] = [0, 1, 2]
 
@@ -49,7 +49,7 @@ export function occupy(folder: string): Occupation | 'taken' | undefined {
       return {
         // A restored copy of the socket has its name, but no process.
         isIntact: () => inodeOf(`${folder}/${own.name}`) === inode,
-        doubt: () => doubtAbout(unchecked.map((name) => `${folder}/${name}`)),
+        doubt: () => doubtAbout(unchecked().map((name) => `${folder}/${name}`)),
         vacate: own.close,
       }
     }
@@ -109,9 +109,15 @@ function namesIn(folder: string): string[] {
   }
 }
 
-/** Removes the sockets whose process has ended. @returns `rivals`: those that have a process. */
-function check(folder: string, names: readonly string[]): Record<'rivals' | 'unchecked', string[]> {
-  if (names.length === 0) return { rivals: [], unchecked: [] }
+/**
+ * Removes the sockets whose process has ended.
+ * @returns `rivals`: those that have a process. `unchecked()`: those that are not known to have none, because the answer may come late.
+ */
+function check(
+  folder: string,
+  names: readonly string[],
+): { readonly rivals: string[]; unchecked(): string[] } {
+  if (names.length === 0) return { rivals: [], unchecked: () => [] }
   const states = probe(names.map((name) => `${folder}/${name}`))
   const having = (state: number) => names.filter((_, index) => states[index] === state)
   for (const name of having(ENDED)) {
@@ -121,10 +127,10 @@ function check(folder: string, names: readonly string[]): Record<'rivals' | 'unc
       // It locks nothing.
     }
   }
-  return { rivals: having(LISTENS), unchecked: having(UNKNOWN) }
+  return { rivals: having(LISTENS), unchecked: () => [...having(UNKNOWN), ...having(LISTENS)] }
 }
 
-/** Node.js cannot wait for a connection, but for a thread that does. */
+/** Node.js cannot wait for a connection, but for a thread that does. A thread that is late still writes into the result, and then ends. */
 function probe(paths: readonly string[]): Int32Array {
   const states = new Int32Array(new SharedArrayBuffer(4 * (1 + paths.length)))
   try {
@@ -133,9 +139,8 @@ function probe(paths: readonly string[]): Int32Array {
     const worker = new Worker(PROBE, options).on('error', () => {})
     worker.unref()
     Atomics.wait(states, 0, 0, PROBE_MS)
-    void worker.terminate()
   } catch {
     // The process may not start threads.
   }
-  return states.slice(1)
+  return states.subarray(1)
 }

@@ -1,5 +1,6 @@
 /** The lock of a folder holds where its file cannot: between containers, and on a full disk. */
 
+import { once } from 'node:events'
 import fs from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -116,5 +117,17 @@ t.test('a socket that cannot be checked is reported while it exists', NEEDS_PROC
   t.teardown(folder.claim())
   t.match(folder.renew(), /cannot check .*0\.sock.*thread/)
   fs.rmSync(join(path, name))
+  t.equal(folder.renew(), undefined)
+})
+
+t.test('a check that answers late ends the doubt', NEEDS_PROC, async (t) => {
+  const path = t.testdir({ '.lyre-000000000000.sock': '' })
+  t.intercept(Atomics, 'wait', { value: () => 'timed-out' })
+  const folder = systemStorage.folder(path)
+  const started = once(process, 'worker')
+  t.teardown(folder.claim())
+  const [worker] = await started
+  worker.ref()
+  await once(worker, 'exit')
   t.equal(folder.renew(), undefined)
 })
