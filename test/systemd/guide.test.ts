@@ -139,8 +139,10 @@ t.test('a broken version is rolled back, although the power fails during its tri
 })
 
 t.test('a deploy succeeds, although the power fails during its trial', async (t) => {
-  writeVersion('third')
-  const typed = laptop.type(DEPLOY)
+  // The program would crash if it could not write its data.
+  const writes = "await (await import('node:fs/promises')).appendFile('starts.txt', 'third')\n"
+  writeVersion('third', writes)
+  const typed = laptop.type(DEPLOY.replace(' --group', ' --data starts.txt --group'))
   await cutTrial(typed, 'third')
   await endsWith(t, typed, 0)
   await bothRun(t, 'third')

@@ -12,6 +12,7 @@ import { currentOf, DEVICE_KEY, INSTALLATIONS, type Machine, NETWORK_KEY } from 
 import { defaultsOf } from './takeover.ts'
 import {
   commandScript,
+  dataScript,
   type Installation,
   joinScript,
   trialScript,
@@ -79,6 +80,7 @@ export async function writeGeneration(
   await put('settings.json', `${JSON.stringify(settings, undefined, 2)}\n`, 0o600)
   await put('variables', variablesFile(variables), 0o600)
   await put('trial.sh', trialScript(installation))
+  await put('data.sh', dataScript(app))
   await put('lyre.sh', commandScript(app, shared), 0o755)
   // The unit of an invited machine names this script until a later installation has replaced that unit.
   await put('join.sh', joinScript(app))

@@ -41,12 +41,15 @@ function programUnit({ app, settings, groups }: Installation, program: Program):
   const state = program.name === '' ? app : `${app}/${program.name}`
   const words = [`${APPS}/${app}/${file}`, ...args].map(unitWord)
   return unit(app, unitOf(app, program), `Lyre program ${state}`, [
+    `ExecStartPre=+/bin/sh ${currentOf(app)}/data.sh`,
     `ExecStart=${currentOf(app)}/node --max-semi-space-size=2 ${words.join(' ')}`,
     `WorkingDirectory=${APPS}/${app}`,
     'DynamicUser=yes',
     '# By default, the user is named after the unit, and a group such as src or video may have that name.',
     `User=${`lyre-${app.replaceAll('.', '_')}`.slice(0, USER_LENGTH_MAX)}`,
     `SupplementaryGroups=${[KEY_GROUP, ...HARDWARE_GROUPS.filter((one) => groups.includes(one))].join(' ')}`,
+    `RuntimeDirectory=lyre-${state.replace('/', '@')}`,
+    `ReadWritePaths=${APPS}`,
     `StateDirectory=${state}`,
     `Environment=LYRE_STATE=/var/lib/${state}`,
   ])
@@ -132,6 +135,14 @@ while [ $quiet -lt 3 ] && [ $now -lt $end ]; do
   check
   [ $((busy - last)) -lt $((now > since ? 500 * (now - since) : 500)) ] || quiet=0
 done
+`
+}
+
+/** Gives the paths of `lyre deploy --data` to the user of the programs, who is known only once one starts. All else stays root's. */
+export function dataScript(app: string): string {
+  return `home=$(readlink ${APPS}/${app})
+data=${APPS}/\${home%%/*}/data
+[ ! -d "$data" ] || chown --recursive --no-dereference --reference="$RUNTIME_DIRECTORY" "$data" || true
 `
 }
 
