@@ -9,6 +9,8 @@ import { isLaterStage, type Release, readReason, readStage, type Stage } from '.
 export const OFFER_LABEL = 'OFFER'
 /** How many digits a digest has. */
 export const DIGEST_DIGITS = 32
+/** The `terms` of a version that was installed without an offer. No digest has this value. */
+export const INSTALLED_TERMS: string = '0'.repeat(DIGEST_DIGITS)
 const SIGNERS_MAX = 64
 const FROM_LENGTH_MAX = 100
 /** Half of all numbers stay free above this one. */

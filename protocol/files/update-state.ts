@@ -22,6 +22,8 @@ export interface Version {
   readonly signed?: SignedFacts | undefined
   /** Set if it was installed from a folder of this machine. Peers do not know it. */
   readonly isLocal?: true | undefined
+  /** Of a local version: the proof of the device that has installed it. */
+  readonly proof?: Proof | undefined
 }
 
 /** What is stored of an offer. */

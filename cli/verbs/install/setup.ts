@@ -1,6 +1,6 @@
 // Takes one machine through an installation, and says what happens.
 
-import { listVersion } from '../../../src/libraries/files/index.ts'
+import { listVersion, type Proof, signVersion } from '../../../src/libraries/files/index.ts'
 import { readSwitch, TEXT_OPTIONS } from '../../../src/node/text-options.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import { visit } from '../../shared/visit.ts'
@@ -71,7 +71,8 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
   )
   await step([admission.what], () => admission.perform?.(target, settings, signal))
   await step(describe(app, settings, findings), async () => {
-    for (const warning of await target.install(settings)) warn(warning)
+    const signature = membership.devices && !flags.local ? await sign(setup, settings) : undefined
+    for (const warning of await target.install(settings, signature)) warn(warning)
   })
   if (flags.dryRun) return { state: 'planned', name, group }
   if (!findings.isBooted) {
@@ -151,6 +152,20 @@ function describe(app: string, settings: Settings, { node, units }: Findings): s
     ...programs.map((one) => `run ${commandOf(one, settings).join(' ')} as ${unitOf(app, one)}`),
     `fetch updates for the group ${group} with ${updatesUnitOf(app)}`,
   ].filter((line) => line !== '')
+}
+
+async function sign(
+  { folder, flags, surroundings }: Setup,
+  { group, exclude }: Settings,
+): Promise<Proof | undefined> {
+  let signature: Proof | undefined
+  await visit(networkFlags(flags), surroundings, async ({ lyre, signal }) => {
+    await lyre.start({ signal })
+    signature = await signVersion(lyre, group, folder, { exclude, signal })
+    return 0
+  })
+  surroundings.signal.throwIfAborted()
+  return signature
 }
 
 async function verify(

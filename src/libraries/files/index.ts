@@ -1,6 +1,7 @@
 // Exports of 'lyre/files': files for a group, on the disk of a node.
 
 import { FILES_CHANNEL } from '../../../protocol/files/files.ts'
+import type { Proof } from '../../../protocol/files/signatures.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { sha256 } from '../../system/hash.ts'
 import { systemHost } from '../../system/index.ts'
@@ -27,6 +28,7 @@ import {
   type Rollout,
   type RolloutOptions,
 } from './deploy/options.ts'
+import { SIGN_OPTIONS, type SignVersionOptions, signFolder } from './deploy/vouching.ts'
 import { filesOf } from './hub.ts'
 import type { Offer } from './offer.ts'
 import { PUBLISH_OPTIONS, type PublishOptions, Share } from './share.ts'
@@ -45,6 +47,7 @@ export type { Attributes, FileEntry, LeftOutEntry } from '../../../protocol/file
 export type { FailedEntry, FleetState } from '../../../protocol/files/fleet.ts'
 export type { AsideSummary, MachineState } from '../../../protocol/files/machines.ts'
 export type { Stage } from '../../../protocol/files/releases.ts'
+export type { Proof } from '../../../protocol/files/signatures.ts'
 export type { VersionEntry } from './deploy/contents.ts'
 export {
   type DeployOptions,
@@ -53,6 +56,7 @@ export {
   type RolloutMachine,
   type RolloutOptions,
 } from './deploy/options.ts'
+export type { SignVersionOptions } from './deploy/vouching.ts'
 export { IncompleteFetchError, OfferEndedError } from './errors.ts'
 export type { FetchProgress } from './fetch.ts'
 export type { FleetFailure, FleetMember } from './fleet-view.ts'
@@ -205,6 +209,23 @@ export async function listVersion(
   if (typeof folder !== 'string' || folder === '')
     throw new UsageError('listVersion() needs the path of a folder')
   return await listContents(createStore(systemHost.disk, sha256), folder, options)
+}
+
+/**
+ * Signs the entries of listVersion() with the device key of this node, for the option `signature` of installVersion(). This node joins the group.
+ * @returns undefined in a network without device keys. @throws as listVersion(); UsageError if the node does not run.
+ */
+export async function signVersion(
+  lyre: Lyre,
+  group: string,
+  folder: string,
+  options: SignVersionOptions = {},
+): Promise<Proof | undefined> {
+  refuseUnknownOptions('signVersion()', options, SIGN_OPTIONS)
+  if (typeof folder !== 'string' || folder === '')
+    throw new UsageError('signVersion() needs the path of a folder')
+  const order = { ...copyOptions(options, SIGN_OPTIONS), group, folder }
+  return await signFolder(storeOf(lyre), lyre, order)
 }
 
 /** A node on a host without a disk, and a wrapper of a node that passes none on, use the disk of this machine. */

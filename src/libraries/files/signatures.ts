@@ -16,6 +16,7 @@ import {
   contentOf,
   DIGEST_DIGITS,
   floorOf,
+  INSTALLED_TERMS,
   isWithinReach,
   OFFER_LABEL,
   type Proof,
@@ -81,6 +82,14 @@ export class OfferSignatures {
       if (!(error instanceof UsageError)) throw error
     }
     return this.#own.get(value)
+  }
+
+  /** A proof that fits no offer, so that only a rollback can spread its version. */
+  signInstalled(name: string, version: Content, at: number): Proof | undefined {
+    const content = this.#digest('content', contentOf(version))
+    const proof = { id: version.id, at, content, terms: INSTALLED_TERMS }
+    const signature = this.rights.sign(OFFER_LABEL, statementOf(name, proof))
+    return signature && { ...signature, ...proof }
   }
 
   /** What can be believed of the offer of a peer. It has `signed` only if that is genuine. */

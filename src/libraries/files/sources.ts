@@ -131,13 +131,19 @@ export class Sources {
     return { entries: [...entries.values()], changed, isProvisional }
   }
 
-  /** Describes the last reading. @throws UsageError if there is nothing to offer, or too much. */
-  describe({ entries }: Reading): Snapshot {
+  /**
+   * Describes the last reading.
+   * @param hasModes by default not on Windows, which has no permissions of this kind, and makes some up.
+   * @throws UsageError if there is nothing to offer, or too much.
+   */
+  describe({ entries }: Reading, hasModes: boolean = this.#store.disk.path.sep === '/'): Snapshot {
+    const attributesOf = ({ mode, modifiedAt }: SourceEntry): Attributes =>
+      hasModes ? { mode, modifiedAt } : { modifiedAt }
     const sorted = [...entries].sort((one, other) => (one.name < other.name ? -1 : 1))
     const all = (kind: SourceEntry['kind']) => sorted.filter((entry) => entry.kind === kind)
     const { plain, others } = sortOutPlain(all('file'))
     const files = [...plain, ...others]
-    const folders = all('folder').map((one) => ({ name: one.name, ...this.#attributesOf(one) }))
+    const folders = all('folder').map((one) => ({ name: one.name, ...attributesOf(one) }))
     const links = all('link').map(({ name, target = '', modifiedAt }) => {
       return { name, target, modifiedAt }
     })
@@ -149,7 +155,7 @@ export class Sources {
     const reads = files.map((file) => this.#reads.get(keyOf(file)) as Read)
     const hashes = concatenate(reads.map((one) => one.hashes))
     const manifest: Manifest = {
-      files: files.map((one) => ({ name: one.name, bytes: one.bytes, ...this.#attributesOf(one) })),
+      files: files.map((one) => ({ name: one.name, bytes: one.bytes, ...attributesOf(one) })),
       hashes,
       folders,
       links: links.filter(({ name }) => !unsafe.has(name)),
@@ -175,11 +181,6 @@ export class Sources {
       lacks: lacksOf(manifest, plain.length),
       read: readerOf(this.#store, files, hashes, reads),
     }
-  }
-
-  /** Windows has no permissions of this kind, and makes some up. */
-  #attributesOf({ mode, modifiedAt }: SourceEntry): Attributes {
-    return this.#store.disk.path.sep === '/' ? { mode, modifiedAt } : { modifiedAt }
   }
 
   /** @returns the error of the disk if there is one, or undefined if the file has changed. */

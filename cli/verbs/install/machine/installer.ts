@@ -7,7 +7,7 @@ import { lstatSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { hostname, networkInterfaces } from 'node:os'
 import { disk } from '../../../../src/index.ts'
-import { installVersion, type PutAside } from '../../../../src/libraries/files/index.ts'
+import { installVersion, type Proof, type PutAside } from '../../../../src/libraries/files/index.ts'
 import type { Surroundings } from '../../../shared/surroundings.ts'
 import { packageOf } from '../own-files.ts'
 import type { Changes, Settings } from '../settings.ts'
@@ -123,7 +123,7 @@ export class Installer {
   }
 
   /** Switches to the files that have arrived, and starts the services. @returns warnings. */
-  install(settings: Settings): Promise<string[]> {
+  install(settings: Settings, signature?: Proof | null): Promise<string[]> {
     const [machine, app] = [this.#machine, this.#app]
     return this.#locked(async () => {
       if (machine.read(`${this.#incoming}/${BEGUN}`) === undefined) {
@@ -139,7 +139,11 @@ export class Installer {
       if (isBooted) await machine.attempt('systemctl', 'stop', updatesUnitOf(app))
       const warnings: string[] = []
       try {
-        const options = { to: machine.at(APPS), group: settings.group }
+        const options = {
+          to: machine.at(APPS),
+          group: settings.group,
+          signature: signature ?? undefined,
+        }
         const folder = machine.at(`${this.#incoming}/${app}`)
         clearDates(folder)
         const version = await installVersion(folder, options)

@@ -2,7 +2,7 @@
 
 import { leavingLinks } from '../../../../protocol/files/links.ts'
 import { UsageError } from '../../kit.ts'
-import { type SourceEntry, SourceTree } from '../source-tree.ts'
+import { type Listing, type SourceEntry, SourceTree } from '../source-tree.ts'
 import type { FileStore } from '../store.ts'
 import type { DeployOptions } from './options.ts'
 import { withPackages } from './packages.ts'
@@ -30,20 +30,10 @@ export type VersionEntry = {
 export async function listContents(
   store: FileStore,
   folder: string,
-  { exclude, signal }: Pick<DeployOptions, 'exclude' | 'signal'>,
+  options: Pick<DeployOptions, 'exclude' | 'signal'>,
 ): Promise<VersionEntry[]> {
   const top = store.nameOf(folder)
-  const own = await new SourceTree(store, [folder], exclude).list(signal)
-  if (own.get(top)?.kind === 'file') {
-    throw new UsageError(`${folder} is a file: name the folder that it is in`)
-  }
-  const entries = [...(await withPackages(store, own, { folder, exclude, signal })).values()]
-  const all = (kind: SourceEntry['kind']): SourceEntry[] =>
-    entries.filter((entry) => entry.kind === kind)
-  const links = all('link').map((link) => ({ target: '', ...link }))
-  const unread = all('other').map((entry) => ({ reason: '', ...entry }))
-  const leftOut = [...unread, ...leavingLinks({ folders: all('folder'), links })]
-  refuseIncomplete(folder, { files: all('file'), leftOut })
+  const entries = [...(await listInstalled(store, folder, options)).values()]
   return entries
     .filter(({ name }) => name !== top)
     .sort((one, other) => (one.name < other.name ? -1 : 1))
@@ -54,4 +44,30 @@ export async function listContents(
         ? { name, kind, target, modifiedAt }
         : { name, kind: 'folder', mode, modifiedAt }
     })
+}
+
+/**
+ * The entries as a machine has them after an installation. Dates are part of the id of a version, so only those remain that arrive
+ * exactly: the whole seconds of files.
+ * @throws as listVersion()
+ */
+export async function listInstalled(
+  store: FileStore,
+  folder: string,
+  { exclude, signal }: Pick<DeployOptions, 'exclude' | 'signal'>,
+): Promise<Listing> {
+  const own = await new SourceTree(store, [folder], exclude).list(signal)
+  if (own.get(store.nameOf(folder))?.kind === 'file') {
+    throw new UsageError(`${folder} is a file: name the folder that it is in`)
+  }
+  const entries = [...(await withPackages(store, own, { folder, exclude, signal })).values()]
+  const all = (kind: SourceEntry['kind']): SourceEntry[] =>
+    entries.filter((entry) => entry.kind === kind)
+  const links = all('link').map((link) => ({ target: '', ...link }))
+  const unread = all('other').map((entry) => ({ reason: '', ...entry }))
+  const leftOut = [...unread, ...leavingLinks({ folders: all('folder'), links })]
+  refuseIncomplete(folder, { files: all('file'), leftOut })
+  const dateOf = ({ kind, modifiedAt }: SourceEntry): number =>
+    kind === 'file' ? Math.floor(modifiedAt / 1_000) * 1_000 : 0
+  return new Map(entries.map((entry) => [entry.name, { ...entry, modifiedAt: dateOf(entry) }]))
 }

@@ -7,6 +7,7 @@ import {
   seriesOf,
   TITLE_LENGTH_MAX,
 } from '../../../../protocol/files/files.ts'
+import { type Proof, readProof } from '../../../../protocol/files/signatures.ts'
 import { localVersionOf, type UpdateState } from '../../../../protocol/files/update-state.ts'
 import { type Host, type OptionNames, UsageError } from '../../kit.ts'
 import { Destination } from '../destination.ts'
@@ -23,6 +24,9 @@ import type { PutAside, Update } from './options.ts'
 import type { Place } from './supply.ts'
 import { homeOf, homesIn, Versions, type VersionsDisk } from './versions.ts'
 
+const OTHER_FILES =
+  'the signature is for other files, so a rollback cannot return to this version: deploy it once'
+
 /** Where a version from this machine goes. */
 export interface InstallVersionOptions {
   /** The folder that updates() keeps. The version appears in it under the name of its own folder. */
@@ -31,6 +35,8 @@ export interface InstallVersionOptions {
   readonly group: string
   /** The name under which later versions are deployed. Default: that of the folder. */
   readonly name?: string | undefined
+  /** From signVersion(). With a key for each device, a rollback returns only to a signed version. */
+  readonly signature?: Proof | undefined
 }
 
 /** The names of all options. */
@@ -38,6 +44,7 @@ export const INSTALL_OPTIONS: OptionNames<InstallVersionOptions> = {
   to: true,
   group: true,
   name: true,
+  signature: true,
 }
 
 /** The active version after installVersion(). */
@@ -60,6 +67,10 @@ export async function installFolder(
 ): Promise<InstalledVersion> {
   const { store } = tools
   check(folder, options)
+  const proof = readProof(options.signature)
+  if (proof === undefined && options.signature !== undefined) {
+    throw new UsageError('signature has to be a result of signVersion()')
+  }
   const { group, name = store.nameOf(folder).slice(0, TITLE_LENGTH_MAX) } = options
   const to = store.disk.path.resolve(options.to)
   const snapshot = await readFolder(store, folder)
@@ -93,7 +104,7 @@ export async function installFolder(
     const same = await sameManifest(versions, state, decodeManifest(snapshot.manifest))
     const encoded = same ?? snapshot.manifest
     const manifest = decodeManifest(encoded)
-    const version = (same && state.current) ?? localVersionOf(state, snapshot.version)
+    const version = (same && state.current) ?? { ...localVersionOf(state, snapshot.version), proof }
     const fill = async (place: Place): Promise<Uint8Array> => {
       const destination = new Destination(store, {
         ...place,
@@ -116,7 +127,9 @@ export async function installFolder(
     const supply = { key, name, from: state.from, version, isLocal: true, fill }
     await installer.replace({ ...supply, manifest: async () => manifest }, () => {})
     if (installer.state.key !== key) await installer.amend({ key })
-    return { id: version.id, isNew: !same, putAside, warnings: versions.home.chores.failures }
+    const warnings = [...versions.home.chores.failures]
+    if (proof !== undefined && proof.id !== snapshot.version.id) warnings.push(OTHER_FILES)
+    return { id: version.id, isNew: !same, putAside, warnings }
   } catch (error) {
     throw explain(error, { name, to })
   } finally {

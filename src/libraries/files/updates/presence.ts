@@ -101,7 +101,7 @@ export class Presence {
       return {
         ...(this.#sizes.get(id) ?? { id, ...none, plain }),
         at: version.at,
-        proof: version.signed,
+        proof: version.signed ?? version.proof,
         stage: version === state.offered ? undefined : (version.release?.stage ?? 'open'),
       }
     }

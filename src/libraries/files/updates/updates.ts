@@ -199,10 +199,8 @@ export class Updates {
       )
       if (run.scope.isClosed) return
       if (isAccepted) this.#add(run, home, state).start()
-      else {
-        run.status.of(home, state)
-        run.dormant.set(name, { home, state })
-      }
+      // Another fetcher may keep that folder, so what is stored there now would soon be out of date in this status.
+      else run.dormant.set(name, { home, state })
     }
     this.#hub.reconsider()
   }

@@ -148,7 +148,11 @@ t.test(
     await lyre('devices init --name laptop')
     const flags =
       '--as door --role guard --node lock --program lock,bell --env LYRE_INTERFACE=127.0.0.1 --env MODE=$x"%i'
-    t.match(await lyre(`install pi --app app ${flags}`), { code: 0, text: /ok, as door/ })
+    const first = await lyre(`install pi --app app ${flags}`)
+    t.match(first, { code: 0, text: /ok, as door/ })
+    t.notMatch(first.text, /signature/, 'the laptop has signed the files as the machine has them')
+    const home = fs.readlinkSync(`${root}/opt/lyre/app`).split('/')[0]
+    t.match(fs.readFileSync(`${root}/opt/lyre/${home}/state.json`, 'utf8'), /"proof"/)
     const key = fs.readFileSync(`${root}/etc/lyre/network.key.device`, 'utf8')
     t.match(await lyre('install pi --app app'), { code: 0, text: /keep the keys.*ok, as door/s })
     t.match((await lyre('values mode')).text, /^door\/bell .*\$x\\?"%i.*^lock .*\$x\\?"%i/ms)

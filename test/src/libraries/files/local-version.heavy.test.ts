@@ -112,3 +112,12 @@ t.test('it takes over a plain folder on a real disk', NEEDS_LINKS, async (t) => 
   await t.rejects(installVersion(folder, { to }), /needs the option group/)
   await t.rejects(installVersion(join(folder, 'main'), { to, group: 'G' }), /is a file/)
 })
+
+t.test('a fetcher does not report the failure of an application beside its own', async (t) => {
+  const site = await createSite(['a'])
+  await site.deploy('broken')
+  site.off('a')
+  await site.on('a', { accept: ({ name }) => name === 'camera' })
+  await site.simulation.run(5_000)
+  t.same(site.problemsOf('a'), [])
+})

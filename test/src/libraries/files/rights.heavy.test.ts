@@ -3,7 +3,10 @@
 import t from 'tap'
 import { seriesOf } from '../../../../protocol/files/files.ts'
 import { machineKey } from '../../../../protocol/files/machines.ts'
-import { listOffers, offers, publish } from '../../../../src/libraries/files/index.ts'
+import { listOffers, offers, publish, signVersion } from '../../../../src/libraries/files/index.ts'
+import { createStore } from '../../../../src/libraries/files/store.ts'
+import { installFolder } from '../../../../src/libraries/files/updates/local-version.ts'
+import { sha256 } from '../../../../src/system/hash.ts'
 import { APP, createSignedFleet } from '../../../support/signed-updates.ts'
 
 async function setUp(t, options = {}) {
@@ -280,4 +283,39 @@ t.test('a plain fetch continues its folder after enforce, and takes no replay', 
   await simulation.run(5_000)
   t.equal(fleet.read('pi1'), 'two')
   t.match(fleet.warnings.join('\n'), /pi1 offer-failed .* has a later version than the peers/)
+})
+
+/** Installs a text on pi1, with the signature of the builder for that text or another one. */
+async function installSigned(fleet, builder, text: string, signed = text) {
+  const { simulation } = fleet
+  const pi = fleet.network.node('pi1', { name: 'installer' })
+  const write = async (lyre, content: string) => {
+    simulation.disk(lyre).writeFile('/new/app/main', content)
+    for (const path of ['/new/app/main', '/new/app']) await fleet.wait(lyre.disk.utimes(path, 0, 0))
+  }
+  await write(builder, signed)
+  await write(pi, text)
+  const signature = await fleet.wait(signVersion(builder, 'G', '/new/app', { name: APP }))
+  const tools = { store: createStore(pi.disk, sha256), storage: pi.host.storage }
+  const options = { to: '/opt', group: 'G', name: APP, signature }
+  return await fleet.wait(installFolder(tools, pi.host.clock, '/new/app', options))
+}
+
+t.test('a rollback returns to an installed version that a device has signed', async (t) => {
+  const fleet = await setUp(t)
+  const builder = await fleet.start('builder')
+  t.same((await installSigned(fleet, builder, 'installed')).warnings, [])
+  for (const name of ['pi1', 'pi2']) await fleet.follow(name)
+  await fleet.wait(fleet.deploy(builder, 'one'))
+  await fleet.wait(fleet.back(builder))
+  t.same([fleet.read('pi1'), fleet.read('pi2')], ['installed', 'installed'])
+})
+
+t.test('a rollback does not spread other files than those that were signed', async (t) => {
+  const fleet = await setUp(t)
+  const builder = await fleet.start('builder')
+  t.match((await installSigned(fleet, builder, 'changed', 'signed')).warnings, [/for other files/])
+  await fleet.follow('pi1')
+  await fleet.wait(fleet.deploy(builder, 'one'))
+  await t.rejects(fleet.wait(fleet.back(builder)), /no machine .* with the signature/)
 })
