@@ -59,7 +59,7 @@ async function printed(typed: Typed, pattern: RegExp): Promise<RegExpExecArray> 
 /** Cuts the power as soon as a condition of the shell holds on the machine, and boots it again. */
 async function cutWhen(pi: Pi, typed: Typed, condition: string): Promise<void> {
   // `sleep` would start a process each time, which is slow here.
-  const wait = `exec 9<> <(:); until ${condition}; do read -t 0.2 -u 9; done`
+  const wait = `exec 9<> <(:); until ${condition}; do read -t 0.2 -u 9 || true; done`
   const { code } = await Promise.race([pi.run(wait), typed.ended])
   if (typed.hasEnded) throw new Error(`the command has ended before the cut: ${typed.output}`)
   if (code !== 0) throw new Error(`${pi.name} could not wait for ${condition}`)
