@@ -48,6 +48,7 @@ import { Questions } from '../terminal/questions.ts'
 import { visitDevices } from './devices/change.ts'
 import { type ListSettings, withDescription, withDeviceKey } from './devices/flags.ts'
 import { acceptInvited, describeAdmitted, serveInvitation } from './devices/invitation.ts'
+import { finishReplacement } from './devices/replacement.ts'
 
 /** The flags of `lyre pair`. */
 interface PairSettings
@@ -88,7 +89,10 @@ export function declare(verb: Verb): void {
   withPeer(verb, 'with --join: the name that the other machine shows beside its code', {
     alias: '--from <peer>',
   })
-    .option('--replace', 'with --join: replace the key that is in the file')
+    .option(
+      '--replace',
+      'with --as: take the place of that broken device; with --join: replace the key in the file',
+    )
     .option(
       '--wait <duration>',
       `how long to wait (default ${formatDuration(MEMBER_WAIT_MS)}; with --join 30s, or 2m with --scan)`,
@@ -119,6 +123,7 @@ the pairing. Without a terminal, --join reads the code from standard input. With
 Examples:
   lyre pair
   lyre pair --as pi-1 --role controller
+  lyre pair --as pi-1 --replace
   lyre pair --invitation cards.invite
   lyre pair --join
   lyre pair --join --peer heron-violin --key /etc/lyre/network.key`,
@@ -127,13 +132,14 @@ Examples:
 }
 
 async function pair(settings: PairSettings, surroundings: Surroundings): Promise<number> {
-  const { join, peer, from, replace, invitation } = settings
+  const { join, peer, from, replace, invitation, as } = settings
   // A member only reads its key, which may be the text of a variable.
   const key = (join ? undefined : settings.key) ?? keyFileOf(settings, surroundings)
-  if (!join && (peer !== undefined || replace)) {
-    const flag = from === undefined ? '--peer' : '--from'
-    throw new UsageError(`${replace ? '--replace' : flag} goes with --join`)
+  if (!join && peer !== undefined) {
+    throw new UsageError(`${from === undefined ? '--peer' : '--from'} goes with --join`)
   }
+  if (!join && replace && as === undefined)
+    throw new UsageError('--replace goes with --join or --as')
   const described = (['as', 'role', 'node'] as const).find((flag) => settings[flag] !== undefined)
   if (described !== undefined && (join || invitation !== undefined)) {
     throw new UsageError(
@@ -142,11 +148,13 @@ async function pair(settings: PairSettings, surroundings: Surroundings): Promise
         : `the invitation says what its machines become: give --${described} to ${ownCommand()} devices invite`,
     )
   }
-  if (!join && (settings.as ?? invitation) !== undefined && hasDeviceFile({ ...settings, key })) {
-    const code = await catchUp({ ...settings, key }, surroundings)
+  const visitor = (): ListSettings => visitorOf({ ...settings, key }, surroundings)
+  if (!join && (as ?? invitation) !== undefined && hasDeviceFile({ ...settings, key })) {
+    // Other owners may have given a name, or revoked a key.
+    const code = await visitDevices(visitor(), surroundings, async () => 0)
     if (code !== 0) return code
   }
-  return perform(settings, surroundings, async (stage) => {
+  const code = await perform(settings, surroundings, async (stage) => {
     try {
       if (invitation === undefined)
         return await (join ? receive : offer)({ ...settings, key }, stage, surroundings)
@@ -164,18 +172,20 @@ async function pair(settings: PairSettings, surroundings: Surroundings): Promise
       return 1
     }
   })
+  if (code !== 0 || as === undefined || !replace) return code
+  const json = settings.json && { json: settings.json }
+  return finishReplacement({ ...visitor(), ...json }, surroundings, as)
 }
 
 type Found = PairSettings & { readonly key: string }
 
-/** Gets the changes of other owners, such as a name that they have given, or a key that they have revoked. */
-function catchUp(settings: Found, surroundings: Surroundings): Promise<number> {
+/** The flags for a node in the network of the devices. */
+function visitorOf(settings: Found, surroundings: Surroundings): ListSettings {
   const { key, deviceKey, interface: wanted, scan } = settings
   // Here --port is the port of the pairing, and not that of the network.
   const text = readVariable(surroundings.variables ?? {}, TEXT_OPTIONS.port.variable)
   const port = text === undefined ? undefined : parsePort(text)
-  const visitor = { key, deviceKey, interface: wanted, scan, port, wait: CATCH_UP_MS }
-  return visitDevices(visitor as ListSettings, surroundings, async () => 0)
+  return { key, deviceKey, interface: wanted, scan, port, wait: CATCH_UP_MS } as ListSettings
 }
 
 /** Shows codes until a machine has joined. */
@@ -192,8 +202,8 @@ async function offer(
     )
   }
   const endsAt = network.now + forMs
-  const { as, role: roles, node: nodes, deviceKey } = settings
-  const device = { as, roles, nodes, deviceKey }
+  const { as, role: roles, node: nodes, deviceKey, replace } = settings
+  const device = { as, roles, nodes, deviceKey, replace }
   const pairing = await openPairing({
     networkKey: key,
     forMs,

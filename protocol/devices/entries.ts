@@ -70,6 +70,9 @@ export const KEPT_BYTES_MAX = 12_582_912
 /** The largest base. */
 export const BASE_BYTES_MAX = ENTRY_BYTES_MAX + KEPT_MAX * ID_BYTES
 
+/** Ends the name in the revocation of a device that has broken, and was not stolen. No name of a device has a space. */
+export const REPLACED = ' (replaced)'
+
 const LABEL = 'ENTRY'
 const RULE = 'device.md 3.1'
 /** In the order of their numbers, from 1. */
@@ -117,6 +120,19 @@ export function decodeEntry(prove: Prove, network: string, given: Uint8Array): E
     throw new WireError(RULE, `an entry of the list of devices has ${bytes.length} bytes`)
   }
   return { id: toHex(prove(fromHex(network), signed)), signer, content, bytes }
+}
+
+/** What an entry says about its role or device, in a form that can be compared. */
+export function wordsOf(content: Grant | RoleRules): string[] {
+  if (content.type === 'role') {
+    return content.rules.map(({ right, pattern }) => `rule ${right} ${pattern}`)
+  }
+  const { name, roles, nodes } = content
+  return [
+    `name ${name}`,
+    ...roles.map((one) => `role ${one}`),
+    ...nodes.map((one) => `node ${one}`),
+  ]
 }
 
 /** Whether the signer of an entry has signed it. */

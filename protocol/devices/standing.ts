@@ -3,7 +3,7 @@
 
 import { cut } from '../base/bytes.ts'
 import type { Device, Via } from './device.ts'
-import type { Base, Entry, Grant, RoleRules } from './entries.ts'
+import { type Base, type Entry, type Grant, REPLACED, type RoleRules, wordsOf } from './entries.ts'
 import { covers, EVERYONE, KEY_ONLY, OWNER, type Right, type Rule } from './rights.ts'
 
 /** A node, by the key that it has proved. Undefined stands for a node without a device key. */
@@ -15,12 +15,21 @@ export interface Granted extends Omit<Grant, 'type' | 'device' | 'replaces'> {
   readonly isOwner: boolean
   /** The ids of its grants that no other one replaces. Of several, only what all allow holds. */
   readonly heads: readonly string[]
+  /** Whether these grants differ, and no owner has merged them yet. */
+  readonly isContested: boolean
+}
+
+/** A revoked device, as it was last listed. */
+export interface Former extends Pick<Granted, 'id' | 'name' | 'nodes'> {
+  /** Whether another key has taken its place, and no owner has revoked it in the ordinary way. */
+  readonly isReplaced: boolean
 }
 
 /** The rules of a role. */
 export interface Role {
   readonly rules: readonly Rule[]
   readonly heads: readonly string[]
+  readonly isContested: boolean
 }
 
 const NAME_BYTES_MAX = 255
@@ -34,6 +43,8 @@ export class Standing {
   readonly devices = new Map<string, Granted>()
   /** With the last name of each. */
   readonly revoked = new Map<string, string>()
+  /** Those of them that were listed. */
+  readonly formers = new Map<string, Former>()
   readonly roles = new Map<string, Role>()
   /** How many devices each invitation has admitted, revoked ones too. */
   readonly invited = new Map<string, number>()
@@ -44,6 +55,7 @@ export class Standing {
     const owners = new Set(base?.owners)
     const grants = new Map<string, Entry<Grant>[]>([...owners].map((id) => [id, []]))
     const roles = new Map<string, Entry<RoleRules>[]>()
+    const stolen = new Set<string>()
     let isEnforced = base?.isEnforced ?? true
     for (const entry of entries) {
       const { content } = entry
@@ -52,6 +64,7 @@ export class Standing {
       else if (content.type === 'enforce') isEnforced = true
       else if (content.type === 'revoke' && !owners.has(content.device)) {
         this.revoked.set(content.device, content.name)
+        if (!content.name.endsWith(REPLACED)) stolen.add(content.device)
       }
     }
     this.isEnforced = isEnforced
@@ -59,8 +72,10 @@ export class Standing {
       const granted = grantedOf(id, owners.has(id), headsOf(all))
       const { invitation, name } = granted
       if (invitation !== '') this.invited.set(invitation, (this.invited.get(invitation) ?? 0) + 1)
-      if (this.revoked.has(id)) this.revoked.set(id, name)
-      else this.devices.set(id, granted)
+      if (this.revoked.has(id)) {
+        this.revoked.set(id, name)
+        this.formers.set(id, { id, name, nodes: granted.nodes, isReplaced: !stolen.has(id) })
+      } else this.devices.set(id, granted)
     }
     for (const [name, all] of roles) this.roles.set(name, roleOf(headsOf(all)))
   }
@@ -136,6 +151,7 @@ function grantedOf(id: string, isOwner: boolean, heads: readonly Entry<Grant>[])
     name: first?.name ?? `${OWNER}-${id.slice(0, SHORT_ID_DIGITS)}`,
     invitation: first?.invitation ?? '',
     heads: heads.map((head) => head.id),
+    isContested: differ(heads),
   }
 }
 
@@ -145,7 +161,13 @@ function roleOf(heads: readonly Entry<RoleRules>[]): Role {
   const rules = [...unique.values()].filter(({ right, pattern }) =>
     lists.every((list) => covers(list, right, pattern)),
   )
-  return { rules, heads: heads.map(({ id }) => id) }
+  return { rules, heads: heads.map(({ id }) => id), isContested: differ(heads) }
+}
+
+/** Owners that merge at the same time sign equal entries, which need no further merge. */
+function differ(heads: readonly Entry<Grant | RoleRules>[]): boolean {
+  if (heads.length < 2) return false
+  return new Set(heads.map(({ content }) => wordsOf(content).sort().join('\n'))).size > 1
 }
 
 function viewOf({ id, name, roles, isOwner }: Granted, via: Via | undefined): Device {

@@ -1,4 +1,4 @@
-// The two states that a feed saves beside its logs: the position of its reader, and what it remembers of other nodes.
+// The states that a feed saves beside its logs: the position of its reader, and what it remembers of other nodes.
 // Spec: feeds.md.
 
 import { Reader, Writer } from '../base/bytes.ts'
@@ -138,6 +138,18 @@ export function decodePeers(bytes: Uint8Array): SavedPeers {
   const receipts = readList(reader, ITEMS_MAX, readReceipt)
   const peers = { keepers, words, receipts: readReceiptTails(reader, receipts) }
   return reader.left > 0 ? { ...peers, waitEndsAt: readNumber(reader) } : peers
+}
+
+/** Encodes the ids of the replaced devices whose readers a node has retired. */
+export function encodeReplaced(ids: readonly string[]): Uint8Array {
+  const writer = new Writer().u8(VERSION)
+  writeList(writer, ids, (_, id) => writer.text1(id))
+  return writer.finish()
+}
+
+/** @throws WireError if it is of a later version. */
+export function decodeReplaced(bytes: Uint8Array): string[] {
+  return readList(readerOfState(bytes), ITEMS_MAX, readText)
 }
 
 /** Begins to read a saved state. @throws WireError if it is of a later version. */

@@ -47,8 +47,7 @@ export class Drafts {
 
   /** Makes an entry that wins against all that this node knows of its key. Call release() when it is saved or given up. */
   draft({ key, value, ...said }: Change, now: number): Entry | Excess {
-    const [present, latest] = [this.#table.get(key), this.#latest.get(key)]
-    const basis = latest && (present === undefined || outranks(latest, present)) ? latest : present
+    const basis = this.pendingOf(key) ?? this.#table.get(key)
     const keys = Number(basis === undefined)
     const bytes = (value === undefined ? 0 : value.length - 1) - valueBytesOf(basis)
     const excess = this.#table.excessOf(
@@ -69,6 +68,12 @@ export class Drafts {
     this.#keys += keys
     this.#bytes += bytes
     return entry
+  }
+
+  /** The last draft of a key, unless it has lost already. */
+  pendingOf(key: string): Entry | undefined {
+    const [present, latest] = [this.#table.get(key), this.#latest.get(key)]
+    return latest && (present === undefined || outranks(latest, present)) ? latest : undefined
   }
 
   release(entry: Entry): void {

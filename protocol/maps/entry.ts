@@ -88,10 +88,6 @@ export function hasValue(entry: Entry | undefined): boolean {
   return entry?.form === VALUE
 }
 
-export function isExpired(entry: Entry): boolean {
-  return entry.form === EXPIRED
-}
-
 /** The size that counts for the limits: that of the JSON text, or of the bytes. */
 export function valueBytesOf(entry: Entry | undefined): number {
   return entry?.form === VALUE ? entry.data.length - 1 : 0

@@ -1,8 +1,9 @@
 // The names, the limits and the messages of maps.
 // Spec: maps.md.
 
-import { fromHex, Reader, toHex, type Uuid, utf8, Writer } from '../base/bytes.ts'
+import { cut, fromHex, Reader, toHex, type Uuid, utf8, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
+import { decodeValue } from '../values/values.ts'
 import type { Frames } from '../zre/zre.ts'
 import {
   ENTRY_ID_BYTES,
@@ -13,6 +14,7 @@ import {
   readEntry,
   SLOT_BYTES,
   unpack,
+  VALUE_BYTES_MAX,
   writeEntry,
 } from './entry.ts'
 import { BRANCHES, LEAF_LEVEL, TREE_HASH_BYTES } from './tree.ts'
@@ -35,6 +37,9 @@ export const ASKED_MAX = 256
 const VERSION = 1
 const RULE = 'maps.md 4.1'
 const TAG_BYTES = 4
+const REASON_BYTES_MAX = 255
+/** The bits of a STATE. */
+const [HOLDER, OPEN, REPLY, CHECKS] = [1, 2, 4, 8]
 const TYPES = [
   'state',
   'push',
@@ -45,6 +50,8 @@ const TYPES = [
   'entries',
   'confirm',
   'confirmed',
+  'check',
+  'checked',
 ] as const
 
 /** The beginning of a uuid, with which a node lists its peers. */
@@ -76,6 +83,19 @@ export type Answer = Numbered &
     | { readonly type: 'entries'; readonly count: number; readonly entries: readonly Entry[] }
   )
 
+/** A value that a node would like to write. */
+export interface Proposal {
+  readonly key: string
+  /** From encodeValue(). */
+  readonly data: Uint8Array
+}
+
+/** Why a holder would hide the value of a key. */
+export interface Objection {
+  readonly key: string
+  readonly reason: string
+}
+
 export type MapMessage =
   | {
       readonly type: 'state'
@@ -83,12 +103,18 @@ export type MapMessage =
       readonly isHolder: boolean
       /** Whether it has caught up, or has found no other holder. */
       readonly isOpen: boolean
+      /** Whether it answers a STATE with another root. */
+      readonly isReply?: boolean
+      /** Whether the sender answers CHECK. */
+      readonly canCheck?: boolean
       readonly root: Packed
       /** The root of its stranded entries, if it has any. */
       readonly stranded?: Packed
     }
   | { readonly type: 'push'; readonly peers: readonly Tag[]; readonly entries: readonly Entry[] }
   | (Numbered & { readonly type: 'confirm' | 'confirmed'; readonly root: Packed })
+  | (Numbered & { readonly type: 'check'; readonly proposals: readonly Proposal[] })
+  | (Numbered & { readonly type: 'checked'; readonly objection?: Objection })
   | Request
   | Answer
 
@@ -113,7 +139,15 @@ export function encodeMapMessage(message: MapMessage, now: number): Uint8Array {
   const writeAll = (parts: readonly Packed[]) => writer.bytes(unpack(parts.join('')))
   if ('number' in message) writer.u64(message.number)
   if ('isStranded' in message) writer.u8(Number(message.isStranded))
-  if ('isHolder' in message) writer.u8(Number(message.isHolder) + 2 * Number(message.isOpen))
+  if (message.type === 'state') {
+    const { isHolder, isOpen, isReply, canCheck } = message
+    writer.u8(
+      (isHolder ? HOLDER : 0) |
+        (isOpen ? OPEN : 0) |
+        (isReply ? REPLY : 0) |
+        (canCheck ? CHECKS : 0),
+    )
+  }
   if ('root' in message) writeAll([message.root])
   if ('stranded' in message) writeAll([message.stranded as Packed])
   if ('peers' in message) writer.u32(message.peers.length).bytes(fromHex(message.peers.join('')))
@@ -126,6 +160,10 @@ export function encodeMapMessage(message: MapMessage, now: number): Uint8Array {
     for (const index of message.indexes) writer.u16(index)
   } else if (message.type === 'ids') {
     for (const ids of message.leaves) writer.u32(ids.length).bytes(unpack(ids.join('')))
+  } else if (message.type === 'check') {
+    for (const { key, data } of message.proposals) writer.text1(key).u32(data.length).bytes(data)
+  } else if (message.type === 'checked' && message.objection !== undefined) {
+    writer.text1(message.objection.key).text1(cut(message.objection.reason, REASON_BYTES_MAX))
   }
   return writer.finish()
 }
@@ -156,7 +194,11 @@ function readMessage(type: MapMessage['type'], reader: Reader, entries: () => En
   if (type === 'push') return { type, peers: peers(), entries: entries() }
   if (type === 'state') {
     const flags = reader.u8()
-    const state = { type, isHolder: (flags & 1) > 0, isOpen: (flags & 2) > 0, root: readHash() }
+    const state = {
+      ...{ type, isHolder: (flags & HOLDER) > 0, isOpen: (flags & OPEN) > 0, root: readHash() },
+      ...((flags & REPLY) > 0 && { isReply: true }),
+      ...((flags & CHECKS) > 0 && { canCheck: true }),
+    }
     return reader.left === 0 ? state : { ...state, stranded: readHash() }
   }
   const number = reader.u64()
@@ -164,6 +206,11 @@ function readMessage(type: MapMessage['type'], reader: Reader, entries: () => En
     case 'confirm':
     case 'confirmed':
       return { type, number, root: readHash() }
+    case 'check':
+      return { type, number, proposals: untilEnd(reader, () => readProposal(reader)) }
+    case 'checked':
+      if (reader.left === 0) return { type, number }
+      return { type, number, objection: { key: reader.text1(), reason: reader.text1() } }
     case 'hashes':
       return {
         type,
@@ -195,6 +242,13 @@ function readMessage(type: MapMessage['type'], reader: Reader, entries: () => En
       return { type, number, isStranded, level, indexes }
     }
   }
+}
+
+function readProposal(reader: Reader): Proposal {
+  const [key, data] = [reader.text1(), reader.bytes(reader.u32())]
+  if (data.length > 1 + VALUE_BYTES_MAX) throw new WireError(RULE, 'a value is too large')
+  decodeValue(data)
+  return { key, data }
 }
 
 function times<Item>(count: number, read: () => Item): Item[] {

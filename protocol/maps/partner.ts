@@ -2,6 +2,7 @@
 
 import type { Uuid } from '../base/bytes.ts'
 import type { Packed } from './entry.ts'
+import type { Objection } from './maps.ts'
 
 /** What a peer has said so far, which a descent that begins now settles. */
 export interface Said {
@@ -42,8 +43,18 @@ export class Partner {
   /** The root of its stranded entries, while this node lacks their counters. */
   strandedRoot: Packed | undefined
   patienceMs = PATIENCE_MS
-  /** The last STATE that it got. */
-  told = ''
+  /** Whether the source of a change did not list it, so that only this node may be able to tell it. */
+  isMissed = false
+  /** Whether it has sent a STATE that is no reply, and this node has not caught up with that yet. */
+  awaitsReply = false
+  /** Whether it answers CHECK. */
+  canCheck = false
+  /** Its answer to the last CHECK of this node. */
+  verdict: Objection | 'pending' | 'accepted' = 'accepted'
+  /** The number of that CHECK. */
+  checkNumber = 0
+  /** The number of the last CONFIRM that it got. */
+  askedNumber = 0
   /** The number of the last CONFIRM of this node that it has answered, and after which this node has caught up. */
   confirmed = 0
   debts: Debt[] = []
@@ -62,6 +73,15 @@ export class Partner {
     const due = this.debts.filter(({ changeCount }) => changeCount <= savedCount)
     this.debts = this.debts.slice(due.length)
     return due.at(-1)?.number ?? 0
+  }
+
+  awaitVerdict(number: number): void {
+    this.checkNumber = number
+    this.verdict = 'pending'
+  }
+
+  handleVerdict(number: number, objection: Objection | undefined): void {
+    if (number === this.checkNumber) this.verdict = objection ?? 'accepted'
   }
 
   /** A descent has ended. */

@@ -2,7 +2,7 @@
 // Spec: maps.md 5.
 
 import { WireError } from '../base/errors.ts'
-import { ENTRY_ID_BYTES, type Entry, type Packed, sizeOf } from './entry.ts'
+import { ENTRY_ID_BYTES, type Packed, sizeOf } from './entry.ts'
 import {
   type Answer,
   ASKED_MAX,
@@ -107,17 +107,17 @@ export function answerOf(tree: Tree, request: Request, peers: () => readonly Tag
   return { type: 'hashes', number, peers: level === 0 ? peers() : [], branches }
 }
 
-/** Splits entries into the pieces for messages. */
-export function piecesOf(entries: readonly Entry[]): Entry[][] {
-  const pieces: Entry[][] = []
+/** Splits items into the pieces for messages. */
+export function piecesOf<Item>(items: readonly Item[], bytesOf: (item: Item) => number): Item[][] {
+  const pieces: Item[][] = []
   let bytes = PIECE_BYTES
-  for (const entry of entries) {
+  for (const item of items) {
     if (bytes >= PIECE_BYTES) {
       pieces.push([])
       bytes = 0
     }
-    pieces.at(-1)?.push(entry)
-    bytes += sizeOf(entry)
+    pieces.at(-1)?.push(item)
+    bytes += bytesOf(item)
   }
   return pieces
 }

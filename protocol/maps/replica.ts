@@ -5,34 +5,36 @@ import type { Uuid } from '../base/bytes.ts'
 import { RecentMap } from '../base/recent-map.ts'
 import { NEVER } from '../base/time.ts'
 import type { Frames } from '../zre/zre.ts'
-import type { Entry, Packed } from './entry.ts'
+import { type Entry, type Packed, sizeOf } from './entry.ts'
 import {
   type Answer,
   decodeMapMessage,
   encodeMapMessage,
   type MapMessage,
+  type Objection,
+  type Proposal,
   type Tag,
   tagOf,
 } from './maps.ts'
 import { PATIENCE_MS, Partner, type Said } from './partner.ts'
 import { answerOf, Pull, piecesOf } from './pull.ts'
+import { ROUND_MIN_MS, Rounds } from './rounds.ts'
 import type { Table } from './table.ts'
 import { EMPTY } from './tree.ts'
 
-/** A STATE waits so long after a change, so that the PUSH has arrived everywhere. */
-const TELL_MS = 1_000
-/** So many random peers learn of a repair. */
-const GOSSIP_COUNT = 3
 const STRANDED_ROOTS_MAX = 64
+/** The numbers of a run begin at a random one below this, so that an answer to an earlier run of this node fits no request. */
+const NUMBER_BASE_MAX = 2 ** 52
 
 export interface ReplicaOptions {
-  readonly uuid: Uuid
   /** Whether the node keeps the map on its disk. */
   readonly isHolder: boolean
   /** How long to look for a holder whose map is open. Undefined: until handleSearched(). */
   readonly findMs: number | undefined
   /** How many peers have the map open. Some of them may not have entered its channel yet. */
   readonly peerCount: () => number
+  /** Why the program of this node would hide a value. */
+  readonly objectTo: (proposal: Proposal) => string | undefined
   /** From 0 to below 1. */
   readonly random: () => number
 }
@@ -63,17 +65,14 @@ export class Replica {
   readonly #partners = new Map<Uuid, Partner>()
   /** The peers that may have something new, in the order of their turns. */
   readonly #wanted = new Set<Partner>()
-  /** Those that get the next STATE beside the ring. */
-  readonly #untold = new Set<Partner>()
+  readonly #rounds: Rounds
+  readonly #numberBase: number
   /** The roots of stranded entries whose counters this node has. */
   readonly #strandedRoots = new RecentMap<Packed, true>(STRANDED_ROOTS_MAX)
   #sendings: Sending[] = []
   #descent: Descent | undefined
-  /** The peer from which the last change has come. */
-  #source: Uuid | undefined
-  #number = 0
+  #number: number
   #now: number
-  #tellAt = NEVER
   /** NEVER once it has passed. */
   #foundAt: number
   /** Until then, the opening waits for peers that have the map open and have not spoken. NEVER afterwards. */
@@ -81,7 +80,6 @@ export class Replica {
   #isSearching: boolean
   #isOpen = false
   #isCaughtUp = false
-  #isRepaired = false
   #progressCount = 0
   #savedCount = -1
   /** The bytes of the values when an entry was last refused for a limit. */
@@ -90,6 +88,9 @@ export class Replica {
   constructor(table: Table, options: ReplicaOptions, now: number) {
     this.#table = table
     this.#options = options
+    this.#rounds = new Rounds(options.random)
+    this.#numberBase = Math.floor(options.random() * NUMBER_BASE_MAX)
+    this.#number = this.#numberBase
     this.#now = now
     this.#isSearching = options.findMs === undefined
     this.#foundAt = now + (options.findMs ?? NEVER)
@@ -146,9 +147,8 @@ export class Replica {
     this.#now = now
     this.#partners.delete(uuid)
     this.#wanted.delete(partner)
-    this.#untold.delete(partner)
+    this.#rounds.forget(partner)
     if (this.#descent?.partner === partner) this.#descent = undefined
-    this.#tellSoon()
     this.#advance()
   }
 
@@ -216,14 +216,10 @@ export class Replica {
   /** Applies and sends the writes of this node. A holder has saved them before. */
   publish(entries: readonly Entry[], now: number): void {
     this.#now = now
-    const isAlone = !this.holders().some(({ isCaughtUp }) => isCaughtUp)
-    for (const entry of entries) {
-      this.#table.commit(entry)
-      if (isAlone) this.#table.unshared.add(entry.key)
-    }
+    for (const entry of entries) this.#table.commit(entry)
     const to = [...this.#partners.keys()]
     const kept = entries.filter((entry) => this.#table.get(entry.key) === entry)
-    for (const piece of to.length === 0 ? [] : piecesOf(kept)) {
+    for (const piece of to.length === 0 ? [] : piecesOf(kept, sizeOf)) {
       this.#send(to, { type: 'push', peers: to.map(tagOf), entries: piece })
     }
     this.#tellSoon()
@@ -231,7 +227,18 @@ export class Replica {
 
   /** Asks a holder to confirm all that this node has now. @param number higher than those before the last change. */
   ask(uuid: Uuid, number: number): void {
-    this.#send([uuid], { type: 'confirm', number, root: this.#table.allowed.root })
+    const partner = this.#partners.get(uuid)
+    if (partner === undefined) return
+    partner.askedNumber = number
+    const { root } = this.#table.allowed
+    this.#send([uuid], { type: 'confirm', number: this.#numberBase + number, root })
+  }
+
+  /** Asks holders whether they would show these values. Their answers replace their `verdict`. */
+  propose(to: readonly Uuid[], proposals: readonly Proposal[]): void {
+    const number = ++this.#number
+    for (const uuid of to) this.#partners.get(uuid)?.awaitVerdict(number)
+    this.#send(to, { type: 'check', number, proposals })
   }
 
   /** Also fetches the stranded entries of all holders. */
@@ -253,8 +260,8 @@ export class Replica {
   }
 
   pollTimeout(): number {
-    const at = this.#descent === undefined ? this.#tellAt : this.#deadlineOf(this.#descent)
-    return Math.min(at, this.#foundAt, this.#heardAt, this.#table.pollTimeout())
+    const at = this.#descent === undefined ? NEVER : this.#deadlineOf(this.#descent)
+    return Math.min(at, this.#roundAt(), this.#foundAt, this.#heardAt, this.#table.pollTimeout())
   }
 
   #handle(partner: Partner, message: MapMessage): void {
@@ -263,9 +270,11 @@ export class Replica {
       case 'state':
         partner.isHolder = message.isHolder
         partner.isOpen = message.isOpen
+        partner.canCheck = message.canCheck === true
         // A peer that still catches up tells its state again, and then has little that this node lacks.
         if (!message.isHolder || (this.#isOpen && !message.isOpen)) return
         partner.strandedRoot = message.stranded
+        partner.awaitsReply ||= !message.isReply
         this.#want(partner, { ...said, root: message.root })
         if (this.#lacksCounters(partner)) this.#wanted.add(partner)
         break
@@ -276,19 +285,41 @@ export class Replica {
         if (!this.#options.isHolder) return
         this.#want(partner, { ...said, root: message.root, asked: message.number })
         break
-      case 'confirmed':
-        this.#want(partner, { ...said, root: message.root, answered: message.number })
+      case 'confirmed': {
+        const answered = message.number - this.#numberBase
+        if (answered > 0 && answered <= partner.askedNumber)
+          this.#want(partner, { ...said, root: message.root, answered })
+        break
+      }
+      case 'check': {
+        const objection = this.#firstObjection(message.proposals)
+        const { number } = message
+        this.#send([partner.uuid], { type: 'checked', number, ...(objection && { objection }) })
+        break
+      }
+      case 'checked':
+        partner.handleVerdict(message.number, message.objection)
         break
       case 'compare':
       case 'get': {
         const tree = message.isStranded ? this.#table.stranded : this.#table.allowed
         const peers = () => [...this.#partners.keys()].map(tagOf)
         this.#send([partner.uuid], answerOf(tree, message, peers))
+        // If one open holder lacks something, others may too.
+        if (partner.isHolder && partner.isOpen && message.type === 'get') this.#tellSoon()
         break
       }
       default:
         this.#handleAnswer(partner, message)
     }
+  }
+
+  #firstObjection(proposals: readonly Proposal[]): Objection | undefined {
+    for (const proposal of proposals) {
+      const reason = this.#options.objectTo(proposal)
+      if (reason !== undefined) return { key: proposal.key, reason }
+    }
+    return undefined
   }
 
   #handleAnswer(partner: Partner, answer: Answer): void {
@@ -299,7 +330,7 @@ export class Replica {
     const entries = answer.type === 'entries' ? answer.entries : []
     if (descent.pull.isStranded) for (const entry of entries) this.#table.noteFloor(entry)
     if (!descent.pull.isStranded || descent.isReview)
-      this.#receive(partner, entries, descent.pull.peers, descent)
+      this.#receive(partner, entries, descent.pull.peers, descent.isReview)
     this.#request(descent)
   }
 
@@ -308,9 +339,8 @@ export class Replica {
     partner: Partner,
     entries: readonly Entry[],
     reached: readonly Tag[],
-    descent?: Descent,
+    isReview = false,
   ): void {
-    const isReview = descent?.isReview ?? false
     let isChanged = false
     for (const entry of entries) {
       const result = this.#table.receive(entry, this.#now, isReview)
@@ -321,10 +351,8 @@ export class Replica {
     if (!isChanged) return
     const tags = new Set(reached)
     for (const other of this.#partners.values()) {
-      if (other !== partner && !tags.has(tagOf(other.uuid))) this.#untold.add(other)
+      if (other !== partner && !tags.has(tagOf(other.uuid))) other.isMissed = true
     }
-    this.#source = partner.uuid
-    this.#isRepaired ||= descent !== undefined
     this.#tellSoon()
   }
 
@@ -356,19 +384,16 @@ export class Replica {
     partner.isCaughtUp = true
     partner.isSilent = false
     partner.confirmed = Math.max(partner.confirmed, answered)
-    if (partner.isHolder) {
-      this.#isCaughtUp = true
-      this.#table.unshared.clear()
-    }
+    if (partner.isHolder) this.#isCaughtUp = true
     if (partner.said.asked === asked) partner.said = { ...partner.said, asked: 0 }
     if (asked > 0 && !partner.isRefused) {
       partner.owe({ number: asked, changeCount: this.#table.changeCount })
       this.#pay(partner)
     }
-    if (root === this.#table.allowed.root) return
-    // The peer may lack something too.
-    this.#untold.add(partner)
-    this.#tellSoon()
+    // The peer may lack something too. A reply gets none, because a refused entry keeps two roots apart for good.
+    const isDue = partner.awaitsReply && this.#isOpen && root !== this.#table.allowed.root
+    partner.awaitsReply = false
+    if (isDue && this.#options.isHolder) this.#tell(partner, true)
   }
 
   #pay(partner: Partner): void {
@@ -377,7 +402,7 @@ export class Replica {
     this.#send([partner.uuid], { type: 'confirmed', number, root: this.#table.allowed.root })
   }
 
-  /** Does what is due while no descent is under way. */
+  /** Does what is due. */
   #advance(): void {
     if (
       this.#fullBytes !== undefined &&
@@ -387,7 +412,10 @@ export class Replica {
       this.#fullBytes = undefined
       this.#retryRefused()
     }
-    if (this.#descent === undefined && this.#now >= this.#tellAt) this.#tellRing()
+    if (this.#now >= this.#roundAt()) {
+      for (const partner of this.#rounds.take([...this.#partners.values()], this.#now))
+        this.#tell(partner)
+    }
     for (const partner of this.#wanted) {
       if (this.#descent !== undefined) break
       const isKnown = this.#settleIfKnown(partner)
@@ -400,6 +428,7 @@ export class Replica {
     this.#foundAt = NEVER
     this.#heardAt = NEVER
     if (this.#options.isHolder) for (const partner of this.#partners.values()) this.#tell(partner)
+    this.#tellSoon()
   }
 
   #canOpen(): boolean {
@@ -464,42 +493,25 @@ export class Replica {
   }
 
   #tellSoon(): void {
-    if (this.#options.isHolder) this.#tellAt = Math.min(this.#tellAt, this.#now + TELL_MS)
+    if (this.#options.isHolder && this.#isOpen) this.#rounds.hurry(this.#now)
   }
 
-  /** Tells the next holder by uuid, and the nodes without a disk before it. */
-  #tellRing(): void {
-    const { uuid, random } = this.#options
-    const sorted = [...this.#partners.values()].sort((one, other) =>
-      one.uuid < other.uuid ? -1 : 1,
-    )
-    const ring = [
-      ...sorted.filter((one) => one.uuid > uuid),
-      ...sorted.filter((one) => one.uuid < uuid),
-    ]
-    // The source may have died while it sent, and so may a holder that still catches up.
-    const next = ring.findIndex((one) => one.isHolder && one.isOpen && one.uuid !== this.#source)
-    const others = next < 0 ? [] : ring.splice(next + 1)
-    for (let count = 0; this.#isRepaired && count < GOSSIP_COUNT; count++) {
-      ring.push(...others.splice(Math.floor(random() * others.length), 1))
-    }
-    for (const partner of [...ring, ...this.#untold]) this.#tell(partner)
-    this.#untold.clear()
-    this.#isRepaired = false
-    this.#tellAt = NEVER
+  /** While a descent moves, peers would fetch from a root that is about to change. */
+  #roundAt(): number {
+    return Math.max(this.#rounds.dueAt, (this.#descent?.movedAt ?? -NEVER) + ROUND_MIN_MS)
   }
 
-  #tell(partner: Partner): void {
+  #tell(partner: Partner, isReply = false): void {
     const [{ root }, isOpen] = [this.#table.allowed, this.#isOpen]
     const { isHolder } = this.#options
     const stranded = isHolder ? this.#table.stranded.root : EMPTY
-    const told = `${isOpen} ${root} ${stranded}`
-    if (partner.told === told) return
-    partner.told = told
+    partner.isMissed = false
     this.#send([partner.uuid], {
       type: 'state',
       isHolder,
       isOpen,
+      isReply,
+      canCheck: true,
       root,
       ...(stranded !== EMPTY && { stranded }),
     })

@@ -12,7 +12,6 @@ import {
   hasSeen,
   hasValue,
   headOf,
-  isExpired,
   outranks,
   type Packed,
   sizeOf,
@@ -64,8 +63,8 @@ export class Table {
   readonly allowed: Tree
   /** Those whose signers lack the right. */
   readonly stranded: Tree
-  /** Keys that this node has written since it last caught up with a holder, while it was alone. */
-  readonly unshared = new Set<string>()
+  /** The keys whose values a stranded entry of a peer has replaced there. */
+  readonly overtaken = new Set<string>()
   readonly #judge: Judge
   readonly #entries = new Map<string, Entry>()
   /** By key, the highest counters of the entries that are stranded at peers. */
@@ -122,6 +121,10 @@ export class Table {
 
   /** Notes the counters of an entry that is stranded at a peer. Nobody vouches for them, so they cannot use up those of a key. */
   noteFloor(entry: Entry): void {
+    const present = this.#entries.get(entry.key)
+    const isShown = present !== undefined && hasValue(present) && this.allowed.has(present.id)
+    if (isShown && present.id !== entry.id && !this.#replaces(present, entry))
+      this.overtaken.add(entry.key)
     const { deletes, writes, run, seen } = headOf(entry)
     const [floor, before] = [{ deletes, writes, run, seen }, this.#floors.get(entry.key)]
     if (2 * deletes > DELETES_MAX || 2 * writes > Number.MAX_SAFE_INTEGER) return
@@ -218,20 +221,19 @@ export class Table {
     return !hasValue(entry) || (hasValue(present) && hasSeen(present, entry) === false)
   }
 
+  /** A winner that may not have known the loser is in conflict with it. */
   #isConflict(kept: Entry, lost: Entry): boolean {
     const isSame = hasValue(lost)
       ? hasValue(kept) &&
         kept.data === lost.data &&
         headOf(kept).expiresMs === headOf(lost).expiresMs
       : !hasValue(kept)
-    if (isSame || isExpired(lost) || this.#conflicts.has(lost.id)) return false
-    const isOwn = this.unshared.has(lost.key) && this.#entries.get(lost.key) === lost
-    return !(hasSeen(kept, lost) ?? !isOwn)
+    return !isSame && !this.#conflicts.has(writeIdOf(lost)) && hasSeen(kept, lost) !== true
   }
 
   #compare(kept: Entry, lost: Entry): void {
     if (!this.#isConflict(kept, lost) || !this.#judge.allows(lost)) return
-    this.#conflicts.set(lost.id, true)
+    this.#conflicts.set(writeIdOf(lost), true)
     this.#events.push({ type: 'conflict', kept, lost })
   }
 
@@ -258,12 +260,18 @@ export class Table {
     const tree = this.#judge.allows(entry) ? this.allowed : this.stranded
     tree.add(entry)
     this.#entries.set(entry.key, entry)
+    this.overtaken.delete(entry.key)
     this.#valueBytes += valueBytesOf(entry) - valueBytesOf(present)
     this.#entryBytes += sizeOf(entry) - (present === undefined ? 0 : sizeOf(present))
     if (entry.expiresAt === NEVER) return
     this.#expiring.add(entry)
     this.#sweepAt = Math.min(this.#sweepAt, entry.expiresAt)
   }
+}
+
+/** The same for a value and its expired form. */
+function writeIdOf({ id }: Entry): Packed {
+  return id.slice(0, -1)
 }
 
 /** A carrier cannot give an entry more time than its writer did. */

@@ -34,11 +34,13 @@ export interface WarningEvent {
    *
    * Of `lyre/feeds`: `feed-waiting`: a reader waits for entries that no present node has. `feed-damaged`: entries or a position on
    * this node's disk are damaged. `feed-unwritten`: the disk refuses a copy, a position or a sync. `feed-refused`: a peer sent
-   * something unreadable or too large for a limit. `feed-gap`: a reader will never get some entries. `feed-full`: a feed refuses
+   * something unreadable or too large for a limit. `feed-gap`: a reader will never get some entries.
+   * `feed-withheld`: a reader skips the entries of a revoked device. `feed-full`: a feed refuses
    * entries, because it is full of unread ones. `feed-shrunk`: a full disk has made a feed delete entries. `feed-dropped`: a keeper
    * has deleted all entries of a writer, and some were unread.
    *
    * Of `lyre/maps`: `map-conflict`: two nodes changed a key without knowing of each other. `map-full`: a map has reached a limit.
+   * `map-waiting`: `synced()` has waited a minute. `map-overwritten`: `set()` has removed an expiry or a hidden field. `map-foreign`: a map comes from another network.
    * `map-unwritten`: the disk refuses a map. `map-damaged`: its file was damaged. `map-invalid`: a value fails its validator, a peer sent
    * something unreadable, or the signers of entries lack the right. `map-behind`: no present holder has what a node with `memory` shows,
    * or a map has opened without the answer of a holder.
@@ -90,6 +92,7 @@ export interface WarningEvent {
     | 'feed-waiting'
     | 'feed-damaged'
     | 'feed-gap'
+    | 'feed-withheld'
     | 'feed-full'
     | 'feed-shrunk'
     | 'feed-dropped'
@@ -101,6 +104,9 @@ export interface WarningEvent {
     | 'map-unwritten'
     | 'map-damaged'
     | 'map-invalid'
+    | 'map-waiting'
+    | 'map-overwritten'
+    | 'map-foreign'
     | 'no-majority'
     | 'no-leader'
     | 'no-failover'

@@ -9,6 +9,7 @@ import type { Lyre } from '../node/lyre.ts'
 import { findDevice, ListEditor, type Some } from '../security/list-editor.ts'
 import { type DeviceListing, type ListedDevice, listingOf } from './listing.ts'
 import { awaitSpread, SPREAD_MS, type Spread, type SpreadOptions } from './spread.ts'
+import { takeTurn } from './turns.ts'
 
 /** What set() changes. Fields that are left out stay as they are. */
 export interface DeviceChanges {
@@ -123,7 +124,7 @@ export class Devices {
       throw new UsageError('call start() before you change the list of devices')
     const peers = mayRename ? this.#lyre.peers() : []
     const expected = peers.flatMap(({ device }) => (device && !device.via ? [device.id] : []))
-    edit(new ListEditor(gate.device))
+    await takeTurn(this.#lyre, gate.device, options, () => edit(new ListEditor(gate.device)))
     return confirm(this.#lyre, this.#node, options, expected)
   }
 }

@@ -12,7 +12,7 @@ export interface ListedDevice {
   readonly roles: readonly string[]
   /** The names that its nodes may have, beside its own and those that begin with `NAME/`. */
   readonly nodes: readonly string[]
-  /** Whether two owners have changed it without knowing of each other. Only what both gave it holds, until its next change. */
+  /** Whether two owners have changed it without knowing of each other. Only what both gave it holds, until an owner merges the changes. */
   readonly isContested: boolean
 }
 
@@ -30,18 +30,25 @@ export interface DeviceListing {
   readonly isEnforced: boolean
   readonly devices: readonly ListedDevice[]
   readonly roles: readonly ListedRole[]
-  readonly revoked: readonly { readonly id: string; readonly name: string }[]
+  /** `isReplaced` is set if another key has taken its place in a pairing. */
+  readonly revoked: readonly {
+    readonly id: string
+    readonly name: string
+    readonly isReplaced?: true
+  }[]
 }
 
 export function listingOf(standing: Standing): DeviceListing {
-  const devices = [...standing.devices.values()].map(({ id, name, nodes, heads }) => {
+  const devices = [...standing.devices.values()].map(({ id, name, nodes, isContested }) => {
     const roles = standing.deviceOf({ id, via: undefined })?.roles ?? []
-    return { id, name, roles: [...roles], nodes: [...nodes], isContested: heads.length > 1 }
+    return { id, name, roles: [...roles], nodes: [...nodes], isContested }
   })
-  const roles = [...standing.roles].map(([name, { rules, heads }]) => {
-    return { name, rules: rules.map((rule) => ({ ...rule })), isContested: heads.length > 1 }
+  const roles = [...standing.roles].map(([name, { rules, isContested }]) => {
+    return { name, rules: rules.map((rule) => ({ ...rule })), isContested }
   })
-  const revoked = [...standing.revoked].map(([id, name]) => ({ id, name }))
+  const revoked = [...standing.revoked].map(([id, name]) => {
+    return { id, name, ...(standing.formers.get(id)?.isReplaced && { isReplaced: true as const }) }
+  })
   const { isEnforced } = standing
   return { isEnforced, devices: byName(devices), roles: byName(roles), revoked: byName(revoked) }
 }

@@ -2,6 +2,7 @@
 // The format is documented in docs/reference/pipe.md.
 
 import { matches } from '../../protocol/base/patterns.ts'
+import { covers, EVERYONE } from '../../protocol/devices/rights.ts'
 import { type DeviceListing, devices } from '../devices/index.ts'
 import { type Lyre, UsageError } from '../index.ts'
 import {
@@ -46,7 +47,7 @@ interface ChangeFields extends MapSetOptions, MapSyncOptions {
   readonly key: string
   readonly value?: unknown
   /** False: a value such as `{ base64 }` stays an object. */
-  readonly isBytes?: boolean
+  readonly isBytes?: boolean | undefined
 }
 
 /** Executes one of MAP_CHANGES. It fails as the method of the map does. */
@@ -54,9 +55,7 @@ export async function changeMap(map: SharedMap, { verb, fields }: Command): Prom
   const { key, value, isBytes, expiresMs, nodes, timeoutMs } = fields as JsonLine & ChangeFields
   if (verb === 'mapSynced') return map.synced({ nodes, timeoutMs })
   if (verb === 'mapDelete') return map.delete(key)
-  const bytes =
-    isBytes === false ? undefined : bytesFromJson(value, 'the value of "base64" is no base64')
-  return map.set(key, bytes ?? value, { expiresMs })
+  return map.set(key, valueOfEntry({ value, isBytes }), { expiresMs })
 }
 
 /** An open map without a disk. */
@@ -95,6 +94,19 @@ export async function fetchUnruled(
   if (entries.length === 0) return []
   const list = devices(lyre).list()
   return entries.map((entry) => ({ ...entry, writer: signerOf(list, entry) }))
+}
+
+/** Whether a replaced device has signed an entry of a map, and the device that has its name now may write that key. */
+export function isInherited(
+  list: DeviceListing,
+  map: string,
+  { key, signer }: ReviewedEntry,
+): boolean {
+  const former = list.revoked.find(({ id, isReplaced }) => isReplaced && id === signer?.id)
+  const successor = list.devices.find(({ name }) => name === former?.name)
+  if (successor === undefined || signer?.via !== undefined) return false
+  const roles = list.roles.filter(({ name }) => name === EVERYONE || successor.roles.includes(name))
+  return !list.isEnforced || roles.some(({ rules }) => covers(rules, 'write', `${map}/${key}`))
 }
 
 /** The stranded ones of the entries that match a pattern. */
@@ -140,9 +152,17 @@ export function followMap(
   }
 }
 
-/** An entry. That of a deleted key has no `value`. */
+/** An entry. That of a deleted key has no `value`. An object that could be taken for bytes has `isBytes: false`. */
 export function entryToJson<Entry extends MapEntry>(entry: Entry): Entry {
-  return { ...entry, value: valueToJson(entry.value) }
+  const { value } = entry
+  const looksLikeBytes = !(value instanceof Uint8Array) && 'base64' in Object(value)
+  return { ...entry, value: valueToJson(value), ...(looksLikeBytes && { isBytes: false }) }
+}
+
+/** The value of a command, or of a result of entryToJson(). @throws UsageError if it has bytes that are no base64. */
+export function valueOfEntry({ value, isBytes }: Pick<ChangeFields, 'value' | 'isBytes'>): unknown {
+  if (isBytes === false) return value
+  return bytesFromJson(value, 'the value of "base64" is no base64') ?? value
 }
 
 /** The event `conflict` of a map. @param time milliseconds since the epoch. */

@@ -32,7 +32,10 @@ export interface Admitted {
  * @param listed its present entry, if it has one. @param wish the name that it would like.
  * @returns undefined if it needs a new key. @throws UsageError if it cannot be admitted.
  */
-export type Describe = (listed: Granted | undefined, wish: string) => Description | undefined
+export type Describe = (
+  listed: Granted | undefined,
+  wish: string,
+) => (Description & { readonly replaced?: Granted | undefined }) | undefined
 
 /** @throws UsageError if there is no key. */
 export function networkKeyOf(host: Host, { networkKey }: OwnerKeys): NetworkKey {
@@ -87,7 +90,7 @@ export class Admitter {
       const { devices, revoked } = this.editor.standing
       const description = revoked.has(id) ? undefined : describe(devices.get(id), wish)
       if (description === undefined) continue
-      this.editor.grant(id, description)
+      this.editor.grant(id, description, description.replaced)
       granted?.(id)
       talk.send({
         type: 'grant',

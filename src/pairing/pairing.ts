@@ -9,7 +9,7 @@ import { PairingMember, type PairingMemberEffect } from '../../protocol/security
 import { PairingNewcomer, type PairingOutcome } from '../../protocol/security/pairing-newcomer.ts'
 import { fits, TEXT_BYTES_MAX } from '../../protocol/zre/zre.ts'
 import { type CallSite, captureSite, withSite } from '../base/call-site.ts'
-import { checkInteger, checkSignal } from '../base/checks.ts'
+import { checkInteger, checkSignal, checkType } from '../base/checks.ts'
 import { type OptionNames, refuseUnknownOptions } from '../base/unknown-options.ts'
 import { PairingError, TimeoutError, UsageError } from '../errors.ts'
 import type { Host } from '../host.ts'
@@ -56,6 +56,11 @@ export interface PairingOptions extends PairingNetwork, OwnerKeys {
   readonly roles?: readonly string[] | undefined
   /** With `as`: the names that its nodes may have without a prefix. Default: as for `roles`. */
   readonly nodes?: readonly string[] | undefined
+  /**
+   * With `as`: the other machine takes the place of the device with that name, which has broken. It gets its roles and names, and the old
+   * key is revoked. Readers still get the feed entries of the old key.
+   */
+  readonly replace?: boolean | undefined
   /** How long to wait for a machine, in milliseconds, 1 to 3,600,000. Default: 300,000, which is 5 minutes. */
   readonly forMs?: number | undefined
 }
@@ -252,6 +257,7 @@ export async function openPairingAt(
 ): Promise<Pairing> {
   refuseUnknownOptions('openPairing()', options, {
     ...{ networkKey: true, deviceKey: true, as: true, roles: true, nodes: true },
+    replace: true,
     forMs: true,
     ...NETWORK_OPTIONS,
     signal: true,
@@ -278,17 +284,21 @@ export async function openPairingAt(
 
 /** @returns undefined unless the newcomer is to become a device. */
 async function admitOf(host: Host, options: PairingOptions): Promise<Admit | undefined> {
-  const { as: name, roles, nodes } = options
+  const { as: name, roles, nodes, replace = false } = options
+  checkType('replace', replace, 'boolean')
   if (name === undefined) {
-    if (roles === undefined && nodes === undefined) return undefined
+    if (roles === undefined && nodes === undefined && !replace) return undefined
     throw new UsageError(
-      'roles and nodes are for a device: give it a name with the option as (--as)',
+      'roles, nodes and replace are for a device: give it a name with the option as (--as)',
     )
   }
   checkDeviceName(name)
   checkRoles(roles ?? [])
   checkNodes(nodes ?? [])
   const admitter = await Admitter.open(host, options)
+  if (replace && admitter.editor.find(name).isOwner) {
+    throw new UsageError(`${name} is an owner, which only lyre devices recover replaces`)
+  }
   const describe: Describe = (listed) => {
     if (listed?.isOwner && listed.name !== name) {
       throw new UsageError(
@@ -297,12 +307,15 @@ async function admitOf(host: Host, options: PairingOptions): Promise<Admit | und
     }
     // A clone of another device must not take over that one's entry.
     if (listed !== undefined && listed.name !== name) return undefined
-    const before = listed ?? { roles: [], nodes: [], invitation: '' }
+    // A machine that has the name already repeats a pairing that was interrupted.
+    const replaced = replace && listed === undefined ? admitter.editor.find(name) : undefined
+    const before = listed ?? replaced ?? { roles: [], nodes: [] }
     return {
       name,
       roles: roles ?? before.roles,
       nodes: nodes ?? before.nodes,
-      invitation: before.invitation,
+      invitation: listed?.invitation ?? '',
+      replaced,
     }
   }
   return (talk) => admitter.admit(talk, describe)

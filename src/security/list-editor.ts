@@ -6,9 +6,11 @@ import {
   ENTRY_BYTES_MAX,
   type Entry,
   type Grant,
+  REPLACED,
   type Statement,
   signEntry,
 } from '../../protocol/devices/entries.ts'
+import { mergesOf } from '../../protocol/devices/merge.ts'
 import {
   covers,
   EVERYONE,
@@ -47,7 +49,22 @@ export class ListEditor {
   /** The list with everything that programs of this machine have saved. @throws UsageError unless this machine is an owner. */
   get standing(): Standing {
     this.checkOwner()
+    this.merge()
     return this.#device.list.standing
+  }
+
+  /** On an owner, signs the merges of changes that did not know of each other. Until that works, only what all of them allow holds. */
+  merge(): void {
+    const { list, id, doubt } = this.#device
+    if (doubt !== undefined || !list.standing.devices.get(id)?.isOwner) return
+    for (const merge of mergesOf(list)) {
+      try {
+        this.#sign(merge)
+      } catch (error) {
+        // The next change on this machine reports a disk or a limit that is in the way.
+        if (!(error instanceof UsageError)) throw error
+      }
+    }
   }
 
   checkOwner(): void {
@@ -70,22 +87,25 @@ export class ListEditor {
     return findDevice(this.standing, word)
   }
 
-  /** Admits a device, or changes it. */
-  grant(id: string, description: Description): void {
+  /** Admits a device, or changes it. @param replaced the device whose place it takes, in the same change. */
+  grant(id: string, description: Description, replaced?: Granted): void {
     const { devices } = this.standing
     const before = devices.get(id)
     const { name, roles, nodes, invitation } = description
     checkDeviceName(name)
-    if (name !== before?.name && this.isTaken(name)) {
+    if (name !== before?.name && name !== replaced?.name && this.isTaken(name)) {
       throw new UsageError(
-        `another device is called ${name}: choose another name, or first run lyre revoke ${quoted(name)}`,
+        `another device is called ${name}: choose another name, add --replace if that one has broken, or first run lyre revoke ${quoted(name)}`,
       )
     }
     const fields = { name, roles: checkRoles(roles), nodes: checkNodes(nodes), invitation }
     const isSame = (field: 'name' | 'roles' | 'nodes'): boolean =>
       JSON.stringify(before?.[field]) === JSON.stringify(fields[field])
-    if (before?.heads.length === 1 && isSame('name') && isSame('roles') && isSame('nodes')) return
-    this.#sign({ type: 'grant', device: id, ...fields, replaces: before?.heads ?? [] })
+    const isListed = before !== undefined && before.heads.length > 0 && !before.isContested
+    if (isListed && !replaced && isSame('name') && isSame('roles') && isSame('nodes')) return
+    const grant = { type: 'grant', device: id, ...fields, replaces: before?.heads ?? [] } as const
+    if (replaced === undefined) this.#sign(grant)
+    else this.#sign({ type: 'revoke', device: replaced.id, name: replaced.name + REPLACED }, grant)
   }
 
   isTaken(name: string): boolean {
@@ -119,16 +139,16 @@ export class ListEditor {
   /** Gives a role each of the rights for each of the patterns, in one change. */
   allow(role: string, rights: Some<Right>, patterns: Some<string>): void {
     const added = checkRules(role, rights, patterns)
-    const { rules = [], heads = [] } = this.standing.roles.get(role) ?? {}
+    const { rules = [], heads = [], isContested } = this.standing.roles.get(role) ?? {}
     const fresh = added.filter((rule) => !rules.some((other) => isSameRule(other, rule)))
-    if (fresh.length === 0 && heads.length === 1) return
+    if (fresh.length === 0 && !isContested) return
     this.#sign({ type: 'role', name: role, rules: [...rules, ...fresh], replaces: heads })
   }
 
   /** Removes rules, and all that they include. @throws UsageError if a wider rule would still allow one, or one never existed. */
   disallow(role: string, rights: Some<Right>, patterns: Some<string>): void {
     const removed = checkRules(role, rights, patterns)
-    const { rules = [], heads = [] } = this.standing.roles.get(role) ?? {}
+    const { rules = [], heads = [], isContested } = this.standing.roles.get(role) ?? {}
     const others = rules.filter((other) => !covers(removed, other.right, other.pattern))
     for (const rule of removed) {
       const { right, pattern } = rule
@@ -138,7 +158,7 @@ export class ListEditor {
           `${role} also has the rule ${right} ${quoted(wider.pattern)}, and rules only allow: remove that one, and allow what should stay`,
         )
       }
-      if (heads.length < 2 && !rules.some((other) => covers([rule], other.right, other.pattern))) {
+      if (!isContested && !rules.some((other) => covers([rule], other.right, other.pattern))) {
         throw new UsageError(
           `the role ${role} has no rule ${right} ${quoted(pattern)}: lyre devices lists all rules`,
         )
@@ -151,8 +171,15 @@ export class ListEditor {
     if (!this.standing.isEnforced) this.#sign({ type: 'enforce' })
   }
 
-  #sign(content: Statement): void {
-    const { list, folder, notary } = this.#device
+  #sign(...contents: readonly Statement[]): void {
+    const { list, folder } = this.#device
+    const entries = contents.map((content) => this.#entryOf(content))
+    folder.write([...list.entries.values(), ...entries])
+    list.add(entries)
+  }
+
+  #entryOf(content: Statement): Entry {
+    const { list, notary } = this.#device
     const bytes = signEntry(notary, this.#device.pair(), content)
     if (bytes.length > ENTRY_BYTES_MAX) {
       throw new UsageError(
@@ -165,8 +192,7 @@ export class ListEditor {
         'this owner has signed the most changes or bytes that it may: lyre devices recover keeps them all, and makes room for more',
       )
     }
-    folder.write([...list.entries.values(), entry])
-    list.add([entry])
+    return entry
   }
 }
 

@@ -29,6 +29,10 @@ export interface SecurityDiagnostics {
   readonly publicKey: string
   /** How long this node still accepts the former key, in milliseconds. Null without a former key. */
   readonly formerMsLeft: number | null
+  /** The public half of the key before the last rotation, while the key file has it. */
+  readonly formerPublicKey: string | null
+  /** Stays when the key is rotated. Null for a key of CZMQ or of an earlier Lyre. */
+  readonly networkId: string | null
 }
 
 /**
@@ -232,7 +236,10 @@ export class Membership implements NodePart<{ readonly security: SecurityDiagnos
     if (publicKey === undefined) return { security: null }
     const [, former] = this.#valid()
     const formerMsLeft = former === undefined ? null : Math.round(this.#msLeftOf(former))
-    return { security: { publicKey, formerMsLeft } }
+    const [current, stored] = secretsOf(this.#key as NetworkKey)
+    const formerPublicKey = stored === undefined ? null : encodeZ85(stored.publicKey)
+    const networkId = current?.networkId ?? null
+    return { security: { publicKey, formerMsLeft, formerPublicKey, networkId } }
   }
 
   /** A sealed node must never continue in the clear, whatever mistake we make. */

@@ -1,5 +1,6 @@
 // The key of a sealed network. All members have the same one, and it is all that they need (docs/guide/security.md).
 
+import { toHex } from '../../protocol/base/bytes.ts'
 import { NEVER } from '../../protocol/base/time.ts'
 import {
   decodeCertificate,
@@ -17,10 +18,15 @@ export interface DatedKey {
   readonly secretKey: Uint8Array
   readonly publicKey: Uint8Array
   readonly until: number
+  /** Tells the network from others, and stays when its key is rotated. Keys of CZMQ and of earlier versions of Lyre have none. */
+  readonly networkId?: string | undefined
 }
 
 /** The longest time for which members accept a former key: 7 days. */
 export const FORMER_MAX_MS = 604_800_000
+
+const ID_FIELD = 'lyre/network'
+const ID_BYTES = 8
 
 const COMMENTS = [
   'The key of a sealed network of Lyre and Zyre nodes.',
@@ -68,7 +74,8 @@ export class NetworkKey {
     if (current === undefined) throw new UsageError(explainMissing(text, fields))
     const former = pairIn(fields, 'former')
     const until = Number(fields.get('former/until'))
-    const keys = [{ ...current, until: NEVER }]
+    const [networkId] = /^[\da-f]+$/.exec(fields.get(ID_FIELD) ?? '') ?? []
+    const keys: DatedKey[] = [{ ...current, until: NEVER, networkId }]
     if (former !== undefined && until > 0) keys.push({ ...former, until })
     return new NetworkKey(keys, fields.has(DEVICE_FIELD))
   }
@@ -77,7 +84,7 @@ export class NetworkKey {
   format(): string {
     const [current, former] = this.#keys
     return encodeCertificate(COMMENTS, {
-      ...(this.#isOfDevice && { lyre: { 'device-key': 'needed' } }),
+      ...sectionOf(current as DatedKey, this.#isOfDevice),
       curve: keyFields(current as DatedKey),
       ...(former && {
         former: { ...keyFields(former), until: String(former.until) },
@@ -107,10 +114,10 @@ export function formatPublic({ publicKey }: NetworkKey): string {
 /** The content of a key file for a newcomer. Of a former key it has the public half only, because the newcomer may never have had it. */
 export function formatForNewcomer(key: NetworkKey): string {
   const [current, former] = secretsOf(key)
-  const curve = keyFields(current as DatedKey)
-  if (former === undefined) return encodeCertificate(COMMENTS, { curve })
+  const own = { ...sectionOf(current as DatedKey), curve: keyFields(current as DatedKey) }
+  if (former === undefined) return encodeCertificate(COMMENTS, own)
   const { 'secret-key': _, ...open } = keyFields(former)
-  return encodeCertificate(COMMENTS, { curve, former: { ...open, until: String(former.until) } })
+  return encodeCertificate(COMMENTS, { ...own, former: { ...open, until: String(former.until) } })
 }
 
 /**
@@ -128,14 +135,27 @@ export function parseAsNewcomer(text: string, own: NetworkKey | undefined): Netw
 
 /** Draws a new key. */
 export function drawNetworkKey(ciphers: Ciphers): NetworkKey {
-  return keyOf([{ ...drawPair(ciphers), until: NEVER }])
+  const pair = drawPair(ciphers)
+  return keyOf([{ ...pair, until: NEVER, networkId: toHex(pair.publicKey.subarray(0, ID_BYTES)) }])
 }
 
 /** A new key whose nodes also accept the current half of `key`, until a moment in milliseconds since 1970. */
 export function succeed(ciphers: Ciphers, key: NetworkKey, until: number): NetworkKey {
   const [current] = secretsOf(key)
-  const next = { ...drawPair(ciphers), until: NEVER }
+  const next = { ...drawPair(ciphers), until: NEVER, networkId: current?.networkId }
   return keyOf([next, { ...(current as DatedKey), until }], needsDeviceKey(key))
+}
+
+/** The section of a key file that only Lyre reads, if it has any field. */
+function sectionOf(
+  { networkId }: DatedKey,
+  isOfDevice = false,
+): Record<string, Record<string, string>> {
+  const lyre = {
+    ...(isOfDevice && { 'device-key': 'needed' }),
+    ...(networkId !== undefined && { network: networkId }),
+  }
+  return Object.keys(lyre).length > 0 ? { lyre } : {}
 }
 
 /** C Zyre ignores public keys that begin with a zero. */

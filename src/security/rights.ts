@@ -5,7 +5,13 @@ import { fromHex, toHex } from '../../protocol/base/bytes.ts'
 import { RecentMap } from '../../protocol/base/recent-map.ts'
 import type { Device } from '../../protocol/devices/device.ts'
 import { KEY_ONLY, type Right } from '../../protocol/devices/rights.ts'
-import { type Holder, SHORT_ID_DIGITS, type Standing } from '../../protocol/devices/standing.ts'
+import {
+  type Former,
+  type Granted,
+  type Holder,
+  SHORT_ID_DIGITS,
+  type Standing,
+} from '../../protocol/devices/standing.ts'
 import { LOSS_MS } from '../base/problems.ts'
 import { type WarningNode, Warnings } from '../base/warnings.ts'
 import type { Gate } from './gate.ts'
@@ -75,10 +81,30 @@ export class Rights {
     return this.#gate?.holder
   }
 
+  /** Tells this list of devices from that of another network. Undefined without a device key. */
+  get network(): string | undefined {
+    return this.#gate?.device.list.network
+  }
+
   /** The ids of the listed devices, and of the revoked ones. */
   get deviceIds(): string[] {
     const standing = this.#gate?.standing
     return standing === undefined ? [] : [...standing.devices.keys(), ...standing.revoked.keys()]
+  }
+
+  /** The revoked devices that were listed, by their ids. */
+  get formers(): ReadonlyMap<string, Former> {
+    return this.#gate?.standing.formers ?? new Map()
+  }
+
+  /** Whether a node with this name was on a revoked device. The device that has taken over its name does not count, but others that share it do. */
+  wasOf(former: Former, name: string): boolean {
+    const isOf = (device: Pick<Former, 'name' | 'nodes'>): boolean =>
+      name.split('/', 1)[0] === device.name || device.nodes.includes(name)
+    const listed = [...(this.#gate?.standing.devices.values() ?? [])]
+    const isSuccessor = (device: Granted): boolean =>
+      former.isReplaced && device.name === former.name
+    return isOf(former) && listed.every((device) => !isOf(device) || isSuccessor(device))
   }
 
   /** Whether an actor may do something. Until the list is enforced, all may that are not revoked. It never warns. */

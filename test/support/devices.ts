@@ -64,10 +64,17 @@ async function found(machines: Machines, enforce: boolean) {
     /** Gives a machine only the network key. */
     giveKey,
     /** Admits a machine, which gets the list as it is now. @returns its id. */
-    admit(name: string, { roles = [] as string[], nodes = [] as string[] } = {}): string {
+    admit(
+      name: string,
+      { roles = [] as string[], nodes = [] as string[], replace = false } = {},
+    ): string {
       const pair = signingPairOf(ciphers)
       const path = devicePathOf(keyPathOf(name))
-      editor.grant(toHex(pair.publicKey), { name, roles, nodes, invitation: '' })
+      editor.grant(
+        toHex(pair.publicKey),
+        { name, roles, nodes, invitation: '' },
+        replace ? editor.find(name) : undefined,
+      )
       const { network, entries } = owner.list
       giveKey(name)
       new OwnDevice(hostOf(name), path, pair, network).folder.write(entries.values())

@@ -15,7 +15,6 @@ import { ageProcess, collect } from './aging.ts'
 const KEYS = 50_000
 /** Together they have almost 8 MiB. */
 const VALUE_LENGTH = 165
-const IN_FLIGHT = 500
 const LOOPBACK = { interface: '127.0.0.1', beacon: false, lonelyAfterMs: 0 }
 
 await ageProcess(createLyre)
@@ -38,9 +37,7 @@ async function measure(folder: string, networkKey: string | undefined): Promise<
     const written = await openMap(writer, 'doors', { findMs: 0 })
     await time('write', async () => {
       const set = (at: number) => written.set(`card/${at}`, `${at}`.padEnd(VALUE_LENGTH, '.'))
-      for (let first = 0; first < KEYS; first += IN_FLIGHT) {
-        await Promise.all(Array.from({ length: IN_FLIGHT }, (_, at) => set(first + at)))
-      }
+      await Promise.all(Array.from({ length: KEYS }, (_, at) => set(at)))
     })
     await newcomer.start()
     newcomer.requirePeer({ uuid: writer.uuid, endpoint: writer.endpoint as string })

@@ -20,6 +20,7 @@ const ON_DEMAND = {
   discovery: ['src/discovery/gossip.ts', 'src/discovery/mdns.ts', 'src/discovery/seeds.ts'],
   devices: [
     'src/security/own-device.ts',
+    'src/security/list-editor.ts',
     'src/node/devices/device-problems.ts',
     'src/node/devices/list-saver.ts',
     'src/node/devices/list-spreader.ts',

@@ -3,8 +3,10 @@
 import { matches } from '../../protocol/base/patterns.ts'
 import { isBytes } from '../../protocol/base/plain-data.ts'
 import { type KeySchemas, KeyValidators } from '../../src/base/key-schemas.ts'
+import { Turns } from '../../src/base/turns.ts'
 import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
+import { MapError } from '../../src/libraries/maps/errors.ts'
 import type {
   MapEntry,
   MapOptions,
@@ -22,7 +24,7 @@ import { MapCopy } from './map-copy.ts'
 export interface BrowserMap<Keys extends KeySchemas = KeySchemas>
   extends Pick<
     SharedMap<Keys>,
-    'name' | 'get' | 'entries' | 'watch' | 'set' | 'delete' | 'status' | 'close'
+    'name' | 'get' | 'entries' | 'watch' | 'set' | 'update' | 'delete' | 'status' | 'close'
   > {
   /** Resolves when the named holders, or all present ones, have the writes on their disks. @throws MapTimeoutError */
   synced(options?: Pick<MapSyncOptions, 'nodes' | 'timeoutMs'>): Promise<void>
@@ -59,6 +61,7 @@ class TabMap implements BrowserMap {
   readonly #validators: KeyValidators | undefined
   readonly #copy: MapCopy
   readonly #watchers = new Set<Watcher>()
+  readonly #updates = new Turns()
   /** Why the copy is not up to date. */
   #failure: string | undefined
 
@@ -117,6 +120,25 @@ class TabMap implements BrowserMap {
     const expiresMs = numberToJson(options.expiresMs)
     const fields = { key, value: json, isBytes: isBytes(Object(value)), expiresMs }
     await this.#copy.change({ mapSet: this.name, ...fields })
+  }
+
+  /** The copy has a write only after its confirmation, so updates take turns. */
+  async update<Value>(key: string, change: (value: Value) => Value): Promise<void> {
+    this.#checkWritable(key)
+    if (typeof change !== 'function') throw new UsageError('update() needs a function')
+    await this.#updates.take(() => {
+      const { value, expiresInMs = Number.POSITIVE_INFINITY } = this.#copy.get(key) ?? {}
+      if (value === undefined) {
+        throw new MapError('no-value', `${key} has no value: create it with set()`, [key])
+      }
+      const changed = change(structuredClone(value) as Value)
+      if (changed === undefined || changed instanceof Promise) {
+        throw new UsageError(
+          `the function of update() has to return the new value of ${key} at once`,
+        )
+      }
+      return this.set(key, changed, { expiresMs: expiresInMs })
+    })
   }
 
   async delete(key: string): Promise<void> {

@@ -156,7 +156,7 @@ function notesOf(listing: DeviceListing, keyOnly: readonly string[]): string[] {
       `Revoked: ${revoked.map(({ name }) => (devices.some((one) => one.name === name) ? `an earlier key of ${name}` : name)).join(', ')}.`,
     keyOnly.length > 0 && `Here with only the network key: ${keyOnly.join(', ')}.`,
     contested.length > 0 &&
-      `Two owners changed these without knowing of each other, so only what both allowed holds: ${contested.join(', ')}. Add what is missing.`,
+      `Two owners changed these without knowing of each other, so only what both allowed holds: ${contested.join(', ')}. Run ${ownCommand()} devices on an owner, which merges the changes.`,
     !isEnforced &&
       `Nothing is refused yet, except revoked devices. When all machines are devices, run ${ownCommand()} devices enforce.`,
   ]

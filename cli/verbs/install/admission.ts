@@ -32,6 +32,8 @@ export interface Admission {
   readonly what: string
   /** The name that the list of devices has for it. */
   readonly name?: string
+  /** Whether it takes the place of another device with that name. */
+  readonly isReplacement?: boolean
   perform?(target: Target, settings: Settings, signal: AbortSignal): Promise<void>
 }
 
@@ -121,14 +123,17 @@ export function planAdmission(
       `this network has a key for each device: give an image an --invitation, or first run lyre pair --join --key ${NETWORK_KEY}`,
     )
   }
-  if (as !== device?.name && listed.some((one) => one.name === as)) {
+  const replaced = as === device?.name ? undefined : listed.find((one) => one.name === as)
+  if (replaced !== undefined && !flags.replace) {
     throw new Error(
-      `another device is called ${as}: choose a name with --as, or first run lyre revoke ${as}`,
+      `another device is called ${as}: choose a name with --as, add --replace if that one has broken, or first run lyre revoke ${as}`,
     )
   }
+  const given = (roles ?? (replaced ?? device)?.roles)?.join(', ') || 'no role'
   return {
     name: as,
-    what: `admit it as the device ${as} (${(roles ?? device?.roles)?.join(', ') || 'no role'})`,
+    isReplacement: replaced !== undefined,
+    what: `admit it ${replaced ? 'in place of' : 'as'} the device ${as} (${given})`,
     async perform(target, settings, signal) {
       const { deviceKey, interface: wanted, scan } = flags
       const pairing = await openPairing({
@@ -137,6 +142,7 @@ export function planAdmission(
         as,
         roles,
         nodes,
+        replace: replaced !== undefined,
         interface: wanted,
         scan,
         signal,

@@ -68,7 +68,7 @@ export function withInstallFlags(verb: Verb): void {
       parseName,
     )
   withDescription(verb)
-    .option('--replace', 'replace the key of another network')
+    .option('--replace', 'replace the key of another network, or the broken device with this name')
     .option('--dry-run', 'only show what would be done')
     .option('--remove', 'remove the services; the application, its data and the keys stay')
     .option('--local', 'install on this machine, or in the chroot of an image')

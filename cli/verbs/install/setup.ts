@@ -6,6 +6,7 @@ import type { Surroundings } from '../../shared/surroundings.ts'
 import { visit } from '../../shared/visit.ts'
 import { counted } from '../../shared/words.ts'
 import { sizeOf } from '../../terminal/progress.ts'
+import { finishReplacement } from '../devices/replacement.ts'
 import { type Membership, networkFlags, planAdmission } from './admission.ts'
 import type { InstallFlags } from './flags.ts'
 import type { Findings } from './machine/installer.ts'
@@ -37,6 +38,7 @@ export interface Result {
 }
 
 const WAIT_MS = 60_000
+const REPLACEMENT_MS = 5_000
 const ALLOW_VOLATILE = TEXT_OPTIONS.allowVolatile.variable
 
 /** @throws Error with the cause. Its further lines are details. */
@@ -70,6 +72,12 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
     send(target, entries, signal),
   )
   await step([admission.what], () => admission.perform?.(target, settings, signal))
+  if (admission.isReplacement && !flags.dryRun) {
+    const visitor = { ...networkFlags(flags), wait: REPLACEMENT_MS }
+    const code = await finishReplacement(visitor, surroundings, name)
+    if (code !== 0)
+      warn('not all devices have confirmed the replacement: run lyre map review later')
+  }
   await step(describe(app, settings, findings), async () => {
     const signature = membership.devices && !flags.local ? await sign(setup, settings) : undefined
     for (const warning of await target.install(settings, signature)) warn(warning)

@@ -39,6 +39,7 @@ export function declareGet(verb: Verb): void {
     `
 For one key, it prints only the value, and ends with 1 if there is none. Put
 quotes around a pattern with *. The table cuts long values, and --json does not.
+lyre map import and lyre map set read the output of --json back.
 
 Examples:
   lyre map get doors
@@ -98,7 +99,11 @@ function get(
       else warn(keys === 0 ? `the map ${clean(name)} is empty` : text)
       return isKey ? 1 : 0
     }
-    if (isKey && !settings.json) output.write(`${wholeValue(first.value)}\n`)
+    if (!isKey || settings.json) return 0
+    output.write(`${wholeValue(first.value)}\n`)
+    if (typeof first.value === 'string' && isJson(first.value)) {
+      warn(`${clean(pattern)} is a string that looks like JSON: to copy it unchanged, use --json`)
+    }
     return 0
   })
 }
@@ -107,6 +112,15 @@ function get(
 function wholeValue(value: unknown): string {
   if (value instanceof Uint8Array) return `{"base64":"${Buffer.from(value).toString('base64')}"}`
   return typeof value === 'string' ? value : JSON.stringify(value)
+}
+
+function isJson(text: string): boolean {
+  try {
+    JSON.parse(text)
+    return true
+  } catch {
+    return false
+  }
 }
 
 /** It ends only with the signal. */

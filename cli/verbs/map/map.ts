@@ -1,8 +1,10 @@
 // `lyre map`: reads, changes and keeps the settings that outlive their writer.
 
 import type { Verb } from '../../shared/verb.ts'
+import { declareImport } from './backup.ts'
 import { declareDelete, declareSet } from './change.ts'
 import { declareGet } from './get.ts'
+import { declareAdopt, declareDrop } from './held.ts'
 import { declareKeep } from './keep.ts'
 import { declareList } from './list.ts'
 import { declareReview } from './review.ts'
@@ -29,6 +31,9 @@ Each of these has its own --help: lyre map set --help.`,
   declareGet(add('get', 'print entries, or each change'))
   declareSet(add('set', 'write a key'))
   declareDelete(add('delete', 'delete a key'))
+  declareImport(add('import', 'write the entries that get --json has printed'))
   declareKeep(add('keep', 'store maps for nodes that are absent'))
   declareReview(add('review', 'decide about entries whose writer has lost the right'))
+  declareAdopt(add('adopt', 'take over the entries from another network'))
+  declareDrop(add('drop', 'delete the entries from another network'))
 }

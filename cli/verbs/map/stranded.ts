@@ -4,7 +4,7 @@
 import type { Command } from 'commander'
 import { devices } from '../../../src/devices/index.ts'
 import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
-import { entryToJson, viewMap } from '../../../src/json/maps.ts'
+import { entryToJson, isInherited, viewMap } from '../../../src/json/maps.ts'
 import {
   listMaps,
   MapError,
@@ -15,11 +15,12 @@ import { splitList } from '../../../src/node/text-options.ts'
 import { ownCommand } from '../../shared/flags.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import { commaSeparated } from '../../shared/verb.ts'
-import { unlessAborted, type Visit } from '../../shared/visit.ts'
+import type { Visit } from '../../shared/visit.ts'
 import { counted, listNames } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
 import { Questions } from '../../terminal/questions.ts'
 import { tableOfEntries } from './entries.ts'
+import { writeAll } from './writing.ts'
 
 /** The flags of withDecision(). */
 export interface DecisionSettings {
@@ -29,15 +30,14 @@ export interface DecisionSettings {
 
 /** What a review works with. */
 export interface Review extends DecisionSettings {
-  readonly questions: Questions
+  /** Undefined: only the entries of replaced devices are written again, and others are left alone. */
+  readonly questions: Questions | undefined
   /** Default: all maps that peers have open. */
   readonly maps?: readonly string[] | undefined
   /** Whether it also shows the entries that will lose the right when the list is enforced. */
   readonly looksAhead?: boolean
 }
 
-/** So many entries are signed and sent together. */
-const BATCH_COUNT = 500
 const CHOICES = 'all, or MAP/KEY with commas; a * may stand at the end'
 
 /** Adds --keep-entries and --drop-entries. */
@@ -86,7 +86,7 @@ export function reviewAfterChange(
 export async function reviewMaps(stage: Visit, review: Review): Promise<number> {
   const { lyre, signal, warn, complain } = stage
   const names = review.maps ?? listMaps(lyre).map((map) => map.name)
-  if (names.length === 0) {
+  if (names.length === 0 && review.questions !== undefined) {
     warn(
       `no present node keeps a map, so no entries were reviewed. If you use maps, run ${ownCommand()} map review when their holders are on`,
     )
@@ -119,13 +119,22 @@ async function reviewMap(
   if (!map.status().isCaughtUp) throw new MapError('no-holder', 'no holder has sent it', [])
   const list = devices(lyre).list()
   const isRevoked = ({ signer }: ReviewedEntry) => list.revoked.some(({ id }) => id === signer?.id)
-  const entries = list.isEnforced || review.looksAhead ? found : found.filter(isRevoked)
-  if (entries.length === 0) return true
   const name = clean(map.name)
+  const inherited = new Set(found.filter((entry) => isInherited(list, map.name, entry)))
+  if (inherited.size > 0) {
+    await writeAll(map, [...inherited], signal)
+    await map.synced({ signal })
+    say(`Signed again for a replaced device: ${counted(inherited.size, 'key')} of the map ${name}.`)
+    tell({ event: 'inherited', time: Date.now(), map: map.name, keys: keysOf([...inherited]) })
+  }
+  const others = found.filter((entry) => !inherited.has(entry))
+  const entries = list.isEnforced || review.looksAhead ? others : others.filter(isRevoked)
+  if (entries.length === 0 || review.questions === undefined) return true
   tell({ event: 'stranded', time: Date.now(), map: map.name, entries: entries.map(entryToJson) })
   say(`No rule lets their writers write these keys of the map ${name}:`)
   say(tableOfEntries(entries))
-  const { keepEntries = [], dropEntries = [] } = await decide(stage, review, map.name, entries)
+  const decision = await decide(stage, review, map.name, entries)
+  const { keepEntries = [], dropEntries = [] } = decision
   // An allowed writer may have changed a key while the person was reading.
   const shown = new Map(entries.map((entry) => [entry.key, versionOf(entry)]))
   const all = await map.review({ signal })
@@ -137,22 +146,21 @@ async function reviewMap(
     ])
     return false
   }
-  const isKept = ({ key }: ReviewedEntry) => isChosen(keepEntries, map.name, key)
-  // To delete a deleted key would confirm its deletion.
+  // A deletion stays whatever was decided, and it reaches a holder that was off only if it is signed again.
+  const isDecided = (decision.keepEntries ?? decision.dropEntries) !== undefined
+  const isKept = ({ key, value }: ReviewedEntry) =>
+    value === undefined ? isDecided : isChosen(keepEntries, map.name, key)
   const isDropped = (entry: ReviewedEntry) =>
-    !isKept(entry) && entry.value !== undefined && isChosen(dropEntries, map.name, entry.key)
+    !isKept(entry) && isChosen(dropEntries, map.name, entry.key)
   const [kept, dropped] = [open.filter(isKept), open.filter(isDropped)]
   const left = open.filter((entry) => !isKept(entry) && !isDropped(entry))
   if (kept.length + dropped.length > 0) {
-    await rewrite(
-      map,
-      [...kept, ...dropped.map((entry) => ({ ...entry, value: undefined }))],
-      signal,
-    )
+    const deletions = dropped.map(({ key }) => ({ key, value: undefined }))
+    await writeAll(map, [...kept, ...deletions], signal)
+    await map.synced({ signal })
     const holders = clean(listNames(map.status().holders))
     say(`Written again: ${kept.length}. Deleted: ${dropped.length}. Saved on ${holders}.`)
   }
-  const keysOf = (some: readonly ReviewedEntry[]) => some.map(({ key }) => key)
   const keys = { kept: keysOf(kept), dropped: keysOf(dropped), left: keysOf(left) }
   tell({ reply: 'review', map: map.name, ...keys })
   if (left.length === 0) return true
@@ -175,7 +183,7 @@ async function decide(
   entries: readonly ReviewedEntry[],
 ): Promise<DecisionSettings> {
   const { keepEntries, dropEntries, questions } = review
-  if (keepEntries !== undefined || dropEntries !== undefined || !questions.isPerson) return review
+  if (keepEntries !== undefined || dropEntries !== undefined || !questions?.isPerson) return review
   for (;;) {
     const answer = await questions.ask(
       'Which do you confirm? Type all, none, or keys with commas: ',
@@ -196,6 +204,10 @@ async function decide(
   }
 }
 
+function keysOf(entries: readonly ReviewedEntry[]): string[] {
+  return entries.map(({ key }) => key)
+}
+
 function isChosen(choices: readonly string[], map: string, key: string): boolean {
   const path = `${map}/${key}`
   return choices.some((one) =>
@@ -212,20 +224,6 @@ function isMisspelt(
 ): boolean {
   if (entries.some(({ key }) => isChosen([choice], map, key))) return false
   return !listMaps(lyre).some(({ name }) => name !== map && choice.startsWith(`${name}/`))
-}
-
-async function rewrite(
-  map: SharedMap,
-  entries: readonly ReviewedEntry[],
-  signal: AbortSignal,
-): Promise<void> {
-  const write = ({ key, value, expiresInMs: expiresMs }: ReviewedEntry): Promise<void> =>
-    value === undefined ? map.delete(key) : map.set(key, value, { expiresMs })
-  for (let at = 0; at < entries.length; at += BATCH_COUNT) {
-    await unlessAborted(Promise.all(entries.slice(at, at + BATCH_COUNT).map(write)), signal)
-    signal.throwIfAborted()
-  }
-  await map.synced({ signal })
 }
 
 /** Differs if the key has changed. The writer chooses its time, so the value counts too. */

@@ -4,7 +4,7 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { admitMessage, type FeedRight, type Sender } from '../../../protocol/feeds/admission.ts'
-import type { FeedMessage } from '../../../protocol/feeds/feeds.ts'
+import type { FeedMessage, HeldLog } from '../../../protocol/feeds/feeds.ts'
 import { isOriginOf, originOfDevice } from '../../../protocol/feeds/origins.ts'
 import { type Actor, type Lyre, quoted, Rights, type Scope } from '../kit.ts'
 import type { Reports } from './reports.ts'
@@ -75,6 +75,19 @@ export class Authority {
     const author = ids.find((id) => isOriginOf(prove, id, origin)) ?? ''
     this.#authors.set(origin, author)
     return author
+  }
+
+  /** The name of the device that has written a log, if it is revoked and was not replaced. Readers get none of its entries. */
+  revokedAuthorOf({ origin, writer }: Pick<HeldLog, 'origin' | 'writer'>): string | undefined {
+    const { rights } = this
+    if (!rights.hasDevices || rights.formers.size === 0) return undefined
+    const author = this.authorOf(origin)
+    // An origin from before the device key belongs to no device, and a thief could make one up.
+    const former =
+      author === ''
+        ? [...rights.formers.values()].find((one) => rights.wasOf(one, writer))
+        : rights.formers.get(author)
+    return former?.isReplaced === false && former.id !== this.#id ? former.name : undefined
   }
 
   /** Whether an origin belongs to another device than that of an actor. */

@@ -5,11 +5,10 @@ import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { mayOffer, stillCounts } from '../../../protocol/feeds/admission.ts'
 import type { FeedMessage, HeldLog } from '../../../protocol/feeds/feeds.ts'
 import { NO_ORIGIN } from '../../../protocol/feeds/roster.ts'
-import type { SavedPeers } from '../../../protocol/feeds/saved.ts'
 import type { FeedContext } from './context.ts'
 import { Holder } from './holder.ts'
 import { Keeper } from './keeper.ts'
-import { Ledger } from './ledger.ts'
+import { Ledger, type SavedLedger } from './ledger.ts'
 import { Links, type Member } from './links.ts'
 import type { Pulling } from './pulling.ts'
 import { StatusValue } from './status.ts'
@@ -29,7 +28,7 @@ export class Exchange {
   /** @param changed called when something has happened for which a promise may wait. */
   constructor(
     base: Pick<FeedContext, 'scope' | 'settings' | 'reports' | 'authority' | 'store'>,
-    saved: SavedPeers | undefined,
+    saved: SavedLedger,
     changed: () => void,
   ) {
     const { scope } = base
@@ -117,6 +116,7 @@ export class Exchange {
       ledger.handleHello(member)
     }
     for (const pulling of this.#pullings) pulling.proceed()
+    if (ledger.retireRevoked()) this.handleReceipts()
     this.holder.handleList()
     links.greetAgain()
     this.#changed()

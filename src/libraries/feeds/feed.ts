@@ -2,12 +2,13 @@
 
 import { EventEmitter } from 'eventemitter3'
 import type { Range } from '../../../protocol/feeds/ranges.ts'
-import type { SavedPeers, SavedPosition } from '../../../protocol/feeds/saved.ts'
+import type { SavedPosition } from '../../../protocol/feeds/saved.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
 import { Alarm, noteWork, onAbort, UsageError, Waiters, warnOfUnknownOptions } from '../kit.ts'
 import { Confirmations } from './confirmations.ts'
 import type { FeedContext, HandlerCalls } from './context.ts'
 import { Exchange } from './exchange.ts'
+import type { SavedLedger } from './ledger.ts'
 import { entryOf, formatId, type ReadSettings, readSettingsOf } from './options.ts'
 import { PositionFile } from './position-file.ts'
 import { Reading } from './reading.ts'
@@ -31,7 +32,7 @@ const WAIT_OPTIONS = { signal: true, timeoutMs: true }
 /** What openFeed() has read from the disk. */
 export interface Opening
   extends Pick<FeedContext, 'scope' | 'settings' | 'reports' | 'authority' | 'store'> {
-  readonly peers: SavedPeers | undefined
+  readonly peers: SavedLedger
   readonly position: SavedPosition | undefined
   readonly calls: HandlerCalls
   /** Called when the store is closed. */

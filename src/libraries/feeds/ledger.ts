@@ -7,7 +7,13 @@ import { Losses } from '../../../protocol/feeds/losses.ts'
 import { isCalled, readerKeyOf } from '../../../protocol/feeds/reader-keys.ts'
 import { Receipts } from '../../../protocol/feeds/receipts.ts'
 import { admit, NO_ORIGIN, Roster } from '../../../protocol/feeds/roster.ts'
-import { decodePeers, encodePeers, type SavedPeers } from '../../../protocol/feeds/saved.ts'
+import {
+  decodePeers,
+  decodeReplaced,
+  encodePeers,
+  encodeReplaced,
+  type SavedPeers,
+} from '../../../protocol/feeds/saved.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
 import type { Alarm, Lyre } from '../kit.ts'
 import type { Authority } from './authority.ts'
@@ -22,6 +28,12 @@ import type { Store } from './store/types.ts'
 const [SOON_MS, SAVE_MS, SPARING_MS] = [2_000, 30_000, 300_000]
 /** The most bytes of what may be left out. Readers with a disk are always saved. */
 const SPARE_BYTES_MAX = 262_144
+
+/** What a ledger has saved. */
+export interface SavedLedger {
+  readonly peers: SavedPeers | undefined
+  readonly replaced: readonly string[]
+}
 
 /** What one feed remembers of other nodes. */
 export class Ledger {
@@ -39,17 +51,23 @@ export class Ledger {
   readonly #lyre: Lyre
   /** The time of the folder minus clock.now(). */
   readonly #timeOffset: number
+  /** The replaced devices whose readers were retired. Later readers with their names are those of their successors. */
+  readonly #replaced: Set<string>
+  #savedReplacedCount: number
   #roster: Roster | undefined
   #isChanged = false
 
   /** @throws as loadState(). */
-  static load(store: Store, feed: string): Promise<SavedPeers | undefined> {
-    return loadState(store.journal('peers'), decodePeers, feed)
+  static async load(store: Store, feed: string, authority: Authority): Promise<SavedLedger> {
+    const peers = await loadState(store.journal('peers'), decodePeers, feed)
+    if (!authority.rights.hasDevices) return { peers, replaced: [] }
+    const replaced = await loadState(store.journal('replaced'), decodeReplaced, feed)
+    return { peers, replaced: replaced ?? [] }
   }
 
   constructor(
     context: Pick<FeedContext, 'scope' | 'store' | 'settings' | 'reports' | 'authority'>,
-    saved: SavedPeers | undefined,
+    { peers: saved, replaced }: SavedLedger,
   ) {
     const { hasDevices } = context.authority.rights
     this.receipts = new Receipts((it) => this.#handleDrop(it), hasDevices ? deviceOf : undefined)
@@ -65,6 +83,9 @@ export class Ledger {
     for (const keeper of saved?.keepers ?? []) this.losses.handleKeeper(keeper)
     for (const log of saved?.words ?? []) this.losses.handleLog(log)
     for (const receipt of saved?.receipts ?? []) this.receipts.put(receipt, false)
+    this.#replaced = new Set(replaced)
+    this.#savedReplacedCount = replaced.length
+    this.retireRevoked()
   }
 
   get own(): Iterable<Receipt> {
@@ -123,6 +144,8 @@ export class Ledger {
     if (origin === NO_ORIGIN && known && !known.isForgotten === !isForgotten) return false
     if (!this.#put(receipt, isCarried)) return false
     this.#saveLater(known === undefined || isForgotten === true)
+    // A keeper with an earlier Lyre still expects the readers of revoked devices.
+    if (isCarried && known === undefined) this.retireRevoked()
     return true
   }
 
@@ -136,6 +159,20 @@ export class Ledger {
     return hasForgotten
   }
 
+  /** No longer expects the readers of revoked devices. @returns whether there was one. */
+  retireRevoked(): boolean {
+    const { rights } = this.#authority
+    const formers = [...rights.formers.values()].filter(({ id }) => !this.#replaced.has(id))
+    if (formers.length === 0) return false
+    for (const { id } of formers.filter(({ isReplaced }) => isReplaced)) {
+      this.#replaced.add(id)
+      this.#saveLater(true)
+    }
+    return this.#retire(
+      this.others.filter(({ name }) => formers.some((one) => rights.wasOf(one, name))),
+    )
+  }
+
   /** Saves what has changed, with the next sync if there is `syncMs`. It never rejects. */
   async save(): Promise<void> {
     this.#alarm.clear()
@@ -147,8 +184,14 @@ export class Ledger {
     const state = encodePeers({ keepers, words, receipts: this.others, waitEndsAt }, bytesMax)
     try {
       const journal = this.#store.journal('peers')
-      if (this.#settings.syncMs === 0) await journal.save(state)
+      const replaced = [...this.#replaced]
+      const hasReplaced = replaced.length > this.#savedReplacedCount
+      if (this.#settings.syncMs === 0 || hasReplaced) await journal.save(state)
       else journal.saveLater(state)
+      if (hasReplaced) {
+        await this.#store.journal('replaced').save(encodeReplaced(replaced))
+        this.#savedReplacedCount = replaced.length
+      }
       this.#reports.handleSuccess('save how far its readers are')
     } catch (error) {
       this.#isChanged = true

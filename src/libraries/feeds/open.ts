@@ -69,7 +69,10 @@ async function open(
     onProblem: (problem) => reports.handleStoreProblem(problem),
   })
   try {
-    const [peers, position] = [await Ledger.load(store, name), await PositionFile.load(store, name)]
+    const [peers, position] = [
+      await Ledger.load(store, name, authority),
+      await PositionFile.load(store, name),
+    ]
     const base = { scope, settings, reports, authority, store }
     feed = new OpenFeed({ ...base, peers, position, calls, release })
     return feed

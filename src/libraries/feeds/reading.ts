@@ -313,7 +313,7 @@ export class Reading {
     this.#context.reports.reads.advance()
   }
 
-  /** Undefined if the entry has expired or is unreadable. */
+  /** Undefined if the entry has expired, is unreadable, or its writer is revoked. */
   #entryOf(
     { remote }: Delivery,
     { epoch, writtenAt, age, writer = remote.log.writer }: Batch,
@@ -321,8 +321,13 @@ export class Reading {
     number: number,
     agedMs: number,
   ): FeedEntry | undefined {
-    const { reports } = this.#context
+    const { reports, authority } = this.#context
     const { to, expiresMs } = entry
+    const revoked = authority.revokedAuthorOf(remote.log)
+    if (revoked !== undefined) {
+      reports.handleWithheld(revoked)
+      return undefined
+    }
     const ageMs = age.isExact ? Math.round(age.ms + agedMs) : undefined
     if (expiresMs !== undefined && (ageMs === undefined || ageMs > expiresMs)) {
       reports.entries.expired++

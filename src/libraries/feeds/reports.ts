@@ -140,6 +140,15 @@ export class Reports {
     this.#scope.lose('feed-gap', count, textOf, { subject: this.feed, topic })
   }
 
+  /** The reader skips an entry of a revoked device. */
+  handleWithheld(device: string): void {
+    const textOf = (sum: number): string =>
+      `the reader of the feed ${this.feed} skips the entries of ${device}, because that device is revoked: ${sum} so far. If a device has only broken, use lyre pair --as NAME --replace`
+    const topic = `${this.feed} ${device}`
+    this.#scope.tell('feed-withheld', textOf(1), { topic })
+    this.#scope.lose('feed-withheld', 1, textOf, { subject: this.feed, topic, severity: 'warning' })
+  }
+
   /** A peer has sent something unreadable, or too much. */
   refuse(peer: string, reason: string): void {
     this.#refusedCount++

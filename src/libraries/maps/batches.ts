@@ -3,21 +3,47 @@
 import type { Entry } from '../../../protocol/maps/entry.ts'
 import { Turns } from '../kit.ts'
 
-/** Runs one job at a time, with all entries that were added before its turn. */
+/** Hashing, signing and sending so many entries takes a fraction of a second, so that an import does not block the event loop. */
+const WRITES_MAX = 1_000
+
+interface Batch {
+  readonly entries: Entry[]
+  /** The writes whose entries are made when its job begins. Undefined if no other batch was waiting, so that they are made at once. */
+  readonly deferred: (() => void)[] | undefined
+  readonly done: Promise<void>
+}
+
+/** Runs one job at a time, with the entries that were added before its turn. */
 export class Batches {
   readonly #job: (entries: readonly Entry[]) => Promise<void>
   readonly #turns = new Turns()
-  #next: { readonly entries: Entry[]; readonly done: Promise<void> } | undefined
+  /** The last batch, until its job begins. */
+  #last: Batch | undefined
 
   constructor(job: (entries: readonly Entry[]) => Promise<void>) {
     this.#job = job
   }
 
-  /** Settles as the next job does. */
-  add(entry?: Entry): Promise<void> {
-    this.#next ??= this.#begin()
-    if (entry !== undefined) this.#next.entries.push(entry)
-    return this.#next.done
+  /** Settles as the job of the entry does. @param make is called in the order of the writes. If it throws, only this write fails. */
+  add(make?: () => Entry): Promise<void> {
+    const last = this.#last
+    const hasRoom = last !== undefined && (last.deferred ?? last.entries).length < WRITES_MAX
+    const { entries, deferred, done } = hasRoom ? last : this.#begin()
+    if (make === undefined) return done
+    if (deferred === undefined) {
+      entries.push(make())
+      return done
+    }
+    return new Promise((resolve, reject) => {
+      deferred.push(() => {
+        try {
+          entries.push(make())
+          resolve(done)
+        } catch (error) {
+          reject(error)
+        }
+      })
+    })
   }
 
   /** Resolves when the jobs so far have ended. */
@@ -25,14 +51,17 @@ export class Batches {
     return this.#turns.idle()
   }
 
-  #begin(): { readonly entries: Entry[]; readonly done: Promise<void> } {
+  #begin(): Batch {
     const entries: Entry[] = []
+    const deferred: Batch['deferred'] = this.#last && []
     const done = this.#turns.take(() => {
-      this.#next = undefined
+      if (this.#last?.entries === entries) this.#last = undefined
+      for (const make of deferred ?? []) make()
       return this.#job(entries)
     })
     // The job reports its failures, and a job without entries has no caller that waits.
     done.catch(() => {})
-    return { entries, done }
+    this.#last = { entries, deferred, done }
+    return this.#last
   }
 }

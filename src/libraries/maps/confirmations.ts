@@ -10,10 +10,13 @@ import type { Exchange } from './exchange.ts'
 
 /** A holder that could not confirm, or whose answer was lost, is asked again after this time. */
 const AGAIN_MS = 2_000
+/** A wait is a problem after this time, which is longer than the usual timeout. */
+const LONG_MS = 60_000
 
 /** One wait for confirmations. */
 interface Round {
   readonly number: number
+  readonly beganAt: number
   /** Undefined: the first holder that confirms is enough. */
   readonly names: ReadonlySet<string> | undefined
   readonly asked: Set<Uuid>
@@ -43,6 +46,7 @@ export class Confirmations {
         round.isSlow = true
       }
       this.ask()
+      this.#reportLongWaits()
     })
   }
 
@@ -69,7 +73,11 @@ export class Confirmations {
       if (isOver) return
       const names = namesOf()
       round = {
-        ...{ number: ++this.#number, names: names && new Set(names) },
+        ...{
+          number: ++this.#number,
+          beganAt: this.#context.clock.now(),
+          names: names && new Set(names),
+        },
         ...{ asked: new Set(), confirmed: new Set(), isSlow: false },
       }
       this.#rounds.add(round)
@@ -91,6 +99,7 @@ export class Confirmations {
       isOver = true
       if (round !== undefined) this.#rounds.delete(round)
       if (this.#rounds.size === 0) this.#alarm.clear()
+      this.#reportLongWaits()
     }
   }
 
@@ -109,7 +118,10 @@ export class Confirmations {
   /** Asks the holders that have not been asked yet. Call it whenever one may have come. */
   ask(): void {
     if (this.#rounds.size === 0) return
-    const holders = this.#holders()
+    // The holder that has confirmed last comes first, so that one with a full disk delays only one write.
+    const holders = this.#holders().sort(
+      (one, other) => other.partner.confirmed - one.partner.confirmed,
+    )
     const due = new Set<Uuid>()
     for (const { number, names, asked, isSlow } of this.#rounds) {
       const open = holders.filter(({ partner, name }) => {
@@ -125,6 +137,13 @@ export class Confirmations {
     this.#exchange.run(() => {
       for (const uuid of due) this.#replica.ask(uuid, this.#number)
     })
+  }
+
+  #reportLongWaits(): void {
+    const { clock, reports } = this.#context
+    const long = [...this.#rounds].filter(({ beganAt }) => clock.now() - beganAt >= LONG_MS)
+    const missing = new Set(long.flatMap((round) => this.#missingOf(round)))
+    reports.handleWaiting(long.length > 0 ? [...missing].sort() : undefined)
   }
 
   #holders() {

@@ -5,8 +5,9 @@ import { TimeoutError } from '../kit.ts'
 /**
  * `too-large`: a key or a value exceeds its limit. `full`: the map does. `forbidden`: this node lacks the right `write`.
  * `no-holder`: the map is open with `memory`, and no present node keeps it. `conflict`: a write of this node has lost.
+ * `no-value`: update() has found nothing to change.
  */
-export type MapFailure = 'too-large' | 'full' | 'forbidden' | 'no-holder' | 'conflict'
+export type MapFailure = 'too-large' | 'full' | 'forbidden' | 'no-holder' | 'conflict' | 'no-value'
 
 /** A write to a map was refused, or has lost against another one. */
 export class MapError extends Error {

@@ -2,16 +2,20 @@
 
 import { sha256 } from '../../system/hash.ts'
 import type { KeySchemas, Lyre } from '../kit.ts'
+import { readHeld } from './held.ts'
 import { openMapWith } from './open.ts'
-import type { MapOptions, SharedMap } from './types.ts'
+import type { HeldMap, MapOptions, SharedMap } from './types.ts'
 
 export { MapError, type MapFailure, MapTimeoutError } from './errors.ts'
 export { findMaps, listMaps } from './list.ts'
 export type {
+  HeldMap,
+  MapCheck,
   MapConflict,
   MapEntry,
   MapEvents,
   MapOptions,
+  MapRefusal,
   MapSetOptions,
   MapStatus,
   MapSyncOptions,
@@ -36,4 +40,12 @@ export function openMap<Keys extends KeySchemas = KeySchemas>(
   options: MapOptions<Keys> = {},
 ): Promise<SharedMap<Keys>> {
   return openMapWith(sha256, lyre, name, options) as Promise<unknown> as Promise<SharedMap<Keys>>
+}
+
+/**
+ * Reads what a state folder on the disk of a node holds back of a map, because it comes from another network. Another program may use that folder meanwhile.
+ * @returns undefined if there is nothing. @throws UsageError if an argument is wrong; the errors of the disk.
+ */
+export function readHeldMap(lyre: Lyre, name: string, state: string): Promise<HeldMap | undefined> {
+  return readHeld(sha256, lyre, name, state)
 }

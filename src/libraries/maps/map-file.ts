@@ -13,7 +13,8 @@ import {
 } from '../../../protocol/maps/storage.ts'
 import { closeAfter, codeOf, isMissing, type Lyre, saveFile, UsageError } from '../kit.ts'
 
-const FOLDER = 'maps'
+/** In the state folder. */
+export const FOLDER = 'maps'
 /** A smaller file is not worth replacing. */
 const SLACK_BYTES = 65_536
 const NO_ROOM: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT'])
@@ -50,10 +51,11 @@ export class MapFile {
   }
 
   /**
+   * @param claim gets the folder before the file is read.
    * @returns undefined if there is no file.
    * @throws UsageError if a later version has written it; the errors of the disk, because a new file would replace an unreadable one.
    */
-  async read(hash: Hash): Promise<Log | undefined> {
+  async read(hash: Hash, claim: (folder: string) => Promise<void>): Promise<Log | undefined> {
     const { disk } = this.#lyre
     const folder = await this.#lyre.stateFolder(FOLDER).catch((error: unknown) => {
       // A full or read-only disk cannot make the folder, so there is no file.
@@ -61,6 +63,7 @@ export class MapFile {
       throw error
     })
     if (folder === undefined) return undefined
+    await claim(folder)
     const files = await disk.readdir(folder)
     const later = files.find((file) => isLaterFileOf(this.#map, file))
     if (later !== undefined) {

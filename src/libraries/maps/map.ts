@@ -2,11 +2,10 @@
 
 import { EventEmitter } from 'eventemitter3'
 import { NEVER } from '../../../protocol/base/time.ts'
-import { type Entry, hasValue, isKey } from '../../../protocol/maps/entry.ts'
+import { type Entry, hasSeen, hasValue, isKey } from '../../../protocol/maps/entry.ts'
 import { Replica } from '../../../protocol/maps/replica.ts'
 import type { TableEvent } from '../../../protocol/maps/table.ts'
 import type { Synced } from '../../../protocol/peers/sync.ts'
-import { decodeValue } from '../../../protocol/values/values.ts'
 import {
   Alarm,
   awaitAnswers,
@@ -17,22 +16,16 @@ import {
   UsageError,
   Waiters,
 } from '../kit.ts'
+import { Checks } from './checks.ts'
 import { Confirmations } from './confirmations.ts'
 import type { MapContext } from './context.ts'
+import { Edits } from './edits.ts'
 import { Exchange } from './exchange.ts'
 import { groupOfMap, peersOf } from './list.ts'
 import type { MapFile } from './map-file.ts'
-import {
-  checkKey,
-  checkPattern,
-  encodeMapValue,
-  expiresMsOf,
-  limitsOf,
-  type MapSettings,
-  nodesOf,
-} from './options.ts'
+import { checkKey, checkPattern, limitsOf, type MapSettings, nodesOf } from './options.ts'
 import type {
-  MapConflict,
+  MapCheck,
   MapEntry,
   MapEvents,
   MapSetOptions,
@@ -45,9 +38,7 @@ import type {
 import { View } from './view.ts'
 import { Writes } from './writes.ts'
 
-/** So many conflicts of the opening wait for the handlers of the program. */
-const EARLY_MAX = 256
-/** Holders tell their state a second after a change. */
+/** Holders tell their state several times within this time after a change. */
 const AHEAD_MS = 10_000
 
 export class OpenMap extends EventEmitter<MapEvents> implements SharedMap {
@@ -60,8 +51,10 @@ export class OpenMap extends EventEmitter<MapEvents> implements SharedMap {
   readonly #confirmations: Confirmations
   readonly #writes: Writes
   readonly #view: View
-  /** Undefined once the program has the map. */
-  #early: MapConflict[] | undefined = []
+  readonly #edits: Edits
+  readonly #checks: Checks
+  /** The conflicts of the opening, as winner and loser. Undefined once the program has the map. */
+  #early: (readonly [Entry, Entry])[] | undefined = []
   /** Whether this node has had entries for a while that no present holder has. */
   #isAhead = false
   readonly #aheadAlarm: Alarm
@@ -77,7 +70,8 @@ export class OpenMap extends EventEmitter<MapEvents> implements SharedMap {
     const { isHolder, findMs } = settings
     const random = () => lyre.random()
     const peerCount = () => peersOf(lyre, name).length
-    const options = { uuid: lyre.uuid, isHolder, findMs, peerCount, random }
+    const view = new View(context, settings)
+    const options = { isHolder, findMs, peerCount, random, objectTo: view.objectTo.bind(view) }
     const replica = new Replica(table, options, clock.now())
     const exchange = new Exchange(context, replica, {
       event: (event, from) => this.#handleEvent(event, from),
@@ -93,7 +87,9 @@ export class OpenMap extends EventEmitter<MapEvents> implements SharedMap {
     this.#exchange = exchange
     this.#confirmations = confirmations
     this.#writes = new Writes(context, { replica, exchange, confirmations, file })
-    this.#view = new View(context, settings)
+    this.#view = view
+    this.#edits = new Edits(context, view, settings.validators)
+    this.#checks = new Checks(replica, exchange, this.#waiters)
     scope.own(() => {
       this.#waiters.reject(`the map ${name} was closed before other nodes answered`)
       return this.#writes.idle()
@@ -117,7 +113,7 @@ export class OpenMap extends EventEmitter<MapEvents> implements SharedMap {
     await this.#writes.flush()
     const early = this.#early ?? []
     this.#early = undefined
-    for (const conflict of early) this.#emitConflict(conflict)
+    for (const [winner, loser] of early) this.#emitConflict(winner, loser)
     const { signal } = this.#settings
     scope.own(onAbort(signal, () => void this.close()))
   }
@@ -171,11 +167,36 @@ export class OpenMap extends EventEmitter<MapEvents> implements SharedMap {
 
   async #set(key: string, value: unknown, options: MapSetOptions): Promise<void> {
     this.#checkKey(key)
-    const expiresMs = expiresMsOf(options)
-    const data = encodeMapValue(key, value)
-    // Readers get what JSON has made of the value.
-    this.#settings.validators?.check(key, decodeValue(data))
-    await this.#writes.write(key, data, expiresMs)
+    await this.#writes.write(key, this.#edits.set(key, value, options))
+  }
+
+  update<Value>(key: string, change: (value: Value) => Value): Promise<void> {
+    const describe = (): string => `update(${key}) of the map ${this.name}`
+    return noteWork(
+      this.#update(key, change as (value: unknown) => unknown),
+      OpenMap.prototype.update,
+      describe,
+    )
+  }
+
+  async #update(key: string, change: (value: unknown) => unknown): Promise<void> {
+    this.#checkKey(key)
+    await this.#writes.write(key, this.#edits.update(key, change))
+  }
+
+  async check(
+    entries: readonly Pick<MapEntry, 'key' | 'value'>[],
+    options: MapWaitOptions = {},
+  ): Promise<MapCheck> {
+    this.#checkOpen()
+    refuseUnknownOptions('check()', options, { timeoutMs: true, signal: true })
+    if (!Array.isArray(entries)) throw new UsageError('check() takes a list of { key, value }')
+    const proposals = entries.map((entry) => {
+      this.#checkKey(entry?.key)
+      return { key: entry.key, data: this.#edits.encode(entry.key, entry.value) }
+    })
+    if (proposals.length === 0) return { refusals: [], unknown: [] }
+    return await this.#checks.run(proposals, limitsOf(options))
   }
 
   delete(key: string): Promise<void> {
@@ -185,7 +206,7 @@ export class OpenMap extends EventEmitter<MapEvents> implements SharedMap {
 
   async #delete(key: string): Promise<void> {
     this.#checkKey(key)
-    await this.#writes.write(key, undefined, 0)
+    await this.#writes.write(key, () => ({ value: undefined, expiresMs: 0 }))
   }
 
   async synced(options: MapSyncOptions = {}): Promise<void> {
@@ -252,21 +273,24 @@ export class OpenMap extends EventEmitter<MapEvents> implements SharedMap {
   }
 
   #handleConflict(winner: Entry, loser: Entry): void {
-    const conflict = this.#view.conflictOf(winner, loser)
     this.#writes.handleConflict(loser)
-    this.#context.reports.handleConflict(conflict)
+    const isSure = hasSeen(winner, loser) === false
+    this.#context.reports.handleConflict(this.#view.conflictOf(winner, loser), isSure)
     if (!this.#view.isShown(winner)) return
-    if (this.#early === undefined) this.#emitConflict(conflict)
-    else if (this.#early.length < EARLY_MAX) this.#early.push(conflict)
+    if (this.#early === undefined) this.#emitConflict(winner, loser)
+    else this.#early.push([winner, loser])
   }
 
-  #emitConflict(conflict: MapConflict): void {
-    this.#context.scope.defer(() => this.emit('conflict', conflict))
+  #emitConflict(winner: Entry, loser: Entry): void {
+    this.#context.scope.defer(() => this.emit('conflict', this.#view.conflictOf(winner, loser)))
   }
 
   #handleSettled(): void {
     const { table, reports } = this.#context
-    if (this.#settings.isHolder) reports.handleStranded(table.stranded.size)
+    if (this.#settings.isHolder) {
+      reports.handleStranded(table.stranded.size)
+      reports.handleOvertaken(table.overtaken)
+    }
     reports.handleSize(this.#replica.isFull ? 'refusing' : table.excessOf(1, 1))
     if (this.#replica.isAhead) {
       if (!this.#isAhead) this.#aheadAlarm.within(AHEAD_MS)

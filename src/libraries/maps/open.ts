@@ -10,6 +10,7 @@ import { MapClock } from './clock.ts'
 import { Lobby } from './lobby.ts'
 import { OpenMap } from './map.ts'
 import { MapFile } from './map-file.ts'
+import { MapFolder } from './map-folder.ts'
 import { type MapSettings, settingsOf } from './options.ts'
 import { Reports } from './reports.ts'
 import type { MapOptions, SharedMap } from './types.ts'
@@ -72,7 +73,9 @@ async function load(
   const reports = new Reports(scope, name)
   const lobby = new Lobby(scope, name)
   const file = settings.isHolder ? new MapFile(lyre, name) : undefined
-  const log = file && (await reports.watchDisk().watch(file.read(hash)))
+  const claim = (path: string): Promise<void> =>
+    new MapFolder(lyre.disk, hash, path, name).claim(scope, reports)
+  const log = file && (await reports.watchDisk().watch(file.read(hash, claim)))
   scope.signal.throwIfAborted()
   for (let count = 1; log?.advance(); count++) {
     if (count % SLICE_RECORDS === 0) await endSlice(scope)

@@ -18,6 +18,7 @@ export class Reports {
   /** The keys whose values fail their validators. */
   readonly #invalid = new Set<string>()
   #strandedCount = 0
+  #overtakenCount = 0
   #fullness: keyof typeof LIMITS | 'refusing' | undefined
 
   constructor(scope: Scope, name: string) {
@@ -43,6 +44,38 @@ export class Reports {
     else this.#scope.raise('map-behind', text, about)
   }
 
+  /** @param missing the nodes for which a call has waited long. Empty: for any holder. Undefined: no call has. */
+  handleWaiting(missing: readonly string[] | undefined): void {
+    const about = this.#about('wait')
+    if (missing === undefined) {
+      this.#scope.clear('map-waiting', about.topic)
+      return
+    }
+    const whom = missing.slice(0, 10).join(', ') || 'any other holder'
+    const text = `this node has waited more than a minute for ${whom} to confirm the map ${this.#name}: check with lyre status that it runs and can save`
+    this.#scope.raise('map-waiting', text, { ...about, quietMs: NEVER })
+  }
+
+  /** @param keys those whose values a peer has replaced by entries that it may not pass on. */
+  handleOvertaken(keys: ReadonlySet<string>): void {
+    if (keys.size === this.#overtakenCount) return
+    this.#overtakenCount = keys.size
+    const [[first], about] = [keys, this.#about('overtaken')]
+    const which = keys.size === 1 ? first : `${keys.size} keys, such as ${first},`
+    const text = `this node shows old values of ${which} in the map ${this.#name}, because the writer of the last change has lost the right: let an owner run lyre map review`
+    if (first === undefined) this.#scope.clear('map-behind', about.topic)
+    else this.#scope.raise('map-behind', text, { ...about, quietMs: NEVER })
+  }
+
+  /** @param field one that the validator has hidden. */
+  handleDropped(key: string, field: string | undefined, hadExpiry: boolean): void {
+    const hidden = field && `its field ${field}, which the option keys hides`
+    const what = [hidden, hadExpiry && 'its expiry'].filter(Boolean).join(', and ')
+    const more = hadExpiry ? ', or pass expiresMs, which may be Infinity' : ''
+    const text = `set() of ${key} in the map ${this.#name} has removed ${what}: use update() to keep the rest of an entry${more}`
+    this.#scope.tell('map-overwritten', text)
+  }
+
   handleUnanswered(doubt: string): void {
     const text = `the map ${this.#name} may lack entries or show old ones, because ${doubt}: check the connections with lyre status`
     this.#scope.tell('map-behind', text)
@@ -51,6 +84,25 @@ export class Reports {
   handleNoHolder(): void {
     const text = `the map ${this.#name} looks empty, because no present node keeps it: start a program that opens it without memory, or lyre map keep`
     this.#scope.tell('map-behind', text)
+  }
+
+  /** @param state the state folder, if it has a map that is held back. */
+  handleHeld(state: string | undefined): void {
+    const about = this.#about('network')
+    if (state === undefined) {
+      this.#scope.clear('map-foreign', about.topic)
+      return
+    }
+    const words = `${quoted(this.#name)} --state ${quoted(state)}`
+    const text = `this node holds back its entries of the map ${this.#name} from another network: on this machine, run lyre map adopt ${words}, or lyre map drop ${words}`
+    this.#scope.raise('map-foreign', text, { ...about, quietMs: NEVER })
+  }
+
+  handleOtherKey(isSealed: boolean): void {
+    const text = isSealed
+      ? `the map ${this.#name} was saved with another network key. Unless that key was rotated, entries from another network spread now: check them with lyre map get`
+      : `the map ${this.#name} belongs to a sealed network, and this node shares it in an open one: set networkKey (--key)`
+    this.#scope.tell('map-foreign', text)
   }
 
   handleUnwritten(error: unknown): void {
@@ -69,8 +121,11 @@ export class Reports {
     this.#scope.lose('map-damaged', count, () => text, { subject: this.#name, severity: 'warning' })
   }
 
-  handleConflict({ key, kept, lost }: MapConflict): void {
-    const text = `${kept.writer} and ${lost.writer} changed ${key} in the map ${this.#name} without knowing of each other, and the change of ${lost.writer} is lost: check the key`
+  /** @param isSure false if the key was written so often that the winner may have known the loser. */
+  handleConflict({ key, kept, lost }: MapConflict, isSure: boolean): void {
+    const text = isSure
+      ? `${kept.writer} and ${lost.writer} changed ${key} in the map ${this.#name} without knowing of each other, and the change of ${lost.writer} is lost: check the key`
+      : `${key} in the map ${this.#name} has had many writers since ${lost.writer} changed it, and they may not have known that change: check the key`
     this.#scope.tell('map-conflict', text)
     this.#scope.lose('map-conflict', 1, () => text, { subject: this.#name, severity: 'warning' })
   }

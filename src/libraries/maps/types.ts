@@ -29,7 +29,7 @@ export interface MapOptions<Keys extends KeySchemas = KeySchemas> {
 
 /** Options of `map.set()`. */
 export interface MapSetOptions {
-  /** The key is deleted after this time. Time does not count while all holders are off. Default: never, also if the key had an expiry. */
+  /** The key is deleted after this time. Time does not count while all holders are off. Default: never, with a warning if the key had an expiry. */
   readonly expiresMs?: number | undefined
 }
 
@@ -79,6 +79,23 @@ export interface MapConflict {
   readonly lost: MapEntry
 }
 
+/** A value that a holder would hide. */
+export interface MapRefusal {
+  /** The name of the holder. */
+  readonly node: string
+  readonly key: string
+  /** What its validator says. */
+  readonly reason: string
+}
+
+/** What the present holders say about values. */
+export interface MapCheck {
+  /** The first refusal of each holder that has one. */
+  readonly refusals: readonly MapRefusal[]
+  /** The holders that have not answered in time, or whose Lyre cannot. */
+  readonly unknown: readonly string[]
+}
+
 /** The handler of each event, for `map.on(type, handler)`. */
 export interface MapEvents {
   conflict: (conflict: MapConflict) => void
@@ -101,6 +118,14 @@ export interface MapStatus {
   readonly isCaughtUp: boolean
   /** Whether this node has all its entries on its disk. With `memory`, it is false. */
   readonly isSaved: boolean
+}
+
+/** What a state folder holds back of a map, because it comes from another network. */
+export interface HeldMap {
+  /** Sorted. The value of a deleted or expired key is undefined. */
+  readonly entries: readonly Pick<MapEntry, 'key' | 'value' | 'expiresInMs'>[]
+  /** Deletes these entries from the disk. The problem `map-foreign` of a running program then ends. */
+  drop(): Promise<void>
 }
 
 /** A map that peers have open. */
@@ -141,6 +166,23 @@ export interface SharedMap<Keys extends KeySchemas = KeySchemas>
     value: InputAt<Keys, Key>,
     options?: MapSetOptions,
   ): Promise<void>
+  /**
+   * Changes the value of a key, and keeps its expiry. It resolves and fails as set() does.
+   * @param change gets a copy of the stored value, also with the fields that the validator hides, and returns the new value.
+   * @throws MapError with the reason `no-value` if the key has none, so that an edit does not bring back a deleted or expired key.
+   */
+  update<Key extends KeyOf<Keys>>(
+    key: Key,
+    change: (value: InputAt<Keys, Key>) => InputAt<Keys, Key>,
+  ): Promise<void>
+  /**
+   * Asks the present holders whether their validators accept values. It writes nothing.
+   * @throws as set() if a key or a value is wrong; the reason of the signal.
+   */
+  check(
+    entries: readonly Pick<MapEntry, 'key' | 'value'>[],
+    options?: MapWaitOptions,
+  ): Promise<MapCheck>
   /** Deletes a key, also one that this node does not know yet. It resolves and fails as set() does. */
   delete(key: KeyOf<Keys>): Promise<void>
   /**

@@ -2,6 +2,8 @@
 
 import { matches } from '../../../protocol/base/patterns.ts'
 import { decodedOf, type Entry, hasValue, headOf } from '../../../protocol/maps/entry.ts'
+import type { Proposal } from '../../../protocol/maps/maps.ts'
+import { decodeValue } from '../../../protocol/values/values.ts'
 import type { KeyValidators } from '../kit.ts'
 import type { MapContext } from './context.ts'
 import type { MapSettings } from './options.ts'
@@ -40,6 +42,19 @@ export class View {
   get(key: string): unknown {
     const entry = (this.#admitted ?? this.#context.table).get(key)
     return entry && this.#visibleOf(entry)
+  }
+
+  /** The entry with the value that the next write replaces. It may be a write of this node that is not saved yet. */
+  storedOf(key: string): Entry | undefined {
+    const { drafts, table } = this.#context
+    const entry = drafts.pendingOf(key) ?? (this.#admitted ?? table).get(key)
+    return entry && this.#isLive(entry) ? entry : undefined
+  }
+
+  /** Why the program would not see a value. A key without a validator may be meant for another program. */
+  objectTo({ key, data }: Proposal): string | undefined {
+    if (this.#validators?.schemaOf(key) === undefined) return undefined
+    return this.#validators.validate(key, decodeValue(data)).failure
   }
 
   entries(pattern: string): MapEntry[] {

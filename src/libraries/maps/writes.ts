@@ -2,7 +2,7 @@
 // Spec: maps.md 2 and 6.
 
 import { NEVER } from '../../../protocol/base/time.ts'
-import type { Excess } from '../../../protocol/maps/drafts.ts'
+import type { Change, Excess } from '../../../protocol/maps/drafts.ts'
 import { type Entry, headOf } from '../../../protocol/maps/entry.ts'
 import type { Replica } from '../../../protocol/maps/replica.ts'
 import { UsageError } from '../kit.ts'
@@ -18,6 +18,9 @@ import { Saver } from './saver.ts'
 
 /** So many keys stand in the message of an error. */
 const NAMED_MAX = 5
+
+/** What a write gives a key. */
+export type Content = Pick<Change, 'value' | 'expiresMs'>
 
 export interface WriteParts {
   readonly replica: Replica
@@ -48,22 +51,9 @@ export class Writes {
       })
   }
 
-  /** @param value undefined deletes the key. */
-  async write(key: string, value: Uint8Array | undefined, expiresMs: number): Promise<void> {
-    const { scope, name, authority, drafts, clock } = this.#context
-    const refusal = authority.ownRefusal(key)
-    if (refusal !== undefined) throw new MapError('forbidden', refusal, [key])
-    if (this.saver === undefined && this.#parts.replica.holders().length === 0) {
-      const text = `no present node keeps the map ${name}, so ${key} was not written: start one that opens it`
-      throw new MapError('no-holder', text, [key])
-    }
-    const { lyre } = scope
-    const writtenAt = Math.max(0, Math.floor(lyre.clock.wall()))
-    const said = { writer: lyre.name, writtenAt, expiresMs, signer: authority.rights.holder }
-    const entry = drafts.draft({ key, value, ...said }, clock.now())
-    if (typeof entry === 'string') throw this.#excessError(key, entry)
-    this.#lost.delete(key)
-    await this.#batches.add(entry)
+  /** @param contentOf is called when the earlier writes have their entries. */
+  async write(key: string, contentOf: () => Content): Promise<void> {
+    await this.#batches.add(() => this.#draft(key, contentOf))
     if (this.saver === undefined && this.#lost.delete(key)) throw this.#conflictError([key])
   }
 
@@ -92,6 +82,23 @@ export class Writes {
   async flush(): Promise<void> {
     if (this.saver !== undefined) void this.#batches.add()
     await this.idle()
+  }
+
+  #draft(key: string, contentOf: () => Content): Entry {
+    const { scope, name, authority, drafts, clock } = this.#context
+    const refusal = authority.ownRefusal(key)
+    if (refusal !== undefined) throw new MapError('forbidden', refusal, [key])
+    if (this.saver === undefined && this.#parts.replica.holders().length === 0) {
+      const text = `no present node keeps the map ${name}, so ${key} was not written: start one that opens it`
+      throw new MapError('no-holder', text, [key])
+    }
+    const { lyre } = scope
+    const writtenAt = Math.max(0, Math.floor(lyre.clock.wall()))
+    const said = { writer: lyre.name, writtenAt, signer: authority.rights.holder }
+    const entry = drafts.draft({ key, ...contentOf(), ...said }, clock.now())
+    if (typeof entry === 'string') throw this.#excessError(key, entry)
+    this.#lost.delete(key)
+    return entry
   }
 
   async #store(entries: readonly Entry[]): Promise<void> {

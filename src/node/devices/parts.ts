@@ -5,6 +5,7 @@ import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import type { NodePart } from '../../base/part.ts'
 import type { Channel } from '../../channels/channel.ts'
 import type { Gate } from '../../security/gate.ts'
+import { ListEditor } from '../../security/list-editor.ts'
 import { Rights } from '../../security/rights.ts'
 import type { Lyre } from '../lyre.ts'
 import { DeviceProblems } from './device-problems.ts'
@@ -50,7 +51,10 @@ export function createDeviceParts(lyre: Lyre, context: DeviceContext): readonly 
   const spreader: ListSpreader = new ListSpreader(lyre, context, saver)
   const problems = new DeviceProblems(lyre, context)
   nodes.set(lyre.clock, { gate, harmony, saver, spreader, problems, woke })
+  const editor = new ListEditor(gate.device)
+  const merge = (): void => void (gate.via === undefined && editor.merge())
   const handleChange = (): void => {
+    merge()
     context.reconsider()
     Rights.of(lyre).reconsider()
     saver.handleChange()
@@ -63,6 +67,7 @@ export function createDeviceParts(lyre: Lyre, context: DeviceContext): readonly 
     prepare() {
       unwatch = gate.watch(handleChange)
     },
+    start: merge,
     leave: () => unwatch(),
   }
   return [follower, saver, spreader, problems]

@@ -231,3 +231,22 @@ t.test('the entries of a writer that loses its right are shown, and then decided
   ])
   t.match(door.status(), { keys: 2, stranded: 0 })
 })
+
+t.test('one pairing replaces a broken device, and signs its entries in maps again', async (t) => {
+  const { flags, key, on, found } = await begin(t)
+  const network = await found()
+  network.allow('desk', 'write', 'doors/*')
+  network.admit('desk', { roles: ['desk'] })
+  network.admit('door')
+  const [door, broken] = [await network.hold('door'), await network.start('desk')]
+  const written = await openMap(broken, 'doors')
+  await Promise.all([written.set('ada', 1), written.delete('eve')])
+  await written.synced({ nodes: ['door'] })
+  await broken.stop()
+  const words = ['pair', '--as', 'desk', '--replace', '--json', ...key('laptop'), ...flags]
+  const owner = callCommand(t, words, { variables: { LYRE_PORT: flags.at(-1) } })
+  const { code } = JSON.parse(await owner.next('code'))
+  t.match(await on('card', 'pair --join', `${code}\n`), { code: 0, text: 'the device desk (desk)' })
+  t.match(await ended(owner), { code: 0, text: /"inherited".*"keys":\["ada","eve"\]/ })
+  t.match([door.get('ada'), door.status()], [1, { stranded: 0, tombstones: 1 }])
+})

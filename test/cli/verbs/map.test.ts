@@ -1,6 +1,7 @@
 /** `lyre map`, in virtual time. */
 
 import t from 'tap'
+import { z } from 'zod'
 import { Simulation } from '../../../sim/index.ts'
 import { openMap } from '../../../src/libraries/maps/index.ts'
 import { callCommand, lyre } from '../../support/command.ts'
@@ -9,9 +10,9 @@ async function simulate(t) {
   const simulation = new Simulation({ seed: 1 })
   t.teardown(() => simulation.stop())
   const run = (promise) => simulation.runUntil(promise)
-  const hold = async (name) => {
+  const hold = async (name, options = {}, map = 'doors') => {
     const node = simulation.createLyre({ name, state: '/state' })
-    return { node, map: await run(openMap(node, 'doors')) }
+    return { node, map: await run(openMap(node, map, options)) }
   }
   const map = (words, input = '') => lyre(['map', ...words.split(' ')], { simulation, input })
   return { simulation, run, hold, map, door: await hold('door-1') }
@@ -92,4 +93,35 @@ t.test('keep serves a map while its programs are off, and --watch follows it', a
   await run(() => lines.includes('limit  is gone'))
   keeper.process.kill('SIGINT')
   await run(() => watcher.errors.includes('no present node keeps the map doors now'))
+})
+
+t.test('a value that a holder would hide is written only with --force', async (t) => {
+  const { hold, map, door } = await simulate(t)
+  await hold('door-2', { keys: { mode: z.enum(['normal', 'locked']) } })
+  t.match(await map('set doors mode locked'), { code: 0, errors: /^$/ })
+  t.match(await map('set doors mode Locked'), {
+    code: 1,
+    errors: /door-2 would ignore this, because the value of mode is invalid.*--force/s,
+  })
+  t.equal(door.map.get('mode'), 'locked')
+  t.match(await map('set doors mode Locked --force'), { code: 0, errors: 'door-2 would ignore' })
+})
+
+t.test('the JSON of get is read back unchanged, for one key and for a whole map', async (t) => {
+  const { run, hold, map, door } = await simulate(t)
+  const copy = await hold('nas', {}, 'copy')
+  const values = { text: '1.10', bytes: Uint8Array.of(1), like: { base64: 'AQ==' }, none: null }
+  for (const [key, value] of Object.entries(values)) await run(door.map.set(key, value))
+  await run(door.map.set('guest', 'Eve', { expiresMs: 3_600_000 }))
+  const backup = (await map('get doors --json')).text
+  t.match(await map('import copy -', backup), { code: 0, text: /5 keys.*Saved on nas/s })
+  const contentOf = ({ key, value, expiresInMs }) => [key, value, expiresInMs > 3_500_000]
+  t.strictSame(copy.map.entries().map(contentOf), door.map.entries().map(contentOf))
+  t.match(await map('import copy -', backup), { code: 0, text: '0 keys. Already the same: 5' })
+  await map('set doors second -', (await map('get doors text --json')).text)
+  t.equal(door.map.get('second'), '1.10')
+  t.match(await map('get doors text'), { text: '1.10', errors: 'use --json' })
+  t.match(await map('set doors all -', backup), { code: 2, errors: 'use lyre map import' })
+  t.match(await map('import copy -', '{}'), { code: 2, errors: 'not the output of lyre map get' })
+  t.match(await map('import copy -', backup.slice(0, 50)), { code: 2, errors: 'cannot read' })
 })

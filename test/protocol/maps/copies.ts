@@ -59,7 +59,7 @@ export class Copy {
   }
 }
 
-/** Nodes whose names are hexadecimal digits, and give the order of their uuids. */
+/** Nodes whose names are hexadecimal digits. Their random choice is always the first one. */
 export class Network {
   now = 0
   nodes = new Map()
@@ -67,9 +67,16 @@ export class Network {
   drops = (_sent) => false
   #sent = []
 
-  add(name, { isHolder = true, findMs = 0, peerCount = 0 } = {}) {
+  add(name, { isHolder = true, findMs = 0, peerCount = 0, ...more } = {}) {
     const uuid = name.padEnd(32, '0')
-    const options = { uuid, isHolder, findMs, peerCount: () => peerCount, random: () => 0 }
+    const options = {
+      isHolder,
+      findMs,
+      peerCount: () => peerCount,
+      random: () => 0,
+      objectTo() {},
+      ...more,
+    }
     const node = Object.assign(new Copy(name), { uuid })
     node.replica = new Replica(node.table, options, this.now)
     node.replica.handleTimeout(this.now)

@@ -120,7 +120,7 @@ t.test('a wrong message is refused, and an unknown one ignored (maps.md 4.1)', a
     [bytes, bytes],
     [bytes.with(0, 2)],
     [concat(bytes, fromHex('00'))],
-    [concat(fromHex('01 0a'), new Uint8Array(MESSAGE_BYTES_MAX))],
+    [concat(fromHex('01 0c'), new Uint8Array(MESSAGE_BYTES_MAX))],
     [fromHex('01 02 ffffffff')],
     [compare(4, [0])],
     [compare(1, [16])],
@@ -128,7 +128,7 @@ t.test('a wrong message is refused, and an unknown one ignored (maps.md 4.1)', a
   ]) {
     t.throws(() => decode(...frames), { rule: 'maps.md 4.1' })
   }
-  t.equal(decode(fromHex('01 0a 00')), undefined)
+  t.equal(decode(fromHex('01 0c 00')), undefined)
 })
 
 const { bytes: FILE, decoded: SAVED } = vector('file')

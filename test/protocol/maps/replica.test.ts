@@ -5,6 +5,7 @@ import { headOf } from '../../../protocol/maps/entry.ts'
 import { KEYS_MAX, PIECE_BYTES } from '../../../protocol/maps/maps.ts'
 import { Pull } from '../../../protocol/maps/pull.ts'
 import { Tree } from '../../../protocol/maps/tree.ts'
+import { encodeValue } from '../../../protocol/values/values.ts'
 import { entryOf, hash, Network } from './copies.ts'
 
 const LARGE = new Uint8Array(65_536)
@@ -19,22 +20,46 @@ function holderWithKey(network, name) {
 const confirmedBy = (node) => node.replica.holders().map(({ confirmed }) => confirmed)
 
 t.test(
-  'a write costs a PUSH to each peer and a STATE along the ring (maps.md 4.2, 4.4)',
+  'a write costs a PUSH to each peer, and rounds that become rare (maps.md 4.2, 4.4)',
   async (t) => {
     const network = new Network()
     const [a, ...others] = network.addAll('a', 'b', 'c', 'd')
+    network.run(200_000)
+    network.take()
+    const writtenAt = network.now
     network.publish(a, 'k', 1)
     t.same(network.ways(), ['a>b', 'a>c', 'a>d'])
     for (const node of others) t.same(node.all(), { k: 1 })
-    network.run(999)
-    t.same(network.ways(), [])
-    network.run(1)
-    t.same(network.ways(), ['a>b', 'b>c', 'c>d', 'd>a', 'd>b'], 'the ring goes past the source')
-    network.remove(others.pop())
-    network.run(60_000)
-    t.same(network.ways(), ['c>a', 'c>b'], 'an exit closes the ring, and no STATE is repeated')
+    network.run(125_000)
+    const sent = network.take().filter(({ from }) => from === 'a')
+    t.same(
+      sent.map(({ at, to }) => `${(at - writtenAt) / 1_000} ${to}`),
+      ['1 b', '3 c', '7 d', '15 b', '31 c', '61 d', '91 b', '121 c'],
+    )
   },
 )
+
+t.test('a holder that has missed a change gets it from any other (maps.md 4.4, 5.1)', async (t) => {
+  const network = new Network()
+  const [a, b] = network.addAll('a', 'b')
+  network.run(200_000)
+  network.drops = ({ from, type, isReply }) =>
+    from === 'a' && (type === 'push' || (type === 'state' && !isReply))
+  network.publish(a, 'k', 1)
+  network.run(30_000)
+  t.same(b.all(), { k: 1 }, 'the reply to its own round tells it')
+})
+
+t.test('holders whose roots differ for good stay quiet (maps.md 5.1)', async (t) => {
+  const network = new Network()
+  const [a, b] = network.addAll('a', 'b')
+  b.banned.add('a')
+  network.publish(a, 'k', 1)
+  network.run(200_000)
+  network.take()
+  network.run(30_000)
+  t.same(network.ways(), ['a>b', 'a>b', 'b>a', 'b>a'], 'one STATE and one reply each')
+})
 
 t.test('large writes go in pieces, and a slow peer gets a STATE later (maps.md 4.2)', async (t) => {
   const network = new Network()
@@ -65,17 +90,6 @@ t.test(
     t.same([viewer.all(), far.all()], [{ k: 1 }, { k: 1 }])
   },
 )
-
-t.test('after a repair, three further peers are told (maps.md 4.4)', async (t) => {
-  const network = new Network()
-  const [first] = network.addAll(...'1234567')
-  network.drops = ({ type }) => type === 'push'
-  network.publish(first, 'k', 1)
-  network.run(1_000)
-  network.take()
-  network.run(1_000)
-  t.same(network.ways('state'), ['2>3', '2>4', '2>5', '2>6'])
-})
 
 t.test(
   'holders that meet fetch only what differs, in pieces (maps.md 4.3, 5.1, 5.2)',
@@ -141,7 +155,7 @@ t.test('strangers, unknown messages and answers without a request change nothing
   a.replica.handleRoom(stranger.uuid)
   a.replica.handleExit(stranger.uuid, network.now)
   a.replica.handleEnter(b.uuid)
-  network.run(2_000)
+  network.deliver()
   t.same([a.all(), network.ways()], [{}, []])
 })
 
@@ -249,14 +263,49 @@ t.test('the asker learns from a confirmation that its write has lost (maps.md 6.
   t.same([confirmedBy(writer), writer.conflicts()], [[1], [[undefined, 'late']]])
 })
 
-t.test('a write is unshared until a holder has been met (maps.md 2.4)', async (t) => {
+t.test('a confirmation for an earlier run counts for nothing (maps.md 6.3)', async (t) => {
   const network = new Network()
-  const [a, b] = [network.add('a'), network.add('b')]
-  network.publish(a, 'alone', 1)
-  t.same([...a.table.unshared], ['alone'])
-  network.meet(a, b)
-  network.publish(a, 'together', 1)
-  t.same([...a.table.unshared], [])
+  const [holder, writer] = [network.add('a'), network.add('b', { random: () => 0.5 })]
+  network.meet(holder, writer)
+  network.drops = ({ type }) => type === 'confirm'
+  writer.replica.ask(holder.uuid, 1)
+  const { root } = holder.table.allowed
+  for (const number of [1, 2 ** 51 + 2])
+    network.say(holder, writer, { type: 'confirmed', number, root })
+  t.same(confirmedBy(writer), [0])
+  network.say(holder, writer, { type: 'confirmed', number: 2 ** 51 + 1, root })
+  t.same(confirmedBy(writer), [1])
+})
+
+t.test('a holder names the first value that it would hide (maps.md 6.4)', async (t) => {
+  const network = new Network()
+  const objectTo = ({ key }) => (key.startsWith('bad') ? 'too hot' : undefined)
+  const [holder, writer] = [network.add('a', { objectTo }), network.add('b')]
+  network.meet(holder, writer)
+  const verdictOn = (...keys) => {
+    writer.replica.propose(
+      [holder.uuid],
+      keys.map((key) => ({ key, data: encodeValue(1) })),
+    )
+    network.deliver()
+    return writer.replica.holders()[0].verdict
+  }
+  t.equal(verdictOn('good'), 'accepted')
+  t.same(verdictOn('good', 'bad1', 'bad2'), { key: 'bad1', reason: 'too hot' })
+  network.drops = ({ type }) => type === 'check'
+  verdictOn('good')
+  network.say(holder, writer, { type: 'checked', number: 1 })
+  t.same(
+    [writer.replica.holders()[0].verdict, holder.all()],
+    ['pending', {}],
+    'an old answer is none',
+  )
+  const large = {
+    type: 'check',
+    number: 1,
+    proposals: [{ key: 'k', data: new Uint8Array(65_538) }],
+  }
+  t.throws(() => network.say(writer, holder, large), /too large/)
 })
 
 t.test(

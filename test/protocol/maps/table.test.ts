@@ -2,10 +2,16 @@
 
 import fc from 'fast-check'
 import t from 'tap'
-import { DELETES_MAX, headOf, isExpired, sizeOf } from '../../../protocol/maps/entry.ts'
+import {
+  DELETES_MAX,
+  expiredFormOf,
+  hasValue,
+  headOf,
+  sizeOf,
+} from '../../../protocol/maps/entry.ts'
 import { KEYS_MAX } from '../../../protocol/maps/maps.ts'
 import { holds } from '../../support/holds.ts'
-import { Copy, entryOf, runOf } from './copies.ts'
+import { Copy, entryOf, hash, runOf } from './copies.ts'
 
 function copyWith(...entries) {
   const copy = new Copy()
@@ -94,13 +100,7 @@ t.test('a loser is a conflict once, unless its winner knew it (maps.md 2.4)', as
   t.same(copyWith(first, afterRuns(first, 8)).conflicts(), [])
   const second = entryOf('k', 'second', { writes: 2 })
   t.same(copyWith(second, afterRuns(first, 2)).conflicts(), [[1, 'second']])
-  const late = afterRuns(first, 9)
-  t.same(copyWith(first, late).conflicts(), [], 'a full list may have covered it')
-  const alone = new Copy()
-  alone.write('k', 'default')
-  alone.table.unshared.add('k')
-  alone.table.receive(late, 0)
-  t.same(alone.conflicts(), [[1, 'default']], 'but not a write that no peer has had')
+  t.same(copyWith(first, afterRuns(first, 9)).conflicts(), [[1, 'first']], 'it may not have')
 })
 
 t.test('a forged or forbidden entry is refused (maps.md 7.2)', async (t) => {
@@ -155,9 +155,28 @@ t.test('a value expires on time, and a carrier cannot prolong it (maps.md 8.2)',
   t.same([table.handleTimeout(1_000), copy.all(), table.pollTimeout()], [true, { later: 2 }, 2_000])
   t.equal(table.receive(entry, 1_000), 'known', 'the value does not come back')
   const other = copyWith(entry, table.get('k'))
-  t.same([isExpired(other.table.get('k')), other.table.canExpire], [true, false])
-  table.receive(entryOf('k', 3, { run: runOf(2), writes: 2 }), 1_000)
+  t.same([hasValue(other.table.get('k')), other.table.canExpire], [false, false])
   t.same([copy.conflicts(), other.conflicts()], [[], []])
+})
+
+t.test('an expiry that loses is a conflict, also after its time (maps.md 2.4)', async (t) => {
+  const entry = entryOf('k', 1, { expiresMs: 1_000 })
+  const [expired, rival] = [
+    expiredFormOf(hash, entry),
+    entryOf('k', 3, { run: runOf(2), writes: 2 }),
+  ]
+  t.same(copyWith(expired, rival).conflicts(), [[3, undefined]])
+  t.same(copyWith(rival, entry, expired).conflicts(), [[3, 1]], 'once for both forms')
+})
+
+t.test('a value that a stranded entry of a peer has replaced is noted (maps.md 7.5)', async (t) => {
+  const copy = stranding(entryOf('deleted', 1), entryOf('rival', 1))
+  const eve = { writer: 'eve', run: runOf(2), writes: 2 }
+  copy.table.noteFloor(entryOf('deleted', undefined, { ...eve, deletes: 1 }))
+  copy.table.noteFloor(entryOf('rival', 2, eve))
+  t.same([...copy.table.overtaken], ['deleted'])
+  copy.write('deleted', undefined)
+  t.equal(copy.table.overtaken.size, 0)
 })
 
 t.test('a writer stops at 8 MiB, and a receiver at twice that (maps.md 8.3)', async (t) => {

@@ -166,3 +166,34 @@ t.test('a card that loses power at any moment of its admission takes one place',
     )
   }
 })
+
+t.test('a new card takes the name and the roles of a broken one, also twice', async (t) => {
+  const { network, pair } = await begin(t)
+  const former = network.admit('door', { roles: ['guard'], nodes: ['lock'] })
+  t.match(await pair('card', { as: 'door' }), [{ reason: { message: /add --replace/ } }, {}])
+  for (const _ of [1, 2]) await pair('card', { as: 'door', replace: true })
+  const list = devices(network.node('laptop'))
+  t.match(list.device('door'), { roles: ['guard'], nodes: ['lock'] })
+  t.same(list.list().revoked, [{ id: former, name: 'door', isReplaced: true }])
+  await t.rejects(pair('card', { as: 'dor', replace: true }), /no device is called dor/)
+  await t.rejects(pair('card', { as: 'laptop', replace: true }), /is an owner/)
+})
+
+t.test('a change waits until another program of its machine has made its own', async (t) => {
+  const { simulation, network, at } = await begin(t)
+  const laptop = network.node('laptop')
+  await simulation.runUntil(laptop.start())
+  const release = at('laptop').host.storage.folder(`${KEY}.device-list`).claim()
+  const changing = devices(laptop).allow('door', 'set', 'mine')
+  await simulation.run(1_000)
+  network.allow('door', 'set', 'theirs')
+  release()
+  await simulation.runUntil(changing)
+  const { rules } = devices(laptop)
+    .list()
+    .roles.find(({ name }) => name === 'door')
+  t.same(
+    rules.map(({ pattern }) => pattern),
+    ['theirs', 'mine'],
+  )
+})

@@ -4,7 +4,7 @@ import t from 'tap'
 import { Simulation } from '../../../sim/index.ts'
 import { Random } from '../../../sim/world/random.ts'
 import { acceptInvitationAt } from '../../../src/devices/accepting.ts'
-import { devices } from '../../../src/devices/index.ts'
+import { type Devices, devices } from '../../../src/devices/index.ts'
 import { createInvitationAt } from '../../../src/devices/invitation-file.ts'
 import { admitInvitedAt } from '../../../src/devices/inviting.ts'
 import { openRecoveryAt } from '../../../src/devices/recovery.ts'
@@ -38,6 +38,41 @@ async function recover(
   await simulation.runUntil(recovery.close())
 }
 
+/** A visitor brings the list that it had at its last visit. */
+async function visit(simulation: Simulation, lyre: Lyre): Promise<boolean> {
+  const before = JSON.stringify(devices(lyre).list())
+  await lyre.start()
+  await simulation.sleep(1_000)
+  return JSON.stringify(devices(lyre).list()) !== before
+}
+
+/** The rules of one role that owners have added, and that none has removed. */
+class Rules {
+  readonly #wanted = new Set<string>()
+  #count = 0
+
+  change(list: Devices, random: Random): void {
+    const [known] = random.shuffle(this.#heldIn(list))
+    if (known !== undefined && random.chance(0.3)) {
+      this.#wanted.delete(known)
+      list.disallow('pump', 'set', known).catch(() => {})
+    } else {
+      this.#wanted.add(`key-${++this.#count}`)
+      list.allow('pump', 'set', `key-${this.#count}`).catch(() => {})
+    }
+  }
+
+  faultsIn(list: Devices): string[] {
+    const [held, wanted] = [this.#heldIn(list), [...this.#wanted]].map((all) => all.sort().join())
+    return held === wanted ? [] : [`the rules are ${held}, and not ${wanted}`]
+  }
+
+  #heldIn(list: Devices): string[] {
+    const { rules = [] } = list.list().roles.find(({ name }) => name === 'pump') ?? {}
+    return rules.map(({ pattern }) => pattern)
+  }
+}
+
 /** Two owners change the list during partitions, power cuts and restored backups. The laptop may be stolen. @returns what is wrong. */
 async function play(seed: number, field: Field): Promise<string[]> {
   const random = new Random(seed)
@@ -52,24 +87,28 @@ async function play(seed: number, field: Field): Promise<string[]> {
     machines: [...PIS, 'laptop', 'desktop'],
     stormMs: 20_000,
     visitor: (name) => ({ name, networkKey: KEY }),
-    // A visitor brings the list that it had at its last visit.
-    async visit(lyre) {
-      const before = JSON.stringify(devices(lyre).list())
-      await lyre.start()
-      await simulation.sleep(1_000)
-      return JSON.stringify(devices(lyre).list()) !== before
-    },
+    visit: (lyre) => visit(simulation, lyre),
   })
   for (const name of [...PIS, 'laptop']) await boot(name)
   await recover(simulation, network, 'desktop')
   await boot('desktop')
   const backups = new Map(PIS.map((name) => [name, simulation.disk(name).snapshot()]))
   const confirmed: string[] = []
+  const rules = new Rules()
   const isStolen = random.chance(0.6)
   for (let step = 0; step < 14; step++) {
     const [pi, owner] = [random.pick(PIS), random.pick(['laptop', 'desktop'])]
     const list = devices(nodes.get(owner) as Lyre)
-    const action = random.pick(['revoke', 'set', 'allow', 'split', 'heal', 'cut', 'restore'])
+    const action = random.pick([
+      'revoke',
+      'set',
+      'allow',
+      'allow',
+      'split',
+      'heal',
+      'cut',
+      'restore',
+    ])
     const stays = owner === 'desktop' || !isStolen
     if (action === 'revoke')
       list.revoke(pi).then(
@@ -77,7 +116,7 @@ async function play(seed: number, field: Field): Promise<string[]> {
         () => {},
       )
     else if (action === 'set') list.set(pi, { roles: [`role-${step}`] }).catch(() => {})
-    else if (action === 'allow') list.allow('pump', 'set', `key-${step}`).catch(() => {})
+    else if (action === 'allow') rules.change(list, random)
     else if (action === 'heal') simulation.heal()
     else if (action === 'split') {
       const side = [...nodes.keys()].filter(() => random.chance(0.5))
@@ -105,6 +144,8 @@ async function play(seed: number, field: Field): Promise<string[]> {
   for (let waitedMs = 0; wrong.length > 0 && waitedMs < 120_000; waitedMs += 4_000) {
     await simulation.run(4_000)
     wrong = faultsOf(nodes, confirmed, field)
+    // A recovery drops the changes that it has not met.
+    if (!isStolen) wrong.push(...rules.faultsIn(devices(nodes.get('desktop') as Lyre)))
   }
   await simulation.stop()
   return wrong
@@ -131,8 +172,9 @@ function faultsOf(
   ]
 }
 
-t.test('lists agree after the faults, and confirmed revocations of remaining owners stay', (t) =>
-  playInField(t, chooseSeeds(12), play),
+t.test(
+  'lists agree after the faults, and keep the rules and revocations of remaining owners',
+  (t) => playInField(t, chooseSeeds(12), play),
 )
 
 t.test('a revoked device is out at 100 nodes within two seconds', async (t) => {

@@ -20,7 +20,15 @@ async function farmOf(t, names, { enforce = true } = {}) {
   const keyed = { networkKey: network.keyPathOf('laptop') }
   const open = (name, options = {}, more = {}) => farm.open(name, options, { ...keyed, ...more })
   const read = (name, more = {}) => farm.reader(name, {}, { ...keyed, ...more })
-  return { farm, network, laptop, owner: devices(laptop), open, read }
+  /** Gives the machine of a node a new key, and an empty state folder. */
+  const replace = async ({ lyre }) => {
+    const { name } = lyre
+    await farm.until(lyre.stop())
+    await farm.until(network.hostOf(name).disk.rm('/state', { recursive: true }))
+    network.admit(name, { roles: [name], replace: true })
+    await farm.until(devices(laptop).allow(name, 'set', 'new-card'))
+  }
+  return { farm, network, laptop, owner: devices(laptop), open, read, replace }
 }
 
 const textsOf = ({ lyre }, code) =>
@@ -156,8 +164,8 @@ t.test('feeds.md 9.7: the backlog of a slow reader ends with the revocation', as
   t.same(values, [1])
 })
 
-t.test('a keeper counts once it has the right, and its copies outlive a revocation', async (t) => {
-  const { farm, owner, open, read } = await farmOf(t, ['bed', 'nas', 'logger'])
+t.test('a keeper counts once it has the right, and its copies outlive a replacement', async (t) => {
+  const { farm, owner, open, read, replace } = await farmOf(t, ['bed', 'nas', 'logger'])
   const [bed, nas] = [await open('bed'), await open('nas', { keeper: true })]
   await bed.append(1)
   await t.rejects(farm.until(bed.feed.fetched({ timeoutMs: 2_000 })), { name: 'TimeoutError' })
@@ -165,7 +173,7 @@ t.test('a keeper counts once it has the right, and its copies outlive a revocati
   await farm.until(owner.allow('nas', 'keep', 'farm'))
   await bed.fetched()
   await farm.until(owner.disallow('nas', 'keep', 'farm'))
-  await farm.until(owner.revoke('bed'))
+  await replace(bed)
   const logger = await read('logger')
   await farm.run(2_000)
   t.same(logger.values, [])
@@ -201,4 +209,41 @@ t.test('feeds.md 9.1, 9.5: the way to an enforced list loses and doubles nothing
   await farm.until(owner.set('nas', { nodes: ['logger'] }))
   await farm.until(writer.feed.delivered(order))
   t.same(reader.values.toSorted(), [2, 3, 4, 5, 6])
+})
+
+t.test('a reader skips and reports what a keeper has of a revoked writer', async (t) => {
+  const { farm, owner, open, read } = await farmOf(t, ['bed', 'pump', 'nas', 'logger'])
+  await open('nas', { keeper: true })
+  await farm.until(owner.allow('nas', 'keep', 'farm'))
+  for (const name of ['bed', 'pump']) {
+    const writer = await open(name)
+    await writer.append(name)
+    await writer.fetched()
+  }
+  await farm.until(owner.revoke('bed'))
+  const logger = await read('logger')
+  await farm.run(10_000)
+  t.same(logger.values, ['pump'])
+  t.match(textsOf(logger, 'feed-withheld'), [/entries of bed, because that device is revoked: 1/])
+})
+
+t.test('a feed waits neither for a revoked reader nor for a replaced one', async (t) => {
+  const { farm, owner, open, read, replace } = await farmOf(t, ['bed', 'stolen', 'broken'])
+  let bed = await open('bed')
+  const readers = [await read('stolen'), await read('broken')]
+  await bed.append(1)
+  for (const reader of readers) await reader.has(1)
+  await farm.run(10_000)
+  const expected = () => bed.feed.status().readers.map(({ name }) => name)
+  t.same(expected().sort(), ['broken', 'stolen'])
+  await farm.until(owner.revoke('stolen'))
+  await replace(readers[1])
+  await farm.run(3_000)
+  t.same(expected(), [])
+  const successor = await read('broken')
+  await successor.has(1)
+  await farm.run(10_000)
+  for (const { lyre } of [successor, bed]) await farm.until(lyre.stop())
+  bed = await open('bed')
+  t.same(expected(), ['broken'], 'the reader of the new card stays, also over a restart')
 })

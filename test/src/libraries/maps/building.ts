@@ -34,7 +34,7 @@ export class Building {
   fileOf(machine) {
     return this.disk(machine)
       .paths()
-      .find((path) => path.includes('/maps/'))
+      .find((path) => /\/maps\/.*v1$/.test(path))
   }
 
   node(machine, options = {}) {

@@ -388,3 +388,39 @@ t.test('a restored door waits for a holder that still reads its file', async (t)
   void openMap(slow, 'doors')
   t.same((await building.open('door-2')).all(), {})
 })
+
+t.test('all conflicts of the opening reach the handler', async (t) => {
+  const building = new Building(t, { fidelity: 'message' })
+  const desk = await building.open('desk')
+  await desk.setMany(300, () => 'desk')
+  await desk.stop()
+  await (await building.open('door')).setMany(300, () => 'door')
+  const { conflicts } = await building.open('desk')
+  await building.run(1_000)
+  t.equal(conflicts.length, 300)
+})
+
+t.test('a wait without a limit is a problem that names the missing node', async (t) => {
+  const building = new Building(t)
+  const door = await building.open('door-1')
+  const waiting = door.map.synced({ nodes: ['door-2'], timeoutMs: Number.POSITIVE_INFINITY })
+  await building.run(65_000)
+  t.match(door.lyre.problems(), [{ code: 'map-waiting', text: /for door-2 to confirm/ }])
+  await building.open('door-2')
+  await building.until(waiting)
+  t.same(door.problems(), [])
+})
+
+t.test('a holder with a full disk delays only one write', async (t) => {
+  const building = new Building(t)
+  await building.openAll('door-1', 'door-2')
+  const laptop = await building.open('laptop', { memory: true })
+  for (const full of ['door-1', 'door-2']) {
+    building.disk(full).isFull = true
+    const beganAt = building.simulation.now
+    for (let card = 0; card < 5; card++) await laptop.set(`${full}/${card}`, 'x'.repeat(5_000))
+    t.ok(building.simulation.now - beganAt < 4_000, full)
+    building.disk(full).isFull = false
+    await building.run(70_000)
+  }
+})

@@ -258,7 +258,9 @@ export class Storm {
       const [first, ...others] = await states()
       return others.every((state) => isDeepStrictEqual(state, first))
     }
-    for (let count = 0; count < 24 && !(await agree()); count++) await simulation.run(5_000)
+    for (let count = 0; count < 24 && !listed.every(isPresent); count++) await simulation.run(5_000)
+    // Holders that have met are current within a minute.
+    for (let count = 0; count < 12 && !(await agree()); count++) await simulation.run(5_000)
     await this.#check()
     const [first, ...others] = await states()
     for (const state of others) assert.deepEqual(state, first)

@@ -1,0 +1,19 @@
+// Finishes the replacement of a device after its pairing.
+
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { reviewMaps } from '../map/stranded.ts'
+import { report, visitDevices } from './change.ts'
+import type { ListSettings } from './flags.ts'
+
+/** Spreads the revocation of the old key, and signs its entries in maps again. @returns the exit code. */
+export function finishReplacement(
+  settings: ListSettings,
+  surroundings: Surroundings,
+  name: string,
+): Promise<number> {
+  return visitDevices(settings, surroundings, async (stage) => {
+    const done = `The former key of ${name} is revoked.`
+    const code = await report(stage, stage.list.spread(stage.waiting), { done, reply: 'replace' })
+    return Math.max(code, await reviewMaps(stage, { questions: undefined }))
+  })
+}

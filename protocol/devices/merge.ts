@@ -1,0 +1,101 @@
+// The three-way merge of entries about one role or device that do not replace each other.
+// Spec: device.md 3.8.
+
+import { type Entry, type Grant, type RoleRules, wordsOf } from './entries.ts'
+import type { DeviceList } from './list.ts'
+
+type Change = Entry<Grant | RoleRules>
+
+/** The statements that end the conflicts of a list. Each owner gets the same ones from the same entries. */
+export function mergesOf({ entries, standing }: DeviceList): (Grant | RoleRules)[] {
+  const historyOf = (isAbout: (content: Entry['content']) => boolean): Change[] =>
+    [...entries.values()].filter((entry): entry is Change => isAbout(entry.content))
+  const contentsOf = <Content>(ids: readonly string[]): Content[] =>
+    ids.map((id) => entries.get(id)?.content as Content)
+  const merges: (Grant | RoleRules)[] = []
+  for (const [name, { heads, isContested }] of standing.roles) {
+    if (!isContested) continue
+    const history = new History(
+      historyOf((one) => one.type === 'role' && one.name === name),
+      heads,
+    )
+    const all = contentsOf<RoleRules>(heads).flatMap(({ rules }) => rules)
+    const unique = new Map(all.map((rule) => [`rule ${rule.right} ${rule.pattern}`, rule]))
+    const rules = [...unique].flatMap(([word, rule]) => (history.holds(word) ? rule : []))
+    merges.push({ type: 'role', name, rules, replaces: heads })
+  }
+  for (const { id, heads, isContested, invitation, ...present } of standing.devices.values()) {
+    if (!isContested) continue
+    const history = new History(
+      historyOf((one) => one.type === 'grant' && one.device === id),
+      heads,
+    )
+    const grants = contentsOf<Grant>(heads)
+    const keep = (kind: string, words: readonly string[]): string[] =>
+      [...new Set(words)].filter((word) => history.holds(`${kind} ${word}`))
+    const [name = present.name] = keep(
+      'name',
+      grants.map((one) => one.name),
+    )
+    const roles = keep(
+      'role',
+      grants.flatMap((one) => one.roles),
+    )
+    const nodes = keep(
+      'node',
+      grants.flatMap((one) => one.nodes),
+    )
+    merges.push({ type: 'grant', device: id, name, roles, nodes, invitation, replaces: heads })
+  }
+  return merges
+}
+
+/** All entries about one role or device. */
+class History {
+  readonly #heads: readonly string[]
+  readonly #words = new Map<string, ReadonlySet<string>>()
+  /** By id, the entries that the signer of each knew directly. */
+  readonly #parents = new Map<string, readonly string[]>()
+  /** The entries that replace one that a recovery has dropped. */
+  readonly #orphans = new Set<string>()
+
+  constructor(changes: readonly Change[], heads: readonly string[]) {
+    this.#heads = heads
+    const children = new Map<string, string[]>(changes.map(({ id }) => [id, []]))
+    for (const { id, content } of changes) {
+      this.#words.set(id, new Set(wordsOf(content)))
+      this.#parents.set(id, content.replaces)
+      for (const parent of content.replaces) children.get(parent)?.push(id)
+      if (content.replaces.some((parent) => !children.has(parent))) this.#orphans.add(id)
+    }
+    // Nothing tells what an orphan has added or known. So it adds nothing, and counts as having known all except what follows it.
+    for (const id of this.#orphans) {
+      const later = reach([id], children)
+      this.#parents.set(
+        id,
+        changes.flatMap((one) => (later.has(one.id) ? [] : one.id)),
+      )
+    }
+  }
+
+  /** Whether some entry has added a word, and no entry that knew that one lacks it. */
+  holds(word: string): boolean {
+    const has = (id: string): boolean => this.#words.get(id)?.has(word) ?? false
+    if (this.#heads.every(has)) return true
+    const ids = [...this.#words.keys()]
+    const undone = reach(
+      ids.filter((id) => !has(id)),
+      this.#parents,
+    )
+    return ids.some(
+      (id) => !undone.has(id) && !this.#orphans.has(id) && !this.#parents.get(id)?.some(has),
+    )
+  }
+}
+
+/** These ids, and all to which their links lead. */
+function reach(ids: readonly string[], links: ReadonlyMap<string, readonly string[]>): Set<string> {
+  const reached = new Set(ids)
+  for (const id of reached) for (const next of links.get(id) ?? []) reached.add(next)
+  return reached
+}
