@@ -9,6 +9,8 @@ export type StreamAddress = Address | { readonly path: string }
 export interface SocketHost
   extends Pick<Host, 'resolve' | 'interfaces' | 'allocate' | 'random' | 'ciphers'> {
   readonly clock: Pick<Clock, 'now' | 'timer' | 'defer'>
+  /** How long the event loop has not been waiting so far. A host without it never blocks, as in a simulation. */
+  readonly busyMs?: () => number
   /** Returns a path for `ipc://*`. A host without this function has no paths as addresses. */
   readonly freePath?: () => string
   /** Says why this host cannot use a path, or returns undefined if it can. */
@@ -28,8 +30,8 @@ export interface SocketHost
   release(): void
   /** @returns a function that ends the calls. */
   watchProgram(handlers: ProgramHandlers): () => void
-  /** Tells the person who runs the program. */
-  warn(message: string): void
+  /** Tells the person who runs the program. @param isUrgent whether the event loop may never run again. */
+  warn(message: string, isUrgent?: boolean): void
 }
 
 export interface StreamOptions {

@@ -83,7 +83,7 @@ export class Pattern {
 
   /** The pipe has its carrier. Sends what the peer gets before the waiting messages. */
   greet(pipe: Pipe): void {
-    if (this.options.probeRouter) pipe.carrier?.offer([NO_BYTES])
+    if (this.options.probeRouter) pipe.carrier?.offer([NO_BYTES], true)
   }
 
   /** The connection of a pipe that was greeted has ended. */
@@ -118,6 +118,11 @@ export class Pattern {
   /** @returns false if the peer has too many topics, so that its connection has to be closed. */
   handleSubscription(_pipe: Pipe, _subscription: Subscription): boolean {
     return true
+  }
+
+  /** Whether send() takes this message although a peer that has not ended its handshake may want it. */
+  mayMiss(_frames: Frames): boolean {
+    return false
   }
 
   /** Changes neither the array nor the frames. */

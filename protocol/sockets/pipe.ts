@@ -9,8 +9,11 @@ export type Frames = Uint8Array[]
 
 /** The connection that serves a pipe at the moment. */
 export interface Carrier {
-  /** @returns false if it cannot take the message now. Then it calls `flush()` of the pipe later. */
-  offer(frames: Frames): boolean
+  /**
+   * @param isGreeting whether the message belongs to this connection, and so cannot wait in the pipe.
+   * @returns false if it cannot take the message now. Then it calls `flush()` of the pipe later.
+   */
+  offer(frames: Frames, isGreeting?: boolean): boolean
   /** Sends a subscription, whatever waits. */
   subscribe(subscription: Subscription): void
   /** The pipe has room for received messages again. */

@@ -39,12 +39,11 @@ export class PublisherPattern extends Pattern {
 
   override greet(pipe: Pipe): void {
     const { welcomeMessage } = this.options
-    if (welcomeMessage !== null) pipe.carrier?.offer([welcomeMessage])
+    if (welcomeMessage !== null) pipe.carrier?.offer([welcomeMessage], true)
   }
 
-  override handleLoss(pipe: Pipe): void {
-    const subscriber = this.#subscribers.get(pipe) as Subscriber
-    for (const topic of subscriber.topics) this.#cancel(subscriber, topic)
+  override mayMiss(): boolean {
+    return true
   }
 
   override handleMessage(_pipe: Pipe, _frames: Frames): void {}
@@ -58,7 +57,11 @@ export class PublisherPattern extends Pattern {
     }
     const topic = known ?? { bytes: bytes.slice(), subscribers: new Set() }
     if (!subscriber.topics.has(topic)) {
-      if (subscriber.bytes + costOf(topic) > PEER_TOPICS_BYTES_MAX) return false
+      if (subscriber.bytes + costOf(topic) > PEER_TOPICS_BYTES_MAX) {
+        // A dialled pipe has the topics of all its connections, which would keep out the next one too.
+        this.#cancelAll(subscriber)
+        return false
+      }
       subscriber.bytes += costOf(topic)
       subscriber.topics.add(topic)
       topic.subscribers.add(subscriber)
@@ -83,7 +86,7 @@ export class PublisherPattern extends Pattern {
   }
 
   protected override remove(pipe: Pipe): void {
-    this.handleLoss(pipe)
+    this.#cancelAll(this.#subscribers.get(pipe) as Subscriber)
     this.#subscribers.delete(pipe)
   }
 
@@ -105,6 +108,10 @@ export class PublisherPattern extends Pattern {
       subscriber.matched = this.#messageCount
     }
     return false
+  }
+
+  #cancelAll(subscriber: Subscriber): void {
+    for (const topic of subscriber.topics) this.#cancel(subscriber, topic)
   }
 
   #cancel(subscriber: Subscriber, topic: Topic): void {

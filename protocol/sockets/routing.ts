@@ -74,6 +74,10 @@ export class RouterPattern extends Pattern {
     super.handleMessage(pipe, [pipe.routingId as Uint8Array].concat(frames))
   }
 
+  override mayMiss([id]: Frames): boolean {
+    return !this.options.mandatory && id !== undefined && this.find(id) === undefined
+  }
+
   override send(frames: Frames): SendResult {
     if (frames.length < 2) return 'sent'
     const pipe = this.find(frames[0] as Uint8Array)

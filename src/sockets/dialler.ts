@@ -68,12 +68,13 @@ export class Dialler implements Endpoint {
   #dial(dial: Dial): void {
     if (this.#session.isEnded) return
     const { context, settings } = this.#owner
+    const isLate = context.polling.pause?.isAfterBlock === true
     let opened: StreamHandlers | undefined
     const stream = dial({
       open: () => {
         this.#endOpening()
         if (this.#session.isEnded) stream.destroy()
-        else opened = this.#connect(stream)
+        else opened = this.#connect(stream, isLate)
       },
       receive: (bytes) => opened?.receive(bytes),
       room: () => opened?.room?.(),
@@ -96,13 +97,14 @@ export class Dialler implements Endpoint {
     this.#timeout.set(NEVER)
   }
 
-  #connect(stream: Stream): StreamHandlers {
+  #connect(stream: Stream, isLate: boolean): StreamHandlers {
     const { address } = this
     this.#owner.report({ type: 'connect', address })
     const Connection = this.#owner.type === 'STREAM' ? RawConnection : MessageConnection
     const connection = new Connection(this.#session, stream, address, (outcome) =>
       this.#retryAfter(outcome),
     )
+    connection.isLate = isLate
     connection.start()
     return connection.handlers
   }

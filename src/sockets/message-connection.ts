@@ -15,6 +15,7 @@ import {
 } from '../../protocol/zmtp/zmtp.ts'
 import type { StreamHandlers, Timer } from '../host.ts'
 import { brokenHandshake, failedHandshake } from './failures.ts'
+import type { Pause } from './polling.ts'
 import { StreamConnection } from './stream-connection.ts'
 import { NEVER, patientTimer } from './timers.ts'
 import type { EndpointOwner, Handshake } from './types.ts'
@@ -24,6 +25,11 @@ const FRAME_COST_BYTES = 16
 const MESSAGE_FRAMES = { min: 256, max: 1_000_000 }
 /** The most parts in one call of write(), because each is an argument. */
 const WRITE_PARTS_MAX = 1_024
+
+const OLD_PEER =
+  'A socket has refused a peer that speaks a version of ZMTP before 3.0, as libzmq 3 and JeroMQ 0.3 do. Upgrade the ZeroMQ library of that peer.'
+const UNANSWERED =
+  'A peer has closed its connection because this program blocked the event loop and answered no heartbeat. Replies and other messages between the two are lost. Move long computations to a worker thread, or raise the heartbeatTimeout of that peer.'
 
 export class MessageConnection extends StreamConnection {
   /** Undefined while the ciphers are loaded. */
@@ -36,6 +42,8 @@ export class MessageConnection extends StreamConnection {
   /** The pipe of its session, which may outlive both. */
   #pipe: Pipe | undefined
   #hasFailed = false
+  /** The last pause that has brought a PING. */
+  #pingedPause: Pause | undefined
   readonly #timer: Timer = patientTimer(this.host, () => this.#handleTimeout())
   #timerAt = NEVER
   #pingAt = NEVER
@@ -60,6 +68,8 @@ export class MessageConnection extends StreamConnection {
   }
 
   start(): void {
+    this.polling.handleEvent(true)
+    this.isLate ||= this.polling.pause?.isAfterBlock === true
     const { type, settings } = this.owner
     const socketType = type as AnySocketType
     const handshake = this.owner.secure(
@@ -125,7 +135,7 @@ export class MessageConnection extends StreamConnection {
     if (zmtp === undefined) return
     const { session } = this
     const now = this.host.clock.now()
-    const outputBytes = zmtp.outputBytes
+    const { outputBytes, ready: wasReady } = zmtp
     while (!this.isClosed) {
       if (!isLast && zmtp.ready && session.pipe?.mustPause()) {
         this.pause()
@@ -139,7 +149,10 @@ export class MessageConnection extends StreamConnection {
       } else this.#handleEvent(event, now)
     }
     if (this.isClosed || isLast) return
-    if (zmtp.outputBytes > outputBytes) this.flush()
+    if (zmtp.outputBytes > outputBytes) {
+      if (wasReady && zmtp.hasPinged) this.#pingedPause = this.polling.pause
+      this.flush()
+    }
     this.#askHandler()
     this.#setTimer(zmtp)
   }
@@ -149,6 +162,10 @@ export class MessageConnection extends StreamConnection {
     this.#zmtp?.excuse(this.host.clock.now())
     this.#silentAt = NEVER
     super.resume()
+  }
+
+  protected override lossIn(pause: Pause): string | undefined {
+    return pause === this.#pingedPause && pause.isAfterBlock ? UNANSWERED : super.lossIn(pause)
   }
 
   protected stop(): void {
@@ -189,6 +206,7 @@ export class MessageConnection extends StreamConnection {
 
   #handleArrival(): void {
     this.#silentAt = NEVER
+    if (this.outcome !== 'worked') this.isLate ||= this.polling.pause?.isAfterBlock === true
     if (!this.isPaused) this.read(false)
   }
 
@@ -211,6 +229,7 @@ export class MessageConnection extends StreamConnection {
       return
     }
     this.#pipe = this.session.pipe
+    if (this.isLate) this.owner.handleLatePeer()
     zmtp.allowMessages(limitsOf(this.owner).messageBytesMax)
     if (heartbeatInterval > 0 && zmtp.heartbeats) this.#pingAt = now + heartbeatInterval
     // The peer judges our silence only after it has seen a PING, so the first one goes at once.
@@ -224,6 +243,7 @@ export class MessageConnection extends StreamConnection {
       this.abort()
       return
     }
+    if (error.rule === 'zmtp.md 2.3') this.owner.warn(OLD_PEER)
     const event = failedHandshake(error, this.address)
     if (event.type !== 'handshake:error:other') this.outcome = 'refused'
     this.owner.report(event)

@@ -37,6 +37,8 @@ export const SECOND_PEER =
   'A socket has refused a further peer. A Pair has only one, and so has each routingId of connect().'
 const UNBOUND =
   'A thread ends with unsent messages for an inproc address that no socket reads, and they are lost. Keep the other socket open, or set linger to 0.'
+const EXITED =
+  'The process exits with unsent ZeroMQ messages, and they are lost. Let the program end without process.exit(), or set linger to 0.'
 const TOO_MANY_TOPICS =
   'A publisher has refused a subscriber with too many topics. Subscribe to prefixes, or use several subscribers.'
 
@@ -59,6 +61,11 @@ export class Session {
 
   get pipe(): Pipe | undefined {
     return this.#pipe
+  }
+
+  /** Whether its unsent messages wait for the next connection. */
+  get isLasting(): boolean {
+    return this.#options.kind === 'lasting' && this.owner.settings.reconnectInterval >= 0
   }
 
   get isEnded(): boolean {
@@ -141,8 +148,11 @@ export class Session {
     else if (this.#state !== 'ended') this.pump()
   }
 
-  flush(): void {
+  /** Only what is written during this call can leave. */
+  handleProcessEnd(): void {
     this.#connection?.flush()
+    const isLost = this.#options.delaysExit && this.#hasUnsent && this.owner.lingerMs() !== 0
+    if (isLost) this.owner.warn(EXITED, true)
   }
 
   /** The peer gets no new jobs or requests while this is set. See sockets.md 3.2. */
@@ -161,7 +171,8 @@ export class Session {
     if (this.#state !== 'working') return
     this.#state = 'lingering'
     if (this.#pipe !== undefined) this.owner.pattern.detach(this.#pipe)
-    this.flush()
+    if (this.owner.lingerMs() === 0) this.owner.context.polling.release()
+    this.#connection?.flush()
     if (this.owner.lingerMs() === 0) this.end()
     else this.#deliver()
   }
@@ -206,6 +217,7 @@ export class Session {
   }
 
   #expire(): void {
+    this.owner.context.polling.release()
     if (this.#state === 'lingering') this.end()
     else {
       this.#pipe?.dropUnsent()

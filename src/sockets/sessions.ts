@@ -4,6 +4,7 @@ import type { Pipe } from '../../protocol/sockets/pipe.ts'
 import type { Timer } from '../host.ts'
 import type { SocketHost } from '../socket-host.ts'
 import type { ContextSettings } from './options.ts'
+import type { Polling } from './polling.ts'
 import type { Session } from './session.ts'
 import { deadlineOf, NEVER, weakTimer } from './timers.ts'
 
@@ -14,6 +15,7 @@ const ADVICE = " Set 'context.blocky = false' to change this behaviour."
 
 export class Sessions {
   readonly #host: SocketHost
+  readonly #polling: Polling
   readonly #all = new Set<Session>()
   readonly #byPipe = new WeakMap<Pipe, Session>()
   /** The sessions for which the end of the program waits. */
@@ -21,8 +23,9 @@ export class Sessions {
   readonly #warning: Timer
   #unwatch: (() => void) | undefined
 
-  constructor(host: SocketHost, settings: ContextSettings) {
+  constructor(host: SocketHost, settings: ContextSettings, polling: Polling) {
     this.#host = host
+    this.#polling = polling
     this.#warning = weakTimer(host, () => host.warn(settings.blocky ? WARNING + ADVICE : WARNING))
   }
 
@@ -61,7 +64,8 @@ export class Sessions {
   }
 
   #flushAll(): void {
-    for (const session of this.#all) session.flush()
+    this.#polling.release()
+    for (const session of this.#all) session.handleProcessEnd()
   }
 
   #awaitAll(): void {

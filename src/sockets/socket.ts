@@ -18,6 +18,14 @@ import { Waiting } from './waiting.ts'
 const DONE = Promise.resolve()
 const TOO_MANY =
   'A context has reached its maxSockets. Call close() on each socket that you no longer need, or raise that option.'
+const MISSED =
+  'A peer could not connect while this program blocked the event loop, and has missed the messages that were sent right afterwards. Wait with a timer in place of a blocking call.'
+const STUCK =
+  'A socket sends in a loop that never returns to the event loop, so no new peer can connect, and its messages are dropped. Await each send(), or continue with setImmediate().'
+/** A loop that sends for so long is probably endless. */
+const STUCK_MS = 2_000
+/** A peer that was waiting ends its handshake within this time. */
+const LATE_MS = 1_000
 const BUSY_WRITING =
   'Socket is busy writing; only one send operation may be in progress at any time'
 const BUSY_READING =
@@ -39,6 +47,10 @@ export class CoreSocket {
   readonly #backlog: Backlog
   readonly #warnings = new Set<string>()
   #watcher: (() => void) | undefined
+  /** Passes on the message that waits for a poll, so that the pattern chooses among the peers that are still there. */
+  #sendHeld: (() => void) | undefined
+  /** When it last sent a message after a block that a peer in its handshake may have wanted. */
+  #missedAt = Number.NEGATIVE_INFINITY
   #isWaking = false
   #state: 'open' | 'binding' | 'closing' | 'closed' = 'open'
 
@@ -48,7 +60,7 @@ export class CoreSocket {
       context.host.warn(TOO_MANY)
       throw new SocketError('EMFILE')
     }
-    context.socketCount++
+    if (context.socketCount++ === 0) context.polling.reset()
     this.type = type
     this.context = context
     this.settings = { ...SOCKET_SETTINGS, ipv6, linger: blocky && type !== 'SUB' ? -1 : 0 }
@@ -122,6 +134,7 @@ export class CoreSocket {
 
   disconnect(address: string): void {
     this.checkOpen()
+    this.#release()
     this.#endpoints.remove(address, false)
   }
 
@@ -133,7 +146,9 @@ export class CoreSocket {
 
   /** Sends without waiting. See mayPass() for the other results. */
   trySend(frames: Frames): SendResult {
-    return this.isClosed ? 'EAGAIN' : this.#pattern.send(frames)
+    if (this.isClosed) return 'EAGAIN'
+    this.#prepare(frames)
+    return this.#pattern.send(frames)
   }
 
   tryReceive(): Frames | undefined {
@@ -148,12 +163,17 @@ export class CoreSocket {
 
   send(frames: Frames): Promise<void> {
     this.checkOpen()
-    if (this.#sending.isBusy) this.#sending.retry()
-    if (this.#sending.isBusy) throw new SocketError('EBUSY', BUSY_WRITING)
-    const result = this.#pattern.send(frames)
-    if (result === 'sent') return this.#pace.step() ? this.#pace.nextTurn() : DONE
-    if (!this.mayPass(result)) return this.#refuse(new SocketError(result))
-    return this.#awaitSend(keepFrames(frames), result)
+    this.#release()
+    this.#checkWriting()
+    const { polling } = this.context
+    const isTurnOver = this.#pace.step()
+    if (isTurnOver || polling.pause !== undefined) this.#prepare(frames)
+    if (!polling.isHolding) return this.#sendNow(frames, isTurnOver)
+    const kept = keepFrames(frames)
+    return new Promise((resolve) => {
+      this.#sendHeld = () => resolve(this.#sendNow(kept, false))
+      polling.afterHold(this.#release)
+    })
   }
 
   /** @param convert makes the result, which saves a second promise. */
@@ -182,6 +202,7 @@ export class CoreSocket {
   close(): void {
     if (this.#state === 'binding') this.#state = 'closing'
     if (this.#state !== 'open') return
+    this.#release()
     this.#state = 'closed'
     this.context.socketCount--
     this.#sending.giveUp()
@@ -197,6 +218,33 @@ export class CoreSocket {
     this.#receiving.retry()
     this.#sending.retry()
     this.#watcher?.()
+  }
+
+  readonly #release = (): void => {
+    const send = this.#sendHeld
+    this.#sendHeld = undefined
+    send?.()
+  }
+
+  #checkWriting(): void {
+    if (this.#sending.isBusy) this.#sending.retry()
+    if (this.#sending.isBusy) throw new SocketError('EBUSY', BUSY_WRITING)
+  }
+
+  /** Notices a long turn before a message is sent. */
+  #prepare(frames: Frames): void {
+    const { polling, host } = this.context
+    polling.handleSend()
+    if (polling.pause === undefined || !this.#pattern.mayMiss(frames)) return
+    if (polling.stuckMs >= STUCK_MS) this.#warn(STUCK, true)
+    if (polling.pause.isAfterBlock) this.#missedAt = host.clock.now()
+  }
+
+  #sendNow(frames: Frames, isTurnOver: boolean): Promise<void> {
+    const result = this.#pattern.send(frames)
+    if (result === 'sent') return isTurnOver ? this.#pace.nextTurn() : DONE
+    if (!this.mayPass(result)) return this.#refuse(new SocketError(result))
+    return this.#awaitSend(keepFrames(frames), result)
   }
 
   #awaitSend(frames: Frames, firstFailure: Exclude<SendResult, 'sent'>): Promise<void> {
@@ -251,6 +299,7 @@ export class CoreSocket {
 
   #checkIdle(): void {
     this.checkOpen()
+    this.#release()
     if (this.#state !== 'open') throw new SocketError('EBUSY')
   }
 
@@ -277,11 +326,17 @@ export class CoreSocket {
       secure: (inner) => secure(inner, settings, context),
       report: (event) => this.#report(event),
       handleArrival: () => this.#backlog.handleArrival(),
-      warn: (message) => {
-        if (!this.#warnings.has(message)) context.host.warn(message)
-        this.#warnings.add(message)
+      handleLatePeer: () => {
+        if (context.host.clock.now() - this.#missedAt < LATE_MS) this.#warn(MISSED)
       },
+      warn: (message, isUrgent) => this.#warn(message, isUrgent),
     }
+  }
+
+  #warn(message: string, isUrgent = false): void {
+    if (this.#warnings.has(message)) return
+    this.#warnings.add(message)
+    this.context.host.warn(message, isUrgent)
   }
 
   #report(event: Event): void {

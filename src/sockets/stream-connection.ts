@@ -4,6 +4,7 @@ import type { Frames } from '../../protocol/sockets/pipe.ts'
 import type { Subscription } from '../../protocol/zmtp/subscriptions.ts'
 import type { Stream, StreamHandlers, Timer } from '../host.ts'
 import type { SocketHost } from '../socket-host.ts'
+import type { Pause, Polling } from './polling.ts'
 import type { Connection, Session } from './session.ts'
 import { deadlineOf, NEVER, weakTimer } from './timers.ts'
 import type { EndpointOwner } from './types.ts'
@@ -19,11 +20,16 @@ const SILENCE_MS = 10_000
 const UNCONFIRMED =
   'A socket has closed before a silent peer had read all its messages, and the last ones may be lost. If that peer is only slow, give it a heartbeatInterval.'
 
+const CLOSED_MEANWHILE =
+  'A peer has closed its connection while this program blocked the event loop, and messages for it are lost. Move long computations to a worker thread.'
+
 /** `refused`: the handshake has failed, and would probably fail again. */
 export type Outcome = 'refused' | 'lost' | 'worked'
 
 export abstract class StreamConnection implements Connection {
   hasSent = false
+  /** Whether a long turn of the program has delayed its beginning. */
+  isLate = false
   protected readonly session: Session
   protected readonly owner: EndpointOwner
   protected readonly host: SocketHost
@@ -35,6 +41,9 @@ export abstract class StreamConnection implements Connection {
   /** Whether the stream has bytes that have not left. */
   protected isBlocked = false
   protected isPaused = false
+  protected readonly polling: Polling
+  /** The last pause during which messages were encoded, or waited to be written. */
+  #riskyPause: Pause | undefined
   readonly #handleEnd: (outcome: Outcome) => void
   #turnMessages = 0
   #isGathering = false
@@ -52,6 +61,7 @@ export abstract class StreamConnection implements Connection {
     this.session = session
     this.owner = session.owner
     this.host = session.owner.context.host
+    this.polling = session.owner.context.polling
     this.stream = stream
     this.address = address
     this.#handleEnd = handleEnd
@@ -93,8 +103,14 @@ export abstract class StreamConnection implements Connection {
   /** Frees everything, because the connection has ended. */
   protected abstract stop(): void
 
-  offer(frames: Frames): boolean {
+  offer(frames: Frames, isGreeting = false): boolean {
     if (this.isBlocked) return false
+    const { polling } = this
+    if (polling.isHolding && !isGreeting) {
+      polling.afterHold(this.#pump)
+      return false
+    }
+    this.#riskyPause = polling.pause
     this.encode(frames)
     this.writeSoon()
     return true
@@ -135,8 +151,17 @@ export abstract class StreamConnection implements Connection {
   }
 
   protected noteArrival(): void {
+    this.polling.handleEvent(true)
     if (this.#isParting) this.#ending?.set(deadlineOf(this.host, this.#silenceMs))
     else this.owner.handleArrival()
+  }
+
+  /** The peer has closed during a long turn. @returns the warning, if that has cost messages. */
+  protected lossIn(pause: Pause): string | undefined {
+    const { session } = this
+    const dropsQueue = !session.isLasting && (session.pipe?.unsentCount ?? 0) > 0
+    const isLost = pause === this.#riskyPause || dropsQueue
+    return isLost && pause.isAfterBlock ? CLOSED_MEANWHILE : undefined
   }
 
   protected pause(): void {
@@ -156,12 +181,19 @@ export abstract class StreamConnection implements Connection {
     this.#turnMessages = 0
     if (this.#isGathering) this.host.clock.defer(this.#endTurn)
     if (this.isClosed) return
+    this.polling.handleEvent(false)
+    if (this.hasSent && this.outputBytes > 0) this.#riskyPause = this.polling.pause
     this.flush()
     this.session.pump()
   }
 
+  readonly #pump = (): void => {
+    if (!this.isClosed) this.session.pump()
+  }
+
   #handleDrain(): void {
     if (this.isClosed) return
+    this.polling.handleEvent(false)
     this.isBlocked = false
     this.drained()
     this.flush()
@@ -172,6 +204,9 @@ export abstract class StreamConnection implements Connection {
     // The stream takes nothing more, so later messages stay in the pipe.
     this.isBlocked = true
     if (!this.isClosed) this.read(true)
+    const { pause } = this.polling
+    const loss = pause && !this.isClosed ? this.lossIn(pause) : undefined
+    if (loss !== undefined) this.owner.warn(loss)
     this.#ending?.set(NEVER)
     if (!this.isClosed || this.#isParting) this.#finish()
   }

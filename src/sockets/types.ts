@@ -7,6 +7,7 @@ import type { Mechanism } from '../../protocol/zmtp/mechanism.ts'
 import type { SocketHost } from '../socket-host.ts'
 import type { Event } from './events.ts'
 import type { ContextSettings, SocketSettings } from './options.ts'
+import type { Polling } from './polling.ts'
 import type { Sessions } from './sessions.ts'
 
 /** What the parts of a socket use of its context. */
@@ -16,6 +17,7 @@ export interface Surroundings {
   /** By the name before `://`. */
   readonly transports: Map<string, Transport>
   readonly sessions: Sessions
+  readonly polling: Polling
   socketCount: number
 }
 
@@ -59,8 +61,10 @@ export interface EndpointOwner {
   report(event: Event): void
   /** A connection has read some bytes. */
   handleArrival(): void
-  /** Tells the person who runs the program, once for each message and socket. */
-  warn(message: string): void
+  /** A peer has ended a handshake that a long turn of the program has delayed. */
+  handleLatePeer(): void
+  /** Tells the person who runs the program, once for each message and socket. @param isUrgent as for the host. */
+  warn(message: string, isUrgent?: boolean): void
 }
 
 export interface Handshake {

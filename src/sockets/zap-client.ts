@@ -48,6 +48,7 @@ export function askHandler(
       lingerMs: () => 0,
       secure: (mechanism) => ({ mechanism }),
       report: () => {},
+      handleLatePeer: () => {},
       handleArrival: () => {},
       warn: context.host.warn,
     })

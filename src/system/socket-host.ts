@@ -2,6 +2,7 @@
 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { performance } from 'node:perf_hooks'
 import timers from 'node:timers'
 import type { ProgramHandlers, SocketHost } from '../socket-host.ts'
 import { interfaces, resolve } from './addresses.ts'
@@ -14,6 +15,7 @@ import { systemTimers } from './timers.ts'
 
 // Test frameworks may replace it later, as timers.ts explains.
 const { setInterval } = timers
+const { nodeTiming } = performance
 const DELAY_MAX_MS = 2 ** 31 - 1
 
 /** Keeps the process alive while it is referenced. It is never cleared, because each wait for a message would need a new one. */
@@ -23,6 +25,7 @@ const watchers = new Set<ProgramHandlers>()
 
 export const systemSocketHost: SocketHost = {
   clock: systemTimers,
+  busyMs: () => systemTimers.now() - (nodeTiming?.idleTime ?? 0),
   resolve,
   interfaces,
   allocate,
@@ -50,7 +53,11 @@ export const systemSocketHost: SocketHost = {
       if (watchers.size === 0) process.off('beforeExit', tellIdle).off('exit', tellExit)
     }
   },
-  warn: (message) => process.emitWarning(message, 'WARNING'),
+  warn(message, isUrgent) {
+    // emitWarning() waits for the next tick.
+    if (isUrgent) process.emit('warning', Object.assign(new Error(message), { name: 'WARNING' }))
+    else process.emitWarning(message, 'WARNING')
+  },
 }
 
 function tellIdle(): void {

@@ -9,10 +9,13 @@ export class SocketStream extends SystemStream {
   #socket!: Socket
   /** Whether a write has failed. The system may still have bytes of the peer, and they are read without a pause. */
   #isBroken = false
+  #hasEnded = false
 
   override attach(socket: Socket): void {
     super.attach(socket)
     this.#socket = socket
+    // Node.js emits `close` some turns later, and drops what is written until then.
+    socket.once('end', () => this.handleEvent('close', undefined))
     const { _write: write, _writev: writeAll } = socket
     socket._write = (part, encoding, done) => write.call(socket, part, encoding, this.#guard(done))
     if (writeAll) socket._writev = (parts, done) => writeAll.call(socket, parts, this.#guard(done))
@@ -21,6 +24,8 @@ export class SocketStream extends SystemStream {
   /** TCP lets a dial meet itself, if the system happens to choose the dialled port as ours. That would keep the server from its port. */
   override handleEvent(event: string, about: unknown): void {
     const socket = this.#socket
+    if (this.#hasEnded) return
+    this.#hasEnded = event === 'close'
     const hasOnePort = event === 'connect' && (socket.localPort ?? -1) === socket.remotePort
     if (hasOnePort && socket.localAddress === socket.remoteAddress) socket.resetAndDestroy()
     else super.handleEvent(event, about)

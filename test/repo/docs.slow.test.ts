@@ -109,6 +109,26 @@ async function run(t: Test, { text }: Program): Promise<string[]> {
   return stdout.trimEnd().split('\n')
 }
 
+t.test(
+  'the Lazy Pirate gets its reply from the load balancer, although a worker dies',
+  async (t) => {
+    const path = 'docs/reference/socket-patterns.md'
+    const programs = programsOf(path, read(path)).map(({ text }) => text)
+    const partOf = (mark: string, pattern: RegExp) =>
+      pattern.exec(programs.find((text) => text.includes(mark)) ?? '')?.[0] ?? ''
+    const text = `${partOf('function distribute', /[\s\S]*(?=const pool)/)}
+    ${partOf('ignores the first attempt', /async function ask[\s\S]*?\n}\n/)}
+    const [server, dying] = [clients, new Request()]
+    void [collect(), distribute()]
+    dying.connect(workers.lastEndpoint)
+    await dying.send('ready')
+    dying.receive().then(() => work(new Request()))
+    console.log(await ask('mint'))
+    process.exit()`
+    t.same(await run(t, { path, text }), ['mint watered'])
+  },
+)
+
 /** The names of the public members of a class or interface. */
 function membersOf(path: string, name: string): string[] {
   const source = ts.createSourceFile(path, read(path), ts.ScriptTarget.Latest)

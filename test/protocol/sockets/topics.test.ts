@@ -4,7 +4,7 @@ import { PEER_TOPICS_BYTES_MAX, TOPIC_COST_BYTES } from '../../../protocol/socke
 import type { SubscribingPattern } from '../../../protocol/sockets/subscribing.ts'
 import { SOCKET_TOPIC_BYTES_MAX, TopicTree } from '../../../protocol/sockets/topics.ts'
 import { holds } from '../../support/holds.ts'
-import { bytesOf, patternOf } from '../../support/patterns.ts'
+import { bytesOf, framesOf, patternOf } from '../../support/patterns.ts'
 
 function subscriberOf(options = {}) {
   const all = patternOf('SUB', options)
@@ -68,22 +68,25 @@ t.test('only the subscriber counts equal subscriptions (sockets.md 6.3)', async 
   t.same(one.got, [])
 })
 
-t.test('topics belong to a connection (sockets.md 6.4)', async (t) => {
-  const { pattern, peer, subscribe } = subscriberOf()
-  const pipe = pattern.attach()!
-  for (const topic of ['a', 'a', '']) subscribe(topic)
-  peer('', pipe).lose()
-  const { got } = peer('', pipe)
-  pattern.detach(pipe)
-  subscribe('late')
-  t.same(got, ['subscribe a', 'subscribe '])
-  const pub = patternOf('PUB')
-  const first = pub.peer()
-  first.subscribe('')
-  first.lose()
-  pub.send('a')
-  t.equal(first.pipe.unsentCount, 0)
-})
+t.test(
+  'a subscriber repeats its topics, and a publisher keeps them (sockets.md 6.4)',
+  async (t) => {
+    const { pattern, peer, subscribe } = subscriberOf()
+    const pipe = pattern.attach()!
+    for (const topic of ['a', 'a', '']) subscribe(topic)
+    peer('', pipe).lose()
+    const { got } = peer('', pipe)
+    pattern.detach(pipe)
+    subscribe('late')
+    t.same(got, ['subscribe a', 'subscribe '])
+    const pub = patternOf('PUB')
+    const first = pub.peer()
+    first.subscribe('')
+    first.lose()
+    pub.send('a')
+    t.same(pub.peer('', first.pipe).got, ['a'])
+  },
+)
 
 t.test(
   'an XPUB reports topics in order, also of a peer that is gone (sockets.md 6.5)',
@@ -102,6 +105,7 @@ t.test(
       one.say('up')
       t.same([one.pipe.mustPause(), one.pipe.canWrite, pattern.isReadable], [false, true, true])
       one.lose()
+      pattern.detach(one.pipe)
       pattern.discard(other.pipe)
       pattern.detach(other.pipe)
       t.equal(receiveAll().join(' ').replaceAll('\0', '0').replaceAll('\x01', '1'), expected)
@@ -150,4 +154,12 @@ t.test('topics have limits (sockets.md 6.8)', async (t) => {
 t.test('each connection of an XPUB begins with its welcome (sockets.md 6.9)', async (t) => {
   const { peer } = patternOf('XPUB', { welcomeMessage: bytesOf('hello') })
   t.same([peer().got, peer().got], [['hello'], ['hello']])
+})
+
+t.test('publishers and routers know which messages a later peer could have wanted', async (t) => {
+  const router = patternOf('ROUTER')
+  router.peer('known')
+  const misses = ({ pattern }, text) => pattern.mayMiss(framesOf(text))
+  t.same([misses(patternOf('PUB'), 'a'), misses(patternOf('PUSH'), 'a')], [true, false])
+  t.same([misses(router, 'other|a'), misses(router, 'known|a')], [true, false])
 })

@@ -26,7 +26,10 @@ async function countingPush(t: Test) {
     stream.write = (...parts) => ++counted.writes > 0 && write(...parts)
     return stream
   }
-  const push = new CoreSocket('PUSH', createSurroundings({ ...systemSocketHost, connect }))
+  const push = new CoreSocket(
+    'PUSH',
+    createSurroundings({ ...systemSocketHost, connect, busyMs: undefined }),
+  )
   t.teardown(() => push.close())
   await pull.bind(ANY_PORT)
   push.connect(pull.lastEndpoint!)
@@ -219,7 +222,13 @@ t.test('a dial that meets itself is no connection', async (t) => {
   const seen: string[] = []
   const self = { localPort: 7, remotePort: 7, localAddress: '::1', remoteAddress: '::1' }
   const stream = new SocketStream()
-  stream.attach({ ...self, on() {}, resume() {}, resetAndDestroy: () => seen.push('reset') })
+  stream.attach({
+    ...self,
+    on() {},
+    once() {},
+    resume() {},
+    resetAndDestroy: () => seen.push('reset'),
+  })
   stream.start({ open: () => seen.push('open') })
   stream.handleEvent('connect', undefined)
   t.same(seen, ['reset'])

@@ -126,3 +126,15 @@ t.test('an open socket still works if the program goes on after its linger', asy
     }))`
   t.equal((await run(t, program)).stdout, 'late\n')
 })
+
+t.test('process.exit() says that it drops messages, unless linger is 0', async (t) => {
+  const exiting = (linger: number) =>
+    run(
+      t,
+      `const push = new (require('lyre/zeromq').Push)({ linger: ${linger} })
+      push.connect('tcp://127.0.0.1:9')
+      push.send('a').then(() => process.exit())`,
+    )
+  const [lingering, hasty] = await Promise.all([exiting(-1), exiting(0)])
+  t.match([lingering.stderr, hasty.stderr], [/exits with unsent ZeroMQ messages/, /^$/])
+})

@@ -1,0 +1,110 @@
+// Read before writing. While a program computes, a peer may close its connection, and a message that is written before that end has
+// been read is lost. So after a long turn of the event loop, messages wait until the loop has polled.
+
+import type { SocketHost } from '../socket-host.ts'
+
+/** A peer that closes during a shorter turn is like one that closes while the message travels. */
+const LONG_TURN_MS = 20
+/** From this time on, a turn explains why a peer has given up, or has not been met. */
+const BLOCK_MS = 200
+/** The end of a stream comes one poll after its last bytes. Peers that keep sending must not prolong the wait. */
+const POLLS_MAX = 8
+/** A burst must not fill the queues, where a publisher would drop it. */
+const HELD_MAX = 500
+/** The busy time is asked for at most so often. */
+const SAMPLE_MS = 5
+
+/** One wait for the event loop. */
+export interface Pause {
+  readonly beganAt: number
+  /** Whether the turn before it was long enough to have consequences. */
+  readonly isAfterBlock: boolean
+}
+
+/** The event loop, as the sockets of one context see it. */
+export class Polling {
+  /** Set from a long turn until the loop has read what has arrived meanwhile. */
+  pause: Pause | undefined
+  /** Whether messages have to wait. A program that goes on sending ends this before the pause. */
+  isHolding = false
+  readonly #host: SocketHost
+  readonly #waiting = new Set<() => void>()
+  /** When the loop was last known to poll, and its busy time then. */
+  #polledAt = 0
+  #busyMs = 0
+  #pollCount = 0
+  #heldCount = 0
+  #hasArrival = false
+
+  constructor(host: SocketHost) {
+    this.#host = host
+  }
+
+  /** The time before now does not count. */
+  reset(): void {
+    this.#polledAt = this.#host.clock.now()
+    this.#busyMs = this.#host.busyMs?.() ?? 0
+  }
+
+  /** Call it before a message is sent. */
+  handleSend(): void {
+    const now = this.#host.clock.now()
+    if (this.pause === undefined) this.#check(now)
+    else if (++this.#heldCount > HELD_MAX || this.stuckMs >= LONG_TURN_MS) this.release()
+  }
+
+  /** The loop has delivered an event of a stream, or has ended a turn. */
+  handleEvent(isArrival: boolean): void {
+    this.#hasArrival ||= isArrival
+    const now = this.#host.clock.now()
+    if (this.pause !== undefined || now - this.#polledAt < SAMPLE_MS) return
+    this.#check(now)
+    if (this.pause === undefined) this.reset()
+  }
+
+  /** For how long the program has kept the loop from beginning the pause. */
+  get stuckMs(): number {
+    const { pause } = this
+    return pause === undefined || this.#pollCount > 0 ? 0 : this.#host.clock.now() - pause.beganAt
+  }
+
+  /** Calls back once, when messages no longer have to wait. */
+  afterHold(callback: () => void): void {
+    this.#waiting.add(callback)
+  }
+
+  /** Lets the waiting messages go now. */
+  release(): void {
+    this.isHolding = false
+    if (this.#waiting.size === 0) return
+    const callbacks = [...this.#waiting]
+    this.#waiting.clear()
+    for (const callback of callbacks) callback()
+  }
+
+  #check(now: number): void {
+    const { busyMs, clock } = this.#host
+    if (busyMs === undefined || now - this.#polledAt < LONG_TURN_MS) return
+    const turnMs = busyMs() - this.#busyMs
+    if (turnMs < LONG_TURN_MS) return
+    this.pause = { beganAt: now, isAfterBlock: turnMs >= BLOCK_MS }
+    this.isHolding = true
+    this.#pollCount = 0
+    this.#heldCount = 0
+    clock.defer(this.#endTurn)
+  }
+
+  /** No poll may have come before the first call, or between the next long turn and this call. */
+  readonly #endTurn = (): void => {
+    const isShort = (this.#host.busyMs?.() ?? 0) - this.#busyMs < LONG_TURN_MS
+    const isRead = this.#pollCount > 0 && isShort && !this.#hasArrival
+    this.#hasArrival = false
+    this.reset()
+    if (!isRead && this.#pollCount++ < POLLS_MAX) {
+      this.#host.clock.defer(this.#endTurn)
+      return
+    }
+    this.pause = undefined
+    this.release()
+  }
+}

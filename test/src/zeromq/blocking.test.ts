@@ -1,0 +1,138 @@
+/** A program that blocks its event loop loses nothing without a word. The peers close on the same thread, right before the block. */
+
+import { once } from 'node:events'
+import { connect } from 'node:net'
+import { setImmediate } from 'node:timers/promises'
+import t, { type Test } from 'tap'
+import { createSurroundings } from '../../../src/sockets/context.ts'
+import { CoreSocket } from '../../../src/sockets/socket.ts'
+import { systemSocketHost } from '../../../src/system/socket-host.ts'
+import * as zmq from '../../../src/zeromq/index.ts'
+import { Heard } from '../../support/heard.ts'
+import { framesOf } from '../../support/patterns.ts'
+import { ANY_PORT, eventOf, mutePeer, read, socketsOf } from '../../support/sockets.ts'
+
+/** A socket whose clock jumps in place of a real block. */
+function blocking(t: Test, type: CoreSocket['type']) {
+  let blockedMs = 0
+  const warnings = new Heard<string>()
+  const { clock } = systemSocketHost
+  const host = {
+    ...systemSocketHost,
+    clock: { ...clock, now: () => clock.now() + blockedMs },
+    busyMs: () => blockedMs,
+    warn: (text: string) => warnings.add(text),
+  }
+  const socket = new CoreSocket(type, createSurroundings(host))
+  Object.assign(socket.settings, { linger: 0, reconnectInterval: 1 })
+  t.teardown(() => socket.close())
+  return {
+    socket,
+    warnings,
+    bind: () => socket.bind(ANY_PORT),
+    send: (text: string) => socket.send(framesOf(text)),
+    block(ms = 5_000): void {
+      blockedMs += ms
+    },
+  }
+}
+
+/** A peer whose end the other side has not read when the function returns. */
+async function closingPeer(t: Test, bound: CoreSocket, type: 'PULL' | 'REQ') {
+  const tcp = await mutePeer(t, bound, type)
+  await setImmediate()
+  await setImmediate()
+  return tcp
+}
+
+for (const how of ['send', 'trySend'] as const) {
+  t.test(`after a long turn, ${how}() writes nothing into a closed connection`, async (t) => {
+    const { socket, block, send, warnings } = blocking(t, 'PUSH')
+    const first = socketsOf(t)(zmq.Pull)
+    await first.bind(ANY_PORT)
+    const address = first.lastEndpoint as string
+    socket.connect(address)
+    await send('started')
+    await read(first)
+    first.close()
+    block()
+    await socket[how](framesOf('result'))
+    const second = socketsOf(t)(zmq.Pull)
+    await second.bind(address)
+    t.same([await read(second), warnings.items], ['result', []])
+  })
+}
+
+t.test('a bound PUSH keeps its task for the next worker, if the last has left', async (t) => {
+  const { socket, bind, block, send } = blocking(t, 'PUSH')
+  await bind()
+  ;(await closingPeer(t, socket, 'PULL')).destroy()
+  block()
+  const sending = send('task')
+  const worker = socketsOf(t)(zmq.Pull)
+  worker.connect(socket.lastEndpoint as string)
+  await sending
+  t.equal(await read(worker), 'task')
+})
+
+t.test('messages that wait for a poll keep their order, also if the socket closes', async (t) => {
+  const { socket, block, send } = blocking(t, 'PUSH')
+  const pull = socketsOf(t)(zmq.Pull)
+  await pull.bind(ANY_PORT)
+  socket.connect(pull.lastEndpoint as string)
+  await send('first')
+  await read(pull)
+  block()
+  const texts = ['a', 'b', 'c']
+  for (const text of texts) void send(text)
+  socket.close()
+  for (const text of texts) t.equal(await read(pull), text)
+})
+
+t.test('a task that dies with the queue of its worker is reported', async (t) => {
+  const { socket, bind, block, warnings } = blocking(t, 'PUSH')
+  await bind()
+  ;(await closingPeer(t, socket, 'PULL')).destroy()
+  block()
+  socket.trySend(framesOf('task'))
+  t.match(await warnings.next('a warning'), /closed its connection while this program blocked/)
+})
+
+t.test('a server warns if a client has given up on its heartbeats', async (t) => {
+  const { socket, bind, block, warnings } = blocking(t, 'REP')
+  await bind()
+  const tcp = await closingPeer(t, socket, 'REQ')
+  tcp.write(Buffer.from('\x04\x07\x04PING\0\0', 'latin1'))
+  tcp.destroy()
+  block()
+  t.match(await warnings.next('a warning'), /answered no heartbeat/)
+})
+
+t.test('a publisher warns if a block has kept a subscriber from connecting', async (t) => {
+  const { socket, block, send, warnings } = blocking(t, 'PUB')
+  const subscriber = socketsOf(t)(zmq.Subscriber)
+  await subscriber.bind(ANY_PORT)
+  socket.connect(subscriber.lastEndpoint as string)
+  block()
+  await Promise.all([send('news'), eventOf(subscriber, 'handshake')])
+  t.match(await warnings.next('a warning'), /has missed the messages/)
+})
+
+t.test('a publisher in an endless loop warns once, without the event loop', async (t) => {
+  const { socket, bind, block, warnings } = blocking(t, 'PUB')
+  await bind()
+  for (let count = 0; count < 10; count++) {
+    block(1_000)
+    socket.trySend(framesOf('wind'))
+  }
+  t.match(warnings.items, { length: 1, 0: /never returns to the event loop/ })
+})
+
+t.test('a peer with ZMTP 2.0 is named as the cause', async (t) => {
+  const { socket, bind, warnings } = blocking(t, 'SUB')
+  await bind()
+  const tcp = connect(Number(socket.lastEndpoint?.split(':')[2]), '127.0.0.1').resume()
+  tcp.write(Buffer.from('ff00000000000000017f0101', 'hex'))
+  await once(tcp, 'close')
+  t.match(warnings.items, [/ZMTP before 3.0/])
+})
