@@ -232,7 +232,9 @@ export class Table {
   }
 
   #compare(kept: Entry, lost: Entry): void {
-    if (!this.#isConflict(kept, lost) || !this.#judge.allows(lost)) return
+    // A review may have signed an older value again, so a stranded loser counts too.
+    if (!this.#isConflict(kept, lost) || !(this.#judge.allows(lost) || this.#judge.allows(kept)))
+      return
     this.#conflicts.set(writeIdOf(lost), true)
     this.#events.push({ type: 'conflict', kept, lost })
   }

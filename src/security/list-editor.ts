@@ -139,6 +139,12 @@ export class ListEditor {
   /** Gives a role each of the rights for each of the patterns, in one change. */
   allow(role: string, rights: Some<Right>, patterns: Some<string>): void {
     const added = checkRules(role, rights, patterns)
+    const map = added.find(({ right, pattern }) => right === 'write' && !/[/*]/.test(pattern))
+    if (map !== undefined) {
+      throw new UsageError(
+        `a rule for writes names a map and a key, such as ${quoted(`${map.pattern}/*`)}`,
+      )
+    }
     const { rules = [], heads = [], isContested } = this.standing.roles.get(role) ?? {}
     const fresh = added.filter((rule) => !rules.some((other) => isSameRule(other, rule)))
     if (fresh.length === 0 && !isContested) return

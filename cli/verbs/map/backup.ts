@@ -71,7 +71,8 @@ function restore(
   return visitAsWriter(settings, surroundings, async (stage) => {
     const { signal, say, warn } = stage
     const { entries, strandedCount } = await readBackup(file, surroundings, signal)
-    const { map } = await reachMap(stage, name, settings.wait)
+    const reached = await reachMap(stage, name, settings.wait)
+    const { map } = reached
     const present = new Map(map.entries().map((entry) => [entry.key, entry]))
     const writes = entries.filter(({ key, value, expiresInMs }) => {
       const entry = present.get(key)
@@ -88,7 +89,7 @@ function restore(
     if (strandedCount > 0)
       warn(`the ${counted(strandedCount, 'stranded key')} of the file were left out`)
     const fields = { reply: 'import', map: name, written: writes.length, unchanged }
-    return confirm(stage, map, settings, fields)
+    return confirm(stage, reached, settings, fields)
   })
 }
 

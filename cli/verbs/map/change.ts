@@ -138,7 +138,8 @@ async function change(
 ): Promise<number> {
   const { signal, say, warn, complain } = stage
   const { expires: expiresMs } = settings
-  const { map, unruled } = await reachMap(stage, name, settings.wait)
+  const reached = await reachMap(stage, name, settings.wait)
+  const { map, unruled } = reached
   const [[entry], [stranded]] = [map.entries(key), strandedOf(unruled, key)]
   const previous = entry?.value
   const leftMs = entry?.expiresInMs ?? stranded?.expiresInMs
@@ -157,7 +158,7 @@ async function change(
   if (doubt !== undefined) warn(`${clean(key)} ${doubt}`)
   const values = { value: valueToJson(value), previous: valueToJson(previous) }
   const reply = value === undefined ? 'delete' : 'set'
-  return confirm(stage, map, settings, { reply, map: name, key, ...values })
+  return confirm(stage, reached, settings, { reply, map: name, key, ...values })
 }
 
 function sentenceOf(

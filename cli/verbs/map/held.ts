@@ -50,7 +50,8 @@ function adopt(settings: WriteSettings, surroundings: Surroundings, name: string
   return visitAsWriter(settings, surroundings, async (stage) => {
     const { signal, say } = stage
     const held = await findHeld(stage, settings, name)
-    const { map } = await reachMap(stage, name, settings.wait)
+    const reached = await reachMap(stage, name, settings.wait)
+    const { map } = reached
     const known = new Map((await map.review({ signal })).map(({ key, value }) => [key, value]))
     // Deletions count too, so that a machine with an older copy does not bring their keys back.
     const writes = held.entries.filter(({ key }) => !known.has(key))
@@ -63,7 +64,7 @@ function adopt(settings: WriteSettings, surroundings: Surroundings, name: string
     const written = writes.filter(({ value }) => value !== undefined).length
     say(`Adopted into ${clean(name)}: ${counted(written, 'key')}.`)
     if (left.length > 0) say(`These keep the values of this network: ${clean(listNames(left))}.`)
-    return confirm(stage, map, settings, { reply: 'adopt', map: name, written, left })
+    return confirm(stage, reached, settings, { reply: 'adopt', map: name, written, left })
   })
 }
 

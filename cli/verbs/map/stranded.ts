@@ -86,7 +86,7 @@ export function reviewAfterChange(
 export async function reviewMaps(stage: Visit, review: Review): Promise<number> {
   const { lyre, signal, warn, complain } = stage
   const names = review.maps ?? listMaps(lyre).map((map) => map.name)
-  if (names.length === 0 && review.questions !== undefined) {
+  if (names.length === 0) {
     warn(
       `no present node keeps a map, so no entries were reviewed. If you use maps, run ${ownCommand()} map review when their holders are on`,
     )

@@ -123,14 +123,14 @@ export async function writeAll(
 /** Waits until the holders have saved the writes, and says which have. @param fields those of the JSON reply. @returns the exit code. */
 export async function confirm(
   { signal, say, tell, complain }: Visit,
-  map: SharedMap,
+  { map, isComplete }: { readonly map: SharedMap; readonly isComplete: boolean },
   { confirm: nodes, timeout: timeoutMs = TIMEOUT_MS }: WriteSettings,
   fields: JsonLine,
 ): Promise<number> {
   const asked = [...new Set(nodes ?? map.status().holders)]
   const missing = await missingOf(map, { nodes, timeoutMs, signal })
   const saved = asked.filter((node) => !missing.includes(node))
-  tell({ ...fields, saved, missing })
+  tell({ ...fields, saved, missing, isComplete })
   if (saved.length > 0) say(`Saved on ${clean(listNames(saved))}.`)
   if (missing.length === 0) return 0
   const { holders } = map.status()

@@ -93,7 +93,11 @@ export class Authority {
   /** Whether an origin belongs to another device than that of an actor. */
   isForeign(actor: Actor, origin: string): boolean {
     const author = this.rights.hasDevices ? this.authorOf(origin) : ''
-    return author !== '' && author !== machineOf(actor)
+    if (author === '' || author === machineOf(actor)) return false
+    // A new card may have the state folder of the one that it has replaced.
+    const former = this.rights.formers.get(author)
+    const heir = machineOf(actor) && this.rights.deviceOf(actor)
+    return !(former?.isReplaced && heir && former.name === heir.name)
   }
 
   /** @returns what counts of a message, with verified names. */

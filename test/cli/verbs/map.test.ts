@@ -32,7 +32,7 @@ t.test('a person sets, reads and deletes keys, and learns who has saved them', a
   t.match(await map('set doors plan 1,5'), { errors: /not JSON.*\n.*from object to string/ })
   t.match(JSON.parse((await map('delete doors card/17 --json')).text), {
     ...{ reply: 'delete', key: 'card/17', previous: 'Ada' },
-    ...{ saved: ['door-1', 'door-2'], missing: { length: 0 } },
+    ...{ saved: ['door-1', 'door-2'], missing: { length: 0 }, isComplete: true },
   })
   t.match(await map('get doors card/17'), { code: 1, errors: 'has 1 key, and none is card/17' })
   t.match(await map('delete doors card/71'), { code: 0, errors: 'card/71 had no value' })

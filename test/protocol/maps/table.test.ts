@@ -204,3 +204,13 @@ t.test('the same value with another expiry is a conflict (maps.md 2.4)', async (
   one.table.receive(other.write('k', 1), 0)
   t.same(one.conflicts(), [[1, 1]])
 })
+
+t.test(
+  'a stranded value that loses to a writer who never saw it is a conflict (maps.md 2.4)',
+  async (t) => {
+    const copy = stranding(entryOf('k', 'new', { writer: 'eve', writes: 2 }))
+    const seen = [{ run: runOf(1), writes: 1 }]
+    copy.table.receive(entryOf('k', 'old', { run: runOf(2), writes: 2, writtenAt: 9, seen }), 0)
+    t.same(copy.conflicts(), [['old', 'new']])
+  },
+)

@@ -197,3 +197,8 @@ t.test('a change waits until another program of its machine has made its own', a
     ['theirs', 'mine'],
   )
 })
+
+t.test('a rule for writes that can match no key is refused', async (t) => {
+  const { network } = await begin(t)
+  t.throws(() => network.allow('door', 'write', 'doors'), /such as 'doors\/\*'/)
+})

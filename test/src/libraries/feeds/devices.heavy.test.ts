@@ -247,3 +247,19 @@ t.test('a feed waits neither for a revoked reader nor for a replaced one', async
   bed = await open('bed')
   t.same(expected(), ['broken'], 'the reader of the new card stays, also over a restart')
 })
+
+t.test(
+  'a new key passes on the entries in the state folder of the one that it replaces',
+  async (t) => {
+    const { farm, network, owner, open, read } = await farmOf(t, ['bed', 'logger'])
+    const bed = await open('bed')
+    await bed.append(1)
+    await farm.until(bed.lyre.stop())
+    network.admit('bed', { replace: true })
+    await open('bed')
+    await farm.until(owner.spread())
+    const logger = await read('logger')
+    await logger.has(1)
+    t.same(logger.values, [1])
+  },
+)
