@@ -68,13 +68,13 @@ export class Dialler implements Endpoint {
   #dial(dial: Dial): void {
     if (this.#session.isEnded) return
     const { context, settings } = this.#owner
-    const isLate = context.polling.pause?.isAfterBlock === true
+    const lateMs = context.polling.turnMs
     let opened: StreamHandlers | undefined
     const stream = dial({
       open: () => {
         this.#endOpening()
         if (this.#session.isEnded) stream.destroy()
-        else opened = this.#connect(stream, isLate)
+        else opened = this.#connect(stream, lateMs)
       },
       receive: (bytes) => opened?.receive(bytes),
       room: () => opened?.room?.(),
@@ -97,14 +97,14 @@ export class Dialler implements Endpoint {
     this.#timeout.set(NEVER)
   }
 
-  #connect(stream: Stream, isLate: boolean): StreamHandlers {
+  #connect(stream: Stream, lateMs: number): StreamHandlers {
     const { address } = this
     this.#owner.report({ type: 'connect', address })
     const Connection = this.#owner.type === 'STREAM' ? RawConnection : MessageConnection
     const connection = new Connection(this.#session, stream, address, (outcome) =>
       this.#retryAfter(outcome),
     )
-    connection.isLate = isLate
+    connection.lateMs = lateMs
     connection.start()
     return connection.handlers
   }

@@ -15,7 +15,7 @@ import {
 } from '../../protocol/zmtp/zmtp.ts'
 import type { StreamHandlers, Timer } from '../host.ts'
 import { brokenHandshake, failedHandshake } from './failures.ts'
-import type { Pause } from './polling.ts'
+import { BLOCK_MS, LONG_BLOCK_MS, type Pause } from './polling.ts'
 import { StreamConnection } from './stream-connection.ts'
 import { NEVER, patientTimer } from './timers.ts'
 import type { EndpointOwner, Handshake } from './types.ts'
@@ -28,6 +28,8 @@ const WRITE_PARTS_MAX = 1_024
 
 const OLD_PEER =
   'A socket has refused a peer that speaks a version of ZMTP before 3.0, as libzmq 3 and JeroMQ 0.3 do. Upgrade the ZeroMQ library of that peer.'
+const GIVEN_UP =
+  'A peer has given up its handshake while this program blocked the event loop. If it has closed its socket, the messages that it had queued are lost. Move long computations to a worker thread.'
 const UNANSWERED =
   'A peer has closed its connection because this program blocked the event loop and answered no heartbeat. Replies and other messages between the two are lost. Move long computations to a worker thread, or raise the heartbeatTimeout of that peer.'
 
@@ -69,7 +71,7 @@ export class MessageConnection extends StreamConnection {
 
   start(): void {
     this.polling.handleEvent(true)
-    this.isLate ||= this.polling.pause?.isAfterBlock === true
+    this.lateMs = Math.max(this.lateMs, this.polling.turnMs)
     const { type, settings } = this.owner
     const socketType = type as AnySocketType
     const handshake = this.owner.secure(
@@ -165,7 +167,10 @@ export class MessageConnection extends StreamConnection {
   }
 
   protected override lossIn(pause: Pause): string | undefined {
-    return pause === this.#pingedPause && pause.isAfterBlock ? UNANSWERED : super.lossIn(pause)
+    if (pause === this.#pingedPause && pause.turnMs >= BLOCK_MS) return UNANSWERED
+    return this.outcome !== 'worked' && pause.turnMs >= LONG_BLOCK_MS
+      ? GIVEN_UP
+      : super.lossIn(pause)
   }
 
   protected stop(): void {
@@ -206,7 +211,7 @@ export class MessageConnection extends StreamConnection {
 
   #handleArrival(): void {
     this.#silentAt = NEVER
-    if (this.outcome !== 'worked') this.isLate ||= this.polling.pause?.isAfterBlock === true
+    if (this.outcome !== 'worked') this.lateMs = Math.max(this.lateMs, this.polling.turnMs)
     if (!this.isPaused) this.read(false)
   }
 
@@ -229,7 +234,7 @@ export class MessageConnection extends StreamConnection {
       return
     }
     this.#pipe = this.session.pipe
-    if (this.isLate) this.owner.handleLatePeer()
+    if (this.lateMs >= BLOCK_MS) this.owner.handleLatePeer(this.lateMs)
     zmtp.allowMessages(limitsOf(this.owner).messageBytesMax)
     if (heartbeatInterval > 0 && zmtp.heartbeats) this.#pingAt = now + heartbeatInterval
     // The peer judges our silence only after it has seen a PING, so the first one goes at once.

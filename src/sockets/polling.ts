@@ -1,12 +1,18 @@
 // Read before writing. While a program computes, a peer may close its connection, and a message that is written before that end has
 // been read is lost. So after a long turn of the event loop, messages wait until the loop has polled.
 
+import type { Timer } from '../host.ts'
 import type { SocketHost } from '../socket-host.ts'
+import { deadlineOf, NEVER, weakTimer } from './timers.ts'
 
 /** A peer that closes during a shorter turn is like one that closes while the message travels. */
 const LONG_TURN_MS = 20
-/** From this time on, a turn explains why a peer has given up, or has not been met. */
-const BLOCK_MS = 200
+/** From this time on, a turn explains a loss. */
+export const BLOCK_MS = 200
+/** From this time on, a turn is worth a warning also if only the peer can know of a loss. */
+export const LONG_BLOCK_MS = 1_000
+/** Without traffic, many short turns would look like a long one. */
+const PROBE_MS = 500
 /** The end of a stream comes one poll after its last bytes. Peers that keep sending must not prolong the wait. */
 const POLLS_MAX = 8
 /** A burst must not fill the queues, where a publisher would drop it. */
@@ -17,8 +23,8 @@ const SAMPLE_MS = 5
 /** One wait for the event loop. */
 export interface Pause {
   readonly beganAt: number
-  /** Whether the turn before it was long enough to have consequences. */
-  readonly isAfterBlock: boolean
+  /** How long the turn before it has lasted, at most. */
+  readonly turnMs: number
 }
 
 /** The event loop, as the sockets of one context see it. */
@@ -28,6 +34,7 @@ export class Polling {
   /** Whether messages have to wait. A program that goes on sending ends this before the pause. */
   isHolding = false
   readonly #host: SocketHost
+  readonly #probe: Timer
   readonly #waiting = new Set<() => void>()
   /** When the loop was last known to poll, and its busy time then. */
   #polledAt = 0
@@ -38,12 +45,21 @@ export class Polling {
 
   constructor(host: SocketHost) {
     this.#host = host
+    this.#probe = weakTimer(host, () => {
+      this.handleEvent(false)
+      this.#probe.set(deadlineOf(host, PROBE_MS))
+    })
   }
 
-  /** The time before now does not count. */
-  reset(): void {
-    this.#polledAt = this.#host.clock.now()
-    this.#busyMs = this.#host.busyMs?.() ?? 0
+  /** The context has its first socket, so the time before does not count. */
+  start(): void {
+    this.#reset()
+    if (this.#host.busyMs !== undefined) this.#probe.set(deadlineOf(this.#host, PROBE_MS))
+  }
+
+  /** The last socket has closed. */
+  stop(): void {
+    this.#probe.set(NEVER)
   }
 
   /** Call it before a message is sent. */
@@ -59,7 +75,12 @@ export class Polling {
     const now = this.#host.clock.now()
     if (this.pause !== undefined || now - this.#polledAt < SAMPLE_MS) return
     this.#check(now)
-    if (this.pause === undefined) this.reset()
+    if (this.pause === undefined) this.#reset()
+  }
+
+  /** The turn before the present pause, or 0. */
+  get turnMs(): number {
+    return this.pause?.turnMs ?? 0
   }
 
   /** For how long the program has kept the loop from beginning the pause. */
@@ -82,12 +103,17 @@ export class Polling {
     for (const callback of callbacks) callback()
   }
 
+  #reset(): void {
+    this.#polledAt = this.#host.clock.now()
+    this.#busyMs = this.#host.busyMs?.() ?? 0
+  }
+
   #check(now: number): void {
     const { busyMs, clock } = this.#host
     if (busyMs === undefined || now - this.#polledAt < LONG_TURN_MS) return
     const turnMs = busyMs() - this.#busyMs
     if (turnMs < LONG_TURN_MS) return
-    this.pause = { beganAt: now, isAfterBlock: turnMs >= BLOCK_MS }
+    this.pause = { beganAt: now, turnMs }
     this.isHolding = true
     this.#pollCount = 0
     this.#heldCount = 0
@@ -99,7 +125,7 @@ export class Polling {
     const isShort = (this.#host.busyMs?.() ?? 0) - this.#busyMs < LONG_TURN_MS
     const isRead = this.#pollCount > 0 && isShort && !this.#hasArrival
     this.#hasArrival = false
-    this.reset()
+    this.#reset()
     if (!isRead && this.#pollCount++ < POLLS_MAX) {
       this.#host.clock.defer(this.#endTurn)
       return

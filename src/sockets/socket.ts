@@ -10,6 +10,7 @@ import { Backlog } from './backlog.ts'
 import type { Event } from './events.ts'
 import { SOCKET_SETTINGS, type SocketSettings } from './options.ts'
 import { Pace } from './pace.ts'
+import { BLOCK_MS, LONG_BLOCK_MS } from './polling.ts'
 import { secure } from './security.ts'
 import { SocketEndpoints } from './socket-endpoints.ts'
 import type { EndpointOwner, Surroundings } from './types.ts'
@@ -20,6 +21,8 @@ const TOO_MANY =
   'A context has reached its maxSockets. Call close() on each socket that you no longer need, or raise that option.'
 const MISSED =
   'A peer could not connect while this program blocked the event loop, and has missed the messages that were sent right afterwards. Wait with a timer in place of a blocking call.'
+const UNKNOWN =
+  'A socket could not connect while this program blocked the event loop, so its peer has dropped what it sent meanwhile. Wait for the event handshake before a long computation, or move that to a worker thread.'
 const STUCK =
   'A socket sends in a loop that never returns to the event loop, so no new peer can connect, and its messages are dropped. Await each send(), or continue with setImmediate().'
 /** A loop that sends for so long is probably endless. */
@@ -60,7 +63,7 @@ export class CoreSocket {
       context.host.warn(TOO_MANY)
       throw new SocketError('EMFILE')
     }
-    if (context.socketCount++ === 0) context.polling.reset()
+    if (context.socketCount++ === 0) context.polling.start()
     this.type = type
     this.context = context
     this.settings = { ...SOCKET_SETTINGS, ipv6, linger: blocky && type !== 'SUB' ? -1 : 0 }
@@ -204,7 +207,7 @@ export class CoreSocket {
     if (this.#state !== 'open') return
     this.#release()
     this.#state = 'closed'
-    this.context.socketCount--
+    if (--this.context.socketCount === 0) this.context.polling.stop()
     this.#sending.giveUp()
     this.#receiving.giveUp()
     this.#endpoints.close()
@@ -237,7 +240,7 @@ export class CoreSocket {
     polling.handleSend()
     if (polling.pause === undefined || !this.#pattern.mayMiss(frames)) return
     if (polling.stuckMs >= STUCK_MS) this.#warn(STUCK, true)
-    if (polling.pause.isAfterBlock) this.#missedAt = host.clock.now()
+    if (polling.turnMs >= BLOCK_MS) this.#missedAt = host.clock.now()
   }
 
   #sendNow(frames: Frames, isTurnOver: boolean): Promise<void> {
@@ -326,11 +329,17 @@ export class CoreSocket {
       secure: (inner) => secure(inner, settings, context),
       report: (event) => this.#report(event),
       handleArrival: () => this.#backlog.handleArrival(),
-      handleLatePeer: () => {
-        if (context.host.clock.now() - this.#missedAt < LATE_MS) this.#warn(MISSED)
-      },
+      handleLatePeer: (lateMs) => this.#handleLatePeer(lateMs),
       warn: (message, isUrgent) => this.#warn(message, isUrgent),
     }
+  }
+
+  #handleLatePeer(lateMs: number): void {
+    const { type, settings, context } = this
+    // A publisher sends only to subscribers that it knows, and so does a ROUTER to a peer with a name.
+    const isAwaited = type.endsWith('SUB') || (type !== 'REQ' && settings.routingId.length > 0)
+    if (context.host.clock.now() - this.#missedAt < LATE_MS) this.#warn(MISSED)
+    else if (isAwaited && lateMs >= LONG_BLOCK_MS) this.#warn(UNKNOWN)
   }
 
   #warn(message: string, isUrgent = false): void {

@@ -4,7 +4,7 @@ import type { Frames } from '../../protocol/sockets/pipe.ts'
 import type { Subscription } from '../../protocol/zmtp/subscriptions.ts'
 import type { Stream, StreamHandlers, Timer } from '../host.ts'
 import type { SocketHost } from '../socket-host.ts'
-import type { Pause, Polling } from './polling.ts'
+import { BLOCK_MS, type Pause, type Polling } from './polling.ts'
 import type { Connection, Session } from './session.ts'
 import { deadlineOf, NEVER, weakTimer } from './timers.ts'
 import type { EndpointOwner } from './types.ts'
@@ -28,8 +28,8 @@ export type Outcome = 'refused' | 'lost' | 'worked'
 
 export abstract class StreamConnection implements Connection {
   hasSent = false
-  /** Whether a long turn of the program has delayed its beginning. */
-  isLate = false
+  /** The longest turn of the program that has delayed its beginning. */
+  lateMs = 0
   protected readonly session: Session
   protected readonly owner: EndpointOwner
   protected readonly host: SocketHost
@@ -161,7 +161,7 @@ export abstract class StreamConnection implements Connection {
     const { session } = this
     const dropsQueue = !session.isLasting && (session.pipe?.unsentCount ?? 0) > 0
     const isLost = pause === this.#riskyPause || dropsQueue
-    return isLost && pause.isAfterBlock ? CLOSED_MEANWHILE : undefined
+    return isLost && pause.turnMs >= BLOCK_MS ? CLOSED_MEANWHILE : undefined
   }
 
   protected pause(): void {

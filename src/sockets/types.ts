@@ -61,8 +61,8 @@ export interface EndpointOwner {
   report(event: Event): void
   /** A connection has read some bytes. */
   handleArrival(): void
-  /** A peer has ended a handshake that a long turn of the program has delayed. */
-  handleLatePeer(): void
+  /** A peer has ended a handshake that a long turn of the program has delayed by this time. */
+  handleLatePeer(lateMs: number): void
   /** Tells the person who runs the program, once for each message and socket. @param isUrgent as for the host. */
   warn(message: string, isUrgent?: boolean): void
 }

@@ -42,6 +42,8 @@ export interface Outcome {
 
 /** Longer than the time after which both libraries dial again. */
 const STEP_MS = 350
+/** Three steps of the other side fit into it. */
+const BLOCK_MS = 4 * STEP_MS
 const sender = (type: string, more: Partial<Side> = {}): Side => ({ type, envelope: [], ...more })
 const named = (type: string, routingId: string, to?: string): Side =>
   sender(type, { options: { routingId }, envelope: to === undefined ? [] : [to] })
@@ -64,7 +66,7 @@ const PAIRS: readonly (readonly [Side, Side])[] = [
 export function drawScript(seed: number): Script {
   const random = new Random(seed)
   const sides = PAIRS[seed % PAIRS.length] as Script['sides']
-  const isOpen = [false, false]
+  const [isOpen, binder] = [[false, false], random.below(2)]
   let count = 0
   const textsOf = (at: 0 | 1): string[] => {
     const length = sides[at].envelope === undefined ? 0 : sides[at] === REQUEST ? 1 : 2
@@ -81,12 +83,20 @@ export function drawScript(seed: number): Script {
   while (steps.length < 7) {
     const at = random.pick([0, 1] as const)
     if (isOpen[at] && random.chance(0.35)) {
-      const meanwhile = Array.from({ length: 1 + random.below(2) }, () => draw(at === 0 ? 1 : 0))
+      const other = at === 0 ? 1 : 0
+      const meanwhile = Array.from({ length: 1 + random.below(3) }, () => draw(other))
+      // No program can know of a peer that has bound and closed while it could not dial, as the reference says.
+      const opened = meanwhile.findIndex(({ verb }) => verb === 'open')
+      const closed = meanwhile.findLastIndex(({ verb }) => verb === 'close')
+      if (other === binder && opened >= 0 && closed > opened) {
+        meanwhile.length = closed
+        isOpen[other] = true
+      }
       steps.push({ at, verb: 'send', texts: textsOf(at), meanwhile })
     } else steps.push(draw(at))
   }
   for (const at of [0, 1] as const) if (!isOpen[at]) steps.push(draw(at))
-  return { sides, binder: random.below(2), steps }
+  return { sides, binder, steps }
 }
 
 /** Two processes with the same library. */
@@ -102,7 +112,7 @@ export class Players {
   async play({ sides, binder, steps }: Script): Promise<Outcome> {
     const address = `tcp://127.0.0.1:${await freePort()}`
     const take = async ({ at, meanwhile = [], ...step }: Step): Promise<void> => {
-      const blockMs = meanwhile.length && (meanwhile.length + 0.5) * STEP_MS
+      const blockMs = meanwhile.length && BLOCK_MS
       const done = this.#ask(at, {
         ...step,
         side: sides[at],

@@ -136,3 +136,22 @@ t.test('a peer with ZMTP 2.0 is named as the cause', async (t) => {
   await once(tcp, 'close')
   t.match(warnings.items, [/ZMTP before 3.0/])
 })
+
+t.test('a subscriber warns if its block has kept it from a publisher', async (t) => {
+  const { socket, block, warnings } = blocking(t, 'SUB')
+  const publisher = socketsOf(t)(zmq.Publisher)
+  await publisher.bind(ANY_PORT)
+  socket.connect(publisher.lastEndpoint as string)
+  block()
+  t.match(await warnings.next('a warning'), /its peer has dropped what it sent/)
+})
+
+t.test('a peer that has come and gone during a block is reported', async (t) => {
+  const { socket, bind, block, warnings } = blocking(t, 'PULL')
+  await bind()
+  connect(Number(socket.lastEndpoint?.split(':')[2]), '127.0.0.1')
+    .resume()
+    .end()
+  block()
+  t.match(await warnings.next('a warning'), /given up its handshake/)
+})
