@@ -47,7 +47,7 @@ const BLOCK_MS = 4 * STEP_MS
 const sender = (type: string, more: Partial<Side> = {}): Side => ({ type, envelope: [], ...more })
 const named = (type: string, routingId: string, to?: string): Side =>
   sender(type, { options: { routingId }, envelope: to === undefined ? [] : [to] })
-const REQUEST = sender('Request', { options: { relaxed: true } })
+const REQUEST = sender('Request', { options: { relaxed: true, correlate: true } })
 const PAIRS: readonly (readonly [Side, Side])[] = [
   [sender('Push'), { type: 'Pull' }],
   [sender('Publisher'), { type: 'Subscriber' }],
