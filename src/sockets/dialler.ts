@@ -24,6 +24,8 @@ export class Dialler implements Endpoint {
   /** The stream that is not open yet. */
   #opening: Stream | undefined
   #failureCount = 0
+  /** The turn of the program that has kept it from noticing the end of its last connection. */
+  #lateMs = 0
 
   /** @param locate is called for each attempt. It rejects if the address cannot be found now. */
   constructor(owner: EndpointOwner, address: string, locate: () => Promise<Dial>) {
@@ -68,7 +70,7 @@ export class Dialler implements Endpoint {
   #dial(dial: Dial): void {
     if (this.#session.isEnded) return
     const { context, settings } = this.#owner
-    const lateMs = context.polling.turnMs
+    const lateMs = Math.max(this.#lateMs, context.polling.turnMs)
     let opened: StreamHandlers | undefined
     const stream = dial({
       open: () => {
@@ -113,6 +115,7 @@ export class Dialler implements Endpoint {
     if (this.#owner.settings.reconnectInterval < 0) this.#session.end()
     if (this.#session.isEnded) return
     if (outcome === 'worked') this.#failureCount = 0
+    this.#lateMs = this.#owner.context.polling.turnMs
     const interval = Math.max(this.#nextIntervalMs(), outcome === 'refused' ? REFUSED_RETRY_MS : 0)
     this.#retry.set(deadlineOf(this.#owner.context.host, interval))
     this.#owner.report({ type: 'connect:retry', address: this.address, interval })

@@ -6,7 +6,7 @@ import type { SocketHost } from '../socket-host.ts'
 import { deadlineOf, NEVER, weakTimer } from './timers.ts'
 
 /** A peer that closes during a shorter turn is like one that closes while the message travels. */
-const LONG_TURN_MS = 20
+const LONG_TURN_MS = 100
 /** From this time on, a turn explains a loss. */
 export const BLOCK_MS = 200
 /** From this time on, a turn is worth a warning also if only the peer can know of a loss. */
@@ -14,9 +14,7 @@ export const LONG_BLOCK_MS = 1_000
 /** Without traffic, many short turns would look like a long one. */
 const PROBE_MS = 500
 /** The end of a stream comes one poll after its last bytes. Peers that keep sending must not prolong the wait. */
-const POLLS_MAX = 8
-/** A burst must not fill the queues, where a publisher would drop it. */
-const HELD_MAX = 500
+const POLLS_MAX = 3
 /** The busy time is asked for at most so often. */
 const SAMPLE_MS = 5
 
@@ -62,11 +60,18 @@ export class Polling {
     this.#probe.set(NEVER)
   }
 
-  /** Call it before a message is sent. */
-  handleSend(): void {
+  /**
+   * Call it before a message is sent.
+   * @param mark the size of the socket's queues, or 0. A burst must not fill them, because a publisher would drop the rest.
+   */
+  handleSend(mark: number): void {
     const now = this.#host.clock.now()
     if (this.pause === undefined) this.#check(now)
-    else if (++this.#heldCount > HELD_MAX || this.stuckMs >= LONG_TURN_MS) this.release()
+    else if (
+      2 * ++this.#heldCount >= (mark || Number.POSITIVE_INFINITY) ||
+      this.stuckMs >= LONG_TURN_MS
+    )
+      this.release()
   }
 
   /** The loop has delivered an event of a stream, or has ended a turn. */

@@ -9,7 +9,7 @@ import type { Subscription } from '../../protocol/zmtp/subscriptions.ts'
 import { Backlog } from './backlog.ts'
 import type { Event } from './events.ts'
 import { SOCKET_SETTINGS, type SocketSettings } from './options.ts'
-import { Pace } from './pace.ts'
+import type { Pace } from './pace.ts'
 import { BLOCK_MS, LONG_BLOCK_MS } from './polling.ts'
 import { secure } from './security.ts'
 import { SocketEndpoints } from './socket-endpoints.ts'
@@ -74,7 +74,7 @@ export class CoreSocket {
     this.#endpoints = new SocketEndpoints(context.transports)
     this.#sending = new Waiting(context.host)
     this.#receiving = new Waiting(context.host)
-    this.#pace = new Pace(context.host)
+    this.#pace = context.pace
     this.#backlog = new Backlog(context.host, () => this.handleChange())
   }
 
@@ -182,6 +182,8 @@ export class CoreSocket {
   /** @param convert makes the result, which saves a second promise. */
   receive<Result>(convert: (frames: Frames) => Result): Promise<Result> {
     this.checkOpen()
+    // These two alternate, so what they may receive depends on the last send.
+    if (this.type === 'REQ' || this.type === 'REP') this.#release()
     if (this.#receiving.isBusy) this.#receiving.retry()
     if (this.#receiving.isBusy) throw new SocketError('EBUSY', BUSY_READING)
     const frames = this.#take(this.settings.receiveTimeout === 0)
@@ -237,7 +239,7 @@ export class CoreSocket {
   /** Notices a long turn before a message is sent. */
   #prepare(frames: Frames): void {
     const { polling, host } = this.context
-    polling.handleSend()
+    polling.handleSend(this.settings.sendHighWaterMark)
     if (polling.pause === undefined || !this.#pattern.mayMiss(frames)) return
     if (polling.stuckMs >= STUCK_MS) this.#warn(STUCK, true)
     if (polling.turnMs >= BLOCK_MS) this.#missedAt = host.clock.now()

@@ -82,7 +82,8 @@ export abstract class StreamConnection implements Connection {
   }
 
   get hasUnsent(): boolean {
-    const isWriting = this.outcome === 'worked' && (this.isBlocked || this.outputBytes > 0)
+    const isOpen = this.outcome === 'worked' && !this.isClosed
+    const isWriting = isOpen && (this.isBlocked || this.outputBytes > 0)
     return isWriting || (this.session.pipe?.unsentCount ?? 0) > 0
   }
 
@@ -201,6 +202,7 @@ export abstract class StreamConnection implements Connection {
   }
 
   #handleClose(): void {
+    this.polling.handleEvent(true)
     // The stream takes nothing more, so later messages stay in the pipe.
     this.isBlocked = true
     if (!this.isClosed) this.read(true)

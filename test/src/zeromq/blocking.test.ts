@@ -89,6 +89,60 @@ t.test('messages that wait for a poll keep their order, also if the socket close
   for (const text of texts) t.equal(await read(pull), text)
 })
 
+t.test('a burst after a long turn does not overflow a small queue', async (t) => {
+  const { socket, bind, block } = blocking(t, 'XPUB')
+  socket.settings.sendHighWaterMark = 3
+  await bind()
+  const subscriber = socketsOf(t)(zmq.Subscriber)
+  subscriber.subscribe()
+  subscriber.connect(socket.lastEndpoint as string)
+  await socket.receive(String)
+  block()
+  const texts = [...'abcdefgh']
+  for (const text of [...texts, 'end']) socket.trySend(framesOf(text))
+  await setImmediate()
+  socket.trySend(framesOf('end'))
+  for (const text of texts) t.equal(await read(subscriber), text)
+})
+
+t.test('a request after a long turn does not get the reply of the one before', async (t) => {
+  const { socket, block, send } = blocking(t, 'REQ')
+  Object.assign(socket.settings, { relaxed: true, correlate: true })
+  const server = socketsOf(t)(zmq.Reply)
+  await server.bind(ANY_PORT)
+  socket.connect(server.lastEndpoint as string)
+  const echo = async () => server.send(await server.receive())
+  await send('slow')
+  await echo()
+  while (!socket.isReadable) await setImmediate()
+  block()
+  void send('next')
+  const reply = socket.receive(([frame]) => Buffer.from(frame as Uint8Array).toString())
+  await echo()
+  t.equal(await reply, 'next')
+})
+
+t.test('a loop over two sockets keeps up with a program that is busy in each turn', async (t) => {
+  const { socket: pull, block } = blocking(t, 'PULL')
+  const push = new CoreSocket('PUSH', pull.context)
+  t.teardown(() => push.close())
+  await pull.bind('inproc://busy')
+  push.connect('inproc://busy')
+  let turnCount = 0
+  let isDone = false
+  const busy = (async () => {
+    for (; !isDone; turnCount++) block((await setImmediate(6)) as number)
+  })()
+  await setImmediate()
+  for (let count = 0; count < 100; count++) {
+    await push.send(framesOf('wind'))
+    await pull.receive(String)
+  }
+  isDone = true
+  await busy
+  t.ok(turnCount < 100, `${turnCount} turns for 100 messages`)
+})
+
 t.test('a task that dies with the queue of its worker is reported', async (t) => {
   const { socket, bind, block, warnings } = blocking(t, 'PUSH')
   await bind()
@@ -154,4 +208,20 @@ t.test('a peer that has come and gone during a block is reported', async (t) => 
     .end()
   block()
   t.match(await warnings.next('a warning'), /given up its handshake/)
+})
+
+t.test('a subscriber warns if its publisher has restarted during a block', async (t) => {
+  const { socket, block, warnings } = blocking(t, 'SUB')
+  const publisher = socketsOf(t)(zmq.Publisher)
+  await publisher.bind(ANY_PORT)
+  const address = publisher.lastEndpoint as string
+  socket.settings.reconnectInterval = 50
+  const events = new Heard<string>()
+  socket.monitors.add(({ type }) => events.add(type))
+  socket.connect(address)
+  await events.next('the handshake', (type) => type === 'handshake')
+  publisher.close()
+  block()
+  await socketsOf(t)(zmq.Publisher).bind(address)
+  t.match(await warnings.next('a warning'), /its peer has dropped what it sent/)
 })

@@ -138,3 +138,18 @@ t.test('process.exit() says that it drops messages, unless linger is 0', async (
   const [lingering, hasty] = await Promise.all([exiting(-1), exiting(0)])
   t.match([lingering.stderr, hasty.stderr], [/exits with unsent ZeroMQ messages/, /^$/])
 })
+
+t.test('process.exit() after close() is silent if everything was sent', async (t) => {
+  const { stderr } = await run(
+    t,
+    `const { Pull, Push } = require('lyre/zeromq')
+    const [pull, push] = [new Pull(), new Push()]
+    pull.bind('tcp://127.0.0.1:*').then(async () => {
+      push.connect(pull.lastEndpoint)
+      await Promise.all([push.send('a'), pull.receive()])
+      push.close()
+      process.exit()
+    })`,
+  )
+  t.equal(stderr, '')
+})
