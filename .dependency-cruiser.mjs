@@ -64,7 +64,7 @@ const PACKAGES = {
   'src/node/': 'eventemitter3 uuid',
   'src/libraries/': 'eventemitter3 ignore mqtt yjs y-protocols @automerge/automerge-repo',
   'src/json/ src/zeromq/': 'node:*',
-  'sim/world/digest.ts': 'node:*',
+  'sim/world/digest.ts sim/world/turn.ts': 'node:*',
   'sim/scenarios/ sim/sweeps/': 'node:* esbuild',
   'web/server/': 'node:* mrmime uqr',
   'web/shared/ web/client/ web/page/': 'eventemitter3 preact d3-force uplot',

@@ -56,6 +56,7 @@ export {
   type CrashKind,
   FAULT_KINDS,
   type Faults,
+  type FetchFault,
   NO_FAULTS,
   type PartitionShape,
   type ReaderKind,
@@ -87,6 +88,7 @@ export type {
   RunningFile,
 } from './scenarios/files/types.ts'
 export {
+  type FetchHandler,
   type ProgramContext,
   type ProgramCopy,
   type ProgramOptions,
@@ -97,6 +99,7 @@ export {
   type ScenarioTools,
   scenario,
 } from './scenarios/scenario.ts'
+export type { ScenarioTime } from './scenarios/time/start.ts'
 export { type MachineOrNode, Simulation, type Statistics } from './simulation.ts'
 export { check } from './sweeps/check.ts'
 export type { CheckOptions, CheckResult } from './sweeps/check-types.ts'

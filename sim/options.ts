@@ -1,6 +1,6 @@
 // The options of a simulation, and their checks.
 
-import { checkType } from '../src/base/checks.ts'
+import { checkInteger, checkType } from '../src/base/checks.ts'
 import {
   type NamesFor,
   refuseUnknownOptions,
@@ -28,6 +28,8 @@ export interface SimulationOptions {
    * their own by default. Default: cables.
    */
   readonly wifi?: WifiOption | undefined
+  /** What the wall clocks show at the beginning, in milliseconds since 1970. Default: 1 January 2026, 00:00 UTC. */
+  readonly startMs?: number | undefined
 }
 
 /** The machine and subnet of a node. */
@@ -49,6 +51,7 @@ export function checkOptions(options: SimulationOptions): void {
     links: true,
     routed: true,
     wifi: true,
+    startMs: true,
   })
   const { seed, fidelity = 'wire', links = {}, routed = true } = options
   if (!Number.isSafeInteger(seed) || seed < 0) {
@@ -58,6 +61,7 @@ export function checkOptions(options: SimulationOptions): void {
     throw new UsageError(`fidelity has to be wire or message, not ${String(fidelity)}`)
   }
   if (typeof links !== 'object' || links === null) throw new UsageError('links has to be an object')
+  checkInteger('startMs', options.startMs ?? 0, { min: 0, max: Number.MAX_SAFE_INTEGER })
   checkType('routed', routed, 'boolean')
 }
 

@@ -89,6 +89,7 @@ export class Simulation {
       random: random.fork('network'),
       link: resolveLink(links, wifi && WIFI_LINK),
       routed,
+      startMs: options.startMs,
       wifi,
       woke: this.#loop.wake,
     })

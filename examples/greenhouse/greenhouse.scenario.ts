@@ -25,7 +25,7 @@ export default scenario(
       tools.problems().every(({ code }) => code !== 'forbidden'),
     )
   },
-  { faults: 'everyday,full', stormMs: 90_000 },
+  { faults: 'everyday,full', stormMs: 90_000, time: 'random' },
 )
 
 function testWatering(

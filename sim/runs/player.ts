@@ -6,7 +6,7 @@ import type { Simulation } from '../simulation.ts'
 import type { DiskSnapshot } from '../world/disk/controls.ts'
 import type { CrashKind } from './faults/faults.ts'
 import { kindOf } from './faults/kinds.ts'
-import type { Schedule, ScheduledFault } from './faults/schedule.ts'
+import type { FaultOf, Schedule, ScheduledFault } from './faults/schedule.ts'
 import { SettingsLayers } from './settings-layers.ts'
 
 /** Ends a fault. */
@@ -32,6 +32,8 @@ export interface Stage {
   pause?(machine: string, by: 'stop' | 'suspend'): Repair
   /** Called when a machine got a new address. @returns what its user does after noticing that. */
   moved?(machine: string): Repair
+  /** Lets the requests of fetch() go wrong. Missing if programs make none. */
+  disturbRequests?(fault: FaultOf<'fetch'>): Repair
 }
 
 /** What a kind of fault acts on. */

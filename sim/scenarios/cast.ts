@@ -7,8 +7,9 @@ import type { SparedFault } from '../runs/faults/schedule.ts'
 import { type Broken, Checks } from './checks.ts'
 import { Copy, type CopySettings, type Surroundings } from './copy.ts'
 import { FileCopy } from './files/file-copy.ts'
-import { FILE_OPTIONS, fileOf, replacedOf } from './files/options.ts'
+import { checkRestartOn, FILE_OPTIONS, fileOf, replacedOf } from './files/options.ts'
 import type { ProgramFileOptions } from './files/types.ts'
+import { serversOf } from './internet.ts'
 import type { Realm } from './realm.ts'
 import type {
   ProgramOptions,
@@ -177,10 +178,13 @@ export class Cast {
       roles: true,
       nodes: true,
       spare: true,
+      fetch: true,
       ...(file !== undefined && FILE_OPTIONS),
     })
     const replaced = replacedOf(options)
-    const spared = sparedOf(options)
+    checkRestartOn(options)
+    const servers = serversOf(options)
+    const spared = [...sparedOf(options), ...(servers === undefined ? (['fetch'] as const) : [])]
     const copies = namesOf(program, program === this.#trial?.program ? this.#trial : options).map(
       (name, index) => {
         const isTaken = (other: AnyCopy) =>
@@ -195,7 +199,7 @@ export class Cast {
           throw new UsageError(`node has to be the options of createLyre(), not ${String(node)}`)
         }
         this.#surroundings.admission.addCopy(name, node, options)
-        const settings = { program, name, index, node, spared }
+        const settings = { program, name, index, node, spared, servers }
         const copy =
           file === undefined
             ? new Copy({ ...settings, main: main as CopySettings['main'] }, this.#surroundings)

@@ -10,6 +10,7 @@ import type { Comeback, Repair } from '../runs/player.ts'
 import type { Simulation } from '../simulation.ts'
 import type { SimulatedNodeRecord } from '../world/simulated-node.ts'
 import type { Admission } from './admission.ts'
+import type { Servers } from './internet.ts'
 import { outside, Realm, type RealmHandlers } from './realm.ts'
 import type { ProgramContext, ProgramCopy } from './scenario.ts'
 import { describeError } from './stacks.ts'
@@ -23,6 +24,7 @@ export interface CopySettings {
   readonly main: (context: ProgramContext) => unknown
   readonly node: LyreOptions
   readonly spared: readonly SparedFault[]
+  readonly servers: Servers | undefined
 }
 
 /** What all copies of a run share. */

@@ -12,9 +12,11 @@ import promises from 'node:timers/promises'
 import zlib from 'node:zlib'
 import { watchWorkWith } from '../../src/base/begun-work.ts'
 import { findCallersWith } from '../../src/socket-node.ts'
+import type { FetchArguments } from './internet.ts'
 import { replaceKeys } from './keys.ts'
 import { replaceRareClocks } from './rare-clocks.ts'
 import { currentRealm, outside, type Realm } from './realm.ts'
+import { noteDate, replaceLocalTime, withoutLocalTime } from './time/local-time.ts'
 import { Timeout, ticks, wait } from './timers.ts'
 import { replaceCompilers } from './web-assembly.ts'
 
@@ -38,12 +40,18 @@ export function installVirtualGlobals(): void {
   replaceTimers()
   replacePromisedTimers()
   replaceClocks()
+  replaceLocalTime()
   replaceRareClocks(replace)
   replaceRandomness()
   replaceThreadWork()
   replaceCompilers(replace)
   replaceKeys(replace)
   replaceProcess()
+  replace(
+    globalThis,
+    'fetch',
+    (realm, args: FetchArguments, real) => realm.handlers.fetch(realm, fetch, args) ?? real(),
+  )
   noticeRealWork()
   findCallersWith(() => {
     const realm = currentRealm()
@@ -153,7 +161,9 @@ function replaceClocks(): void {
     apply: () => String(new Date()),
     construct(target, args, newTarget) {
       const realm = args.length === 0 ? currentRealm() : undefined
-      return Reflect.construct(target, realm ? [read(realm, 'wall')] : args, newTarget)
+      realm?.handlers.readDate(realm)
+      const given = realm ? [read(realm, 'wall')] : withoutLocalTime(args)
+      return Reflect.construct(target, given, newTarget)
     },
   })
   RealDate.prototype.constructor = Date
@@ -173,7 +183,11 @@ function replaceClocks(): void {
 /** Without a date, Intl formats the present time. */
 function replaceFormats(): void {
   const { prototype } = Intl.DateTimeFormat
-  const orNow = (date: unknown) => (date === undefined ? Date.now() : date)
+  const orNow = (date: unknown) => {
+    if (date !== undefined) return date
+    noteDate()
+    return Date.now()
+  }
   replace(prototype, 'formatToParts', (_, [date], real) => real([orNow(date)]))
   const bind = Object.getOwnPropertyDescriptor(prototype, 'format')?.get as () => Callback
   Object.defineProperty(prototype, 'format', {

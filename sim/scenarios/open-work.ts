@@ -6,7 +6,8 @@ import { type CallSite, captureSite } from '../../src/base/call-site.ts'
 import { beginsAtUser, userSite } from './stacks.ts'
 import type { UnfinishedWork } from './verdict.ts'
 
-interface Work {
+/** One call. */
+export interface Work {
   readonly promise: Promise<unknown>
   readonly caller: CallSite
   readonly describe: () => string
@@ -25,11 +26,16 @@ export class OpenWork {
 
   /** Has the arguments of noteWork(). */
   add(promise: unknown, method: unknown, describe: () => string): void {
-    if (!(promise instanceof Promise)) return
+    if (promise instanceof Promise) this.watch(promise, method, describe)
+  }
+
+  /** Like add(), for a caller that wants to know more of the work later. */
+  watch(promise: Promise<unknown>, method: unknown, describe: () => string): Work {
     if (this.#works.length >= this.#countMax) this.#removeFinished()
     const work = { promise, caller: callerOf(method), describe, isAwaited: false }
     this.#works.push(work)
     noticeAwait(promise, work)
+    return work
   }
 
   /** What the program itself has begun, and is not finished. The work that it did not await comes first. */

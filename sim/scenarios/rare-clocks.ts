@@ -2,6 +2,7 @@
 
 import buffer from 'node:buffer'
 import { currentRealm, type Realm } from './realm.ts'
+import { virtualZone } from './time/local-time.ts'
 
 export type Replace = (
   owner: object,
@@ -41,6 +42,7 @@ function replaceTemporal(replace: Replace): void {
   const instant = () => Instant.fromEpochMilliseconds(Math.floor(Date.now()))
   const zoned = (zone: unknown = Now.timeZoneId()) => instant().toZonedDateTimeISO(zone)
   replace(Now, 'instant', instant)
+  replace(Now, 'timeZoneId', (_, __, real) => virtualZone()?.name ?? real())
   replace(Now, 'zonedDateTimeISO', (_, [zone]) => zoned(zone))
   for (const kind of ['DateTime', 'Date', 'Time']) {
     replace(Now, `plain${kind}ISO`, (_, [zone]) => {

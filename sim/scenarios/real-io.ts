@@ -22,7 +22,7 @@ const ADVICE: ReadonlyMap<string, string> = new Map([
   ['files', 'Use the `disk` of the program, and import modules at the top of the file'],
   [
     'sockets',
-    'Use the `lyre` of the program, not createLyre(), and give it a stand-in for other servers',
+    'Use the `lyre` of the program, not createLyre(), and give it the option `fetch` or a stand-in for other servers',
   ],
   ['zlib streams', 'Use gzip() or gzipSync() and their relatives'],
 ])

@@ -8,12 +8,15 @@ import { UsageError } from '../../src/errors.ts'
 import type { Random } from '../world/random.ts'
 import { userSite } from './stacks.ts'
 import { Ticks } from './ticks.ts'
+import type { TimeZone } from './time/zone.ts'
 
 /** The time and the timers of a realm. */
 export type RealmClock = Omit<NodeClock, 'bootId'>
 
 /** The callbacks from realms to their run. */
 export interface RealmHandlers {
+  /** The time zone with which each realm begins. Undefined for the real one, if that has no name. */
+  readonly zone: TimeZone | undefined
   threw(realm: Realm, error: unknown): void
   /** The scenario is wrong, whatever the faults are. */
   refuse(error: UsageError): void
@@ -30,6 +33,18 @@ export interface RealmHandlers {
   useSockets?(): void
   /** The realm used random numbers that the seed does not decide. @param call for example `generatePrime()`. */
   drawReal(realm: Realm, call: string): void
+  /** The realm asked for the date or the time of day. */
+  readDate(realm: Realm): void
+  /**
+   * The realm calls fetch().
+   * @param method the function that it has called.
+   * @returns undefined if its program has no option `fetch`.
+   */
+  fetch(
+    realm: Realm,
+    method: unknown,
+    args: Parameters<typeof fetch>,
+  ): Promise<Response> | undefined
   /** The realm began an append or a call. */
   begin(realm: Realm, ...work: Parameters<WorkWatcher>): void
   /** Holds virtual time until real work is done. Then the run calls `done`, in the order of these calls. */
@@ -71,6 +86,8 @@ export class Realm {
   readonly beganAt: number
   /** Whether its process has ended. Code that still runs in it has no effect. */
   isOver = false
+  /** A program file changes it by setting `TZ`. */
+  zone: TimeZone | undefined
   readonly ticks = new Ticks()
   /** Whether the ticks of a callback come before its promises, as in Node.js. */
   hasTicksFirst = false
@@ -86,6 +103,7 @@ export class Realm {
     this.random = random
     this.lyre = lyre
     this.handlers = handlers
+    this.zone = handlers.zone
     this.pid = PID_MIN + random.fork('pid').below(PID_MIN)
     this.beganAt = clock.now()
   }

@@ -18,12 +18,15 @@ import { type AnyCopy, Cast } from './cast.ts'
 import type { Broken } from './checks.ts'
 import { Deaths } from './deaths.ts'
 import { installVirtualGlobals } from './globals.ts'
+import { Internet } from './internet.ts'
 import { describeRealIo, watchRealIo } from './real-io.ts'
 import { outside, Realm, type RealmClock, type RealmHandlers } from './realm.ts'
 import { Reporter } from './reporter.ts'
 import type { Scenario, ScenarioOptions } from './scenario.ts'
 import { spare } from './spare.ts'
 import { describeError, userSite, userStack } from './stacks.ts'
+import { planTime, readTime } from './time/start.ts'
+import type { TimeZone } from './time/zone.ts'
 import type {
   CapacityTrial,
   ScenarioFailure,
@@ -58,7 +61,10 @@ const SETTLE_MS = 30_000
  */
 export function planScenario(
   scenario: Scenario,
-  options: ScenarioOptions & { readonly seed: number; readonly capacity?: CapacityTrial },
+  options: Omit<ScenarioOptions, 'time'> & {
+    readonly seed: number
+    readonly capacity?: CapacityTrial
+  },
 ): ScenarioPlan {
   refuseUnknownOptions('a run', options, {
     seed: true,
@@ -79,10 +85,12 @@ export function planScenario(
     )
   }
   const strict = checkType('strict', options.strict ?? scenario.options.strict, 'boolean')
+  checkDurations({ stormMs, calmMs })
   const plan = {
     seed,
     stormMs,
     calmMs,
+    time: outside(() => planTime(scenario.options.time, seed, stormMs || calmMs)),
     schedule: [],
     ...planWifi(options.wifi ?? scenario.options.wifi),
     ...(strict === true && { strict }),
@@ -131,6 +139,7 @@ class ScenarioRun {
   readonly #reporter: Reporter
   /** The realm of the scenario's own function and of its checks. */
   readonly #realm: Realm
+  readonly #internet: Internet
   readonly #admission: Admission
   readonly #cast: Cast
   #calmAt: number
@@ -147,6 +156,7 @@ class ScenarioRun {
   #hasRun = true
   #failure: ScenarioFailure | undefined
   #refusal: UsageError | undefined
+  #hint: string | undefined
   /** For how long the air of a trial has been full. */
   #fullMs = 0
 
@@ -154,14 +164,21 @@ class ScenarioRun {
     checkDurations(plan)
     checkSchedule(plan.schedule)
     installVirtualGlobals()
-    const simulation = new Simulation({ seed: plan.seed, wifi: plan.wifi })
-    const handlers = this.#handlers()
+    const { startMs, zone } = readTime(plan.time)
+    const simulation = new Simulation({ seed: plan.seed, wifi: plan.wifi, startMs })
+    const handlers = this.#handlers(zone, scenario.options.time !== undefined)
     this.#plan = plan
     this.#simulation = simulation
     this.#reporter = new Reporter(simulation, watch)
     simulation.observe(this.#deaths)
     const random = simulation.random.fork('scenario')
-    this.#realm = new Realm({ name: 'scenario', clock: trueClock(simulation), random }, handlers)
+    const clock = trueClock(simulation, startMs)
+    this.#realm = new Realm({ name: 'scenario', clock, random }, handlers)
+    this.#internet = new Internet({
+      realm: this.#realm,
+      workOf: (name) => this.#deaths.workOf(name),
+      record: (describe) => this.#reporter.record(describe),
+    })
     const calm = () => simulation.now >= this.#calmAt
     const isUndisturbed = () => this.#played.length === 0 || calm()
     const blocked = () => outside(() => this.#ambushes?.strikeNow())
@@ -335,17 +352,21 @@ class ScenarioRun {
     // The function of the scenario can fail before there is a cast.
     const problems = this.#cast?.problems() ?? []
     const deaths = this.#deaths.harmful
+    const requests = this.#internet.hits
     this.#failure = {
       ...broken,
       at: this.#simulation.now,
       ...(problems.length > 0 && { problems }),
       ...(deaths.length > 0 && { deaths }),
+      ...(requests.length > 0 && { requests }),
     }
   }
 
-  #handlers(): RealmHandlers {
+  /** @param hasTime whether the scenario has the option `time`. */
+  #handlers(zone: TimeZone | undefined, hasTime: boolean): RealmHandlers {
     const programOf = (name: string) => this.#cast?.copies.get(name)?.settings.program ?? name
     return {
+      zone,
       threw: ({ name }, error) => {
         const program = this.#cast.copies.get(name)?.settings.program
         const stack = userStack(error)
@@ -379,6 +400,14 @@ class ScenarioRun {
         const site = userSite()
         this.#realRandomness.set(text, site === undefined ? text : `${text} at ${site}`)
       },
+      readDate: (realm) => {
+        if (hasTime || realm === this.#realm) return
+        this.#hint ??= `${programOf(realm.name)} reads the date, but each run begins on 1 January at 00:00 UTC. Give scenario() the option time: 'random'`
+      },
+      fetch: (realm, ...call) => {
+        const servers = this.#cast?.copies.get(realm.name)?.settings.servers
+        return servers && this.#internet.fetch(realm, servers, ...call)
+      },
       begin: ({ name }, ...work) => this.#deaths.workOf(name).add(...work),
       hold: (work, done) => this.#held.push({ work, done }),
     }
@@ -391,6 +420,7 @@ class ScenarioRun {
       simulation,
       nodeOf: (machine) => copies.get(machine)?.lyre,
       crash: (machine, by, comeback) => (copies.get(machine) as AnyCopy).crash(by, comeback),
+      disturbRequests: (fault) => this.#internet.disturb(fault),
     }
   }
 
@@ -412,6 +442,7 @@ class ScenarioRun {
       checks: checks.names,
       sometimes: checks.hits,
       warnings: [...this.#warnings.values(), ...(isPassed ? this.#cast.failingLoops() : [])],
+      ...(this.#hint !== undefined && { hint: this.#hint }),
       ...(this.#cast.hasFiles && { hasFiles: true }),
       ...(realRandomness.length > 0 && { realRandomness }),
       played: this.#played,
@@ -431,7 +462,7 @@ function drawStarts(count: number, random: Random): number[] {
   return startsAt
 }
 
-function checkDurations(plan: ScenarioPlan): void {
+function checkDurations(plan: Pick<ScenarioPlan, 'stormMs' | 'calmMs'>): void {
   for (const key of ['stormMs', 'calmMs'] as const) {
     const ms = plan[key]
     if (Number.isInteger(ms) && ms >= 0 && ms <= TIME_MS_MAX) continue
@@ -440,8 +471,8 @@ function checkDurations(plan: ScenarioPlan): void {
 }
 
 /** The clock of the scenario itself, which no fault changes. */
-function trueClock(simulation: Simulation): RealmClock {
-  const clock = new MachineClock()
+function trueClock(simulation: Simulation, startMs: number): RealmClock {
+  const clock = new MachineClock(startMs)
   return {
     now: () => simulation.now,
     uptime: () => simulation.now,

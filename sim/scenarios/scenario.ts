@@ -12,6 +12,7 @@ import type { CheckedFaults } from '../runs/faults/names.ts'
 import type { SparedFault } from '../runs/faults/schedule.ts'
 import type { RunWifi } from '../runs/wifi.ts'
 import type { ProgramFileOptions, ProgramFiles } from './files/types.ts'
+import type { ScenarioTime } from './time/start.ts'
 
 /** The faults of a scenario, and how long it runs. Flags of `lyre sim` and options of check() replace these. */
 export interface ScenarioOptions<List extends string = string> {
@@ -25,7 +26,15 @@ export interface ScenarioOptions<List extends string = string> {
   readonly wifi?: RunWifi | undefined
   /** Whether real files, sockets and other real I/O end the run with an error, in place of a warning. Default: false. */
   readonly strict?: boolean | undefined
+  /**
+   * With `'random'`, the seed picks the date and the time of day, mostly just before a full hour. An object can fix the start or the
+   * time zone. Default: each run begins on 1 January 2026 at 00:00 UTC, in the time zone of the simulator.
+   */
+  readonly time?: ScenarioTime | undefined
 }
+
+/** Answers the requests of fetch() in place of a server. It belongs to the scenario, so no crash touches it. */
+export type FetchHandler = (request: Request) => Response | Promise<Response>
 
 /** What a program gets at each start. */
 export interface ProgramContext {
@@ -64,6 +73,11 @@ export interface ProgramOptions {
   readonly roles?: readonly string[] | undefined
   /** The names that the list gives to its node, beside the name of the copy. */
   readonly nodes?: readonly string[] | undefined
+  /**
+   * What its fetch() reaches: a function for each address such as `https://cloud.example/api`, or one for all addresses. Random faults
+   * hit these requests.
+   */
+  readonly fetch?: FetchHandler | Readonly<Record<string, FetchHandler>> | undefined
   /** The faults that never hit it, or true for all. Default: none. */
   readonly spare?: boolean | readonly SparedFault[] | undefined
 }
@@ -165,6 +179,7 @@ export function scenario<List extends string = string>(
     calmMs: true,
     wifi: true,
     strict: true,
+    time: true,
   })
   return Object.assign({ define, options }, { [BRAND]: true })
 }

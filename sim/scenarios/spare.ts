@@ -12,6 +12,7 @@ export const SPARED_FAULTS: readonly SparedFault[] = [
   'clock',
   'disk',
   'network',
+  'fetch',
 ]
 
 /** @param spared has every machine of the run, with the faults that it is spared from. */

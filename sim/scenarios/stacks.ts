@@ -1,5 +1,6 @@
 // Describes errors, and finds the lines of the user's own code in their stacks.
 
+import { isAbsolute } from 'node:path'
 import { inspect, types } from 'node:util'
 
 /** Enough frames to get from the depths of a node to the program that called it. */
@@ -12,8 +13,9 @@ const BUILT_IN_NAME = /^(Aggregate|Eval|Range|Reference|Syntax|Type|URI)?Error$/
 const OWN = ((): readonly string[] => {
   const path = placeOf(framesOf(new Error().stack)[0] ?? '').replaceAll('\\', '/')
   const [, build] = /^(.*\/dist\/)(?:[^/]+\/){0,2}[^/]+$/.exec(path) ?? []
-  if (build !== undefined) return [build]
-  const [, root] = /^(.*\/)sim\/scenarios\/[^/]+$/.exec(path) ?? []
+  // With source maps, the frames of a build name its sources.
+  const [, root = build?.slice(0, -'dist/'.length)] =
+    /^(.*\/)sim\/scenarios\/[^/]+$/.exec(path) ?? []
   return root === undefined ? [] : ['protocol', 'src', 'sim', 'dist'].map((one) => `${root}${one}/`)
 })()
 
@@ -48,6 +50,18 @@ export function userSite(error?: unknown): string | undefined {
   restore()
   const frame = frames.find((one) => !one.includes('node_modules')) ?? frames[0]
   return frame && placeOf(frame)
+}
+
+/** The outermost of the packages that run now, below the user's own code. Undefined if the stack does not reach that far. */
+export function calledPackage(): string | undefined {
+  const limit = Error.stackTraceLimit
+  // Each module that loads another has two frames.
+  Error.stackTraceLimit = Number.POSITIVE_INFINITY
+  const places = framesOf(new Error().stack).filter(isOfUser).map(placeOf)
+  Error.stackTraceLimit = limit
+  const own = places.findIndex((place) => !place.includes('node_modules') && isAbsolute(place))
+  const outermost = places.slice(0, Math.max(0, own)).findLast((place) => isAbsolute(place))
+  return /.*node_modules\/((@[^/]+\/)?[^/]+)/.exec(outermost?.replaceAll('\\', '/') ?? '')?.[1]
 }
 
 /** Whether the innermost frame is code of the user or of a package. */

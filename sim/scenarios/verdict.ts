@@ -1,11 +1,13 @@
 // What goes into one run of a scenario, and what comes out. Plans and verdicts are plain JSON, so they pass between threads.
 
 import type { Moment } from '../../src/observation/moments.ts'
+import type { FetchFault } from '../runs/faults/faults.ts'
 import type { Schedule } from '../runs/faults/schedule.ts'
 import type { FileLoss } from '../world/disk/losses.ts'
 import type { Airtime } from '../world/wifi/airtime.ts'
 import type { WifiSettings } from '../world/wifi/settings.ts'
 import type { ProgramProblem } from './scenario.ts'
+import type { RunTime } from './time/start.ts'
 
 /** A run that measures the air with `count` copies of one program. It has no faults and no checks. */
 export interface CapacityTrial {
@@ -21,6 +23,8 @@ export interface ScenarioPlan {
   /** How long the run then goes on without faults. */
   readonly calmMs: number
   readonly schedule: Schedule
+  /** Missing in the repro files of earlier releases. */
+  readonly time?: RunTime
   /** Missing if machines have cables. */
   readonly wifi?: WifiSettings
   /** Whether real I/O ends the run. Missing if it is only a warning. */
@@ -47,6 +51,23 @@ export interface ScenarioFailure {
   readonly problems?: readonly ProgramProblem[]
   /** The latest crashes that took something, if there were any. */
   readonly deaths?: readonly ProgramDeath[]
+  /** The latest requests of fetch() that a fault has hit, if there were any. */
+  readonly requests?: readonly HitRequest[]
+}
+
+/** A request of fetch() that a fault has hit. */
+export interface HitRequest {
+  /** Virtual milliseconds. */
+  readonly at: number
+  /** The name of the copy. */
+  readonly name: string
+  /** For example `POST https://cloud.example/readings`. */
+  readonly text: string
+  readonly how: FetchFault
+  /** The line of the program that began it, if it is known. */
+  readonly site: string | undefined
+  /** Whether any code waited for its result. */
+  readonly isAwaited: boolean
 }
 
 /** What a crash took from a copy of a program. */
@@ -89,6 +110,8 @@ export interface ScenarioVerdict {
   readonly sometimes: Readonly<Record<string, boolean>>
   /** What the programs did that a simulation cannot repeat, such as real I/O, their misspelt options, and loops that still fail. */
   readonly warnings: readonly string[]
+  /** How the scenario could reach more of its programs. It is no warning, because nothing is wrong. */
+  readonly hint?: string
   /** Missing if all programs are functions. */
   readonly hasFiles?: true
   /** The calls whose random numbers the seed does not decide, each as a sentence. Missing if there were none. */

@@ -75,6 +75,7 @@ export async function checkFile(file: unknown, options: CheckOptions): Promise<C
   signal?.throwIfAborted()
   const { ran, sometimes, warnings, digest } = totals
   for (const warning of warnings) process.emitWarning(`${scenario}: ${warning}`)
+  if (totals.hint !== undefined) process.stderr.write(`${scenario}: hint: ${totals.hint}\n`)
   return { ran, sometimes: Object.fromEntries(sometimes), warnings: [...warnings], digest }
 }
 

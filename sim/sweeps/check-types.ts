@@ -6,7 +6,7 @@ import type { RunWifi } from '../runs/wifi.ts'
 export interface CheckOptions {
   /** How many seeds to play, from 1 on, or a range. Default: 100. */
   readonly seeds?: number | { readonly first: number; readonly last: number } | undefined
-  /** Real milliseconds after which no run begins. Default: no limit. */
+  /** Real milliseconds after which no run begins, and long runs end. Default: no limit. */
   readonly budgetMs?: number | undefined
   /** How many runs are played at the same time. Default: one for each processor core. */
   readonly jobs?: number | undefined

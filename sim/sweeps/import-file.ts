@@ -84,6 +84,8 @@ async function importFile(file: string, compiler: Compiler | undefined): Promise
   if (compiler?.name === 'vite') {
     // Vite has this function from version 6.1 on.
     const { runnerImport } = await importPath<Vite>(compiler.path)
+    // Vite turns this off again after the import, unless it was on before. Stacks would then have the lines of the compiled code.
+    process.setSourceMapsEnabled(true)
     if (runnerImport !== undefined) return (await runnerImport(file)).module
   }
   if (compiler?.name === 'tsx') {

@@ -27,6 +27,13 @@ export interface Shrinking {
   readonly faults: number
 }
 
+/** How a run is played. */
+export interface PlayOptions {
+  readonly twice?: boolean
+  /** Whether the time is over. A long run is interrupted then. */
+  isLate?(): boolean
+}
+
 /** Limits the search for a smaller failure, and watches it. */
 export interface ExamineOptions {
   /** Default: 100. */
@@ -41,6 +48,9 @@ export interface ExamineOptions {
  * decide what a repro file holds.
  */
 const SHRINK_STEPS_MAX = { scenario: 30_000_000, workload: 1_000_000 }
+
+/** A shorter run may finish when the time is over, so that also a tiny budget gives a result. */
+const LONG_RUN_MS = 5_000
 
 /** One of the runs that are played at the same time. */
 export class Lane {
@@ -58,21 +68,27 @@ export class Lane {
    * Plays a run. With `twice`, it plays it again in the same thread, without the streams.
    * @throws UsageError if the scenario is wrong.
    */
-  async play(job: Job, audience: Audience, { twice = false } = {}): Promise<Outcome> {
+  async play(job: Job, audience: Audience, { twice, isLate }: PlayOptions = {}): Promise<Outcome> {
     const beganAt = performance.now()
     let progress: AnyProgress | undefined
+    let verdict: AnyVerdict | undefined
+    let longAt: number | undefined
+    let isCut = false
     const watch = (seen: AnyProgress) => {
-      progress = seen
+      if (verdict === undefined) progress = seen
       audience.progress?.(seen)
+      longAt ??= performance.now() + LONG_RUN_MS
+      isCut = performance.now() >= longAt && isLate?.() === true
+      if (isCut) void this.#thread?.end()
     }
     try {
-      const verdict = await this.#play(job, { ...audience, progress: watch })
+      verdict = await this.#play(job, { ...audience, progress: watch })
       if (!twice) return { type: 'ended', verdict }
-      const twin = await this.#play(job, { progress: (seen) => audience.progress?.(seen) })
-      return { type: 'ended', verdict, twin }
+      return { type: 'ended', verdict, twin: await this.#play(job, { progress: watch }) }
     } catch (error) {
       if (!(error instanceof ThreadEnded)) throw error
-      if (!this.#pool.isEnded) return { type: 'died', reason: error.message }
+      if (isCut && verdict !== undefined) return { type: 'ended', verdict }
+      if (!this.#pool.isEnded && !isCut) return { type: 'died', reason: error.message }
       return { type: 'interrupted', progress, wallMs: performance.now() - beganAt }
     }
   }

@@ -8,7 +8,7 @@ import type { Compiler } from './import-file.ts'
 export type { ScenarioVerdict }
 
 /** Changes whenever this file, a plan or a verdict changes in a way that an earlier copy of Lyre does not understand. */
-export const PROTOCOL = 1
+export const PROTOCOL = 2
 
 /** The numbers in shared memory, by their index. */
 export const SHARED = {

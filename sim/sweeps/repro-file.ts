@@ -6,6 +6,7 @@ import manifest from '../../package.json' with { type: 'json' }
 import { UsageError } from '../../src/errors.ts'
 import { checkSchedule } from '../runs/faults/schedule.ts'
 import { planWifi } from '../runs/wifi.ts'
+import { readTime } from '../scenarios/time/start.ts'
 import type { ScenarioPlan, ScenarioVerdict } from '../scenarios/verdict.ts'
 
 /** The JSON of a scenario's repro file. Readers ignore fields that they do not know. */
@@ -92,7 +93,7 @@ export function readRun(
   if (!('scenario' in fields || 'check' in fields)) return undefined
   const repro = readingRepro(file, () => checkRepro(fields))
   const wifi = readingRepro(file, () => planWifi(repro.wifi))
-  const { scenario, check, digest, version, seed, stormMs, calmMs, schedule } = repro
+  const { scenario, check, digest, version, seed, stormMs, calmMs, schedule, time } = repro
   return {
     scenario: given ?? findScenario(file, scenario),
     plan: {
@@ -100,6 +101,7 @@ export function readRun(
       stormMs,
       calmMs,
       schedule,
+      ...(time !== undefined && { time }),
       ...wifi,
       ...(repro.strict === true && { strict: true }),
     },
@@ -126,6 +128,7 @@ function checkRepro(repro: ScenarioRepro): ScenarioRepro {
     throw new UsageError(`${key} has to be an integer from 0, not ${JSON.stringify(repro[key])}`)
   }
   checkSchedule(repro.schedule)
+  readTime(repro.time)
   return repro
 }
 

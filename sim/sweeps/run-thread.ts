@@ -172,7 +172,7 @@ export class RunThread {
     const startMs = performance.now() - this.#createdAt
     this.#hangMs = this.#options.hangMs ?? Math.max(HANG_MS, HANG_STARTS * startMs)
     this.#beginWatch()
-    if (protocol === PROTOCOL) return
+    if (protocol <= PROTOCOL) return
     const reason = 'its project has another version of Lyre; run that one with `npx lyre sim`'
     this.#finish()?.reject(new ScenarioRefused(reason))
   }

@@ -4,7 +4,13 @@ import { describeFault, type Schedule } from '../runs/faults/schedule.ts'
 import { describeInstant } from '../runs/faults/words.ts'
 import { isAboutRealIo } from '../scenarios/real-io.ts'
 import type { ProgramProblem } from '../scenarios/scenario.ts'
-import type { ProgramDeath, ScenarioVerdict } from '../scenarios/verdict.ts'
+import { describeTime } from '../scenarios/time/start.ts'
+import type {
+  HitRequest,
+  ProgramDeath,
+  ScenarioFailure,
+  ScenarioVerdict,
+} from '../scenarios/verdict.ts'
 import type { AnyVerdict } from './messages.ts'
 import {
   type Difference,
@@ -47,6 +53,13 @@ const CAUSES: Readonly<Record<Difference['cause'], readonly string[]>> = {
     'import() in a program, or variables of modules, which survive crashes and seeds.',
     'Random numbers and keys are real if a module makes them while it is imported, as with generateKeyPairSync().',
   ],
+}
+
+const FATES: Readonly<Record<HitRequest['how'], string>> = {
+  outage: 'reached no server',
+  delay: 'was held up',
+  503: 'got status 503',
+  lost: 'was carried out, but its answer was lost',
 }
 
 const PROTOTYPES = [
@@ -106,6 +119,7 @@ export function storyOf(ended: Ended<ScenarioVerdict>): string[] {
     return [
       `${WORDS.failed}  seed ${verdict.seed}: ${summary}`,
       ...indent(failureLines(smallest)),
+      ...startLines(smallest),
       ...(shrunk !== undefined && shrunk.faultsBefore > 0
         ? [`  shrunk  ${describeShrinking(shrunk)}`]
         : []),
@@ -118,6 +132,11 @@ export function storyOf(ended: Ended<ScenarioVerdict>): string[] {
     ...indent(difference === undefined ? [] : causeLines(difference, verdict)),
     ...indent(failed === undefined ? [] : ['a run also failed:', ...indent(failureLines(failed))]),
   ]
+}
+
+/** When a run began, by the clocks of its machines. */
+export function startLines({ plan: { time } }: ScenarioVerdict): string[] {
+  return time === undefined ? [] : [`  began   ${describeTime(time)}`]
 }
 
 /** The first line of a summary. */
@@ -145,6 +164,7 @@ export function checkLines(totals: Totals): string[] {
       describeSometimes(totals, name),
     ),
     ...[...totals.warnings].map((warning) => `warning: ${warning}`),
+    ...(totals.hint === undefined ? [] : [`hint: ${totals.hint}`]),
   ])
 }
 
@@ -193,15 +213,23 @@ function causeLines({ cause }: Difference, verdict: ScenarioVerdict): readonly s
 }
 
 function failureLines(verdict: ScenarioVerdict): string[] {
-  const { at = 0, text = '', stack = '', problems = [], deaths = [] } = verdict.failure ?? {}
+  const { at = 0, text = '', stack = '', ...more } = verdict.failure ?? {}
+  const { problems = [], deaths = [], requests = [] }: Partial<ScenarioFailure> = more
   const frames = stack.split('\n').flatMap((line) => (line.trim() === '' ? [] : line.trim()))
   return [
     ...faultLines(verdict),
     `at ${describeInstant(at)} ${text.slice(0, TEXT_LENGTH_MAX)}`,
     ...indent(frames),
+    ...requests.map(requestLine),
     ...deaths.slice(-DEATHS_SHOWN_MAX).flatMap(deathLines),
     ...problemLines(problems),
   ]
+}
+
+function requestLine({ at, name, text, how, site, isAwaited }: HitRequest): string {
+  const place = site === undefined ? '' : ` at ${site}`
+  const fate = `${isAwaited ? '' : 'was not awaited, and '}${FATES[how]}`
+  return `at ${describeInstant(at)} ${name} sent ${text}:\n  fetch()${place} ${fate}`
 }
 
 function deathLines({ at, name, by, files, unfinished }: ProgramDeath): string[] {

@@ -1,6 +1,7 @@
 // Plays a run for each seed, several at the same time, and decides which failures are examined. The results do not depend on how
 // many runs are played at once.
 
+import { describeInstant } from '../runs/faults/words.ts'
 import { Lane } from './lane.ts'
 import type { Job } from './messages.ts'
 import { endingOf, failureOf, type Outcome } from './outcome.ts'
@@ -11,7 +12,7 @@ import type { Totals } from './totals.ts'
 export interface SweepOptions {
   /** How many runs are played at the same time. */
   readonly lanes: number
-  /** Real time after which no run begins, except the first. */
+  /** Real time after which no run begins, except the first, and long runs end. */
   readonly budgetMs?: number | undefined
   /** Whether to play each seed twice, and not only some. */
   readonly twice?: boolean | undefined
@@ -45,6 +46,7 @@ export async function sweep(
   const lanes = Array.from({ length: options.lanes }, () => running.play(new Lane(pool)))
   try {
     await Promise.all(lanes)
+    await running.end()
   } finally {
     await pool.end()
     await Promise.allSettled(lanes)
@@ -87,6 +89,17 @@ class Sweep {
     }
   }
 
+  /** A sweep whose budget has ended all runs has checked nothing to its end, so it must not pass. */
+  async end(): Promise<void> {
+    const { ran, running, seeds } = this.#totals
+    if (ran > 0 || this.#pool.isEnded) return
+    const { virtualMs = 0, ofMs = 0 } = running.get(seeds.first) ?? {}
+    const reached = `${describeInstant(virtualMs)} of ${describeInstant(ofMs)}`
+    const reason = `the budget was over at ${reached}, before any run had ended. Raise it, or make the runs shorter`
+    this.#totals.add(seeds.first, { type: 'died', reason })
+    await this.#options.ended(seeds.first, { type: 'died', reason })
+  }
+
   async #playSeed(lane: Lane, seed: number): Promise<Outcome> {
     const { jobOf, twice = false } = this.#options
     const progress = () => this.#options.progress?.([...this.#shrinking])
@@ -100,7 +113,7 @@ class Sweep {
           progress()
         },
       },
-      { twice: twice || (seed - seeds.first) % TWICE_GAP === 0 },
+      { twice: twice || (seed - seeds.first) % TWICE_GAP === 0, isLate: () => this.#isLate() },
     )
     const decision = this.#decide(playing, [...this.#decisions])
     this.#decisions.add(decision)

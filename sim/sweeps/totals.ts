@@ -31,6 +31,7 @@ export class Totals {
   /** For each `sometimes` check, the number of runs in which it was true. */
   readonly sometimes = new Map<string, number>()
   readonly warnings = new Set<string>()
+  hint: string | undefined
   ran = 0
   passed = 0
   twice = 0
@@ -67,6 +68,7 @@ export class Totals {
     this.virtualMs += Math.round(1_000 * verdict.virtualSeconds)
     this.steps += verdict.steps
     if (isOfScenario(verdict)) {
+      this.hint ??= verdict.hint
       for (const name of verdict.checks) this.#seedsOfCheck(name)
       for (const [name, wasTrue] of Object.entries(verdict.sometimes)) {
         this.sometimes.set(name, (this.sometimes.get(name) ?? 0) + Number(wasTrue))

@@ -1,8 +1,8 @@
 // The digest of a run: SHA-256 over binary records of its history. Two runs with the same digest were identical.
-// This is the only file of sim/ that imports from node:*, for the hash. It hashes 64 KiB at once, because a call takes a
+// It hashes 64 KiB at once, because a call takes a
 // microsecond and a record a few nanoseconds. Measured, hashing takes less than a twentieth of a run.
 
-// The one module of Node.js in the simulated world: a hash is the same in every run.
+// The simulated world may use this module of Node.js, because a hash is the same in every run.
 import { createHash } from 'node:crypto'
 
 const BUFFER_BYTES = 65_536

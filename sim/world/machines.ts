@@ -54,8 +54,8 @@ export function resolveMachine(settings: Partial<MachineSettings>): MachineSetti
   return { ...MACHINE_DEFAULTS, ...given }
 }
 
-/** The wall-clock time at which each simulation begins: 1 January 2026. */
-const EPOCH_MS = 1_767_225_600_000
+/** The wall-clock time at which a simulation begins by default: 1 January 2026. */
+export const EPOCH_MS = 1_767_225_600_000
 
 /** The clocks of a machine: a monotonic one, which may be fast or slow, and a wall clock, which can be set. */
 export class MachineClock {
@@ -63,6 +63,7 @@ export class MachineClock {
   wrongMs = 0
   /** How often the monotonic clock stood still. */
   stopCount = 0
+  readonly #startMs: number
   #rate = 1
   /** When the current rate began, in true microseconds. */
   #sinceUs = 0
@@ -71,6 +72,11 @@ export class MachineClock {
   #bootCount = 0
   /** What to add to the monotonic clock to get the uptime. Undefined while the machine is off. */
   #uptimeOffsetMs: number | undefined
+
+  /** @param startMs the wall-clock time at which the simulation began. */
+  constructor(startMs = EPOCH_MS) {
+    this.#startMs = startMs
+  }
 
   /** Starts the uptime if the machine is off. @returns the number of its present boot. */
   boot(nowUs: number): number {
@@ -106,7 +112,7 @@ export class MachineClock {
 
   /** The time of the wall clock in milliseconds, at a true time in microseconds. */
   wallMs(nowUs: number): number {
-    return EPOCH_MS + Math.floor(nowUs / 1_000 + this.wrongMs)
+    return this.#startMs + Math.floor(nowUs / 1_000 + this.wrongMs)
   }
 
   /** Continues at `ms` after the machine slept, because its clock stood still. */

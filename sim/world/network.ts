@@ -77,7 +77,7 @@ export class SimulatedMachine {
   readonly servers = new Set<OpenServer>()
   /** Paths to other machines by their index. A path is created when it is first used. */
   readonly paths: (Path | undefined)[] = []
-  readonly clock = new MachineClock()
+  readonly clock: MachineClock
   settings: MachineSettings = MACHINE_DEFAULTS
   /** WiFi power saving in microseconds: datagrams from other machines arrive at multiples of it. */
   powerSaveUs = 0
@@ -94,7 +94,9 @@ export class SimulatedMachine {
     identity: { readonly index: number; readonly name: string },
     cards: readonly [Card, ...Card[]],
     random: Random,
+    clock: MachineClock,
   ) {
+    this.clock = clock
     this.index = identity.index
     this.name = identity.name
     this.cards = cards
@@ -337,6 +339,7 @@ export class SimulatedNetwork {
   datagramCount = 0
   readonly #random: Random
   readonly #routed: boolean
+  readonly #startMs: number | undefined
   readonly #byName = new Map<string, SimulatedMachine>()
   readonly #byAddress = new Map<
     string,
@@ -356,6 +359,7 @@ export class SimulatedNetwork {
     readonly random: Random
     readonly link: PathSettings
     readonly routed: boolean
+    readonly startMs?: number | undefined
     readonly wifi: WifiSettings | undefined
     readonly woke: () => void
   }) {
@@ -365,6 +369,7 @@ export class SimulatedNetwork {
     this.wifi = options.wifi
     this.#random = options.random
     this.#routed = options.routed
+    this.#startMs = options.startMs
     this.#link = options.link
     this.harmless = options.link.harmless
   }
@@ -408,6 +413,7 @@ export class SimulatedNetwork {
       { index, name: unnamed },
       cards as [Card, ...Card[]],
       random,
+      new MachineClock(this.#startMs),
     )
     this.machines.push(machine)
     this.#byName.set(unnamed, machine)

@@ -9,7 +9,7 @@ import {
   type SeedStory,
   seedArguments,
 } from '../../../sim/sweeps/scenario-report.ts'
-import { checkLines } from '../../../sim/sweeps/story.ts'
+import { checkLines, startLines } from '../../../sim/sweeps/story.ts'
 import type { Totals } from '../../../sim/sweeps/totals.ts'
 import type { JsonLine } from '../../../src/json/json.ts'
 import { ownCommand } from '../../shared/flags.ts'
@@ -58,6 +58,7 @@ export class ScenarioSubject implements Subject {
     const json = this.#jsonOf(seed, outcome, story)
     if (outcome.type !== 'ended') return { text: lines.join('\n'), json }
     const { verdict, twin, shrunk } = outcome
+    if (!isFailed) lines.push(...startLines(verdict))
     lines.push(`  digest  ${(shrunk?.verdict ?? verdict).digest}`, ...airLines(verdict))
     if (twin !== undefined && endingOf(outcome) !== 'nondeterministic') {
       lines.push('  twice   the same')
@@ -89,6 +90,7 @@ export class ScenarioSubject implements Subject {
     const { nodes, virtualSeconds, steps, digest, sometimes, warnings, failure, airtime } = verdict
     return {
       ...{ ...head, nodes, virtualSeconds, steps, digest, sometimes, warnings },
+      ...(verdict.plan.time !== undefined && { time: verdict.plan.time }),
       ...(airtime !== undefined && { airtime }),
       ...(twin !== undefined && { digests: [digest, twin.digest] }),
       ...(difference !== undefined && { difference }),

@@ -95,7 +95,7 @@ ${Object.entries(WORKLOADS)
 
 Faults, separated by commas:
 ${wrapped('swarm', 'a random choice, made by the seed; the default of workloads')}
-${wrapped('everyday', 'crashes, power cuts, partitions, pauses, clock steps and bad links; the default of scenarios')}
+${wrapped('everyday', 'crashes, power cuts, partitions, pauses, clock steps, bad links and failing fetch(); the default of scenarios')}
 ${wrapped('none', 'no faults')}
 ${wrapped('kinds', FAULT_KINDS.join(', '))}
 ${wrapped('', 'some take a value: loss=0.3, stall=20s, partition=halves+oneway; everyday,full adds full disks; swarm,crash=0 leaves out crashes')}
@@ -151,7 +151,7 @@ export function withPlan(command: Command): Command {
     )
     .option(
       '--budget <duration>',
-      'with several seeds: start no run after this time',
+      'with several seeds: start no run after this time, and end long ones',
       parseDuration,
     )
     .option('--repro <folder>', 'folder for files that repeat a failed run', '.')

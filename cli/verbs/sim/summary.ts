@@ -26,14 +26,20 @@ export function barOf(
   const virtualMs = [...running.values()].map((progress) => progress?.virtualMs ?? 0)
   const sum = virtualMs.reduce((one, other) => one + other, totals.virtualMs)
   const budget = budgetMs === undefined ? '' : ` of ${seconds(budgetMs / 1_000)}`
+  const shares = [...running.values()].map((one) => (one?.ofMs ? one.virtualMs / one.ofMs : 0))
+  const done = shares.reduce((one, other) => one + other, ran)
+  const [oldest] = running.keys()
   const facts = [
     `${figure(ran)} of ${figure(of)} seeds`,
+    ...(oldest === undefined
+      ? []
+      : [`seed ${oldest} at ${instant(virtualMs[0] ?? 0, { withMs: false })}`]),
     ...(ran > passed ? [`${ran - passed} failed`] : []),
     speedOf(sum / wallMs),
     `${seconds(wallMs / 1_000)}${budget}`,
     ...(events > 0 ? [`${figure(events)} events`] : []),
   ]
-  return [Math.max(ran / of, budgetMs === undefined ? 0 : wallMs / budgetMs), facts]
+  return [Math.max(done / of, budgetMs === undefined ? 0 : wallMs / budgetMs), facts]
 }
 
 /** The report for a person. */
@@ -90,6 +96,7 @@ export function totalsJson(totals: Totals, { subject, isInterrupted, wallSeconds
       sometimes: Object.fromEntries(totals.sometimes),
       missed,
       warnings: [...totals.warnings],
+      ...(totals.hint !== undefined && { hint: totals.hint }),
     }),
   }
 }

@@ -3,6 +3,7 @@
 
 import type { Random } from '../../world/random.ts'
 import type { Faults } from './faults.ts'
+import { FETCH_FAULTS } from './internet.ts'
 import { DAY_MS } from './values.ts'
 
 type Theme = 'crashes' | 'network' | 'pauses' | 'clocks'
@@ -78,6 +79,8 @@ const FAULTS: Readonly<Record<string, EverydayFault>> = {
       return { latencyMs, jitterMs: latencyMs / 4 }
     },
   },
+  // The outside world fails more often than a machine does, so most runs of each theme have this.
+  fetch: { share: 2, draw: (_, gap) => ({ fetches: FETCH_FAULTS, fetchGapMs: gap(12) }) },
 }
 
 /** Draws the faults of one run. */

@@ -20,6 +20,12 @@ export type PartitionShape = 'halves' | 'coin' | 'isolate' | 'bridge' | 'oneway'
 /** How a node crashes. `power`: its machine loses power. `kill`: only the process ends, and the system closes its connections. */
 export type CrashKind = 'power' | 'kill'
 
+/**
+ * What happens to a request of fetch(). `outage`: it reaches no server. `delay`: it and its answer are late. `503`: it gets that status,
+ * and is not carried out. `lost`: it is carried out, but its answer is lost.
+ */
+export type FetchFault = 'outage' | 'delay' | '503' | 'lost'
+
 /** How an application reads a stream of events: with a delay after each, or not at all. */
 export type ReaderKind = 'slow' | 'never'
 
@@ -113,6 +119,9 @@ export interface Faults {
   readonly connectionBytesMax?: number
   /** How much longer a sync takes on half of the machines. */
   readonly syncMs?: number
+  /** What happens to the requests of programs that have the option `fetch`. */
+  readonly fetches?: readonly FetchFault[]
+  readonly fetchGapMs?: number
 }
 
 const KINDS = [...NAMED_KINDS.values()]

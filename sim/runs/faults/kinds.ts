@@ -2,18 +2,19 @@
 
 import * as clocks from './clocks.ts'
 import * as disks from './disks.ts'
+import { fetch } from './internet.ts'
 import type { NamedKind, ScheduledKind } from './kind.ts'
 import { FAULT_NAMES } from './names.ts'
 import * as network from './network.ts'
 import * as processes from './processes.ts'
 import type { ScheduledFault } from './schedule.ts'
 
-const ALL = { ...network, ...processes, ...clocks, ...disks }
+const ALL = { ...network, ...processes, ...clocks, ...disks, fetch }
 
 // biome-ignore format: one line for each name would hide the order.
 const SCHEDULED = [
   'crash', 'pause', 'stutter', 'sleep', 'partition', 'stall', 'reset', 'deaf', 'move', 'links', 'machine', 'clock', 'full', 'readonly',
-  'restore', 'clone', 'corrupt',
+  'restore', 'clone', 'corrupt', 'fetch',
 ] as const
 
 /** The kinds that a list of faults can name. */

@@ -4,7 +4,7 @@
 import { UsageError } from '../../../src/errors.ts'
 import type { LinkSettings } from '../../world/links.ts'
 import type { MachineSettings } from '../../world/machines.ts'
-import type { CrashKind } from './faults.ts'
+import type { CrashKind, FetchFault } from './faults.ts'
 import { kindOf, SCHEDULED_KINDS } from './kinds.ts'
 import { CHECKS, type Check } from './values.ts'
 import { describeInstant, phrasesOf } from './words.ts'
@@ -102,6 +102,11 @@ export type ScheduledFault = {
       /** The machines are switched off, and start again with a damaged file. */
       readonly kind: 'corrupt'
     }
+  | {
+      /** The requests that the machines begin with fetch() go wrong. */
+      readonly kind: 'fetch'
+      readonly how: FetchFault
+    }
 )
 
 /** The faults of a run, in the order in which they begin. */
@@ -112,9 +117,18 @@ export type FaultOf<Kind extends ScheduledFault['kind']> = ScheduledFault & { re
 
 /**
  * Faults from which a program can be spared. `crash` is `power` and `kill`; `pause` includes sleep; `disk` is a full, read-only,
- * restored, cloned or damaged disk; `network` is all that happens to the links of its machine alone.
+ * restored, cloned or damaged disk; `network` is all that happens to the links of its machine alone; `fetch` is all that
+ * happens to its requests.
  */
-export type SparedFault = 'crash' | 'power' | 'kill' | 'pause' | 'clock' | 'disk' | 'network'
+export type SparedFault =
+  | 'crash'
+  | 'power'
+  | 'kill'
+  | 'pause'
+  | 'clock'
+  | 'disk'
+  | 'network'
+  | 'fetch'
 
 /** The fewest machines that a fault of this kind can have. */
 export function machinesMinOf(fault: ScheduledFault): number {

@@ -1,5 +1,6 @@
 // The modules of Node.js as a program file gets them. Each function of a module that is not listed here fails the run.
 
+import { createHash } from 'node:crypto'
 import { createRequire } from 'node:module'
 import { posix } from 'node:path'
 import url from 'node:url'
@@ -7,6 +8,7 @@ import util from 'node:util'
 import { readVariable } from '../../../src/node/text-options.ts'
 import { outside } from '../realm.ts'
 import { dnsSettingsOf } from './dns.ts'
+import { idleServersOf } from './http-server.ts'
 import { type Machine, refusing, refusingMembers, withMembers } from './machine.ts'
 import { USER } from './process.ts'
 import { urlOf } from './project.ts'
@@ -27,7 +29,7 @@ const HARMLESS: ReadonlySet<string> = new Set([
 const REFUSED: ReadonlyMap<string, RegExp> = new Map([
   ['node:net', RegExp(`^(${SERVERS}|connect|createConnection|Socket|Stream)$`)],
   ['node:tls', RegExp(`^(${SERVERS}|connect|TLSSocket)$`)],
-  ['node:http', RegExp(`^(${SERVERS}|request|get|ClientRequest)$`)],
+  ['node:http', /^(request|get|ClientRequest)$/],
   ['node:https', RegExp(`^(${SERVERS}|request|get)$`)],
   ['node:http2', RegExp(`^(${SERVERS}|connect)$`)],
   ['node:dns', /^(lookup|resolve|reverse|Resolver)/],
@@ -65,6 +67,7 @@ export function createBuiltin(name: string, machine: Machine, parts: BuiltinPart
   const members = {
     ...(!isHarmless && refusingMembers(machine, name, real, (key) => refused.test(key))),
     ...membersOf(name, machine, parts),
+    ...(name === 'node:http' && idleServersOf(real as typeof import('node:http'))),
   }
   const isCalled = isHarmless && typeof real === 'function'
   return isCalled ? copyOfFunction(name, real as AnyFunction) : withMembers(real, members)
@@ -134,7 +137,7 @@ function createPath(): object {
 }
 
 /** Each simulated machine is the same idle computer with Linux. */
-function systemOf({ host }: Machine, { env, platform, arch }: NodeJS.Process): object {
+function systemOf({ host, realm }: Machine, { env, platform, arch }: NodeJS.Process): object {
   const times = { user: 0, nice: 0, sys: 0, idle: 0, irq: 0 }
   const homedir = () => readVariable(env, 'HOME') ?? '/home'
   return {
@@ -156,11 +159,17 @@ function systemOf({ host }: Machine, { env, platform, arch }: NodeJS.Process): o
     networkInterfaces: () =>
       Object.fromEntries(
         host.interfaces().map(({ name, address, netmask, loopback: internal }) => {
-          const mac = '00:00:00:00:00:00'
+          const mac = internal ? '00:00:00:00:00:00' : macOf(`${name} of ${realm.name}`)
           return [name, [{ address, netmask, family: 'IPv4', mac, internal, cidr: null }]]
         }),
       ),
   }
+}
+
+/** A locally administered address, which is the same in each start and each run. */
+function macOf(card: string): string {
+  const digits = createHash('sha256').update(card).digest('hex').slice(0, 10)
+  return `02${digits.replace(/../g, ':$&')}`
 }
 
 /** The path of a `file:` URL, as on Linux. */

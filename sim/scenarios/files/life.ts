@@ -17,7 +17,7 @@ import { viewOf } from '../view.ts'
 import type { Bundle } from './bundle/bundle.ts'
 import { ProcessFiles } from './fs/process-files.ts'
 import type { ProjectFiles } from './fs/project-files.ts'
-import { COMPILED_IMPORT, type Machine, REPLACE } from './machine.ts'
+import { COMPILED_IMPORT, type Machine, namingPackage, REPLACE } from './machine.ts'
 import { Modules } from './modules.ts'
 import { simulateNavigator } from './navigator.ts'
 import { argsOf, envOf } from './options.ts'
@@ -166,19 +166,24 @@ export class Life implements Machine {
     }
     const code = readCode()
     const error = exitError(code)
-    if (code === 0) this.#die()
+    if (code === 0 || this.#restartsOn(code)) this.#die()
     else this.realm.fail(error)
     throw error
   }
 
   planExit(code: number): void {
     this.checkAlive()
-    this.#plannedExit = code === 0 ? undefined : exitError(code)
+    const error = code === 0 ? undefined : exitError(code)
+    this.#plannedExit = error
     if (code === 0) return
     // A program that gives up because its node did not start is started again.
-    this.realm.clock.schedule(LOAD_MS, () => {
-      if (this.#obstacle !== undefined && this.surrender !== undefined) this.#die(this.#obstacle)
-    })
+    const check = (): void => {
+      const isAllowed = this.#restartsOn(code) && this.#plannedExit === error
+      if (this.surrender !== undefined && (isAllowed || this.#obstacle !== undefined)) {
+        this.#die(this.#obstacle)
+      } else if (isAllowed) this.realm.clock.schedule(LOAD_MS, check)
+    }
+    this.realm.clock.schedule(LOAD_MS, check)
   }
 
   signal(name: string): void {
@@ -304,6 +309,10 @@ export class Life implements Machine {
       this.#settings.progress.failed(error)
   }
 
+  #restartsOn(code: number): boolean {
+    return this.#settings.options.restartOn?.includes(code) === true
+  }
+
   get #isBusy(): boolean {
     return this.nodes.length > 0 || this.#hasTimer || this.#hasSockets
   }
@@ -347,7 +356,7 @@ export class Life implements Machine {
 
   #refusal(what: string, advice: string, site?: string): UsageError {
     const error = new UsageError(
-      `${this.realm.name} cannot be simulated: it ${what}${site === undefined ? '' : ` at ${site}`}. ${advice}`,
+      `${this.realm.name} cannot be simulated: it ${what}${site === undefined ? '' : ` at ${site}`}. ${namingPackage(advice)}`,
     )
     this.realm.handlers.refuse(error)
     return error
@@ -376,6 +385,10 @@ export class Life implements Machine {
         if (canStop) this.refuse(`uses real ${what}`, REPLACE)
         if (!realm.isOver) this.#refusal(`uses real ${what}`, REPLACE, userSite())
       },
+      fetch: (...call) => {
+        this.#hasTimer = true
+        return handlers.fetch(...call)
+      },
       useSockets: () => {
         this.#hasSockets = true
         this.#settings.progress.usedSocket()
@@ -385,5 +398,6 @@ export class Life implements Machine {
 }
 
 function exitError(code: number): Error {
-  return new Error(`the process ended with exit code ${code}`)
+  const advice = `If that asks for a restart, give program() the option restartOn: [${code}]`
+  return new Error(`the process ended with exit code ${code}. ${advice}`)
 }

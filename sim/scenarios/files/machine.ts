@@ -5,6 +5,7 @@ import type { Lyre } from '../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../src/node/options.ts'
 import type { NetworkKey } from '../../../src/security/network-key.ts'
 import type { Realm } from '../realm.ts'
+import { calledPackage } from '../stacks.ts'
 
 /** One process of a program file, as its modules see it. */
 export interface Machine {
@@ -32,6 +33,14 @@ export interface Machine {
 
 /** The way out for most of what cannot be simulated. */
 export const REPLACE = 'Replace the module that does this with the option `modules` of program()'
+
+/** An advice that names the package which the program has imported or called, if a package runs now. */
+export function namingPackage(advice: string): string {
+  const name = calledPackage()
+  return name === undefined
+    ? advice
+    : advice.replace('the module that does this', `the package ${name}`)
+}
 
 /** What a program does whose `eval()` or `new Function()` imports a module, and the way out. */
 export const COMPILED_IMPORT = [

@@ -6,6 +6,7 @@ import { posix } from 'node:path'
 import util from 'node:util'
 import { createDisk } from '../../../src/disk/disk.ts'
 import type { FileSystem } from '../../../src/disk/file-system.ts'
+import { type FetchArguments, lacksServer } from '../internet.ts'
 import { Border } from './border.ts'
 import { createBuiltin } from './builtins.ts'
 import type { Loader, OwnGlobals } from './bundle/bundle.ts'
@@ -59,10 +60,15 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive' | 'refuseIm
     const { stdout, stderr } = process
     this.process = process
     this.#console = Object.assign(new Console({ stdout, stderr, colorMode: false }), { Console })
+    const fetch = (...args: FetchArguments): Promise<Response> => {
+      const { realm } = machine
+      machine.checkAlive()
+      return realm.handlers.fetch(realm, fetch, args) ?? machine.refuse(...lacksServer(args))
+    }
     const own = {
       process,
       console: this.#console,
-      fetch: refusing(machine, 'fetch()'),
+      fetch,
       WebSocket: refusing(machine, 'WebSocket'),
       EventSource: refusing(machine, 'EventSource'),
       BroadcastChannel: refusing(machine, 'BroadcastChannel'),

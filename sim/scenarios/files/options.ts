@@ -8,7 +8,13 @@ import { UsageError } from '../../../src/errors.ts'
 import type { FileContext, ProgramFileOptions } from './types.ts'
 
 /** The options that only a program file has. */
-export const FILE_OPTIONS = { args: true, env: true, files: true, modules: true } as const
+export const FILE_OPTIONS = {
+  args: true,
+  env: true,
+  files: true,
+  modules: true,
+  restartOn: true,
+} as const
 
 /**
  * The real path of a URL or of an absolute path. Test runners have their own class URL, so only `href` shows that a value is one.
@@ -30,6 +36,12 @@ export function replacedOf({ modules = {} }: ProgramFileOptions): string[] {
   return entriesOf('modules', modules, example, (value) => Object(value) === value).map(
     ([name]) => name,
   )
+}
+
+/** @throws UsageError if the option is wrong. */
+export function checkRestartOn({ restartOn = [] }: ProgramFileOptions): void {
+  if (Array.isArray(restartOn) && restartOn.every(Number.isInteger)) return
+  throw wrong('restartOn', '[75]', restartOn)
 }
 
 /** @throws UsageError if the option is wrong. */

@@ -6,7 +6,7 @@ import { posix } from 'node:path'
 import { Writable } from 'node:stream'
 import { inspect } from 'node:util'
 import { type Machine, REPLACE, refusing, refusingMembers } from './machine.ts'
-import { checkTimeZone } from './time-zone.ts'
+import { setTimeZone } from './time-zone.ts'
 
 /** The user of the simulated disk. */
 export const USER = 1_000
@@ -125,7 +125,7 @@ function figuresOf(machine: Machine): object {
 function variablesOf(machine: Machine, { env }: Launch): object {
   const set = (_: object, name: string | symbol, first: unknown, all: object) => {
     const convert = (value: unknown) => {
-      if (name === 'TZ') checkTimeZone(machine, `${value}`)
+      if (name === 'TZ') setTimeZone(machine, `${value}`)
       return `${value}`
     }
     let text = convert(first)

@@ -1,24 +1,14 @@
-// All threads of Node.js share one time zone, so a program file cannot have its own.
+// The variable `TZ` of a program file.
 
 import { readVariable } from '../../../src/node/text-options.ts'
+import { TimeZone } from '../time/zone.ts'
 import type { Machine } from './machine.ts'
 
-/** Fails the run if this value of `TZ` would give the program another local time than it has here. */
-export function checkTimeZone(machine: Machine, zone: string): void {
-  if (zone === readVariable(process.env, 'TZ') || isLocal(zone === '' ? 'UTC' : zone)) return
-  machine.refuse(
-    `sets TZ to ${zone}`,
-    `All programs have the time zone of the simulator, so start it with the variable TZ=${zone}`,
-  )
-}
-
-function isLocal(timeZone: string): boolean {
-  const nameOf = (options: Intl.DateTimeFormatOptions) =>
-    new Intl.DateTimeFormat('en', options).resolvedOptions().timeZone
-  try {
-    return nameOf({ timeZone }) === nameOf({})
-  } catch {
-    // Intl does not know rules such as CET-1CEST.
-    return false
+/** Gives the process a time zone, or fails the run. */
+export function setTimeZone(machine: Machine, value: string): void {
+  const zone = TimeZone.find(value.replace(/^:/, '') || 'UTC')
+  if (zone === undefined && value !== readVariable(process.env, 'TZ')) {
+    machine.refuse(`sets TZ to ${value}`, 'Use the name of a zone, such as Europe/Berlin')
   }
+  machine.realm.zone = zone
 }

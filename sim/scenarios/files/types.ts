@@ -32,6 +32,8 @@ export interface ProgramFileOptions extends Omit<ProgramOptions, 'node'> {
   readonly modules?:
     | Readonly<Record<string, Readonly<Record<string, unknown>> | ((copy: FileContext) => unknown)>>
     | undefined
+  /** The exit codes with which it asks its service manager for a restart. Each other code except 0 fails the run. */
+  readonly restartOn?: readonly number[] | undefined
 }
 
 /** One process of a program file. */

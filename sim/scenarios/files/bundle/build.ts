@@ -5,11 +5,12 @@ import { join, relative } from 'node:path'
 import type * as Esbuild from 'esbuild'
 import { UsageError } from '../../../../src/errors.ts'
 import type { Project } from '../project.ts'
+import { coveredModules } from './coverage.ts'
 import { findMetadataRequest } from './decorators.ts'
 import { checkImportedNames } from './import-rules.ts'
 import { type BundleOrder, type Imported, programPlugin } from './plugin.ts'
 import { findWaiting } from './waiting.ts'
-import { ENTRY } from './written.ts'
+import { ENTRY, type SpecialFiles } from './written.ts'
 
 /** The ways to load a module that esbuild cannot follow. JSON from the disk is none. */
 const LOADS_LATE = /\b__require\d*\((?!\)|"[^"]*\.json"\))|createRequire|getBuiltinModule/
@@ -34,7 +35,7 @@ export async function build(
   project: Project,
 ): Promise<Built> {
   const { folder } = project
-  const built = await buildOnce(esbuild, order, project, [])
+  const built = await buildOnce(esbuild, order, project, { waiting: [], whole: [] })
   const { text, inputs, imported, main, own } = built
   const ownModules = own.filter(
     (path) => inputs[path]?.format === 'esm' && !imported.replacedFiles.has(join(folder, path)),
@@ -54,14 +55,16 @@ export async function build(
     throw new UsageError(`\`modules\` replaces ${unused}, but the program does not import it`)
   }
   const waiting = await findWaiting(esbuild, folder, inputs, ownModules, main)
-  return waiting.length === 0 ? built : buildOnce(esbuild, order, project, waiting)
+  const whole = coveredModules(inputs, ownModules, main).map((path) => join(folder, path))
+  if (waiting.length + whole.length === 0) return built
+  return buildOnce(esbuild, order, project, { waiting, whole })
 }
 
 async function buildOnce(
   esbuild: typeof Esbuild,
   order: BundleOrder,
   project: Project,
-  waiting: readonly string[],
+  special: SpecialFiles,
 ): Promise<Built> {
   const imported: Imported = {
     modules: new Set(),
@@ -74,7 +77,7 @@ async function buildOnce(
     entryPoints: [ENTRY],
     absWorkingDir: project.folder,
     outfile: 'program.js',
-    plugins: [programPlugin(order, project, imported, waiting)],
+    plugins: [programPlugin(order, project, imported, special)],
     bundle: true,
     write: false,
     metafile: true,

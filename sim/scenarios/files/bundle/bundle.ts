@@ -137,11 +137,9 @@ async function bundle(esbuild: typeof Esbuild, order: BundleOrder): Promise<Bund
     (name) => name !== 'require',
   )
   const script = functionOf(withoutLate({ code: body, late }), globals, isStrict)
-  const compiled = compile(
-    `(function () { with (arguments[0]) return ${script} })`,
-    nameWithSources(map, folder),
-    order.file,
-  )
+  const scoped = `(function () { with (arguments[0]) return ${script} })`
+  const name = nameWithSources({ code: scoped, map, folder, file: order.file })
+  const compiled = compile(scoped, name, order.file)
   if (!isStrict) {
     const whole = `run(${functionOf(body, globals, false)})`
     for (const name of await findUndeclared(esbuild, whole).catch(refuse)) share(name)

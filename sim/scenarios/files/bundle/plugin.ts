@@ -8,7 +8,7 @@ import { errorOfAttribute, errorOfImport, importKey } from './import-rules.ts'
 import { absentJsonOf, diskPathOf, importOfJson } from './json.ts'
 import { isPath, isTypeScript, nameOf } from './names.ts'
 import { withPlace } from './place.ts'
-import { WRITTEN, WrittenModules } from './written.ts'
+import { type SpecialFiles, WRITTEN, WrittenModules } from './written.ts'
 
 /** The entries of Lyre. The adapters import a package of the user, so they are bundled with it. */
 const LYRE = /^lyre($|\/(?!yjs$|automerge$|package\.json$))/
@@ -47,18 +47,15 @@ interface Context {
   readonly keys: ReadonlyMap<string, string>
 }
 
-/**
- * @param imported gets what the program imports.
- * @param waiting the files that have to become functions.
- */
+/** @param imported gets what the program imports. */
 export function programPlugin(
   { file, replaced }: BundleOrder,
   project: Project,
   imported: Imported,
-  waiting: readonly string[],
+  special: SpecialFiles,
 ): Plugin {
   const keys = new Map<string, string>()
-  const written = new WrittenModules(file, waiting, imported.replacements)
+  const written = new WrittenModules(file, special, imported.replacements)
   const context = { file, project, imported, written, keys }
   return {
     name: 'lyre',

@@ -1,21 +1,25 @@
 // Makes stacks name the files and lines of a program in place of those of its bundle. The source maps of Node.js would also change
 // the frames of Lyre, and have to be turned on for the whole thread.
 
-import type { SourceMap, SourceMapping } from 'node:module'
+import type { SourceMapping } from 'node:module'
 import { resolve } from 'node:path'
+import { type CoveredScript, prepareCoverage } from './coverage.ts'
 import { WRITTEN } from './written.ts'
 
-const PLACE = /lyre-bundle-(\d+):(\d+):(\d+)/g
+/** Matches a place in one of the bundles. */
+let places: RegExp
 
-const bundles: { readonly map: SourceMap; readonly folder: string }[] = []
+/** By the names of their scripts. */
+const bundles = new Map<string, Pick<CoveredScript, 'map' | 'folder'>>()
 
-/**
- * The file name for the script of a bundle.
- * @param folder the paths of the source map are relative to it.
- */
-export function nameWithSources(map: SourceMap, folder: string): string {
-  if (bundles.length === 0) translateStacks()
-  return `lyre-bundle-${bundles.push({ map, folder }) - 1}`
+/** The file name for the script of a bundle. */
+export function nameWithSources(script: CoveredScript): string {
+  if (bundles.size === 0) translateStacks()
+  const name = prepareCoverage(script) ?? `lyre-bundle-${bundles.size}`
+  bundles.set(name, { map: script.map, folder: script.folder })
+  const names = [...bundles.keys()].map((one) => one.replace(/\W/g, '\\$&'))
+  places = RegExp(`(${names.join('|')}):(\\d+):(\\d+)`, 'g')
+  return name
 }
 
 function translateStacks(): void {
@@ -24,12 +28,12 @@ function translateStacks(): void {
     ((error, frames) => [Error.prototype.toString.call(error), ...frames].join('\n    at '))
   Error.prepareStackTrace = (error, frames) => {
     const stack: unknown = format(error, frames)
-    return typeof stack === 'string' ? stack.replaceAll(PLACE, sourceOf) : stack
+    return typeof stack === 'string' ? stack.replaceAll(places, sourceOf) : stack
   }
 }
 
-function sourceOf(place: string, index: string, line: string, column: string): string {
-  const bundle = bundles[Number(index)]
+function sourceOf(place: string, name: string, line: string, column: string): string {
+  const bundle = bundles.get(name)
   const found: Partial<SourceMapping> =
     bundle?.map.findEntry(Number(line) - 1, Number(column) - 1) ?? {}
   const { generatedLine, originalSource: source, originalLine = 0, originalColumn = 0 } = found

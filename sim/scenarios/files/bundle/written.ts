@@ -8,18 +8,29 @@ import { LOADER, quote } from './names.ts'
 export const WRITTEN = 'node'
 export const ENTRY = 'lyre-program:entry'
 
+/** The files that a second build treats differently, by their real paths. */
+export interface SpecialFiles {
+  /** They have to become functions. An import() that never runs does that. */
+  readonly waiting: readonly string[]
+  /** Their unused exports have to stay in the bundle. */
+  readonly whole: readonly string[]
+}
+
 /** The written modules of one bundle. */
 export class WrittenModules {
   /** Their code, by their paths. */
   readonly texts: Map<string, string>
   readonly #replacements: Set<string>
 
-  /**
-   * @param waiting the files that have to become functions. An import() that never runs does that.
-   * @param replacements gets the keys of the option `modules` that are used.
-   */
-  constructor(file: string, waiting: readonly string[], replacements: Set<string>) {
-    const imports = waiting.map((path) => `;() => import(${quote(path)})`).join('')
+  /** @param replacements gets the keys of the option `modules` that are used. */
+  constructor(file: string, { waiting, whole }: SpecialFiles, replacements: Set<string>) {
+    const imports = [
+      ...waiting.map((path) => `;() => import(${quote(path)})`),
+      ...whole.map(
+        (path, index) =>
+          `;import * as whole${index} from ${quote(path)};Object(whole${index}, ${LOADER})`,
+      ),
+    ].join('')
     this.#replacements = replacements
     // The import of `first` closes a cycle, so it runs before the program and can read its exports while the top level still waits.
     this.texts = new Map([

@@ -1,7 +1,7 @@
 // What the disk of a copy has of its project. A file of the project that is missing there would make the program take its defaults
 // in silence, so the scenario has to say what the file holds.
 
-import { readFileSync, statSync } from 'node:fs'
+import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { posix, relative, sep } from 'node:path'
 import type { FileCalls, FileSystem, Opening } from '../../../../src/disk/file-system.ts'
 import { exists, makeFolder } from '../../../../src/disk/steps.ts'
@@ -52,24 +52,35 @@ export class ProjectFiles {
     const given = args[NAMES.get(call) ?? 0]
     if (typeof given !== 'string') return
     const path = posix.resolve('/', given)
+    if (call === 'readdir' && isOfPackage(path)) this.#copyFolder(machine, fs, path)
     if (this.#settled.has(path) || exists(fs, path)) return
     if (DEVICES.test(path)) {
       const advice = `${REPLACE}, or give the file a content with the option \`files\``
       machine.refuse(`uses ${path}`, advice)
     }
     const isRead = call === 'open' ? (args[1] as Opening).flags[0] === 'r' : LOOKS.has(call)
-    if (isRead) this.#checkRead(machine, given, call)
+    if (isRead) this.#checkRead(machine, fs, given, call)
     else if (NAMES.has(call)) this.#checkNew(machine, fs, given, call)
   }
 
-  #checkRead(machine: Machine, given: string, call: keyof FileCalls): void {
+  /** Copies the entries of a package's folder, because the package is about to list them. */
+  #copyFolder(machine: Machine, fs: FileSystem, path: string): void {
+    const real = this.#bundle.project.realPathOf(path)
+    if (real === undefined || !statSync(real).isDirectory()) return
+    for (const name of ['.', ...readdirSync(real).sort()]) {
+      this.check(machine, fs, 'stat', [posix.join(path, name)])
+    }
+  }
+
+  #checkRead(machine: Machine, fs: FileSystem, given: string, call: keyof FileCalls): void {
     const { project, sources } = this.#bundle
     const path = posix.resolve('/', given)
     const real = project.find(given)
     if (real === undefined) return
     if (statSync(real).isDirectory()) {
+      if (isOfPackage(path)) makeFolder(fs, path)
       // Programs often look whether a folder exists, and then create it.
-      if (call === 'readdir') this.#refuseUnnamed(machine, path, real)
+      else if (call === 'readdir') this.#refuseUnnamed(machine, path, real)
     } else if (sources.has(path) || isOfPackage(path) || path === '/package.json') {
       this.#disk().writeFile(path, readFileSync(real))
       this.#settled.add(path)

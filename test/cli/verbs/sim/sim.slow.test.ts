@@ -328,6 +328,13 @@ t.test('after --budget only the running seed is finished', async (t) => {
   t.match(json.json, { verdict: 'passed', ran: 1, of: 1_000_000, failed: [] })
 })
 
+t.test('--budget ends a long seed, and the command does not pass without a result', async (t) => {
+  const args = ['--nodes', '10', '--hours', '10000', '--seeds', '1..1', '--budget', '1ms']
+  const { code, text } = await sim(t, ...args)
+  t.equal(code, 4)
+  t.match(text, /the budget was over at .* before any run had ended/)
+})
+
 t.test('--trace writes the history to a file or to the output', async (t) => {
   const file = join(newFolder(t), 'history.ndjson')
   const [toFile, both, alone, plain] = await Promise.all([

@@ -31,16 +31,38 @@ t.test('navigator describes the simulated machine', { skip }, async (t) => {
   t.equal(navigator.platform, platform)
 })
 
-t.test('a time zone is refused unless the simulator runs in it', async (t) => {
-  const { timeZone } = new Intl.DateTimeFormat().resolvedOptions()
-  const other = timeZone === 'Asia/Tokyo' ? 'Europe/Paris' : 'Asia/Tokyo'
-  const file = writeProject(
-    t,
-    `${IDLE}; for (const zone of process.argv.slice(2)) process.env.TZ = zone`,
-  )
-  const refusal = RegExp(`it sets TZ to ${other} at .*main\\.mjs:1.*TZ=${other}`)
-  await t.rejects(playFile(file, { args: [other] }), refusal)
-  await t.rejects(playFile(file, { args: [timeZone, other] }), refusal)
-  await t.rejects(playFile(file, { env: { TZ: other } }), /it sets TZ to/)
-  t.equal((await playFile(file, { args: [timeZone] })).verdict, 'passed')
+t.test('TZ gives a process its own time zone', async (t) => {
+  const main = `${IDLE}; console.log(new Date(0).getHours()); process.env.TZ = process.argv[2]; console.log(new Date(0).getHours())`
+  const env = { TZ: 'Asia/Tokyo' }
+  t.same(await printedBy(t, main, { env, args: ['Europe/Paris'] }), ['9', '1'])
+  await t.rejects(printedBy(t, main, { args: ['CET-1CEST'] }), /it sets TZ to CET-1CEST at/)
 })
+
+t.test('each machine keeps a MAC address of its own', async (t) => {
+  const main = `import os from 'os'; ${IDLE}; console.log(os.networkInterfaces().eth0[0].mac)`
+  let copies = []
+  const more = (_, ada) => ({ copies } = ada)
+  const schedule = [{ kind: 'crash', by: 'power', at: 500, ms: 500, machines: ['ada-1'] }]
+  await playFile(writeProject(t, main), { count: 2, schedule, more })
+  const [[first, again], [other]] = copies.map(({ output }) => output)
+  t.match(first, /^02(:[\da-f]{2}){5}$/)
+  t.same([again === first, other === first], [true, false])
+})
+
+t.test('a server of node:http starts and stops, although nothing calls it', async (t) => {
+  const main = `import http from 'http'; import { once } from 'events'
+    const server = http.createServer(() => {}).listen(8080, '0.0.0.0')
+    await once(server, 'listening')
+    console.log(server.address().port, server.listening, server instanceof http.Server)
+    server.closeAllConnections(); server.close(() => console.log(server.listening))`
+  t.same(await printedBy(t, main), ['8080 true true', 'false'])
+})
+
+for (const exit of ['process.exit(75)', 'process.exitCode = 75']) {
+  t.test(`${exit} restarts a program only if restartOn has the code`, async (t) => {
+    const file = writeProject(t, `setTimeout(() => { ${exit} }, 1_500)`)
+    const { verdict, copy } = await playFile(file, { restartOn: [75] })
+    t.same([verdict, copy.restarts > 0], ['passed', true])
+    t.match((await playFile(file, { restartOn: [1] })).failure.text, 'restartOn: [75]')
+  })
+}

@@ -9,8 +9,8 @@ const CASES = [
   ["net.connect(1, '127.0.0.1')", 'uses connect() of node:net'],
   ["new (process.getBuiltinModule('http').WebSocket)('ws://127.0.0.1:1')", 'uses WebSocket'],
   ['new (class extends net.Socket {})()', 'uses Socket() of node:net'],
-  ["await fetch('http://127.0.0.1:1')", 'uses fetch()'],
-  ["await globalThis.fetch('http://127.0.0.1:1')", 'uses fetch()'],
+  ["await fetch('http://127.0.0.1:1')", 'uses fetch()', 'option fetch:'],
+  ["await globalThis.fetch('http://127.0.0.1:1')", 'uses fetch()', 'option fetch:'],
   ["await promisify(execFile)('absent')", 'uses execFile() of node:child_process'],
   ["new Worker('./absent.js')", 'uses Worker() of node:worker_threads'],
   ["createRequire(import.meta.url)('./gpio.node')", 'loads the native addon gpio.node'],
@@ -74,6 +74,38 @@ t.test(
     t.equal((await playFile(file)).verdict, 'passed', 'importing is allowed')
   },
 )
+
+t.test('the run passes if the advice of a refusal is followed', async (t) => {
+  const lines = CASES.map(([code], index) => `if (process.argv[2] === '${index}') ${code}`)
+  const file = writeProject(t, {
+    'main.mjs': "import './part.mjs'; setInterval(() => {}, 1_000)",
+    'part.mjs': [HEAD, ...lines].join('\n'),
+    'config.json': '',
+    'data/old': '',
+    'gpio.node': '',
+  })
+  for (const [index, [code]] of CASES.entries()) {
+    const args = [`${index}`]
+    const { message } = await playFile(file, { args }).catch((error) => error)
+    const [, option = "modules: { './part.mjs': {} }"] =
+      /(?:the option (?=f)|createLyre\(\), )(\w+: \{.*?\})/.exec(message) ?? []
+    const { verdict } = await playFile(file, { args, ...new Function(`return { ${option} }`)() })
+    t.equal(verdict, 'passed', `${code}: ${option}`)
+  }
+})
+
+t.test('a package that finds its addon in its own folder is named for replacing', async (t) => {
+  const file = writeProject(t, {
+    'main.mjs': "import 'uart'; setInterval(() => {}, 1_000)",
+    'node_modules/uart/index.js': "module.exports = require('finder')(__dirname + '/builds')",
+    'node_modules/uart/builds/arm64/uart.node': '',
+    'node_modules/finder/index.js': `const { existsSync, readdirSync } = require('fs')
+      const first = (folder) => folder + '/' + readdirSync(folder)[0]
+      module.exports = (folder) => existsSync(folder) && module.require(first(first(folder)))`,
+  })
+  await t.rejects(playFile(file), /addon uart.node .* Replace the package uart with/)
+  t.equal((await playFile(file, { modules: { uart: {} } })).verdict, 'passed')
+})
 
 t.test('a file that does nothing fails the run', async (t) => {
   const file = writeProject(t, 'export function main() {}')

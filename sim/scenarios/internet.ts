@@ -1,0 +1,182 @@
+// Carries the requests of fetch() to the functions of a scenario, and their answers back. There is no HTTP on the wire.
+
+import { inspect } from 'node:util'
+import { withSite } from '../../src/base/call-site.ts'
+import { UsageError } from '../../src/errors.ts'
+import type { FaultOf } from '../runs/faults/schedule.ts'
+import type { Repair } from '../runs/player.ts'
+import type { OpenWork, Work } from './open-work.ts'
+import { outside, type Realm } from './realm.ts'
+import type { FetchHandler, ProgramOptions } from './scenario.ts'
+import { userSite } from './stacks.ts'
+import type { HitRequest } from './verdict.ts'
+
+export type FetchArguments = Parameters<typeof fetch>
+
+/** The functions of one program with their addresses, the longest first. */
+export type Servers = readonly (readonly [address: string, handler: FetchHandler])[]
+
+/** What the Internet needs of its run. */
+interface Surroundings {
+  /** The realm of the scenario, in which the servers run. */
+  readonly realm: Realm
+  workOf(name: string): OpenWork
+  record(describe: () => string): void
+}
+
+/** One call of fetch(). */
+interface Call {
+  readonly realm: Realm
+  readonly request: Request
+  readonly handler: FetchHandler
+  readonly fault: FaultOf<'fetch'> | undefined
+}
+
+/** The time of each way without a fault. */
+const WAY_MS = 50
+/** The cause of a failure is nearly always among the last. */
+const HITS_MAX = 5
+
+/** @returns undefined without the option. @throws UsageError if it is wrong. */
+export function serversOf({ fetch: given }: Pick<ProgramOptions, 'fetch'>): Servers | undefined {
+  if (given === undefined) return undefined
+  // Node.js loads these classes at their first use, which must not happen in a simulated process.
+  outside(() => Request)
+  if (typeof given === 'function') return [['', given]]
+  const entries = Object.entries(Object(given) as Record<string, FetchHandler>)
+  const isRight = ([address, handler]: Servers[number]): boolean =>
+    /^https?:/i.test(address) && URL.canParse(address) && typeof handler === 'function'
+  if (entries.length === 0 || !entries.every(isRight)) {
+    throw new UsageError(
+      `fetch has to be like { 'https://cloud.example': (request) => new Response() }, not ${inspect(given, { depth: 0 })}`,
+    )
+  }
+  return entries
+    .map(([address, handler]) => [new URL(address).href.replace(/\/$/, ''), handler] as const)
+    .sort(([one], [other]) => other.length - one.length)
+}
+
+/** What a program does whose request no function answers, and the way out. */
+export function lacksServer([input]: FetchArguments): [what: string, advice: string] {
+  const url = String(Object(input).url ?? input)
+  const address = URL.canParse(url) ? new URL(url).origin : 'https://cloud.example'
+  const option = `fetch: { '${address}': (request) => new Response('ok') }`
+  return [`uses fetch() for ${url}`, `Give program() the option ${option}`]
+}
+
+/** The servers of one run. */
+export class Internet {
+  readonly #surroundings: Surroundings
+  /** In the order in which they began. The last one wins. */
+  #faults: FaultOf<'fetch'>[] = []
+  #hits: (Omit<HitRequest, 'site' | 'isAwaited'> & { readonly work: Work })[] = []
+
+  constructor(surroundings: Surroundings) {
+    this.#surroundings = surroundings
+  }
+
+  /** The latest requests that a fault has hit. */
+  get hits(): HitRequest[] {
+    return this.#hits.map(({ work: { caller, isAwaited }, ...hit }) => ({
+      ...hit,
+      site: userSite(caller),
+      isAwaited,
+    }))
+  }
+
+  /** Lets a fault hit the requests that begin from now on. */
+  disturb(given: FaultOf<'fetch'>): Repair {
+    // A schedule may have the same object twice.
+    const fault = { ...given }
+    this.#faults.push(fault)
+    return () => {
+      this.#faults = this.#faults.filter((other) => other !== fault)
+    }
+  }
+
+  /** @param method the function that the program has called. */
+  fetch(realm: Realm, servers: Servers, method: unknown, args: FetchArguments): Promise<Response> {
+    const { name } = realm
+    let request: Request
+    try {
+      request = new Request(...args)
+      request.signal.throwIfAborted()
+    } catch (error) {
+      return Promise.reject(error)
+    }
+    const handler = servers.find(([address]) => isBelow(request.url, address))?.[1]
+    if (handler === undefined) {
+      const [what, advice] = lacksServer(args)
+      return this.#refuse(`${name} cannot be simulated: it ${what} at ${userSite()}. ${advice}`)
+    }
+    const fault = this.#faults.findLast(({ machines }) => machines.includes(name))
+    const answer = new Promise<Response>((resolve, reject) => {
+      const { signal } = request
+      signal.addEventListener('abort', () => realm.isOver || reject(signal.reason))
+      const arrive = (response: Response): void => {
+        if (response.type === 'error') reject(withSite(networkError(fault), work.caller))
+        else resolve(Object.defineProperty(response, 'url', { value: request.url }))
+      }
+      this.#exchange({ realm, request, handler, fault }).then(arrive, reject)
+    })
+    const text = `${request.method} ${request.url}`
+    const work = this.#surroundings.workOf(name).watch(answer, method, () => `fetch() of ${text}`)
+    this.#surroundings.record(() => `${name} sent ${text}`)
+    if (fault !== undefined) {
+      const hit = { at: this.#now, name, text, how: fault.how, work }
+      this.#hits = [...this.#hits.slice(1 - HITS_MAX), hit]
+    }
+    return answer
+  }
+
+  get #now(): number {
+    return this.#surroundings.realm.clock.now()
+  }
+
+  /** The timers are those of the process, so its crash loses a request that has not arrived, and each answer. */
+  async #exchange({ realm, request, handler, fault }: Call): Promise<Response> {
+    const heldMs = fault?.how === 'delay' ? fault.at + fault.ms - this.#now : 0
+    const travel = (): Promise<void> =>
+      new Promise((resolve) => realm.clock.schedule(WAY_MS + heldMs / 2, resolve))
+    const { url, method, headers, signal } = request
+    const body = request.body && (await request.arrayBuffer())
+    await travel()
+    if (fault?.how === 'outage' || signal.aborted) return Response.error()
+    const response =
+      fault?.how === '503'
+        ? new Response('Service Unavailable', { status: 503, statusText: 'Service Unavailable' })
+        : await this.#serve(handler, new Request(url, { method, headers, body }))
+    await travel()
+    return fault?.how === 'lost' ? Response.error() : response
+  }
+
+  /** An error of the function fails the run as one of the scenario, so the program gets no answer. */
+  #serve(handler: FetchHandler, request: Request): Promise<Response> {
+    const { realm } = this.#surroundings
+    const serve = async (): Promise<Response> => {
+      const response: unknown = await handler(request)
+      if (response instanceof Response && !response.bodyUsed) return response
+      const shown = response instanceof Response ? 'one that was read' : inspect(response)
+      return this.#refuse(
+        `the function for ${request.url} has to return a new Response, not ${shown}`,
+      )
+    }
+    return new Promise((resolve) => realm.run(serve).then(resolve, (error) => realm.fail(error)))
+  }
+
+  #refuse(text: string): Promise<never> {
+    this.#surroundings.realm.handlers.refuse(new UsageError(text))
+    return new Promise(() => {})
+  }
+}
+
+function isBelow(url: string, address: string): boolean {
+  return address === '' || (url.startsWith(address) && /^([/?#]|$)/.test(url.slice(address.length)))
+}
+
+/** The error of Node.js, whose cause has the code. */
+function networkError(fault: FaultOf<'fetch'> | undefined): TypeError {
+  const [call, code] = fault?.how === 'lost' ? ['read', 'ECONNRESET'] : ['connect', 'ECONNREFUSED']
+  const cause = Object.assign(new Error(`${call} ${code}`), { code })
+  return new TypeError('fetch failed', { cause })
+}

@@ -1,0 +1,107 @@
+// The option `time` of a scenario: when its runs begin, and in which zone.
+
+import { refuseUnknownOptions } from '../../../src/base/unknown-options.ts'
+import { UsageError } from '../../../src/errors.ts'
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../runs/faults/values.ts'
+import { EPOCH_MS } from '../../world/machines.ts'
+import { Random } from '../../world/random.ts'
+import { REAL_ZONE, TimeZone } from './zone.ts'
+
+/** When the runs of a scenario begin. `'random'` is the same as `{}`. */
+export type ScenarioTime =
+  | 'random'
+  | {
+      /** A time such as `2026-03-29T01:59`, which is in `zone` unless it has an offset. Default: `random`, the seed picks it. */
+      readonly start?: string | undefined
+      /** The time zone of all machines, such as `Europe/Berlin`. Default: `UTC`. */
+      readonly zone?: string | undefined
+    }
+
+/** When one run begins. */
+export interface RunTime {
+  /** In ISO 8601, as UTC. */
+  readonly start: string
+  /** Missing if the machines have the simulator's own zone, and that has no name. */
+  readonly zone?: string
+}
+
+/** The day is one of these, from the usual start on. They include a leap year. */
+const DAY_COUNT = 3 * 365
+/** So many seeds in a row have each kind of moment once. Chance alone would miss a given hour in one of eight sweeps of 50 seeds. */
+const CYCLE = 32
+/** It has no factor in common with the cycle, and spreads a few seeds over the day. */
+const STRIDE = 13
+
+/**
+ * Draws the time of a run.
+ * @param busyMs the moment of interest comes within this time.
+ * @throws UsageError if the option is wrong.
+ */
+export function planTime(option: ScenarioTime | undefined, seed: number, busyMs: number): RunTime {
+  if (option === undefined) {
+    return { start: new Date(EPOCH_MS).toISOString(), ...(REAL_ZONE && { zone: REAL_ZONE.name }) }
+  }
+  const given = option === 'random' ? {} : option
+  if (Object.prototype.toString.call(given) !== '[object Object]') {
+    throw new UsageError(
+      `time has to be 'random', or like { start: '2026-03-29T01:59', zone: 'Europe/Berlin' }, not ${String(option)}`,
+    )
+  }
+  refuseUnknownOptions('time', given, { start: true, zone: true })
+  const { start = 'random', zone: name = 'UTC' } = given
+  const zone = zoneOf(name)
+  const random = new Random(seed).fork('time')
+  const startMs =
+    start === 'random'
+      ? drawMoment(seed, zone, random) - Math.round(busyMs * (random.between(15, 70) / 100))
+      : startOf(start, zone)
+  return { start: new Date(startMs).toISOString(), zone: name }
+}
+
+/** The values that a run works with. @throws UsageError if the time is wrong. */
+export function readTime(time: RunTime | undefined): {
+  startMs: number
+  zone: TimeZone | undefined
+} {
+  if (time === undefined) return { startMs: EPOCH_MS, zone: REAL_ZONE }
+  const zone = time?.zone === undefined ? undefined : zoneOf(time.zone)
+  return { startMs: startOf(time?.start, zoneOf('UTC')), zone }
+}
+
+/** The start for people, such as `2026-03-29 01:59:31 in Europe/Berlin`. */
+export function describeTime(time: RunTime): string {
+  const { startMs, zone = zoneOf('UTC') } = readTime(time)
+  const local = new Date(zone.toLocal(startMs)).toISOString()
+  return `${local.slice(0, 19).replace('T', ' ')} in ${zone.name}`
+}
+
+/** A full hour, the end of a month or year, a change of daylight saving time, or some other time. */
+function drawMoment(seed: number, zone: TimeZone, random: Random): number {
+  const slot = ((seed % CYCLE) * STRIDE) % CYCLE
+  const dayMs = EPOCH_MS + random.between(1, DAY_COUNT) * DAY_MS
+  if (slot < 24) return zone.fromLocal(dayMs + slot * HOUR_MS)
+  const year = new Date(dayMs).getUTCFullYear()
+  if (slot === 24) return zone.fromLocal(Date.UTC(year, random.between(1, 11)))
+  if (slot === 25) return zone.fromLocal(Date.UTC(year + 1, 0))
+  if (slot < 30) {
+    const changes = zone.changesFrom(Date.UTC(year, 0), 365)
+    return changes[slot % 2] ?? dayMs + random.below(4 * 24) * 15 * MINUTE_MS
+  }
+  return dayMs + random.below(DAY_MS)
+}
+
+function zoneOf(name: unknown): TimeZone {
+  const zone = typeof name === 'string' ? TimeZone.find(name) : undefined
+  if (zone !== undefined) return zone
+  throw new UsageError(`time.zone has to be a name such as Europe/Berlin, not ${String(name)}`)
+}
+
+function startOf(start: unknown, zone: TimeZone): number {
+  const [, day, rest = 'T00:00'] = /^(\d{4}-\d\d-\d\d)([T ]\d\d:.*)?$/.exec(String(start)) ?? []
+  const ms = zone.parse(`${day}T${rest.slice(1)}`)
+  // Date.parse() turns 30 February into a day of March.
+  if (ms >= 0 && new Date(`${day}T00:00Z`).toISOString().startsWith(`${day}`)) return ms
+  throw new UsageError(
+    `time.start has to be 'random', or a time from 1970 on such as '2026-03-29T01:59', not ${String(start)}`,
+  )
+}

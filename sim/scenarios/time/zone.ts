@@ -1,0 +1,83 @@
+// Converts between instants and the local time of a zone. A local time is a number whose UTC fields are those of the wall clock.
+
+import { DAY_MS, MINUTE_MS } from '../../runs/faults/values.ts'
+
+/** Offsets change only at full quarters of an hour. */
+const QUARTER_MS = 15 * MINUTE_MS
+/** The limit of `Date`. */
+const TIME_MS_MAX = 8.64e15
+
+const zones = new Map<string, TimeZone>()
+
+/** A zone of the IANA database, such as `Europe/Berlin`. */
+export class TimeZone {
+  readonly name: string
+  readonly #offsets: Intl.DateTimeFormat
+  /** Intl takes microseconds, and programs ask about the same time again and again. */
+  #last = { quarter: Number.NaN, offsetMs: 0 }
+
+  /** @returns undefined if Intl does not know the name. It knows no rules such as `CET-1CEST`. */
+  static find(name: string): TimeZone | undefined {
+    try {
+      if (!zones.has(name)) zones.set(name, new TimeZone(name))
+    } catch (error) {
+      if (!(error instanceof RangeError)) throw error
+    }
+    return zones.get(name)
+  }
+
+  private constructor(name: string) {
+    this.name = name
+    this.#offsets = new Intl.DateTimeFormat('en-US', { timeZone: name, timeZoneName: 'longOffset' })
+  }
+
+  /** How far the zone is ahead of UTC at an instant. */
+  offsetMs(ms: number): number {
+    const quarter = Math.floor(ms / QUARTER_MS)
+    if (quarter === this.#last.quarter) return this.#last.offsetMs
+    if (!(Math.abs(ms) <= TIME_MS_MAX)) return 0
+    const [, sign, hours = 0, minutes = 0, seconds = 0] =
+      /GMT([+-])(\d+):(\d+)(?::(\d+))?/.exec(this.#offsets.format(quarter * QUARTER_MS)) ?? []
+    const sizeMs = (Number(hours) * 60 + Number(minutes)) * MINUTE_MS + Number(seconds) * 1_000
+    this.#last = { quarter, offsetMs: sign === '-' ? -sizeMs : sizeMs }
+    return this.#last.offsetMs
+  }
+
+  toLocal(ms: number): number {
+    return ms + this.offsetMs(ms)
+  }
+
+  /** As in JavaScript, a time that is repeated or skipped has the offset from before the change. */
+  fromLocal(localMs: number): number {
+    const early = localMs - this.offsetMs(localMs - DAY_MS)
+    const late = localMs - this.offsetMs(localMs + DAY_MS)
+    return this.toLocal(early) !== localMs && this.toLocal(late) === localMs ? late : early
+  }
+
+  /** Like Date.parse() on a machine in this zone. */
+  parse(text: string): number {
+    const isDay = /^([+-]\d\d)?\d{4}(-\d\d){0,2}$/.test(text)
+    const hasZone = /\b(GMT|UTC?|[ECMP][SD]T|Z)\b|\dZ|:\d\d(\.\d+)? ?[+-]\d/i.test(text)
+    if (isDay || hasZone) return parseReally(text)
+    return this.fromLocal(parseReally(/\dT\d/i.test(text) ? `${text}Z` : `${text} UTC`))
+  }
+
+  /** The instants at which the offset changes, within a number of days. */
+  changesFrom(fromMs: number, dayCount: number): number[] {
+    const changes: number[] = []
+    for (let dayMs = fromMs; dayMs < fromMs + dayCount * DAY_MS; dayMs += DAY_MS) {
+      const offsetMs = this.offsetMs(dayMs)
+      if (this.offsetMs(dayMs + DAY_MS) === offsetMs) continue
+      let ms = dayMs
+      while (this.offsetMs(ms) === offsetMs) ms += QUARTER_MS
+      changes.push(ms)
+    }
+    return changes
+  }
+}
+
+/** local-time.ts replaces the method later. */
+const parseReally = Date.parse
+
+/** The zone of the simulator's own process. Undefined if `TZ` holds a rule in place of a name. */
+export const REAL_ZONE = TimeZone.find(String(new Intl.DateTimeFormat().resolvedOptions().timeZone))
