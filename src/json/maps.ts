@@ -2,7 +2,6 @@
 // The format is documented in docs/reference/pipe.md.
 
 import { matches } from '../../protocol/base/patterns.ts'
-import { covers, EVERYONE } from '../../protocol/devices/rights.ts'
 import { type DeviceListing, devices } from '../devices/index.ts'
 import { type Lyre, UsageError } from '../index.ts'
 import {
@@ -105,8 +104,12 @@ export function isInherited(
   const former = list.revoked.find(({ id, isReplaced }) => isReplaced && id === signer?.id)
   const successor = list.devices.find(({ name }) => name === former?.name)
   if (successor === undefined || signer?.via !== undefined) return false
-  const roles = list.roles.filter(({ name }) => name === EVERYONE || successor.roles.includes(name))
-  return !list.isEnforced || roles.some(({ rules }) => covers(rules, 'write', `${map}/${key}`))
+  const names = ['everyone', ...successor.roles]
+  const rules = list.roles.flatMap((role) => (names.includes(role.name) ? role.rules : []))
+  const mayWrite = rules.some(
+    (rule) => rule.right === 'write' && matches(rule.pattern, `${map}/${key}`),
+  )
+  return !list.isEnforced || mayWrite
 }
 
 /** The stranded ones of the entries that match a pattern. */

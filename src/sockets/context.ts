@@ -5,7 +5,7 @@ import type { SocketNode } from '../socket-node.ts'
 import { InprocTransport } from './inproc.ts'
 import { nameTransport } from './names/transport.ts'
 import { CONTEXT_SETTINGS } from './options.ts'
-import { Pace } from './pace.ts'
+import { TurnBudget } from './pace.ts'
 import { Polling } from './polling.ts'
 import { Sessions } from './sessions.ts'
 import { ipcTransport, tcpTransport } from './stream-transports.ts'
@@ -22,7 +22,15 @@ export function createSurroundings(host: SocketHost, node?: SocketNode): Surroun
   if (host.freePath !== undefined) transports.set('ipc', ipcTransport(host.freePath))
   const polling = new Polling(host)
   const sessions = new Sessions(host, settings, polling)
-  return { host, settings, transports, sessions, polling, pace: new Pace(host), socketCount: 0 }
+  return {
+    host,
+    settings,
+    transports,
+    sessions,
+    polling,
+    budget: new TurnBudget(host),
+    socketCount: 0,
+  }
 }
 
 /** Lets `inproc` reach the other threads of the host. One context of a thread may do so, before it has sockets. */

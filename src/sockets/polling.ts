@@ -94,6 +94,11 @@ export class Polling {
     return pause === undefined || this.#pollCount > 0 ? 0 : this.#host.clock.now() - pause.beganAt
   }
 
+  /** Whether a message waits. The program gets no new one then, because its next job would delay that message. */
+  get hasHeld(): boolean {
+    return this.#waiting.size > 0
+  }
+
   /** Calls back once, when messages no longer have to wait. */
   afterHold(callback: () => void): void {
     this.#waiting.add(callback)
@@ -125,10 +130,10 @@ export class Polling {
     clock.defer(this.#endTurn)
   }
 
-  /** No poll may have come before the first call, or between the next long turn and this call. */
+  /** No poll may have come before the first call. A program that stays busy gets no further ones, because each costs a long turn. */
   readonly #endTurn = (): void => {
-    const isShort = (this.#host.busyMs?.() ?? 0) - this.#busyMs < LONG_TURN_MS
-    const isRead = this.#pollCount > 0 && isShort && !this.#hasArrival
+    const isLong = (this.#host.busyMs?.() ?? 0) - this.#busyMs >= LONG_TURN_MS
+    const isRead = this.#pollCount > 0 && (isLong || !this.#hasArrival)
     this.#hasArrival = false
     this.#reset()
     if (!isRead && this.#pollCount++ < POLLS_MAX) {

@@ -9,7 +9,7 @@ import type { Subscription } from '../../protocol/zmtp/subscriptions.ts'
 import { Backlog } from './backlog.ts'
 import type { Event } from './events.ts'
 import { SOCKET_SETTINGS, type SocketSettings } from './options.ts'
-import type { Pace } from './pace.ts'
+import { Pace } from './pace.ts'
 import { BLOCK_MS, LONG_BLOCK_MS } from './polling.ts'
 import { secure } from './security.ts'
 import { SocketEndpoints } from './socket-endpoints.ts'
@@ -74,7 +74,7 @@ export class CoreSocket {
     this.#endpoints = new SocketEndpoints(context.transports)
     this.#sending = new Waiting(context.host)
     this.#receiving = new Waiting(context.host)
-    this.#pace = context.pace
+    this.#pace = new Pace(context.host, context.budget)
     this.#backlog = new Backlog(context.host, () => this.handleChange())
   }
 
@@ -156,6 +156,13 @@ export class CoreSocket {
 
   tryReceive(): Frames | undefined {
     return this.isClosed ? undefined : this.#pattern.receive()
+  }
+
+  /** Whether a held message has to leave before the program gets its next one. If so, waiting calls and the watcher try again afterwards. */
+  mustWait(): boolean {
+    const { polling } = this.context
+    if (polling.hasHeld) polling.afterHold(this.#handleRelease)
+    return polling.hasHeld
   }
 
   /** Whether waiting can help after trySend() has failed. As in `zeromq`, a ROUTER that has no peer with room waits for one. */
@@ -287,11 +294,14 @@ export class CoreSocket {
   /** @param isUrgent whether the call cannot wait for a newer message. */
   #take(isUrgent: boolean): Frames | undefined {
     const pattern = this.#pattern
+    if (!isUrgent && this.mustWait()) return undefined
     if (!this.settings.conflate) return pattern.receive()
     if (!pattern.isReadable || !(isUrgent || this.#backlog.isRead())) return undefined
     this.#backlog.handleTaken()
     return pattern.receive()
   }
+
+  readonly #handleRelease = (): void => this.handleChange()
 
   #paced<Result>(result: Result): Result | Promise<Result> {
     return this.#pace.step() ? this.#pace.nextTurn().then(() => result) : result

@@ -7,7 +7,7 @@ import type { Mechanism } from '../../protocol/zmtp/mechanism.ts'
 import type { SocketHost } from '../socket-host.ts'
 import type { Event } from './events.ts'
 import type { ContextSettings, SocketSettings } from './options.ts'
-import type { Pace } from './pace.ts'
+import type { TurnBudget } from './pace.ts'
 import type { Polling } from './polling.ts'
 import type { Sessions } from './sessions.ts'
 
@@ -20,7 +20,7 @@ export interface Surroundings {
   readonly sessions: Sessions
   readonly polling: Polling
   /** With one for each socket, a loop over two sockets would pass one message in two turns of a busy program. */
-  readonly pace: Pace
+  readonly budget: TurnBudget
   socketCount: number
 }
 

@@ -139,7 +139,7 @@ export class Flow {
     try {
       do {
         this.#write()
-        const message = this.#isPaused ? null : this.read()
+        const message = this.#isPaused || this.core.mustWait() ? null : this.read()
         if (message === null) hasMore = false
         else this.#emitter.emit('message', ...message)
       } while (hasMore && !this.#pace.step())

@@ -143,6 +143,29 @@ t.test('a loop over two sockets keeps up with a program that is busy in each tur
   t.ok(turnCount < 100, `${turnCount} turns for 100 messages`)
 })
 
+t.test('a result leaves before the program gets its next job', async (t) => {
+  const { socket, block, send } = blocking(t, 'DEALER')
+  const peer = socketsOf(t)(zmq.Dealer)
+  await peer.bind(ANY_PORT)
+  socket.connect(peer.lastEndpoint as string)
+  await peer.send('job')
+  while (!socket.isReadable) await setImmediate()
+  block()
+  void send('result')
+  t.equal(await socket.receive(() => socket.context.polling.isHolding), false)
+})
+
+t.test('a program that stays busy waits for only one poll', async (t) => {
+  const { socket, block, send } = blocking(t, 'PUB')
+  block()
+  void send('wind')
+  for (let turn = 0; turn < 2; turn++) {
+    block()
+    await setImmediate()
+  }
+  t.notOk(socket.context.polling.isHolding)
+})
+
 t.test('a task that dies with the queue of its worker is reported', async (t) => {
   const { socket, bind, block, warnings } = blocking(t, 'PUSH')
   await bind()
