@@ -181,7 +181,10 @@ export class CoreSocket {
     if (!polling.isHolding) return this.#sendNow(frames, isTurnOver)
     const kept = keepFrames(frames)
     return new Promise((resolve) => {
-      this.#sendHeld = () => resolve(this.#sendNow(kept, false))
+      this.#sendHeld = () => {
+        this.#pace.beginTurn()
+        resolve(this.#sendNow(kept, false))
+      }
       polling.afterHold(this.#release)
     })
   }

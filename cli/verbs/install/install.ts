@@ -16,7 +16,7 @@ import { shellWord } from './machine/units.ts'
 import { packageOf } from './own-files.ts'
 import { Passwords } from './passwords.ts'
 import { PLAIN_NAME, PLAIN_NAME_RULE } from './settings.ts'
-import { install, type Result, remove } from './setup.ts'
+import { compare, install, type Result, remove } from './setup.ts'
 import { connect, type Target } from './ssh.ts'
 
 const HERE = 'this machine'
@@ -96,6 +96,8 @@ async function run(
     if (failed.length > 0 || results.size === 0) return 1
     const [{ state, group = '' }] = [...results.values()] as [Result]
     if (state === 'ok' && !flags.local) {
+      const split = results.size > 1 && (await compare(flags, { ...surroundings, signal }, names))
+      if (split) warn(clean(split))
       const words = [
         folder,
         '--group',

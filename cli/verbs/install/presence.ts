@@ -1,6 +1,6 @@
 // Looks at a machine from the network, as `lyre status` does.
 
-import type { Peer, Problem } from '../../../src/index.ts'
+import type { Peer, PeerStatus, Problem } from '../../../src/index.ts'
 import { hintsOfSearch } from '../../shared/peer-flags.ts'
 import type { Visit } from '../../shared/visit.ts'
 import { isNameless, isVisitor } from '../../shared/visitors.ts'
@@ -64,6 +64,17 @@ export async function awaitPresence(
   await lyre.synced({ signal, timeoutMs: waitMs })
   while (look().faults.length > 0 && network.now < endAt) await pause(POLL_MS)
   return look()
+}
+
+/** A warning if these machines run different versions. A new machine takes the last deploy from those that are not installed yet. */
+export function describeSplit(
+  all: readonly Pick<PeerStatus, 'peer' | 'version'>[],
+  names: ReadonlySet<string>,
+): string | undefined {
+  const known = all.filter(({ peer, version }) => names.has(peer.name) && version)
+  if (new Set(known.map(({ version }) => version)).size < 2) return undefined
+  const listed = known.map(({ peer, version }) => `${peer.name} ${version}`).sort()
+  return `the machines run different versions (${listed.join(', ')}): send the same one to all with lyre deploy`
 }
 
 function addressOf({ endpoint }: Peer): string {

@@ -12,7 +12,7 @@ import type { InstallFlags } from './flags.ts'
 import type { Findings } from './machine/installer.ts'
 import { APPS, INSTALLATIONS, KEYS, NETWORK_KEY } from './machine/machine.ts'
 import { unitOf, updatesUnitOf } from './machine/units.ts'
-import { awaitPresence } from './presence.ts'
+import { awaitPresence, describeSplit } from './presence.ts'
 import { type Changes, commandOf, merge, type Settings } from './settings.ts'
 import type { Target } from './ssh.ts'
 import { checkPrograms, findMain, send } from './version.ts'
@@ -204,4 +204,21 @@ async function verify(
     return 0
   })
   surroundings.signal.throwIfAborted()
+}
+
+/** Looks at the installed machines together. @returns a warning, if there is one. */
+export async function compare(
+  flags: InstallFlags,
+  surroundings: Surroundings,
+  names: ReadonlySet<string>,
+): Promise<string | undefined> {
+  let warning: string | undefined
+  await visit(networkFlags(flags), surroundings, async ({ lyre, signal }) => {
+    const watch = lyre.watchStatus()
+    await lyre.start({ signal })
+    await lyre.synced({ signal, timeoutMs: flags.wait ?? WAIT_MS })
+    warning = describeSplit(watch.list(), names)
+    return 0
+  })
+  return warning
 }

@@ -39,7 +39,8 @@ export function unitsOf(installation: Installation): Map<string, string> {
 function programUnit({ app, settings, groups }: Installation, program: Program): string {
   const [file, ...args] = commandOf(program, settings)
   const state = program.name === '' ? app : `${app}/${program.name}`
-  const words = [`${APPS}/${app}/${file}`, ...args].map(unitWord)
+  // The working folder has no links in its path, so a program finds itself in process.argv[1].
+  const words = [`./${file}`, ...args].map(unitWord)
   return unit(app, unitOf(app, program), `Lyre program ${state}`, [
     `ExecStartPre=+/bin/sh ${currentOf(app)}/data.sh`,
     `ExecStart=${currentOf(app)}/node --max-semi-space-size=2 ${words.join(' ')}`,
@@ -51,7 +52,7 @@ function programUnit({ app, settings, groups }: Installation, program: Program):
     `RuntimeDirectory=lyre-${state.replace('/', '@')}`,
     `ReadWritePaths=${APPS}`,
     `StateDirectory=${state}`,
-    `Environment=LYRE_STATE=/var/lib/${state}`,
+    `Environment=LYRE_STATE=/var/lib/${state} HOME=/var/lib/${state}`,
   ])
 }
 

@@ -96,7 +96,7 @@ async function addPackages(
 }
 
 /**
- * Gives each package one place, so that its module exists once. That is at the top if the name is free there, and else in the first
+ * Gives each package one place, so that its module exists once. That is at the top if the name is free there and means no other package on this machine, and else in the first
  * package that needs it. Others that would not find it get a link.
  */
 function layOut(project: Package, top: string): Layout {
@@ -111,7 +111,7 @@ function layOut(project: Package, top: string): Layout {
     for (const [name, needed] of user.dependencies) {
       const found = find(from, name)
       if (found === needed) continue
-      const place = `${found === undefined ? top : from}/node_modules/${name}`
+      const place = `${found === undefined && !needed.isShadowed ? top : from}/node_modules/${name}`
       const known = places.get(needed)
       taken.set(place, needed)
       if (known === undefined) places.set(needed, place)

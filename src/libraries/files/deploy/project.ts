@@ -14,6 +14,8 @@ export interface Package {
   readonly fields: Readonly<Record<string, unknown>>
   /** By the names under which it imports them. */
   readonly dependencies: Map<string, Package>
+  /** Whether the project itself finds another package by a name of this one. */
+  isShadowed?: boolean
 }
 
 /**
@@ -54,6 +56,8 @@ async function addDependencies(store: FileStore, project: Package): Promise<void
         const known = packages.get(found.folder) ?? found
         packages.set(known.folder, known)
         user.dependencies.set(name, known)
+        const hoisted = await resolvePackage(store, project.folder, name)
+        known.isShadowed ||= hoisted !== undefined && hoisted.folder !== known.folder
       }
     }
   }

@@ -157,6 +157,8 @@ export class Installer {
       (isNewDeploy || carriesAll(this.#state) || release.data.some((path) => !data.includes(path)))
     ) {
       const plan = await trees.plan(this.#state, arrival)
+      // The command that starts the application may have to prepare its first data, as that of `lyre install` does.
+      if (isNewDeploy && data.length === 0 && plan.shared.paths.length > 0) await announce()
       await trees.admitData(plan)
       const state = {
         ...this.#state,

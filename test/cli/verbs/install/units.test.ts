@@ -15,7 +15,7 @@ const INSTALLATION = { app: 'app', settings, groups: [], isInvited: false }
 t.test('arguments and variables stay text', NEEDS_PROC, async (t) => {
   t.match(
     unitsOf(INSTALLATION).get('app@door.service'),
-    '"/opt/lyre/app/door.js" "a \\"b\\" \\\\ $$HOME `id` %%h;"\n',
+    '"./door.js" "a \\"b\\" \\\\ $$HOME `id` %%h;"\n',
   )
   const script = `${variablesFile([['ODD', ODD]])}printf %s "$ODD"`
   t.equal(spawnSync('sh', ['-c', script], { encoding: 'utf8' }).stdout, ODD)

@@ -415,6 +415,15 @@ t.test('a deploy of the same files restores missing ones, and is checked', async
   t.has(machine.state, { current, failed: [] })
 })
 
+t.test('the same files with their first data path start the application again', async (t) => {
+  const machine = await withFirst({ code: 'code' }, [])
+  let count = 0
+  machine.options.trial = () => ++count
+  await machine.install(machine.first, ['app/photos/'])
+  await machine.install(machine.first, ['app/photos/'])
+  t.equal(count, 1)
+})
+
 t.test('a repair that has failed is tried again by the next deploy', async (t) => {
   const machine = await withFirst({ code: 'code' }, [])
   let count = 0

@@ -199,3 +199,19 @@ t.test('of Lyre itself, only the files that run travel', async (t) => {
     ['LICENSE', 'dist/a.js', 'package.json'],
   )
 })
+
+t.test(
+  'a package that the project does not name is the same as on its machine',
+  NEEDS_LINKS,
+  async (t) => {
+    const follow = await arrive(t, {
+      '.': uses('old', 'young'),
+      'node_modules/old': uses('ms'),
+      'node_modules/old/node_modules/ms': {},
+      'node_modules/young': uses('ms'),
+      'node_modules/ms': {},
+    })
+    t.equal(follow('ms').from, 'project/node_modules/ms')
+    t.equal(follow('old ms').from, 'project/node_modules/old/node_modules/ms')
+  },
+)
