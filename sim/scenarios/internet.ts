@@ -8,7 +8,7 @@ import type { Repair } from '../runs/player.ts'
 import type { OpenWork, Work } from './open-work.ts'
 import { outside, type Realm } from './realm.ts'
 import type { FetchHandler, ProgramOptions } from './scenario.ts'
-import { userSite } from './stacks.ts'
+import { ownSites, userSite } from './stacks.ts'
 import type { HitRequest } from './verdict.ts'
 
 export type FetchArguments = Parameters<typeof fetch>
@@ -36,12 +36,14 @@ interface Call {
 const WAY_MS = 50
 /** The cause of a failure is nearly always among the last. */
 const HITS_MAX = 5
+/** The faulty line is often not that of fetch(), but one that calls a helper. */
+const SITES_MAX = 3
 
 /** @returns undefined without the option. @throws UsageError if it is wrong. */
 export function serversOf({ fetch: given }: Pick<ProgramOptions, 'fetch'>): Servers | undefined {
   if (given === undefined) return undefined
   // Node.js loads these classes at their first use, which must not happen in a simulated process.
-  outside(() => Request)
+  outside(() => [Request, TransformStream])
   if (typeof given === 'function') return [['', given]]
   const entries = Object.entries(Object(given) as Record<string, FetchHandler>)
   const isRight = ([address, handler]: Servers[number]): boolean =>
@@ -69,7 +71,7 @@ export class Internet {
   readonly #surroundings: Surroundings
   /** In the order in which they began. The last one wins. */
   #faults: FaultOf<'fetch'>[] = []
-  #hits: (Omit<HitRequest, 'site' | 'isAwaited'> & { readonly work: Work })[] = []
+  #hits: (Omit<HitRequest, 'sites' | 'isAwaited'> & { readonly work: Work })[] = []
 
   constructor(surroundings: Surroundings) {
     this.#surroundings = surroundings
@@ -79,7 +81,7 @@ export class Internet {
   get hits(): HitRequest[] {
     return this.#hits.map(({ work: { caller, isAwaited }, ...hit }) => ({
       ...hit,
-      site: userSite(caller),
+      sites: ownSites(caller).slice(0, SITES_MAX),
       isAwaited,
     }))
   }
@@ -111,11 +113,12 @@ export class Internet {
     }
     const fault = this.#faults.findLast(({ machines }) => machines.includes(name))
     const answer = new Promise<Response>((resolve, reject) => {
-      const { signal } = request
+      // The signal of a Request follows the given one only until the Request is collected.
+      const signal = args[1]?.signal ?? request.signal
       signal.addEventListener('abort', () => realm.isOver || reject(signal.reason))
       const arrive = (response: Response): void => {
         if (response.type === 'error') reject(withSite(networkError(fault), work.caller))
-        else resolve(Object.defineProperty(response, 'url', { value: request.url }))
+        else resolve(receivedOf(response, request.url, signal))
       }
       this.#exchange({ realm, request, handler, fault }).then(arrive, reject)
     })
@@ -168,6 +171,12 @@ export class Internet {
     this.#surroundings.realm.handlers.refuse(new UsageError(text))
     return new Promise(() => {})
   }
+}
+
+/** A response as the program gets it. An abort also ends the reading of its body. */
+function receivedOf(response: Response, url: string, signal: AbortSignal): Response {
+  const body = response.body?.pipeThrough(new TransformStream(), { signal }) ?? null
+  return Object.defineProperty(new Response(body, response), 'url', { value: url })
 }
 
 function isBelow(url: string, address: string): boolean {

@@ -25,11 +25,12 @@ import { Reporter } from './reporter.ts'
 import type { Scenario, ScenarioOptions } from './scenario.ts'
 import { spare } from './spare.ts'
 import { describeError, userSite, userStack } from './stacks.ts'
-import { planTime, readTime } from './time/start.ts'
+import { planTime, readTime, spareMoment } from './time/start.ts'
 import type { TimeZone } from './time/zone.ts'
 import type {
   CapacityTrial,
   ScenarioFailure,
+  ScenarioOutput,
   ScenarioPlan,
   ScenarioVerdict,
   ScenarioWatch,
@@ -102,11 +103,12 @@ export function planScenario(
   const copies = outside(() => new ScenarioRun(scenario, plan, {}).copies)
   const random = new Random(seed).fork('plan')
   const machines = copies.map(({ name }) => name)
-  const timed = drawSchedule(readFaults(faults, random.fork('faults')), {
+  const drawn = drawSchedule(readFaults(faults, random.fork('faults')), {
     machines,
     random: random.fork('schedule'),
     ms: stormMs,
   })
+  const timed = spareMoment(drawn, scenario.options.time, seed, stormMs)
   const schedule = addAmbushes(timed, machines, random.fork('ambushes'))
   const spared = new Map(copies.map(({ name, settings }) => [name, settings.spared]))
   return { ...plan, schedule: spare(schedule, spared) }
@@ -157,6 +159,8 @@ class ScenarioRun {
   #failure: ScenarioFailure | undefined
   #refusal: UsageError | undefined
   #hint: string | undefined
+  /** The last output with a stack. Schedulers and frameworks catch an error, and only print it. */
+  #printed: ScenarioOutput | undefined
   /** For how long the air of a trial has been full. */
   #fullMs = 0
 
@@ -359,6 +363,7 @@ class ScenarioRun {
       ...(problems.length > 0 && { problems }),
       ...(deaths.length > 0 && { deaths }),
       ...(requests.length > 0 && { requests }),
+      ...(this.#printed !== undefined && { printed: this.#printed }),
     }
   }
 
@@ -384,6 +389,7 @@ class ScenarioRun {
       print: ({ name }, text) => {
         // A sweep shows no output of programs.
         if (isOptionWarning(text)) this.#warnings.set(text, text.trimEnd())
+        if (/\n\s+at /.test(text)) this.#printed = { at: this.#simulation.now, name, text }
         this.#reporter.print(name, text)
       },
       note: ({ name }, describe) => this.#reporter.record(() => `${name} ${describe()}`),

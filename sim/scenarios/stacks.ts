@@ -52,7 +52,13 @@ export function userSite(error?: unknown): string | undefined {
   return frame && placeOf(frame)
 }
 
-/** The outermost of the packages that run now, below the user's own code. Undefined if the stack does not reach that far. */
+/** The places of a stack in the user's own files, the innermost first. */
+export function ownSites({ stack }: { readonly stack?: unknown }): string[] {
+  const places = framesOf(stack).filter(isOfUser).map(placeOf)
+  return places.filter((place) => !place.includes('node_modules'))
+}
+
+/** The outermost of the packages that run now, below the user's own code. */
 export function calledPackage(): string | undefined {
   const limit = Error.stackTraceLimit
   // Each module that loads another has two frames.
@@ -60,7 +66,9 @@ export function calledPackage(): string | undefined {
   const places = framesOf(new Error().stack).filter(isOfUser).map(placeOf)
   Error.stackTraceLimit = limit
   const own = places.findIndex((place) => !place.includes('node_modules') && isAbsolute(place))
-  const outermost = places.slice(0, Math.max(0, own)).findLast((place) => isAbsolute(place))
+  const outermost = places
+    .slice(0, own < 0 ? undefined : own)
+    .findLast((place) => isAbsolute(place))
   return /.*node_modules\/((@[^/]+\/)?[^/]+)/.exec(outermost?.replaceAll('\\', '/') ?? '')?.[1]
 }
 

@@ -53,6 +53,8 @@ export interface ScenarioFailure {
   readonly deaths?: readonly ProgramDeath[]
   /** The latest requests of fetch() that a fault has hit, if there were any. */
   readonly requests?: readonly HitRequest[]
+  /** The last error with a stack that a program has printed, if there was one. */
+  readonly printed?: ScenarioOutput
 }
 
 /** A request of fetch() that a fault has hit. */
@@ -64,8 +66,8 @@ export interface HitRequest {
   /** For example `POST https://cloud.example/readings`. */
   readonly text: string
   readonly how: FetchFault
-  /** The line of the program that began it, if it is known. */
-  readonly site: string | undefined
+  /** The line of the program that began it, and then those that called this line. */
+  readonly sites: readonly string[]
   /** Whether any code waited for its result. */
   readonly isAwaited: boolean
 }

@@ -4,11 +4,13 @@ import { describeFault, type Schedule } from '../runs/faults/schedule.ts'
 import { describeInstant } from '../runs/faults/words.ts'
 import { isAboutRealIo } from '../scenarios/real-io.ts'
 import type { ProgramProblem } from '../scenarios/scenario.ts'
+import { ownSites } from '../scenarios/stacks.ts'
 import { describeTime } from '../scenarios/time/start.ts'
 import type {
   HitRequest,
   ProgramDeath,
   ScenarioFailure,
+  ScenarioOutput,
   ScenarioVerdict,
 } from '../scenarios/verdict.ts'
 import type { AnyVerdict } from './messages.ts'
@@ -214,22 +216,36 @@ function causeLines({ cause }: Difference, verdict: ScenarioVerdict): readonly s
 
 function failureLines(verdict: ScenarioVerdict): string[] {
   const { at = 0, text = '', stack = '', ...more } = verdict.failure ?? {}
-  const { problems = [], deaths = [], requests = [] }: Partial<ScenarioFailure> = more
+  const { problems = [], deaths = [], requests = [], printed }: Partial<ScenarioFailure> = more
   const frames = stack.split('\n').flatMap((line) => (line.trim() === '' ? [] : line.trim()))
   return [
     ...faultLines(verdict),
     `at ${describeInstant(at)} ${text.slice(0, TEXT_LENGTH_MAX)}`,
     ...indent(frames),
-    ...requests.map(requestLine),
+    ...(printed === undefined ? [] : printedLines(printed)),
+    ...requests.flatMap(requestLines),
     ...deaths.slice(-DEATHS_SHOWN_MAX).flatMap(deathLines),
     ...problemLines(problems),
   ]
 }
 
-function requestLine({ at, name, text, how, site, isAwaited }: HitRequest): string {
-  const place = site === undefined ? '' : ` at ${site}`
+function requestLines({ at, name, text, how, sites, isAwaited }: HitRequest): string[] {
+  const [site, ...callers] = sites
   const fate = `${isAwaited ? '' : 'was not awaited, and '}${FATES[how]}`
-  return `at ${describeInstant(at)} ${name} sent ${text}:\n  fetch()${place} ${fate}`
+  return [
+    `at ${describeInstant(at)} ${name} sent ${text}:`,
+    `  fetch()${site === undefined ? '' : ` at ${site}`} ${fate}`,
+    ...callers.map((caller) => `    called at ${caller}`),
+  ]
+}
+
+function printedLines({ at, name, text }: ScenarioOutput): string[] {
+  const [first = ''] = text.trimStart().split('\n')
+  const sites = ownSites({ stack: text }).slice(0, 1)
+  return [
+    `at ${describeInstant(at)} ${name} printed ${first.slice(0, TEXT_LENGTH_MAX)}`,
+    ...sites.map((site) => `  at ${site}`),
+  ]
 }
 
 function deathLines({ at, name, by, files, unfinished }: ProgramDeath): string[] {

@@ -34,6 +34,9 @@ export interface Machine {
 /** The way out for most of what cannot be simulated. */
 export const REPLACE = 'Replace the module that does this with the option `modules` of program()'
 
+const HTTP_CLIENT = /^(request|get)\(\) of node:https?$/
+const USE_FETCH = `${REPLACE}. Or let it use fetch(), as axios does with adapter: 'fetch', and give program() the option \`fetch\``
+
 /** An advice that names the package which the program has imported or called, if a package runs now. */
 export function namingPackage(advice: string): string {
   const name = calledPackage()
@@ -51,7 +54,7 @@ export const COMPILED_IMPORT = [
 /** A function or class that fails the run when it is used. Importing and extending it is allowed. */
 export function refusing(machine: Machine, name: string, prototype: unknown = {}): () => never {
   function refused(): never {
-    return machine.refuse(`uses ${name}`, REPLACE)
+    return machine.refuse(`uses ${name}`, HTTP_CLIENT.test(name) ? USE_FETCH : REPLACE)
   }
   return Object.assign(refused, { prototype })
 }

@@ -2,6 +2,7 @@
 
 import { refuseUnknownOptions } from '../../../src/base/unknown-options.ts'
 import { UsageError } from '../../../src/errors.ts'
+import type { Schedule } from '../../runs/faults/schedule.ts'
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../runs/faults/values.ts'
 import { EPOCH_MS } from '../../world/machines.ts'
 import { Random } from '../../world/random.ts'
@@ -31,6 +32,8 @@ const DAY_COUNT = 3 * 365
 const CYCLE = 32
 /** It has no factor in common with the cycle, and spreads a few seeds over the day. */
 const STRIDE = 13
+/** A program needs about this long to start, or to notice the moment. */
+const MARGIN_MS = 1_500
 
 /**
  * Draws the time of a run.
@@ -53,9 +56,30 @@ export function planTime(option: ScenarioTime | undefined, seed: number, busyMs:
   const random = new Random(seed).fork('time')
   const startMs =
     start === 'random'
-      ? drawMoment(seed, zone, random) - Math.round(busyMs * (random.between(15, 70) / 100))
+      ? drawMoment(seed, zone, random) - leadOf(seed, busyMs)
       : startOf(start, zone)
   return { start: new Date(startMs).toISOString(), zone: name }
+}
+
+/**
+ * Removes the faults that would make a scheduler miss the moment of a random start, which comes only once in a cycle of seeds.
+ * Each second cycle keeps them, because programs also have to survive a missed job.
+ */
+export function spareMoment(
+  schedule: Schedule,
+  option: ScenarioTime | undefined,
+  seed: number,
+  busyMs: number,
+): Schedule {
+  const isRandom = option !== undefined && (Object(option).start ?? 'random') === 'random'
+  if (!isRandom || Math.ceil(seed / CYCLE) % 2 === 0) return schedule
+  const momentAt = leadOf(seed, busyMs)
+  return schedule.filter(({ kind, at, ms }) => {
+    if (at > momentAt + MARGIN_MS) return true
+    // These shift a timer that is already set.
+    if (kind === 'clock' || kind === 'sleep') return false
+    return at + ms < momentAt - MARGIN_MS || (kind !== 'crash' && kind !== 'pause')
+  })
 }
 
 /** The values that a run works with. @throws UsageError if the time is wrong. */
@@ -73,6 +97,11 @@ export function describeTime(time: RunTime): string {
   const { startMs, zone = zoneOf('UTC') } = readTime(time)
   const local = new Date(zone.toLocal(startMs)).toISOString()
   return `${local.slice(0, 19).replace('T', ' ')} in ${zone.name}`
+}
+
+/** The time from the start to the moment. */
+function leadOf(seed: number, busyMs: number): number {
+  return Math.round((busyMs * new Random(seed).fork('lead').between(15, 60)) / 100)
 }
 
 /** A full hour, the end of a month or year, a change of daylight saving time, or some other time. */

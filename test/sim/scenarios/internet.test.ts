@@ -91,7 +91,7 @@ t.test('the report leads to a request that was not awaited', async (t) => {
   }, [fault('fetch', 0, 5_000, { how: 'outage' })])
   t.match(
     storyOf({ type: 'ended', verdict }).join('\n'),
-    /ada sent POST https:\S+:\n +fetch\(\) at \S+internet.test.ts:\d+:\d+ was not awaited, and reached no server/,
+    /ada sent POST https:\S+:\n +fetch\(\) at \S+internet.test.ts:\d+:\d+ was not awaited, and reached no server\n +called at /,
   )
 })
 
@@ -114,4 +114,12 @@ t.test('a program without the option gets no such faults', async (t) => {
     always('nothing', () => true)
   })
   t.same(planScenario(played, { seed: 1, faults: 'fetch' }).schedule, [])
+})
+
+t.test('a timeout also ends the reading of a body that stalls', async (t) => {
+  const { failure } = await playWith(
+    () => new Response(new ReadableStream()),
+    async () => (await post({ signal: AbortSignal.timeout(500) })).text(),
+  )
+  t.match(failure, { at: 500, text: /TimeoutError/ })
 })

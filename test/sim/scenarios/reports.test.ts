@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { firstDifference } from '../../../sim/scenarios/records.ts'
+import { storyOf } from '../../../sim/sweeps/story.ts'
 import { fault, play, playProgram } from '../../support/scenarios.ts'
 
 t.test('the output of a program has its time and its name', async (t) => {
@@ -47,4 +48,13 @@ t.test('moments name programs, and watching does not change the run', async (t) 
     moments.find(({ kind }) => kind === 'fault'),
     { at: 1_000, who: 'ada' },
   )
+})
+
+t.test('a report has the last error that a program has only printed', async (t) => {
+  const verdict = await playProgram(() => {
+    process.stderr.write(`${new TypeError('no valve').stack}\n`)
+    setTimeout(() => JSON.parse(''), 1_000)
+  })
+  const story = storyOf({ type: 'ended', verdict }).join('\n')
+  t.match(story, /ada printed TypeError: no valve\n +at \S+reports.test.ts:/)
 })

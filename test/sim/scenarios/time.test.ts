@@ -93,3 +93,18 @@ t.test('a hint names the option if a program reads the date without it', async (
   t.equal((await play('random', readHours)).hint, undefined)
   t.equal((await play(undefined, () => Date.now())).hint, undefined)
 })
+
+t.test('in the first 32 seeds, no fault makes a timer miss its full hour', async (t) => {
+  const hours = new Set()
+  const main = () => {
+    const note = () => Date.now() % 3_600_000 < 1_000 && hours.add(new Date().getHours())
+    setTimeout(note, 3_600_000 - (Date.now() % 3_600_000))
+  }
+  const define = ({ program, always }) => {
+    program('ada', main)
+    always('nothing', () => true)
+  }
+  const played = scenario(define, { time: 'random', calmMs: 0 })
+  for (const seed of SEEDS) await runScenario(played, planScenario(played, { seed }))
+  t.equal(hours.size, 24)
+})

@@ -11,6 +11,11 @@ const CASES = [
   ['new (class extends net.Socket {})()', 'uses Socket() of node:net'],
   ["await fetch('http://127.0.0.1:1')", 'uses fetch()', 'option fetch:'],
   ["await globalThis.fetch('http://127.0.0.1:1')", 'uses fetch()', 'option fetch:'],
+  [
+    "process.getBuiltinModule('http').get('http://127.0.0.1:1')",
+    'uses get() of node:http',
+    'adapter:',
+  ],
   ["await promisify(execFile)('absent')", 'uses execFile() of node:child_process'],
   ["new Worker('./absent.js')", 'uses Worker() of node:worker_threads'],
   ["createRequire(import.meta.url)('./gpio.node')", 'loads the native addon gpio.node'],

@@ -206,6 +206,7 @@ t.test(
   async (t) => {
     const follow = await arrive(t, {
       '.': uses('old', 'young'),
+      'app/main.js': '',
       'node_modules/old': uses('ms'),
       'node_modules/old/node_modules/ms': {},
       'node_modules/young': uses('ms'),
