@@ -12,6 +12,8 @@ const KEY_FIELD = /(?:public|secret)-key\s*=/
 
 /** The field of a key whose nodes need a device key too. */
 export const DEVICE_FIELD = 'lyre/device-key'
+/** The id of the network. */
+export const ID_FIELD = 'lyre/network'
 
 /** The fields of a key file, by section and name: `curve/public-key`. */
 export function fieldsOf(given: string): ReadonlyMap<string, string> {
@@ -29,6 +31,8 @@ export function fieldsOf(given: string): ReadonlyMap<string, string> {
     fields.set(`${section}/${name}`, value)
   }
   if (/device-key ?=/.test(words)) fields.set(DEVICE_FIELD, 'needed')
+  const [, networkId] = /\bnetwork ?= ?["“]? ?([\da-f]{16})/.exec(words) ?? []
+  if (networkId !== undefined) fields.set(ID_FIELD, networkId)
   return fields
 }
 

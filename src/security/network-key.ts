@@ -11,7 +11,7 @@ import {
 import type { Ciphers, KeyPair } from '../../protocol/security/ciphers.ts'
 import { KEY_BYTES } from '../../protocol/security/curve.ts'
 import { UsageError } from '../errors.ts'
-import { DEVICE_FIELD, fieldsOf, isBareKey } from './key-text.ts'
+import { DEVICE_FIELD, fieldsOf, ID_FIELD, isBareKey } from './key-text.ts'
 
 /** A key pair that members use until a moment in milliseconds since 1970. */
 export interface DatedKey {
@@ -25,7 +25,6 @@ export interface DatedKey {
 /** The longest time for which members accept a former key: 7 days. */
 export const FORMER_MAX_MS = 604_800_000
 
-const ID_FIELD = 'lyre/network'
 const ID_BYTES = 8
 
 const COMMENTS = [
