@@ -199,8 +199,11 @@ export class Updates {
       )
       if (run.scope.isClosed) return
       if (isAccepted) this.#add(run, home, state).start()
-      // Another fetcher may keep that folder, so what is stored there now would soon be out of date in this status.
       else run.dormant.set(name, { home, state })
+    }
+    // Beside an application of its own, another fetcher keeps the other folders, and what they have stored would soon be out of date here.
+    if (run.updaters.size === 0) {
+      for (const { home, state } of run.dormant.values()) run.status.of(home, state)
     }
     this.#hub.reconsider()
   }

@@ -148,7 +148,7 @@ t.test(
     edit('app.service', 'main.mjs', 'main.js "bed 7"\nEnvironment=MODE=night')
     edit('app-updates.service', 'FLEET', 'BEDS --interface wlan0')
     await install()
-    t.match(machine.read(`${UNITS}/app.service`), '"/opt/lyre/app/main.js" "bed 7"\n')
+    t.match(machine.read(`${UNITS}/app.service`), '"./main.js" "bed 7"\n')
     t.match(machine.read(`${UNITS}/app.service`), /^StateDirectory=app$/m)
     t.match(machine.read(`${UNITS}/app.service`), /^SupplementaryGroups=lyre gpio dialout$/m)
     t.match(machine.read(`${UNITS}/app.service.d/00-replaced.conf`), 'MODE=night')

@@ -116,6 +116,12 @@ t.test('it takes over a plain folder on a real disk', NEEDS_LINKS, async (t) => 
 t.test('a fetcher does not report the failure of an application beside its own', async (t) => {
   const site = await createSite(['a'])
   await site.deploy('broken')
+  const { disk, host } = site.nodes.a
+  site.simulation.disk(site.nodes.a).writeFile('/new/camera/main', 'one')
+  const tools = { store: createStore(disk, hash), storage: host.storage }
+  await site.simulation.runUntil(
+    installFolder(tools, host.clock, '/new/camera', { to: '/opt', group: 'G' }),
+  )
   site.off('a')
   await site.on('a', { accept: ({ name }) => name === 'camera' })
   await site.simulation.run(5_000)
