@@ -115,8 +115,10 @@ export class Internet {
     const answer = new Promise<Response>((resolve, reject) => {
       // The signal of a Request follows the given one only until the Request is collected.
       const signal = args[1]?.signal ?? request.signal
-      signal.addEventListener('abort', () => realm.isOver || reject(signal.reason))
+      const abort = (): unknown => realm.isOver || reject(signal.reason)
+      signal.addEventListener('abort', abort)
       const arrive = (response: Response): void => {
+        signal.removeEventListener('abort', abort)
         if (response.type === 'error') reject(withSite(networkError(fault), work.caller))
         else resolve(receivedOf(response, request.url, signal))
       }
@@ -127,7 +129,11 @@ export class Internet {
     this.#surroundings.record(() => `${name} sent ${text}`)
     if (fault !== undefined) {
       const hit = { at: this.#now, name, text, how: fault.how, work }
-      this.#hits = [...this.#hits.slice(1 - HITS_MAX), hit]
+      // Retries must not push out the first attempt, whose stack has the line that began them.
+      const others = this.#hits.filter(
+        (one) => one.how !== hit.how || one.work.caller.stack !== work.caller.stack,
+      )
+      this.#hits = [...others.slice(1 - HITS_MAX), hit]
     }
     return answer
   }

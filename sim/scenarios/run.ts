@@ -103,13 +103,13 @@ export function planScenario(
   const copies = outside(() => new ScenarioRun(scenario, plan, {}).copies)
   const random = new Random(seed).fork('plan')
   const machines = copies.map(({ name }) => name)
-  const drawn = drawSchedule(readFaults(faults, random.fork('faults')), {
+  const timed = drawSchedule(readFaults(faults, random.fork('faults')), {
     machines,
     random: random.fork('schedule'),
     ms: stormMs,
   })
-  const timed = spareMoment(drawn, scenario.options.time, seed, stormMs)
-  const schedule = addAmbushes(timed, machines, random.fork('ambushes'))
+  const drawn = addAmbushes(timed, machines, random.fork('ambushes'))
+  const schedule = spareMoment(drawn, scenario.options.time, seed, stormMs)
   const spared = new Map(copies.map(({ name, settings }) => [name, settings.spared]))
   return { ...plan, schedule: spare(schedule, spared) }
 }

@@ -176,7 +176,7 @@ export function describeSometimes(totals: Totals, name: string): string {
   const runs = counted(totals.ran, 'run')
   if (count > 0) return `"${name}" was true in ${figure(count)} of ${runs}`
   return totals.missed.includes(name)
-    ? `"${name}" was never true in ${runs}: run more seeds, or add the faults that lead there`
+    ? `"${name}" was never true in ${runs}: run more seeds, or add the faults that lead there. For a time of day, set time.start`
     : `"${name}" was not true in ${runs}; that is a failure only after many seeds, if all of them pass`
 }
 

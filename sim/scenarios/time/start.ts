@@ -2,10 +2,11 @@
 
 import { refuseUnknownOptions } from '../../../src/base/unknown-options.ts'
 import { UsageError } from '../../../src/errors.ts'
-import type { Schedule } from '../../runs/faults/schedule.ts'
+import type { Schedule, ScheduledFault } from '../../runs/faults/schedule.ts'
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../runs/faults/values.ts'
 import { EPOCH_MS } from '../../world/machines.ts'
 import { Random } from '../../world/random.ts'
+import { isAmbush } from '../ambush.ts'
 import { REAL_ZONE, TimeZone } from './zone.ts'
 
 /** When the runs of a scenario begin. `'random'` is the same as `{}`. */
@@ -74,12 +75,19 @@ export function spareMoment(
   const isRandom = option !== undefined && (Object(option).start ?? 'random') === 'random'
   if (!isRandom || Math.ceil(seed / CYCLE) % 2 === 0) return schedule
   const momentAt = leadOf(seed, busyMs)
-  return schedule.filter(({ kind, at, ms }) => {
-    if (at > momentAt + MARGIN_MS) return true
+  const isHarmless = ({ kind, at, ms }: ScheduledFault): boolean => {
+    if (at >= momentAt + MARGIN_MS) return true
     // These shift a timer that is already set.
     if (kind === 'clock' || kind === 'sleep') return false
     return at + ms < momentAt - MARGIN_MS || (kind !== 'crash' && kind !== 'pause')
-  })
+  }
+  // A crash that waits for a disk call may strike at any later time.
+  const postponed = (fault: ScheduledFault): ScheduledFault =>
+    isAmbush(fault) ? { ...fault, at: Math.max(fault.at, momentAt + MARGIN_MS) } : fault
+  return schedule
+    .map(postponed)
+    .filter(isHarmless)
+    .sort((one, other) => one.at - other.at)
 }
 
 /** The values that a run works with. @throws UsageError if the time is wrong. */

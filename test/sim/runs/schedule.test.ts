@@ -14,7 +14,8 @@ function draw(line, seed, machines = MACHINES) {
 }
 
 t.test('programs get about 15 faults a minute, and none of a disk', async (t) => {
-  const faults = SEEDS.flatMap((seed) => draw('everyday', seed))
+  // Only programs with the option `fetch` get those faults.
+  const faults = SEEDS.flatMap((seed) => draw('everyday,fetch=0', seed))
   const mean = faults.length / SEEDS.length
   t.ok(mean > 13 && mean < 18, `${mean} faults`)
   t.same(

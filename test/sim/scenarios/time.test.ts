@@ -96,7 +96,8 @@ t.test('a hint names the option if a program reads the date without it', async (
 
 t.test('in the first 32 seeds, no fault makes a timer miss its full hour', async (t) => {
   const hours = new Set()
-  const main = () => {
+  const main = ({ disk }) => {
+    setInterval(() => disk.writeFile('level', ''), 1_000)
     const note = () => Date.now() % 3_600_000 < 1_000 && hours.add(new Date().getHours())
     setTimeout(note, 3_600_000 - (Date.now() % 3_600_000))
   }
