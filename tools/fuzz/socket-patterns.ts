@@ -40,7 +40,7 @@ export function patternOptionsOf(random: Random): PatternOptions {
 interface Peer {
   readonly number: number
   readonly pipe: Pipe
-  /** What its present connection has subscribed to. */
+  /** What it has subscribed to, over all its connections. */
   readonly topics: Set<string>
   isBlocked: boolean
   isPaused: boolean
@@ -128,9 +128,8 @@ class PatternTrial implements Trial {
     pipe.flush()
   }
 
-  #lose(random: Random, { pipe, topics }: Peer): void {
+  #lose(random: Random, { pipe }: Peer): void {
     pipe.carrier = undefined
-    topics.clear()
     this.#pattern.handleLoss(pipe)
     if (random.once(4)) this.#pattern.discard(pipe)
     if (random.once(2)) this.#pattern.detach(pipe)
