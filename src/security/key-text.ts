@@ -31,7 +31,7 @@ export function fieldsOf(given: string): ReadonlyMap<string, string> {
     fields.set(`${section}/${name}`, value)
   }
   if (/device-key ?=/.test(words)) fields.set(DEVICE_FIELD, 'needed')
-  const [, networkId] = /\bnetwork ?= ?["“]? ?([\da-f]{16})/.exec(words) ?? []
+  const [, networkId] = /\bnetwork ?= ?["\u201c]? ?([\da-f]{16})/.exec(words) ?? []
   if (networkId !== undefined) fields.set(ID_FIELD, networkId)
   return fields
 }
