@@ -279,8 +279,13 @@ async function report(
   const reason =
     cause instanceof Error && !message.includes(cause.message) ? ` (${cause.message})` : ''
   const { nameFlag } = await loadWording()
-  const text = `lyre: ${nameFlag(message)}${reason}\n`
-  surroundings.errors.write(await withoutSecrets(text, args, surroundings))
+  const text = await withoutSecrets(`${nameFlag(message)}${reason}`, args, surroundings)
+  surroundings.errors.write(`lyre: ${text}\n`)
+  if (args.includes('--json')) {
+    const code = String(Object(error).code ?? 'ERR_LYRE_FAILED')
+    const line = { event: 'error', time: Date.now(), message: text, code }
+    surroundings.output.write(`${JSON.stringify(line)}\n`)
+  }
   // Compare the name, because importing the class would load all of Lyre.
   return name === 'UsageError' ? EXIT_USAGE : 1
 }

@@ -2,8 +2,11 @@
 
 import { hideSecrets } from './base/secrets.ts'
 
-/** An error that never repeats a key or a token, also not in its cause. */
-class DiscreetError extends Error {
+/** The base class of all errors of Lyre. They never repeat a key or a token, also not in their cause. */
+export abstract class LyreError extends Error {
+  /** The kind of error, for programs. The message may change, but the code does not. */
+  abstract readonly code: string
+
   constructor(message?: string, options?: { readonly cause?: unknown }) {
     super(message === undefined ? message : hideSecrets(String(message)), options)
     hideSecretsIn(options?.cause)
@@ -20,19 +23,19 @@ function hideSecretsIn(cause: unknown): void {
 }
 
 /** An argument or option is wrong, or the call is not possible now. The call changed nothing. */
-export class UsageError extends DiscreetError {
+export class UsageError extends LyreError {
   override readonly name = 'UsageError'
   readonly code = 'ERR_LYRE_USAGE'
 }
 
 /** The operating system refused, for example because a port is in use. `cause` is its error. */
-export class NetworkError extends DiscreetError {
+export class NetworkError extends LyreError {
   override readonly name = 'NetworkError'
   readonly code = 'ERR_LYRE_NETWORK'
 }
 
 /** `timeoutMs` passed, or the node stopped, before the awaited event happened. */
-export class TimeoutError extends DiscreetError {
+export class TimeoutError extends LyreError {
   override readonly name = 'TimeoutError'
   readonly code = 'ERR_LYRE_TIMEOUT'
 }
@@ -45,7 +48,7 @@ export class TimeoutError extends DiscreetError {
 export type PairingFailure = 'wrong-code' | 'several' | 'ended' | 'guesses' | 'failed'
 
 /** Two machines did not pair. No key was given to a machine that did not know the code. */
-export class PairingError extends DiscreetError {
+export class PairingError extends LyreError {
   override readonly name = 'PairingError'
   readonly code = 'ERR_LYRE_PAIRING'
   readonly reason: PairingFailure

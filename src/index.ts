@@ -62,9 +62,16 @@ export type {
 export type { PeerEvent, Trace } from '../protocol/peers/effects.ts'
 export type { ExitCause, Peer, PeerDiagnostics, PeerState } from '../protocol/peers/peer-record.ts'
 export type { Synced } from '../protocol/peers/sync.ts'
+export {
+  describeNoticers,
+  isShared as isSharedProblem,
+  type SharedCause,
+  sharedCausesOf,
+} from '../protocol/status/causes.ts'
 export type { Problem } from '../protocol/status/status.ts'
 export type { PeerValue } from '../protocol/values/peer-values.ts'
 export type { Headers, ZreCommand, ZreMessage } from '../protocol/zre/zre.ts'
+export type { Closable } from './base/closable.ts'
 export type { Content } from './base/content.ts'
 export {
   type EventOf,
@@ -116,6 +123,7 @@ export type { InterfaceChoice, SkipCode, SkippedInterface } from './discovery/in
 export type { MdnsDiagnostics } from './discovery/mdns.ts'
 export type { ScanDiagnostics } from './discovery/scan.ts'
 export {
+  LyreError,
   NetworkError,
   PairingError,
   type PairingFailure,

@@ -83,6 +83,7 @@ interface Searched<Found> extends Synced {
 
 /** Warnings about the node itself. Every verb writes them to standard error. */
 export const OWN_WARNINGS: readonly string[] = [
+  'option-unknown',
   'state-unwritten',
   'disk-volatile',
   'state-copied',
@@ -174,7 +175,8 @@ export async function perform(
       tell: (line) => json && output.writeLine(line),
       complain: (reason, hints = [], fields = {}) => {
         const why = hideSecrets(reason)
-        if (json) output.writeLine({ event: 'error', time: Date.now(), message: why, ...fields })
+        const line = { event: 'error', time: Date.now(), message: why, code: 'ERR_LYRE_FAILED' }
+        if (json) output.writeLine({ ...line, ...fields })
         const lines = [`lyre: ${why}`, ...hints.map((hint) => `  ${hint}`)]
         errors.write(`${lines.join('\n')}\n`)
       },

@@ -7,10 +7,12 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { extname, join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { createLyre, type Lyre, openPairing, pairWith } from 'lyre'
 import { devices, initDevices } from 'lyre/devices'
+import { listMaps, openMap } from 'lyre/maps'
 import { serveWeb } from 'lyre/web'
 import { rules, withdrawn } from './rules.ts'
 
@@ -75,7 +77,7 @@ async function pair(pi: (typeof PIS)[number]) {
 // The variables of the user must not lead a program to another network, key or state.
 const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('LYRE_'))
 const own = { LYRE_INTERFACE: '127.0.0.1', LYRE_PORT: String(beaconPort), LYRE_ALLOW_VOLATILE: '1' }
-const env = { ...Object.fromEntries(inherited), ...own }
+const env = { ...Object.fromEntries(inherited), ...own, LYRE_LOG_LEVEL: 'info' }
 
 /** Starts a program, and again after each end, as systemd would. */
 function start(name: string, device: string) {
@@ -89,6 +91,17 @@ function start(name: string, device: string) {
     running.delete(name)
     setTimeout(start, RESTART_MS, name, device)
   })
+}
+
+/** Does what `lyre map set` does, as soon as a controller keeps the map. */
+async function setLimits() {
+  const operator = createLyre({ name: 'operator', ...network, networkKey })
+  operator.on('warning', () => {})
+  await operator.start()
+  while (listMaps(operator).length === 0) await sleep(1_000)
+  const limits = await openMap(operator, 'limits', { memory: true })
+  await Promise.all([limits.set('dry', 35), limits.set('wet', 60)])
+  await operator.stop()
 }
 
 async function end() {
@@ -108,12 +121,13 @@ Type a name and Enter to kill that program for ${RESTART_MS / 1_000} seconds:
   the controller that leads   the other one takes over
   logger                      the sensors keep its readings, and it catches up
   pump                        the soil dries out, and the controller warns
-Under Operate, set dry and wet in the map limits: 35 and 60 are the defaults.
+Under Operate, change dry and wet in the map limits.
 Call pump.water under Operate, or in another terminal:
   npx lyre call pump.water --interface 127.0.0.1 --port ${beaconPort} --key "${networkKey}"
 The same flags work for lyre status, lyre devices, and lyre revoke pi-1.
 `)
 for (const { as, nodes } of PIS) for (const name of nodes) start(name, as)
+setLimits().catch(console.error)
 
 for await (const line of createInterface({ input: process.stdin, terminal: false })) {
   const name = line.trim()

@@ -175,6 +175,7 @@ function entityOf(
   const place = { site: node.site, node: node.name }
   const type = platform === 'button' ? undefined : stateTypeOf(hint, value, report)
   const isGraph = platform === 'sensor' && type === 'number' && !('device_class' in options)
+  const { device_class: deviceClass } = options
   const method = findMethod(node, call)
   const group = node.values.get(key)?.group
   if (call !== undefined && method === undefined) {
@@ -190,7 +191,7 @@ function entityOf(
     ...options,
     ...(type && {
       state_topic: topicOf({ kind: 'value', ...place, key }),
-      value_template: templateOf(type, field),
+      value_template: templateOf(deviceClass === 'timestamp' ? 'timestamp' : type, field),
     }),
     ...(method && { command_topic: topicOf({ kind: 'call', ...place, ...method }) }),
     ...PAYLOADS[platform],
@@ -233,12 +234,14 @@ function findMethod(
 }
 
 /** Any other payload gives `None`, which is the state unknown (home-assistant.md 2.3). */
-function templateOf(type: StateType, field: string | undefined): string {
+function templateOf(type: StateType | 'timestamp', field: string | undefined): string {
   const v = field === undefined ? 'value_json' : 'v'
   const state = {
     boolean: `${v} | lower if ${v} is boolean`,
     number: `${v} if ${v} is number and ${v} is not boolean`,
     string: `(${v} | string)[:${STATE_LENGTH_MAX}] if ${v} is string or ${v} is number`,
+    // No time in seconds is that large, and none in milliseconds that small.
+    timestamp: `${v}[:${STATE_LENGTH_MAX}] if ${v} is string else (${v} / 1000 if ${v} > 100000000000 else ${v}) | timestamp_utc if ${v} is number and ${v} is not boolean`,
   }[type]
   const template = `{{ ${state} else none }}`
   if (field === undefined) return template

@@ -38,10 +38,20 @@ export interface NodeStatus {
   readonly version: string | null
   /** How many of its peers answer, and have been there for a while. */
   readonly peerCount: number
+  /** Its wall clock, in milliseconds since 1970. Earlier versions send none. */
+  readonly wallMs?: number
   /** The worst first. */
   readonly problems: readonly Problem[]
   /** How many more problems it has. */
   readonly omittedCount: number
+}
+
+/** From this difference on, a clock counts as wrong. */
+export const CLOCK_SLACK_MS = 60_000
+
+/** The channel that a node opens to acknowledge the losses of a peer. Their sum is part of it, so that no later loss ends unseen. */
+export function channelOfAcknowledgement(uuid: string, problems: readonly Problem[]): string {
+  return `${STATUS_CHANNEL}/seen/${uuid}/${problems.reduce((sum, { count }) => sum + (count ?? 0), 0)}`
 }
 
 /** The text of a problem, with its subject if the text does not name that. */
@@ -78,7 +88,7 @@ export function decodeStatus(bytes: Uint8Array): NodeStatus {
   if (excess !== undefined || bytes.length > STATUS_BYTES_MAX) {
     throw new WireError('status.md 3.1', `a status has ${excess ?? `${bytes.length} bytes`}`)
   }
-  const { uptimeMs, version, peerCount, problems, omittedCount } = Object(parse(bytes))
+  const { uptimeMs, version, peerCount, wallMs, problems, omittedCount } = Object(parse(bytes))
   if (![uptimeMs, peerCount, omittedCount].every(isCount) || !Array.isArray(problems)) {
     throw new WireError('status.md 3.2', 'a status lacks a field')
   }
@@ -87,6 +97,7 @@ export function decodeStatus(bytes: Uint8Array): NodeStatus {
     uptimeMs,
     version: typeof version === 'string' ? cut(version, PROBLEM_WORD_BYTES_MAX) : null,
     peerCount,
+    ...(Number.isSafeInteger(wallMs) && { wallMs }),
     problems: known,
     omittedCount: omittedCount + problems.length - known.length,
   }

@@ -3,6 +3,7 @@
 // Spec: values.md.
 
 import { type Uuid, utf8 } from '../base/bytes.ts'
+import { matches } from '../base/patterns.ts'
 import type { Peer } from '../peers/peer-record.ts'
 import { type Frames, ID_HEADER } from '../zre/zre.ts'
 import { decodeScope, decodeValue, decodeValues, VALUES_BYTES_MAX, VALUES_MAX } from './values.ts'
@@ -21,11 +22,11 @@ export interface ValueChange {
 }
 
 /** A value of a peer. */
-export interface PeerValue {
+export interface PeerValue<Value = unknown> {
   /** The owner, as it was when it sent the value. */
   readonly peer: Peer
   readonly key: string
-  readonly value: unknown
+  readonly value: Value
   /** How long ago the owner set it. */
   readonly ageMs: number
   /** Whether the owner is gone, and the value is only there because of its `keepMs`. */
@@ -188,12 +189,14 @@ export class PeerValues {
   /** All values of a key, or of all keys. */
   list(key: string | undefined, now: number): PeerValue[] {
     const found: PeerValue[] = []
+    const isPattern = typeof key === 'string' && key.includes('*')
     for (const [owners, isOld] of [
       [this.#owners, false],
       [this.#former, true],
     ] as const) {
       for (const { peer, values } of owners.values()) {
-        for (const name of key === undefined ? values.keys() : [key]) {
+        for (const name of isPattern || key === undefined ? values.keys() : [key]) {
+          if (isPattern && !matches(key, name)) continue
           const stored = values.get(name)
           if (stored === undefined || stored.isRefused) continue
           const ageMs = Math.max(0, Math.round(now - stored.at))

@@ -2,6 +2,7 @@
 // Spec: values.md 4.
 
 import { type Uuid, utf8 } from '../base/bytes.ts'
+import { matches } from '../base/patterns.ts'
 import { groupOfChannel } from '../channels/channels.ts'
 
 /** How many different wishes a node can have. */
@@ -17,21 +18,34 @@ const WISH_BYTES_MAX = 190
 /** The wishes of a peer that has too many. */
 const TOO_MANY = new Set([EVERY_KEY])
 
-/** Whether one of the wishes is this key, or its beginning and `*`. */
+/** Whether one of the wishes matches this key. */
 export function isWanted(wishes: Iterable<string>, key: string): boolean {
   for (const wish of wishes) {
-    if (wish.endsWith('*') ? key.startsWith(wish.slice(0, -1)) : key === wish) return true
+    // Owners ask this for each value and peer, and most wishes are a beginning.
+    const isStart = wish !== NO_KEY && wish.indexOf('*') === wish.length - 1
+    if (isStart ? key.startsWith(wish.slice(0, -1)) : matches(wish, key)) return true
   }
   return false
 }
 
-/** The group for a wish. If the wish does not fit into the name of a group, this is the group for its beginning (values.md 4.3). */
+/** Whether some key of a pattern may match one of the wishes. */
+export function mayBeWanted(wishes: readonly string[], pattern: string): boolean {
+  if (!pattern.includes('*')) return isWanted(wishes, pattern)
+  const startOf = (text: string): string => text.replace(/\*.*/s, '')
+  const start = startOf(pattern)
+  return wishes.some(
+    (wish) => wish.startsWith(start) || (wish.includes('*') && start.startsWith(startOf(wish))),
+  )
+}
+
+/** The group for a wish. If the wish does not fit into the name of a group, or has a `*` inside, this is the group for its beginning (values.md 4.3). */
 export function groupOfWish(wish: string): string {
   let beginning = ''
   let bytes = 0
   for (const character of wish) {
     bytes += utf8(character).length
-    if (bytes >= WISH_BYTES_MAX || /\p{Cc}/u.test(character)) return `${GROUP_START}${beginning}*`
+    if (bytes >= WISH_BYTES_MAX || /[*\p{Cc}]/u.test(character))
+      return `${GROUP_START}${beginning}*`
     beginning += character
   }
   return GROUP_START + wish

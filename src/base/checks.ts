@@ -68,3 +68,11 @@ function outside({ min, max }: NumberRange, rule: string, value: unknown): Usage
   const upTo = max === undefined ? '' : ` to ${max}`
   return new UsageError(`${rule} from ${min}${upTo}, not ${shown(value, 'number')}`)
 }
+
+/** A wrapper of a node passes too. @param call such as `publish()`. @throws UsageError */
+export function checkNode(lyre: unknown, call: string): void {
+  if (typeof Object(lyre).channel === 'function') return
+  throw new UsageError(
+    `the first argument of ${call} is a node from startLyre(), not ${shown(lyre)}`,
+  )
+}

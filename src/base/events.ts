@@ -3,6 +3,7 @@
 
 import type { PeerEvent } from '../../protocol/peers/effects.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
+import { UsageError } from '../errors.ts'
 import type { Finding } from './finding.ts'
 import type { ProblemEvent } from './problems.ts'
 
@@ -110,6 +111,7 @@ export interface WarningEvent {
     | 'no-majority'
     | 'no-leader'
     | 'no-failover'
+    | 'voter-absent'
     | 'voters-differ'
     | 'vote-unsaved'
     | 'work-failed'
@@ -206,11 +208,21 @@ export type EventOf<Type, Event = LyreEvent | HandlerEvent> = Event extends {
     : never
   : never
 
+/** The types of all events of `lyre.on()`. */
+export const EVENT_NAMES: Readonly<Record<keyof LyreEvents, unknown>> = {
+  ...(Object.fromEntries(EVENT_TYPES.map((type) => [type, true])) as Record<
+    LyreEvent['type'],
+    true
+  >),
+  ...{ start: true, heard: true, problem: true },
+}
+
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
 
 /** Decodes content as UTF-8. Several frames are joined by line feeds. Invalid bytes become U+FFFD. */
 export function text(content: Uint8Array | readonly Uint8Array[]): string {
   if (ArrayBuffer.isView(content)) return decoder.decode(content)
+  if (!Array.isArray(content)) throw new UsageError('text() takes the content of a message')
   return content.map((frame) => decoder.decode(frame)).join('\n')
 }
 

@@ -108,7 +108,9 @@ export class KeyValidators {
   /** @throws UsageError if a pattern or a validator is wrong. */
   constructor(keys: KeySchemas) {
     if (isSchema(keys)) {
-      throw new UsageError(`keys has to be an object such as ${EXAMPLE}, not one validator`)
+      throw new UsageError(
+        `keys has to be an object such as ${EXAMPLE}, not one validator: that is the option schema`,
+      )
     }
     this.patterns = namesOf(checkObject('keys', keys))
     if (this.patterns.length === 0) throw new UsageError(`keys names no key: write ${EXAMPLE}`)
@@ -172,6 +174,15 @@ export class KeyValidators {
   #unnamed(key: unknown): string {
     return `there is no key ${shown(key)} in keys, which has ${this.patterns.join(', ')}`
   }
+}
+
+/** The option `schema`, as the validator of all keys. @throws UsageError if it is none. */
+export function validatorsOf(schema: StandardSchema | undefined): KeyValidators | undefined {
+  if (schema === undefined) return undefined
+  if (isSchema(schema)) return new KeyValidators({ '*': schema })
+  throw new UsageError(
+    `schema has to be a validator with Standard Schema, such as z.number(), not ${shown(schema)}`,
+  )
 }
 
 const EXAMPLE = "{ limit: z.number(), 'card/*': z.string() }"

@@ -122,6 +122,11 @@ export class Problems {
     if (entry !== undefined) entry.beganAt = now
   }
 
+  /** An operator has seen the losses. */
+  endLosses(): void {
+    this.#remove(({ fields }) => fields.count !== null, this)
+  }
+
   /** Takes over a loss of an earlier process. */
   restore({ code, text, count, ...options }: Loss): void {
     this.#put(this, { code, text, count }, { ...options, lastsMs: LOSS_MS - options.ageMs })

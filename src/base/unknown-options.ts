@@ -3,6 +3,7 @@
 import { RecentMap } from '../../protocol/base/recent-map.ts'
 import { UsageError } from '../errors.ts'
 import { checkObject, shown } from './checks.ts'
+import { suggestName } from './nearest-name.ts'
 import { hideSecrets } from './secrets.ts'
 import type { WarningNode } from './warnings.ts'
 
@@ -27,7 +28,7 @@ export function refuseUnknownOptions<Options extends object>(
   const unknown = keys.find((key) => !Object.hasOwn(names, key))
   // A class may have getters for other purposes, so they only cause a warning.
   if (unknown === undefined) return void warnOfUnknownOptions(undefined, call, options, names)
-  throw new UsageError(`there is no option ${unknown} of ${call}; ${listOf(names)}`)
+  throw new UsageError(`there is no option ${unknown} of ${call}; ${adviceFor(unknown, names)}`)
 }
 
 /**
@@ -45,25 +46,44 @@ export function warnOfUnknownOptions<Options extends object | undefined>(
   let isRight = Object.getPrototypeOf(options) === Object.prototype
   for (const key in options) isRight &&= Object.hasOwn(names, key)
   if (isRight) return
-  for (const mistake of mistakesIn(options, names)) {
-    tell(node, `${call} ignores ${mistake}; ${listOf(names)}`)
-  }
+  for (const mistake of mistakesIn(options, names)) tell(node, `${call} ignores ${mistake}`)
 }
 
-/** Whether a text is what warnOfUnknownOptions() prints. */
+/** For a handler that would never be called. A program may emit events of its own, so it is no error. @param owner such as `a map`. */
+export function warnOfUnknownEvent(
+  node: WarningNode,
+  owner: string,
+  type: string | symbol,
+  names: object,
+): void {
+  if (typeof type !== 'string' || Object.hasOwn(names, type)) return
+  const advice = suggestName(type, Object.keys(names), 'event')
+  tell(node, `${owner} never emits the event ${type}; ${advice}`)
+}
+
+/** For a pattern with the wildcards of MQTT, which are ordinary characters here. */
+export function warnOfMqttPattern(node: WarningNode | undefined, pattern: string): void {
+  const meant = pattern.replace(/(?<=^|\/)[#+](?=\/|$)/g, '*')
+  if (meant === pattern) return
+  tell(node, `# and + are no wildcards in the pattern ${pattern}; did you mean ${meant}?`)
+}
+
+/** Whether a text is one that this file prints. */
 export function isOptionWarning(text: string): boolean {
-  return /^lyre: .+ ignores .+; the (only option is|options are) /.test(text)
+  return /^lyre: .+; (did you mean|the (only|nearest) \w+ is|the (option|event)s are) /.test(text)
 }
 
 function mistakesIn(options: unknown, names: object): string[] {
   const isPlain = typeof options === 'object' && !Array.isArray(options)
   if (!isPlain || options instanceof AbortSignal) {
     const given = typeof options === 'object' ? shown(options) : `a ${typeof options}`
-    return [`${given}, because it takes an object`]
+    return [`${given}, because it takes an object; ${adviceFor('', names)}`]
   }
   // Methods are no mistake: an AbortController, which has `abort`, stands for `{ signal }`.
   const keys = [...Object.keys(options as object), ...gettersOf(options as object)]
-  return keys.filter((key) => !Object.hasOwn(names, key)).map((key) => `the unknown option ${key}`)
+  return keys
+    .filter((key) => !Object.hasOwn(names, key))
+    .map((key) => `the unknown option ${key}; ${adviceFor(key, names)}`)
 }
 
 /** The names of the getters that an object has from its classes. */
@@ -76,9 +96,8 @@ function gettersOf(options: object): string[] {
   return [...getters, ...gettersOf(parent)]
 }
 
-function listOf(names: object): string {
-  const list = Object.keys(names)
-  return list.length === 1 ? `the only option is ${list[0]}` : `the options are ${list.join(', ')}`
+function adviceFor(key: string, names: object): string {
+  return suggestName(key, Object.keys(names), 'option')
 }
 
 function tell(node: WarningNode | undefined, mistake: string): void {

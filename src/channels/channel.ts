@@ -2,8 +2,10 @@
 
 import { EventEmitter } from 'eventemitter3'
 import type { Uuid } from '../../protocol/base/bytes.ts'
+import { isUuid } from '../../protocol/base/bytes.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import type { Content } from '../base/content.ts'
+import { peerNamed } from '../base/peer-names.ts'
 import { warnOfUnknownOptions } from '../base/unknown-options.ts'
 
 const SEND_OPTIONS = { signal: true }
@@ -56,7 +58,7 @@ export class Channel extends EventEmitter<ChannelEvents> {
    * Sends a message to one peer in the channel.
    * @param options if `signal` is aborted while the message waits in the queue for the peer, it is not sent.
    * @returns 1 if it was queued, 0 if the peer is not in the channel or its queue is full, as in `lyre.whisper()`.
-   * @throws UsageError if the content exceeds a limit.
+   * @throws UsageError if the content exceeds a limit, or if `peer` is a name that no peer in the channel has, or several.
    */
   send(
     peer: Uuid | Peer,
@@ -64,7 +66,10 @@ export class Channel extends EventEmitter<ChannelEvents> {
     options: { readonly signal?: Withdrawal | undefined } = {},
   ): number {
     warnOfUnknownOptions(undefined, 'send()', options, SEND_OPTIONS)
-    return this.#node.send(typeof peer === 'string' ? peer : peer.uuid, content, options.signal)
+    const word = typeof peer === 'string' ? peer : peer?.uuid
+    const count = this.#node.send(word, content, options.signal)
+    if (count > 0 || isUuid(word)) return count
+    return this.#node.send(peerNamed(this.peers(), word).uuid, content, options.signal)
   }
 
   /** Sends a message to all peers in the channel. @returns for how many it was queued. */
@@ -80,5 +85,10 @@ export class Channel extends EventEmitter<ChannelEvents> {
   /** Leaves the channel. lyre.channel() opens it again. */
   close(): void {
     this.#node.close()
+  }
+
+  /** Calls close() at the end of an `await using` block. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.close()
   }
 }

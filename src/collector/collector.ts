@@ -178,6 +178,11 @@ export class Collector extends EventEmitter<CollectorEvents> {
     })
   }
 
+  /** The same as stop(). */
+  close(): Promise<void> {
+    return this.stop()
+  }
+
   /** Calls stop() at the end of the block: `await using collector = createCollector()`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.stop()

@@ -61,6 +61,11 @@ export class LogWatch extends EventEmitter<LogWatchEvents> {
     void this.#receiver.stop()
     this.#timer.set(NEVER)
   }
+
+  /** Calls close() at the end of an `await using` block. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.close()
+  }
 }
 
 /**

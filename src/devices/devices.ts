@@ -1,12 +1,14 @@
 // Reads and changes the list of devices through a node.
 
 import type { Right } from '../../protocol/devices/rights.ts'
+import type { Peer } from '../../protocol/peers/peer-record.ts'
 import { checkInteger, checkSignal } from '../base/checks.ts'
-import { refuseUnknownOptions } from '../base/unknown-options.ts'
+import { refuseUnknownOptions, warnOfMqttPattern } from '../base/unknown-options.ts'
 import { TimeoutError, UsageError } from '../errors.ts'
 import { type DeviceNode, deviceNodeOf } from '../node/devices/parts.ts'
 import type { Lyre } from '../node/lyre.ts'
 import { findDevice, ListEditor, type Some } from '../security/list-editor.ts'
+import { Rights } from '../security/rights.ts'
 import { type DeviceListing, type ListedDevice, listingOf } from './listing.ts'
 import { awaitSpread, SPREAD_MS, type Spread, type SpreadOptions } from './spread.ts'
 import { takeTurn } from './turns.ts'
@@ -53,6 +55,15 @@ export class Devices {
     return this.list().devices.find((one) => one.id === id) as ListedDevice
   }
 
+  /**
+   * Why a node may not do something, with the command that allows it. It is also the warning `forbidden`.
+   * @param peer default: this node.
+   * @returns undefined if it may.
+   */
+  refusal(right: Right, name: string, peer?: Peer): string | undefined {
+    return Rights.of(this.#lyre).refusal(peer ?? this.#lyre, right, name)
+  }
+
   /** Calls back after each change of the list. @returns a function that ends this. */
   onChange(listener: () => void): () => void {
     return this.#node.gate.watch(listener)
@@ -87,6 +98,8 @@ export class Devices {
     pattern?: Some<string>,
     options: SpreadOptions = {},
   ): Promise<Spread> {
+    for (const one of [pattern].flat())
+      if (typeof one === 'string') warnOfMqttPattern(undefined, one)
     return this.#change(options, (editor) => editor.allow(role, right, pattern ?? ''))
   }
 

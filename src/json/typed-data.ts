@@ -15,6 +15,8 @@ const NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d+)?$/i
 const TAGGED = /^\[[^[\]{"]*\][\s:]*[\p{L}\p{N}[]/u
 /** Texts that are almost JSON, and how to mend each. */
 const MISTAKES: readonly (readonly [RegExp, string])[] = [
+  [/^(\/\/|#|\/\*)[\s\S]*(\n|\*\/)\s*[{["\d][\s\S]*$/, 'JSON has no comments'],
+  [/^(-?[\d.]+|true|false|null)\s+(\/\/|\/\*)/, 'JSON has no comments'],
   [
     /^['‘]?[{[]/,
     'check its commas, and put keys and strings in double quotes, which a shell may have removed',

@@ -8,7 +8,16 @@ export { Alarm } from '../base/alarm.ts'
 export { noteWork } from '../base/begun-work.ts'
 export { type BulkWriter, bulkWritersOf } from '../base/bulk-writer.ts'
 export { type CallSite, captureSite, withSite } from '../base/call-site.ts'
-export { checkInteger, checkNumber, checkSignal, checkType, shown } from '../base/checks.ts'
+export {
+  checkInteger,
+  checkNode,
+  checkNumber,
+  checkObject,
+  checkSignal,
+  checkType,
+  shown,
+} from '../base/checks.ts'
+export { type Closable, closable } from '../base/closable.ts'
 export { copyOptions } from '../base/copy-options.ts'
 export { text, type ValueEvent, type WarningEvent } from '../base/events.ts'
 export { closeAfter, codeOf, forEachAtOnce, isMissing } from '../base/files.ts'
@@ -22,9 +31,11 @@ export {
   type OutputAt,
   type PatternOf,
   type PatternsAt,
+  validatorsOf,
 } from '../base/key-schemas.ts'
 export { listen } from '../base/library-listeners.ts'
 export type { NodeClock } from '../base/node-clock.ts'
+export { describeAbsence } from '../base/peer-names.ts'
 export type { Progress } from '../base/progress.ts'
 export { saveFile } from '../base/save-file.ts'
 export { hideSecrets } from '../base/secrets.ts'
@@ -44,13 +55,14 @@ export { Turns } from '../base/turns.ts'
 export {
   type OptionNames,
   refuseUnknownOptions,
+  warnOfMqttPattern,
   warnOfUnknownOptions,
 } from '../base/unknown-options.ts'
 export { Waiters, type WaitLimits } from '../base/waiters.ts'
 export type { WarningCode, WarningOptions } from '../base/warnings.ts'
 export type { Channel, ChannelMessage } from '../channels/channel.ts'
 export { peerChannelsOf } from '../channels/peer-channels.ts'
-export { NetworkError, TimeoutError, UsageError } from '../errors.ts'
+export { LyreError, NetworkError, TimeoutError, UsageError } from '../errors.ts'
 export type { Disk, DiskFile, DiskFlags, DiskStats, Host, Storage } from '../host.ts'
 export { type FindOptions, type Found, type List, listsOf } from '../node/lists.ts'
 export type { MetricSource } from '../observation/library-metrics.ts'
@@ -59,6 +71,7 @@ export { type Actor, quoted, Rights, type Signed } from '../security/rights.ts'
 export { wantUnseen } from '../values/unseen-wishes.ts'
 export { VALUES_CHANNEL } from '../values/values.ts'
 export { awaitAnswers, doubtOf } from './answers.ts'
+export { Opened } from './opened.ts'
 export { Scope } from './scope.ts'
 export type { Lyre }
 

@@ -4,6 +4,7 @@ import { NEVER } from '../../protocol/base/time.ts'
 import { groupOfChannel, idleGroupOf } from '../../protocol/channels/channels.ts'
 import type { Synced, SyncOptions } from '../../protocol/peers/sync.ts'
 import { type CallSite, captureSite } from '../base/call-site.ts'
+import { checkObject } from '../base/checks.ts'
 import type { WarningEvent } from '../base/events.ts'
 import type { Clock } from '../host.ts'
 
@@ -95,6 +96,7 @@ export class Lists {
 
   /** Waits for the complete list. */
   async find<Item>(list: List<Item>, options: FindOptions): Promise<Found<Item>> {
+    checkObject('options', options)
     this.#node.warnOfUnknownOptions(list.findName, options)
     this.#asked.get(list.snapshotName)?.()
     this.#asked.set(list.snapshotName, undefined)

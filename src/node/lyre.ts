@@ -4,13 +4,23 @@ import { EventEmitter } from 'eventemitter3'
 import { v4 } from 'uuid'
 import { bytesToUuid, isUuid, type Uuid, utf8 } from '../../protocol/base/bytes.ts'
 import { canonicalEndpoint } from '../../protocol/base/endpoints.ts'
-import { channelOfGroup, LOG_CHANNEL, publicGroups } from '../../protocol/channels/channels.ts'
+import {
+  channelOfGroup,
+  groupOfChannel,
+  LOG_CHANNEL,
+  publicGroups,
+} from '../../protocol/channels/channels.ts'
 import { type Device, isMarked } from '../../protocol/devices/device.ts'
+import { OWNER } from '../../protocol/devices/rights.ts'
 import type { LogFields, LogLevel } from '../../protocol/logging/log.ts'
 import { Harmony } from '../../protocol/peers/harmony.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import type { Synced } from '../../protocol/peers/sync.ts'
-import { type Problem, STATUS_CHANNEL } from '../../protocol/status/status.ts'
+import {
+  channelOfAcknowledgement,
+  type Problem,
+  STATUS_CHANNEL,
+} from '../../protocol/status/status.ts'
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
 import { EVERY_KEY } from '../../protocol/values/wishes.ts'
 import {
@@ -23,10 +33,11 @@ import {
   TEXT_BYTES_MAX,
 } from '../../protocol/zre/zre.ts'
 import { captureSite } from '../base/call-site.ts'
-import { checkSignal, checkType } from '../base/checks.ts'
+import { checkObject, checkSignal, checkType } from '../base/checks.ts'
 import { type Content, type ContentLimits, framesOf } from '../base/content.ts'
 import type { LyreEvents } from '../base/events.ts'
 import {
+  EVENT_NAMES,
   EventStream,
   type HandlerEvent,
   type LyreEvent,
@@ -37,9 +48,14 @@ import { codeOf } from '../base/files.ts'
 import { LibraryListeners } from '../base/library-listeners.ts'
 import { clockOf, lendClock, type NodeClock } from '../base/node-clock.ts'
 import type { NodePart } from '../base/part.ts'
+import { peerNamed } from '../base/peer-names.ts'
 import { Problems } from '../base/problems.ts'
 import { finishWork } from '../base/running-work.ts'
-import { warnOfUnknownOptions } from '../base/unknown-options.ts'
+import {
+  warnOfMqttPattern,
+  warnOfUnknownEvent,
+  warnOfUnknownOptions,
+} from '../base/unknown-options.ts'
 import { checkTimeout, Waiters, type WaitLimits } from '../base/waiters.ts'
 import type { Channel, Withdrawal } from '../channels/channel.ts'
 import { Channels } from '../channels/channels.ts'
@@ -216,6 +232,12 @@ export class Lyre extends EventEmitter<LyreEvents> {
       statusFor: (uuid) => this.#pump.status.of(uuid),
       tellsStatus: (uuid) => this.#harmony.tellsStatus(uuid),
       send: (uuid, message) => this.#openChannels().answer(uuid, STATUS_CHANNEL, message),
+      acknowledge: ({ device }, group) => {
+        const isOwner = device?.via === undefined && device?.roles.includes(OWNER) === true
+        const channel = channelOfAcknowledgement(this.uuid, this.#problems.losses())
+        if (group !== groupOfChannel(channel) || (this.#rights.isEnforced && !isOwner)) return
+        this.#problems.endLosses()
+      },
       congested: (options) => this.congested(options),
       drained: (options) => this.drained(options),
     })
@@ -425,6 +447,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * @throws UsageError if an option is wrong.
    */
   createSibling(options: SiblingOptions = {}): Lyre {
+    checkObject('options', options)
     const sibling = new Lyre(
       optionsOfSibling(options, this.#settings, this.#membership.lendKey(options.via)),
       options.host ?? this.#host,
@@ -465,16 +488,17 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * Calls `round` now, and then every `ms` milliseconds, until `signal` is aborted or the node stops. Rounds never overlap, and
    * stop() lets the last one end before it closes libraries such as feeds. If a round throws, the node emits the warning
    * `round-failed`, and the next round comes as usual.
+   * @param options `name`: what its problems call the loop. Default: such as `every(5000)`.
    * @returns a promise that resolves when the loop has ended, and never rejects.
    * @throws UsageError if an argument is wrong.
    */
   every(
     ms: number,
     round: Round,
-    options: { readonly signal?: AbortSignal | undefined } = {},
+    options: { readonly signal?: AbortSignal | undefined; readonly name?: string | undefined } = {},
   ): Promise<void> {
-    warnOfUnknownOptions(this, 'every()', options, { signal: true })
-    return repeat(this, this.#pump.stopHooks, ms, round, options.signal)
+    warnOfUnknownOptions(this, 'every()', options, { signal: true, name: true })
+    return repeat(this, this.#pump.stopHooks, ms, round, options)
   }
 
   /** Calls stop() at the end of the block: `await using lyre = createLyre()`. */
@@ -530,21 +554,24 @@ export class Lyre extends EventEmitter<LyreEvents> {
 
   /**
    * Sends a message to one peer.
-   * @param peer the peer or its uuid.
+   * @param peer the peer, its uuid or its name.
    * @param content do not change a Uint8Array after this call: it is sent without a copy.
    * @returns 1 if the message was queued. 0 if the peer is not here, or if its queue exceeded a limit such as
    * `limits.queueBytesMax`; the peer then exits with cause `limit`.
-   * @throws UsageError if the uuid is malformed, or if the content exceeds `limits.messageBytesMax` or `messageFramesMax`.
+   * @throws UsageError if no peer or several have that name, or if the content exceeds `limits.messageBytesMax` or `messageFramesMax`.
    */
-  whisper(peer: Uuid | Peer, content: Content): number {
-    const uuid = typeof peer === 'string' ? peer : peer?.uuid
+  whisper(peer: Uuid | string | Peer, content: Content): number {
+    const uuid = this.#uuidOf(peer)
     const frames = framesOf(content, this.#settings.limits)
     const count = this.#whisper(uuid, this.#channels?.wrap(uuid, frames) ?? frames)
     // Checking the digits takes as long as all the rest, so it is only done for an unknown uuid.
-    if (count === 0 && !isUuid(uuid)) {
-      throw wrongUuid(uuid)
-    }
-    return count
+    return count > 0 || isUuid(uuid) ? count : this.whisper(peerNamed(this.peers(), uuid), content)
+  }
+
+  /** It is called for each message, so a string with the length of a uuid passes for one. */
+  #uuidOf(peer: Uuid | string | Peer): Uuid {
+    const word = typeof peer === 'string' ? peer : peer?.uuid
+    return word?.length === UUID_DIGITS ? word : peerNamed(this.peers(), word ?? peer).uuid
   }
 
   #whisper(uuid: Uuid, content: Frames, signal?: Withdrawal): number {
@@ -617,33 +644,39 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * @throws UsageError if an argument is wrong, or above 256 values or 64 KiB for all of them with their keys.
    */
   set(key: string, value: unknown, options: ValueOptions = {}): void {
+    if (options === null) checkObject('options', options)
     warnOfUnknownOptions(this, 'set()', options, { group: true, keepMs: true, ageMs: true })
     this.#openValues().set(key, value, options)
     this.#hooks?.handleAction({ type: 'value', key, value })
   }
 
   /**
-   * The values of peers that this node has now: those of `key`, or all that it wants. A node takes part from its first call of set(),
+   * The values of peers that this node has now: those of a key or of a pattern such as `room/*`, or all that it wants.
+   * A node takes part from its first call of set(),
    * values(), want() or `on('value')`, and gets the values a moment later. Use findValues() to wait for them.
    */
-  values(key?: string): PeerValue[] {
-    return this.#openLists().snapshot(this.#listOfValues(key))
+  values<Value = unknown>(key?: string): PeerValue<Value>[] {
+    return this.#openLists().snapshot(this.#listOfValues<Value>(key))
   }
 
   /**
    * Like values(), but waits until all nodes have answered. The result names those that have not.
    * @throws as synced() does.
    */
-  findValues(key?: string, options: FindOptions = {}): Promise<Found<PeerValue>> {
-    return this.#openLists().find(this.#listOfValues(key), options)
+  findValues<Value = unknown>(
+    key?: string,
+    options: FindOptions = {},
+  ): Promise<Found<PeerValue<Value>>> {
+    return this.#openLists().find(this.#listOfValues<Value>(key), options)
   }
 
-  #listOfValues(key: string | undefined): List<PeerValue> {
+  #listOfValues<Value>(key: string | undefined): List<PeerValue<Value>> {
+    if (typeof key === 'string') warnOfMqttPattern(this, key)
     return {
       snapshotName: 'values()',
       findName: 'findValues()',
       channel: VALUES_CHANNEL,
-      read: () => this.#openValues().list(key),
+      read: () => this.#openValues().list(key) as PeerValue<Value>[],
       isFollowed: () => this.listenerCount('value') > 0 || this.#streams.size > 0,
     }
   }
@@ -677,12 +710,12 @@ export class Lyre extends EventEmitter<LyreEvents> {
   /**
    * Asks peers for more values than the option `want` names. Their present values follow a moment later. Wishes add up, so a library
    * can call this for its own keys, and takes nothing from the application.
-   * @param keys a key, the beginning of keys with `*` at its end, such as `room/*`, or a list of these.
+   * @param keys a key, a pattern such as `room/*` in which `*` stands for any text, or a list of these.
    * @returns a function that withdraws the wish. Values that no other wish matches are then gone for this node.
    * @throws UsageError if a key is wrong, or above 128 different wishes.
    */
   want(keys: string | readonly string[]): () => void {
-    const wishes = checkWishes(keys)
+    const wishes = checkWishes(keys, this)
     return this.#openValues().want(wishes)
   }
 
@@ -712,7 +745,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     handler: Handler<Type>,
     context?: unknown,
   ): this {
-    if (type === 'value') this.#openValues()
+    this.#handleListener(type, handler)
     return super.on(type, handler, context)
   }
 
@@ -721,7 +754,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     handler: Handler<Type>,
     context?: unknown,
   ): this {
-    if (type === 'value') this.#openValues()
+    this.#handleListener(type, handler)
     return super.once(type, handler, context)
   }
 
@@ -731,6 +764,12 @@ export class Lyre extends EventEmitter<LyreEvents> {
     context?: unknown,
   ): this {
     return this.on(type, handler, context)
+  }
+
+  #handleListener(type: keyof LyreEvents, handler: unknown): void {
+    if (typeof handler !== 'function') throw new UsageError('on() takes an event and a function')
+    warnOfUnknownEvent(this, 'a node', type, EVENT_NAMES)
+    if (type === 'value') this.#openValues()
   }
 
   /** The first call lets this node take part in the exchange of values. */
@@ -768,7 +807,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * passed. If you do not know the uuid, use the option `seeds`.
    * @throws UsageError if the uuid or the endpoint is malformed, or if this node is not started.
    */
-  requirePeer({ uuid, endpoint: given }: { readonly uuid: Uuid; readonly endpoint: string }): void {
+  requirePeer(input: { readonly uuid: Uuid; readonly endpoint: string }): void {
+    const { uuid, endpoint: given } = checkObject('the argument of requirePeer()', input)
     if (!isUuid(uuid)) throw new UsageError(`${String(uuid)} is not a uuid`)
     const endpoint = canonicalEndpoint(given)
     if (endpoint === undefined) {
@@ -860,6 +900,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
       readonly timeoutMs?: number | undefined
     } = {},
   ): Promise<Peer[]> {
+    checkObject('options', options)
     warnOfUnknownOptions(this, 'waitForPeers()', options, {
       group: true,
       signal: true,
@@ -900,6 +941,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
       readonly name?: string | undefined
     } = {},
   ): Promise<Synced> {
+    checkObject('options', options)
     warnOfUnknownOptions(this, 'synced()', options, {
       group: true,
       name: true,
@@ -917,12 +959,12 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * A queue is long from a quarter of `limits.queueBytesMax` (at most 1 MiB) or of `limits.queueMessagesMax` (at most 4,096
    * messages). Evasive and silent peers only count if you name them as `peer`, because in a group they would hold up all others.
    * The call is cheap enough to make after each message.
-   * @throws UsageError if `peer` is no uuid.
+   * @throws UsageError if `peer` is a name that no peer or several have.
    */
   congested(
     options: { readonly peer?: Uuid | Peer | undefined; readonly group?: string | undefined } = {},
   ): boolean {
-    const { peer, group } = options
+    const { peer, group } = options ?? {}
     // Loops call this for each message. A misspelt option can only matter if it leaves both unset.
     if (peer === undefined && group === undefined)
       warnOfUnknownOptions(this, 'congested()', options, QUEUE_OPTIONS)
@@ -930,11 +972,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   #isCongested(peer: Uuid | Peer | undefined, group: string | undefined): boolean {
-    const uuid = typeof peer === 'object' ? peer.uuid : peer
-    const isLong = this.#harmony.congested(uuid, group)
-    // Loops call this for each message, so they do not check each digit.
-    if (!isLong && uuid !== undefined && uuid.length !== UUID_DIGITS) throw wrongUuid(uuid)
-    return isLong
+    return this.#harmony.congested(peer === undefined ? undefined : this.#uuidOf(peer), group)
   }
 
   /**
@@ -951,8 +989,10 @@ export class Lyre extends EventEmitter<LyreEvents> {
       readonly timeoutMs?: number | undefined
     } = {},
   ): Promise<void> {
+    checkObject('options', options)
     warnOfUnknownOptions(this, 'drained()', options, QUEUE_OPTIONS)
-    const { peer, group, signal, timeoutMs = Number.POSITIVE_INFINITY } = options
+    const { group, signal, timeoutMs = Number.POSITIVE_INFINITY } = options
+    const peer = options.peer === undefined ? undefined : this.#uuidOf(options.peer)
     await this.#waiters.wait(
       { signal, timeoutMs },
       {
@@ -970,6 +1010,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
   events(
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncIterableIterator<LyreEvent | OverrunEvent> {
+    checkObject('options', options)
     warnOfUnknownOptions(this, 'events()', options, { signal: true })
     const signal = checkSignal(options.signal)
     const end = () => stream.end()
@@ -1042,7 +1083,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
       now: () => this.clock.now(),
       peers: () => this.peers(),
       tellsStatus: (uuid) => this.#harmony.tellsStatus(uuid),
-      openChannel: () => this.channel(STATUS_CHANNEL),
+      wall: () => this.clock.wall(),
+      openChannel: (name) => this.channel(name),
       count: (reason) => this.#harmony.count(reason),
       surface: (error) => this.#host.surface(error),
     })
@@ -1172,9 +1214,3 @@ function checkGroup(group: string): void {
 }
 
 const UUID_DIGITS = 32
-
-function wrongUuid(given: unknown): UsageError {
-  return new UsageError(
-    `${String(given)} is not a uuid of 32 lower-case hexadecimal digits; peersByName() finds peers by their names`,
-  )
-}

@@ -1,7 +1,7 @@
 // The loop of every(): periodic work of a program, which outlives its errors and ends with the node.
 
 import { Alarm } from '../base/alarm.ts'
-import { checkSignal } from '../base/checks.ts'
+import { checkSignal, checkType } from '../base/checks.ts'
 import type { NodeClock } from '../base/node-clock.ts'
 import { type RunningNode, watchRunEnd } from '../base/run-end.ts'
 import { hideSecrets } from '../base/secrets.ts'
@@ -27,8 +27,10 @@ export function repeat(
   hooks: StopHooks,
   ms: number,
   round: Round,
-  signal: AbortSignal | undefined,
+  options: { readonly signal?: AbortSignal | undefined; readonly name?: string | undefined },
 ): Promise<void> {
+  const { signal, name = `every(${ms})` } = options ?? {}
+  checkType('name', name, 'string')
   if (!Number.isFinite(ms) || ms < 1) {
     throw new UsageError(`every() takes a number of milliseconds from 1, not ${String(ms)}`)
   }
@@ -54,18 +56,24 @@ export function repeat(
     end()
     return isInRound ? running : undefined
   })
-  const running: Promise<void> = run(node, ms, watched, ending.signal).finally(() => {
-    unlisten()
-    unhook()
-    runEnd.close()
-  })
+  const running: Promise<void> = run(node, { ms, subject: name }, watched, ending.signal).finally(
+    () => {
+      unlisten()
+      unhook()
+      runEnd.close()
+    },
+  )
   return running
 }
 
-async function run(node: LoopNode, ms: number, round: Round, signal: AbortSignal): Promise<void> {
+async function run(
+  node: LoopNode,
+  { ms, subject }: { readonly ms: number; readonly subject: string },
+  round: Round,
+  signal: AbortSignal,
+): Promise<void> {
   const { clock } = node
   const warnings = new Warnings(node)
-  const subject = `every(${ms})`
   let longestMs = ms
   let hasSucceeded = false
   let hasTakenSignal = false
@@ -100,7 +108,7 @@ async function run(node: LoopNode, ms: number, round: Round, signal: AbortSignal
     } catch (error) {
       warnings.clear('round-stuck')
       const options = { subject, topic: '', error, afterMs: FAILING_MS }
-      if (!signal.aborted) warnings.raise('round-failed', textOf(error, ms), options)
+      if (!signal.aborted) warnings.raise('round-failed', textOf(error, subject), options)
     }
     stuck.clear()
     if (!runsOn()) longestMs = Math.max(longestMs, clock.now() - beganAt)
@@ -109,8 +117,8 @@ async function run(node: LoopNode, ms: number, round: Round, signal: AbortSignal
   unlisten()
 }
 
-function textOf(error: unknown, ms: number): string {
+function textOf(error: unknown, subject: string): string {
   const { message } = Object(error) as { readonly message?: unknown }
   const reason = hideSecrets(String(message ?? error))
-  return `a round of every(${ms}) failed, and the loop goes on: ${reason}`
+  return `a round of ${subject} failed, and the loop goes on: ${reason}`
 }

@@ -51,6 +51,7 @@ export class Status implements NodePart {
       uptimeMs: Math.round(now - this.#startedAt),
       version: problems.version,
       peerCount: harmony.settledPeers(SETTLED_MS, now).filter((uuid) => uuid !== asker).length,
+      wallMs: this.#clock.wall(),
       problems: problems.list(),
       omittedCount: 0,
     }

@@ -251,6 +251,7 @@ const UNITS: ReadonlyMap<string, number> = new Map([
   ['s', 1_000],
   ['m', 60_000],
   ['h', 3_600_000],
+  ['d', 86_400_000],
 ])
 
 /** A duration in milliseconds. @throws UsageError */
@@ -258,12 +259,14 @@ export function parseDuration(text: string): number {
   const [, digits, unit = ''] = /^(\d+(?:\.\d+)?)(\D+)$/.exec(text) ?? []
   const size = UNITS.get(unit)
   if (size !== undefined) return Math.round(Number(digits) * size)
-  throw new UsageError('A duration is a number with ms, s, m or h, such as 8m.')
+  throw new UsageError('A duration is a number with ms, s, m, h or d, such as 8m.')
 }
 
-/** A duration as users type it, in its largest whole unit. */
+/** A duration as users type it, in its largest whole unit. One day is `24h`. */
 export function formatDuration(ms: number): string {
-  const [unit, size] = [...UNITS].findLast(([, size]) => ms % size === 0) ?? ['ms', 1]
+  const [unit, size] = [...UNITS].findLast(
+    ([unit, size]) => ms % size === 0 && (unit !== 'd' || ms > size),
+  ) ?? ['ms', 1]
   return `${ms / size}${unit}`
 }
 

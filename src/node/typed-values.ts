@@ -141,7 +141,7 @@ class ValidatedValues {
 
   /** False for a pattern. @throws UsageError if it is a key without a validator. */
   #isKey(pattern: string): boolean {
-    if (typeof pattern === 'string' && pattern.endsWith('*')) return false
+    if (typeof pattern === 'string' && pattern.includes('*')) return false
     this.#validators.checkKey(pattern)
     return true
   }

@@ -3,7 +3,13 @@
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { groupOfChannel } from '../../protocol/channels/channels.ts'
-import { encodeStatus, type NodeStatus, STATUS_CHANNEL } from '../../protocol/status/status.ts'
+import type { Peer } from '../../protocol/peers/peer-record.ts'
+import {
+  CLOCK_SLACK_MS,
+  encodeStatus,
+  type NodeStatus,
+  STATUS_CHANNEL,
+} from '../../protocol/status/status.ts'
 import { Alarm } from '../base/alarm.ts'
 import type { LyreEvent } from '../base/events.ts'
 import type { NodeClock } from '../base/node-clock.ts'
@@ -17,10 +23,14 @@ export interface TellerNode extends Queues {
   /** Whether a peer has promised to understand a status. Some programs join every group. */
   tellsStatus(uuid: Uuid): boolean
   send(uuid: Uuid, message: Uint8Array): void
+  /** Ends the losses of the node, if the peer may ask for that, and this group acknowledges them. */
+  acknowledge(peer: Peer, group: string): void
 }
 
 const GROUP = groupOfChannel(STATUS_CHANNEL)
 const INTERVAL_MS = 1_000
+/** No event tells that the wall clock has been set. */
+const CLOCK_CHECK_MS = 10_000
 /** What a message has beside its content: the header of a WHISPER and the mark of the channel. */
 const HEADER_BYTES = 64
 
@@ -30,7 +40,10 @@ export class StatusTeller {
   readonly #askers = new Set<Uuid>()
   readonly #slowPeers: SlowPeers
   readonly #alarm: Alarm
+  readonly #clockAlarm: Alarm
   #toldAt = Number.NEGATIVE_INFINITY
+  /** The wall clock minus the monotonic one, at the last check. */
+  #offsetMs = 0
 
   constructor(node: TellerNode) {
     this.#node = node
@@ -39,6 +52,7 @@ export class StatusTeller {
       this.#toldAt = node.clock.now()
       for (const uuid of this.#askers) this.#tell(uuid)
     })
+    this.#clockAlarm = new Alarm(node.clock, () => this.#watchClock(true))
   }
 
   /** The node has this event, which may be about a group that the application does not see. */
@@ -47,9 +61,14 @@ export class StatusTeller {
       const { uuid } = event.peer
       if (this.#node.tellsStatus(uuid)) this.#askers.add(uuid)
       this.#tell(uuid)
+      this.#watchClock(this.#askers.size > 1)
+    } else if (event.type === 'join' && event.group.startsWith(`${GROUP}/`)) {
+      this.#node.acknowledge(event.peer, event.group)
     } else if (event.type === 'exit' || (event.type === 'leave' && event.group === GROUP)) {
       this.#askers.delete(event.peer.uuid)
-      if (this.#askers.size === 0) this.#alarm.clear()
+      if (this.#askers.size > 0) return
+      this.#alarm.clear()
+      this.#clockAlarm.clear()
     }
   }
 
@@ -57,6 +76,15 @@ export class StatusTeller {
   handleChange(): void {
     if (this.#askers.size > 0)
       this.#alarm.by(Math.max(this.#node.clock.now(), this.#toldAt + INTERVAL_MS))
+  }
+
+  /** @param isKnown whether a peer has been told the clock before. */
+  #watchClock(isKnown: boolean): void {
+    const { clock } = this.#node
+    const offsetMs = clock.wall() - clock.now()
+    if (isKnown && Math.abs(offsetMs - this.#offsetMs) >= CLOCK_SLACK_MS) this.handleChange()
+    this.#offsetMs = offsetMs
+    if (this.#askers.size > 0) this.#clockAlarm.within(CLOCK_CHECK_MS)
   }
 
   #tell(uuid: Uuid): void {

@@ -5,9 +5,16 @@ import { EventEmitter } from 'eventemitter3'
 import { NO_BYTES, type Uuid } from '../../protocol/base/bytes.ts'
 import { WireError } from '../../protocol/base/errors.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
-import { decodeStatus, type NodeStatus, type Problem } from '../../protocol/status/status.ts'
+import {
+  channelOfAcknowledgement,
+  decodeStatus,
+  type NodeStatus,
+  type Problem,
+  STATUS_CHANNEL,
+} from '../../protocol/status/status.ts'
 import type { LyreEvent } from '../base/events.ts'
 import type { Channel, ChannelMessage } from '../channels/channel.ts'
+import { clockProblems } from './far-clocks.ts'
 
 /** What a peer has said about itself. */
 export interface PeerStatus {
@@ -37,7 +44,8 @@ export interface WatchingNode {
   now(): number
   peers(): Peer[]
   tellsStatus(uuid: Uuid): boolean
-  openChannel(): Channel
+  wall(): number
+  openChannel(name: string): Channel
   /** Counts something that was ignored. */
   count(reason: string): void
   /** Reports an error that a handler threw. */
@@ -50,10 +58,16 @@ const NOTHING = { uptimeMs: null, version: null, peerCount: 0, problems: [], omi
 export class StatusWatch extends EventEmitter<StatusWatchEvents> {
   readonly #list: () => PeerStatus[]
   readonly #close: () => void
+  readonly #signal: (channel: string) => void
 
   /** Use lyre.watchStatus(). */
-  constructor(list: () => PeerStatus[], close: () => void) {
+  constructor(
+    list: () => PeerStatus[],
+    close: () => void,
+    signal: (channel: string) => void = () => {},
+  ) {
     super()
+    this.#signal = signal
     this.#list = list
     this.#close = close
   }
@@ -63,9 +77,22 @@ export class StatusWatch extends EventEmitter<StatusWatchEvents> {
     return this.#list()
   }
 
+  /** Asks each peer to end the problems about lost data that list() has now. With an enforced list of devices, peers obey only an owner. */
+  acknowledge(): void {
+    for (const { peer, problems } of this.list()) {
+      const hasLost = problems.some(({ count }) => count !== null)
+      if (hasLost) this.#signal(channelOfAcknowledgement(peer.uuid, problems))
+    }
+  }
+
   /** Peers stop telling when the last watch of the node is closed. It is idempotent. */
   close(): void {
     this.#close()
+  }
+
+  /** Calls close() at the end of an `await using` block. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.close()
   }
 }
 
@@ -82,11 +109,13 @@ export class StatusWatches {
 
   /** @throws UsageError if the node is in too many groups. */
   open(): StatusWatch {
-    this.#channel ??= this.#node.openChannel().on('message', (message) => this.#read(message))
+    this.#channel ??= this.#node
+      .openChannel(STATUS_CHANNEL)
+      .on('message', (message) => this.#read(message))
     const watch: StatusWatch = new StatusWatch(
-      () =>
-        this.#watches.has(watch) ? this.#node.peers().map((peer) => this.#statusOf(peer)) : [],
+      () => (this.#watches.has(watch) ? this.#list() : []),
       () => this.#close(watch),
+      (channel) => this.#node.openChannel(channel).close(),
     )
     this.#watches.add(watch)
     return watch
@@ -118,12 +147,37 @@ export class StatusWatches {
     this.#tell(peer)
   }
 
+  #list(): PeerStatus[] {
+    const now = this.#node.now()
+    const clocks = [...this.#told].flatMap(
+      ([
+        uuid,
+        {
+          status: { wallMs },
+          at,
+        },
+      ]) =>
+        wallMs === undefined
+          ? []
+          : [{ uuid, wallMs: wallMs + now - at, ageMs: Math.round(now - at) }],
+    )
+    const wrong = clockProblems(clocks, this.#node.wall())
+    return this.#node.peers().map((peer) => {
+      const status = this.#statusOf(peer)
+      const problem = wrong.get(peer.uuid)
+      return problem === undefined ? status : { ...status, problems: [...status.problems, problem] }
+    })
+  }
+
   #statusOf(peer: Peer): PeerStatus {
     const told = this.#told.get(peer.uuid)
     if (told === undefined) {
       return { peer, state: this.#node.tellsStatus(peer.uuid) ? 'pending' : 'unknown', ...NOTHING }
     }
-    const { status, at } = told
+    const {
+      status: { wallMs: _, ...status },
+      at,
+    } = told
     const ms = Math.round(this.#node.now() - at)
     const problems = status.problems.map((problem) => ({ ...problem, ageMs: problem.ageMs + ms }))
     return { peer, state: 'known', ...status, uptimeMs: status.uptimeMs + ms, problems }

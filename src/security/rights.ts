@@ -19,6 +19,8 @@ import type { Gate } from './gate.ts'
 /** A peer, the node itself, or a signer. Only `id` and `via` of the device count, so an old snapshot gets the present rights. */
 export interface Actor {
   readonly device?: Holder
+  /** Of a machine that may not join, and so has no name. */
+  readonly address?: string | undefined
 }
 
 /** A signature of a device, as hexadecimal digits. */
@@ -131,12 +133,12 @@ export class Rights {
     const holder = actor.device ?? (standing?.isRevoked(own) ? own : undefined)
     if (standing === undefined || standing.allows(holder, right, name)) return undefined
     const code = this.allows({ device: holder }, right, name) ? 'would-refuse' : 'forbidden'
-    const topic = `${holder?.id.slice(0, SHORT_ID_DIGITS)} ${holder?.via} ${right} ${name}`
+    const topic = `${holder?.id.slice(0, SHORT_ID_DIGITS)} ${holder?.via} ${right} ${actor.address ?? name}`
     const now = this.#node.clock.now()
     this.#complaints ??= new RecentMap(COMPLAINTS_MAX)
     let complaint = this.#complaints.get(topic)
     if (complaint?.code !== code || now >= complaint.quietUntil) {
-      const text = explain(standing, holder, right, name)
+      const text = explain(standing, { device: holder, address: actor.address }, right, name)
       complaint = { holder, right, name, code, text, quietUntil: now + QUIET_MS }
       this.#complaints.set(topic, complaint)
       this.#complain(topic, complaint)
@@ -222,12 +224,17 @@ export class Rights {
   }
 }
 
-function explain(standing: Standing, holder: Holder, right: Right, name: string): string {
+function explain(standing: Standing, actor: Actor, right: Right, name: string): string {
+  const { device: holder, address } = actor
   const granted = holder && standing.devices.get(holder.id)
   const act = right === 'join' ? right : `${right} ${quoted(name)}`
   const allow = (role: string): string => `lyre allow ${quoted(role)} ${act}`
   if (standing.isRevoked(holder)) {
     return `${standing.revoked.get(holder?.id ?? '')} may not ${act}, because it is revoked`
+  }
+  if (granted === undefined && right === 'join') {
+    const who = address === undefined ? 'a node' : `the machine at ${address}`
+    return `${who} without a listed device key may not join. If it belongs to you, an owner admits it with: lyre pair --as NAME`
   }
   if (granted === undefined) {
     return `a node without a listed device key may not ${act}. An owner pairs its machine, or allows it for all such nodes with: ${allow(KEY_ONLY)}`

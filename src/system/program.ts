@@ -1,5 +1,7 @@
 // Ties a node to the process whose main part it is: to its signals, and to its standard error.
 
+import { LyreError } from '../errors.ts'
+
 /** What a process needs of its node. */
 export interface ProgramNode {
   readonly name: string
@@ -8,6 +10,8 @@ export interface ProgramNode {
   on(type: 'warning', handler: (warning: { readonly text: string }) => void): unknown
   listenerCount(type: 'warning'): number
 }
+
+type ProgramProcess = Pick<NodeJS.Process, 'on' | 'off' | 'exit' | 'listenerCount'>
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 /** How long a program has for its own work after a signal has stopped its node. */
@@ -24,7 +28,7 @@ const REPEAT_MS = 1_000
 export async function startAsProgram(
   node: ProgramNode,
   listen: (type: 'start' | 'stop', listener: () => void) => unknown,
-  own: Pick<NodeJS.Process, 'on' | 'off' | 'exit'> = process,
+  own: ProgramProcess = process,
 ): Promise<void> {
   node.on('warning', ({ text }) => {
     // Peers choose parts of the text, which must not control the terminal.
@@ -34,16 +38,47 @@ export async function startAsProgram(
   const unlisten = () => {
     for (const signal of SIGNALS) own.off(signal, stop)
   }
+  let stopped: Promise<void> | undefined
   const stop = () => {
     // Without a handler, the next signal ends the process at once, also if a disk hangs.
     setTimeout(unlisten, REPEAT_MS).unref()
+    endQuietly(own)
     // The timer fires only if something else keeps the process alive, such as an interval of the program.
-    void node.stop().finally(() => setTimeout(own.exit, EXIT_MS).unref())
+    stopped = node.stop().finally(() => setTimeout(own.exit, EXIT_MS).unref())
   }
-  // Before this, a signal ends the process at once, also while start() waits for an interface.
-  listen('start', () => {
+  const listenToSignals = () => {
+    unlisten()
     for (const signal of SIGNALS) own.on(signal, stop)
-  })
+  }
+  listen('start', listenToSignals)
   listen('stop', unlisten)
-  await node.start()
+  listenToSignals()
+  try {
+    await node.start()
+  } catch (error) {
+    unlisten()
+    if (stopped === undefined) throw error
+  }
+  if (stopped !== undefined) await stopped.then(() => own.exit())
+}
+
+/** The processes that have got a signal. */
+const ending = new WeakSet<object>()
+
+/** Whether an uncaught error comes only from a signal: that has closed what the program was waiting for, or was using in a timer. */
+export function isCausedBySignal(own: object, error: unknown): boolean {
+  return ending.has(own) && error instanceof LyreError
+}
+
+/** Lets the process end with 0, unless it has handlers of its own or a real fault. */
+function endQuietly(own: ProgramProcess): void {
+  if (ending.has(own)) return
+  ending.add(own)
+  own.on('uncaughtException', (error) => {
+    if (isCausedBySignal(own, error) || own.listenerCount('uncaughtException') > 1) return
+    console.error(error)
+    own.exit(1)
+  })
+  // Node.js would exit with 13 if the top level still awaits something.
+  own.on('beforeExit', () => own.listenerCount('beforeExit') === 1 && own.exit())
 }

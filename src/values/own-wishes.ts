@@ -4,6 +4,8 @@
 import { VALUE_KEY_BYTES_MAX } from '../../protocol/values/values.ts'
 import { EVERY_KEY, groupOfWish, NO_KEY, WISHES_MAX } from '../../protocol/values/wishes.ts'
 import { fits } from '../../protocol/zre/zre.ts'
+import { warnOfMqttPattern } from '../base/unknown-options.ts'
+import type { WarningNode } from '../base/warnings.ts'
 import { UsageError } from '../errors.ts'
 
 /** What the wishes need of their node. */
@@ -14,17 +16,18 @@ export interface WishesNode {
 }
 
 /** Checks the option `want`, or the argument of want(). @returns the different wishes in it. @throws UsageError */
-export function checkWishes(given: string | readonly string[]): readonly string[] {
+export function checkWishes(
+  given: string | readonly string[],
+  node?: WarningNode,
+): readonly string[] {
   const wishes: readonly unknown[] = Array.isArray(given) ? given : [given]
   for (const wish of wishes) {
     if (typeof wish !== 'string' || wish === '' || !fits(wish, VALUE_KEY_BYTES_MAX)) {
       throw new UsageError(
-        `want has to be a key of 1 to ${VALUE_KEY_BYTES_MAX} bytes of UTF-8, a beginning such as room/*, or a list of these`,
+        `want has to be a key of 1 to ${VALUE_KEY_BYTES_MAX} bytes of UTF-8, a pattern such as room/*, or a list of these`,
       )
     }
-    if (wish.slice(0, -1).includes('*')) {
-      throw new UsageError(`want has to be a key, or a beginning with * at its end, not ${wish}`)
-    }
+    warnOfMqttPattern(node, wish)
   }
   return limited(new Set(wishes as readonly string[]))
 }

@@ -14,7 +14,7 @@ import {
   encodeValueOrThrow,
   VALUE_KEY_BYTES_MAX,
 } from '../../protocol/values/values.ts'
-import { isWanted, PeerWishes, wishOfGroup } from '../../protocol/values/wishes.ts'
+import { isWanted, mayBeWanted, PeerWishes, wishOfGroup } from '../../protocol/values/wishes.ts'
 import { fits, TEXT_BYTES_MAX } from '../../protocol/zre/zre.ts'
 import type { LyreEvent, ValueEvent, WarningEvent } from '../base/events.ts'
 import { type Queues, SlowPeers } from '../base/slow-peers.ts'
@@ -186,7 +186,7 @@ export class Values {
   list(key: string | undefined): PeerValue[] {
     // Libraries look for their keys also where no part of them wants these.
     const isOfProgram = typeof key === 'string' && !key.startsWith(LIBRARY_PREFIX)
-    if (isOfProgram && !this.#hasWarned && !isWanted(this.#ownWishes.list(), key)) {
+    if (isOfProgram && !this.#hasWarned && !mayBeWanted(this.#ownWishes.list(), key)) {
       this.#hasWarned = true
       const text = `values('${key}') is always empty, because this node does not want that key: add it to the option want, or call want()`
       this.#node.warn({ type: 'warning', code: 'value-unwanted', text, causes: [] })

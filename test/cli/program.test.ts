@@ -66,7 +66,7 @@ t.test('a mistake on the command line ends with 2 and advice', async (t) => {
     [['pipe', '--mailbox-port', '9-8'], /a port from 1 to 65535, or a range such as/],
     [['pipe', '--beacon-interval', '1ms'], /a duration from 10ms to 60s/],
     [['peers', '--count', '0'], /an integer from 1/],
-    [['peers', '--wait', '5'], /A duration is a number with ms, s, m or h/],
+    [['peers', '--wait', '5'], /A duration is a number with ms, s, m, h or d/],
     [['peers', '--wait', '600h'], /The longest time is 24 days/],
     [['peers', '--group', 'x'.repeat(256)], /a string of 1 to 255 bytes/],
     [['send', '--to', '', 'hi'], /a string of 1 to 255 bytes/],

@@ -2,6 +2,7 @@
 
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import type { CallSite } from '../../src/base/call-site.ts'
+import { closable } from '../../src/base/closable.ts'
 import { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
 import { CallError, slowValidator, withOrigin } from '../../src/libraries/calls/errors.ts'
 import { HandlerStream } from '../../src/libraries/calls/handler-stream.ts'
@@ -76,13 +77,12 @@ export class TabCalls {
     if (this.#served.has(name)) throw new UsageError(`this node serves ${name} already`)
     this.#served.set(name, served)
     this.#announce(served)
-    return {
-      stop: () => {
-        if (this.#served.get(name) !== served) return
-        this.#served.delete(name)
-        void this.#request({ withdraw: name })
-      },
+    const close = (): void => {
+      if (this.#served.get(name) !== served) return
+      this.#served.delete(name)
+      void this.#request({ withdraw: name })
     }
+    return { ...closable(close), stop: close }
   }
 
   /** Tells a new node what this tab serves. */

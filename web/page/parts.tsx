@@ -115,3 +115,21 @@ export function Unanswered({ scene }: { readonly scene: Scene }): VNode | null {
   if (names.length === 0) return null
   return <p class="hint warn">This may be incomplete: no answer from {names.join(', ')}.</p>
 }
+
+/** A text whose names and flags stay in one line each, unless they are too long for a phone. */
+export function Unbroken({ text }: { readonly text: string }): VNode {
+  const parts = text.split(/(?<!\S)((?=\S*-)\S{2,24})(?!\S)/)
+  return (
+    <bdi>
+      {parts.map((part, index) =>
+        index % 2 === 0 ? (
+          part
+        ) : (
+          <span key={index} class="whole">
+            {part}
+          </span>
+        ),
+      )}
+    </bdi>
+  )
+}

@@ -14,7 +14,7 @@ export type { RunResult } from '../shared/scene.ts'
 export type { ListenOptions, WebOptions, WebServer } from './options.ts'
 
 /** The server of a simulated run. */
-export interface RunServer extends Pick<WebServer, 'url' | 'port' | 'close'> {
+export interface RunServer extends Pick<WebServer, 'url' | 'port' | 'close'>, AsyncDisposable {
   /** Adds what happened next. Pass it to run() of `lyre/sim`. */
   moment(moment: Moment): void
   /** Adds the verdict of the run. */
@@ -63,6 +63,7 @@ export async function serveRun(title: string, options: ListenOptions = {}): Prom
     url,
     port,
     close,
+    [Symbol.asyncDispose]: close,
     moment: (moment) => recording.add(moment),
     end: (result) => recording.end(result),
   }

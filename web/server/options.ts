@@ -43,7 +43,7 @@ export interface WebOptions extends ListenOptions {
 }
 
 /** A running server. */
-export interface WebServer {
+export interface WebServer extends AsyncDisposable {
   /** The link to the page, with the token. */
   readonly url: string
   /** The link to the chat, or to your own page. */

@@ -75,6 +75,12 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
   const site = { tabs, posts: new PostReader(), token, app, addresses }
   listener.server.on('request', (request, response) => void answer(site, request, response))
   let closed: Promise<void> | undefined
+  const close = (): Promise<void> => {
+    subject.close()
+    listener.close()
+    closed ??= tabs.close()
+    return closed
+  }
   return {
     port,
     get url() {
@@ -86,12 +92,8 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
     get code() {
       return invite()?.code
     },
-    close() {
-      subject.close()
-      listener.close()
-      closed ??= tabs.close()
-      return closed
-    },
+    close,
+    [Symbol.asyncDispose]: close,
   }
 }
 

@@ -46,6 +46,7 @@ import { isPath, unquote } from './paths.ts'
 import { addresseesOf, findPerson, matchPeople } from './people.ts'
 import { isPrivateRoom } from './private-rooms.ts'
 import { ReceivedFiles } from './received-files.ts'
+import { whyMuted } from './rights.ts'
 import { SentFiles } from './sent-files.ts'
 import { ChatStatus } from './status.ts'
 import { Transcript } from './transcript.ts'
@@ -438,6 +439,7 @@ export class Conversation {
       this.#whispers.toRoom(group, said)
       return
     }
+    if (!this.#maySpeak(group)) return
     // Visitors are not announced, but they read messages as all members do.
     const members = this.#lyre.peersInGroup(group)
     this.#lyre.shout(group, said)
@@ -554,7 +556,15 @@ export class Conversation {
   #topic(room: string, text: string): void {
     if (isPrivateRoom(room)) this.#refuse('a private room has no topic')
     else if (text === '') this.notice(describeTopic(room, this.#status.topicOf(room)))
-    else this.deliveries.add(this.#status.setTopic(room, text === '-' ? '' : text))
+    else if (this.#maySpeak(room)) {
+      this.deliveries.add(this.#status.setTopic(room, text === '-' ? '' : text))
+    }
+  }
+
+  #maySpeak(room: string): boolean {
+    const why = whyMuted(this.#lyre, room)
+    if (why !== undefined) this.#refuse(`not sent: ${clean(why)}`)
+    return why === undefined
   }
 
   #away(reason: string): void {

@@ -21,6 +21,7 @@ const WARNINGS: readonly string[] = [
   'voters-differ',
   'vote-unsaved',
   'no-failover',
+  'voter-absent',
   'work-failed',
   'outsider',
 ]

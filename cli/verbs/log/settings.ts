@@ -27,7 +27,6 @@ export interface LogWishes {
 }
 
 const LEVELS = Object.keys(LOG_LEVELS)
-const DAY_MS = 86_400_000
 const SIZE_UNITS: ReadonlyMap<string, number> = new Map([
   ['', 1],
   ['k', 2 ** 10],
@@ -146,8 +145,7 @@ export function parseAge(text: string): number {
 }
 
 function parseTime(text: string): number {
-  if (/^[\d.]+(ms|s|m|h)$/.test(text)) return Date.now() - parseDuration(text)
-  if (/^\d+(\.\d+)?d$/.test(text)) return Date.now() - Math.round(Number.parseFloat(text) * DAY_MS)
+  if (/^[\d.]+(ms|s|m|h|d)$/.test(text)) return Date.now() - parseDuration(text)
   const [day = ''] = /^\d{4}-\d\d-\d\d/.exec(text) ?? []
   // Date.parse() takes a date without a time as UTC, and February 30 as a day in March.
   const time = Date.parse(text === day ? `${day}T00:00` : text)

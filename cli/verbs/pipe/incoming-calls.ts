@@ -127,7 +127,7 @@ export class IncomingCalls {
   /** Tells of an answer that cannot be sent. The program knows the errors that it has answered with. */
   #report(error: unknown): void {
     if (!(error instanceof UsageError)) return
-    const line = { event: 'error', time: Date.now(), message: error.message }
+    const line = { event: 'error', time: Date.now(), message: error.message, code: error.code }
     this.#output.write(line, this.#output.replies)
   }
 

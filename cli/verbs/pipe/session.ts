@@ -73,7 +73,8 @@ export class PipeSession {
   handleBadLine(line: Uint8Array, error: Error): void {
     const quoted = new TextDecoder().decode(line.subarray(0, 4 * QUOTE_LENGTH_MAX + 4))
     const cut = quoted.length > QUOTE_LENGTH_MAX ? `${quoted.slice(0, QUOTE_LENGTH_MAX)}…` : quoted
-    this.#reply({ event: 'error', time: Date.now(), message: error.message, line: cut })
+    const { message, code = 'ERR_LYRE_USAGE' } = error as Partial<UsageError>
+    this.#reply({ event: 'error', time: Date.now(), message, code, line: cut })
     const { call, id, answer } = salvageFields(line, ['call', 'id', 'answer'])
     if (call !== undefined) this.#outgoing.refuse(id, error)
     else this.#incoming.refuse(answer, error, !mayGoOn(line))

@@ -1,6 +1,14 @@
 // `lyre status`: what is wrong in the whole installation, in one table and in the exit code.
 
-import { findingsOf, type Problem, UsageError } from '../../../src/index.ts'
+import {
+  describeNoticers,
+  findingsOf,
+  isSharedProblem,
+  type Problem,
+  type SharedCause,
+  type StatusWatch,
+  UsageError,
+} from '../../../src/index.ts'
 import {
   type NodeSettings,
   parseText,
@@ -27,6 +35,8 @@ interface StatusSettings extends NodeSettings, WaitSettings {
   readonly optional?: readonly string[]
   /** Show each change until a signal arrives. */
   readonly watch?: true
+  /** End the reports of losses. */
+  readonly acknowledge?: true
   /** --wait, if it was typed. Otherwise the search takes as long as a slow network needs. */
   readonly searchMs?: number
 }
@@ -61,6 +71,7 @@ export function declare(verb: Verb): void {
       'listed devices, or their roles, that may be missing: tablet,guest',
       commaSeparated(parseText),
     )
+    .option('--acknowledge', 'show the table, and then end the reports of lost data in it')
     .option('--watch', 'show the table again after each change, until Ctrl-C')
   // Before withWait() puts in its default.
   verb.hook('preAction', () => void verb.setOptionValue('searchMs', verb.getOptionValue('wait')))
@@ -106,6 +117,10 @@ function showStatus(settings: StatusSettings, surroundings: Surroundings): Promi
     for (const word of optional.filter((one) => !known.includes(one)))
       visit.warn(`--optional names ${clean(word)}, but no device has that name or role`)
     show(visit, survey)
+    if (settings.acknowledge) {
+      if (!(await acknowledge(visit, watch, wait))) return 1
+      survey = look()
+    }
     while (settings.watch) {
       await pause(WATCH_MS).catch(() => {})
       if (!synced.isComplete) synced = await search().catch(() => synced)
@@ -121,8 +136,31 @@ function showStatus(settings: StatusSettings, surroundings: Surroundings): Promi
   })
 }
 
+/** @returns whether no node reports a loss any more. */
+async function acknowledge(visit: Visit, watch: StatusWatch, waitMs: number): Promise<boolean> {
+  const { network, pause, say, complain } = visit
+  const losers = (): string[] =>
+    watch
+      .list()
+      .filter(({ problems }) => problems.some(({ count }) => count !== null))
+      .map(({ peer }) => clean(peer.name))
+  const before = losers()
+  watch.acknowledge()
+  const endAt = network.now + waitMs
+  while (losers().length > 0 && network.now < endAt) await pause(POLL_MS)
+  const [left, done] = [losers(), before.filter((name) => !losers().includes(name))]
+  if (before.length === 0) say('No node reports a loss.')
+  if (done.length > 0) say(`Acknowledged the losses of ${done.join(', ')}.`)
+  if (left.length === 0) return true
+  complain(`the losses of ${left.join(', ')} are still reported`, [
+    'a node keeps them if it has lost more meanwhile, or has an earlier Lyre',
+    'with an enforced list of devices, only an owner can acknowledge them',
+  ])
+  return false
+}
+
 function show({ lyre, say, tell, warn }: Visit, survey: Survey): void {
-  const { nodes, devices, doubts } = survey
+  const { nodes, causes, devices, doubts } = survey
   tell({ reply: 'status', ...survey })
   // The table is not divided: the terminal breaks the long texts of its last column.
   const layout = { widthMax: Number.POSITIVE_INFINITY }
@@ -130,7 +168,11 @@ function show({ lyre, say, tell, warn }: Visit, survey: Survey): void {
   const missing = lyre.peers().length > 0 ? (devices ?? []).filter(isMissing) : []
   const isCutOff = findingsOf(lyre.diagnostics()).some(({ code }) => code === 'only-local-peers')
   const isCertain = hasHeard && !isCutOff && doubts.length === 0
-  const lines = [...nodes.flatMap(linesOf), ...missing.map((row) => lineOfMissing(row, isCertain))]
+  const lines = [
+    ...nodes.flatMap(linesOf),
+    ...causes.map(lineOfCause),
+    ...missing.map((row) => lineOfMissing(row, isCertain)),
+  ]
   const shown = (cells: readonly string[]) =>
     cells.filter((_, index) => devices !== undefined || HEADS[index] !== 'DEVICE')
   if (lines.length > 0) say(tableOf(shown(HEADS), lines.map(shown), layout))
@@ -164,9 +206,17 @@ function lineOfMissing({ name }: DeviceRow, isCertain: boolean): string[] {
   return ['-', clean(name, NAME_LENGTH_MAX), '-', '-', clean(text)]
 }
 
+function lineOfCause(cause: SharedCause<Problem>): string[] {
+  const { problem } = cause
+  const text = `${describe({ ...problem, subject: '' })}, ${clean(describeNoticers(cause))}`
+  return [clean(problem.subject, NAME_LENGTH_MAX), '-', '-', '-', text]
+}
+
 function linesOf(row: Row): string[][] {
   const { name, device, state, uptimeMs, version, problems, omittedCount } = row
-  const [word, told] = [WORDS[state], problems.map(describe)]
+  const told = problems.filter((problem) => !isSharedProblem(problem)).map(describe)
+  const isSound = told.length + omittedCount === 0 && (state === 'warning' || state === 'problem')
+  const word = WORDS[isSound ? 'ok' : state]
   const states = [
     ...(word === undefined || (state === 'missing' && told.length > 0) ? [] : [word]),
     ...told.map((line) => (state === 'missing' ? `missing: ${line}` : line)),

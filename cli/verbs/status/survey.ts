@@ -1,6 +1,7 @@
 // Puts the answers of all peers together: a row for each node, also for those that are missing, and whether somebody was left out.
 
 import type { Device, Lyre, Peer, PeerStatus, Problem, Synced } from '../../../src/index.ts'
+import { type SharedCause, sharedCausesOf } from '../../../src/index.ts'
 import { compareTexts, sorted } from '../../shared/order.ts'
 import { isCalled } from '../../shared/peer-flags.ts'
 import { isNameless, isTab, isVisitor } from '../../shared/visitors.ts'
@@ -27,6 +28,8 @@ export interface Survey {
   /** Why nodes or their problems may be missing. Empty if the answer is complete. */
   readonly doubts: readonly string[]
   readonly nodes: readonly Row[]
+  /** The problems of `nodes` that are about something else, each once. */
+  readonly causes: readonly SharedCause<Problem>[]
   /** All listed devices, if this machine has a list. */
   readonly devices?: readonly DeviceRow[]
 }
@@ -89,7 +92,7 @@ export function surveyOf(
   const devices = listing && callRoll(lyre, listing, optional)
   const isBad = ({ state }: Row | DeviceRow) => state === 'problem' || state === 'missing'
   const isWell = doubts.length === 0 && !nodes.some(isBad) && !devices?.some(isBad)
-  return { isWell, doubts, nodes, ...(devices && { devices }) }
+  return { isWell, doubts, nodes, causes: sharedCausesOf(nodes), ...(devices && { devices }) }
 }
 
 /** Any device can claim a stable id, or draw uuids until one begins with the right digits. */

@@ -53,8 +53,8 @@ export function readValue(
   const { min, max, isWhole, usual = 0 } = limit
   if (value === undefined) return usual
   if (key.endsWith('Ms')) {
-    const [, digits, unit = 'ms'] = /^(\d+(?:\.\d+)?)(ms|s|m|h)?$/.exec(value) ?? []
-    const exactMs = Number(digits) * (UNITS.get(unit) as number)
+    const [, digits, unit = 'ms'] = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)?$/.exec(value) ?? []
+    const exactMs = Number(digits) * (UNITS.get(unit) ?? DAY_MS)
     const ms = Math.round(exactMs)
     if (exactMs === 0 || (ms >= min && ms <= max)) return ms
     refuse(`a duration from ${spoken(min)} to ${spoken(max)}, or 0, such as ${spoken(usual)}`)

@@ -17,6 +17,7 @@ import { viewOf } from '../view.ts'
 import type { Bundle } from './bundle/bundle.ts'
 import { ProcessFiles } from './fs/process-files.ts'
 import type { ProjectFiles } from './fs/project-files.ts'
+import { isCausedBySignal } from './lyre-entries.ts'
 import { COMPILED_IMPORT, type Machine, namingPackage, REPLACE } from './machine.ts'
 import { Modules } from './modules.ts'
 import { simulateNavigator } from './navigator.ts'
@@ -371,6 +372,7 @@ export class Life implements Machine {
     return {
       ...handlers,
       threw: (realm, error) => {
+        if (isCausedBySignal(this.#modules?.process ?? this, error)) return
         const obstacle = this.#obstacle
         if (obstacle !== undefined && (error === obstacle || this.#isExiting)) this.#die(obstacle)
         else if (Object(error).code === IMPORT_ERROR)

@@ -11,6 +11,8 @@ import { drawNetworkKey } from '../../../src/security/network-key.ts'
 import { startAsProgram } from '../../../src/system/program.ts'
 import { type Machine, refusing, refusingMembers, withMembers } from './machine.ts'
 
+export { isCausedBySignal } from '../../../src/system/program.ts'
+
 const ENTRIES: Readonly<Record<string, () => Promise<object>>> = {
   lyre: () => import('../../../src/index.ts'),
   'lyre/protocol': () => import('../../../protocol/index.ts'),

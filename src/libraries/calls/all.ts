@@ -165,7 +165,11 @@ export class CallToAll {
     this.#hub.meter.count('out', this.#target, type)
     const request = this.#target
     this.#search?.close()
-    const error = errorOf({ type }, request, undefined, this.#hub.rights.refusalOfServers(request))
+    const error = errorOf({ type }, request, {
+      lyre: this.#hub.lyre,
+      peer: undefined,
+      refusal: this.#hub.rights.refusalOfServers(request),
+    })
     this.replies.fail(withOrigin(error, { request, peer: undefined, site: this.#site }))
   }
 

@@ -97,7 +97,7 @@ export class Call implements CallReceiver {
     const error =
       failure.type === 'timeout' && this.#call?.isHeld
         ? slowValidator('arguments', this.#target)
-        : errorOf(failure, this.#target, this.#peer, refusal)
+        : errorOf(failure, this.#target, { peer: this.#peer, refusal, lyre: this.#hub.lyre })
     const outcome = failure.type === 'error' || failure.type === 'refusal' ? 'failed' : failure.type
     this.#atLast(() => this.#fail(error, outcome))
   }

@@ -2,7 +2,15 @@
 
 import type { CallFailure, CallRequest } from '../../../protocol/calls/caller.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
-import { type CallSite, TimeoutError, UsageError, withSite } from '../kit.ts'
+import {
+  type CallSite,
+  describeAbsence,
+  type Lyre,
+  LyreError,
+  TimeoutError,
+  UsageError,
+  withSite,
+} from '../kit.ts'
 
 /**
  * A call failed. If the handler threw an error, `code` is the code of that error; without a code, it is `failed`.
@@ -11,7 +19,7 @@ import { type CallSite, TimeoutError, UsageError, withSite } from '../kit.ts'
  * `lost`: it ran, but its answer was lost. `busy`: the peer has too many calls. `method`: the peer has no such method. `arguments`,
  * `result`: a validator refused them, they cannot travel, or they exceed a limit. `forbidden`: the list of devices lacks a rule.
  */
-export class CallError extends Error {
+export class CallError extends LyreError {
   override readonly name = 'CallError'
   readonly code: string
   /** The message without the name of the call. If the handler threw an error, it is the message of that error. */
@@ -50,17 +58,30 @@ export function withOrigin(error: Error, { request, peer, site }: CallOrigin): E
   return withSite(Object.assign(error, { service, method, peer, message }), site, title)
 }
 
-/** Creates the error for an application. @param refusal why a peer that announces the service may not serve it. */
+/** What the node knows when a call fails. */
+interface Circumstances {
+  readonly lyre: Pick<Lyre, 'peers'>
+  readonly peer: Peer | undefined
+  /** Why a peer that announces the service may not serve it. */
+  readonly refusal?: string | undefined
+}
+
+/** Creates the error for an application. */
 export function errorOf(
   failure: CallFailure,
-  { service, method, timeoutMs }: CallRequest,
-  peer: Peer | undefined,
-  refusal?: string,
+  { service, method, timeoutMs, uuid, name: meant = uuid }: CallRequest,
+  { lyre, peer, refusal }: Circumstances,
 ): Error {
   const what = `${service}.${method}`
   const name = peer?.name ?? 'a peer that has exited'
   switch (failure.type) {
     case 'unserved': {
+      if (peer === undefined && meant !== undefined) {
+        return new CallError(
+          'unserved',
+          `${what} cannot be called: ${describeAbsence(lyre.peers(), meant)}`,
+        )
+      }
       const text = peer === undefined ? `no peer serves ${what}` : `${name} does not serve ${what}`
       const cause = refusal === undefined ? '' : ` with the right to do so: ${refusal}`
       return new CallError('unserved', text + cause)

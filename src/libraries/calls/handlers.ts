@@ -4,6 +4,7 @@ import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { UsageError } from '../kit.ts'
 import { CallError, noMethod } from './errors.ts'
 import type { AnyService } from './service.ts'
+import { checkService } from './service.ts'
 
 /** What a handler can know about its call beside the arguments. */
 export interface CallContext {
@@ -47,6 +48,7 @@ type AnyHandler = (...args: readonly unknown[]) => unknown
 
 /** @throws UsageError if serve() got something wrong. */
 export function checkServed({ service, handlers, onError }: ServedService): void {
+  checkService(service)
   if (Object(handlers) !== handlers) {
     throw new UsageError(`the handlers of ${service.name} have to be an object with its methods`)
   }

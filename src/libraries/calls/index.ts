@@ -45,7 +45,7 @@ export {
 const contexts: ContextStore = createAsyncStore<CallContext>()
 
 /**
- * Lets peers call the methods of `handlers`. This also works before start(), and lasts until you call stop() of the result.
+ * Lets peers call the methods of `handlers`. This also works before start(), and lasts until you call close() of the result.
  * @param handlers all their methods can be called, also those that the interface does not have.
  * @throws UsageError if this node serves the service already, or 1,024 others.
  */

@@ -4,7 +4,7 @@ import type { CallRequest } from '../../../protocol/calls/caller.ts'
 import { NAME_BYTES_MAX } from '../../../protocol/calls/calls.ts'
 import { fits } from '../../../protocol/zre/zre.ts'
 import { type CallSite, captureSite, checkSignal, noteWork, UsageError } from '../kit.ts'
-import { type AnyService, type MethodOptions, optionsOf } from './service.ts'
+import { type AnyService, checkService, type MethodOptions, optionsOf } from './service.ts'
 
 /** What to call. All calls of a method share it. */
 export interface CallTarget extends CallRequest {
@@ -38,6 +38,7 @@ const METHOD_OF = Symbol('methodOf')
 
 /** @throws UsageError if an option is wrong. */
 export function createRemote(service: AnyService, options: SharedOptions, start: Start): object {
+  checkService(service)
   const { timeoutMs = 30_000, findMs = 5_000, signal, uuid, name } = options
   for (const [option, ms] of Object.entries({ timeoutMs, findMs })) {
     if (typeof ms === 'number' && ms >= 0) continue
@@ -83,7 +84,7 @@ export function createRemote(service: AnyService, options: SharedOptions, start:
  * @throws UsageError if the name is too long.
  */
 export function methodOf(remote: object, name: string): RemoteMethod {
-  const create = (remote as { readonly [METHOD_OF]?: (name: string) => RemoteMethod })[METHOD_OF]
+  const create = (remote as { readonly [METHOD_OF]?: (name: string) => RemoteMethod })?.[METHOD_OF]
   if (create === undefined) throw new UsageError('methodOf() needs a result of use() or all()')
   return create(name)
 }

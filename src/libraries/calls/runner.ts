@@ -16,6 +16,7 @@ import {
 } from './handlers.ts'
 import { type CallMeter, NAMELESS } from './meter.ts'
 import { optionsOf, validate } from './service.ts'
+import { withoutStripped } from './stripping.ts'
 import { ValidationOrder } from './validation-order.ts'
 
 /** The context of a call. Most handlers never look at `signal`, and creating one takes longer than a call. */
@@ -154,7 +155,17 @@ export class Runner {
         (outcome) => this.#finish(run, outcome),
         (error) => this.#fail(run, error),
       )
-    } else this.#finish(run, { type: 'result', value })
+      return
+    }
+    const finish = (sent: unknown): void => this.#finish(run, { type: 'result', value: sent })
+    const sent = this.#stripped(run, value)
+    if (isPromise(sent)) sent.then(finish, (error) => this.#fail(run, error))
+    else finish(sent)
+  }
+
+  #stripped({ call, served }: Run, value: unknown): unknown {
+    const { result } = optionsOf(served.service, call.method)
+    return result === undefined ? value : withoutStripped(result, value)
   }
 
   async #stream(run: Run, values: AsyncIterable<unknown>): Promise<Outcome> {
@@ -171,7 +182,9 @@ export class Runner {
       else {
         const { done, value } = await within(served, context, next)
         if (done) return { type: 'end' }
-        if (!call.isAborted) outcome = this.#send(run, () => this.#callee.sendValue(call, value))
+        let sent = this.#stripped(run, value)
+        if (isPromise(sent)) sent = await sent
+        if (!call.isAborted) outcome = this.#send(run, () => this.#callee.sendValue(call, sent))
       }
     }
     // A generator that still runs ends before the next call of a method that takes one at a time.

@@ -1,7 +1,7 @@
 // Serves a service: peers can call its handlers.
 
 import { SERVICES_MAX } from '../../../protocol/calls/calls.ts'
-import { type Lyre, UsageError, warnOfUnknownOptions } from '../kit.ts'
+import { type Closable, closable, type Lyre, UsageError, warnOfUnknownOptions } from '../kit.ts'
 import { type CallContext, checkServed, methodsOf, type ServedService } from './handlers.ts'
 import { hubOf } from './hub.ts'
 import { optionsOf } from './service.ts'
@@ -37,8 +37,10 @@ export type Handler<Method> = Method extends (...args: infer Args) => infer Resu
 export type Handlers<Methods> = { readonly [Name in keyof Methods]: Handler<Methods[Name]> }
 
 /** A service that this node serves. */
-export interface Serving {
+export interface Serving extends Closable {
   /** Serves it no longer. Calls that run may end. */
+  close(): void
+  /** The same as close(). */
   stop(): void
 }
 
@@ -64,11 +66,10 @@ export function startServing(lyre: Lyre, served: ServedService): Serving {
   }
   hub.serve({ name, isExact: service.isExact === true, methods }, new Set(single))
   services.set(name, served)
-  return {
-    stop() {
-      if (services.get(name) !== served) return
-      services.delete(name)
-      hub.withdraw(name)
-    },
+  const close = (): void => {
+    if (services.get(name) !== served) return
+    services.delete(name)
+    hub.withdraw(name)
   }
+  return { ...closable(close), stop: close }
 }

@@ -8,6 +8,7 @@ import {
   isPromise,
   type SchemaResult,
   type StandardSchema,
+  shown,
   UsageError,
   warnOfUnknownOptions,
 } from '../kit.ts'
@@ -132,6 +133,15 @@ function entriesOf(methods: object): [string, MethodOptions | undefined][] {
     }
   }
   return [...entries]
+}
+
+/** @throws UsageError unless it is a definition. */
+export function checkService(service: AnyService): void {
+  if (typeof service?.name === 'string' && Object(service.methods) === service.methods) return
+  const name = typeof service === 'string' ? service : 'name'
+  throw new UsageError(
+    `a service needs its definition: defineService('${name}'), not ${shown(service)}`,
+  )
 }
 
 /** The options of a method by its name, which may come from a peer. */

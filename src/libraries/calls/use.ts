@@ -4,6 +4,8 @@ import { isUuid, type Uuid } from '../../../protocol/base/bytes.ts'
 import { CALLS_CHANNEL } from '../../../protocol/calls/calls.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import {
+  checkNode,
+  checkObject,
   type FindOptions,
   type Found,
   type List,
@@ -78,6 +80,8 @@ export function use<Methods extends object>(
   service: AnyService<Methods>,
   options: UseOptions = {},
 ): Remote<Methods> {
+  checkNode(lyre, 'use()')
+  checkObject('options', options)
   const hub = callerHubOf(lyre)
   warnOfUnknownOptions(lyre, 'use()', options, USE_OPTIONS)
   const { peer, timeoutMs, findMs, signal } = options
@@ -105,6 +109,8 @@ export function all<Methods extends object>(
   service: AnyService<Methods>,
   options: AllOptions = {},
 ): RemoteOfAll<Methods> {
+  checkNode(lyre, 'all()')
+  checkObject('options', options)
   const hub = callerHubOf(lyre)
   warnOfUnknownOptions(lyre, 'all()', options, ALL_OPTIONS)
   const isPatient = options.findMs === undefined
@@ -118,11 +124,13 @@ export function all<Methods extends object>(
 /** The peers that serve something and have the right to, as far as this node knows now. It learns of them a moment after it starts or
  * first uses services. Use findServers() to wait for them. */
 export function servers(lyre: Lyre): Server[] {
+  checkNode(lyre, 'servers()')
   return listsOf(lyre).snapshot(serverList(lyre))
 }
 
 /** Like servers(), but waits until all nodes have answered. The result names those that have not. @throws as `lyre.synced()` does. */
 export function findServers(lyre: Lyre, options: FindOptions = {}): Promise<Found<Server>> {
+  checkNode(lyre, 'findServers()')
   return listsOf(lyre).find(serverList(lyre), options)
 }
 
@@ -138,6 +146,7 @@ function serverList(lyre: Lyre): List<Server> {
 
 /** Calls back with servers() whenever a peer begins or ceases to serve something. @returns a function that ends this. */
 export function watchServers(lyre: Lyre, callback: (servers: Server[]) => void): () => void {
+  checkNode(lyre, 'watchServers()')
   if (typeof callback !== 'function') throw new UsageError('watchServers() needs a function')
   const hub = callerHubOf(lyre)
   const scope = Scope.overRestarts(lyre)

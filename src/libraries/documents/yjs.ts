@@ -4,7 +4,14 @@
 import { EventEmitter } from 'eventemitter3'
 import { Awareness } from 'y-protocols/awareness'
 import type { Doc } from 'yjs'
-import { isOn, type Lyre, UsageError, warnOfUnknownOptions } from '../kit.ts'
+import {
+  checkNode,
+  checkObject,
+  isOn,
+  type Lyre,
+  UsageError,
+  warnOfUnknownOptions,
+} from '../kit.ts'
 import { YjsSession } from './yjs-session.ts'
 
 /** The options of shareYjs(). */
@@ -113,6 +120,11 @@ export class YjsProvider extends EventEmitter<YjsProviderEvents> {
     if (this.#ownsAwareness) this.awareness.destroy()
   }
 
+  /** Calls close() at the end of an `await using` block. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.close()
+  }
+
   /** Calls close(), and removes all handlers. */
   destroy(): void {
     this.close()
@@ -155,6 +167,10 @@ export function shareYjs(
   doc: Doc,
   options: ShareYjsOptions = {},
 ): YjsProvider {
+  checkNode(lyre, 'shareYjs()')
+  if (typeof doc?.on !== 'function')
+    throw new UsageError('shareYjs() takes a node, a name and a Y.Doc')
+  checkObject('options', options)
   return new YjsProvider(lyre, name, doc, options)
 }
 

@@ -1,15 +1,23 @@
 // An open feed: its methods, and how it closes.
 
-import { EventEmitter } from 'eventemitter3'
 import type { Range } from '../../../protocol/feeds/ranges.ts'
 import type { SavedPosition } from '../../../protocol/feeds/saved.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
-import { Alarm, noteWork, onAbort, UsageError, Waiters, warnOfUnknownOptions } from '../kit.ts'
+import {
+  Alarm,
+  checkObject,
+  noteWork,
+  Opened,
+  onAbort,
+  UsageError,
+  Waiters,
+  warnOfUnknownOptions,
+} from '../kit.ts'
 import { Confirmations } from './confirmations.ts'
 import type { FeedContext, HandlerCalls } from './context.ts'
 import { Exchange } from './exchange.ts'
 import type { SavedLedger } from './ledger.ts'
-import { entryOf, formatId, type ReadSettings, readSettingsOf } from './options.ts'
+import { entryOf, formatId, type ReadSettings, readSettingsOf, valueOfEntry } from './options.ts'
 import { PositionFile } from './position-file.ts'
 import { Reading } from './reading.ts'
 import { statusOf } from './status.ts'
@@ -40,7 +48,7 @@ export interface Opening
 }
 
 /** See {@link Feed}. */
-export class OpenFeed extends EventEmitter<FeedEvents> implements Feed {
+export class OpenFeed extends Opened<FeedEvents> implements Feed {
   readonly name: string
   readonly #exchange: Exchange
   readonly #context: FeedContext
@@ -58,7 +66,7 @@ export class OpenFeed extends EventEmitter<FeedEvents> implements Feed {
   #ending: Promise<void> | undefined
 
   constructor({ peers, position, calls, release, ...base }: Opening) {
-    super()
+    super(base.scope.lyre, 'a feed', { gap: true })
     const { scope } = base
     const { clock } = scope.lyre
     this.name = base.reports.feed
@@ -108,7 +116,8 @@ export class OpenFeed extends EventEmitter<FeedEvents> implements Feed {
   async #append(value: unknown, options: AppendOptions): Promise<string> {
     this.#checkOpen()
     const entry = entryOf(value, options)
-    const { scope, authority, store } = this.#context
+    const { scope, authority, store, settings } = this.#context
+    settings.validators?.check('the entry', valueOfEntry(entry))
     // Without the right, the entry is stored and waits for it, so that a missing rule costs no reading.
     authority.tries(scope.lyre, 'append')
     if (entry.to !== undefined) authority.checkRecipient(entry.to)
@@ -175,12 +184,14 @@ export class OpenFeed extends EventEmitter<FeedEvents> implements Feed {
   }
 
   async delivered(id: string, options: FeedWaitOptions = {}): Promise<void> {
+    checkObject('options', options)
     this.#checkOpen()
     warnOfUnknownOptions(this.#context.scope.lyre, 'delivered()', options, WAIT_OPTIONS)
     await this.#confirmations.delivered(id, options)
   }
 
   async fetched(options: FeedWaitOptions = {}): Promise<void> {
+    checkObject('options', options)
     this.#checkOpen()
     warnOfUnknownOptions(this.#context.scope.lyre, 'fetched()', options, WAIT_OPTIONS)
     await this.#confirmations.fetched(
@@ -209,10 +220,6 @@ export class OpenFeed extends EventEmitter<FeedEvents> implements Feed {
 
   close(): Promise<void> {
     return this.#close(undefined)
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.close()
   }
 
   /** Lets the handler finish its entry, and saves the position, while the node and its other libraries still work. */

@@ -3,6 +3,7 @@
 import { createAsyncStore } from '../../system/async-store.ts'
 import { systemHost } from '../../system/index.ts'
 import type { Host, Lyre } from '../kit.ts'
+import { checkObject } from '../kit.ts'
 import { saveFeedWith } from './archive.ts'
 import type { HandlerCalls } from './context.ts'
 import { openFeedWith } from './open.ts'
@@ -30,14 +31,14 @@ const calls: HandlerCalls = createAsyncStore<object>
  * Opens a feed: a log on the disk of each writer, which readers fetch whenever they meet the writer or a keeper. It starts the node,
  * because only a started node has its state folder for itself. The feed closes when the node stops.
  * @param name 1 to 128 bytes of UTF-8 without control characters. Nodes with the same name share the feed.
- * @typeParam Value what the entries are. It is not checked.
+ * @typeParam Value what the entries are. Only the option `schema` checks that.
  * @throws UsageError if an argument is wrong, the node has no `state` or is stopping, or the feed is open; the errors of start() and
  * of the disk.
  */
 export function openFeed<Value = unknown>(
   lyre: Lyre,
   name: string,
-  options: FeedOptions = {},
+  options: FeedOptions<Value> = {},
 ): Promise<Feed<Value>> {
   return openFeedWith<Value>(calls, lyre, name, options)
 }
@@ -48,6 +49,7 @@ export function openFeed<Value = unknown>(
  * @throws UsageError if an option is wrong, or a node already saves to that folder; the errors of the disk. The next call goes on with the entry that failed.
  */
 export async function saveFeed(lyre: Lyre, feed: Feed, options: SaveFeedOptions): Promise<void> {
+  checkObject('the node', lyre)
   // A wrapper of a node may pass no host on.
   const host: Host | undefined = lyre.disk === systemHost.disk ? systemHost : lyre.host
   await saveFeedWith(host?.storage, lyre, feed, options)

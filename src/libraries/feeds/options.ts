@@ -9,13 +9,16 @@ import { ENTRY_BYTES_MAX, type Entry } from '../../../protocol/feeds/batch.ts'
 import { encodeValueOrThrow } from '../../../protocol/values/values.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
 import {
+  checkNode,
   checkNumber,
   checkSignal,
   checkType,
+  type KeyValidators,
   type Lyre,
   refuseUnknownOptions,
   shown,
   UsageError,
+  validatorsOf,
   warnOfUnknownOptions,
 } from '../kit.ts'
 import type { GivenLimits } from './store/types.ts'
@@ -33,6 +36,7 @@ export interface FeedSettings extends GivenLimits {
   readonly syncMs: number
   readonly keeper: boolean
   readonly memory: boolean
+  readonly validators: KeyValidators | undefined
 }
 
 /** What the id of an entry says. */
@@ -44,15 +48,14 @@ export interface EntryId {
 
 /** @throws UsageError if an argument of openFeed() is wrong, or the node cannot have the feed. */
 export function settingsOf(lyre: Lyre, name: string, options: FeedOptions): FeedSettings {
-  if (typeof lyre?.channel !== 'function') {
-    throw new UsageError('the first argument of openFeed() is a node from createLyre()')
-  }
+  checkNode(lyre, 'openFeed()')
   if (!isChannelName(name) || !fits(name, NAME_BYTES_MAX)) {
     throw new UsageError(
       `the name of a feed is a string of 1 to ${NAME_BYTES_MAX} bytes without control characters`,
     )
   }
   refuseUnknownOptions('openFeed()', options, {
+    schema: true,
     bytesMax: true,
     keepMs: true,
     whenFull: true,
@@ -81,7 +84,15 @@ export function settingsOf(lyre: Lyre, name: string, options: FeedOptions): Feed
       `a feed needs limits.messageBytesMax of at least ${MESSAGE_BYTES_MIN}, and limits.messageFramesMax of at least ${MESSAGE_FRAMES_MIN}`,
     )
   }
-  return { bytesMax, keepMs, whenFull, syncMs, keeper, memory }
+  return {
+    bytesMax,
+    keepMs,
+    whenFull,
+    syncMs,
+    keeper,
+    memory,
+    validators: validatorsOf(options.schema),
+  }
 }
 
 /** The options of read(), after their checks. */

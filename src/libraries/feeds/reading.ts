@@ -338,6 +338,10 @@ export class Reading {
       reports.refuse(writer, 'an entry is not JSON')
       return undefined
     }
-    return { id: formatId({ epoch, number, to }), writer, value, to, writtenAt, ageMs }
+    const id = formatId({ epoch, number, to })
+    const valid = this.#context.settings.validators?.validate(`the entry ${id}`, value) ?? { value }
+    if ('value' in valid) return { id, writer, value: valid.value, to, writtenAt, ageMs }
+    reports.refuse(writer, valid.failure)
+    return undefined
   }
 }

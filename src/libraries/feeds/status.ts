@@ -7,6 +7,7 @@ import { countOf } from '../../../protocol/feeds/ranges.ts'
 import { splitReaderKey } from '../../../protocol/feeds/reader-keys.ts'
 import {
   type Alarm,
+  checkNode,
   type FindOptions,
   type Found,
   knownValues,
@@ -115,11 +116,13 @@ export class StatusValue {
 /** The feeds that peers have open, as far as this node knows now, each with its sizes and the 32 readers with the largest backlogs.
  * The first call joins the group `lyre/feeds`, and the statuses follow a moment later. Use findFeeds() to wait for them. */
 export function listFeeds(lyre: Lyre): PeerFeedStatus[] {
+  checkNode(lyre, 'listFeeds()')
   return listsOf(lyre).snapshot(feedList(lyre))
 }
 
 /** Like listFeeds(), but waits until all nodes have answered. The result names those that have not. @throws as `lyre.synced()` does. */
 export function findFeeds(lyre: Lyre, options: FindOptions = {}): Promise<Found<PeerFeedStatus>> {
+  checkNode(lyre, 'findFeeds()')
   return listsOf(lyre).find(feedList(lyre), options)
 }
 

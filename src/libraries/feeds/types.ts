@@ -2,9 +2,15 @@
 
 import type { EventEmitter } from 'eventemitter3'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { StandardSchema } from '../kit.ts'
 
 /** How a node takes part in a feed. `bytesMax`, `keepMs` and `whenFull` are saved with the feed, and hold until you give others. */
-export interface FeedOptions {
+export interface FeedOptions<Value = unknown> {
+  /**
+   * A synchronous validator for all entries, such as `z.object({ litres: z.number() })`. append() refuses an invalid value. read() gets
+   * what the validator returns, and skips an invalid entry with the warning `feed-refused`.
+   */
+  readonly schema?: StandardSchema<unknown, Value> | undefined
   /** How many bytes this node keeps of the feed. Beyond that, it deletes the oldest entries. At least 64 KiB. Default: 64 MiB. */
   readonly bytesMax?: number | undefined
   /** How long this node keeps entries, in milliseconds. Default: Infinity, which is until `bytesMax` is reached. */

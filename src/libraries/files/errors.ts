@@ -1,7 +1,7 @@
 // The errors that only files have.
 
 import type { FailedEntry } from '../../../protocol/files/fleet.ts'
-import { UsageError } from '../kit.ts'
+import { LyreError, UsageError } from '../kit.ts'
 
 /** An offer exceeds `bytesMax`. */
 export class TooLargeError extends UsageError {}
@@ -18,7 +18,7 @@ export class IncompleteFetchError extends UsageError {
 }
 
 /** There is a newer version of the files, which the handler of offers() gets as a new offer. From read(): the file has changed, or no peer has it any more. */
-export class OfferEndedError extends Error {
+export class OfferEndedError extends LyreError {
   override readonly name = 'OfferEndedError'
   readonly code = 'ERR_LYRE_OFFER_ENDED'
 }

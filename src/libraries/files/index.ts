@@ -6,7 +6,9 @@ import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { sha256 } from '../../system/hash.ts'
 import { systemHost } from '../../system/index.ts'
 import { systemPlatform } from '../../system/platform.ts'
+import type { Closable } from '../kit.ts'
 import {
+  checkNode,
   copyOptions,
   type Disk,
   type FindOptions,
@@ -81,6 +83,10 @@ export async function publish(
   paths: readonly string[],
   options: PublishOptions = {},
 ): Promise<Share> {
+  checkNode(lyre, 'publish()')
+  if (typeof Object(paths)[Symbol.iterator] !== 'function' || typeof paths === 'string') {
+    throw new UsageError("publish() takes a list of paths, such as ['photos']")
+  }
   warnOfUnknownOptions(lyre, 'publish()', options, PUBLISH_OPTIONS)
   const share = new Share(storeOf(lyre), lyre, {
     ...copyOptions(options, PUBLISH_OPTIONS),
@@ -96,27 +102,27 @@ export async function publish(
  * If the handler fails, the node emits a `warning`.
  * @returns `close` ends the calls.
  */
-export function offers(
-  lyre: Lyre,
-  group: string,
-  handler: (offer: Offer) => unknown,
-): { close(): void } {
+export function offers(lyre: Lyre, group: string, handler: (offer: Offer) => unknown): Closable {
+  checkNode(lyre, 'offers()')
   return watchOffers(storeOf(lyre), lyre, group, handler)
 }
 
 /** Like offers(), for the files that peers offer to this node alone. `offer.peers` has only the publisher. */
-export function privateOffers(lyre: Lyre, handler: (offer: Offer) => unknown): { close(): void } {
+export function privateOffers(lyre: Lyre, handler: (offer: Offer) => unknown): Closable {
+  checkNode(lyre, 'privateOffers()')
   return watchOffers(storeOf(lyre), lyre, PRIVATE, handler)
 }
 
 /** The latest version of each offer in the groups that this node is in, also of its own. It joins no group. The offers of peers arrive a
  * moment after the first call. Use findOffers() to wait for them. */
 export function listOffers(lyre: Lyre): Offer[] {
+  checkNode(lyre, 'listOffers()')
   return listsOf(lyre).snapshot(offerList(lyre))
 }
 
 /** Like listOffers(), but waits until all nodes have answered. The result names those that have not. @throws as `lyre.synced()` does. */
 export function findOffers(lyre: Lyre, options: FindOptions = {}): Promise<Found<Offer>> {
+  checkNode(lyre, 'findOffers()')
   return listsOf(lyre).find(offerList(lyre), options)
 }
 
@@ -135,6 +141,7 @@ function offerList(lyre: Lyre): List<Offer> {
  * @throws UsageError if an option is wrong, or if there is a `trial` and the network is not sealed.
  */
 export function updates(lyre: Lyre, group: string, options: UpdateOptions): Updates {
+  checkNode(lyre, 'updates()')
   const store = storeOf(lyre)
   const host = store.disk === systemHost.disk ? systemHost : hostOf(lyre)
   const platform = host === systemHost ? systemPlatform : undefined
@@ -170,6 +177,7 @@ export async function deploy(
   folder: string,
   options: DeployOptions = {},
 ): Promise<Rollout> {
+  checkNode(lyre, 'deploy()')
   refuseUnknownOptions('deploy()', options, DEPLOY_OPTIONS)
   if (typeof folder !== 'string' || folder === '')
     throw new UsageError('deploy() needs the path of a folder')
@@ -189,6 +197,7 @@ export async function deployBack(
   group: string,
   options: RolloutOptions = {},
 ): Promise<Rollout> {
+  checkNode(lyre, 'deployBack()')
   refuseUnknownOptions('deployBack()', options, ROLLOUT_OPTIONS)
   return await runDeploy(storeOf(lyre), lyre, {
     ...copyOptions(options, ROLLOUT_OPTIONS),

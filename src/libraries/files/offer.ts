@@ -301,6 +301,11 @@ export class Offer {
     if (this.#fetched !== undefined) this.#hub.remove(this.#fetched)
   }
 
+  /** Calls close() at the end of an `await using` block. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.close()
+  }
+
   /** @param isInPlace whether it writes over the version that the node has. */
   async #fetch(
     options: VersionOptions & { readonly signal: AbortSignal },

@@ -182,6 +182,11 @@ export class Share {
     this.#scope.close()
   }
 
+  /** Calls close() at the end of an `await using` block. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.close()
+  }
+
   /** Reads all files and offers them. */
   async open(): Promise<void> {
     this.#hub.join(this.group)

@@ -4,7 +4,7 @@ import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { groupOfOffer, isNewer, type OfferValue } from '../../../protocol/files/files.ts'
 import { FLEET_WISH } from '../../../protocol/files/fleet.ts'
 import { pairOf } from '../../../protocol/values/private-groups.ts'
-import { type Lyre, perNode, Scope, TimeoutError } from '../kit.ts'
+import { type Closable, closable, type Lyre, perNode, Scope, TimeoutError } from '../kit.ts'
 import { OfferEndedError } from './errors.ts'
 import { fleetOf } from './fleet.ts'
 import { filesOf } from './hub.ts'
@@ -35,7 +35,7 @@ export function watchOffers(
   group: string | typeof PRIVATE,
   handler: (offer: Offer) => unknown,
   pick: (key: string) => OfferValue | undefined = (key) => filesOf(lyre).newest(key),
-): { close(): void } {
+): Closable {
   const hub = filesOf(lyre)
   if (group !== PRIVATE) hub.join(group)
   const isWatched = (key: string): boolean => {
@@ -115,5 +115,5 @@ export function watchOffers(
   scope.on(lyre, 'stop', () => stopCount++)
   scope.on(lyre, 'start', lookAtAll)
   lookAtAll()
-  return { close: () => scope.close() }
+  return closable(() => scope.close())
 }

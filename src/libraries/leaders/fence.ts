@@ -4,7 +4,17 @@
 import { NEVER } from '../../../protocol/base/time.ts'
 import { isInReach } from '../../../protocol/leaders/leaders.ts'
 import { commonCharter, leaderAmong, vouchedTerm } from '../../../protocol/leaders/members.ts'
-import { type Lyre, perNode, Scope, shown, UsageError, warnOfUnknownOptions } from '../kit.ts'
+import {
+  checkNode,
+  checkObject,
+  type Lyre,
+  LyreError,
+  perNode,
+  Scope,
+  shown,
+  UsageError,
+  warnOfUnknownOptions,
+} from '../kit.ts'
 import { FenceStore } from './fence-store.ts'
 import { checkRole } from './options.ts'
 import { rosterOf } from './roster.ts'
@@ -16,7 +26,7 @@ const CLAIM_MS = { min: 2_000, max: 30_000 } as const
 const fencesOf = perNode(() => new Map<string, Fence>())
 
 /** The reason why fence() has refused a term. */
-export class TermError extends Error {
+export class TermError extends LyreError {
   override readonly name = 'TermError'
   readonly code = 'ERR_LYRE_TERM'
 }
@@ -34,6 +44,8 @@ export async function fence(
   term: number | undefined,
   options: FenceOptions = {},
 ): Promise<void> {
+  checkNode(lyre, 'fence()')
+  checkObject('options', options)
   checkRole(role)
   warnOfUnknownOptions(lyre, 'fence()', options, { ifUnsaved: true })
   const { ifUnsaved = 'throw' } = options
@@ -53,6 +65,7 @@ export async function fence(
  * @throws UsageError if the role is wrong, or the node has no `state`.
  */
 export function openFence(lyre: Lyre, role: string): void {
+  checkNode(lyre, 'openFence()')
   checkRole(role)
   fenceOf(lyre, role).open()
 }

@@ -1,7 +1,7 @@
 // The calls with which a node takes part in a role. Each lasts from the start of the node until its signal or the node's stop.
 
 import type { Charter } from '../../../protocol/leaders/leaders.ts'
-import { type Lyre, onAbort, Scope, UsageError } from '../kit.ts'
+import { checkNode, type Lyre, onAbort, Scope, UsageError } from '../kit.ts'
 import { Campaign } from './campaign.ts'
 import { intendedVoterOf } from './eligibility.ts'
 import { charterOf, checkRole } from './options.ts'
@@ -35,6 +35,7 @@ export async function whileLeader<Result>(
   work: (leadership: VotedLeadership) => Result | PromiseLike<Result>,
   options: LeaderOptions,
 ): Promise<Result | undefined> {
+  checkNode(lyre, 'whileLeader()')
   checkRole(role)
   if (typeof work !== 'function') {
     throw new UsageError('whileLeader() takes the node, the role, a function and the options')
@@ -56,6 +57,7 @@ export async function whileLeader<Result>(
  * @throws UsageError if an argument is wrong, or if start() is not called within 10 seconds.
  */
 export async function vote(lyre: Lyre, role: string, options: VoteOptions): Promise<void> {
+  checkNode(lyre, 'vote()')
   checkRole(role)
   const charter = charterOf(lyre, 'vote()', options)
   if (charter.voters.length === 0) throw new UsageError(`a role with voters 'none' needs no votes`)

@@ -5,6 +5,9 @@ import type { Census } from '../../../protocol/leaders/members.ts'
 import type { Scope, WarningCode } from '../kit.ts'
 import type { NamedTerm } from './roster.ts'
 
+/** After a power cut, all machines boot within this time. */
+const BOOT_MS = 120_000
+
 /** Raises each problem that two checks in a row find, because nodes never start at the same moment. */
 export class RoleWarnings {
   readonly #scope: Scope
@@ -13,11 +16,16 @@ export class RoleWarnings {
   /** By their text. */
   #found = new Map<string, { readonly code: WarningCode; readonly isReported: boolean }>()
   #hasIgnored = false
+  /** The voters that have not been there since this node takes part. */
+  #unseen: readonly string[]
+  readonly #lateAt: number
 
   constructor(scope: Scope, role: string, charter: Charter) {
     this.#scope = scope
     this.#role = role
     this.#charter = charter
+    this.#unseen = charter.voters
+    this.#lateAt = scope.lyre.clock.now() + BOOT_MS
     if (charter.voters.length !== 2) return
     const text = `${role} has two voters and needs both, so it has no leader when one fails: add a third voter`
     scope.raise('no-failover', text, { subject: role, severity: 'warning' })
@@ -30,6 +38,7 @@ export class RoleWarnings {
    */
   check(census: Census, isStarting: boolean, ignored: NamedTerm | undefined): void {
     this.#checkTerm(ignored)
+    this.#checkUnseen(census)
     const before = this.#found
     this.#found = new Map()
     const subject = this.#role
@@ -40,6 +49,27 @@ export class RoleWarnings {
       this.#found.set(text, { code, isReported: before.has(text) })
     }
     for (const [text, { code }] of before) if (!this.#found.has(text)) this.#scope.clear(code, text)
+  }
+
+  /** Peers report a voter that was there and has crashed, and `no-majority` covers several that are missing. */
+  #checkUnseen({ missing }: Census): void {
+    const { lyre } = this.#scope
+    const unseen = this.#unseen.filter((name) => missing.includes(name))
+    this.#unseen = unseen
+    const hasMajority = this.#charter.voters.length - missing.length >= majorityOf(this.#charter)
+    if (unseen.length === 0 || !hasMajority || lyre.clock.now() < this.#lateAt) {
+      this.#scope.clear('voter-absent')
+      return
+    }
+    const lower = unseen.map((name) => name.toLowerCase())
+    const like = [lyre, ...lyre.peers()].find(
+      ({ name }) => lower.includes(name.toLowerCase()) && !unseen.includes(name),
+    )
+    const advice = like
+      ? `a node is called ${like.name}, so correct the name`
+      : 'start its program, or correct the name in voters'
+    const text = `the voter ${unseen.join(', ')} of ${this.#role} has never taken part, so the role survives fewer failures: ${advice}`
+    this.#scope.raise('voter-absent', text, { subject: this.#role, severity: 'warning' })
   }
 
   #checkTerm(ignored: NamedTerm | undefined): void {

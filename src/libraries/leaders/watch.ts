@@ -9,6 +9,7 @@ import {
   takeCensus,
 } from '../../../protocol/leaders/members.ts'
 import {
+  checkNode,
   type FindOptions,
   type Found,
   type List,
@@ -33,6 +34,7 @@ export function watchLeader(
   role: string,
   listener: (leader: Leader | undefined) => void,
 ): () => void {
+  checkNode(lyre, 'watchLeader()')
   checkRole(role)
   if (typeof listener !== 'function') throw new UsageError('watchLeader() takes a function')
   const roster = rosterOf(lyre)
@@ -57,11 +59,13 @@ export function watchLeader(
 /** All roles that this node or a peer votes or contends for, sorted by name. The roles of peers arrive a moment after the first call.
  * Use findRoles() to wait for them. */
 export function listRoles(lyre: Lyre): RoleStatus[] {
+  checkNode(lyre, 'listRoles()')
   return listsOf(lyre).snapshot(roleList(lyre))
 }
 
 /** Like listRoles(), but waits until all nodes have answered. The result names those that have not. @throws as `lyre.synced()` does. */
 export function findRoles(lyre: Lyre, options: FindOptions = {}): Promise<Found<RoleStatus>> {
+  checkNode(lyre, 'findRoles()')
   return listsOf(lyre).find(roleList(lyre), options)
 }
 

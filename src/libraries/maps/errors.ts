@@ -1,6 +1,6 @@
 // The errors of `lyre/maps`.
 
-import { TimeoutError } from '../kit.ts'
+import { LyreError, TimeoutError } from '../kit.ts'
 
 /**
  * `too-large`: a key or a value exceeds its limit. `full`: the map does. `forbidden`: this node lacks the right `write`.
@@ -10,7 +10,7 @@ import { TimeoutError } from '../kit.ts'
 export type MapFailure = 'too-large' | 'full' | 'forbidden' | 'no-holder' | 'conflict' | 'no-value'
 
 /** A write to a map was refused, or has lost against another one. */
-export class MapError extends Error {
+export class MapError extends LyreError {
   override readonly name = 'MapError'
   readonly code = 'ERR_LYRE_MAP'
   readonly reason: MapFailure

@@ -1,10 +1,11 @@
 // The entry `lyre/maps`: settings that outlive their writer.
 
 import { sha256 } from '../../system/hash.ts'
-import type { KeySchemas, Lyre } from '../kit.ts'
+import type { KeySchemas, Lyre, StandardSchema } from '../kit.ts'
+import { checkNode } from '../kit.ts'
 import { readHeld } from './held.ts'
 import { openMapWith } from './open.ts'
-import type { HeldMap, MapOptions, SharedMap } from './types.ts'
+import type { HeldMap, MapOptions, SharedMap, ValueMapOptions } from './types.ts'
 
 export { MapError, type MapFailure, MapTimeoutError } from './errors.ts'
 export { findMaps, listMaps } from './list.ts'
@@ -24,6 +25,7 @@ export type {
   ReviewedEntry,
   SharedMap,
   TypedMapEntry,
+  ValueMapOptions,
 } from './types.ts'
 
 /**
@@ -37,9 +39,16 @@ export type {
 export function openMap<Keys extends KeySchemas = KeySchemas>(
   lyre: Lyre,
   name: string,
-  options: MapOptions<Keys> = {},
-): Promise<SharedMap<Keys>> {
-  return openMapWith(sha256, lyre, name, options) as Promise<unknown> as Promise<SharedMap<Keys>>
+  options?: MapOptions<Keys>,
+): Promise<SharedMap<Keys>>
+/** Opens a map whose values all have one type: `openMap<string>(lyre, name)`. With the option `schema`, they are also checked. */
+export function openMap<Value, Output = Value>(
+  lyre: Lyre,
+  name: string,
+  options?: ValueMapOptions<Value, Output>,
+): Promise<SharedMap<{ readonly '*': StandardSchema<Value, Output> }>>
+export function openMap(lyre: Lyre, name: string, options: MapOptions = {}): Promise<unknown> {
+  return openMapWith(sha256, lyre, name, options)
 }
 
 /**
@@ -47,5 +56,6 @@ export function openMap<Keys extends KeySchemas = KeySchemas>(
  * @returns undefined if there is nothing. @throws UsageError if an argument is wrong; the errors of the disk.
  */
 export function readHeldMap(lyre: Lyre, name: string, state: string): Promise<HeldMap | undefined> {
+  checkNode(lyre, 'readHeldMap()')
   return readHeld(sha256, lyre, name, state)
 }

@@ -1,6 +1,5 @@
 // An open map: the methods that programs call, and the ways between its parts.
 
-import { EventEmitter } from 'eventemitter3'
 import { NEVER } from '../../../protocol/base/time.ts'
 import { type Entry, hasSeen, hasValue, isKey } from '../../../protocol/maps/entry.ts'
 import { Replica } from '../../../protocol/maps/replica.ts'
@@ -11,10 +10,12 @@ import {
   awaitAnswers,
   doubtOf,
   noteWork,
+  Opened,
   onAbort,
   refuseUnknownOptions,
   UsageError,
   Waiters,
+  warnOfMqttPattern,
 } from '../kit.ts'
 import { Checks } from './checks.ts'
 import { Confirmations } from './confirmations.ts'
@@ -41,7 +42,7 @@ import { Writes } from './writes.ts'
 /** Holders tell their state several times within this time after a change. */
 const AHEAD_MS = 10_000
 
-export class OpenMap extends EventEmitter<MapEvents> implements SharedMap {
+export class OpenMap extends Opened<MapEvents> implements SharedMap {
   readonly name: string
   readonly #context: MapContext
   readonly #settings: MapSettings
@@ -61,7 +62,7 @@ export class OpenMap extends EventEmitter<MapEvents> implements SharedMap {
   #closing: Promise<void> | undefined
 
   constructor(context: MapContext, settings: MapSettings, file: MapFile | undefined) {
-    super()
+    super(context.scope.lyre, 'a map', { conflict: true })
     const { scope, table, clock, name } = context
     const { lyre } = scope
     this.name = name
@@ -247,10 +248,6 @@ export class OpenMap extends EventEmitter<MapEvents> implements SharedMap {
     return this.#closing
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close()
-  }
-
   /** The nodes that have to confirm. Undefined: the first holder that comes. */
   #namesOf(nodes: readonly string[] | undefined): readonly string[] | undefined {
     const present = this.#confirmations.holderNames()
@@ -320,7 +317,8 @@ export class OpenMap extends EventEmitter<MapEvents> implements SharedMap {
 
   #checkPattern(pattern: string): string {
     this.#checkOpen()
-    if (!checkPattern(pattern).includes('*')) this.#checkKey(pattern)
+    warnOfMqttPattern(this.#context.scope.lyre, checkPattern(pattern))
+    if (!pattern.includes('*')) this.#checkKey(pattern)
     return pattern
   }
 }

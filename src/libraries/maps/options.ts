@@ -6,6 +6,7 @@ import { isMapName, NAME_BYTES_MAX, PIECE_BYTES } from '../../../protocol/maps/m
 import { encodeValueOrThrow } from '../../../protocol/values/values.ts'
 import {
   captureSite,
+  checkNode,
   checkNumber,
   checkSignal,
   checkType,
@@ -14,10 +15,17 @@ import {
   refuseUnknownOptions,
   shown,
   UsageError,
+  validatorsOf,
   type WaitLimits,
 } from '../kit.ts'
 import { MapError } from './errors.ts'
-import type { MapOptions, MapSetOptions, MapSyncOptions, MapWaitOptions } from './types.ts'
+import type {
+  MapOptions,
+  MapSetOptions,
+  MapSyncOptions,
+  MapWaitOptions,
+  ValueMapOptions,
+} from './types.ts'
 
 export const WAIT_MS = 30_000
 /** A hundred years. */
@@ -32,10 +40,12 @@ export interface MapSettings {
   readonly signal: AbortSignal | undefined
 }
 
-export function settingsOf(lyre: Lyre, name: string, options: MapOptions): MapSettings {
-  if (typeof lyre?.channel !== 'function') {
-    throw new UsageError('the first argument of openMap() is a node: openMap(lyre, name)')
-  }
+export function settingsOf(
+  lyre: Lyre,
+  name: string,
+  options: MapOptions & ValueMapOptions<unknown, unknown>,
+): MapSettings {
+  checkNode(lyre, 'openMap()')
   if (!isMapName(name)) {
     throw new UsageError(
       `the name of a map has 1 to ${NAME_BYTES_MAX} bytes without /, * and control characters, not ${shown(name)}`,
@@ -43,11 +53,17 @@ export function settingsOf(lyre: Lyre, name: string, options: MapOptions): MapSe
   }
   refuseUnknownOptions('openMap()', options, {
     keys: true,
+    schema: true,
     memory: true,
     findMs: true,
     signal: true,
   })
-  const { keys, memory = false, findMs, signal } = options
+  const { keys, schema, memory = false, findMs, signal } = options
+  if (keys !== undefined && schema !== undefined) {
+    throw new UsageError(
+      "openMap() takes keys or schema: name the validator of all other keys '*' in keys",
+    )
+  }
   checkType('memory', memory, 'boolean')
   if (!memory && lyre.stableId === undefined) {
     throw new UsageError(
@@ -58,7 +74,7 @@ export function settingsOf(lyre: Lyre, name: string, options: MapOptions): MapSe
     throw new UsageError(`a map needs a limits.messageBytesMax of at least ${MESSAGE_BYTES_MIN}`)
   }
   return {
-    validators: keys === undefined ? undefined : new KeyValidators(keys),
+    validators: keys === undefined ? validatorsOf(schema) : new KeyValidators(keys),
     isHolder: !memory,
     findMs: findMs === undefined ? undefined : checkNumber('findMs', findMs, { min: 0 }),
     signal: checkSignal(signal),

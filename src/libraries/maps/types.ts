@@ -10,6 +10,7 @@ import type {
   OutputAt,
   PatternOf,
   PatternsAt,
+  StandardSchema,
 } from '../kit.ts'
 
 /** Options of openMap(). */
@@ -25,6 +26,12 @@ export interface MapOptions<Keys extends KeySchemas = KeySchemas> {
   readonly findMs?: number | undefined
   /** Ends the opening, or closes the map. */
   readonly signal?: AbortSignal | undefined
+}
+
+/** Options of openMap() for a map whose values all have one type. */
+export interface ValueMapOptions<Input, Output> extends Omit<MapOptions, 'keys'> {
+  /** A synchronous validator for all values, such as `z.string()`. The program then sees only valid ones. */
+  readonly schema?: StandardSchema<Input, Output> | undefined
 }
 
 /** Options of `map.set()`. */

@@ -5,6 +5,7 @@ import { HINT_PREFIX } from '../../../protocol/mqtt/mqtt.ts'
 import { BRIDGED_HEADER } from '../../../protocol/mqtt/topics.ts'
 import {
   captureSite,
+  checkNode,
   copyOptions,
   type Lyre,
   NetworkError,
@@ -45,6 +46,7 @@ import type { MqttBridge, MqttBridgeOptions, MqttBridgeState } from './types.ts'
  * wrong certificate or does not speak MQTT 5; the signal's reason if it is aborted.
  */
 export async function bridgeMqtt(lyre: Lyre, options: MqttBridgeOptions): Promise<MqttBridge> {
+  checkNode(lyre, 'bridgeMqtt()')
   const callSite = captureSite()
   warnOfUnknownOptions(lyre, 'bridgeMqtt()', options, BRIDGE_OPTIONS)
   const broker = checkBroker(options)
@@ -120,7 +122,11 @@ class Bridge implements MqttBridge {
     return this.#state
   }
 
-  async stop(): Promise<void> {
+  stop(): Promise<void> {
+    return this.close()
+  }
+
+  async close(): Promise<void> {
     this.#scope.end()
     await this.#ended
   }

@@ -6,6 +6,7 @@ import { isAsleep } from '../../../protocol/mqtt/sleepers.ts'
 import { ANY, topicOf } from '../../../protocol/mqtt/topics.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
 import {
+  checkNode,
   copyOptions,
   type Lyre,
   NetworkError,
@@ -33,6 +34,7 @@ export async function forgetMqttNode(
   name: string,
   options: MqttBrokerOptions,
 ): Promise<number> {
+  checkNode(lyre, 'forgetMqttNode()')
   warnOfUnknownOptions(lyre, 'forgetMqttNode()', options, BROKER_OPTIONS)
   const broker = checkBroker(options)
   const prefix = checkDiscoveryPrefix(options)

@@ -64,6 +64,8 @@ export interface MqttBridge extends AsyncDisposable {
   readonly site: string
   readonly state: MqttBridgeState
   /** Says `offline`, disconnects, and lets a standby take over. */
+  close(): Promise<void>
+  /** The same as close(). */
   stop(): Promise<void>
 }
 

@@ -4,9 +4,10 @@ import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { Claim } from '../../../protocol/devices/device.ts'
 import { SHORT_ID_DIGITS } from '../../../protocol/devices/standing.ts'
-import type { NodePart, PeerChange } from '../../base/part.ts'
+import type { ConnectionId } from '../../../protocol/peers/peer-record.ts'
+import type { ConnectionChange, NodePart, PeerChange } from '../../base/part.ts'
 import { Warnings } from '../../base/warnings.ts'
-import { type Gate, REFUSED_MS } from '../../security/gate.ts'
+import { type Gate, isRefusalOfList, REFUSED_MS } from '../../security/gate.ts'
 import { quoted, Rights } from '../../security/rights.ts'
 import type { Lyre } from '../lyre.ts'
 import { KeyOnlyNodes } from './key-only-nodes.ts'
@@ -31,6 +32,8 @@ export class DeviceProblems implements NodePart {
   #lookAt = NEVER
   /** The devices that had several boots at the last look. */
   #doubled: ReadonlySet<string> = new Set()
+  /** Of the last connection that the list has refused. */
+  #refusedAddress: string | undefined
 
   constructor(lyre: Lyre, context: DeviceContext) {
     this.#lyre = lyre
@@ -130,13 +133,23 @@ export class DeviceProblems implements NodePart {
     return doubled
   }
 
+  handleLink(_: ConnectionId, change: ConnectionChange): void {
+    if (change.type !== 'refused' || !isRefusalOfList(change.reason)) return
+    this.#refusedAddress = change.address
+  }
+
   #handleMet(claim: Claim | undefined): void {
     const { standing, holder } = this.#gate
     if (claim !== undefined) this.met.set(claim.id, true)
     if (!standing.admits(holder)) return
     const revoked = claim && standing.revoked.get(claim.id)
     if (revoked === undefined) {
-      Rights.of(this.#lyre).refusal({ device: claim }, 'join', '')
+      // The end of a refused connection, which has its address, comes right after this.
+      this.#refusedAddress = undefined
+      const complain = (): unknown =>
+        Rights.of(this.#lyre).refusal({ device: claim, address: this.#refusedAddress }, 'join', '')
+      if (standing.admits(claim)) complain()
+      else this.#lyre.clock.defer(complain)
     } else {
       const text = `${revoked} is revoked, and still tries to connect: switch it off, or pair it again`
       this.#warnings.note('device-refused', text, {

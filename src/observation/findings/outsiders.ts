@@ -8,8 +8,7 @@ const ADVICE: Readonly<Record<OutsiderKind, Pick<Finding, 'code' | 'why' | 'reme
   open: {
     code: 'open-neighbours',
     why: 'this node is in a sealed network, and talks only with nodes that have its key',
-    remedy:
-      'if that machine belongs to you, let it in: lyre pair here, lyre pair --join there; or talk with it in the clear (without networkKey, --open)',
+    remedy: 'if that machine belongs to you, let it in: lyre pair here, lyre pair --join there',
   },
   sealed: {
     code: 'curve-neighbours',

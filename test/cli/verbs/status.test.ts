@@ -2,6 +2,8 @@
 
 import t from 'tap'
 import { surveyOf } from '../../../cli/verbs/status/survey.ts'
+import { Problems } from '../../../src/base/problems.ts'
+import { vote } from '../../../src/libraries/leaders/index.ts'
 import { callCommand, lyre } from '../../support/command.ts'
 import { startNodes } from '../../support/simulation.ts'
 
@@ -142,4 +144,60 @@ t.test('with --watch, each change brings a new table', async (t) => {
     lines.map((line) => JSON.parse(line).isWell),
     [true, false, true, false, false, false],
   )
+})
+
+t.test('a machine with a wrong key is one line, and the others stay ok', async (t) => {
+  const { simulation } = await startNodes(t)
+  const [networkKey, other] = [
+    await simulation.createNetworkKey(),
+    await simulation.createNetworkKey(),
+  ]
+  for (const name of ['bed-1', 'bed-2']) await simulation.createLyre({ name, networkKey }).start()
+  await simulation.createLyre({ name: 'stranger', networkKey: other }).start()
+  await simulation.run(30_000)
+  const there = Object.create(null)
+  for (const key of ['schedule', 'runUntil']) there[key] = simulation[key].bind(simulation)
+  Object.defineProperty(there, 'now', { get: () => simulation.now })
+  there.createLyre = (options) => simulation.createLyre({ ...options, networkKey })
+  const { lines } = await lyre(['status'], { simulation: there })
+  t.match(lines.slice(1), {
+    length: 3,
+    0: /^bed-1 .* ok$/,
+    1: /^bed-2 .* ok$/,
+    2: /^10\.0\.0\.3 .* another network key .*\[outsider\], noticed by bed-1, bed-2$/,
+  })
+})
+
+t.test('a clock that is far from the others is a warning until it is set', async (t) => {
+  const { simulation, nodes, status } = await house(t)
+  const watch = nodes[1].watchStatus()
+  const codes = async () => {
+    await simulation.run(15_000)
+    return watch.list().flatMap(({ problems }) => problems.map(({ code }) => code))
+  }
+  t.same(await codes(), [])
+  simulation.setWallClock(nodes[0], -3 * 86_400_000)
+  t.same(await codes(), ['clock-differs'])
+  t.match(await status(), { code: 0, text: /pump .* warning: its clock is 3 days behind/ })
+  simulation.setWallClock(nodes[0], 3 * 86_400_000)
+  t.same(await codes(), [])
+})
+
+t.test('--acknowledge ends the reports of losses', async (t) => {
+  const { nodes, status } = await house(t)
+  Problems.of(nodes[0]).lose('feed-gap', 3, (sum) => `${sum} entries are lost`, {})
+  t.equal((await status()).code, 1)
+  t.match(await status('--acknowledge'), { code: 0, text: /3 entries are lost.*losses of pump/s })
+  t.same(nodes[0].problems(), [])
+})
+
+t.test('a voter that never takes part is one line, and a loop has its name', async (t) => {
+  const { simulation, nodes, status } = await house(t)
+  const voters = ['Pump', 'bed-1', 'bed-2']
+  for (const node of nodes.slice(1)) void vote(node, 'watering', { voters })
+  void nodes[0].every(1_000, () => JSON.parse(''), { name: 'the probe' })
+  await simulation.run(200_000)
+  const { text } = await status()
+  t.match(text, /^watering .* voter Pump .* a node is called pump.* noticed by bed-1, bed-2$/m)
+  t.match(text, /^pump .* a round of the probe failed/m)
 })

@@ -53,7 +53,7 @@ for (const fidelity of FIDELITIES) {
       via: undefined,
     })
     t.same([reader.name, reader.device], ['reader/front', door.peer(reader.uuid)?.device])
-    t.match(problemOf(door, 'forbidden'), /lyre allow key-only join$/)
+    t.match(problemOf(door, 'forbidden'), /^(the machine at [\d.]+|a node) .* lyre pair --as NAME$/)
     if (fidelity === 'wire') t.match(problemOf(stranger, 'device-refused'), /only the network key/)
     const [laptop] = await start(node('laptop'))
     await simulation.runUntil(devices(laptop).allow('key-only', 'join'))

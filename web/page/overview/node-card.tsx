@@ -3,7 +3,7 @@
 import type { VNode } from 'preact'
 import type { ValueRow } from '../../shared/values.ts'
 import { operatorOf } from '../operations/operator.ts'
-import { Clipped, Dot, Icon, type PaneProps, Quantity } from '../parts.tsx'
+import { Clipped, Dot, Icon, type PaneProps, Quantity, Unbroken } from '../parts.tsx'
 import { age, CONDITIONS, counted, formatted, label, plain, rolesOf } from '../words.ts'
 import { type Card, READINGS_MAX } from './cards.ts'
 
@@ -56,9 +56,9 @@ export function NodeCard(props: CardProps): VNode {
       <Chips {...props} />
       <small class="facts">
         {node.device && (
-          <span class="device">
-            device <bdi>{label(node.device.name)}</bdi>, with{' '}
-            <bdi>{rolesOf(node.device.roles)}</bdi>{' '}
+          <span class="device" title={`This device has ${rolesOf(node.device.roles)}`}>
+            on <Unbroken text={label(node.device.name)} />
+            {' · '}
           </span>
         )}
         {factsOf(props).join(' · ')}
@@ -110,7 +110,7 @@ function Chips({ viewer, scene, card: { node, duties, methods } }: CardProps): V
     <ul class="chips">
       {duties.slice(0, CHIPS_MAX).map(({ text, isLeading }, index) => (
         <li key={index} class={isLeading ? 'duty leading' : 'duty'}>
-          <bdi>{label(text)}</bdi>
+          <Unbroken text={label(text)} />
         </li>
       ))}
       {methods.slice(0, CHIPS_MAX).map(({ service, method }) => {

@@ -3,7 +3,7 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { operatorOf } from '../operations/operator.ts'
-import { Icon, type PaneProps } from '../parts.tsx'
+import { Icon, type PaneProps, Unbroken } from '../parts.tsx'
 import { age, counted, dayTime, label, plain } from '../words.ts'
 import type { Trouble } from './troubles.ts'
 
@@ -47,8 +47,9 @@ export function TroubleList(props: PaneProps & { readonly troubles: readonly Tro
 function verdictOf({
   viewer,
   scene,
-  troubles,
+  troubles: all,
 }: Parameters<typeof TroubleList>[0]): [kind: Trouble['kind'] | 'good' | 'open', heading: string] {
+  const troubles = all.filter(({ kind }) => kind !== 'note')
   if (!viewer.isConnected) return ['warn', 'No connection: this is the last known state']
   const [worst] = troubles
   if (worst)
@@ -66,11 +67,11 @@ function verdictOf({
 
 function Line({ viewer, scene, trouble }: PaneProps & { readonly trouble: Trouble }): VNode {
   const { kind, who, text, node, beganAt, topic, dismissal } = trouble
-  const name = <bdi>{label(who)}</bdi>
+  const name = <Unbroken text={label(who)} />
   const open = (): void => (topic ? operatorOf(viewer).open(topic) : viewer.choose(node?.id))
   return (
     <li class={`is-${kind}`}>
-      <span class="severity">{kind === 'bad' ? 'Problem' : 'Warning'}</span>
+      <span class="severity">{{ bad: 'Problem', warn: 'Warning', note: 'Note' }[kind]}</span>
       <p>
         {topic || node ? (
           <button type="button" class="link" onClick={open}>
@@ -80,7 +81,7 @@ function Line({ viewer, scene, trouble }: PaneProps & { readonly trouble: Troubl
           <b>{name}</b>
         )}
         {trouble.isQuote ? ': ' : ' '}
-        <bdi>{plain(text, 1_000)}</bdi>
+        <Unbroken text={plain(text, 1_000)} />
       </p>
       {beganAt !== undefined && (
         <small title={dayTime(beganAt + viewer.clockOffsetMs)}>

@@ -1,5 +1,6 @@
 // Collects what is wrong in a network.
 
+import { describeNoticers, isShared, sharedCausesOf } from '../../../protocol/status/causes.ts'
 import { wholeTextOf } from '../../../protocol/status/status.ts'
 import type { Overview } from '../../shared/operations.ts'
 import type { Scene, SceneNode, SceneProblem } from '../../shared/scene.ts'
@@ -10,7 +11,8 @@ import { counted, inOrder, rolesOf } from '../words.ts'
 
 /** One line of the list. */
 export interface Trouble {
-  readonly kind: 'bad' | 'warn'
+  /** A note needs no attention. */
+  readonly kind: 'bad' | 'warn' | 'note'
   /** The name of its node, its device or its leader role. */
   readonly who: string
   readonly text: string
@@ -28,7 +30,7 @@ export interface Trouble {
 
 /** The worst come first. */
 export function troublesOf(scene: Scene, overview: Overview | undefined): Trouble[] {
-  const rank = ({ kind }: Trouble): number => Number(kind === 'warn')
+  const rank = ({ kind }: Trouble): number => ['bad', 'warn', 'note'].indexOf(kind)
   return [
     ...scene.nodes.flatMap(absenceOf),
     ...reportedTroubles(scene),
@@ -39,8 +41,16 @@ export function troublesOf(scene: Scene, overview: Overview | undefined): Troubl
 function absenceOf(node: SceneNode): Trouble | [] {
   const { name: who, kind, condition, death } = node
   if (death !== undefined) {
+    // As in `lyre status`, a program that was stopped is no fault.
     const text = death.hasLeft ? 'has stopped' : 'is gone, and did not say goodbye'
-    return { kind: 'bad', who, node, text, beganAt: death.at, dismissal: node.id }
+    return {
+      kind: death.hasLeft ? 'note' : 'bad',
+      who,
+      node,
+      text,
+      beganAt: death.at,
+      dismissal: node.id,
+    }
   }
   // Phones sleep all the time.
   if (kind === 'browser' || condition !== 'silent') return []
@@ -59,7 +69,7 @@ function unreachableOf({ nodes, answers }: Scene): Trouble[] {
 /** A device with the name of its node needs no second line. */
 function missingDevicesOf({ nodes, crashes = [], missingDevices = [] }: Scene): Trouble[] {
   const told = new Set([
-    ...nodes.flatMap(({ name, death }) => (death ? name : [])),
+    ...nodes.flatMap(({ name, death }) => (death?.hasLeft === false ? name : [])),
     ...crashes.map(({ subject }) => subject),
   ])
   return missingDevices
@@ -82,10 +92,17 @@ export function reportedTroubles(scene: Scene): Trouble[] {
   }
   const troubles = [...missingDevicesOf(scene), ...unreachableOf(scene)]
   for (const { node, problems, omittedCount } of statuses) {
-    for (const problem of problems)
+    for (const problem of problems.filter((one) => !isShared(one)))
       troubles.push({ ...about(node), ...lineOf(problem), isQuote: true })
     const text = `has ${counted(omittedCount, 'more problem')}`
     if (omittedCount > 0) troubles.push({ ...about(node), kind: 'warn', text })
+  }
+  const reports = statuses.map(({ node, problems }) => ({ name: about(node).who, problems }))
+  for (const cause of sharedCausesOf(reports)) {
+    const { subject: who, text } = cause.problem
+    const node = nodes.findLast(({ name, device }) => name === who || device?.name === who)
+    const line = { ...lineOf(cause.problem), text: `${text} (${describeNoticers(cause)})` }
+    troubles.push({ ...line, who, node, isQuote: true })
   }
   for (const crash of crashes) {
     const { code, subject: who, text } = crash

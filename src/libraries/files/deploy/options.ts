@@ -10,6 +10,7 @@ import {
   checkNumber,
   checkSignal,
   checkType,
+  LyreError,
   type OptionNames,
   UsageError,
 } from '../../kit.ts'
@@ -111,8 +112,9 @@ export interface Rollout {
 }
 
 /** A version has not reached all machines. */
-export class RolloutError extends Error {
+export class RolloutError extends LyreError {
   override readonly name = 'RolloutError'
+  readonly code = 'ERR_LYRE_ROLLOUT'
   /** How far it has come. */
   readonly rollout: Rollout
 

@@ -110,6 +110,11 @@ export class Updates {
     await this.#turns.idle()
   }
 
+  /** Calls close() at the end of an `await using` block. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close()
+  }
+
   async #search({ scope }: Run): Promise<void> {
     if (scope.lyre.state === 'stopped') return
     const synced = await awaitAnswers(scope.lyre, this.#group, scope.signal)

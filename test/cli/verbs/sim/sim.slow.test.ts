@@ -416,7 +416,7 @@ t.test('wrong usage ends with 2 and advice', async (t) => {
     [['--faults', 'x'], /there is no fault x; there are swarm, none, loss,/],
     [['--faults', 'loss=2'], /loss takes a share from 0 to 1, such as 0.1, not 2/],
     [['--fidelity', 'x'], /'x' is invalid. Allowed choices are wire, message/],
-    [['--calm', '5'], /A duration is a number with ms, s, m or h, such as 8m/],
+    [['--calm', '5'], /A duration is a number with ms, s, m, h or d, such as 8m/],
     [['--until', '1:2'], /A duration is/],
     [['--jobs', '2'], /--jobs and --budget need --seeds A..B/],
     [['--budget', '1m'], /--jobs and --budget need --seeds/],

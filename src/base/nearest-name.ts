@@ -1,0 +1,46 @@
+// Finds the name that somebody has probably meant.
+
+/** Without a near name, a message lists so many. */
+const LISTED_MAX = 8
+
+/** The end of a message about an unknown name. @param noun such as `option`. */
+export function suggestName(given: string, names: readonly string[], noun: string): string {
+  if (names.length === 1) return `the only ${noun} is ${names[0]}`
+  const ranked = names
+    .map((name) => ({ name, distance: distanceOf(given.toLowerCase(), name.toLowerCase()) }))
+    .sort((one, other) => one.distance - other.distance)
+  const near = ranked.filter(({ distance }) => distance <= 1 / 3).slice(0, 3)
+  const best = near.filter(({ distance }) => distance === near[0]?.distance)
+  if (best.length > 0) return `did you mean ${best.map(({ name }) => name).join(' or ')}?`
+  if (names.length <= LISTED_MAX) return `the ${noun}s are ${names.join(', ')}`
+  return `the nearest ${noun} is ${ranked[0]?.name}`
+}
+
+/** From 0 to 1: the share of letters that differ. A word inside another, such as `port` in `beaconPort`, is near. */
+function distanceOf(one: string, other: string): number {
+  const [short = '', long = ''] = [one, other].sort((a, b) => a.length - b.length)
+  const share = editCountOf(short, long.slice(0, 64)) / Math.max(1, Math.min(64, long.length))
+  return short.length > 2 && long.includes(short) ? Math.min(share, 1 / 3) : share
+}
+
+/** The Damerau-Levenshtein distance, in which two swapped letters are one edit. */
+function editCountOf(one: string, other: string): number {
+  const rows = [Array.from({ length: other.length + 1 }, (_, index) => index)]
+  const at = (row: number, column: number): number =>
+    rows[row]?.[column] ?? Number.POSITIVE_INFINITY
+  for (let row = 1; row <= one.length; row++) {
+    const counts = [row]
+    rows.push(counts)
+    for (let column = 1; column <= other.length; column++) {
+      const isSwapped = one[row - 1] === other[column - 2] && one[row - 2] === other[column - 1]
+      counts.push(
+        Math.min(
+          at(row - 1, column - 1) + Number(one[row - 1] !== other[column - 1]),
+          Math.min(at(row - 1, column), at(row, column - 1)) + 1,
+          isSwapped ? at(row - 2, column - 2) + 1 : Number.POSITIVE_INFINITY,
+        ),
+      )
+    }
+  }
+  return at(one.length, other.length)
+}

@@ -1,0 +1,30 @@
+// Finds the peer that a program has named.
+
+import type { Peer } from '../../protocol/peers/peer-record.ts'
+import { UsageError } from '../errors.ts'
+import { shown } from './checks.ts'
+
+const LISTED_MAX = 10
+
+/** @throws UsageError unless exactly one of the peers has this name. */
+export function peerNamed(peers: readonly Peer[], name: unknown): Peer {
+  if (typeof name !== 'string' || name === '') {
+    throw new UsageError(`a node is a peer, its uuid or its name, not ${shown(name)}`)
+  }
+  const [found, ...others] = peers.filter((peer) => peer.name === name)
+  if (found === undefined) throw new UsageError(describeAbsence(peers, name))
+  if (others.length === 0) return found
+  const uuids = [found, ...others].map(({ uuid }) => uuid)
+  throw new UsageError(`${uuids.length} peers are called ${name}: use a uuid, ${listOf(uuids)}`)
+}
+
+/** Such as `bob is not here. Here: carol`. */
+export function describeAbsence(peers: readonly Peer[], name: string): string {
+  const names = [...new Set(peers.map((peer) => peer.name))].sort()
+  return `${name} is not here. ${names.length === 0 ? 'No peer is' : `Here: ${listOf(names)}`}`
+}
+
+function listOf(words: readonly string[]): string {
+  const moreCount = words.length - LISTED_MAX
+  return words.slice(0, LISTED_MAX).join(', ') + (moreCount > 0 ? ` and ${moreCount} more` : '')
+}

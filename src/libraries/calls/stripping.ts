@@ -1,0 +1,70 @@
+// Leaves out of a result what its validator strips, so that it never leaves the server. The output of the validator cannot be sent in its
+// place, because the caller validates the result too, and would transform it twice.
+
+import { isPromise, type SchemaResult, type StandardSchema } from '../kit.ts'
+
+/** The keys that lead to a field. All items of an array have the same path. */
+type Path = readonly string[]
+/** It yields values to validate, and gets the results. */
+type Search = Generator<unknown, unknown, SchemaResult<unknown>>
+
+/** The result without the fields that make no difference to its validator. An invalid one stays as it is, for the caller to refuse. */
+export function withoutStripped(schema: StandardSchema, value: unknown): unknown {
+  if (typeof value !== 'object' || value === null) return value
+  const search = searchIn(value)
+  const go = (result?: SchemaResult<unknown>): unknown => {
+    const step = search.next(result as SchemaResult<unknown>)
+    if (step.done) return step.value
+    const next = schema['~standard'].validate(step.value)
+    return isPromise(next) ? next.then(go) : go(next)
+  }
+  return go()
+}
+
+function* searchIn(value: object): Search {
+  // Some validators delete fields in place, or fill in defaults.
+  const first = yield without(value, [])
+  if (first.issues) return value
+  const paths = new Map(missingPaths(value, first.value, []).map((path) => [textOf(path), path]))
+  if (paths.size === 0) return value
+  const isSame = (other: SchemaResult<unknown>): boolean =>
+    !other.issues && textOf(other.value) === textOf(first.value)
+  const all = [...paths.values()]
+  if (isSame(yield without(value, all))) return without(value, all)
+  // A transformation reads fields that its output does not have.
+  const needless: Path[] = []
+  for (const path of all) if (isSame(yield without(value, [...needless, path]))) needless.push(path)
+  return without(value, needless)
+}
+
+/** The fields that the output lacks, each before the fields inside it. */
+function missingPaths(value: unknown, output: unknown, path: Path): Path[] {
+  if (Array.isArray(value)) {
+    return value.flatMap((item, index) => missingPaths(item, Object(output)[index], path))
+  }
+  if (!isRecord(value)) return []
+  return Object.entries(value).flatMap(([key, inner]) => {
+    const inside = missingPaths(inner, Object(output)[key], [...path, key])
+    return key in Object(output) ? inside : [[...path, key], ...inside]
+  })
+}
+
+/** A copy without some fields. */
+function without(value: unknown, paths: readonly Path[]): unknown {
+  if (Array.isArray(value)) return value.map((item) => without(item, paths))
+  if (!isRecord(value)) return value
+  const entries = Object.entries(value).flatMap(([key, inner]) => {
+    const inside = paths.filter(([first]) => first === key).map((path) => path.slice(1))
+    return inside.some(({ length }) => length === 0) ? [] : [[key, without(inner, inside)]]
+  })
+  return Object.setPrototypeOf(Object.fromEntries(entries), Object.getPrototypeOf(value))
+}
+
+/** Also an instance of a class, unless it decides itself what is sent. */
+function isRecord(value: unknown): value is object {
+  return Object.prototype.toString.call(value) === '[object Object]' && !('toJSON' in Object(value))
+}
+
+function textOf(value: unknown): string {
+  return JSON.stringify(value, (_, inner) => (typeof inner === 'bigint' ? `${inner}n` : inner))
+}

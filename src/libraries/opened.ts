@@ -1,0 +1,44 @@
+// What the things with events have in common that a library opens.
+
+import { EventEmitter } from 'eventemitter3'
+import { warnOfUnknownEvent } from '../base/unknown-options.ts'
+import { UsageError } from '../errors.ts'
+import type { Lyre } from '../node/lyre.ts'
+
+/** It works with `await using`, and warns of a handler for an event that it does not have. */
+export abstract class Opened<Events extends object> extends EventEmitter<Events> {
+  readonly #check: (type: string | symbol, handler: unknown) => void
+
+  /** @param noun such as `a map`. */
+  constructor(lyre: Lyre, noun: string, events: Readonly<Record<keyof Events, true>>) {
+    super()
+    this.#check = (type, handler) => {
+      if (typeof handler !== 'function') throw new UsageError('on() takes an event and a function')
+      warnOfUnknownEvent(lyre, noun, type, events)
+    }
+  }
+
+  abstract close(): Promise<void>
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  override on<Type extends EventEmitter.EventNames<Events>>(
+    type: Type,
+    handler: EventEmitter.EventListener<Events, Type>,
+    context?: unknown,
+  ): this {
+    this.#check(type as string, handler)
+    return super.on(type, handler, context)
+  }
+
+  override once<Type extends EventEmitter.EventNames<Events>>(
+    type: Type,
+    handler: EventEmitter.EventListener<Events, Type>,
+    context?: unknown,
+  ): this {
+    this.#check(type as string, handler)
+    return super.once(type, handler, context)
+  }
+}
