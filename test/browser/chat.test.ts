@@ -56,7 +56,7 @@ t.test('a page that takes no peers offers no chat', async (t) => {
   await page.locator('.bar [aria-current=true]', { hasText: 'Overview' }).waitFor()
   t.same(await page.locator('nav button:visible').allTextContents(), [
     'Overview',
-    'Network',
+    'Graph',
     'Values',
     'Operate',
     'Log',

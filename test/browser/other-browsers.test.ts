@@ -33,7 +33,7 @@ for (const [name, browser] of Object.entries(OTHER_BROWSERS)) {
     await t.test('the page shows the network', async (t) => {
       await t.resolves(page.find('h1', '2 nodes on this network'))
       await t.resolves(page.find('[aria-label=Cards] li', 'lamp.dim'))
-      await page.click('nav button', 'Network')
+      await page.click('nav button', 'Graph')
       for (const side of ['Nodes', 'Chat']) await page.click('.folds button', side)
       await t.resolves(page.find('[aria-label=Nodes]', 'ada CHAT'))
       await t.resolves(page.drawn('[aria-label=Map] canvas'))

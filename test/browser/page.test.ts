@@ -85,7 +85,7 @@ t.test('markup of a peer stays text, and each view is accessible', async (t) => 
   t.same(await barriersOf(page), [], 'dark')
   await page.emulateMedia({ colorScheme: 'light' })
   await page.setViewportSize(PHONE)
-  for (const name of ['Network', 'Nodes', 'Events', 'Chat']) {
+  for (const name of ['Graph', 'Nodes', 'Events', 'Chat']) {
     await page.getByRole('navigation').getByRole('button', { name }).click()
     await shows(page, name, '<img')
     t.same(await barriersOf(page), [], `${name} on a phone`)

@@ -18,7 +18,7 @@ import { CONDITIONS, counted, label } from './words.ts'
 
 const TITLES: Readonly<Record<Pane, string>> = {
   overview: 'Overview',
-  map: 'Network',
+  map: 'Graph',
   values: 'Values',
   operate: 'Operate',
   log: 'Log',
