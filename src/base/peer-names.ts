@@ -18,6 +18,14 @@ export function peerNamed(peers: readonly Peer[], name: unknown): Peer {
   throw new UsageError(`${uuids.length} peers are called ${name}: use a uuid, ${listOf(uuids)}`)
 }
 
+/** For what knows nodes by their names, so that they may be absent: the name of a peer, or of the uuid of a present one. */
+export function nameOfNode(
+  lyre: { peer(uuid: string): Peer | undefined },
+  node: string | Peer,
+): string {
+  return typeof node === 'string' ? (lyre.peer(node)?.name ?? node) : node?.name
+}
+
 /** Such as `bob is not here. Here: carol`. */
 export function describeAbsence(peers: readonly Peer[], name: string): string {
   const names = [...new Set(peers.map((peer) => peer.name))].sort()

@@ -55,13 +55,9 @@ export class Devices {
     return this.list().devices.find((one) => one.id === id) as ListedDevice
   }
 
-  /**
-   * Why a node may not do something, with the command that allows it. It is also the warning `forbidden`.
-   * @param peer default: this node.
-   * @returns undefined if it may.
-   */
-  refusal(right: Right, name: string, peer?: Peer): string | undefined {
-    return Rights.of(this.#lyre).refusal(peer ?? this.#lyre, right, name)
+  /** Whether this node, or a peer, may do something. Until the list is enforced, all may that are not revoked. */
+  allows(right: Right, name: string, peer?: Peer): boolean {
+    return Rights.of(this.#lyre).allows(peer ?? this.#lyre, right, name)
   }
 
   /** Calls back after each change of the list. @returns a function that ends this. */

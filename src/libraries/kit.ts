@@ -35,7 +35,7 @@ export {
 } from '../base/key-schemas.ts'
 export { listen } from '../base/library-listeners.ts'
 export type { NodeClock } from '../base/node-clock.ts'
-export { describeAbsence } from '../base/peer-names.ts'
+export { describeAbsence, nameOfNode } from '../base/peer-names.ts'
 export type { Progress } from '../base/progress.ts'
 export { saveFile } from '../base/save-file.ts'
 export { hideSecrets } from '../base/secrets.ts'

@@ -571,7 +571,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
   /** It is called for each message, so a string with the length of a uuid passes for one. */
   #uuidOf(peer: Uuid | string | Peer): Uuid {
     const word = typeof peer === 'string' ? peer : peer?.uuid
-    return word?.length === UUID_DIGITS ? word : peerNamed(this.peers(), word ?? peer).uuid
+    return word?.length === UUID_DIGITS ? word : peerNamed(this.peers(), peer).uuid
   }
 
   #whisper(uuid: Uuid, content: Frames, signal?: Withdrawal): number {
@@ -671,7 +671,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   #listOfValues<Value>(key: string | undefined): List<PeerValue<Value>> {
-    if (typeof key === 'string') warnOfMqttPattern(this, key)
+    checkType('the key or pattern', key, 'string')
+    if (key !== undefined) warnOfMqttPattern(this, key)
     return {
       snapshotName: 'values()',
       findName: 'findValues()',

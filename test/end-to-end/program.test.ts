@@ -80,3 +80,25 @@ t.test('a signal also stops a node that was started again', NEEDS_SIGNALS, async
   await program.next('stopped')
   t.equal(await program.exited, 0)
 })
+
+for (const [moment, rest] of Object.entries({
+  'while it starts':
+    "const starting = startLyre({ ...options, interface: 'absent0', awaitInterface: true }); setImmediate(signal); await starting",
+  'while it opens a map':
+    "const opening = openMap(await startLyre(options), 'a', { memory: true, findMs: 60_000 }); signal(); await opening",
+  'when a timer reads a map':
+    "const map = await openMap(await startLyre(options), 'a', { memory: true, findMs: 0 }); setInterval(() => map.get('a'), 1); signal()",
+  'while it waits for ever': 'await startLyre(options); signal(); await new Promise(() => {})',
+})) {
+  t.test(`a signal ends a program with 0 and no error, ${moment}`, NEEDS_SIGNALS, async (t) => {
+    const source = `import { startLyre } from 'lyre'; import { openMap } from 'lyre/maps'
+      const options = { interface: '127.0.0.1', beacon: false }
+      const signal = () => process.kill(process.pid, 'SIGTERM')
+      ${rest}`
+    const args = ['--input-type=module', '--eval', source]
+    const program = new Command(spawn(process.execPath, args, { env: { LYRE_OPEN: '1' } }))
+    t.teardown(() => program.process.kill('SIGKILL'))
+    t.equal(await program.exited, 0)
+    t.notMatch(program.errors, /Error/)
+  })
+}

@@ -208,7 +208,7 @@ t.test('the disk warns of an option of node:fs that it does not obey', async (t)
     await disk.rmdir('/empty', { recursive: true })
   })
   t.match(printed, [
-    'readFile() ignores the unknown option flag; the options are encoding, flag: r',
+    'readFile() ignores the unknown option flag; did you mean flag: r?',
     'readFile() ignores the unknown option signal;',
     'stat() ignores the unknown option bigint; the only option is bigint: false',
     'readdir() ignores the unknown option encoding;',

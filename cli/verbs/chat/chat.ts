@@ -16,6 +16,8 @@ import { History } from './history.ts'
 const RETURN_TIMEOUT_MS = 3_000
 /** How long the first line of a program waits for a peer. */
 const COMPANY_TIMEOUT_MS = 5_000
+/** The nodes outside of the room get less time, because most scripts do not need them. */
+const OTHERS_TIMEOUT_MS = 2_000
 /** How long a program waits at its end until its messages are confirmed. */
 const CONFIRM_TIMEOUT_MS = 5_000
 const CONFIRM_INTERVAL_MS = 20
@@ -262,6 +264,8 @@ class Chat {
       const timeoutMs = COMPANY_TIMEOUT_MS
       const synced = await search(lyre, { signal, timeoutMs, poll, group, isPatient: true })
       if (!synced.isComplete) this.#conversation.notice(describeMissing(synced))
+      // A line may name a node outside of the room.
+      await lyre.synced({ signal, timeoutMs: OTHERS_TIMEOUT_MS })
     } catch (error) {
       if (!signal.aborted) throw error
     }

@@ -46,7 +46,7 @@ import { isPath, unquote } from './paths.ts'
 import { addresseesOf, findPerson, matchPeople } from './people.ts'
 import { isPrivateRoom } from './private-rooms.ts'
 import { ReceivedFiles } from './received-files.ts'
-import { whyMuted } from './rights.ts'
+import { maySpeak } from './rights.ts'
 import { SentFiles } from './sent-files.ts'
 import { ChatStatus } from './status.ts'
 import { Transcript } from './transcript.ts'
@@ -562,9 +562,10 @@ export class Conversation {
   }
 
   #maySpeak(room: string): boolean {
-    const why = whyMuted(this.#lyre, room)
-    if (why !== undefined) this.#refuse(`not sent: ${clean(why)}`)
-    return why === undefined
+    if (maySpeak(this.#lyre, room)) return true
+    const advice = `An owner allows it with: lyre allow ROLE shout ${clean(room)}`
+    this.#refuse(`not sent: this device may not shout to ${clean(room)}. ${advice}`)
+    return false
   }
 
   #away(reason: string): void {

@@ -3,7 +3,7 @@
 import { devices, hasDevices } from '../../../src/devices/index.ts'
 import type { Lyre, Peer } from '../../../src/index.ts'
 
-/** Why this node, or a peer, may not say a line or set a topic. Undefined if it may. */
-export function whyMuted(lyre: Lyre, room: string, peer?: Peer): string | undefined {
-  return hasDevices(lyre) ? devices(lyre).refusal('shout', room, peer) : undefined
+/** Whether this node, or a peer, may say a line or set a topic. */
+export function maySpeak(lyre: Lyre, room: string, peer?: Peer): boolean {
+  return !hasDevices(lyre) || devices(lyre).allows('shout', room, peer)
 }

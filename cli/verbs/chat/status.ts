@@ -1,7 +1,7 @@
 // What chats tell each other beside their lines: the topics of rooms, and who is away. Spec: status.md.
 
 import { type Channel, type Lyre, type Peer, UsageError } from '../../../src/index.ts'
-import { whyMuted } from './rights.ts'
+import { maySpeak } from './rights.ts'
 import {
   decodeStatus,
   STATUS_LENGTH_MAX,
@@ -107,7 +107,7 @@ export class ChatStatus {
   #handleTopic(peer: Peer, message: Extract<StatusMessage, { type: 'topic' }>): void {
     const { room, text, isNew } = message
     if (!this.#lyre.ownGroups().includes(room) || !peer.groups.includes(room)) return
-    if (isNew && whyMuted(this.#lyre, room, peer) !== undefined) return
+    if (!maySpeak(this.#lyre, room, peer)) return
     const known = this.#topics.get(room)
     const by = isNew ? peer.name : message.by
     const isChanged = text !== (known?.text ?? '')

@@ -168,10 +168,15 @@ function show({ lyre, say, tell, warn }: Visit, survey: Survey): void {
   const missing = lyre.peers().length > 0 ? (devices ?? []).filter(isMissing) : []
   const isCutOff = findingsOf(lyre.diagnostics()).some(({ code }) => code === 'only-local-peers')
   const isCertain = hasHeard && !isCutOff && doubts.length === 0
+  // A machine that is off is one fault, however many programs it had. The row of a single one says more than that of its device.
+  const goneWith = ({ id }: DeviceRow): Row[] =>
+    nodes.filter(({ state, device }) => state === 'missing' && device?.id === id)
+  const off = missing.filter((row) => goneWith(row).length !== 1)
+  const folded = new Set(off.flatMap(goneWith))
   const lines = [
-    ...nodes.flatMap(linesOf),
+    ...nodes.filter((row) => !folded.has(row)).flatMap(linesOf),
+    ...off.map((row) => lineOfMissing(row, goneWith(row), isCertain)),
     ...causes.map(lineOfCause),
-    ...missing.map((row) => lineOfMissing(row, isCertain)),
   ]
   const shown = (cells: readonly string[]) =>
     cells.filter((_, index) => devices !== undefined || HEADS[index] !== 'DEVICE')
@@ -200,9 +205,10 @@ function isMissing({ state }: DeviceRow): boolean {
 }
 
 /** @param isCertain whether this machine hears the network, and all nodes in it have answered. */
-function lineOfMissing({ name }: DeviceRow, isCertain: boolean): string[] {
+function lineOfMissing({ name }: DeviceRow, nodes: readonly Row[], isCertain: boolean): string[] {
   const advice = isCertain ? `. If it is gone for good: lyre revoke ${name}` : ''
-  const text = `missing: no node of this device is here${advice}`
+  const names = nodes.length === 0 ? '' : ` (${nodes.map((row) => row.name).join(', ')})`
+  const text = `missing: no node of this device is here${names}${advice}`
   return ['-', clean(name, NAME_LENGTH_MAX), '-', '-', clean(text)]
 }
 

@@ -115,7 +115,7 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
 
   async #append(value: unknown, options: AppendOptions): Promise<string> {
     this.#checkOpen()
-    const entry = entryOf(value, options)
+    const entry = entryOf(this.#context.scope.lyre, value, options)
     const { scope, authority, store, settings } = this.#context
     settings.validators?.check('the entry', valueOfEntry(entry))
     // Without the right, the entry is stored and waits for it, so that a missing rule costs no reading.

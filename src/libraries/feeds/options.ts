@@ -15,6 +15,7 @@ import {
   checkType,
   type KeyValidators,
   type Lyre,
+  nameOfNode,
   refuseUnknownOptions,
   shown,
   UsageError,
@@ -116,9 +117,10 @@ export function readSettingsOf(lyre: Lyre, options: ReadOptions): ReadSettings {
 }
 
 /** @throws UsageError if an argument of append() is wrong. */
-export function entryOf(given: unknown, options: AppendOptions): Entry {
+export function entryOf(lyre: Lyre, given: unknown, options: AppendOptions): Entry {
   refuseUnknownOptions('append()', options, { to: true, expiresMs: true })
-  const { to, expiresMs } = options
+  const { expiresMs } = options
+  const to = options.to === undefined ? undefined : (nameOfNode(lyre, options.to) ?? '')
   if (to !== undefined && (typeof to !== 'string' || to === '' || !fits(to, TEXT_BYTES_MAX))) {
     throw new UsageError(`to is the name of a node: a string of 1 to ${TEXT_BYTES_MAX} bytes`)
   }

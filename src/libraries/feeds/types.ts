@@ -33,8 +33,8 @@ export interface FeedOptions<Value = unknown> {
 
 /** For whom an entry is, and for how long. */
 export interface AppendOptions {
-  /** The name of the node that reads the entry. Other readers skip it, but it is not hidden from them. Default: all readers. */
-  readonly to?: string | undefined
+  /** The node that reads the entry: its name, or a present peer or its uuid. Other readers skip it, but it is not hidden from them. Default: all readers. */
+  readonly to?: string | Peer | undefined
   /** Readers skip the entry if it is older than this many milliseconds, or if its age is unknown. Default: never. */
   readonly expiresMs?: number | undefined
 }

@@ -1,5 +1,6 @@
 // The problems of a node about its roles.
 
+import { NEVER } from '../../../protocol/base/time.ts'
 import { type Charter, majorityOf } from '../../../protocol/leaders/leaders.ts'
 import type { Census } from '../../../protocol/leaders/members.ts'
 import type { Scope, WarningCode } from '../kit.ts'
@@ -69,7 +70,11 @@ export class RoleWarnings {
       ? `a node is called ${like.name}, so correct the name`
       : 'start its program, or correct the name in voters'
     const text = `the voter ${unseen.join(', ')} of ${this.#role} has never taken part, so the role survives fewer failures: ${advice}`
-    this.#scope.raise('voter-absent', text, { subject: this.#role, severity: 'warning' })
+    this.#scope.raise('voter-absent', text, {
+      subject: this.#role,
+      severity: 'warning',
+      quietMs: NEVER,
+    })
   }
 
   #checkTerm(ignored: NamedTerm | undefined): void {

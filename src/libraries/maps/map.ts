@@ -213,7 +213,7 @@ export class OpenMap extends Opened<MapEvents> implements SharedMap {
   async synced(options: MapSyncOptions = {}): Promise<void> {
     this.#checkOpen()
     refuseUnknownOptions('synced()', options, { nodes: true, timeoutMs: true, signal: true })
-    const [nodes, limits] = [nodesOf(options), limitsOf(options)]
+    const [nodes, limits] = [nodesOf(this.#context.scope.lyre, options), limitsOf(options)]
     await this.#confirmations.wait(() => this.#namesOf(nodes), limits, this.#writes.idle())
     this.#writes.checkLosses()
   }

@@ -12,6 +12,7 @@ import {
   checkType,
   KeyValidators,
   type Lyre,
+  nameOfNode,
   refuseUnknownOptions,
   shown,
   UsageError,
@@ -121,11 +122,11 @@ export function expiresMsOf(options: MapSetOptions): number {
   return Math.ceil(checkNumber('expiresMs', expiresMs, { min: 1, max: EXPIRES_MAX_MS }))
 }
 
-export function nodesOf({ nodes }: MapSyncOptions): readonly string[] | undefined {
+export function nodesOf(lyre: Lyre, { nodes }: MapSyncOptions): readonly string[] | undefined {
+  if (nodes === undefined) return undefined
+  const names = Array.isArray(nodes) ? nodes.map((node) => nameOfNode(lyre, node)) : []
   const isName = (name: unknown) => typeof name === 'string' && name !== ''
-  if (nodes === undefined || (Array.isArray(nodes) && nodes.length > 0 && nodes.every(isName))) {
-    return nodes
-  }
+  if (names.length > 0 && names.every(isName)) return names
   throw new UsageError(`nodes has to be a list of at least one name, such as ['door-1']`)
 }
 

@@ -2,6 +2,7 @@
 
 import type { EventEmitter } from 'eventemitter3'
 import type { Via } from '../../../protocol/devices/device.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type {
   InputAt,
   KeyedValue,
@@ -49,8 +50,8 @@ export interface MapWaitOptions {
 
 /** Options of `map.synced()`. */
 export interface MapSyncOptions extends MapWaitOptions {
-  /** The names of the nodes that have to confirm. Default: all present holders, and at least one. */
-  readonly nodes?: readonly string[] | undefined
+  /** The nodes that have to confirm: names, or present peers or their uuids. Default: all present holders, and at least one. */
+  readonly nodes?: readonly (string | Peer)[] | undefined
 }
 
 /** The last write to a key. */

@@ -108,3 +108,16 @@ t.test('peers shows devices and roles', async (t) => {
   const { command } = await house(t)
   t.match((await command('peers')).lines, [/^NAME +DEVICE +ROLES +UUID/, /^lock +door +door +\w/])
 })
+
+t.test('a machine that is off is one line, however many programs it had', async (t) => {
+  const { simulation, start, lock, command } = await house(t)
+  await start('door', { state: '/other' })
+  await simulation.run(200_000)
+  simulation.crash(lock, { by: 'power' })
+  await simulation.run(60_000)
+  const { lines } = await command('status')
+  t.match(
+    lines.filter((line) => /missing/.test(line)),
+    { length: 1, 0: /^- +door .* \(door, lock\)/ },
+  )
+})

@@ -115,8 +115,5 @@ t.test('pipe gets only the values that its flags name', async (t) => {
   }
   t.same(await keysWith('--want', 'door', '--want', 'room/*'), ['door', 'room/1'])
   t.same(await keysWith('--want-nothing'), [])
-  t.match(await lyre(['pipe', '--want', '*/1'], { simulation }), {
-    code: 2,
-    errors: /--want has to be a key, or a beginning with \* at its end, not \*\/1/,
-  })
+  t.same(await keysWith('--want', '*/1'), ['room/1'])
 })

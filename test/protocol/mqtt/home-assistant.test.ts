@@ -366,3 +366,13 @@ t.test('a node that sleeps has the listed methods that its hints name', async (t
   )
   t.same(methodsInHints(hints, ['lamp.set']), { lamp: ['set'] })
 })
+
+t.test('a number of the class timestamp becomes a date (home-assistant.md 2.3)', async (t) => {
+  const { entities } = plan(
+    { watered: 1_767_225_600_000 },
+    { watered: { device_class: 'timestamp' } },
+  )
+  t.match(entities, [
+    { value_template: /value_json \/ 1000 .* \| timestamp_utc if value_json is number/ },
+  ])
+})

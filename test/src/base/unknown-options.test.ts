@@ -15,19 +15,26 @@ async function warningsAfter(...given) {
   return warnings
 }
 
-t.test('a refusal names the function, the unknown option and the known ones', async (t) => {
-  for (const key of ['excludes', 'constructor']) {
-    t.throws(() => refuseUnknownOptions('publish()', { [key]: 1 }, NAMES), {
-      name: 'UsageError',
-      message: `there is no option ${key} of publish(); the options are exclude, signal`,
-    })
-  }
-  t.throws(() => refuseUnknownOptions('publish()', 5, NAMES), /publish\(\) has to be an object/)
-})
+t.test(
+  'a refusal names the function, the unknown option, and the nearest or all known ones',
+  async (t) => {
+    const advices = {
+      excludes: 'did you mean exclude?',
+      constructor: 'the options are exclude, signal',
+    }
+    for (const [key, advice] of Object.entries(advices)) {
+      t.throws(() => refuseUnknownOptions('publish()', { [key]: 1 }, NAMES), {
+        name: 'UsageError',
+        message: `there is no option ${key} of publish(); ${advice}`,
+      })
+    }
+    t.throws(() => refuseUnknownOptions('publish()', 5, NAMES), /publish\(\) has to be an object/)
+  },
+)
 
 t.test('each unknown option causes one warning, however often it is given', async (t) => {
   t.same(await warningsAfter({ excludes: 1, exclude: 1 }, { excludes: 2, toString: 3 }), [
-    'option-unknown: publish() ignores the unknown option excludes; the options are exclude, signal',
+    'option-unknown: publish() ignores the unknown option excludes; did you mean exclude?',
     'option-unknown: publish() ignores the unknown option toString; the options are exclude, signal',
   ])
 })

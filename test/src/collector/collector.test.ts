@@ -110,7 +110,7 @@ t.test('a failed or aborted start leaves nothing open', async (t) => {
 
 t.test('invalid options are refused', async (t) => {
   const wrong = [
-    [{ lisen: 'x' }, /there is no option lisen of a collector; the options are level, listen/],
+    [{ lisen: 'x' }, /there is no option lisen of a collector; did you mean listen/],
     [{ level: 'loud' }, /level has to be one of error, warning, info, debug, not loud/],
     [{ listen: 'tcp://kitchen:1' }, /listen has to be tcp:\/\/ADDRESS:PORT/],
     [{ holdMs: -1 }, /holdMs has to be an integer from 0 to 60000/],

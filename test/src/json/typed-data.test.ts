@@ -7,7 +7,18 @@ const parse = (word) => parseData(word, 1e6)
 
 t.test('JSON is data, and ordinary words are texts without a warning', async (t) => {
   t.strictSame(parse('\ufeff{"copies":2}\r\n'), { value: { copies: 2 } })
-  for (const word of ['', ' open ', "it's", '007', '192.168.1.5', '[INFO] started', '12:30', '-']) {
+  for (const word of [
+    '',
+    ' open ',
+    "it's",
+    '007',
+    '192.168.1.5',
+    '[INFO] started',
+    '12:30',
+    '-',
+    '#ff0000',
+    '//nas/share',
+  ]) {
     t.strictSame(parse(word), { value: word }, word)
   }
 })
@@ -16,6 +27,7 @@ t.test('a text that is almost JSON gets a warning', async (t) => {
   for (const word of [
     ...['{"copies":2,}', '{copies:2}', "'{copies:2}'", "{'a':1}", '[1,2', '[a,b]', '{“a”:1}'],
     ...['"open', "'open'", 'False', 'None', '$true', '.5', '21,5', '+5', 'NaN'],
+    ...['// winter\n{"a":1}', '/* winter */ [1]', '21 // warm'],
   ]) {
     t.match(parse(word), { value: word, warning: /is not JSON/ }, word)
   }

@@ -145,6 +145,21 @@ t.test('a name stands for its node, unless no node or several have it', async (t
   })
 })
 
+t.test('a feed and a map also take a peer or its uuid', async (t) => {
+  const { nodes, until } = await house(t, 'ada', 'bob')
+  const [feed, theirs] = await until(
+    Promise.all(nodes.map((node) => feeds.openFeed(node, 'orders'))),
+  )
+  const [map] = await until(Promise.all(nodes.map((node) => maps.openMap(node, 'settings'))))
+  void theirs.read(nothing)
+  const [bob] = nodes[0].peers()
+  for (const node of [bob, bob.uuid]) {
+    await t.resolves(until(feed.delivered(await until(feed.append(1, { to: node })))))
+    await t.resolves(until(map.synced({ nodes: [node] })))
+  }
+  t.throws(() => nodes[0].values(['a', 'b']), UsageError)
+})
+
 t.test('maps and feeds check their values with the option schema', async (t) => {
   const { nodes, warnings, until } = await house(t, 'ada', 'bob')
   const [ada, bob] = nodes

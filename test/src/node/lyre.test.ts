@@ -54,21 +54,23 @@ t.test('two nodes enter and describe each other', async (t) => {
   t.same(alice.peersByName('carol'), [])
 })
 
+const NO_PEER = /is not here|a node is a peer, its uuid or its name/
+
 t.test('invalid arguments are a UsageError and change nothing', async (t) => {
   const limits = { messageBytesMax: 1_000, messageFramesMax: 4, peerGroupsMax: 2 }
   const { alice, bob } = await pair({ limits })
   for (const uuid of [
     '',
-    'bob',
+    'nobody',
     NOBODY.slice(1),
     `${NOBODY}0`,
     bob.uuid.toUpperCase(),
     undefined,
   ]) {
-    throwsUsage(t, () => alice.whisper(uuid as string, 'x'), /is not a uuid/)
+    throwsUsage(t, () => alice.whisper(uuid as string, 'x'), NO_PEER)
   }
-  throwsUsage(t, () => alice.congested({ peer: 'bob' }), /is not a uuid/)
-  await t.rejects(alice.drained({ peer: 'bob' }), /is not a uuid/)
+  throwsUsage(t, () => alice.congested({ peer: 'nobody' }), NO_PEER)
+  await t.rejects(alice.drained({ peer: 'nobody' }), NO_PEER)
   for (const group of ['', 'g'.repeat(256), 'ü'.repeat(128), 7]) {
     for (const act of ['join', 'leave', 'shout'] as const) {
       throwsUsage(
@@ -117,7 +119,7 @@ t.test('invalid peers and groups are errors, unknown ones get 0 messages', async
   bob.join('CHAT')
   await world.settle()
   for (const peer of [null, {}, { uuid: 7 }, { uuid: 'bob' }, 7, bob.uuid.slice(1)]) {
-    throwsUsage(t, () => alice.whisper(peer as string, 'x'), /is not a uuid/)
+    throwsUsage(t, () => alice.whisper(peer as string, 'x'), NO_PEER)
   }
   for (const group of [null, undefined, {}, [], 'half \ud83c', '\u2713'.repeat(86)]) {
     throwsUsage(t, () => alice.shout(group as string, 'x'), /^a group is a string/)

@@ -212,11 +212,11 @@ t.test('headers are limited in number, key and value', async (t) => {
   t.ok(Object.isFrozen(headers))
 })
 
-t.test('unknown options and limits are refused with a list of the valid ones', async (t) => {
+t.test('unknown options and limits are refused with the nearest valid one', async (t) => {
   t.match(complaint({ beaconport: 7 }), /beaconport.*beaconPort/)
   t.match(
     complaint({ limits: { peermax: 7 } }),
-    /^there is no option peermax of limits; the options are peersMax/,
+    /^there is no option peermax of limits; did you mean peersMax/,
   )
   t.match(complaint({ limits: { toString: 7 } }), /^there is no option toString of limits/)
   for (const [limits, words] of [

@@ -189,7 +189,7 @@ t.test('wrong arguments are refused without repeating the code', async (t) => {
   const mistyped = { timeout: 50 } as object
   await t.rejects(
     pairWith('123456', mistyped),
-    /there is no option timeout of pairWith\(\); the options are from,/,
+    /there is no option timeout of pairWith\(\); did you mean timeoutMs/,
   )
   await t.rejects(pairWith('123456', { timeoutMs: 0 }), /timeoutMs has to be an integer from 1/)
   await t.rejects(openPairing({ networkKey: KEY, forMs: 0 }), /forMs has to be an integer from 1/)

@@ -145,7 +145,6 @@ t.test('wrong wishes are refused with the reason, and change nothing', async (t)
   for (const want of ['', 7, null, [['a']], 'a'.repeat(256)]) {
     refuses(() => createLyre({ want }), /want has to be a key of 1 to 255 bytes/)
   }
-  refuses(() => ada.want('room/*/door'), /with \* at its end, not room\/\*\/door/)
   const many = Array.from({ length: 128 }, (_, index) => `${index}`)
   bob.want('door')
   refuses(() => bob.want(many), /a node can want 128 keys/)

@@ -32,7 +32,7 @@ export interface Trouble {
 export function troublesOf(scene: Scene, overview: Overview | undefined): Trouble[] {
   const rank = ({ kind }: Trouble): number => ['bad', 'warn', 'note'].indexOf(kind)
   return [
-    ...scene.nodes.flatMap(absenceOf),
+    ...scene.nodes.filter((node) => !isGoneWithDevice(scene, node)).flatMap(absenceOf),
     ...reportedTroubles(scene),
     ...seenTroubles(scene, overview),
   ].sort((one, other) => rank(one) - rank(other) || inOrder(one.who, other.who))
@@ -66,20 +66,32 @@ function unreachableOf({ nodes, answers }: Scene): Trouble[] {
     .map(({ name }) => ({ kind: 'warn', who: name, text }))
 }
 
-/** A device with the name of its node needs no second line. */
-function missingDevicesOf({ nodes, crashes = [], missingDevices = [] }: Scene): Trouble[] {
+/** A machine that is off is one fault, however many programs it had. A device with the name of its node needs no second line. */
+function isGoneWithDevice(
+  { missingDevices = [] }: Scene,
+  { name, death, device }: SceneNode,
+): boolean {
+  return (
+    death !== undefined &&
+    name !== device?.name &&
+    missingDevices.some(({ id }) => id === device?.id)
+  )
+}
+
+function missingDevicesOf(scene: Scene): Trouble[] {
+  const { nodes, crashes = [], missingDevices = [] } = scene
   const told = new Set([
     ...nodes.flatMap(({ name, death }) => (death?.hasLeft === false ? name : [])),
     ...crashes.map(({ subject }) => subject),
   ])
   return missingDevices
     .filter(({ name }) => !told.has(name))
-    .map(({ id, name, roles }) => ({
-      kind: 'bad',
-      who: name,
-      text: `is missing: no node of this device is here. It has ${rolesOf(roles)}`,
-      dismissal: id,
-    }))
+    .map(({ id, name, roles }) => {
+      const gone = nodes.filter((node) => node.device?.id === id && isGoneWithDevice(scene, node))
+      const names = gone.length === 0 ? '' : ` (${gone.map((node) => node.name).join(', ')})`
+      const text = `is missing: no node of this device is here${names}. It has ${rolesOf(roles)}`
+      return { kind: 'bad', who: name, text, dismissal: id }
+    })
 }
 
 /** The problems, crashes and failed updates that the nodes report, and the devices and nodes that are missing. */
@@ -100,7 +112,7 @@ export function reportedTroubles(scene: Scene): Trouble[] {
   const reports = statuses.map(({ node, problems }) => ({ name: about(node).who, problems }))
   for (const cause of sharedCausesOf(reports)) {
     const { subject: who, text } = cause.problem
-    const node = nodes.findLast(({ name, device }) => name === who || device?.name === who)
+    const node = nodes.findLast(({ name }) => name === who)
     const line = { ...lineOf(cause.problem), text: `${text} (${describeNoticers(cause)})` }
     troubles.push({ ...line, who, node, isQuote: true })
   }

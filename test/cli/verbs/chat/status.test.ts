@@ -1,8 +1,10 @@
 /** Topics and absence (status.md), in a simulated network. */
 
 import t, { type Test } from 'tap'
+import { maySpeak } from '../../../../cli/verbs/chat/rights.ts'
 import { ChatStatus } from '../../../../cli/verbs/chat/status.ts'
 import { Simulation } from '../../../../sim/index.ts'
+import { simulatedDevices } from '../../../support/devices.ts'
 
 function createRoom(t: Test) {
   const simulation = new Simulation({ seed: 1 })
@@ -81,4 +83,29 @@ t.test('malformed messages and topics for other rooms change nothing', async (t)
   channel.shout(JSON.stringify({ ...topic, text: 'right' }))
   await simulation.run(1_000)
   t.same(ada.shown, ['eve: right'])
+})
+
+t.test('a device that may not shout sets no topic, also not through a third chat', async (t) => {
+  const { simulation } = createRoom(t)
+  const network = await simulatedDevices(simulation)
+  network.disallow('everyone', 'shout', '*')
+  network.allow('staff', 'shout', 'CHAT')
+  const chats = []
+  for (const [name, role] of Object.entries({ kiosk: 'guest', ada: 'staff', bob: 'staff' })) {
+    network.admit(name, { roles: [role] })
+    const lyre = network.node(name)
+    const status = new ChatStatus(lyre, { topic() {}, away() {} })
+    lyre.join('CHAT')
+    await lyre.start()
+    status.enter(lyre)
+    await simulation.run(2_000)
+    if (name === 'kiosk') t.notOk(maySpeak(lyre, 'CHAT'))
+    if (name === 'ada') chats[0].setTopic('CHAT', 'spam')
+    chats.push(status)
+  }
+  await simulation.run(2_000)
+  t.same(
+    chats.slice(1).map((status) => status.topicOf('CHAT')),
+    [undefined, undefined],
+  )
 })

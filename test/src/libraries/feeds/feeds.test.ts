@@ -201,7 +201,7 @@ t.test('wrong arguments are named', async (t) => {
   const { lyre, feed } = await farm.open('sensor')
   const plain = (options) => farm.simulation.createLyre(options)
   for (const [promise, message] of [
-    [() => openFeed('farm'), /is a node from createLyre/],
+    [() => openFeed('farm'), /is a node from startLyre/],
     [() => openFeed(lyre, ''), /name of a feed/],
     [() => openFeed(lyre, 'farm'), /is open on this node/],
     [() => openFeed(plain({}), 'a'), /needs a state folder.*memory: true/],
