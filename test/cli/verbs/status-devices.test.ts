@@ -111,9 +111,9 @@ t.test('peers shows devices and roles', async (t) => {
 
 t.test('a machine that is off is one line, however many programs it had', async (t) => {
   const { simulation, start, lock, command } = await house(t)
-  await start('door', { state: '/other' })
+  const other = await start('door', { name: 'door', state: '/other' })
   await simulation.run(200_000)
-  simulation.crash(lock, { by: 'power' })
+  for (const node of [lock, other]) simulation.crash(node, { by: 'kill' })
   await simulation.run(60_000)
   const { lines } = await command('status')
   t.match(

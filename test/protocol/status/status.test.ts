@@ -3,6 +3,7 @@
 import t from 'tap'
 import { utf8 } from '../../../protocol/base/bytes.ts'
 import {
+  channelOfAcknowledgement,
   decodeStatus,
   encodeStatus,
   STATUS_BYTES_MAX,
@@ -78,4 +79,9 @@ t.test('a text names its subject once, and a tag tells twins apart', async (t) =
   const subject = taggedName('pi', 'abcdef012')
   t.equal(wholeTextOf({ subject, text: 'pi (abcdef) is gone' }), 'pi (abcdef) is gone')
   t.equal(wholeTextOf({ subject: '2', text: 'no answer on I2C' }), '2: no answer on I2C')
+})
+
+t.test('an acknowledgement names the node and the sum of its losses', async (t) => {
+  const problems = [3, null, 4].map((count) => ({ ...PROBLEM, count }))
+  t.match(channelOfAcknowledgement('AB', problems), /\/seen\/AB\/7$/)
 })

@@ -7,7 +7,12 @@ import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { OwnValues } from '../../../protocol/values/own-values.ts'
 import { PeerValues, type ValueChange } from '../../../protocol/values/peer-values.ts'
 import { encodeValue, encodeValues } from '../../../protocol/values/values.ts'
-import { groupOfWish, PeerWishes, wishOfGroup } from '../../../protocol/values/wishes.ts'
+import {
+  groupOfWish,
+  mayBeWanted,
+  PeerWishes,
+  wishOfGroup,
+} from '../../../protocol/values/wishes.ts'
 import { uuidOf } from '../../support/harmony.ts'
 import { holds } from '../../support/holds.ts'
 
@@ -426,5 +431,14 @@ t.test('an owner that exits after its successor came keeps nothing (values.md 3.
   t.same(
     owners.flatMap((owner) => tell(known.handleExit(owner, 0))),
     ['a 1 -> undefined'],
+  )
+})
+
+t.test('a pattern may be wanted if its beginning and that of a wish agree', async (t) => {
+  const wishes = ['roof/wind', 'bed/*']
+  const patterns = ['roof/wind', 'roof/*', 'bed/1/*', '*', 'roof/rain', 'roof/wind/*', 'shed/*']
+  t.same(
+    patterns.filter((pattern) => mayBeWanted(wishes, pattern)),
+    ['roof/wind', 'roof/*', 'bed/1/*', '*'],
   )
 })
