@@ -24,7 +24,7 @@ export interface Synced {
 export interface SyncOptions {
   /** Only the members of this group matter. Empty: all nodes do. */
   readonly group: string
-  /** Only the nodes with this name matter. Default: any name. */
+  /** Only the nodes with this name or uuid matter. Default: any name. */
   readonly name?: string | undefined
   /**
    * How long to listen if no peer vouches for its list. `now`: from the beginning of this wait, because a broken network may just have
@@ -133,8 +133,9 @@ export class Sync {
   }
 
   /** A node that has not said its name has its endpoint in its place, and a list has only the beginning of a name. */
-  #mayHaveName({ name, endpoint }: Pick<Peer, 'name' | 'endpoint'>): boolean {
+  #mayHaveName({ uuid, name, endpoint }: Pick<Peer, 'uuid' | 'name' | 'endpoint'>): boolean {
     const wanted = this.#options.name ?? name
+    if (uuid === wanted) return true
     return name === wanted || name === endpoint || name === cut(wanted, NAME_BYTES_MAX)
   }
 

@@ -35,7 +35,8 @@ export interface WarningEvent {
    *
    * Of `lyre/feeds`: `feed-waiting`: a reader waits for entries that no present node has. `feed-damaged`: entries or a position on
    * this node's disk are damaged. `feed-unwritten`: the disk refuses a copy, a position or a sync. `feed-refused`: a peer sent
-   * something unreadable or too large for a limit. `feed-gap`: a reader will never get some entries.
+   * something unreadable or too large for a limit. `feed-gap`: a reader will never get some entries. `feed-invalid`: it skips entries
+   * that its `schema` refuses.
    * `feed-withheld`: a reader skips the entries of a revoked device. `feed-full`: a feed refuses
    * entries, because it is full of unread ones. `feed-shrunk`: a full disk has made a feed delete entries. `feed-dropped`: a keeper
    * has deleted all entries of a writer, and some were unread.
@@ -93,6 +94,7 @@ export interface WarningEvent {
     | 'feed-waiting'
     | 'feed-damaged'
     | 'feed-gap'
+    | 'feed-invalid'
     | 'feed-withheld'
     | 'feed-full'
     | 'feed-shrunk'

@@ -92,7 +92,11 @@ export type KeyedValue<Keys, Name, Missing = never> = Name extends unknown
 /** The value that a validator returned, or why there is none. */
 export type Validated =
   | { readonly value: unknown; readonly failure?: undefined }
-  | { readonly failure: string }
+  | {
+      readonly failure: string
+      /** The validator has failed, so the value may be valid. */
+      readonly isUndecided?: true
+    }
 
 /**
  * The validators of the option `keys`. Writers validate a value and send it as it was given. Readers validate it again and show the
@@ -148,13 +152,14 @@ export class KeyValidators {
       if (isPromise(result)) {
         result.then(undefined, () => {})
         // Zod also returns a promise if a refinement throws.
-        return { failure: `the validator of ${key} has to be synchronous, and must not throw` }
+        const failure = `the validator of ${key} has to be synchronous, and must not throw`
+        return { failure, isUndecided: true }
       }
       if (!result.issues) return { value: result.value }
       return { failure: `the value of ${key} is invalid: ${formatIssues(result.issues, 'value')}` }
     } catch (error) {
       const reason = error instanceof Error ? error.message : shown(error)
-      return { failure: `the validator of ${key} has thrown: ${reason}` }
+      return { failure: `the validator of ${key} has thrown: ${reason}`, isUndecided: true }
     }
   }
 

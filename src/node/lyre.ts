@@ -561,14 +561,16 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * @throws UsageError if no peer or several have that name, or if the content exceeds `limits.messageBytesMax` or `messageFramesMax`.
    */
   whisper(peer: Uuid | string | Peer, content: Content): number {
-    const uuid = this.#uuidOf(peer)
+    const word = typeof peer === 'string' ? peer : peer?.uuid
+    // This is #uuidOf() without its call, which each message would pay for.
+    const uuid = word?.length === UUID_DIGITS ? word : this.#uuidOf(peer)
     const frames = framesOf(content, this.#settings.limits)
     const count = this.#whisper(uuid, this.#channels?.wrap(uuid, frames) ?? frames)
     // Checking the digits takes as long as all the rest, so it is only done for an unknown uuid.
     return count > 0 || isUuid(uuid) ? count : this.whisper(peerNamed(this.peers(), uuid), content)
   }
 
-  /** It is called for each message, so a string with the length of a uuid passes for one. */
+  /** A string with the length of a uuid passes for one, because checking its digits takes too long. */
   #uuidOf(peer: Uuid | string | Peer): Uuid {
     const word = typeof peer === 'string' ? peer : peer?.uuid
     return word?.length === UUID_DIGITS ? word : peerNamed(this.peers(), peer).uuid

@@ -18,6 +18,7 @@ import {
   type PatternsAt,
 } from '../base/key-schemas.ts'
 import { listen } from '../base/library-listeners.ts'
+import { warnOfMqttPattern } from '../base/unknown-options.ts'
 import { Warnings } from '../base/warnings.ts'
 import { UsageError } from '../errors.ts'
 import type { ValueOptions } from '../values/values.ts'
@@ -73,7 +74,9 @@ export function typedValues<Keys extends KeySchemas>(lyre: Lyre, keys: Keys): Ty
   if (typeof lyre?.ownValues !== 'function') {
     throw new UsageError('typedValues() takes the node and the validators of its keys')
   }
-  return new ValidatedValues(lyre, new KeyValidators(keys)) as unknown as TypedValues<Keys>
+  const validators = new KeyValidators(keys)
+  for (const pattern of validators.patterns) warnOfMqttPattern(lyre, pattern)
+  return new ValidatedValues(lyre, validators) as unknown as TypedValues<Keys>
 }
 
 type Listener = (event: ValueEvent) => void

@@ -265,7 +265,8 @@ export class Confirmations {
     const outcome = outcomeOf(receipts, marks, number)
     if (outcome === 'handled') return true
     if (outcome === 'unknown') return 'is too old: its reader no longer knows whether it has got it'
-    if (outcome === 'passed') return 'has expired or was deleted before its reader got it'
+    if (outcome === 'passed')
+      return 'has expired or was deleted before its reader got it, or the schema of the reader has refused it'
     if (rangeAt(this.#missedIn(log, to, marks), number)) {
       return 'was deleted before its reader got it; an absent one of that name may have got it'
     }

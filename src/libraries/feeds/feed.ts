@@ -1,5 +1,6 @@
 // An open feed: its methods, and how it closes.
 
+import { isUuid } from '../../../protocol/base/bytes.ts'
 import type { Range } from '../../../protocol/feeds/ranges.ts'
 import type { SavedPosition } from '../../../protocol/feeds/saved.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
@@ -121,6 +122,8 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
     // Without the right, the entry is stored and waits for it, so that a missing rule costs no reading.
     authority.tries(scope.lyre, 'append')
     if (entry.to !== undefined) authority.checkRecipient(entry.to)
+    if (isUuid(entry.to) && !scope.lyre.peers().some(({ name }) => name === entry.to))
+      this.#context.reports.handleUuidAsName(entry.to)
     const appending = store.append(entry)
     this.#lastAppend = appending
     const { epoch, number } = await this.#context.reports.watchAppend(appending)

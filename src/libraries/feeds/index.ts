@@ -32,15 +32,16 @@ const calls: HandlerCalls = createAsyncStore<object>
  * because only a started node has its state folder for itself. The feed closes when the node stops.
  * @param name 1 to 128 bytes of UTF-8 without control characters. Nodes with the same name share the feed.
  * @typeParam Value what the entries are. Only the option `schema` checks that.
+ * @typeParam Input what append() takes, if the `schema` has defaults or transforms.
  * @throws UsageError if an argument is wrong, the node has no `state` or is stopping, or the feed is open; the errors of start() and
  * of the disk.
  */
-export function openFeed<Value = unknown>(
+export function openFeed<Value = unknown, Input = Value>(
   lyre: Lyre,
   name: string,
-  options: FeedOptions<Value> = {},
-): Promise<Feed<Value>> {
-  return openFeedWith<Value>(calls, lyre, name, options)
+  options: FeedOptions<Value, Input> = {},
+): Promise<Feed<Value, Input>> {
+  return openFeedWith<Value, Input>(calls, lyre, name, options)
 }
 
 /**

@@ -15,12 +15,12 @@ import type { Feed, FeedOptions } from './types.ts'
 const openNamesOf = perNode(() => new Map<string, Scope | undefined>())
 
 /** See `openFeed()`. */
-export async function openFeedWith<Value>(
+export async function openFeedWith<Value, Input>(
   calls: HandlerCalls,
   lyre: Lyre,
   name: string,
   options: FeedOptions,
-): Promise<Feed<Value>> {
+): Promise<Feed<Value, Input>> {
   const settings = settingsOf(lyre, name, options)
   const names = openNamesOf(lyre)
   // A stop with little time does not wait until the store is closed.
@@ -44,7 +44,7 @@ export async function openFeedWith<Value>(
     // A node that stops meanwhile has to wait, or the store would outlive the lock of its folder.
     scope.beforeStop(({ signal }) => opening.then((feed) => feed.handleStop(signal), release))
     opening.catch(() => scope.close())
-    return (await opening) as Feed as Feed<Value>
+    return (await opening) as Feed as Feed<Value, Input>
   } catch (error) {
     release()
     throw error

@@ -313,7 +313,7 @@ export class Reading {
     this.#context.reports.reads.advance()
   }
 
-  /** Undefined if the entry has expired, is unreadable, or its writer is revoked. */
+  /** Undefined if the entry has expired, is unreadable or invalid, or its writer is revoked. @throws UsageError if the validator fails. */
   #entryOf(
     { remote }: Delivery,
     { epoch, writtenAt, age, writer = remote.log.writer }: Batch,
@@ -341,7 +341,8 @@ export class Reading {
     const id = formatId({ epoch, number, to })
     const valid = this.#context.settings.validators?.validate(`the entry ${id}`, value) ?? { value }
     if ('value' in valid) return { id, writer, value: valid.value, to, writtenAt, ageMs }
-    reports.refuse(writer, valid.failure)
+    if (valid.isUndecided) throw new UsageError(valid.failure)
+    reports.handleInvalid(writer, valid.failure)
     return undefined
   }
 }

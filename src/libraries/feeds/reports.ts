@@ -149,6 +149,22 @@ export class Reports {
     this.#scope.lose('feed-withheld', 1, textOf, { subject: this.feed, topic, severity: 'warning' })
   }
 
+  /** The reader skips an entry that its `schema` refuses. */
+  handleInvalid(writer: string, failure: string): void {
+    const textOf = (sum: number): string =>
+      `the reader of the feed ${this.feed} skips entries of ${writer} that its schema refuses, ${sum} so far: ${failure}`
+    const topic = `${this.feed} ${writer}`
+    this.entries.missed++
+    this.#scope.tell('feed-invalid', textOf(1), { topic })
+    this.#scope.lose('feed-invalid', 1, textOf, { subject: this.feed, topic })
+  }
+
+  /** Only a node with this name would get the entry. */
+  handleUuidAsName(to: string): void {
+    const text = `no present peer has the uuid ${to}, so the entry of the feed ${this.feed} waits for a node with that name: for an absent node, give its name`
+    this.#scope.tell('feed-waiting', text, { topic: `${this.feed} ${to}` })
+  }
+
   /** A peer has sent something unreadable, or too much. */
   refuse(peer: string, reason: string): void {
     this.#refusedCount++

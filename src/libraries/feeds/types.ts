@@ -5,12 +5,12 @@ import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { StandardSchema } from '../kit.ts'
 
 /** How a node takes part in a feed. `bytesMax`, `keepMs` and `whenFull` are saved with the feed, and hold until you give others. */
-export interface FeedOptions<Value = unknown> {
+export interface FeedOptions<Value = unknown, Input = Value> {
   /**
    * A synchronous validator for all entries, such as `z.object({ litres: z.number() })`. append() refuses an invalid value. read() gets
-   * what the validator returns, and skips an invalid entry with the warning `feed-refused`.
+   * what the validator returns, and skips an invalid entry, which it reports as the loss `feed-invalid`. If the validator throws, read() rejects.
    */
-  readonly schema?: StandardSchema<unknown, Value> | undefined
+  readonly schema?: StandardSchema<Input, Value> | undefined
   /** How many bytes this node keeps of the feed. Beyond that, it deletes the oldest entries. At least 64 KiB. Default: 64 MiB. */
   readonly bytesMax?: number | undefined
   /** How long this node keeps entries, in milliseconds. Default: Infinity, which is until `bytesMax` is reached. */
@@ -129,7 +129,7 @@ export interface PeerFeedStatus extends FeedStatus {
 }
 
 /** A feed that a node has opened with openFeed(). It closes when the node stops. */
-export interface Feed<Value = unknown> extends EventEmitter<FeedEvents> {
+export interface Feed<Value = unknown, Input = Value> extends EventEmitter<FeedEvents> {
   readonly name: string
   /** The name under which this folder has last read the feed. Undefined if it never has. */
   readonly readerName: string | undefined
@@ -140,7 +140,7 @@ export interface Feed<Value = unknown> extends EventEmitter<FeedEvents> {
    * @returns the id of the entry.
    * @throws UsageError if an argument is wrong or the feed is closed; FeedFullError; the error of the disk.
    */
-  append(value: Value, options?: AppendOptions): Promise<string>
+  append(value: Input, options?: AppendOptions): Promise<string>
   /**
    * Calls the handler for each entry that this node has not finished, one at a time, and waits for more. An entry is finished
    * when the handler has returned and its promise has resolved. Resolves when the signal is aborted, the feed is closed or the

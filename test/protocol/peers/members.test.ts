@@ -232,6 +232,12 @@ t.test('a wait for a name awaits only nodes that may have it (members.md 5.2)', 
   t.same(node.list(1, [member(5), member(6)]).missing, [endpointOf(4), 'p5'])
 })
 
+t.test('a uuid can stand for the name of a wait (members.md 5.2)', async (t) => {
+  const node = new Node(3)
+  node.begin({ name: uuidOf(5) })
+  t.same(node.list(1, [member(5), member(6)]).missing, ['p5'])
+})
+
 t.test('two witnesses are on two machines (members.md 3.1)', async (t) => {
   const node = new Node(3, { hosts: { 2: 1 } })
   node.begin()

@@ -174,7 +174,31 @@ t.test('maps and feeds check their values with the option schema', async (t) => 
   const read = []
   await until(feed.read(({ value }) => read.push(value), { idleMs: 1_000 }))
   t.same([map.get('limit'), read], ['2 l', ['3 l']])
-  t.match(warnings, [/readings ignores a message of bob: the value of the entry \S+ is invalid/])
+  t.match(warnings, [/readings skips entries of bob.*: the value of the entry \S+ is invalid/])
+  t.has(ada.problems(), [{ code: 'feed-invalid', subject: 'readings', count: 1 }])
+})
+
+t.test('a validator that cannot answer ends the reading, and its entry comes again', async (t) => {
+  const { nodes, until } = await house(t, 'ada', 'bob')
+  await until((await until(feeds.openFeed(nodes[1], 'readings'))).append(3))
+  const read = []
+  const readWith = async (schema) => {
+    const feed = await until(feeds.openFeed(nodes[0], 'readings', { schema }))
+    await until(
+      feed.read(({ value }) => read.push(value), { idleMs: 1_000 }).finally(() => feed.close()),
+    )
+  }
+  await t.rejects(readWith(z.number().refine(async () => true)), { code: 'ERR_LYRE_USAGE' })
+  await readWith(z.number())
+  t.same(read, [3])
+})
+
+t.test('a uuid that no present peer has is no name, and the writer is told', async (t) => {
+  const { nodes, warnings, until } = await house(t, 'ada')
+  const feed = await until(feeds.openFeed(nodes[0], 'orders'))
+  await until(feed.append('open', { to: 'a'.repeat(32) }))
+  await until(feed.append('shut', { to: 'absent' }))
+  t.match(warnings, { length: 1, 0: /no present peer has the uuid a+.*give its name/ })
 })
 
 t.test(
