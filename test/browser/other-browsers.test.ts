@@ -36,7 +36,7 @@ for (const [name, browser] of Object.entries(OTHER_BROWSERS)) {
       await page.click('nav button', 'Graph')
       for (const side of ['Nodes', 'Chat']) await page.click('.folds button', side)
       await t.resolves(page.find('[aria-label=Nodes]', 'ada CHAT'))
-      await t.resolves(page.drawn('[aria-label=Map] canvas'))
+      await t.resolves(page.drawn('[aria-label=Graph] canvas'))
     })
 
     await t.test('the page has a table of values, and plots one', async (t) => {

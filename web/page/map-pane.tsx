@@ -23,7 +23,7 @@ export function MapPane(props: PaneProps): VNode {
   if (group !== undefined && !groups.some(([name]) => name === group)) groups.push([group, 0])
   const faults = scene.run?.faults ?? []
   return (
-    <section class="map" aria-label="Map">
+    <section class="map" aria-label="Graph">
       <fieldset class="filters" aria-label="Show a group">
         <button
           type="button"
