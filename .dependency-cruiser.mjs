@@ -5,20 +5,27 @@
  * A new folder needs its place here.
  */
 const ORDER = {
-  '': 'protocol < src < sim < web < cli < test < tools',
+  '': 'protocol < src < json, sim < web < cli < test < tools',
   'protocol/':
-    'base < zre < zmtp, channels, calls, feeds, files, leaders, logging, status < devices < mqtt, security, peers, sockets < discovery, values < maps < former-names.ts < index.ts',
-  'src/':
-    'host.ts + socket-host.ts + socket-node.ts + errors.ts + base < disk < system, security, sockets < transport < discovery < channels < log, values < observation < problems < node < collector, pairing, prometheus, libraries < devices < index.ts, zeromq < json',
+    'base < zre < zmtp, channels, feeds, files, leaders, log, services, status < devices < mqtt, security, peers, sockets < discovery, values < maps < former-names.ts < index.ts',
+  'src/': 'errors.ts + base + host < node < libraries < index.ts',
+  'src/host/': 'host.ts + socket-host.ts < disk < system',
+  'src/node/':
+    'security < transport < discovery < channels < log, values < status < *.ts + devices < collector, pairing, prometheus',
   'sim/':
     'world < devices.ts + loop.ts + node-creator.ts + options.ts + simulation.ts < judge < runs < scenarios < sweeps < former-names.ts < index.ts',
   'web/': 'shared < client, server < page',
   'cli/': 'terminal < shared < verbs < program.ts < main.ts',
 }
 
-const LIBRARY_ENTRIES = 'src/libraries/*/index.ts src/devices/index.ts'
+const LIBRARY_ENTRIES = 'src/libraries/*/index.ts'
+/** The API of the package `zeromq`, above the sockets. */
+const ZEROMQ = 'src/libraries/zeromq/*.ts src/libraries/zeromq/v5-compat/'
+const SOCKETS = 'src/libraries/zeromq/sockets/'
+/** All libraries except `devices`, which needs more of a node than the kit has, and `zeromq`, which needs no node. */
+const WITH_KIT = 'src/libraries/(?!devices/|zeromq/)'
 /** These give a node the real machine, or need Node.js. */
-const REAL = `src/index.ts src/system/ src/json/ src/zeromq/ ${LIBRARY_ENTRIES}`
+const REAL = `src/index.ts src/host/system/ json/ ${ZEROMQ} ${LIBRARY_ENTRIES}`
 
 /** Gives the entries to programs that are files, with a simulated machine in place of the real one (docs/adr/0029). */
 const PROGRAM_ENTRIES = 'sim/scenarios/files/lyre-entries.ts'
@@ -28,18 +35,18 @@ const TEXT_OPTIONS = 'src/node/text-options.ts'
 
 /** Of Lyre, these folders import only their own files and what is listed. */
 const IMPORTS_ONLY = {
-  'src/system/': 'src/host.ts src/socket-host.ts src/errors.ts src/disk/',
+  'src/host/system/': 'src/host/host.ts src/host/socket-host.ts src/errors.ts src/host/disk/',
   // A program that imports only sockets loads no node.
-  'src/sockets/': 'protocol/ src/host.ts src/socket-host.ts src/socket-node.ts',
-  'src/zeromq/': 'protocol/ src/socket-host.ts src/socket-node.ts src/sockets/ src/system/',
-  'src/json/': `protocol/base/ src/index.ts ${LIBRARY_ENTRIES}`,
-  'sim/world/disk/': 'protocol/ src/host.ts src/errors.ts src/base/ src/disk/ sim/world/',
+  [SOCKETS]: 'protocol/ src/host/host.ts src/host/socket-host.ts src/base/socket-node.ts',
+  [ZEROMQ]: `protocol/ src/host/socket-host.ts src/base/socket-node.ts ${SOCKETS} src/host/system/`,
+  'json/': `protocol/base/ src/index.ts ${LIBRARY_ENTRIES}`,
+  'sim/world/disk/': 'protocol/ src/host/host.ts src/errors.ts src/base/ src/host/disk/ sim/world/',
   'sim/world/wifi/': 'src/errors.ts src/base/copy-options.ts sim/world/',
-  [PROGRAM_ENTRIES]: `protocol/index.ts src/index.ts ${LIBRARY_ENTRIES} src/zeromq/ src/system/program.ts src/host.ts src/base/ src/node/ src/security/ sim/scenarios/files/`,
+  [PROGRAM_ENTRIES]: `protocol/index.ts src/index.ts ${LIBRARY_ENTRIES} ${ZEROMQ} src/host/system/program.ts src/host/host.ts src/base/ src/node/*.ts src/node/security/ sim/scenarios/files/`,
   // What the command cannot do through the entries is a gap in the API.
-  'cli/': `src/index.ts ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} src/json/ sim/index.ts sim/sweeps/ web/server/index.ts`,
-  'cli/shared/': `src/index.ts ${TEXT_OPTIONS} src/json/ cli/terminal/`,
-  'cli/terminal/': 'src/index.ts src/json/',
+  'cli/': `src/index.ts ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} json/ sim/index.ts sim/sweeps/ web/server/index.ts`,
+  'cli/shared/': `src/index.ts ${TEXT_OPTIONS} json/ cli/terminal/`,
+  'cli/terminal/': 'src/index.ts json/',
   'test/protocol/': 'protocol/ test/',
 }
 
@@ -52,18 +59,19 @@ const IMPORTS_NONE = {
 /** Apart from tests and tools, only the listed folders import these files. */
 const IMPORTED_ONLY_BY = {
   'protocol/index.ts': 'sim/ web/',
-  'src/disk/': 'src/system/ sim/',
-  'src/sockets/': 'src/zeromq/ sim/',
-  'src/system/': `src/index.ts src/zeromq/ ${LIBRARY_ENTRIES} web/server/ ${PROGRAM_ENTRIES}`,
+  'src/host/disk/': 'src/host/system/ sim/',
+  [SOCKETS]: `${ZEROMQ} sim/`,
+  'src/host/system/': `src/index.ts ${ZEROMQ} ${LIBRARY_ENTRIES} web/server/ ${PROGRAM_ENTRIES}`,
 }
 
 /** The packages that a folder may import. Other folders of the source import none. docs/adr/0001 has the reasons. */
 const PACKAGES = {
-  'src/system/': 'node:* multicast-dns tweetnacl',
-  'src/base/ src/channels/ src/log/ src/problems/ src/collector/ src/pairing/': 'eventemitter3',
-  'src/node/': 'eventemitter3 uuid',
-  'src/libraries/': 'eventemitter3 ignore mqtt yjs y-protocols @automerge/automerge-repo',
-  'src/json/ src/zeromq/': 'node:*',
+  'src/host/system/': 'node:* multicast-dns tweetnacl',
+  'src/base/ src/node/channels/ src/node/log/ src/node/status/ src/node/collector/ src/node/pairing/':
+    'eventemitter3',
+  'src/node/*.ts': 'eventemitter3 uuid',
+  [WITH_KIT]: 'eventemitter3 ignore mqtt yjs y-protocols @automerge/automerge-repo',
+  [`json/ ${ZEROMQ}`]: 'node:*',
   'sim/world/digest.ts sim/world/turn.ts': 'node:*',
   'sim/scenarios/ sim/sweeps/': 'node:* esbuild',
   'web/server/': 'node:* mrmime uqr',
@@ -74,7 +82,7 @@ const PACKAGES = {
   'examples/': 'node:* yjs zod',
 }
 
-const SOURCE = 'protocol/ src/ sim/ web/ cli/'
+const SOURCE = 'protocol/ src/ json/ sim/ web/ cli/'
 const OURS = `${SOURCE} test/ tools/ examples/ dist/`
 
 /** Turns paths between spaces into patterns. A `*` stands for one name. */
@@ -141,8 +149,11 @@ export default {
     ),
     forbid(
       'a library imports the node through kit.ts',
-      { path: paths('src/libraries/*/') },
-      { path: paths('src/'), pathNot: paths('src/libraries/kit.ts src/libraries/*/ src/system/') },
+      { path: paths(`${WITH_KIT}*/`) },
+      {
+        path: paths('src/'),
+        pathNot: paths('src/libraries/kit.ts src/libraries/*/ src/host/system/'),
+      },
     ),
     forbid(
       'a library imports only the entry of another one',

@@ -21,15 +21,15 @@ const { dependencies, peerDependencies, version } = JSON.parse(readFileSync('pac
 /** The sources of the entries, by their paths in dist/. Programs may use these paths, so they stay when a source moves. */
 const LIBRARIES = {
   'src/index': 'src/index.ts',
-  'src/services/index': 'src/libraries/calls/index.ts',
+  'src/services/index': 'src/libraries/services/index.ts',
   'src/services/files/index': 'src/libraries/files/index.ts',
   'src/services/feeds/index': 'src/libraries/feeds/index.ts',
   'src/services/maps/index': 'src/libraries/maps/index.ts',
   'src/services/leaders/index': 'src/libraries/leaders/index.ts',
   'src/services/mqtt/index': 'src/libraries/mqtt/index.ts',
-  'src/devices/index': 'src/devices/index.ts',
-  'src/zeromq/index': 'src/zeromq/index.ts',
-  'src/zeromq/v5-compat/index': 'src/zeromq/v5-compat/index.ts',
+  'src/devices/index': 'src/libraries/devices/index.ts',
+  'src/zeromq/index': 'src/libraries/zeromq/index.ts',
+  'src/zeromq/v5-compat/index': 'src/libraries/zeromq/v5-compat/index.ts',
   'src/web/index': 'web/server/index.ts',
   'protocol/index': 'protocol/index.ts',
   'sim/index': 'sim/index.ts',
@@ -65,7 +65,7 @@ const OUTPUT = {
   plugins: [objectSizes(), inlinedSources()],
 }
 
-/** Unless chunks.mjs has named it, a chunk is named after its last module, which imports the others: `src/json/events.ts` gives `src-json-events`. */
+/** Unless chunks.mjs has named it, a chunk is named after its last module, which imports the others: `json/events.ts` gives `json-events`. */
 function chunkName({ name, moduleIds }) {
   if (name.startsWith('src/')) return name
   // The helpers of plugins have no file, and their ids begin with a zero byte.

@@ -31,38 +31,6 @@ export { TamperError, WireError } from './base/errors.ts'
 export { FairSlots } from './base/fair-slots.ts'
 export type { JsonSize } from './base/json-size.ts'
 export {
-  Callee,
-  type CalleeHandlers,
-  IncomingCall,
-  type Outcome,
-} from './calls/callee.ts'
-export {
-  Caller,
-  type CallerHandlers,
-  type CallFailure,
-  type CallReceiver,
-  type CallRequest,
-  type Catalog,
-  OutgoingCall,
-} from './calls/caller.ts'
-export {
-  CALLS_CHANNEL,
-  type CalleeMessage,
-  type CallerMessage,
-  type CallHead,
-  type CallMessage,
-  type CatalogEntry,
-  CREDIT_VALUES,
-  decodeCallMessage,
-  type Encoded,
-  type EncodedValue,
-  encodeCallMessage,
-  measureCallMessage,
-  NAME_BYTES_MAX,
-  SERVICES_MAX,
-} from './calls/calls.ts'
-export { type Choice, type ServerRecord, Servers } from './calls/servers.ts'
-export {
   ChannelBook,
   type ChannelBookHandlers,
   type ChannelEvent,
@@ -179,7 +147,7 @@ export {
   textFor,
   timeMsOf,
   topicOf,
-} from './logging/log.ts'
+} from './log/log.ts'
 export {
   type CollectedEvent,
   type Instant,
@@ -189,7 +157,7 @@ export {
   type LoggingNode,
   type LoggingNodeDiagnostics,
   type LogRefusal,
-} from './logging/log-collector.ts'
+} from './log/log-collector.ts'
 export {
   type LogEntry,
   LogPublisher,
@@ -197,7 +165,7 @@ export {
   type LogPublisherEffect,
   type LogPublisherOptions,
   TOPICS_MAX,
-} from './logging/log-publisher.ts'
+} from './log/log-publisher.ts'
 export type {
   ContactOffer,
   Continuation,
@@ -263,6 +231,38 @@ export {
   type PairingNewcomerOptions,
   type PairingOutcome,
 } from './security/pairing-newcomer.ts'
+export {
+  Callee,
+  type CalleeHandlers,
+  IncomingCall,
+  type Outcome,
+} from './services/callee.ts'
+export {
+  Caller,
+  type CallerHandlers,
+  type CallFailure,
+  type CallReceiver,
+  type CallRequest,
+  type Catalog,
+  OutgoingCall,
+} from './services/caller.ts'
+export {
+  CALLS_CHANNEL,
+  type CalleeMessage,
+  type CallerMessage,
+  type CallHead,
+  type CallMessage,
+  type CatalogEntry,
+  CREDIT_VALUES,
+  decodeCallMessage,
+  type Encoded,
+  type EncodedValue,
+  encodeCallMessage,
+  measureCallMessage,
+  NAME_BYTES_MAX,
+  SERVICES_MAX,
+} from './services/calls.ts'
+export { type Choice, type ServerRecord, Servers } from './services/servers.ts'
 export { type OwnValueRecord, OwnValues } from './values/own-values.ts'
 export { type PeerValue, PeerValues, type ValueChange } from './values/peer-values.ts'
 export {

@@ -1,12 +1,7 @@
 // The exports of `lyre/sim`: a simulated network for tests of programs that use Lyre.
 
 export type { Right } from '../protocol/devices/rights.ts'
-export type { LogLevel } from '../protocol/logging/log.ts'
-export type {
-  Collector,
-  CollectorEvents,
-  CollectorOptions,
-} from '../src/collector/collector.ts'
+export type { LogLevel } from '../protocol/log/log.ts'
 export { TimeoutError, UsageError } from '../src/errors.ts'
 export type {
   Address,
@@ -35,9 +30,15 @@ export type {
   Streams,
   Timer,
   WriteOptions,
-} from '../src/host.ts'
-export type { LogLine, LogLineNode, LogLineRecord } from '../src/log/lines.ts'
+} from '../src/host/host.ts'
+export type {
+  Collector,
+  CollectorEvents,
+  CollectorOptions,
+} from '../src/node/collector/collector.ts'
+export type { LogLine, LogLineNode, LogLineRecord } from '../src/node/log/lines.ts'
 export type { Lyre } from '../src/node/lyre.ts'
+export type { NetworkKey } from '../src/node/security/network-key.ts'
 export type { Action } from '../src/node/simulation-hooks.ts'
 export type {
   LastingFault,
@@ -45,9 +46,8 @@ export type {
   MomentKind,
   NodeCondition,
   NodeFacts,
-} from '../src/observation/moments.ts'
-export type { WireEvent } from '../src/observation/wire.ts'
-export type { NetworkKey } from '../src/security/network-key.ts'
+} from '../src/node/status/moments.ts'
+export type { WireEvent } from '../src/node/status/wire.ts'
 export type { SimulatedDevice, SimulatedDevices, SimulatedDevicesOptions } from './devices.ts'
 export type { Link, Observer, Place, Whereabouts } from './former-names.ts'
 export type { ChainRecord, Finding, Invariant } from './judge/findings.ts'

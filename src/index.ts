@@ -1,24 +1,26 @@
 // The exports of the package `lyre`, on the network of this machine.
 
-import type { LogFields, LogLevel } from '../protocol/logging/log.ts'
+import type { LogFields, LogLevel } from '../protocol/log/log.ts'
 import { listen } from './base/library-listeners.ts'
 import { warnOfUnknownOptions } from './base/unknown-options.ts'
-import { Collector, type CollectorOptions } from './collector/collector.ts'
 import { UsageError } from './errors.ts'
-import type { Disk } from './host.ts'
-import { type LogStream, logSink } from './log/stream.ts'
+import type { Disk } from './host/host.ts'
+import { systemHost } from './host/system/index.ts'
+import { LineStream } from './host/system/line-stream.ts'
+import { startAsProgram } from './host/system/program.ts'
+import { userKeyFile, userVariables } from './host/system/user.ts'
+import { Collector, type CollectorOptions } from './node/collector/collector.ts'
+import { type LogStream, logSink } from './node/log/stream.ts'
 import { Lyre } from './node/lyre.ts'
 import type { LyreOptions } from './node/options.ts'
-import { readVariable } from './node/text-options.ts'
-import { withVariables } from './node/variables.ts'
 import {
   openPairingAt,
   type Pairing,
   type PairingOptions,
   type PairWithOptions,
   pairAt,
-} from './pairing/pairing.ts'
-import { findKey, placeOf, readKeyFile, writeKeyFile } from './security/key-file.ts'
+} from './node/pairing/pairing.ts'
+import { findKey, placeOf, readKeyFile, writeKeyFile } from './node/security/key-file.ts'
 import {
   copyOfKey,
   drawNetworkKey,
@@ -26,11 +28,9 @@ import {
   type NetworkKey,
   needsDeviceKey,
   succeed,
-} from './security/network-key.ts'
-import { systemHost } from './system/index.ts'
-import { LineStream } from './system/line-stream.ts'
-import { startAsProgram } from './system/program.ts'
-import { userKeyFile, userVariables } from './system/user.ts'
+} from './node/security/network-key.ts'
+import { readVariable } from './node/text-options.ts'
+import { withVariables } from './node/variables.ts'
 
 export type { Uuid } from '../protocol/base/bytes.ts'
 export { WireError } from '../protocol/base/errors.ts'
@@ -51,14 +51,14 @@ export type {
   LogRecord,
   LogRecordV1,
   LogRecordV2,
-} from '../protocol/logging/log.ts'
-export { LOG_EVENTS, LOG_LEVELS } from '../protocol/logging/log.ts'
+} from '../protocol/log/log.ts'
+export { LOG_EVENTS, LOG_LEVELS } from '../protocol/log/log.ts'
 export type {
   CollectedEvent,
   LoggingNode,
   LoggingNodeDiagnostics,
   LogRefusal,
-} from '../protocol/logging/log-collector.ts'
+} from '../protocol/log/log-collector.ts'
 export type { PeerEvent, Trace } from '../protocol/peers/effects.ts'
 export type { ExitCause, Peer, PeerDiagnostics, PeerState } from '../protocol/peers/peer-record.ts'
 export type { Synced } from '../protocol/peers/sync.ts'
@@ -99,29 +99,6 @@ export { loadFile, saveFile } from './base/save-file.ts'
 export { hideSecrets } from './base/secrets.ts'
 export type { SchemaInput, SchemaOutput } from './base/standard-schema.ts'
 export type { ChosenInterface } from './base/whereabouts.ts'
-export type {
-  Channel,
-  ChannelEvents,
-  ChannelMessage,
-  Withdrawal,
-} from './channels/channel.ts'
-export type { CollectorEvents, CollectorOptions } from './collector/collector.ts'
-export { LogWatch, type LogWatchEvents, watchLogs } from './collector/log-watch.ts'
-export type {
-  BeaconCounts,
-  BeaconDiagnostics,
-  BeaconKind,
-  HeardBeacon,
-  SendFailure,
-} from './discovery/beacon-diagnostics.ts'
-export type {
-  GossipDiagnostics,
-  HubAddressDiagnostics,
-  HubDiagnostics,
-} from './discovery/gossip.ts'
-export type { InterfaceChoice, SkipCode, SkippedInterface } from './discovery/interfaces.ts'
-export type { MdnsDiagnostics } from './discovery/mdns.ts'
-export type { ScanDiagnostics } from './discovery/scan.ts'
 export {
   LyreError,
   NetworkError,
@@ -140,23 +117,54 @@ export type {
   DiskPaths,
   DiskStats,
   DiskWriteOptions,
-} from './host.ts'
-export type { LogLine, LogLineNode, LogLineRecord } from './log/lines.ts'
-export type { LogDiagnostics, Observation } from './log/observer.ts'
-export type { LogReceiverDiagnostics } from './log/receiver.ts'
-export type { LogSenderDiagnostics, LogTargetDiagnostics } from './log/sender.ts'
-export type { LogStream } from './log/stream.ts'
+} from './host/host.ts'
+export type { Variables } from './host/system/user.ts'
+export { userKeyFile } from './host/system/user.ts'
+export type {
+  Channel,
+  ChannelEvents,
+  ChannelMessage,
+  Withdrawal,
+} from './node/channels/channel.ts'
+export type { CollectorEvents, CollectorOptions } from './node/collector/collector.ts'
+export { LogWatch, type LogWatchEvents, watchLogs } from './node/collector/log-watch.ts'
+export type {
+  BeaconCounts,
+  BeaconDiagnostics,
+  BeaconKind,
+  HeardBeacon,
+  SendFailure,
+} from './node/discovery/beacon-diagnostics.ts'
+export type {
+  GossipDiagnostics,
+  HubAddressDiagnostics,
+  HubDiagnostics,
+} from './node/discovery/gossip.ts'
+export type { InterfaceChoice, SkipCode, SkippedInterface } from './node/discovery/interfaces.ts'
+export type { MdnsDiagnostics } from './node/discovery/mdns.ts'
+export type { ScanDiagnostics } from './node/discovery/scan.ts'
+export type { LogLine, LogLineNode, LogLineRecord } from './node/log/lines.ts'
+export type { LogDiagnostics, Observation } from './node/log/observer.ts'
+export type { LogReceiverDiagnostics } from './node/log/receiver.ts'
+export type { LogSenderDiagnostics, LogTargetDiagnostics } from './node/log/sender.ts'
+export type { LogStream } from './node/log/stream.ts'
 export type { LogOptions, LyreLimits, LyreOptions } from './node/options.ts'
+export type { Admitted, OwnerKeys } from './node/pairing/admitting.ts'
+export type {
+  JoinedMachine,
+  Pairing,
+  PairingEvents,
+  PairingNetwork,
+  PairingOptions,
+  PairWithOptions,
+} from './node/pairing/pairing.ts'
+export { type PrometheusRegistry, registerMetrics } from './node/prometheus/prometheus.ts'
 export type { Round } from './node/rounds.ts'
+export { looksLikeKey } from './node/security/key-text.ts'
+export type { SecurityDiagnostics } from './node/security/membership.ts'
+export { NetworkKey } from './node/security/network-key.ts'
 export type { SiblingOptions } from './node/siblings.ts'
-export type { StopHook } from './node/stop-hooks.ts'
-export {
-  type TypedValue,
-  type TypedValueEvent,
-  type TypedValues,
-  typedValues,
-} from './node/typed-values.ts'
-export type { Diagnostics, RememberedPeer, StateDiagnostics } from './observation/diagnostics.ts'
+export type { Diagnostics, RememberedPeer, StateDiagnostics } from './node/status/diagnostics.ts'
 export {
   causesOf,
   type Evidence,
@@ -167,8 +175,8 @@ export {
   type SeedEvidence,
   type Severity,
   worstFirst,
-} from './observation/findings.ts'
-export type { MetricSource } from './observation/library-metrics.ts'
+} from './node/status/findings.ts'
+export type { MetricSource } from './node/status/library-metrics.ts'
 export {
   type HistogramSample,
   METRICS,
@@ -178,32 +186,24 @@ export {
   type MetricName,
   type MetricSample,
   type Metrics,
-} from './observation/metrics.ts'
+} from './node/status/metrics.ts'
+export type { ReportOptions } from './node/status/own-problems.ts'
+export type { PeerStatus, StatusWatch, StatusWatchEvents } from './node/status/status-watch.ts'
 export type {
   WireConfirmation,
   WireEvent,
   WireLink,
   WireMessage,
   WireMoment,
-} from './observation/wire.ts'
-export type { Admitted, OwnerKeys } from './pairing/admitting.ts'
-export type {
-  JoinedMachine,
-  Pairing,
-  PairingEvents,
-  PairingNetwork,
-  PairingOptions,
-  PairWithOptions,
-} from './pairing/pairing.ts'
-export type { ReportOptions } from './problems/own-problems.ts'
-export type { PeerStatus, StatusWatch, StatusWatchEvents } from './problems/status-watch.ts'
-export { type PrometheusRegistry, registerMetrics } from './prometheus/prometheus.ts'
-export { looksLikeKey } from './security/key-text.ts'
-export type { SecurityDiagnostics } from './security/membership.ts'
-export { NetworkKey } from './security/network-key.ts'
-export type { Variables } from './system/user.ts'
-export { userKeyFile } from './system/user.ts'
-export type { OwnValue, ValueOptions } from './values/values.ts'
+} from './node/status/wire.ts'
+export type { StopHook } from './node/stop-hooks.ts'
+export {
+  type TypedValue,
+  type TypedValueEvent,
+  type TypedValues,
+  typedValues,
+} from './node/typed-values.ts'
+export type { OwnValue, ValueOptions } from './node/values/values.ts'
 export type { Collector, Lyre }
 
 /** The files of this machine. A node has them as `lyre.disk`, which is virtual in a simulation. */

@@ -5,7 +5,7 @@ on_newest tests no-skips 1700 env "LYRE_SEEDS=$fresh_seeds" "${tap[@]}" --jobs=2
   test/src/libraries/documents/yjs.slow.test.ts \
   test/src/libraries/maps/faults.slow.test.ts \
   test/src/libraries/maps/links.slow.test.ts \
-  test/src/devices/faults.slow.test.ts \
-  test/src/values/values.slow.test.ts \
+  test/src/libraries/devices/faults.slow.test.ts \
+  test/src/node/values/values.slow.test.ts \
   test/src/libraries/feeds/scenario.slow.test.ts \
   test/src/libraries/feeds/store/faults.slow.test.ts

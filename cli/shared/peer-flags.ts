@@ -1,8 +1,8 @@
 // The flag --peer, and the peers that its value stands for.
 
 import type { Command } from 'commander'
+import { peersOf } from '../../json/commands.ts'
 import { type Lyre, type Peer, TimeoutError, UsageError } from '../../src/index.ts'
-import { peersOf } from '../../src/json/commands.ts'
 import { clean } from '../terminal/controls.ts'
 import { parseText } from './flags.ts'
 import { describeMissing } from './missing.ts'

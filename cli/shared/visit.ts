@@ -2,6 +2,7 @@
 // which run a node only until they are done.
 
 import type { Writable } from 'node:stream'
+import type { JsonLine } from '../../json/json.ts'
 import {
   createCollector,
   createLyre,
@@ -13,7 +14,6 @@ import {
   TimeoutError,
   UsageError,
 } from '../../src/index.ts'
-import type { JsonLine } from '../../src/json/json.ts'
 import { wrapLine } from '../terminal/columns.ts'
 import { JsonOutput } from '../terminal/json-output.ts'
 import type { Output } from '../terminal/output.ts'

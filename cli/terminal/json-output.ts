@@ -1,9 +1,9 @@
 // An output that also takes lines of JSON of any length. It writes a long line only as fast as the reader takes it.
 
 import { setImmediate } from 'node:timers/promises'
-import { encodeLine, type JsonLine } from '../../src/json/json.ts'
-import type { LongJson } from '../../src/json/json-writer.ts'
-import type { Room } from '../../src/json/room.ts'
+import { encodeLine, type JsonLine } from '../../json/json.ts'
+import type { LongJson } from '../../json/json-writer.ts'
+import type { Room } from '../../json/room.ts'
 import { Output } from './output.ts'
 
 /** What a waiting line takes beside its bytes, about. */

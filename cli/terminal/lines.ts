@@ -2,7 +2,7 @@
 // fast writer has to wait.
 
 import { isUtf8 } from 'node:buffer'
-import { GrowingBytes } from '../../src/json/growing-bytes.ts'
+import { GrowingBytes } from '../../json/growing-bytes.ts'
 import { decodeStream } from './decoding.ts'
 
 const LINE_FEED = 0x0a

@@ -2,8 +2,8 @@
 
 import { emitKeypressEvents } from 'node:readline'
 import type { ReadStream, WriteStream } from 'node:tty'
+import type { LongJson } from '../../json/json-writer.ts'
 import { UsageError } from '../../src/index.ts'
-import type { LongJson } from '../../src/json/json-writer.ts'
 import type { ColourDepth } from './colours.ts'
 import { breakRows, textWidth, wrapLine } from './columns.ts'
 import { control, visible } from './controls.ts'

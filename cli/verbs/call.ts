@@ -3,14 +3,14 @@
 import { isUtf8 } from 'node:buffer'
 import { createReadStream } from 'node:fs'
 import { addAbortSignal } from 'node:stream'
+import { parseArguments, parseTarget } from '../../json/calls.ts'
+import { valueToJson } from '../../json/data.ts'
+import { GrowingBytes } from '../../json/growing-bytes.ts'
+import type { JsonLine } from '../../json/json.ts'
+import { JSON_BYTES_MAX, LINE_BYTES_MAX, parseJson } from '../../json/json-reader.ts'
+import { encodeJson, piecesOf } from '../../json/json-writer.ts'
+import { parseData } from '../../json/typed-data.ts'
 import { type Peer, TimeoutError, UsageError } from '../../src/index.ts'
-import { parseArguments, parseTarget } from '../../src/json/calls.ts'
-import { valueToJson } from '../../src/json/data.ts'
-import { GrowingBytes } from '../../src/json/growing-bytes.ts'
-import type { JsonLine } from '../../src/json/json.ts'
-import { JSON_BYTES_MAX, LINE_BYTES_MAX, parseJson } from '../../src/json/json-reader.ts'
-import { encodeJson, piecesOf } from '../../src/json/json-writer.ts'
-import { parseData } from '../../src/json/typed-data.ts'
 import {
   all,
   CallError,
@@ -21,7 +21,7 @@ import {
   servers,
   use,
   watchServers,
-} from '../../src/libraries/calls/index.ts'
+} from '../../src/libraries/services/index.ts'
 import {
   formatDuration,
   type NodeSettings,

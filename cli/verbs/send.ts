@@ -1,5 +1,6 @@
 // `lyre send`: sends one whisper or one shout, and leaves. Its exit code says whether the message arrived.
 
+import type { JsonLine } from '../../json/json.ts'
 import {
   type Diagnostics,
   type Lyre,
@@ -8,7 +9,6 @@ import {
   TimeoutError,
   UsageError,
 } from '../../src/index.ts'
-import type { JsonLine } from '../../src/json/json.ts'
 import {
   integer,
   type NodeSettings,

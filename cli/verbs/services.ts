@@ -1,7 +1,7 @@
 // `lyre services`: lists which peers serve what, and leaves.
 
-import { serverToJson } from '../../src/json/calls.ts'
-import { findServers, type Server } from '../../src/libraries/calls/index.ts'
+import { serverToJson } from '../../json/calls.ts'
+import { findServers, type Server } from '../../src/libraries/services/index.ts'
 import {
   type LookSettings,
   type NodeSettings,

@@ -1,7 +1,7 @@
 // `lyre set`: says a live value to all peers. The value lives as long as its node, so the command runs until a signal arrives.
 
+import { parseData } from '../../json/typed-data.ts'
 import { UsageError } from '../../src/index.ts'
-import { parseData } from '../../src/json/typed-data.ts'
 import {
   type NodeSettings,
   parseDuration,

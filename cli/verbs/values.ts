@@ -1,7 +1,7 @@
 // `lyre values`: lists the live values of all peers, or shows each change.
 
+import { eventToJson, peerValueToJson } from '../../json/json.ts'
 import type { PeerValue } from '../../src/index.ts'
-import { eventToJson, peerValueToJson } from '../../src/json/json.ts'
 import {
   type LookSettings,
   type NodeSettings,

@@ -2,7 +2,7 @@
 // must always be true. After the calm, it also checks that all nodes agree.
 
 import type { Synced } from '../../protocol/peers/sync.ts'
-import type { LogLine } from '../../src/log/lines.ts'
+import type { LogLine } from '../../src/node/log/lines.ts'
 import type { Simulation } from '../simulation.ts'
 import type { SimulatedNode } from '../world/history.ts'
 import { AnswerChecks } from './answers.ts'

@@ -2,7 +2,7 @@
 // Spec: log.md 6 and 7.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
-import type { LogLine } from '../../src/log/lines.ts'
+import type { LogLine } from '../../src/node/log/lines.ts'
 import type { Report } from './findings.ts'
 import type { JudgedNode, JudgedNodes } from './nodes.ts'
 

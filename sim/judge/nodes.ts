@@ -4,8 +4,8 @@
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { ExitCause } from '../../protocol/peers/peer-record.ts'
 import type { LyreEvent } from '../../src/base/events.ts'
+import type { NetworkKey } from '../../src/node/security/network-key.ts'
 import type { Action } from '../../src/node/simulation-hooks.ts'
-import type { NetworkKey } from '../../src/security/network-key.ts'
 import type { Fault, SimulatedNode } from '../world/history.ts'
 
 /** A network. Its nodes meet only each other. */

@@ -3,7 +3,7 @@
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { BEACON_PORT, type Beacon, decodeBeacon } from '../../protocol/discovery/beacon.ts'
-import type { DatagramSocket, Host, Stream, StreamHandlers } from '../../src/host.ts'
+import type { DatagramSocket, Host, Stream, StreamHandlers } from '../../src/host/host.ts'
 import type { Simulation } from '../simulation.ts'
 import type { Random } from '../world/random.ts'
 

@@ -11,7 +11,7 @@ import {
   ZmtpConnection,
 } from '../../protocol/zmtp/zmtp.ts'
 import { encodeIdentity, encodeZre, type Frames, type ZreCommand } from '../../protocol/zre/zre.ts'
-import type { Stream, StreamHandlers } from '../../src/host.ts'
+import type { Stream, StreamHandlers } from '../../src/host/host.ts'
 import { HostileProgram, type HostileTarget, uuidOf } from './hostile-program.ts'
 
 /** One program that breaks the protocol. */

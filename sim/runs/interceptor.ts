@@ -3,7 +3,7 @@
 // With fidelity `message`, connections carry no bytes, so only its datagrams and connections matter.
 
 import { type Beacon, encodeBeacon } from '../../protocol/discovery/beacon.ts'
-import type { Stream, StreamHandlers } from '../../src/host.ts'
+import type { Stream, StreamHandlers } from '../../src/host/host.ts'
 import { HostileProgram, type HostileTarget, uuidOf } from './hostile-program.ts'
 
 /** What one side of a connection sent, in the pieces that arrived. */

@@ -2,17 +2,17 @@
 // what must always hold. After the calm, all nodes have to agree.
 // A plan is plain JSON, and the same plan repeats the run.
 
-import { LOG_LEVELS, type LogLevel } from '../../protocol/logging/log.ts'
+import { LOG_LEVELS, type LogLevel } from '../../protocol/log/log.ts'
 import { checkInteger } from '../../src/base/checks.ts'
 import { refuseUnknownOptions, warnOfUnknownOptions } from '../../src/base/unknown-options.ts'
-import type { Collector } from '../../src/collector/collector.ts'
 import { TimeoutError, UsageError } from '../../src/errors.ts'
-import type { LogLine } from '../../src/log/lines.ts'
+import type { Collector } from '../../src/node/collector/collector.ts'
+import type { LogLine } from '../../src/node/log/lines.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options.ts'
+import type { Moment } from '../../src/node/status/moments.ts'
+import type { WireEvent } from '../../src/node/status/wire.ts'
 import { splitList } from '../../src/node/text-options.ts'
-import type { Moment } from '../../src/observation/moments.ts'
-import type { WireEvent } from '../../src/observation/wire.ts'
 import type { Finding } from '../judge/findings.ts'
 import { Judge } from '../judge/judge.ts'
 import type { RunNetwork } from '../judge/nodes.ts'

@@ -1,6 +1,6 @@
 // Remembers what each crash of a run has taken: the work that was under way, and what the disk had not synced.
 
-import { LOCK } from '../../src/disk/lock.ts'
+import { LOCK } from '../../src/host/disk/lock.ts'
 import type { FaultRecord, HistoryObserver, PowerCutRecord } from '../world/history.ts'
 import { OpenWork } from './open-work.ts'
 import type { ProgramDeath } from './verdict.ts'

@@ -1,6 +1,6 @@
 // What goes into one run of a scenario, and what comes out. Plans and verdicts are plain JSON, so they pass between threads.
 
-import type { Moment } from '../../src/observation/moments.ts'
+import type { Moment } from '../../src/node/status/moments.ts'
 import type { FetchFault } from '../runs/faults/faults.ts'
 import type { Schedule } from '../runs/faults/schedule.ts'
 import type { FileLoss } from '../world/disk/losses.ts'

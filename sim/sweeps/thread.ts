@@ -2,8 +2,8 @@
 // and reacts to Ctrl-C.
 
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads'
-import type { Moment } from '../../src/observation/moments.ts'
-import type { WireEvent } from '../../src/observation/wire.ts'
+import type { Moment } from '../../src/node/status/moments.ts'
+import type { WireEvent } from '../../src/node/status/wire.ts'
 import { type Plan, run } from '../runs/run.ts'
 import { installVirtualGlobals } from '../scenarios/globals.ts'
 import { planScenario, runScenario } from '../scenarios/run.ts'

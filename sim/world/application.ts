@@ -1,6 +1,6 @@
 // Lets the application of a process see every call from the world into it, so that it can give these calls their surroundings.
 
-import type { Host, StreamHandlers } from '../../src/host.ts'
+import type { Host, StreamHandlers } from '../../src/host/host.ts'
 import type { Process } from './network.ts'
 
 /** Passes the callbacks of sockets through the application of the process, if it has one. Process.run() does it for all others. */

@@ -2,8 +2,8 @@
 // changed byte fails here, too.
 
 import { concatenate, isEqual } from '../../protocol/base/bytes.ts'
-import type { Cipher, Ciphers, KeyPair } from '../../src/host.ts'
-import { drawNetworkKey, type NetworkKey } from '../../src/security/network-key.ts'
+import type { Cipher, Ciphers, KeyPair } from '../../src/host/host.ts'
+import { drawNetworkKey, type NetworkKey } from '../../src/node/security/network-key.ts'
 import type { Random } from './random.ts'
 
 const KEY_BYTES = 32

@@ -2,7 +2,12 @@
 // of the nodes. So a broadcast is a single entry of the clock for all receivers with the same kind of link.
 
 import { NetworkError } from '../../src/errors.ts'
-import type { Address, DatagramHandlers, DatagramOptions, DatagramSocket } from '../../src/host.ts'
+import type {
+  Address,
+  DatagramHandlers,
+  DatagramOptions,
+  DatagramSocket,
+} from '../../src/host/host.ts'
 import type { ClockEntry } from './clock.ts'
 import type { SimulatedNode } from './history.ts'
 import type { Path, PathSettings } from './links.ts'

@@ -1,10 +1,17 @@
 // The host of a simulated node. Everything except time belongs to a process, which can be paused or crash.
 
 import { bytesToUuid } from '../../protocol/base/bytes.ts'
-import { createDisk } from '../../src/disk/disk.ts'
-import { createStorage } from '../../src/disk/storage.ts'
 import { NetworkError } from '../../src/errors.ts'
-import type { Clock, CompleteHost, Host, Stream, StreamHandlers, Timer } from '../../src/host.ts'
+import { createDisk } from '../../src/host/disk/disk.ts'
+import { createStorage } from '../../src/host/disk/storage.ts'
+import type {
+  Clock,
+  CompleteHost,
+  Host,
+  Stream,
+  StreamHandlers,
+  Timer,
+} from '../../src/host/host.ts'
 import { createCiphers, mix } from './ciphers.ts'
 import { Alarm, type VirtualClock } from './clock.ts'
 import { VirtualSocket } from './datagrams.ts'

@@ -8,7 +8,7 @@ import type {
   MulticastDnsHandlers,
   MulticastDnsOptions,
   MulticastDnsSocket,
-} from '../../src/host.ts'
+} from '../../src/host/host.ts'
 import { VirtualSocket } from './datagrams.ts'
 import type { Process } from './network.ts'
 

@@ -9,8 +9,8 @@ import { type ContactToken, TOKEN_BYTES, tokenOf } from '../../protocol/zmtp/con
 import type { JamClaim } from '../../protocol/zmtp/jam-claim.ts'
 import type { Roll, RollCall } from '../../protocol/zmtp/rolls.ts'
 import type { ZreCommand, ZreMessage } from '../../protocol/zre/zre.ts'
-import type { Host } from '../../src/host.ts'
-import type { Membership } from '../../src/security/membership.ts'
+import type { Host } from '../../src/host/host.ts'
+import type { Membership } from '../../src/node/security/membership.ts'
 import {
   type ContactWith,
   type CreateLink,
@@ -20,7 +20,7 @@ import {
   type LinkOptions,
   type LinkOwner,
   STRANGER_BYTES_MAX,
-} from '../../src/transport/link.ts'
+} from '../../src/node/transport/link.ts'
 import type { End } from './streams.ts'
 
 /** The first data of a link, like READY in ZMTP: its uuid, and the contact that it begins or continues. */

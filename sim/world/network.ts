@@ -2,7 +2,7 @@
 
 import { isNear } from '../../protocol/base/addresses.ts'
 import { NetworkError, UsageError } from '../../src/errors.ts'
-import type { NetworkInterface, Stream } from '../../src/host.ts'
+import type { NetworkInterface, Stream } from '../../src/host/host.ts'
 import type { VirtualClock } from './clock.ts'
 import type { DatagramRecord, HistoryRecorder, SimulatedNode } from './history.ts'
 import { LOOPBACK, Path, type PathSettings } from './links.ts'

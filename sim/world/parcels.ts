@@ -5,7 +5,7 @@ import type { Cargo } from './retransmission.ts'
 /** Bytes, or a message of message-link.ts. */
 export type Load = Uint8Array | object
 
-/** The callbacks of a connection: StreamHandlers of src/host.ts, but for any kind of load. */
+/** The callbacks of a connection: StreamHandlers of src/host/host.ts, but for any kind of load. */
 export interface EndHandlers {
   open(): void
   receive(load: Load, bytes: number): void

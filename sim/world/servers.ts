@@ -1,7 +1,7 @@
 // TCP servers of processes. A server checks its address and port, and keeps connections that its process has not accepted yet.
 
 import { NetworkError } from '../../src/errors.ts'
-import type { Address, Stream } from '../../src/host.ts'
+import type { Address, Stream } from '../../src/host/host.ts'
 import type { OpenConnection, OpenServer, Process, SimulatedMachine } from './network.ts'
 import type { EndHandlers } from './parcels.ts'
 

@@ -1,7 +1,7 @@
 // TCP between machines, as programs see it. Data arrives in order, and the window is limited. The system works even while its process is
 // paused. A side may learn late or never that the other one is gone. Connections carry bytes or, for message-link.ts, whole messages.
 
-import type { Address, Stream } from '../../src/host.ts'
+import type { Address, Stream } from '../../src/host/host.ts'
 import type { ClockEntry } from './clock.ts'
 import type { SimulatedNode } from './history.ts'
 import type { Path } from './links.ts'

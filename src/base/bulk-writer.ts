@@ -1,6 +1,6 @@
 // A faster way to write thousands of small files. It is no part of `Disk`, so a disk that a user has wrapped gets all calls.
 
-import type { Disk } from '../host.ts'
+import type { Disk } from '../host/host.ts'
 
 /** A file that is written in one step. */
 export interface WholeFile {

@@ -1,7 +1,7 @@
 // Helpers for code that uses a disk.
 
 import { UsageError } from '../errors.ts'
-import type { DiskData, DiskFile } from '../host.ts'
+import type { DiskData, DiskFile } from '../host/host.ts'
 
 /** The code of an error of the system, such as `ENOENT`. */
 export function codeOf(error: unknown): unknown {

@@ -1,7 +1,7 @@
 // The clock that a node lends to programs. In a simulation it is virtual, so programs that use it can be tested there as they are.
 
 import { bytesToUuid } from '../../protocol/base/bytes.ts'
-import type { Clock, Host } from '../host.ts'
+import type { Clock, Host } from '../host/host.ts'
 
 /** Time and timers of a node, real or simulated. */
 export interface NodeClock {

@@ -2,7 +2,7 @@
 // cannot take the place of the old one, as with a file that is mounted into a container, the old one is rewritten.
 // The steps are generators, because saveFile() awaits each call, and the state of a node and its keys cannot wait.
 
-import type { DiskPaths, DiskStats } from '../host.ts'
+import type { DiskPaths, DiskStats } from '../host/host.ts'
 import { codeOf, isMissing } from './files.ts'
 
 type Soon<Result> = Result | Promise<Result>

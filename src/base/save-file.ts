@@ -2,7 +2,7 @@
 
 import { RecentMap } from '../../protocol/base/recent-map.ts'
 import { UsageError } from '../errors.ts'
-import type { Disk, DiskData, DiskEncoding } from '../host.ts'
+import type { Disk, DiskData, DiskEncoding } from '../host/host.ts'
 import { checkInteger, shown } from './checks.ts'
 import { bytesOf, codeOf } from './files.ts'
 import { awaitSteps, follow } from './replacing.ts'

@@ -1,7 +1,7 @@
 // The order of saveFile() and loadFile() on one disk. Saves keep their order, so that an index is never ahead of its data. A load
 // waits only for the saves of its own file.
 
-import type { Disk } from '../host.ts'
+import type { Disk } from '../host/host.ts'
 import { awaitSteps, type Replacement, replace } from './replacing.ts'
 import { Turns } from './turns.ts'
 

@@ -2,7 +2,7 @@
 // there is no polling.
 
 import { TimeoutError, UsageError } from '../errors.ts'
-import type { Clock } from '../host.ts'
+import type { Clock } from '../host/host.ts'
 import { type CallSite, captureSite, withSite } from './call-site.ts'
 import { checkSignal } from './checks.ts'
 import { onAbort } from './signals.ts'

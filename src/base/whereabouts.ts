@@ -1,7 +1,7 @@
 // The interfaces and addresses at which a node is. The node tells its parts about them when it starts, and when they change.
 
 import type { OwnEndpoint } from '../../protocol/base/endpoints.ts'
-import type { NetworkInterface } from '../host.ts'
+import type { NetworkInterface } from '../host/host.ts'
 
 /** An interface that the node uses, with one of its addresses. */
 export interface ChosenInterface extends NetworkInterface {

@@ -12,11 +12,11 @@ import { addWork, type FinishWork } from '../base/running-work.ts'
 import { onAbort } from '../base/signals.ts'
 import { SlowPeers } from '../base/slow-peers.ts'
 import { type WarningCode, type WarningOptions, Warnings } from '../base/warnings.ts'
-import type { Channel } from '../channels/channel.ts'
 import { UsageError } from '../errors.ts'
+import type { Channel } from '../node/channels/channel.ts'
 import type { Lyre } from '../node/lyre.ts'
+import type { MetricSource } from '../node/status/library-metrics.ts'
 import type { StopHook } from '../node/stop-hooks.ts'
-import type { MetricSource } from '../observation/library-metrics.ts'
 
 /** As long as waitForPeers() waits for start(). */
 const START_WAIT_MS = 10_000

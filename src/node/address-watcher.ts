@@ -11,7 +11,9 @@ import {
 } from '../../protocol/base/endpoints.ts'
 import type { WarningEvent } from '../base/events.ts'
 import type { Place, Whereabouts } from '../base/whereabouts.ts'
-import { failureCodeOf } from '../discovery/failure-codes.ts'
+import { NetworkError, UsageError } from '../errors.ts'
+import type { Host, NetworkInterface } from '../host/host.ts'
+import { failureCodeOf } from './discovery/failure-codes.ts'
 import {
   chooseInterfaces,
   type InterfaceChoice,
@@ -20,10 +22,8 @@ import {
   listInterfaces,
   prefixOf,
   type SkippedInterface,
-} from '../discovery/interfaces.ts'
-import { NetworkError, UsageError } from '../errors.ts'
-import type { Host, NetworkInterface } from '../host.ts'
-import type { PortRange } from '../transport/inbox-ports.ts'
+} from './discovery/interfaces.ts'
+import type { PortRange } from './transport/inbox-ports.ts'
 
 /** The addresses that a node uses. */
 export interface Situation extends Whereabouts {

@@ -4,9 +4,9 @@ import { NEVER } from '../../protocol/base/time.ts'
 import { ID_HEADER } from '../../protocol/zre/zre.ts'
 import type { WarningEvent } from '../base/events.ts'
 import type { NodePart, PeerChange } from '../base/part.ts'
-import { ofCopiedState } from '../observation/findings/clones.ts'
-import { peerName } from '../observation/findings/words.ts'
 import type { State } from './state.ts'
+import { ofCopiedState } from './status/findings/clones.ts'
+import { peerName } from './status/findings/words.ts'
 
 interface CloneHandlers {
   readonly sooner: () => void

@@ -7,8 +7,8 @@ import { ID_HEADER } from '../../protocol/zre/zre.ts'
 import { msSince, type NodeClock, stampOf } from '../base/node-clock.ts'
 import type { NodePart, PeerChange } from '../base/part.ts'
 import { KIND_ENTRIES_MAX, LOSS_MS } from '../base/problems.ts'
-import type { Expected, MissingPeers } from '../problems/missing-peers.ts'
 import type { State } from './state.ts'
+import type { Expected, MissingPeers } from './status/missing-peers.ts'
 
 /** Commands have left after this time. */
 const SETTLED_MS = 10_000

@@ -6,7 +6,7 @@ import type { Synced, SyncOptions } from '../../protocol/peers/sync.ts'
 import { type CallSite, captureSite } from '../base/call-site.ts'
 import { checkObject } from '../base/checks.ts'
 import type { WarningEvent } from '../base/events.ts'
-import type { Clock } from '../host.ts'
+import type { Clock } from '../host/host.ts'
 
 /** When to give up waiting for other nodes. */
 export interface FindOptions {

@@ -4,9 +4,9 @@ import { NEVER } from '../../protocol/base/time.ts'
 import type { ExitCause } from '../../protocol/peers/peer-record.ts'
 import type { WarningEvent } from '../base/events.ts'
 import type { NodePart, PeerChange } from '../base/part.ts'
-import type { Diagnostics } from '../observation/diagnostics.ts'
-import { causesOf } from '../observation/findings.ts'
 import type { NodeContext } from './context.ts'
+import type { Diagnostics } from './status/diagnostics.ts'
+import { causesOf } from './status/findings.ts'
 
 /** Warns once each time that the node has lost its last peer, or found none. */
 export class LonelyWarning implements NodePart {

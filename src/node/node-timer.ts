@@ -2,7 +2,7 @@
 // otherwise their senders would count as silent.
 
 import { NEVER } from '../../protocol/base/time.ts'
-import type { Clock, Timer } from '../host.ts'
+import type { Clock, Timer } from '../host/host.ts'
 
 /** If the timer is later than this, the process stood still. */
 const STANDSTILL_MS = 100

@@ -1,10 +1,10 @@
 // Every option of a node, with its default, unit and range. settings.ts checks them.
 
-import type { LogLevel } from '../../protocol/logging/log.ts'
+import type { LogLevel } from '../../protocol/log/log.ts'
 import type { Trace } from '../../protocol/peers/effects.ts'
 import type { OverflowPolicy } from '../../protocol/peers/options.ts'
-import type { WireEvent } from '../observation/wire.ts'
-import type { NetworkKey } from '../security/network-key.ts'
+import type { NetworkKey } from './security/network-key.ts'
+import type { WireEvent } from './status/wire.ts'
 
 /** The options of a node. All have defaults. */
 export interface LyreOptions {

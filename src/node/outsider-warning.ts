@@ -5,10 +5,10 @@ import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
 import type { WarningEvent } from '../base/events.ts'
 import type { ConnectionChange, NodePart } from '../base/part.ts'
 import type { Problems } from '../base/problems.ts'
-import { ofOutsider } from '../observation/findings/outsiders.ts'
-import { isRefusalOfList, REFUSED_MS } from '../security/gate.ts'
-import type { Membership, OutsiderKind } from '../security/membership.ts'
 import type { NodeContext } from './context.ts'
+import { isRefusalOfList, REFUSED_MS } from './security/gate.ts'
+import type { Membership, OutsiderKind } from './security/membership.ts'
+import { ofOutsider } from './status/findings/outsiders.ts'
 
 /** Anybody can forge beacons from many addresses. */
 const OUTSIDERS_MAX = 16

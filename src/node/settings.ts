@@ -5,7 +5,7 @@ import { utf8 } from '../../protocol/base/bytes.ts'
 import { canonicalEndpoint, parseEndpoint } from '../../protocol/base/endpoints.ts'
 import { BEACON_PORT } from '../../protocol/discovery/beacon.ts'
 import { LEASE_MAX_MS } from '../../protocol/discovery/gossip.ts'
-import { LOG_LEVELS, type LogLevel } from '../../protocol/logging/log.ts'
+import { LOG_LEVELS, type LogLevel } from '../../protocol/log/log.ts'
 import type { Trace } from '../../protocol/peers/effects.ts'
 import type { OverflowPolicy } from '../../protocol/peers/options.ts'
 import {
@@ -25,12 +25,12 @@ import {
   warnOfUnknownOptions,
 } from '../base/unknown-options.ts'
 import { UsageError } from '../errors.ts'
-import type { Address } from '../host.ts'
-import type { WireEvent } from '../observation/wire.ts'
-import { refuseKey } from '../security/key-text.ts'
-import { NetworkKey } from '../security/network-key.ts'
-import { checkWishes } from '../values/own-wishes.ts'
+import type { Address } from '../host/host.ts'
 import type { LogOptions, LyreLimits, LyreOptions } from './options.ts'
+import { refuseKey } from './security/key-text.ts'
+import { NetworkKey } from './security/network-key.ts'
+import type { WireEvent } from './status/wire.ts'
+import { checkWishes } from './values/own-wishes.ts'
 
 const LIMITS: LyreLimits = {
   peersMax: 1_024,

@@ -3,7 +3,7 @@
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { Frames } from '../../protocol/zre/zre.ts'
 import type { LyreEvent } from '../base/events.ts'
-import type { Mesh, MeshHandlers, MeshOptions } from '../transport/mesh.ts'
+import type { Mesh, MeshHandlers, MeshOptions } from './transport/mesh.ts'
 
 /** The public members of a mesh. A simulation can have its own, which passes messages on without encoding them. */
 export type Links = Pick<Mesh, keyof Mesh>

@@ -2,14 +2,14 @@
 
 import { type OwnEndpoint, parseEndpoint } from '../../protocol/base/endpoints.ts'
 import { listen } from '../base/library-listeners.ts'
+import type { FollowedValue, SocketNode } from '../base/socket-node.ts'
 import { Warnings } from '../base/warnings.ts'
-import type { Terms } from '../security/gate.ts'
-import type { Membership } from '../security/membership.ts'
-import { Rights } from '../security/rights.ts'
-import type { FollowedValue, SocketNode } from '../socket-node.ts'
-import { listenToOwnValues } from '../values/own-value-listeners.ts'
-import type { Values } from '../values/values.ts'
 import type { Lyre } from './lyre.ts'
+import type { Terms } from './security/gate.ts'
+import type { Membership } from './security/membership.ts'
+import { Rights } from './security/rights.ts'
+import { listenToOwnValues } from './values/own-value-listeners.ts'
+import type { Values } from './values/values.ts'
 
 /** The parts of a node that programs do not see. */
 export interface DoorParts {

@@ -6,8 +6,8 @@ import type { NodeStatus } from '../../protocol/status/status.ts'
 import { msSince, type NodeClock, stampOf } from '../base/node-clock.ts'
 import type { NodePart } from '../base/part.ts'
 import type { Loss, ProblemEvent } from '../base/problems.ts'
-import type { MetricSource } from '../observation/library-metrics.ts'
 import type { NodeContext } from './context.ts'
+import type { MetricSource } from './status/library-metrics.ts'
 
 /** A flood of losses must not wear out the card. */
 const SAVE_INTERVAL_MS = 60_000

@@ -6,7 +6,7 @@ import type { Harmony } from '../../protocol/peers/harmony.ts'
 import type { Synced, SyncOptions } from '../../protocol/peers/sync.ts'
 import { checkSignal } from '../base/checks.ts'
 import type { Waiters, WaitLimits } from '../base/waiters.ts'
-import type { Clock } from '../host.ts'
+import type { Clock } from '../host/host.ts'
 import type { Pump } from './pump.ts'
 
 /** What a wait needs of its node. */

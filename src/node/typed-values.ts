@@ -21,9 +21,9 @@ import { listen } from '../base/library-listeners.ts'
 import { warnOfMqttPattern } from '../base/unknown-options.ts'
 import { Warnings } from '../base/warnings.ts'
 import { UsageError } from '../errors.ts'
-import type { ValueOptions } from '../values/values.ts'
 import type { FindOptions, Found } from './lists.ts'
 import type { Lyre } from './lyre.ts'
+import type { ValueOptions } from './values/values.ts'
 
 /** A valid value of a peer. A comparison of `key` narrows the type of `value`. */
 export type TypedValue<Keys, Pattern = '*'> = Omit<PeerValue, 'key' | 'value'> &

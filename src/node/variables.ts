@@ -1,8 +1,8 @@
 // Lets variables of the environment replace the options of a node. They are the variables of the command's flags for the network.
 
 import { UsageError } from '../errors.ts'
-import { looksLikeKey } from '../security/key-text.ts'
 import type { LyreOptions } from './options.ts'
+import { looksLikeKey } from './security/key-text.ts'
 import { copyNodeOptions, resolveOptions } from './settings.ts'
 import {
   type Environment,

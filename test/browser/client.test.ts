@@ -2,7 +2,13 @@
 
 import t from 'tap'
 import { text } from '../../src/index.ts'
-import { callContext, defineService, serve, service, use } from '../../src/libraries/calls/index.ts'
+import {
+  callContext,
+  defineService,
+  serve,
+  service,
+  use,
+} from '../../src/libraries/services/index.ts'
 import { serveWeb } from '../../web/server/index.ts'
 import { LAN_NAME, openSite } from '../support/browser.ts'
 import { eventually } from '../support/heard.ts'

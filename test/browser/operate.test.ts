@@ -2,10 +2,10 @@
 
 import { readFile } from 'node:fs/promises'
 import t from 'tap'
-import { defineService, serve } from '../../src/libraries/calls/index.ts'
 import { openFeed } from '../../src/libraries/feeds/index.ts'
 import { publish } from '../../src/libraries/files/index.ts'
 import { whileLeader } from '../../src/libraries/leaders/index.ts'
+import { defineService, serve } from '../../src/libraries/services/index.ts'
 import { serveWeb } from '../../web/server/index.ts'
 import { barriersOf } from '../support/barriers.ts'
 import { openSite, shows } from '../support/browser.ts'

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { text } from '../../src/index.ts'
-import { defineService, serve, use } from '../../src/libraries/calls/index.ts'
+import { defineService, serve, use } from '../../src/libraries/services/index.ts'
 import { serveWeb } from '../../web/server/index.ts'
 import { driveBrowser, ENTER } from '../support/driven-tab.ts'
 import { createNodes } from '../support/nodes.ts'

@@ -2,8 +2,8 @@
 
 import { readFile } from 'node:fs/promises'
 import t from 'tap'
-import { defineService, serve } from '../../src/libraries/calls/index.ts'
 import { whileLeader } from '../../src/libraries/leaders/index.ts'
+import { defineService, serve } from '../../src/libraries/services/index.ts'
 import { barriersOf } from '../support/barriers.ts'
 import { openSite, shows } from '../support/browser.ts'
 

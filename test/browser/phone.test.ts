@@ -2,7 +2,7 @@
 
 import type { Locator } from 'playwright-core'
 import t from 'tap'
-import { defineService, serve } from '../../src/libraries/calls/index.ts'
+import { defineService, serve } from '../../src/libraries/services/index.ts'
 import { openSite, shows } from '../support/browser.ts'
 
 const KEY = '<b>&token=a #%'

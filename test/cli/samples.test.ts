@@ -9,9 +9,9 @@ import { History } from '../../cli/verbs/chat/history.ts'
 import { recall } from '../../cli/verbs/log/history.ts'
 import { orderOfFile } from '../../cli/verbs/sim/settings.ts'
 import { type Captured, readCapture } from '../../cli/verbs/trace/capture.ts'
+import { systemStorage } from '../../src/host/system/disk.ts'
 import { type LogLine, NetworkKey } from '../../src/index.ts'
 import { State } from '../../src/node/state.ts'
-import { systemStorage } from '../../src/system/disk.ts'
 import { run } from '../support/command.ts'
 
 const SAMPLES = fileURLToPath(new URL('../fixtures/samples/', import.meta.url))

@@ -1,7 +1,7 @@
 /** The cryptography of a Host, which encrypted connections need. */
 
 import type { Test } from 'tap'
-import type { Host } from '../../src/host.ts'
+import type { Host } from '../../src/host/host.ts'
 import { concat, pattern } from '../support/octets.ts'
 
 export async function ciphersCompliance(t: Test, { host }: { readonly host: Host }): Promise<void> {

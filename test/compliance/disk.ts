@@ -2,7 +2,7 @@
 
 import type { Test } from 'tap'
 import { closeAfter } from '../../src/base/files.ts'
-import type { Host } from '../../src/host.ts'
+import type { Host } from '../../src/host/host.ts'
 import { IS_WINDOWS, NEEDS_LINKS } from '../support/platform.ts'
 
 const POSIX = { skip: IS_WINDOWS && 'Windows has no modes, and other codes' }

@@ -1,5 +1,5 @@
 /**
- * The contract of src/host.ts as a suite of tests. Run it on each new kind of Host: code that uses a Host must not notice a
+ * The contract of src/host/host.ts as a suite of tests. Run it on each new kind of Host: code that uses a Host must not notice a
  * difference.
  */
 
@@ -13,7 +13,7 @@ import type {
   Stream,
   StreamHandlers,
   StreamServer,
-} from '../../src/host.ts'
+} from '../../src/host/host.ts'
 import { Heard } from '../support/heard.ts'
 import { concat, digest, pattern } from '../support/octets.ts'
 import { IS_WINDOWS } from '../support/platform.ts'

@@ -8,7 +8,7 @@ import {
   type MdnsPacket,
   recordsOf,
 } from '../../protocol/discovery/mdns.ts'
-import type { Address, Host, MulticastDnsSocket } from '../../src/host.ts'
+import type { Address, Host, MulticastDnsSocket } from '../../src/host/host.ts'
 import { Heard } from '../support/heard.ts'
 
 type Subject = {

@@ -5,9 +5,9 @@
 
 import t, { type Test } from 'tap'
 import { type CollectedEvent, topicOf } from '../../protocol/index.ts'
-import type { Stream } from '../../src/host.ts'
-import { LogReceiver } from '../../src/log/receiver.ts'
-import { systemHost } from '../../src/system/index.ts'
+import type { Stream } from '../../src/host/host.ts'
+import { systemHost } from '../../src/host/system/index.ts'
+import { LogReceiver } from '../../src/node/log/receiver.ts'
 import { type Child, startChild } from '../support/child.ts'
 import { eventually } from '../support/heard.ts'
 import { Link } from '../support/link.ts'

@@ -2,10 +2,10 @@
 
 import type { Test } from 'tap'
 import t from 'tap'
-import type { Host } from '../../src/host.ts'
+import type { Host } from '../../src/host/host.ts'
+import { systemHost } from '../../src/host/system/index.ts'
 import { type LyreOptions, text } from '../../src/index.ts'
 import { Lyre } from '../../src/node/lyre.ts'
-import { systemHost } from '../../src/system/index.ts'
 import { eventually } from '../support/heard.ts'
 import { freePort, Node } from '../support/nodes.ts'
 

@@ -21,11 +21,11 @@ import {
   type LogRecordV2,
   topicOf,
 } from '../../protocol/index.ts'
+import { systemHost } from '../../src/host/system/index.ts'
 import { createLyre } from '../../src/index.ts'
-import { LogReceiver } from '../../src/log/receiver.ts'
-import { LogSender } from '../../src/log/sender.ts'
-import { Membership } from '../../src/security/membership.ts'
-import { systemHost } from '../../src/system/index.ts'
+import { LogReceiver } from '../../src/node/log/receiver.ts'
+import { LogSender } from '../../src/node/log/sender.ts'
+import { Membership } from '../../src/node/security/membership.ts'
 import { type Child, startProgram } from '../support/child.ts'
 import { eventually, Heard } from '../support/heard.ts'
 import { entryOf, NODE, plain, RING } from '../support/log.ts'

@@ -2,7 +2,7 @@
 
 import type { Test } from 'tap'
 import type { Lyre } from '../../src/index.ts'
-import { defineService, serve } from '../../src/libraries/calls/index.ts'
+import { defineService, serve } from '../../src/libraries/services/index.ts'
 import { type Command, callCommand, startCommand } from '../support/command.ts'
 import { eventually } from '../support/heard.ts'
 import { createNode, freePort, type Node } from '../support/nodes.ts'

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { text } from '../../src/index.ts'
-import { defineService, use } from '../../src/libraries/calls/index.ts'
+import { defineService, use } from '../../src/libraries/services/index.ts'
 import type { Command } from '../support/command.ts'
 import { eventually } from '../support/heard.ts'
 import type { Node } from '../support/nodes.ts'

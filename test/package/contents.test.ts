@@ -18,8 +18,8 @@ const ALLOWED = [
   /^docs\/monitoring\/[a-z]+\.(json|yml)$/,
   /^examples\/[a-z-]+\.(ts|html)$/,
   /^examples\/greenhouse\/[a-z.-]+\.(ts|json)$/,
-  /^(cli|protocol|sim|src|web\/(client|server|shared))\/([a-z]+\/|v5-compat\/){0,3}[a-z-]+(\.d)?\.ts$/,
-  /^dist\/(chunks|src|protocol|sim|web)\/([a-z]+\/|v5-compat\/){0,3}[a-z\d-]+\.(m?js|d\.m?ts)(\.map)?$/,
+  /^(cli|json|protocol|sim|src|web\/(client|server|shared))\/([a-z]+\/|v5-compat\/){0,4}[a-z-]+(\.d)?\.ts$/,
+  /^dist\/(chunks|json|src|protocol|sim|web)\/([a-z]+\/|v5-compat\/){0,4}[a-z\d-]+\.(m?js|d\.m?ts)(\.map)?$/,
   /^dist\/(package\.json|licences\.txt)$/,
 ]
 

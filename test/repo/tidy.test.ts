@@ -38,7 +38,7 @@ t.test('random numbers and timers in pure code are found, with their replacement
     for (const path of ['protocol/zre/zre.ts', 'src/node/lyre.ts', 'sim/world/host.ts']) {
       t.match(checkGlobals(file(path, line)).join(), instead, `${line} in ${path}`)
     }
-    t.same(checkGlobals(file('src/system/clock.ts', line)), [], `${line} in src/system/`)
+    t.same(checkGlobals(file('src/host/system/clock.ts', line)), [], `${line} in src/host/system/`)
     t.same(checkGlobals(file('cli/main.ts', line)), [], `${line} in cli/`)
     t.same(checkGlobals(file('src/node/lyre.ts', `// ${line}`)), [], `${line} in a comment`)
   }

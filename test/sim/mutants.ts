@@ -8,10 +8,10 @@ import { Jams } from '../../protocol/peers/jams.ts'
 import { Mailbox } from '../../protocol/peers/mailbox.ts'
 import type { Invariant } from '../../sim/index.ts'
 import { Problems } from '../../src/base/problems.ts'
-import { BeaconDiscovery } from '../../src/discovery/beacon.ts'
+import { BeaconDiscovery } from '../../src/node/discovery/beacon.ts'
 import { Lyre } from '../../src/node/lyre.ts'
-import { Membership } from '../../src/security/membership.ts'
-import { Mesh } from '../../src/transport/mesh.ts'
+import { Membership } from '../../src/node/security/membership.ts'
+import { Mesh } from '../../src/node/transport/mesh.ts'
 
 export type Mutant = {
   readonly name: string

@@ -3,7 +3,7 @@
 import t from 'tap'
 import { Simulation } from '../../sim/index.ts'
 import { type Lyre, type LyreOptions, NetworkKey, text } from '../../src/index.ts'
-import { drawNetworkKey, succeed } from '../../src/security/network-key.ts'
+import { drawNetworkKey, succeed } from '../../src/node/security/network-key.ts'
 import { testCiphers } from '../support/ciphers.ts'
 import { FIDELITIES } from '../support/simulation.ts'
 

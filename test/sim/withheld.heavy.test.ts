@@ -5,9 +5,9 @@ import { encodeGossip, LEASE_PROPERTY } from '../../protocol/discovery/gossip.ts
 import { MDNS_PORT } from '../../protocol/discovery/mdns.ts'
 import { NullMechanism, ZMTP_LIMITS, ZmtpConnection } from '../../protocol/zmtp/zmtp.ts'
 import { Simulation } from '../../sim/index.ts'
-import type { MulticastDnsSocket } from '../../src/host.ts'
+import type { MulticastDnsSocket } from '../../src/host/host.ts'
 import type { Lyre } from '../../src/index.ts'
-import { writeOutput } from '../../src/transport/zmtp-link.ts'
+import { writeOutput } from '../../src/node/transport/zmtp-link.ts'
 import { NOTHING, nodeOf, recordsFrom } from '../support/mdns.ts'
 import { meet } from './outages.ts'
 

@@ -3,15 +3,15 @@
 import { toHex } from '../../protocol/base/bytes.ts'
 import type { Right } from '../../protocol/devices/rights.ts'
 import type { Simulation } from '../../sim/index.ts'
-import { initDevicesAt } from '../../src/devices/founding.ts'
-import type { Host } from '../../src/host.ts'
+import type { Host } from '../../src/host/host.ts'
+import { systemHost } from '../../src/host/system/index.ts'
 import { createLyre, type Lyre, type LyreOptions } from '../../src/index.ts'
-import { devicePathOf, signingPairOf, writeDeviceKey } from '../../src/security/device-key.ts'
-import { findKey, writeKeyFile } from '../../src/security/key-file.ts'
-import { ListEditor } from '../../src/security/list-editor.ts'
-import { copyOfKey } from '../../src/security/network-key.ts'
-import { OwnDevice } from '../../src/security/own-device.ts'
-import { systemHost } from '../../src/system/index.ts'
+import { initDevicesAt } from '../../src/libraries/devices/founding.ts'
+import { devicePathOf, signingPairOf, writeDeviceKey } from '../../src/node/security/device-key.ts'
+import { findKey, writeKeyFile } from '../../src/node/security/key-file.ts'
+import { ListEditor } from '../../src/node/security/list-editor.ts'
+import { copyOfKey } from '../../src/node/security/network-key.ts'
+import { OwnDevice } from '../../src/node/security/own-device.ts'
 
 interface Machines {
   hostOf(machine: string): Host

@@ -1,6 +1,6 @@
 /** A simulated host with two faults that the simulator lacks: connections that break for one side only, and addresses that cannot be dialled. */
 
-import type { Clock, Host, Stream, StreamHandlers } from '../../src/host.ts'
+import type { Clock, Host, Stream, StreamHandlers } from '../../src/host/host.ts'
 
 /** Which ends of a broken connection get an error. The others notice only by their timeouts. */
 export type Notice = 'both' | 'this end' | 'other end' | 'nobody'

@@ -1,11 +1,11 @@
 /** A simulated network whose nodes have something for each list, and the questions that a new node can ask about it. */
 
 import { Simulation } from '../../sim/index.ts'
-import { all, defineService, findServers, serve } from '../../src/libraries/calls/index.ts'
 import { findFeeds, openFeed } from '../../src/libraries/feeds/index.ts'
 import { findOffers, publish } from '../../src/libraries/files/index.ts'
 import { findRoles, whileLeader } from '../../src/libraries/leaders/index.ts'
 import { findMaps, openMap } from '../../src/libraries/maps/index.ts'
+import { all, defineService, findServers, serve } from '../../src/libraries/services/index.ts'
 
 export const DOOR = defineService('door')
 

@@ -1,7 +1,7 @@
 /** Received records as text, for comparison. */
 
 import type { CollectedEvent, LogRecordV2 } from '../../protocol/index.ts'
-import { nameOfEvent, nameOfLevel } from '../../protocol/logging/log.ts'
+import { nameOfEvent, nameOfLevel } from '../../protocol/log/log.ts'
 
 /** The records of one node, as `info join GROUP text`. */
 export function linesOf(events: readonly CollectedEvent[], node: string): string[] {

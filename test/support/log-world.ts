@@ -1,9 +1,9 @@
 /** Logs on a simulated machine: senders and receivers with their own timers, and plain ZMTP connections. */
 
 import type { CollectedEvent } from '../../protocol/index.ts'
-import type { Host } from '../../src/host.ts'
-import { LogReceiver, type LogReceiverOptions } from '../../src/log/receiver.ts'
-import { LogSender, type LogSenderOptions } from '../../src/log/sender.ts'
+import type { Host } from '../../src/host/host.ts'
+import { LogReceiver, type LogReceiverOptions } from '../../src/node/log/receiver.ts'
+import { LogSender, type LogSenderOptions } from '../../src/node/log/sender.ts'
 import { NODE, plain, RING } from './log.ts'
 import { OPEN } from './open.ts'
 import { Raw } from './raw.ts'

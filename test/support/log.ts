@@ -1,17 +1,17 @@
 /** Logs in memory: a publisher, a collector, and the messages of both. Time is a number. */
 
-import { LOG_EVENTS, LOG_LEVELS, type LogSource } from '../../protocol/logging/log.ts'
+import { LOG_EVENTS, LOG_LEVELS, type LogSource } from '../../protocol/log/log.ts'
 import {
   type CollectedEvent,
   LogCollector,
   type LogCollectorOptions,
-} from '../../protocol/logging/log-collector.ts'
+} from '../../protocol/log/log-collector.ts'
 import {
   type LogEntry,
   LogPublisher,
   type LogPublisherEffect,
   type LogPublisherOptions,
-} from '../../protocol/logging/log-publisher.ts'
+} from '../../protocol/log/log-publisher.ts'
 import { OPEN } from './open.ts'
 
 /** The date of all records, in milliseconds since 1970. */

@@ -1,10 +1,10 @@
 /** Real nodes that log only what a test tells them. */
 
 import type { Test } from 'tap'
-import type { Timer } from '../../src/host.ts'
+import type { Timer } from '../../src/host/host.ts'
+import { systemHost } from '../../src/host/system/index.ts'
 import type { Lyre, LyreOptions } from '../../src/index.ts'
-import { LogSender } from '../../src/log/sender.ts'
-import { systemHost } from '../../src/system/index.ts'
+import { LogSender } from '../../src/node/log/sender.ts'
 import { entryOf, RING } from './log.ts'
 import { createNode } from './nodes.ts'
 

@@ -1,6 +1,6 @@
 /** The option of a node in an open network. */
 
-import { Membership } from '../../src/security/membership.ts'
-import { systemHost } from '../../src/system/index.ts'
+import { systemHost } from '../../src/host/system/index.ts'
+import { Membership } from '../../src/node/security/membership.ts'
 
 export const OPEN = { membership: new Membership(systemHost, undefined) }

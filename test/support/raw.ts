@@ -2,7 +2,7 @@
 
 import type { Test } from 'tap'
 import type { SocketType } from '../../protocol/index.ts'
-import type { Address, Host, Stream, StreamHandlers } from '../../src/host.ts'
+import type { Address, Host, Stream, StreamHandlers } from '../../src/host/host.ts'
 import type { World } from './world.ts'
 import { connectionOf, eventsOf, type KeptEvent, outputOf } from './zmtp.ts'
 

@@ -2,7 +2,7 @@
 
 import type { Test } from 'tap'
 import { Simulation } from '../../sim/index.ts'
-import { devices } from '../../src/devices/index.ts'
+import { devices } from '../../src/libraries/devices/index.ts'
 import { simulatedDevices } from './devices.ts'
 
 /**

@@ -1,7 +1,7 @@
 /** Publishers and machines that update `/opt`, in a simulated network with a key for each device. */
 
 import { Simulation } from '../../sim/index.ts'
-import { devices } from '../../src/devices/index.ts'
+import { devices } from '../../src/libraries/devices/index.ts'
 import { deploy, deployBack, publish, updates } from '../../src/libraries/files/index.ts'
 import { simulatedDevices } from './devices.ts'
 

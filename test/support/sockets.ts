@@ -16,7 +16,7 @@ import {
   type Readable,
   type Socket,
   type SocketOptions,
-} from '../../src/zeromq/index.ts'
+} from '../../src/libraries/zeromq/index.ts'
 
 export const ANY_PORT = 'tcp://127.0.0.1:*'
 

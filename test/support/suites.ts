@@ -9,6 +9,7 @@ const FOLDERS = [
   'cli',
   'end-to-end',
   'examples',
+  'json',
   'protocol',
   'sim',
   'src/libraries',

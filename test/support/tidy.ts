@@ -5,14 +5,14 @@ import { basename, dirname, join, normalize } from 'node:path/posix'
 
 export type File = { readonly path: string; readonly text: string }
 
-const SOURCE = /^(protocol|src|sim|web|cli)\//
+const SOURCE = /^(protocol|src|json|sim|web|cli)\//
 /** Code that gets time and random numbers from the Host. biome.json denies the same files their globals. */
 const PURE =
-  /^(protocol|src(?!\/(system|json|zeromq)\/)|sim(?!\/(scenarios|sweeps)\/)|web\/shared)\//
+  /^(protocol|src(?!\/(host\/system|libraries\/zeromq(?!\/sockets\/))\/)|sim(?!\/(scenarios|sweeps)\/)|web\/shared)\//
 
 /** The files from which the build starts. */
 const ENTRY =
-  /^((protocol|sim|src|src\/zeromq(\/v5-compat)?|src\/libraries\/[^/]+|web\/(server|client))\/index|(cli|web\/page)\/main|web\/client\/worker|sim\/sweeps\/thread-main|src\/libraries\/documents\/(yjs|automerge))\.tsx?$/
+  /^((protocol|sim|src|src\/libraries\/zeromq\/v5-compat|src\/libraries\/[^/]+|web\/(server|client))\/index|(cli|web\/page)\/main|web\/client\/worker|sim\/sweeps\/thread-main|src\/libraries\/documents\/(yjs|automerge))\.tsx?$/
 
 /** Biome denies whole globals only, and the other members of these are harmless. */
 const BANNED: Readonly<Record<string, string>> = {
@@ -163,7 +163,7 @@ export function checkRules(files: readonly File[]): string[] {
       .map(
         (rule) => `${rule} is cited by no test in test/protocol/: a rule without a test is a draft`,
       ),
-    ...cited(/^(protocol|src|sim|test\/protocol)\//)
+    ...cited(/^(protocol|src|json|sim|test\/protocol)\//)
       .filter(({ rule }) => !rules.has(rule))
       .map(({ path, rule }) => `${path} cites ${rule}, which the page does not have`),
   ]

@@ -1,7 +1,7 @@
 /** A simulated connection whose writes a test can count and delay, and whose reads it can cut into pieces. */
 
 import type { End } from '../../sim/world/streams.ts'
-import type { Stream, StreamHandlers } from '../../src/host.ts'
+import type { Stream, StreamHandlers } from '../../src/host/host.ts'
 
 /** The size of a read if the receiver offers no memory. */
 const SHARED_BYTES = 65_536

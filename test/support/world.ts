@@ -16,7 +16,6 @@ import { Random } from '../../sim/world/random.ts'
 import { SimulatedNodeRecord } from '../../sim/world/simulated-node.ts'
 import { turn } from '../../sim/world/turn.ts'
 import type { Whereabouts } from '../../src/base/whereabouts.ts'
-import { chooseInterfaces } from '../../src/discovery/interfaces.ts'
 import type {
   Address,
   DatagramHandlers,
@@ -27,7 +26,8 @@ import type {
   Stream,
   StreamHandlers,
   Timer,
-} from '../../src/host.ts'
+} from '../../src/host/host.ts'
+import { chooseInterfaces } from '../../src/node/discovery/interfaces.ts'
 import { testCiphers } from './ciphers.ts'
 import { WatchedStream } from './watched-stream.ts'
 

@@ -5,7 +5,7 @@ import { createServer } from 'node:http'
 import { inflateRawSync } from 'node:zlib'
 import t from 'tap'
 import { lendClock } from '../../src/base/node-clock.ts'
-import { systemHost } from '../../src/system/index.ts'
+import { systemHost } from '../../src/host/system/index.ts'
 import { archiveOf, bytesOfArchive } from '../../web/server/operations/archive.ts'
 import { Downloads } from '../../web/server/operations/downloads.ts'
 

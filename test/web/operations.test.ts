@@ -1,10 +1,10 @@
 /** The commands of the view Operate, in virtual time. */
 
 import t from 'tap'
-import { callContext, defineService, serve } from '../../src/libraries/calls/index.ts'
 import { openFeed } from '../../src/libraries/feeds/index.ts'
 import { publish } from '../../src/libraries/files/index.ts'
 import { vote } from '../../src/libraries/leaders/index.ts'
+import { callContext, defineService, serve } from '../../src/libraries/services/index.ts'
 import { readArguments, show } from '../../web/server/operations/call-texts.ts'
 import { Tabs } from '../../web/server/tabs/tabs.ts'
 import { startNodes } from '../support/simulation.ts'

@@ -3,7 +3,7 @@
 import t from 'tap'
 import { statusKey } from '../../protocol/files/fleet.ts'
 import { Problems } from '../../src/base/problems.ts'
-import { devices } from '../../src/devices/index.ts'
+import { devices } from '../../src/libraries/devices/index.ts'
 import { publish } from '../../src/libraries/files/index.ts'
 import { whileLeader } from '../../src/libraries/leaders/index.ts'
 import { troublesOf } from '../../web/page/overview/troubles.ts'

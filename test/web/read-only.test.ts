@@ -2,7 +2,7 @@
 
 import { once } from 'node:events'
 import t from 'tap'
-import * as calls from '../../src/libraries/calls/index.ts'
+import * as calls from '../../src/libraries/services/index.ts'
 import { defineService, join, serve, use } from '../../web/client/index.ts'
 import { pretendBrowser } from '../support/pretended-browser.ts'
 import { start } from '../support/web-requests.ts'

@@ -4,7 +4,7 @@ import { Readable } from 'node:stream'
 import { mock } from 'node:test'
 import { setImmediate as settle } from 'node:timers/promises'
 import t from 'tap'
-import { defineService } from '../../src/libraries/calls/index.ts'
+import { defineService } from '../../src/libraries/services/index.ts'
 import { TabCalls } from '../../web/client/tab-calls.ts'
 import { CallBridge } from '../../web/shared/call-bridge.ts'
 

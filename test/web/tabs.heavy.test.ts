@@ -1,7 +1,7 @@
 /** Tabs and their nodes, in virtual time. */
 
 import t from 'tap'
-import { defineService, serve } from '../../src/libraries/calls/index.ts'
+import { defineService, serve } from '../../src/libraries/services/index.ts'
 import { Tabs } from '../../web/server/tabs/tabs.ts'
 import { pack, unpack } from '../../web/shared/data.ts'
 import { startNodes, tell } from '../support/simulation.ts'

@@ -2,8 +2,8 @@
 
 import t from 'tap'
 import { BROWSER_HEADER } from '../../protocol/zre/zre.ts'
-import { serve, service } from '../../src/libraries/calls/index.ts'
 import { listFeeds } from '../../src/libraries/feeds/index.ts'
+import { serve, service } from '../../src/libraries/services/index.ts'
 import { csvLineOf, csvOf } from '../../web/page/values/csv.ts'
 import { Plots } from '../../web/page/values/plots.ts'
 import { Table } from '../../web/page/values/table.ts'

@@ -7,7 +7,7 @@ const ENTRY = 'src/index.ts'
 
 /** Sockets, their CURVE and `lyre --help` must not load a node. So the modules that they share with it have chunks of their own. */
 const WITHOUT_NODE = {
-  shared: ['src/zeromq/index.ts'],
+  shared: ['src/libraries/zeromq/index.ts'],
   common: ['protocol/security/curve.ts', 'cli/main.ts'],
 }
 
@@ -17,16 +17,20 @@ const WITHOUT_NODE = {
  */
 const ON_DEMAND = {
   state: ['src/node/state.ts'],
-  discovery: ['src/discovery/gossip.ts', 'src/discovery/mdns.ts', 'src/discovery/seeds.ts'],
+  discovery: [
+    'src/node/discovery/gossip.ts',
+    'src/node/discovery/mdns.ts',
+    'src/node/discovery/seeds.ts',
+  ],
   devices: [
-    'src/security/own-device.ts',
-    'src/security/list-editor.ts',
+    'src/node/security/own-device.ts',
+    'src/node/security/list-editor.ts',
     'src/node/devices/device-problems.ts',
     'src/node/devices/list-saver.ts',
     'src/node/devices/list-spreader.ts',
   ],
   // It loads its cryptography on first use anyway.
-  pairing: ['src/pairing/pairing.ts'],
+  pairing: ['src/node/pairing/pairing.ts'],
 }
 const CLASS_NAME = /^[A-Z][a-z]/
 

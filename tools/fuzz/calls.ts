@@ -6,7 +6,7 @@ import {
   decodeCallMessage,
   encodeCallMessage,
   measureCallMessage,
-} from '../../protocol/calls/calls.ts'
+} from '../../protocol/services/calls.ts'
 import {
   decodeValue,
   decodeValues,

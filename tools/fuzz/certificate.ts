@@ -1,7 +1,7 @@
 /** Key files: any text is a key, or a UsageError that does not contain it. */
 
 import { UsageError } from '../../src/errors.ts'
-import { NetworkKey } from '../../src/security/network-key.ts'
+import { NetworkKey } from '../../src/node/security/network-key.ts'
 import type { Random } from './random.ts'
 import { expect, type Tally, type Target, type Trial } from './trial.ts'
 

@@ -1,11 +1,11 @@
 /** Commands of `lyre pipe` and of tabs, at nodes in a simulated network. None throws, now or in a timer, and each gets its reply. */
 
 import { PipeSession } from '../../cli/verbs/pipe/session.ts'
+import { formatLine, type JsonLine } from '../../json/json.ts'
+import { Room } from '../../json/room.ts'
 import { Simulation } from '../../sim/index.ts'
 import type { Lyre } from '../../src/index.ts'
-import { formatLine, type JsonLine } from '../../src/json/json.ts'
-import { Room } from '../../src/json/room.ts'
-import { defineService, serve, use } from '../../src/libraries/calls/index.ts'
+import { defineService, serve, use } from '../../src/libraries/services/index.ts'
 import { parsePost } from '../../web/server/http/posts.ts'
 import { Refusal } from '../../web/server/refusal.ts'
 import { LiveView } from '../../web/server/scenes/live-view.ts'

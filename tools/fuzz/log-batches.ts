@@ -1,8 +1,8 @@
 /** Logs over a contact: a collector takes any batch, and emits only lines that can be saved. */
 
-import { encodeLog } from '../../protocol/logging/log.ts'
-import { decodeLogMessage, encodeLogMessage } from '../../protocol/logging/log-batches.ts'
-import { LogCollector } from '../../protocol/logging/log-collector.ts'
+import { encodeLog } from '../../protocol/log/log.ts'
+import { decodeLogMessage, encodeLogMessage } from '../../protocol/log/log-batches.ts'
+import { LogCollector } from '../../protocol/log/log-collector.ts'
 import { attempt, inputOf, statelessTarget } from './decoders.ts'
 import { expect, type Target } from './trial.ts'
 

@@ -6,9 +6,9 @@ import {
   LOG_RECORD_BYTES_MAX,
   type LogRecord,
   topicOf,
-} from '../../protocol/logging/log.ts'
-import type { LogCollector } from '../../protocol/logging/log-collector.ts'
-import type { LogPublisher } from '../../protocol/logging/log-publisher.ts'
+} from '../../protocol/log/log.ts'
+import type { LogCollector } from '../../protocol/log/log-collector.ts'
+import type { LogPublisher } from '../../protocol/log/log-publisher.ts'
 import {
   collectedOf,
   collectorOf,

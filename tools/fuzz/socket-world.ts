@@ -1,8 +1,8 @@
 /** A host for sockets without I/O, whose streams and time are in the hands of a case. */
 
-import type { Stream, StreamHandlers } from '../../src/host.ts'
-import type { SocketHost } from '../../src/socket-host.ts'
-import { allocate } from '../../src/system/allocate.ts'
+import type { Stream, StreamHandlers } from '../../src/host/host.ts'
+import type { SocketHost } from '../../src/host/socket-host.ts'
+import { allocate } from '../../src/host/system/allocate.ts'
 import { expect } from './trial.ts'
 
 const NEVER = Number.POSITIVE_INFINITY

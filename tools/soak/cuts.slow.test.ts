@@ -1,8 +1,8 @@
 /** Two nodes whose connections break at any byte, hundreds of times. `LYRE_SEED=7` repeats a failure. */
 
 import t from 'tap'
+import { systemHost } from '../../src/host/system/index.ts'
 import { Lyre } from '../../src/node/lyre.ts'
-import { systemHost } from '../../src/system/index.ts'
 import { freePort } from '../../test/support/nodes.ts'
 import { cuts } from './cuts.ts'
 

@@ -15,8 +15,8 @@
  */
 
 import { parseArgs } from 'node:util'
+import { systemHost } from '../../src/host/system/index.ts'
 import { Lyre } from '../../src/node/lyre.ts'
-import { systemHost } from '../../src/system/index.ts'
 import { Random } from '../fuzz/random.ts'
 import { churn, type Outcome, type Phase } from './churn.ts'
 import { cuts } from './cuts.ts'

@@ -1,7 +1,7 @@
 /** Honest sockets in each pattern: one that is bound for the whole soak, and clients that come and go. */
 
 import type { AnySocketType } from '../../protocol/zmtp/mechanism.ts'
-import * as zmq from '../../src/zeromq/index.ts'
+import * as zmq from '../../src/libraries/zeromq/index.ts'
 import type { Random } from '../fuzz/random.ts'
 
 const LARGE_BYTES = 150_000

@@ -6,7 +6,7 @@
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { AHEAD_BYTES_MAX, MemoryBudget } from '../../protocol/zmtp/memory-budget.ts'
-import { allocate } from '../../src/system/allocate.ts'
+import { allocate } from '../../src/host/system/allocate.ts'
 import { eventually } from '../../test/support/heard.ts'
 import { Random } from '../fuzz/random.ts'
 import { type Relay, startRelay } from './socket-relay.ts'

@@ -1,6 +1,6 @@
 /** Two nodes on a network that a test can break. They talk without a pause, and check every message. */
 
-import type { Host } from '../../src/host.ts'
+import type { Host } from '../../src/host/host.ts'
 import { type LyreEvent, type LyreOptions, text } from '../../src/index.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
 import { type BreakableNetwork, withoutDials } from '../../test/support/breakable-network.ts'

@@ -1,8 +1,8 @@
 /** Two nodes under load. One of their connections stalls for a while without breaking. */
 
 import t from 'tap'
+import { systemHost } from '../../src/host/system/index.ts'
 import { Lyre } from '../../src/node/lyre.ts'
-import { systemHost } from '../../src/system/index.ts'
 import { pass } from '../../test/network/talker.ts'
 import { BreakableNetwork, type Connection } from '../../test/support/breakable-network.ts'
 import { eventually } from '../../test/support/heard.ts'

@@ -2,10 +2,23 @@
 
 import { copyOptions } from '../../src/base/copy-options.ts'
 import { UsageError } from '../../src/errors.ts'
-import type { CallContext, ContextStore, ServeOptions } from '../../src/libraries/calls/handlers.ts'
-import type { Handlers, Implementation, Serving } from '../../src/libraries/calls/serve.ts'
-import type { AnyService, Service, ServiceDefinition } from '../../src/libraries/calls/service.ts'
-import type { AllOptions, Remote, RemoteOfAll, UseOptions } from '../../src/libraries/calls/use.ts'
+import type {
+  CallContext,
+  ContextStore,
+  ServeOptions,
+} from '../../src/libraries/services/handlers.ts'
+import type { Handlers, Implementation, Serving } from '../../src/libraries/services/serve.ts'
+import type {
+  AnyService,
+  Service,
+  ServiceDefinition,
+} from '../../src/libraries/services/service.ts'
+import type {
+  AllOptions,
+  Remote,
+  RemoteOfAll,
+  UseOptions,
+} from '../../src/libraries/services/use.ts'
 import { READ_ONLY } from '../shared/exchange.ts'
 import { BrowserLyre, type JoinOptions, warnInTab } from './browser-lyre.ts'
 import { callsOf } from './tab-calls.ts'
@@ -14,10 +27,10 @@ export type { Peer } from '../../protocol/peers/peer-record.ts'
 export type { PeerValue } from '../../protocol/values/peer-values.ts'
 export { type LyreEvent, text } from '../../src/base/events.ts'
 export { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
-export { CallError } from '../../src/libraries/calls/errors.ts'
-export { methodOf } from '../../src/libraries/calls/remote.ts'
-export { defineService, inferService, service } from '../../src/libraries/calls/service.ts'
 export { MapError, MapTimeoutError } from '../../src/libraries/maps/errors.ts'
+export { CallError } from '../../src/libraries/services/errors.ts'
+export { methodOf } from '../../src/libraries/services/remote.ts'
+export { defineService, inferService, service } from '../../src/libraries/services/service.ts'
 export type { BrowserEvents, BrowserLyre, JoinOptions } from './browser-lyre.ts'
 export { type BrowserMap, openMap } from './browser-map.ts'
 

@@ -2,8 +2,8 @@
 // cancelled call ends, and a new node may take its place meanwhile.
 
 import { onAbort } from '../../src/base/signals.ts'
-import { whyBlocked } from '../../src/libraries/calls/errors.ts'
-import type { CallContext } from '../../src/libraries/calls/handlers.ts'
+import { whyBlocked } from '../../src/libraries/services/errors.ts'
+import type { CallContext } from '../../src/libraries/services/handlers.ts'
 
 /** The handler of a cancelled call gets this time to end before the console names it. */
 const WARN_MS = 1_000

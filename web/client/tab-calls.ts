@@ -4,8 +4,8 @@ import type { Peer } from '../../protocol/peers/peer-record.ts'
 import type { CallSite } from '../../src/base/call-site.ts'
 import { closable } from '../../src/base/closable.ts'
 import { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
-import { CallError, slowValidator, withOrigin } from '../../src/libraries/calls/errors.ts'
-import { HandlerStream } from '../../src/libraries/calls/handler-stream.ts'
+import { CallError, slowValidator, withOrigin } from '../../src/libraries/services/errors.ts'
+import { HandlerStream } from '../../src/libraries/services/handler-stream.ts'
 import {
   type CallContext,
   checkServed,
@@ -14,11 +14,11 @@ import {
   methodsOf,
   type ServedService,
   within,
-} from '../../src/libraries/calls/handlers.ts'
-import { type CallTarget, createRemote } from '../../src/libraries/calls/remote.ts'
-import type { Serving } from '../../src/libraries/calls/serve.ts'
-import { type AnyService, optionsOf, validate } from '../../src/libraries/calls/service.ts'
-import type { UseOptions } from '../../src/libraries/calls/use.ts'
+} from '../../src/libraries/services/handlers.ts'
+import { type CallTarget, createRemote } from '../../src/libraries/services/remote.ts'
+import type { Serving } from '../../src/libraries/services/serve.ts'
+import { type AnyService, optionsOf, validate } from '../../src/libraries/services/service.ts'
+import type { UseOptions } from '../../src/libraries/services/use.ts'
 import { type BridgedCall, CallBridge, type CallStep } from '../shared/call-bridge.ts'
 import { type ErrorData, errorFromData, errorToData, pack } from '../shared/data.ts'
 import type { TabLine } from '../shared/exchange.ts'

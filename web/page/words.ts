@@ -1,6 +1,6 @@
 // Texts for people.
 
-import type { NodeCondition } from '../../src/observation/moments.ts'
+import type { NodeCondition } from '../../src/node/status/moments.ts'
 import type { SceneNode } from '../shared/scene.ts'
 import { type Format, isDecimal } from '../shared/values.ts'
 

@@ -3,7 +3,7 @@
 import { listen } from '../../src/base/library-listeners.ts'
 import { UsageError } from '../../src/errors.ts'
 import { Lyre } from '../../src/node/lyre.ts'
-import type { Moment } from '../../src/observation/moments.ts'
+import type { Moment } from '../../src/node/status/moments.ts'
 import type { RunResult } from '../shared/scene.ts'
 import type { ListenOptions, WebOptions, WebServer } from './options.ts'
 import { LiveView } from './scenes/live-view.ts'

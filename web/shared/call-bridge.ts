@@ -1,10 +1,10 @@
 // Carries calls between a tab and its node. Both ends use this class, because a tab can call and serve.
 
 import { onAbort } from '../../src/base/signals.ts'
-import { type Answer, AnswerFiller } from '../../src/libraries/calls/answer.ts'
-import { CallError } from '../../src/libraries/calls/errors.ts'
-import { HandlerStream } from '../../src/libraries/calls/handler-stream.ts'
-import { isStream, leaveStream } from '../../src/libraries/calls/handlers.ts'
+import { type Answer, AnswerFiller } from '../../src/libraries/services/answer.ts'
+import { CallError } from '../../src/libraries/services/errors.ts'
+import { HandlerStream } from '../../src/libraries/services/handler-stream.ts'
+import { isStream, leaveStream } from '../../src/libraries/services/handlers.ts'
 import { type ErrorData, errorFromData, errorToData, pack, unpack } from './data.ts'
 
 /** How many values of a stream may be on their way. */

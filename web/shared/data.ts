@@ -4,7 +4,7 @@ import { fromExactData, toExactData } from '../../protocol/base/exact-data.ts'
 import { toPlainData } from '../../protocol/base/plain-data.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
-import { CallError, describeError } from '../../src/libraries/calls/errors.ts'
+import { CallError, describeError } from '../../src/libraries/services/errors.ts'
 
 /** An error without its stack. */
 export interface ErrorData {

@@ -1,6 +1,6 @@
 // What the view Log asks its server with the command `readLog`, and what it gets.
 
-import type { LogLevel } from '../../protocol/logging/log.ts'
+import type { LogLevel } from '../../protocol/log/log.ts'
 
 /** The most severe comes first. */
 export const LEVELS: readonly LogLevel[] = ['error', 'warning', 'info', 'debug']

@@ -1,6 +1,6 @@
 // What the page shows. A real network and a recorded run both answer its questions with a scene.
 
-import type { Moment, MomentKind, NodeCondition } from '../../src/observation/moments.ts'
+import type { Moment, MomentKind, NodeCondition } from '../../src/node/status/moments.ts'
 import type { LinePart, LineQuery, TableChanges, TableCursor } from './values.ts'
 
 /** How many bars a timeline has. */

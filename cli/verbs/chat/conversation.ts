@@ -1,6 +1,7 @@
 // Turns events into lines, and typed lines into messages and commands. On a terminal only the current room is shown, with times,
 // and only people in our rooms are announced; a program gets everything at once. chat.ts starts and stops the node.
 
+import { encodeLine, eventToJson, type JsonLine } from '../../../json/json.ts'
 import {
   type Lyre,
   type LyreEvent,
@@ -8,7 +9,6 @@ import {
   type Peer,
   UsageError,
 } from '../../../src/index.ts'
-import { encodeLine, eventToJson, type JsonLine } from '../../../src/json/json.ts'
 import { sorted } from '../../shared/order.ts'
 import { Presence } from '../../shared/presence.ts'
 import { ROOM_LINES_MAX, type RoomSummary, Rooms } from '../../shared/rooms.ts'

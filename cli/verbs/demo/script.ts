@@ -2,8 +2,8 @@
 // arrives.
 
 import { setTimeout as pause } from 'node:timers/promises'
+import { eventToJson, formatLine, type JsonLine } from '../../../json/json.ts'
 import { type Lyre, type LyreEvent, type OverrunEvent, text } from '../../../src/index.ts'
-import { eventToJson, formatLine, type JsonLine } from '../../../src/json/json.ts'
 import { hintsOf, Words } from '../../shared/words.ts'
 import { Output } from '../../terminal/output.ts'
 import { colourDepth } from '../../terminal/terminal.ts'

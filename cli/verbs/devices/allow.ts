@@ -1,7 +1,7 @@
 // `lyre allow`: gives a role of devices rights, or takes them back.
 
 import { existsSync } from 'node:fs'
-import type { DeviceListing, Right } from '../../../src/devices/index.ts'
+import type { DeviceListing, Right } from '../../../src/libraries/devices/index.ts'
 import { splitList } from '../../../src/node/text-options.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import type { Verb } from '../../shared/verb.ts'

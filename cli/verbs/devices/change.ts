@@ -1,12 +1,12 @@
 // Changes the list of devices with a node that visits, and says where the change has arrived.
 
+import { TimeoutError, UsageError } from '../../../src/index.ts'
 import {
   type Devices,
   devices,
   type Spread,
   type SpreadOptions,
-} from '../../../src/devices/index.ts'
-import { TimeoutError, UsageError } from '../../../src/index.ts'
+} from '../../../src/libraries/devices/index.ts'
 import { ownCommand } from '../../shared/flags.ts'
 import { describeMissing } from '../../shared/missing.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'

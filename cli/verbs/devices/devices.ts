@@ -1,13 +1,13 @@
 // `lyre devices`: shows the list of devices. Its verbs begin the list, change a device, and replace owners.
 
+import { hideSecrets, UsageError } from '../../../src/index.ts'
 import {
   createInvitation,
   type DeviceListing,
   initDevices,
   type ListedDevice,
   type Spread,
-} from '../../../src/devices/index.ts'
-import { hideSecrets, UsageError } from '../../../src/index.ts'
+} from '../../../src/libraries/devices/index.ts'
 import { integer, ownCommand, parsePath, parseText, withJson } from '../../shared/flags.ts'
 import { KEY_FLAG, withKeyFile } from '../../shared/key-flags.ts'
 import { keyFileOf } from '../../shared/key-use.ts'

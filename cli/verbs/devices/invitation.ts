@@ -1,12 +1,12 @@
 // `lyre pair --invitation`, on the machine of an owner and on the invited ones.
 
+import type { Admitted } from '../../../src/index.ts'
 import {
   type AcceptOptions,
   type AdmitOptions,
   acceptInvitation,
   admitInvited,
-} from '../../../src/devices/index.ts'
-import type { Admitted } from '../../../src/index.ts'
+} from '../../../src/libraries/devices/index.ts'
 import type { VisitHooks } from '../../shared/visit.ts'
 import { machineName } from './flags.ts'
 

@@ -1,7 +1,11 @@
 // `lyre devices recover`: makes this machine an owner with the recovery key, and removes owners that are lost.
 
-import { type LostChange, openRecovery, type Recovery } from '../../../src/devices/index.ts'
 import { TimeoutError, UsageError } from '../../../src/index.ts'
+import {
+  type LostChange,
+  openRecovery,
+  type Recovery,
+} from '../../../src/libraries/devices/index.ts'
 import { splitList } from '../../../src/node/text-options.ts'
 import { nodeOptions, ownCommand, parseText } from '../../shared/flags.ts'
 import { keyFileOf } from '../../shared/key-use.ts'

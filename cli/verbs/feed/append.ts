@@ -1,7 +1,7 @@
 // `lyre feed append`: adds a value, or each line of standard input, and then gives other nodes time to fetch the entries.
 
+import { parseData } from '../../../json/typed-data.ts'
 import { TimeoutError, UsageError } from '../../../src/index.ts'
-import { parseData } from '../../../src/json/typed-data.ts'
 import { DeliveryError, type Feed, openFeed } from '../../../src/libraries/feeds/index.ts'
 import { formatDuration, parseDuration, SCAN_WAIT_MS } from '../../shared/flags.ts'
 import { findName, withPeer } from '../../shared/peer-flags.ts'

@@ -1,8 +1,8 @@
 // `lyre feed read`: prints entries. An entry is finished only when its line has been written.
 
 import type { Writable } from 'node:stream'
-import { valueToJson } from '../../../src/json/data.ts'
-import { formatLine } from '../../../src/json/json.ts'
+import { valueToJson } from '../../../json/data.ts'
+import { formatLine } from '../../../json/json.ts'
 import { type FeedEntry, type FeedGap, openFeed } from '../../../src/libraries/feeds/index.ts'
 import { integer } from '../../shared/flags.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'

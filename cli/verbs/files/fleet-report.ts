@@ -1,6 +1,6 @@
 // What `lyre share` says about its versions and about the machines that fetch them.
 
-import type { JsonLine } from '../../../src/json/json.ts'
+import type { JsonLine } from '../../../json/json.ts'
 import type { FleetFailure, FleetMember, Share } from '../../../src/libraries/files/index.ts'
 import type { Visit } from '../../shared/visit.ts'
 import { counted } from '../../shared/words.ts'

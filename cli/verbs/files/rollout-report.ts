@@ -1,6 +1,6 @@
 // What `lyre deploy` says about its version and the machines.
 
-import type { JsonLine } from '../../../src/json/json.ts'
+import type { JsonLine } from '../../../json/json.ts'
 import type { Rollout, RolloutMachine } from '../../../src/libraries/files/index.ts'
 import type { Visit } from '../../shared/visit.ts'
 import { counted } from '../../shared/words.ts'

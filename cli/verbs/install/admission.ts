@@ -1,7 +1,6 @@
 // Decides how a machine gets into the network: it has the keys already, gets the network key, or is admitted as a device.
 
 import { readFileSync } from 'node:fs'
-import { devices, hasDevices, type ListedDevice } from '../../../src/devices/index.ts'
 import {
   looksLikeKey,
   NetworkKey,
@@ -9,6 +8,7 @@ import {
   readNetworkKey,
   UsageError,
 } from '../../../src/index.ts'
+import { devices, hasDevices, type ListedDevice } from '../../../src/libraries/devices/index.ts'
 import { ownCommand } from '../../shared/flags.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import { visit } from '../../shared/visit.ts'

@@ -15,8 +15,8 @@ import {
   writeSync,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { parseSavedObject } from '../../../json/saved-json.ts'
 import { type LogLine, UsageError } from '../../../src/index.ts'
-import { parseSavedObject } from '../../../src/json/saved-json.ts'
 import { Outages, type StoreCounts, type StoreHandlers } from './outages.ts'
 import { syncName } from './syncing.ts'
 

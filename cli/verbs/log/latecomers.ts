@@ -1,8 +1,8 @@
 // Finds the lines that were saved too far from their place to be sorted with their neighbours, such as the last words of a node that
 // was off for a day.
 
+import { heapBytesOf } from '../../../json/saved-json.ts'
 import type { LogLine } from '../../../src/index.ts'
-import { heapBytesOf } from '../../../src/json/saved-json.ts'
 
 /** Further late lines stay where they were saved. */
 const LATE_BYTES_MAX = 16_777_216

@@ -1,7 +1,7 @@
 // `lyre log`: collects the logs of all nodes that send theirs, and shows and saves them. Records are saved before they are shown.
 
+import { heapBytesOf } from '../../../json/saved-json.ts'
 import type { Collector, LoggingNodeDiagnostics, LogLine } from '../../../src/index.ts'
-import { heapBytesOf } from '../../../src/json/saved-json.ts'
 import {
   formatDuration,
   type NodeSettings,

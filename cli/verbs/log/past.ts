@@ -1,8 +1,8 @@
 // Puts saved lines in the order of their time, each once. It decides itself what is missing and what is a restart, because it has
 // more records than any collector had.
 
+import { heapBytesOf } from '../../../json/saved-json.ts'
 import { type LogLine, UsageError } from '../../../src/index.ts'
-import { heapBytesOf } from '../../../src/json/saved-json.ts'
 import { Recent } from '../../shared/recent.ts'
 import { Latecomers } from './latecomers.ts'
 import { type Range, Ranges } from './ranges.ts'

@@ -1,6 +1,7 @@
 // The flags that the verbs of `lyre log` share, and the records that they choose.
 
 import { type Command, InvalidArgumentError } from 'commander'
+import { uncoloured } from '../../../json/uncoloured.ts'
 import {
   LOG_EVENTS,
   LOG_LEVELS,
@@ -8,7 +9,6 @@ import {
   type LogLine,
   UsageError,
 } from '../../../src/index.ts'
-import { uncoloured } from '../../../src/json/uncoloured.ts'
 import { parseDuration, parseText } from '../../shared/flags.ts'
 import { isCalled, withPeerFilter } from '../../shared/peer-flags.ts'
 import { repeated, SharedFlag } from '../../shared/verb.ts'

@@ -1,7 +1,7 @@
 // Describes log records for people: in columns, with a colour for each node, and with missing records and wrong clocks.
 
+import { uncoloured } from '../../../json/uncoloured.ts'
 import type { LogLine, LogLineNode } from '../../../src/index.ts'
-import { uncoloured } from '../../../src/json/uncoloured.ts'
 import { Recent } from '../../shared/recent.ts'
 import { clean } from '../../terminal/controls.ts'
 import { Sheet } from '../../terminal/sheet.ts'

@@ -2,8 +2,8 @@
 
 import { createReadStream } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
+import { valueOfEntry } from '../../../json/maps.ts'
 import { UsageError } from '../../../src/index.ts'
-import { valueOfEntry } from '../../../src/json/maps.ts'
 import { parseText } from '../../shared/flags.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import type { Verb } from '../../shared/verb.ts'

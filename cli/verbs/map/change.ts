@@ -1,11 +1,11 @@
 // `lyre map set` and `lyre map delete`: change a key, and say which holders have saved that.
 
 import type { Command } from 'commander'
+import { valueToJson } from '../../../json/data.ts'
+import { valueFromJson } from '../../../json/json.ts'
+import { strandedOf } from '../../../json/maps.ts'
+import { parseData } from '../../../json/typed-data.ts'
 import { UsageError } from '../../../src/index.ts'
-import { valueToJson } from '../../../src/json/data.ts'
-import { valueFromJson } from '../../../src/json/json.ts'
-import { strandedOf } from '../../../src/json/maps.ts'
-import { parseData } from '../../../src/json/typed-data.ts'
 import { formatDuration, parseDuration, parseText } from '../../shared/flags.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import { createFlag, type Verb } from '../../shared/verb.ts'

@@ -1,6 +1,6 @@
 // `lyre map get`: prints the entries of a map, or each change.
 
-import { conflictToJson, entryToJson, followMap, strandedOf } from '../../../src/json/maps.ts'
+import { conflictToJson, entryToJson, followMap, strandedOf } from '../../../json/maps.ts'
 import type { SharedMap } from '../../../src/libraries/maps/index.ts'
 import { parseText } from '../../shared/flags.ts'
 import { completenessOf } from '../../shared/missing.ts'

@@ -1,8 +1,8 @@
 // What the verbs of `lyre map` share: their flags, their node, and the search for the holders of a map.
 
 import type { Command } from 'commander'
+import { type ViewedMap, viewMap } from '../../../json/maps.ts'
 import { type Synced, TimeoutError } from '../../../src/index.ts'
-import { type ViewedMap, viewMap } from '../../../src/json/maps.ts'
 import { listMaps, MapError } from '../../../src/libraries/maps/index.ts'
 import {
   type NodeSettings,

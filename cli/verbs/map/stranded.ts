@@ -2,9 +2,9 @@
 // entries, but do not pass them on, so a new or restored holder would differ from the others.
 
 import type { Command } from 'commander'
-import { devices } from '../../../src/devices/index.ts'
+import { entryToJson, isInherited, viewMap } from '../../../json/maps.ts'
 import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
-import { entryToJson, isInherited, viewMap } from '../../../src/json/maps.ts'
+import { devices } from '../../../src/libraries/devices/index.ts'
 import {
   listMaps,
   MapError,

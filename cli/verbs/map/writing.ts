@@ -1,8 +1,8 @@
 // What the verbs that write a map share: they ask the holders first, and say afterwards which have saved the change.
 
 import type { Command } from 'commander'
+import type { JsonLine } from '../../../json/json.ts'
 import { UsageError } from '../../../src/index.ts'
-import type { JsonLine } from '../../../src/json/json.ts'
 import {
   type MapEntry,
   MapTimeoutError,

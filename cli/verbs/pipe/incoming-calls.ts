@@ -1,10 +1,9 @@
 // The services that the program behind `lyre pipe` serves. It gets each call as an event, and answers it with a command.
 // The format is documented in docs/reference/pipe.md.
 
-import { type Lyre, UsageError } from '../../../src/index.ts'
-import { bytesOfData, dataFromJson, valueToJson } from '../../../src/json/data.ts'
-import { identityOf, type JsonLine } from '../../../src/json/json.ts'
-import { Room, STALL_MS } from '../../../src/json/room.ts'
+import { bytesOfData, dataFromJson, valueToJson } from '../../../json/data.ts'
+import { identityOf, type JsonLine } from '../../../json/json.ts'
+import { Room, STALL_MS } from '../../../json/room.ts'
 import {
   ANY,
   BOOLEAN,
@@ -17,7 +16,8 @@ import {
   objectOf,
   type Shape,
   TEXT,
-} from '../../../src/json/shapes.ts'
+} from '../../../json/shapes.ts'
+import { type Lyre, UsageError } from '../../../src/index.ts'
 import {
   type CallContext,
   CallError,
@@ -25,7 +25,7 @@ import {
   defineService,
   type Serving,
   serve,
-} from '../../../src/libraries/calls/index.ts'
+} from '../../../src/libraries/services/index.ts'
 import { CancelledCalls, type SingleMethod } from './cancelled-calls.ts'
 import type { ProgramOutput } from './outgoing-calls.ts'
 import { ServedCall } from './served-call.ts'

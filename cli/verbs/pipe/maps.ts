@@ -1,8 +1,7 @@
 // The maps that a program behind `lyre pipe` uses. Each opens at its first command.
 // The format is documented in docs/reference/pipe.md.
 
-import type { Lyre } from '../../../src/index.ts'
-import type { JsonLine } from '../../../src/json/json.ts'
+import type { JsonLine } from '../../../json/json.ts'
 import {
   changeMap,
   conflictToJson,
@@ -12,9 +11,10 @@ import {
   followMap,
   MAP_CHANGES,
   strandedOf,
-} from '../../../src/json/maps.ts'
-import { Room } from '../../../src/json/room.ts'
-import { type Command, NAME, TEXT } from '../../../src/json/shapes.ts'
+} from '../../../json/maps.ts'
+import { Room } from '../../../json/room.ts'
+import { type Command, NAME, TEXT } from '../../../json/shapes.ts'
+import type { Lyre } from '../../../src/index.ts'
 import {
   MapError,
   openMap,

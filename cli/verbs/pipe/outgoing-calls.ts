@@ -1,11 +1,10 @@
 // The calls that the program behind `lyre pipe` makes. Each ends with one reply that has `done: true`.
 // The format is documented in docs/reference/pipe.md.
 
-import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
-import { type CallTarget, parseArguments, parseTarget } from '../../../src/json/calls.ts'
-import { bytesOfData, valueToJson } from '../../../src/json/data.ts'
-import type { JsonLine } from '../../../src/json/json.ts'
-import { Room } from '../../../src/json/room.ts'
+import { type CallTarget, parseArguments, parseTarget } from '../../../json/calls.ts'
+import { bytesOfData, valueToJson } from '../../../json/data.ts'
+import type { JsonLine } from '../../../json/json.ts'
+import { Room } from '../../../json/room.ts'
 import {
   BOOLEAN,
   DURATION,
@@ -15,8 +14,9 @@ import {
   NAME,
   type Shape,
   TEXT,
-} from '../../../src/json/shapes.ts'
-import { CallError, defineService, methodOf, use } from '../../../src/libraries/calls/index.ts'
+} from '../../../json/shapes.ts'
+import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
+import { CallError, defineService, methodOf, use } from '../../../src/libraries/services/index.ts'
 
 /** The memory of open calls, with their arguments. */
 const OPEN_BYTES_MAX = 33_554_432

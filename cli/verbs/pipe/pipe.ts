@@ -4,10 +4,10 @@
 // The format is documented in docs/reference/pipe.md.
 
 import type { Readable, Writable } from 'node:stream'
+import { eventToJson, identityOf } from '../../../json/json.ts'
+import { LINE_BYTES_MAX } from '../../../json/json-reader.ts'
+import { Room } from '../../../json/room.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
-import { eventToJson, identityOf } from '../../../src/json/json.ts'
-import { LINE_BYTES_MAX } from '../../../src/json/json-reader.ts'
-import { Room } from '../../../src/json/room.ts'
 import { serveMetrics } from '../../shared/exporter.ts'
 import {
   listed,

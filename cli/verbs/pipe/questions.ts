@@ -1,19 +1,12 @@
 // The questions of a program about other nodes: its peers, their values and their services.
 // The format is documented in docs/reference/pipe.md.
 
+import { serverToJson } from '../../../json/calls.ts'
+import { type CommandReply, NODE_COMMANDS, runCommand } from '../../../json/commands.ts'
+import { type JsonLine, peerValueToJson } from '../../../json/json.ts'
+import { BOOLEAN, type Command, DURATION, NAME, type Shape, TRUE } from '../../../json/shapes.ts'
 import type { FindOptions, Lyre } from '../../../src/index.ts'
-import { serverToJson } from '../../../src/json/calls.ts'
-import { type CommandReply, NODE_COMMANDS, runCommand } from '../../../src/json/commands.ts'
-import { type JsonLine, peerValueToJson } from '../../../src/json/json.ts'
-import {
-  BOOLEAN,
-  type Command,
-  DURATION,
-  NAME,
-  type Shape,
-  TRUE,
-} from '../../../src/json/shapes.ts'
-import { findServers, servers } from '../../../src/libraries/calls/index.ts'
+import { findServers, servers } from '../../../src/libraries/services/index.ts'
 import { completenessOf } from '../../shared/missing.ts'
 
 /** A program that runs on for this time after its question sees the rest of the answer in events. */

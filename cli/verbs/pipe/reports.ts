@@ -1,9 +1,9 @@
 // The problems that a program behind `lyre pipe` reports.
 // The format is documented in docs/reference/pipe.md.
 
+import type { JsonLine } from '../../../json/json.ts'
+import { DURATION, TEXT, TRUE } from '../../../json/shapes.ts'
 import type { Lyre, ReportOptions } from '../../../src/index.ts'
-import type { JsonLine } from '../../../src/json/json.ts'
-import { DURATION, TEXT, TRUE } from '../../../src/json/shapes.ts'
 
 /** The commands about problems. */
 export const PROBLEM_COMMANDS = {

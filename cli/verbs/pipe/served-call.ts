@@ -1,6 +1,6 @@
 // One call that the program behind `lyre pipe` answers: it turns the program's answers into what a handler returns.
 
-import type { Room } from '../../../src/json/room.ts'
+import type { Room } from '../../../json/room.ts'
 
 /** What happens to a call. */
 export interface ServedCallHandlers {

@@ -1,13 +1,13 @@
 // Executes the lines that a program gives to `lyre pipe`.
 // The format is documented in docs/reference/pipe.md.
 
+import { serverToJson } from '../../../json/calls.ts'
+import { type CommandReply, NODE_COMMANDS, runCommand } from '../../../json/commands.ts'
+import { hasOtherKey, parseJson, salvageFields } from '../../../json/json-reader.ts'
+import { Room } from '../../../json/room.ts'
+import { type Command, checkCommand } from '../../../json/shapes.ts'
 import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
-import { serverToJson } from '../../../src/json/calls.ts'
-import { type CommandReply, NODE_COMMANDS, runCommand } from '../../../src/json/commands.ts'
-import { hasOtherKey, parseJson, salvageFields } from '../../../src/json/json-reader.ts'
-import { Room } from '../../../src/json/room.ts'
-import { type Command, checkCommand } from '../../../src/json/shapes.ts'
-import { servers, watchServers } from '../../../src/libraries/calls/index.ts'
+import { servers, watchServers } from '../../../src/libraries/services/index.ts'
 import { IncomingCalls, SERVER_COMMANDS } from './incoming-calls.ts'
 import { MAP_COMMANDS, PipeMaps } from './maps.ts'
 import { CALLER_COMMANDS, OutgoingCalls, type ProgramOutput } from './outgoing-calls.ts'

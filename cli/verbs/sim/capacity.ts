@@ -1,5 +1,6 @@
 // `lyre sim FILE --wifi n --capacity NAME`: how many copies of a program one access point carries.
 
+import { formatLine, type JsonLine } from '../../../json/json.ts'
 import { type Airtime, UsageError } from '../../../sim/index.ts'
 import {
   assumptionsOf,
@@ -12,7 +13,6 @@ import type { AnyProgress, ScenarioVerdict } from '../../../sim/sweeps/messages.
 import type { Outcome } from '../../../sim/sweeps/outcome.ts'
 import { WorkerPool } from '../../../sim/sweeps/pool.ts'
 import { indent, WORDS } from '../../../sim/sweeps/story.ts'
-import { formatLine, type JsonLine } from '../../../src/json/json.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import { clean } from '../../terminal/controls.ts'
 import { Output } from '../../terminal/output.ts'

@@ -1,5 +1,6 @@
 // `lyre sim FILE`: a scenario of the user.
 
+import type { JsonLine } from '../../../json/json.ts'
 import manifest from '../../../package.json' with { type: 'json' }
 import type { Job, ScenarioSettings, ScenarioVerdict } from '../../../sim/sweeps/messages.ts'
 import { endingOf, type Outcome } from '../../../sim/sweeps/outcome.ts'
@@ -11,7 +12,6 @@ import {
 } from '../../../sim/sweeps/scenario-report.ts'
 import { checkLines, startLines } from '../../../sim/sweeps/story.ts'
 import type { Totals } from '../../../sim/sweeps/totals.ts'
-import type { JsonLine } from '../../../src/json/json.ts'
 import { ownCommand } from '../../shared/flags.ts'
 import { NO_PROOF, type SeedReport, type Subject } from './subject.ts'
 import { airLines, instant, shrunkJson } from './words.ts'

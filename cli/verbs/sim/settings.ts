@@ -2,6 +2,7 @@
 
 import { closeSync, openSync, readSync } from 'node:fs'
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { parseForeignJson } from '../../../json/saved-json.ts'
 import {
   FAULT_KINDS,
   type Plan,
@@ -19,7 +20,6 @@ import { commandLine } from '../../../sim/sweeps/scenario-report.ts'
 import type { Seeds } from '../../../sim/sweeps/totals.ts'
 import { readWifi, wifiLine } from '../../../sim/sweeps/wifi-line.ts'
 import { LOG_LEVELS, type LogLevel } from '../../../src/index.ts'
-import { parseForeignJson } from '../../../src/json/saved-json.ts'
 import type { HttpPlace } from '../../shared/exporter.ts'
 import { integer, ownCommand, parseDuration, parsePlace, withJson } from '../../shared/flags.ts'
 import { decodeText } from '../../terminal/decoding.ts'

@@ -1,9 +1,9 @@
 // What `lyre sim` plays: one of Lyre's own workloads, or a scenario of the user.
 
+import type { JsonLine } from '../../../json/json.ts'
 import type { Job } from '../../../sim/sweeps/messages.ts'
 import type { Outcome } from '../../../sim/sweeps/outcome.ts'
 import type { Totals } from '../../../sim/sweeps/totals.ts'
-import type { JsonLine } from '../../../src/json/json.ts'
 
 /** The result of a seed, for a person and for a program. */
 export interface SeedReport {

@@ -1,8 +1,8 @@
 // The results of many seeds, in words and as JSON.
 
+import type { JsonLine } from '../../../json/json.ts'
 import { checkLines, describeCounts, figure } from '../../../sim/sweeps/story.ts'
 import type { Totals } from '../../../sim/sweeps/totals.ts'
-import type { JsonLine } from '../../../src/json/json.ts'
 import type { Subject } from './subject.ts'
 import { instant, seconds, speedOf } from './words.ts'
 

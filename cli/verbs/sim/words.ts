@@ -1,5 +1,6 @@
 // Describes the result of a workload's run, in words and as JSON.
 
+import type { JsonLine } from '../../../json/json.ts'
 import { type Airtime, describePlan, type Finding, type Verdict } from '../../../sim/index.ts'
 import type { AnyVerdict } from '../../../sim/sweeps/messages.ts'
 import {
@@ -17,7 +18,6 @@ import {
   indent,
 } from '../../../sim/sweeps/story.ts'
 import { wifiLine } from '../../../sim/sweeps/wifi-line.ts'
-import type { JsonLine } from '../../../src/json/json.ts'
 import { clean } from '../../terminal/controls.ts'
 import type { Order } from './settings.ts'
 import { NO_PROOF } from './subject.ts'

@@ -2,12 +2,12 @@
 
 import { join } from 'node:path'
 import type { Writable } from 'node:stream'
+import type { JsonLine } from '../../../json/json.ts'
 import manifest from '../../../package.json' with { type: 'json' }
 import { reproOf, type Verdict } from '../../../sim/index.ts'
 import type { Job } from '../../../sim/sweeps/messages.ts'
 import { endingOf, type Outcome } from '../../../sim/sweeps/outcome.ts'
 import { writeRepro } from '../../../sim/sweeps/repro-file.ts'
-import type { JsonLine } from '../../../src/json/json.ts'
 import type { Order } from './settings.ts'
 import type { SeedReport, Subject } from './subject.ts'
 import { describeOutcome, describeShortly, instant, jsonOf } from './words.ts'

@@ -1,7 +1,7 @@
 // Which devices of the list have a node here.
 
-import { type DeviceListing, devices, hasDevices } from '../../../src/devices/index.ts'
 import type { Device, Lyre } from '../../../src/index.ts'
+import { type DeviceListing, devices, hasDevices } from '../../../src/libraries/devices/index.ts'
 
 /** One listed device. */
 export interface DeviceRow extends Omit<Device, 'via'> {

@@ -2,9 +2,9 @@
 // The format is documented in docs/reference/observability.md.
 
 import { createReadStream } from 'node:fs'
+import { formatLine, type JsonFrame, type JsonLine, jsonFrame } from '../../../json/json.ts'
+import { parseSavedObject } from '../../../json/saved-json.ts'
 import { UsageError, type WireEvent, type ZreMessage } from '../../../src/index.ts'
-import { formatLine, type JsonFrame, type JsonLine, jsonFrame } from '../../../src/json/json.ts'
-import { parseSavedObject } from '../../../src/json/saved-json.ts'
 import { type Damage, readEntries } from '../../shared/saved-lines.ts'
 import { clean } from '../../terminal/controls.ts'
 

@@ -3,8 +3,8 @@
 
 import { createWriteStream, openSync } from 'node:fs'
 import type { Command } from 'commander'
+import { heapBytesOf } from '../../../json/saved-json.ts'
 import { UsageError, type WireEvent } from '../../../src/index.ts'
-import { heapBytesOf } from '../../../src/json/saved-json.ts'
 import {
   integer,
   listed,

@@ -2,11 +2,11 @@
 
 import { constants } from 'node:os'
 import { UsageError } from '../../../src/errors.ts'
-import type { Host } from '../../../src/host.ts'
+import type { Host } from '../../../src/host/host.ts'
 import type { Lyre } from '../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../src/node/options.ts'
+import type { NetworkKey } from '../../../src/node/security/network-key.ts'
 import { copyNodeOptions } from '../../../src/node/settings.ts'
-import type { NetworkKey } from '../../../src/security/network-key.ts'
 import { NodeCreator } from '../../node-creator.ts'
 import type { Comeback } from '../../runs/player.ts'
 import type { SimulatedNodeRecord } from '../../world/simulated-node.ts'

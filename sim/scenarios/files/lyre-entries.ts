@@ -2,28 +2,28 @@
 // the only file of the simulator that imports the entries, so that programs get the same copy of Lyre as their nodes are from.
 
 import { listen } from '../../../src/base/library-listeners.ts'
-import type { Disk } from '../../../src/host.ts'
+import type { Disk } from '../../../src/host/host.ts'
+import { startAsProgram } from '../../../src/host/system/program.ts'
 import type * as Main from '../../../src/index.ts'
+import { findKey, placeOf, readKeyFile, writeKeyFile } from '../../../src/node/security/key-file.ts'
+import { drawNetworkKey } from '../../../src/node/security/network-key.ts'
 import { readVariable } from '../../../src/node/text-options.ts'
 import { withVariables } from '../../../src/node/variables.ts'
-import { findKey, placeOf, readKeyFile, writeKeyFile } from '../../../src/security/key-file.ts'
-import { drawNetworkKey } from '../../../src/security/network-key.ts'
-import { startAsProgram } from '../../../src/system/program.ts'
 import { type Machine, refusing, refusingMembers, withMembers } from './machine.ts'
 
-export { isCausedBySignal } from '../../../src/system/program.ts'
+export { isCausedBySignal } from '../../../src/host/system/program.ts'
 
 const ENTRIES: Readonly<Record<string, () => Promise<object>>> = {
   lyre: () => import('../../../src/index.ts'),
   'lyre/protocol': () => import('../../../protocol/index.ts'),
-  'lyre/services': () => import('../../../src/libraries/calls/index.ts'),
+  'lyre/services': () => import('../../../src/libraries/services/index.ts'),
   'lyre/files': () => import('../../../src/libraries/files/index.ts'),
   'lyre/feeds': () => import('../../../src/libraries/feeds/index.ts'),
   'lyre/maps': () => import('../../../src/libraries/maps/index.ts'),
   'lyre/leaders': () => import('../../../src/libraries/leaders/index.ts'),
-  'lyre/devices': () => import('../../../src/devices/index.ts'),
-  'lyre/zeromq': () => import('../../../src/zeromq/index.ts'),
-  'lyre/zeromq/v5-compat': () => import('../../../src/zeromq/v5-compat/index.ts'),
+  'lyre/devices': () => import('../../../src/libraries/devices/index.ts'),
+  'lyre/zeromq': () => import('../../../src/libraries/zeromq/index.ts'),
+  'lyre/zeromq/v5-compat': () => import('../../../src/libraries/zeromq/v5-compat/index.ts'),
 }
 
 /** The functions that need the real machine. */

@@ -1,9 +1,9 @@
 // What the modules of a program file need of its simulated process.
 
-import type { Host } from '../../../src/host.ts'
+import type { Host } from '../../../src/host/host.ts'
 import type { Lyre } from '../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../src/node/options.ts'
-import type { NetworkKey } from '../../../src/security/network-key.ts'
+import type { NetworkKey } from '../../../src/node/security/network-key.ts'
 import type { Realm } from '../realm.ts'
 import { calledPackage } from '../stacks.ts'
 

@@ -1,7 +1,7 @@
 // The system calls of one process on a simulated disk, with the rules and error codes of Linux. One user owns all files, and is not root.
 
-import { type FileCalls, meaningOf, type Opening } from '../../../src/disk/file-system.ts'
-import type { DiskStats } from '../../../src/host.ts'
+import { type FileCalls, meaningOf, type Opening } from '../../../src/host/disk/file-system.ts'
+import type { DiskStats } from '../../../src/host/host.ts'
 import { type Entry, FileEntry, FolderEntry, LinkEntry } from './entries.ts'
 import { DiskError, type Found, find, PATHS, trim } from './paths.ts'
 import type { Volume } from './volume.ts'

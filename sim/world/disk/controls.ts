@@ -1,10 +1,10 @@
 // What a test does with the disk of a machine, from outside: it looks at it, prepares it, and causes faults.
 
 import { bytesOf, isMissing } from '../../../src/base/files.ts'
-import { checkPath, isText, warnOfIgnored } from '../../../src/disk/arguments.ts'
-import { textOf } from '../../../src/disk/steps.ts'
 import { UsageError } from '../../../src/errors.ts'
-import type { DiskData, DiskEncoding } from '../../../src/host.ts'
+import { checkPath, isText, warnOfIgnored } from '../../../src/host/disk/arguments.ts'
+import { textOf } from '../../../src/host/disk/steps.ts'
+import type { DiskData, DiskEncoding } from '../../../src/host/host.ts'
 import { FileEntry, FolderEntry, filesIn } from './entries.ts'
 import { DiskError, find, PATHS } from './paths.ts'
 import type { DiskCondition, Volume } from './volume.ts'

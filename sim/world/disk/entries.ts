@@ -1,6 +1,6 @@
 // What a simulated disk holds: files, folders and links. A file remembers how to undo the changes that are not synced.
 
-import { extended } from '../../../src/disk/steps.ts'
+import { extended } from '../../../src/host/disk/steps.ts'
 import type { Random } from '../random.ts'
 
 /** A disk writes this much at once: a power cut leaves a sector old or new. */

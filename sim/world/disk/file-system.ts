@@ -1,7 +1,7 @@
 // The disk of a machine as one process sees it: calls take time, wait while the process is paused, and end with it.
 
 import { bytesToUuid } from '../../../protocol/base/bytes.ts'
-import type { FileCalls, FileSystem } from '../../../src/disk/file-system.ts'
+import type { FileCalls, FileSystem } from '../../../src/host/disk/file-system.ts'
 import type { Process, SimulatedMachine, SimulatedNetwork } from '../network.ts'
 import { SimulatedCalls } from './calls.ts'
 import type { Place } from './entries.ts'

@@ -1,7 +1,7 @@
 // The entry `lyre/feeds`: messages that survive restarts and absent readers.
 
-import { createAsyncStore } from '../../system/async-store.ts'
-import { systemHost } from '../../system/index.ts'
+import { createAsyncStore } from '../../host/system/async-store.ts'
+import { systemHost } from '../../host/system/index.ts'
 import type { Host, Lyre } from '../kit.ts'
 import { checkObject } from '../kit.ts'
 import { saveFeedWith } from './archive.ts'

@@ -1,6 +1,6 @@
 // The entry `lyre/maps`: settings that outlive their writer.
 
-import { sha256 } from '../../system/hash.ts'
+import { sha256 } from '../../host/system/hash.ts'
 import type { KeySchemas, Lyre, StandardSchema } from '../kit.ts'
 import { checkNode } from '../kit.ts'
 import { readHeld } from './held.ts'

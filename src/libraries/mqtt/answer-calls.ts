@@ -17,8 +17,8 @@ import {
   type Topic,
   topicOf,
 } from '../../../protocol/mqtt/topics.ts'
-import { CallError, defineService, methodOf, use } from '../calls/index.ts'
 import { type Lyre, onAbort, TimeoutError } from '../kit.ts'
+import { CallError, defineService, methodOf, use } from '../services/index.ts'
 import { excessOf } from './connection.ts'
 import type { Message, Session } from './session.ts'
 

@@ -6,9 +6,9 @@ import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { hostOf } from '../../../protocol/peers/search.ts'
 import type { PeerChange } from '../../base/part.ts'
 import { Warnings } from '../../base/warnings.ts'
-import type { Gate } from '../../security/gate.ts'
-import { Rights } from '../../security/rights.ts'
 import type { Lyre } from '../lyre.ts'
+import type { Gate } from '../security/gate.ts'
+import { Rights } from '../security/rights.ts'
 
 const DAY_MS = 86_400_000
 const NODES_MAX = 1_024

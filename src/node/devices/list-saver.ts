@@ -6,10 +6,10 @@ import { Alarm } from '../../base/alarm.ts'
 import type { NodePart } from '../../base/part.ts'
 import { Warnings } from '../../base/warnings.ts'
 import { UsageError } from '../../errors.ts'
-import type { Host } from '../../host.ts'
-import type { Gate } from '../../security/gate.ts'
-import type { ListFolder } from '../../security/list-folder.ts'
+import type { Host } from '../../host/host.ts'
 import type { Lyre } from '../lyre.ts'
+import type { Gate } from '../security/gate.ts'
+import type { ListFolder } from '../security/list-folder.ts'
 
 const RETRY_MS = 30_000
 /** A watch of a folder can miss changes. */

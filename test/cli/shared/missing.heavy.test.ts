@@ -2,8 +2,8 @@
 
 import t from 'tap'
 import { asVisitor } from '../../../cli/shared/visitors.ts'
-import { defineService, serve } from '../../../src/libraries/calls/index.ts'
 import { openMap } from '../../../src/libraries/maps/index.ts'
+import { defineService, serve } from '../../../src/libraries/services/index.ts'
 import { lyre } from '../../support/command.ts'
 import { equip, startDoors } from '../../support/fleet.ts'
 

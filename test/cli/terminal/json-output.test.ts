@@ -5,8 +5,8 @@ import { text } from 'node:stream/consumers'
 import { setImmediate } from 'node:timers/promises'
 import t from 'tap'
 import { JsonOutput } from '../../../cli/terminal/json-output.ts'
-import { eventToJson } from '../../../src/json/json.ts'
-import { Room } from '../../../src/json/room.ts'
+import { eventToJson } from '../../../json/json.ts'
+import { Room } from '../../../json/room.ts'
 
 t.test('a long line is written as the reader takes it, and later lines wait', async (t) => {
   const stream = new PassThrough()

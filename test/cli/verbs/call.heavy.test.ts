@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import type { Lyre } from '../../../src/index.ts'
-import { defineService, serve, service } from '../../../src/libraries/calls/index.ts'
+import { defineService, serve, service } from '../../../src/libraries/services/index.ts'
 import { lyre } from '../../support/command.ts'
 import { startNodes } from '../../support/simulation.ts'
 

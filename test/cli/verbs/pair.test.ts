@@ -3,7 +3,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
-import { drawNetworkKey } from '../../../src/security/network-key.ts'
+import { drawNetworkKey } from '../../../src/node/security/network-key.ts'
 import { testCiphers } from '../../support/ciphers.ts'
 import { type Command, callCommand, ended, lyre } from '../../support/command.ts'
 import { newFolder } from '../../support/folders.ts'

@@ -1,7 +1,7 @@
 /** `lyre status`, `lyre peers` and `--peer` in a network with a list of devices. */
 
 import t from 'tap'
-import { devices } from '../../../src/devices/index.ts'
+import { devices } from '../../../src/libraries/devices/index.ts'
 import { lyre } from '../../support/command.ts'
 import { simulatedDevices } from '../../support/devices.ts'
 import { startNodes } from '../../support/simulation.ts'

@@ -8,7 +8,7 @@ import {
   serve,
   servers,
   use,
-} from '../../../src/libraries/calls/index.ts'
+} from '../../../src/libraries/services/index.ts'
 import { eventually } from '../../support/heard.ts'
 import { freePort } from '../../support/nodes.ts'
 import { load } from './load.ts'

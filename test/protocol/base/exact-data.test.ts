@@ -9,7 +9,7 @@ import {
   decodeCallMessage,
   encodeCallMessage,
   encodeCallValue,
-} from '../../../protocol/calls/calls.ts'
+} from '../../../protocol/services/calls.ts'
 import { holds } from '../../support/holds.ts'
 
 const encode = (value) => encodeCallMessage({ type: 'value', id: 1, value, isExact: true })

@@ -2,9 +2,9 @@
 
 import t from 'tap'
 import { storyOf } from '../../../sim/sweeps/story.ts'
-import { defineService, serve, use } from '../../../src/libraries/calls/index.ts'
 import { openFeed } from '../../../src/libraries/feeds/index.ts'
 import { openMap } from '../../../src/libraries/maps/index.ts'
+import { defineService, serve, use } from '../../../src/libraries/services/index.ts'
 import { fault, play } from '../../support/scenarios.ts'
 
 const lock = defineService('lock')

@@ -1,7 +1,7 @@
 /** Devices with roles and rules, in scenarios and in a Simulation. */
 
 import t from 'tap'
-import { devices } from '../../../src/devices/index.ts'
+import { devices } from '../../../src/libraries/devices/index.ts'
 import { fault, play } from '../../support/scenarios.ts'
 import { startNodes } from '../../support/simulation.ts'
 

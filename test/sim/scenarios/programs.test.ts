@@ -7,7 +7,7 @@ import { createGzip, gzip, gzipSync } from 'node:zlib'
 import t from 'tap'
 import { planScenario, runScenario } from '../../../sim/scenarios/run.ts'
 import { scenario } from '../../../sim/scenarios/scenario.ts'
-import { defineService, serve, use } from '../../../src/libraries/calls/index.ts'
+import { defineService, serve, use } from '../../../src/libraries/services/index.ts'
 import { fault, play, playProgram, seenBy } from '../../support/scenarios.ts'
 
 t.test('a program starts again after a crash, and its timers die with it', async (t) => {

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { type LinkSettings, Simulation } from '../../../sim/index.ts'
-import type { Host, Stream, StreamHandlers } from '../../../src/host.ts'
+import type { Host, Stream, StreamHandlers } from '../../../src/host/host.ts'
 import { concat, digest, pattern } from '../../support/octets.ts'
 
 /** One side of a connection, and its callbacks with their times. */

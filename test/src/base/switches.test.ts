@@ -1,8 +1,8 @@
 import t from 'tap'
 import { Simulation } from '../../../sim/index.ts'
 import { isOn } from '../../../src/base/switches.ts'
-import { defineService } from '../../../src/libraries/calls/index.ts'
-import { optionsOf } from '../../../src/libraries/calls/service.ts'
+import { defineService } from '../../../src/libraries/services/index.ts'
+import { optionsOf } from '../../../src/libraries/services/service.ts'
 
 t.test(
   'isOn() reads a string as a variable is read, and other values by their truth',

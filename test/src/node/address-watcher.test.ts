@@ -3,7 +3,7 @@
 import t from 'tap'
 import type { Trace } from '../../../protocol/index.ts'
 import { NetworkError } from '../../../src/errors.ts'
-import type { NetworkInterface } from '../../../src/host.ts'
+import type { NetworkInterface } from '../../../src/host/host.ts'
 import { AddressWatcher } from '../../../src/node/address-watcher.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
 import { World } from '../../support/world.ts'

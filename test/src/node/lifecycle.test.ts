@@ -1,10 +1,10 @@
 /** What start() and stop() mean for the state of a node, and for the things that end with it. */
 
 import t from 'tap'
-import { all, defineService, serve, use } from '../../../src/libraries/calls/index.ts'
 import { openFeed } from '../../../src/libraries/feeds/index.ts'
 import { whileLeader } from '../../../src/libraries/leaders/index.ts'
 import { Scope } from '../../../src/libraries/scope.ts'
+import { all, defineService, serve, use } from '../../../src/libraries/services/index.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../src/node/options.ts'
 import { startNodes } from '../../support/simulation.ts'

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { NetworkError, UsageError } from '../../../src/errors.ts'
-import type { Host, NetworkInterface } from '../../../src/host.ts'
+import type { Host, NetworkInterface } from '../../../src/host/host.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
 import { World } from '../../support/world.ts'
 

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { TimeoutError, UsageError } from '../../../src/index.ts'
-import { all, serve, servers, use, watchServers } from '../../../src/libraries/calls/index.ts'
+import { all, serve, servers, use, watchServers } from '../../../src/libraries/services/index.ts'
 import { DOOR, equip, QUESTIONS, startDoors } from '../../support/fleet.ts'
 
 const namesOf = (peers) => peers.map(({ name }) => name).sort()

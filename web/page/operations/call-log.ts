@@ -1,7 +1,7 @@
 // The calls of this tab, and how far each is.
 
 import { NetworkError } from '../../../src/errors.ts'
-import { CallError } from '../../../src/libraries/calls/errors.ts'
+import { CallError } from '../../../src/libraries/services/errors.ts'
 import type { CallNews, Invocation, ShownValue } from '../../shared/operations.ts'
 import type { Viewer } from '../viewer.ts'
 import type { CallRequest } from './call-form.ts'

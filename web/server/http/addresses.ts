@@ -2,8 +2,8 @@
 
 import { isIPv6 } from 'node:net'
 import { hostname } from 'node:os'
+import { systemHost } from '../../../src/host/system/index.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
-import { systemHost } from '../../../src/system/index.ts'
 import type { Certificate } from './certificate.ts'
 
 /** An address or a name as it stands in a URL. */

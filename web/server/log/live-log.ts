@@ -1,8 +1,8 @@
 // Watches the logs of all nodes while a tab shows them, and answers its queries.
 
 import { randomUUID } from 'node:crypto'
+import { COUNT, type Field, field, objectOf, TEXT } from '../../../json/shapes.ts'
 import { type LogLine, type LogWatch, type Lyre, watchLogs } from '../../../src/index.ts'
-import { COUNT, type Field, field, objectOf, TEXT } from '../../../src/json/shapes.ts'
 import { LEVELS, type LogPage, type LogQuery, SEARCH_LENGTH_MAX } from '../../shared/log.ts'
 import { Inquiry } from '../inquiry.ts'
 import { LogHistory } from './log-history.ts'

@@ -1,7 +1,7 @@
 // Turns the lines of a watch into the rows of the page.
 
+import { uncoloured } from '../../../json/uncoloured.ts'
 import type { LogLine, LogLineRecord } from '../../../src/index.ts'
-import { uncoloured } from '../../../src/json/uncoloured.ts'
 import { LEVELS, type LogPlace, type LogRow } from '../../shared/log.ts'
 
 /** Undefined if the peer is unknown. */

@@ -1,9 +1,9 @@
 // The order in which the keys of one map have changed. All tabs read from it, each at its own pace, so a tab costs no memory.
 
 import { randomUUID } from 'node:crypto'
+import { bytesOfData } from '../../../json/data.ts'
+import { entryToJson } from '../../../json/maps.ts'
 import type { Lyre } from '../../../src/index.ts'
-import { bytesOfData } from '../../../src/json/data.ts'
-import { entryToJson } from '../../../src/json/maps.ts'
 import type { MapEntry, SharedMap } from '../../../src/libraries/maps/index.ts'
 import type { ChangedEntry, MapChanges, MapCursor } from '../../shared/maps.ts'
 

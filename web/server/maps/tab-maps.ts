@@ -1,22 +1,9 @@
 // The maps that the page and tabs use. One node without a disk has each of them once, for all tabs, and has only the rights of a tab.
 
+import { changeMap, failureToJson, fetchUnruled, strandedOf, viewMap } from '../../../json/maps.ts'
+import { BOOLEAN, COUNT, type Command, NAME, objectOf, type Shape } from '../../../json/shapes.ts'
 import { BROWSER_HEADER, VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
-import {
-  changeMap,
-  failureToJson,
-  fetchUnruled,
-  strandedOf,
-  viewMap,
-} from '../../../src/json/maps.ts'
-import {
-  BOOLEAN,
-  COUNT,
-  type Command,
-  NAME,
-  objectOf,
-  type Shape,
-} from '../../../src/json/shapes.ts'
 import { MapError, MapTimeoutError } from '../../../src/libraries/maps/index.ts'
 import type { ChangedEntry, MapChanges, MapCursor, MapRefusal } from '../../shared/maps.ts'
 import { ChangeLog, firstToJson } from './change-log.ts'

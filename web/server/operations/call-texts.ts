@@ -1,9 +1,9 @@
 // Reads the arguments and values that a person has typed, and writes results for that person.
 
-import { parseArguments } from '../../../src/json/calls.ts'
-import { valueToJson } from '../../../src/json/data.ts'
-import { encodeJson, piecesOf } from '../../../src/json/json-writer.ts'
-import { parseData, type TypedData } from '../../../src/json/typed-data.ts'
+import { parseArguments } from '../../../json/calls.ts'
+import { valueToJson } from '../../../json/data.ts'
+import { encodeJson, piecesOf } from '../../../json/json-writer.ts'
+import { parseData, type TypedData } from '../../../json/typed-data.ts'
 import { parseDuration } from '../../../src/node/text-options.ts'
 import type { TypedValue } from '../../shared/maps.ts'
 import type { ShownValue } from '../../shared/operations.ts'

@@ -1,7 +1,6 @@
 // The commands of the view Operate, and which of them a server allows.
 
-import { type Lyre, UsageError } from '../../../src/index.ts'
-import { MAP_CHANGES } from '../../../src/json/maps.ts'
+import { MAP_CHANGES } from '../../../json/maps.ts'
 import {
   BOOLEAN,
   COUNT,
@@ -12,7 +11,8 @@ import {
   type Shape,
   TEXT,
   TRUE,
-} from '../../../src/json/shapes.ts'
+} from '../../../json/shapes.ts'
+import { type Lyre, UsageError } from '../../../src/index.ts'
 import type { Invocation, OfferKey } from '../../shared/operations.ts'
 import type { Point, PointsQuery } from '../../shared/values.ts'
 import { Changes } from '../changes.ts'

@@ -2,15 +2,15 @@
 
 import { FEED_PREFIX } from '../../../protocol/feeds/feeds.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
-import { methodsOf } from '../../../src/libraries/calls/handlers.ts'
-import { hubOf } from '../../../src/libraries/calls/hub.ts'
-import { servers } from '../../../src/libraries/calls/index.ts'
 import { listFeeds } from '../../../src/libraries/feeds/status.ts'
 import type { FeedStatus } from '../../../src/libraries/feeds/types.ts'
 import { listOffers, type Offer } from '../../../src/libraries/files/index.ts'
 import { listsOf } from '../../../src/libraries/kit.ts'
 import { listRoles } from '../../../src/libraries/leaders/watch.ts'
 import { listMaps } from '../../../src/libraries/maps/index.ts'
+import { methodsOf } from '../../../src/libraries/services/handlers.ts'
+import { hubOf } from '../../../src/libraries/services/hub.ts'
+import { servers } from '../../../src/libraries/services/index.ts'
 import type {
   FeedRow,
   MemberRow,

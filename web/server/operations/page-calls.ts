@@ -2,8 +2,8 @@
 
 import { BROWSER_HEADER, VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
-import { isStream, leaveStream } from '../../../src/libraries/calls/handlers.ts'
-import { CallError, defineService, methodOf, use } from '../../../src/libraries/calls/index.ts'
+import { isStream, leaveStream } from '../../../src/libraries/services/handlers.ts'
+import { CallError, defineService, methodOf, use } from '../../../src/libraries/services/index.ts'
 import type { CallNews, Invocation } from '../../shared/operations.ts'
 import { readArguments, show } from './call-texts.ts'
 

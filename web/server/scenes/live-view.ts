@@ -12,11 +12,11 @@ import {
   text,
   type ValueEvent,
 } from '../../../src/index.ts'
-import { hubOf } from '../../../src/libraries/calls/hub.ts'
-import { type Server, servers, watchServers } from '../../../src/libraries/calls/index.ts'
 import { knownValues, listsOf } from '../../../src/libraries/kit.ts'
-import { Rights } from '../../../src/security/rights.ts'
-import { listenToOwnValues } from '../../../src/values/own-value-listeners.ts'
+import { hubOf } from '../../../src/libraries/services/hub.ts'
+import { type Server, servers, watchServers } from '../../../src/libraries/services/index.ts'
+import { Rights } from '../../../src/node/security/rights.ts'
+import { listenToOwnValues } from '../../../src/node/values/own-value-listeners.ts'
 import {
   BARS,
   concerns,

@@ -1,6 +1,6 @@
 // Keeps the moments of a simulated run, so that the page can go to any of them.
 
-import type { Moment } from '../../../src/observation/moments.ts'
+import type { Moment } from '../../../src/node/status/moments.ts'
 import {
   BARS,
   concerns,

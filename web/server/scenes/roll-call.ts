@@ -2,8 +2,8 @@
 
 import { OWNER } from '../../../protocol/devices/rights.ts'
 import { SHORT_ID_DIGITS } from '../../../protocol/devices/standing.ts'
-import { type DeviceListing, devices, hasDevices } from '../../../src/devices/index.ts'
 import type { Lyre } from '../../../src/index.ts'
+import { type DeviceListing, devices, hasDevices } from '../../../src/libraries/devices/index.ts'
 import type { SceneDetails, SceneDevice } from '../../shared/scene.ts'
 
 /** The devices of the network of one node. Without a device key, there are none. */

@@ -3,7 +3,7 @@
 import { taggedName } from '../../../protocol/status/status.ts'
 import { BROWSER_HEADER, ID_HEADER } from '../../../protocol/zre/zre.ts'
 import type { ExitCause, Lyre, Peer } from '../../../src/index.ts'
-import { isNameless } from '../../../src/problems/recognition.ts'
+import { isNameless } from '../../../src/node/status/recognition.ts'
 import type { SceneDetails, SceneNode } from '../../shared/scene.ts'
 import type { Absence } from './absences.ts'
 import { likeness, type Marks, marksOf, passOn, tellApart } from './kinship.ts'

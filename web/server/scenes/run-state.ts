@@ -5,7 +5,7 @@ import type {
   Moment,
   NodeCondition,
   NodeFacts,
-} from '../../../src/observation/moments.ts'
+} from '../../../src/node/status/moments.ts'
 import type { SceneDetails, SceneLink, SceneNode } from '../../shared/scene.ts'
 
 /** More lines than these only hide each other. */

@@ -3,6 +3,7 @@
 import { utf8 } from '../../../protocol/base/bytes.ts'
 import { measureJson } from '../../../protocol/base/json-size.ts'
 import type { Lyre } from '../../../src/index.ts'
+import { listsOf } from '../../../src/libraries/kit.ts'
 import {
   type AnyService,
   all,
@@ -17,9 +18,8 @@ import {
   servers,
   service,
   use,
-} from '../../../src/libraries/calls/index.ts'
-import { excessOf } from '../../../src/libraries/calls/json-guard.ts'
-import { listsOf } from '../../../src/libraries/kit.ts'
+} from '../../../src/libraries/services/index.ts'
+import { excessOf } from '../../../src/libraries/services/json-guard.ts'
 import { type BridgedCall, CallBridge, type CallStep } from '../../shared/call-bridge.ts'
 import { errorToData } from '../../shared/data.ts'
 import type { TabLine } from '../../shared/exchange.ts'

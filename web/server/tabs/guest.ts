@@ -1,6 +1,11 @@
 // The node of a tab. It is a whole ZRE node in the network of the node that serves the page.
 
 import { setMaxListeners } from 'node:events'
+import { type CommandReply, runCommand } from '../../../json/commands.ts'
+import { bytesToJson } from '../../../json/data.ts'
+import { bytesOfContent, eventToJson, identityOf } from '../../../json/json.ts'
+import { longText } from '../../../json/json-writer.ts'
+import type { Command } from '../../../json/shapes.ts'
 import { BROWSER_HEADER } from '../../../protocol/zre/zre.ts'
 import { EVENT_TYPES } from '../../../src/base/events.ts'
 import {
@@ -10,11 +15,6 @@ import {
   type LyreOptions,
   UsageError,
 } from '../../../src/index.ts'
-import { type CommandReply, runCommand } from '../../../src/json/commands.ts'
-import { bytesToJson } from '../../../src/json/data.ts'
-import { bytesOfContent, eventToJson, identityOf } from '../../../src/json/json.ts'
-import { longText } from '../../../src/json/json-writer.ts'
-import type { Command } from '../../../src/json/shapes.ts'
 import type { CallStep } from '../../shared/call-bridge.ts'
 import { READ_ONLY, type TabLine } from '../../shared/exchange.ts'
 import { GuestCalls } from './guest-calls.ts'

@@ -1,6 +1,6 @@
 // A host on which a node can be put to sleep, like a stopped process. Peers of any kind then notice the silence by their own timeouts.
 
-import type { Host, Stream, StreamHandlers, Timer } from '../../../src/host.ts'
+import type { Host, Stream, StreamHandlers, Timer } from '../../../src/host/host.ts'
 
 /** Holds back everything that would make a node run. */
 export class SleepingHost {

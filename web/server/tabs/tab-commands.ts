@@ -1,7 +1,6 @@
 // The commands that a tab can give, with the types of their fields.
 
-import { UsageError } from '../../../src/index.ts'
-import { NODE_COMMANDS } from '../../../src/json/commands.ts'
+import { NODE_COMMANDS } from '../../../json/commands.ts'
 import {
   BOOLEAN,
   COUNT,
@@ -13,7 +12,8 @@ import {
   objectOf,
   type Shape,
   TEXT,
-} from '../../../src/json/shapes.ts'
+} from '../../../json/shapes.ts'
+import { UsageError } from '../../../src/index.ts'
 import type { CallStep } from '../../shared/call-bridge.ts'
 import { LOG_QUERY } from '../log/live-log.ts'
 import { OPERATION_COMMANDS } from '../operations/operations.ts'

@@ -1,6 +1,6 @@
 // The lines for one tab. Each is kept until the tab confirms it, so that it can be written again to another stream.
 
-import { encodeJson } from '../../../src/json/json-writer.ts'
+import { encodeJson } from '../../../json/json-writer.ts'
 import type { StreamData, TabLine } from '../../shared/exchange.ts'
 
 /** With more bytes on their way, a tab is behind. */

@@ -1,7 +1,7 @@
 // One tab at the server. Its commands run once and its lines arrive once, whatever happens to the connections between.
 
+import { checkCommand } from '../../../json/shapes.ts'
 import { type LyreOptions, UsageError } from '../../../src/index.ts'
-import { checkCommand } from '../../../src/json/shapes.ts'
 import { errorToData } from '../../shared/data.ts'
 import { BEAT_MS, type TabLine, type TabPost } from '../../shared/exchange.ts'
 import type { LogPage, LogQuery } from '../../shared/log.ts'

@@ -2,7 +2,7 @@
 
 import { constants } from 'node:fs'
 import { inspect } from 'node:util'
-import type { DiskFlags } from '../../../../src/host.ts'
+import type { DiskFlags } from '../../../../src/host/host.ts'
 import { pathOfUrl } from '../builtins.ts'
 
 /** The options of all functions. */

@@ -3,7 +3,7 @@
 import fs from 'node:fs'
 import { posix } from 'node:path'
 import { codeOf } from '../../../../src/base/files.ts'
-import type { DiskStats } from '../../../../src/host.ts'
+import type { DiskStats } from '../../../../src/host/host.ts'
 import { DiskError } from '../../../world/disk/paths.ts'
 import type { Machine } from '../machine.ts'
 import { modeOf, optionsOf, pathOf, secondsOf } from './arguments.ts'

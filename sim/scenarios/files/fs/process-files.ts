@@ -1,7 +1,7 @@
 // The file system as the code of a program file uses it. Blocking calls take no virtual time, so a crash between two of them has to
 // unwind the program.
 
-import type { FileCalls, FileSystem } from '../../../../src/disk/file-system.ts'
+import type { FileCalls, FileSystem } from '../../../../src/host/disk/file-system.ts'
 import { createFileSystem } from '../../../world/disk/file-system.ts'
 import type { Process } from '../../../world/network.ts'
 import type { Machine } from '../machine.ts'

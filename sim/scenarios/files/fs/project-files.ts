@@ -3,8 +3,8 @@
 
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { posix, relative, sep } from 'node:path'
-import type { FileCalls, FileSystem, Opening } from '../../../../src/disk/file-system.ts'
-import { exists, makeFolder } from '../../../../src/disk/steps.ts'
+import type { FileCalls, FileSystem, Opening } from '../../../../src/host/disk/file-system.ts'
+import { exists, makeFolder } from '../../../../src/host/disk/steps.ts'
 import type { SimulatedDisk } from '../../../world/disk/controls.ts'
 import type { Bundle } from '../bundle/bundle.ts'
 import { type Machine, REPLACE } from '../machine.ts'

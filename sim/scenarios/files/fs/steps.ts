@@ -2,7 +2,7 @@
 
 import { constants } from 'node:os'
 import { codeOf } from '../../../../src/base/files.ts'
-import type { FileCalls, FileSystem } from '../../../../src/disk/file-system.ts'
+import type { FileCalls, FileSystem } from '../../../../src/host/disk/file-system.ts'
 
 type Call = readonly [name: keyof FileCalls, ...args: unknown[]]
 

@@ -8,7 +8,7 @@ import {
   withNode,
 } from '../../../../protocol/mqtt/device-patterns.ts'
 import { encodeCommand } from '../../../../protocol/mqtt/devices.ts'
-import { CallError, callContext, defineService, serve } from '../../calls/index.ts'
+import { CallError, callContext, defineService, serve } from '../../services/index.ts'
 import type { Session } from '../session.ts'
 import { sitesShowing } from './neighbours.ts'
 import type { ProxyNode } from './proxy-node.ts'

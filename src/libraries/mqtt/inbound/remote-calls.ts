@@ -4,8 +4,8 @@
 import { bytesToUuid, fromUtf8, NO_BYTES, utf8 } from '../../../../protocol/base/bytes.ts'
 import { type Body, CALL_MS, decodeAnswer, encodeCall } from '../../../../protocol/mqtt/payloads.ts'
 import { topicOf } from '../../../../protocol/mqtt/topics.ts'
-import { CallError } from '../../calls/index.ts'
 import { onAbort } from '../../kit.ts'
+import { CallError } from '../../services/index.ts'
 import { excessOf } from '../connection.ts'
 import type { Session } from '../session.ts'
 

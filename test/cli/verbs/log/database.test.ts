@@ -5,7 +5,7 @@ import { chmodSync, copyFileSync, readFileSync, rmSync, writeFileSync } from 'no
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import t, { type Test } from 'tap'
-import { lineOf } from '../../../../src/log/lines.ts'
+import { lineOf } from '../../../../src/node/log/lines.ts'
 import { lyre, MAIN } from '../../../support/command.ts'
 import { newFolder } from '../../../support/folders.ts'
 import { EPOCH } from '../../../support/log.ts'

@@ -2,7 +2,7 @@
 
 import t, { type Test } from 'tap'
 import { text } from '../../../../src/index.ts'
-import { defineService, serve, use } from '../../../../src/libraries/calls/index.ts'
+import { defineService, serve, use } from '../../../../src/libraries/services/index.ts'
 import type { Child, Line } from '../../../support/child.ts'
 import { callChild, callCommand, lyre, startCommand } from '../../../support/command.ts'
 import { createNodes, freePort } from '../../../support/nodes.ts'

@@ -2,16 +2,16 @@
 
 import t from 'tap'
 import { PipeSession } from '../../../../cli/verbs/pipe/session.ts'
-import { formatLine } from '../../../../src/json/json.ts'
-import { Room } from '../../../../src/json/room.ts'
+import { formatLine } from '../../../../json/json.ts'
+import { Room } from '../../../../json/room.ts'
+import { openMap } from '../../../../src/libraries/maps/index.ts'
 import {
   callContext,
   defineService,
   serve,
   servers,
   use,
-} from '../../../../src/libraries/calls/index.ts'
-import { openMap } from '../../../../src/libraries/maps/index.ts'
+} from '../../../../src/libraries/services/index.ts'
 import { skipDigest } from '../../../support/digest.ts'
 import { startNodes } from '../../../support/simulation.ts'
 

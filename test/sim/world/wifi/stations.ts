@@ -1,7 +1,7 @@
 /** Bare hosts at one access point. */
 
 import { Simulation, type SimulationOptions } from '../../../../sim/index.ts'
-import type { Host, Stream } from '../../../../src/host.ts'
+import type { Host, Stream } from '../../../../src/host/host.ts'
 
 const IGNORED = { open() {}, receive() {}, drain() {}, close() {} }
 

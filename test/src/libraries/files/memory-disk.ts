@@ -7,9 +7,9 @@ import { filesIn } from '../../../../sim/world/disk/entries.ts'
 import { PATHS } from '../../../../sim/world/disk/paths.ts'
 import { Volume } from '../../../../sim/world/disk/volume.ts'
 import { Random } from '../../../../sim/world/random.ts'
-import { createDisk } from '../../../../src/disk/disk.ts'
+import { createDisk } from '../../../../src/host/disk/disk.ts'
+import { sha256 } from '../../../../src/host/system/hash.ts'
 import { createStore, type FileStore } from '../../../../src/libraries/files/store.ts'
-import { sha256 } from '../../../../src/system/hash.ts'
 
 export interface MemoryDisk extends FileStore {}
 

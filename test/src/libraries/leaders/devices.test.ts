@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { Simulation } from '../../../../sim/index.ts'
-import { devices } from '../../../../src/devices/index.ts'
+import { devices } from '../../../../src/libraries/devices/index.ts'
 import { fence, listRoles, vote, whileLeader } from '../../../../src/libraries/leaders/index.ts'
 import { simulatedDevices } from '../../../support/devices.ts'
 

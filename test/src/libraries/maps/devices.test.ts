@@ -1,7 +1,7 @@
 /** Maps in a network with a key for each device. */
 
 import t from 'tap'
-import { devices } from '../../../../src/devices/index.ts'
+import { devices } from '../../../../src/libraries/devices/index.ts'
 import { openMap } from '../../../../src/libraries/maps/index.ts'
 import { Building } from './building.ts'
 

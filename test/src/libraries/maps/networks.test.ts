@@ -3,7 +3,7 @@
 import t from 'tap'
 import { createCiphers } from '../../../../sim/world/ciphers.ts'
 import { readHeldMap } from '../../../../src/libraries/maps/index.ts'
-import { NetworkKey, succeed, withoutFormer } from '../../../../src/security/network-key.ts'
+import { NetworkKey, succeed, withoutFormer } from '../../../../src/node/security/network-key.ts'
 import { Building } from './building.ts'
 
 /** `door` has saved a test card with the first key, and has stopped. */

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { isDeepStrictEqual } from 'node:util'
 import { Simulation } from '../../../../sim/index.ts'
-import { devices } from '../../../../src/devices/index.ts'
+import { devices } from '../../../../src/libraries/devices/index.ts'
 import { openMap } from '../../../../src/libraries/maps/index.ts'
 import { VISITORS } from '../../../support/field.ts'
 

@@ -1,8 +1,8 @@
 import t from 'tap'
 import { LISTEN_MS } from '../../../../protocol/peers/search.ts'
 import { Simulation } from '../../../../sim/index.ts'
-import { callContext, defineService, serve } from '../../../../src/libraries/calls/index.ts'
 import { bridgeMqtt, forgetMqttNode } from '../../../../src/libraries/mqtt/index.ts'
+import { callContext, defineService, serve } from '../../../../src/libraries/services/index.ts'
 import { Broker } from '../../../support/broker.ts'
 
 const URL = 'mqtt://broker'

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { defineService, serve, use } from '../../../../src/libraries/calls/index.ts'
+import { defineService, serve, use } from '../../../../src/libraries/services/index.ts'
 import { linked, proxiesAt, Region, valuesOf } from './inbound/region.ts'
 
 const STABLE = 'lyre/barn/node/stable'

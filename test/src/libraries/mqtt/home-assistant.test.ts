@@ -4,8 +4,8 @@ import t from 'tap'
 import { configTopic } from '../../../../protocol/mqtt/home-assistant.ts'
 import { GRACE_MS } from '../../../../protocol/mqtt/home-assistant-plan.ts'
 import { Simulation } from '../../../../sim/index.ts'
-import { defineService, serve } from '../../../../src/libraries/calls/index.ts'
 import { bridgeMqtt, forgetMqttNode } from '../../../../src/libraries/mqtt/index.ts'
+import { defineService, serve } from '../../../../src/libraries/services/index.ts'
 import { Broker } from '../../../support/broker.ts'
 
 const CONFIG = configTopic('house', 'lamp')

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import t from 'tap'
-import { defineService, use } from '../../../../../src/libraries/calls/index.ts'
+import { defineService, use } from '../../../../../src/libraries/services/index.ts'
 import { proxiesAt, Region, valuesOf } from './region.ts'
 
 const TASMOTA = ['tele/+/SENSOR', 'tele/+/LWT']

@@ -1,5 +1,10 @@
 import t from 'tap'
-import { callContext, defineService, serve, use } from '../../../../../src/libraries/calls/index.ts'
+import {
+  callContext,
+  defineService,
+  serve,
+  use,
+} from '../../../../../src/libraries/services/index.ts'
 import { proxiesAt, Region, valuesOf } from './region.ts'
 
 const lamp = defineService('lamp')

@@ -1,0 +1,112 @@
+// The commands that `lyre pipe` and browsers give to a node, as JSON.
+// The format is documented in docs/reference/pipe.md.
+
+import { type Lyre, type Peer, UsageError, type ValueOptions } from '../src/index.ts'
+import { devices, hasDevices } from '../src/libraries/devices/index.ts'
+import { contentFromJson, type JsonLine, peerValueToJson, valueFromJson } from './json.ts'
+import { ANY, type Command, DURATION, type Field, NAME, type Shape, TEXT, TRUE } from './shapes.ts'
+
+/** The result of a command. `stop`: the caller has to stop the node. */
+export type CommandReply = JsonLine | 'stop' | undefined
+
+const PEER_COUNT: Field = (value) => {
+  if (Number.isInteger(value) && Number(value) >= 0) return value
+  throw new UsageError('count has to be an integer from 0')
+}
+const KEY_OR_ALL: Field = (value, key) => (value === true ? '' : TEXT(value, key))
+
+/** The commands of runCommand(). */
+export const NODE_COMMANDS: Readonly<Record<string, Shape>> = {
+  join: { needed: { join: TEXT } },
+  leave: { needed: { leave: TEXT } },
+  shout: { needed: { shout: TEXT, content: contentFromJson } },
+  whisper: { needed: { whisper: TEXT, content: contentFromJson } },
+  set: {
+    needed: { set: TEXT },
+    optional: { value: ANY, group: TEXT, keepMs: DURATION, ageMs: DURATION },
+  },
+  values: { needed: { values: KEY_OR_ALL } },
+  waitForPeers: {
+    needed: { waitForPeers: PEER_COUNT },
+    optional: { group: NAME, timeoutMs: DURATION },
+  },
+  peers: { needed: { peers: TRUE } },
+  diagnostics: { needed: { diagnostics: TRUE } },
+  stop: { needed: { stop: TRUE } },
+}
+
+/** Executes one of NODE_COMMANDS. @throws UsageError if the node refuses it; TimeoutError if its peers do not come. */
+export function runCommand(
+  lyre: Lyre,
+  command: Command,
+  signal: AbortSignal,
+): CommandReply | Promise<CommandReply> {
+  if (command.verb !== 'waitForPeers') return execute(lyre, command)
+  return waitForPeers(lyre, command.fields, signal)
+}
+
+async function waitForPeers(
+  lyre: Lyre,
+  { waitForPeers: count, group, timeoutMs }: JsonLine,
+  signal: AbortSignal,
+): Promise<CommandReply> {
+  const options = { group, timeoutMs, signal } as Parameters<Lyre['waitForPeers']>[1]
+  try {
+    const peers = await lyre.waitForPeers(count as number, options)
+    return { reply: 'waitForPeers', peers }
+  } catch (error) {
+    if (signal.aborted) return 'stop'
+    throw error
+  }
+}
+
+function execute(lyre: Lyre, { verb, fields }: Command): CommandReply {
+  const object = fields[verb] as string
+  const { content, value } = fields as { content: (string | Uint8Array)[]; value?: unknown }
+  switch (verb) {
+    case 'join':
+      lyre.join(object)
+      return undefined
+    case 'leave':
+      lyre.leave(object)
+      return undefined
+    case 'shout':
+      return { reply: verb, group: object, count: lyre.shout(object, content) }
+    case 'whisper':
+      return whisper(lyre, object, content)
+    case 'set': {
+      const { group, keepMs, ageMs } = fields as ValueOptions
+      lyre.set(object, valueFromJson(value), { group, keepMs, ageMs })
+      return undefined
+    }
+    case 'values':
+      return { reply: verb, values: lyre.values(object || undefined).map(peerValueToJson) }
+    case 'peers':
+      return { reply: verb, peers: lyre.peers() }
+    case 'diagnostics':
+      return { reply: verb, diagnostics: lyre.diagnostics() }
+    default:
+      return 'stop'
+  }
+}
+
+/** Sends a whisper. If the peer is not here, the count is 0, as in the API. If several peers have the name, it is an error. */
+function whisper(lyre: Lyre, to: string, content: (string | Uint8Array)[]): JsonLine {
+  const peers = peersOf(lyre, to)
+  const [peer, ...others] = peers
+  if (others.length > 0) {
+    const uuids = peers.map(({ uuid }) => uuid).join(', ')
+    throw new UsageError(`${peers.length} peers have this name; use one of their uuids: ${uuids}`)
+  }
+  if (peer === undefined) return { reply: 'whisper', to, count: 0 }
+  return { reply: 'whisper', to, uuid: peer.uuid, count: lyre.whisper(peer, content) }
+}
+
+/** The peer with this uuid or stable id, or all peers with this name. If names are verified, stable ids do not count. */
+export function peersOf(lyre: Lyre, to: string): Peer[] {
+  const claimant = lyre.peerByStableId(to)
+  // Any device can claim any stable id, also one that equals the name of another node.
+  const isUnproved = claimant !== undefined && hasDevices(lyre) && devices(lyre).list().isEnforced
+  const known = lyre.peer(to) ?? (isUnproved ? undefined : claimant)
+  return known === undefined ? lyre.peersByName(to) : [known]
+}

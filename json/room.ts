@@ -1,0 +1,49 @@
+// A limit on the memory of things that wait.
+
+import type { Lyre } from '../src/index.ts'
+
+/** How long a command waits for room before something has to give way. */
+export const STALL_MS = 5_000
+
+/** Counts bytes. It takes one more thing of any size until it is full. */
+export class Room {
+  readonly #bytesMax: number
+  readonly #waiters = new Set<() => void>()
+  #bytes = 0
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax
+  }
+
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  get isFull(): boolean {
+    return this.#bytes >= this.#bytesMax
+  }
+
+  take(bytes: number): void {
+    this.#bytes += bytes
+  }
+
+  give(bytes: number): void {
+    this.#bytes -= bytes
+    if (this.isFull) return
+    for (const wake of this.#waiters) wake()
+  }
+
+  /** Resolves when it is not full, or after STALL_MS on this clock. It is undefined if there is nothing to wait for. */
+  ready(clock?: Lyre['clock']): Promise<void> | undefined {
+    if (!this.isFull) return undefined
+    return new Promise((resolve) => {
+      const wake = (): void => {
+        cancel?.()
+        this.#waiters.delete(wake)
+        resolve()
+      }
+      const cancel = clock?.schedule(STALL_MS, wake)
+      this.#waiters.add(wake)
+    })
+  }
+}

@@ -1,0 +1,110 @@
+// The calls of a file system. Node.js and the simulator implement only these. `Disk` and `Storage` are written once above them.
+
+import type { StartBulkWriter } from '../../base/bulk-writer.ts'
+import type { Disk, DiskFlags, DiskOpenOptions, DiskPaths, DiskStats } from '../host.ts'
+
+export type { BulkWriter, WholeFile } from '../../base/bulk-writer.ts'
+
+/** How a file is opened. */
+export interface Opening extends DiskOpenOptions {
+  readonly flags: DiskFlags
+}
+
+/** System calls, with their names and arguments in node:fs. A `file` is a descriptor. */
+export interface FileCalls {
+  open(path: string, opening: Opening): number
+  close(file: number): void
+  read(file: number, to: Uint8Array, offset: number, length: number, at: number | null): number
+  write(file: number, from: Uint8Array, offset: number, length: number, at: number | null): number
+  ftruncate(file: number, bytes: number): void
+  fsync(file: number): void
+  fdatasync(file: number): void
+  fstat(file: number): DiskStats
+  fchmod(file: number, mode: number): void
+  fchown(file: number, uid: number, gid: number): void
+  stat(path: string): DiskStats
+  lstat(path: string): DiskStats
+  readdir(path: string): string[]
+  mkdir(path: string, mode: number): void
+  rmdir(path: string): void
+  unlink(path: string): void
+  rename(from: string, to: string): void
+  link(existing: string, path: string): void
+  symlink(target: string, path: string): void
+  readlink(path: string): string
+  realpath(path: string): string
+  chmod(path: string, mode: number): void
+  utimes(path: string, atimeSeconds: number, mtimeSeconds: number): void
+  lutimes(path: string, atimeSeconds: number, mtimeSeconds: number): void
+}
+
+/** A file system, as one process sees it. */
+export interface FileSystem {
+  /** Makes a call and blocks until it is done. */
+  call<Name extends keyof FileCalls>(
+    name: Name,
+    ...args: Parameters<FileCalls[Name]>
+  ): ReturnType<FileCalls[Name]>
+  /** Makes a call in the background. */
+  request<Name extends keyof FileCalls>(
+    name: Name,
+    ...args: Parameters<FileCalls[Name]>
+  ): Promise<ReturnType<FileCalls[Name]>>
+  /** Syncs the whole file systems that have these paths. @returns false if it cannot promise that all of them are synced. */
+  syncVolumes?(paths: readonly string[]): Promise<boolean>
+  /** What keeps a folder only in memory, such as `a tmpfs`. */
+  readonly memoryOf?: (path: string) => string | undefined
+  readonly cloneFile?: Disk['cloneFile']
+  readonly startBulkWriter?: StartBulkWriter
+  readonly watch: Disk['watch']
+  readonly path: DiskPaths
+  /** The home folder of the user. */
+  home(): string
+  /** The clock that gives files their dates, in milliseconds since 1970. */
+  date(): number
+  /** 12 random hexadecimal digits, for the name of a draft. */
+  draw(): string
+  /** This process as a lock describes it. The first word is its number. */
+  describeProcess(): string
+  /** Whether the process that wrote such a description at `writtenAt` is running. */
+  isRunning(description: string, writtenAt: number): boolean
+  /**
+   * Locks a folder by a means that needs no room on its disk, and also holds for processes that isRunning() cannot see.
+   * @returns undefined if the disk has no such means.
+   */
+  occupy?(folder: string): Occupation | 'taken' | undefined
+}
+
+/** A lock of `FileSystem.occupy()`. */
+export interface Occupation {
+  /** False if it was removed, or another folder has taken the path. */
+  isIntact(): boolean
+  /** Why another process may have the folder too, and what to do. */
+  doubt(): string | undefined
+  vacate(): void
+}
+
+/** What flags allow and do. */
+export function meaningOf(
+  flags: DiskFlags,
+): Record<'reads' | 'writes' | 'creates' | 'isExclusive' | 'empties' | 'appends', boolean> {
+  const [kind] = flags
+  return {
+    reads: kind === 'r' || flags.endsWith('+'),
+    writes: flags !== 'r',
+    creates: kind !== 'r',
+    isExclusive: flags.includes('x'),
+    empties: kind === 'w',
+    appends: kind === 'a',
+  }
+}
+
+/** Windows and some file systems cannot sync a folder, and nobody can sync one that they may not read. */
+export const UNSYNCABLE: readonly unknown[] = [
+  'EACCES',
+  'EPERM',
+  'EISDIR',
+  'EINVAL',
+  'ENOTSUP',
+  'EBADF',
+]

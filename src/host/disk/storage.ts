@@ -1,0 +1,108 @@
+// Small files that outlive the process: the synchronous view of a disk.
+
+import { warnOfUnknownOptions } from '../../base/unknown-options.ts'
+import { UsageError } from '../../errors.ts'
+import type { Folder, Storage } from '../host.ts'
+import type { FileSystem } from './file-system.ts'
+import { type Claim, claimFolder, LOCK } from './lock.ts'
+import { replaceFile, replaceFileSoon } from './replace-file.ts'
+import { exists, pathIn, readText, statOf } from './steps.ts'
+
+/** The folders of a file system. */
+export function createStorage(fs: FileSystem): Storage {
+  return { folder: (path) => folderOf(fs, path), date: () => fs.date() }
+}
+
+function folderOf(fs: FileSystem, given: string): Folder {
+  // Only shells expand the tilde. A folder that really has this name keeps its data.
+  const isAtHome = /^~([/\\]|$)/.test(given) && !exists(fs, given)
+  const folder = isAtHome
+    ? attempt(`cannot find ${given}`, () => pathIn(fs, fs.home(), `.${given.slice(1)}`))
+    : given
+  // The program may change its working directory.
+  const pinned = attempt(`cannot find ${given}`, () =>
+    fs.path.isAbsolute(folder) ? folder : pathIn(fs, fs.path.resolve('.'), folder),
+  )
+  const at = <Result>(verb: string, name: string, act: (path: string) => Result): Result => {
+    return attempt(`cannot ${verb} ${pathIn(fs, folder, name)}`, () =>
+      act(pathIn(fs, pinned, name)),
+    )
+  }
+  let held: Claim | undefined
+  /** The writes that are under way, by the names of their files. */
+  const latest = new Map<string, symbol>()
+  return {
+    path: pinned,
+    read: (name) =>
+      at('read', name, (path) => {
+        const text = readText(fs, path)
+        if (text === undefined) checkLinks(fs, path)
+        return text
+      }),
+    list: () =>
+      attempt(`cannot read ${folder}`, () =>
+        statOf(fs, pinned) ? fs.call('readdir', pinned) : [],
+      ),
+    realPathOf: (name) => at('read', name, (path) => statOf(fs, path) && fs.call('realpath', path)),
+    writtenAt: (name) =>
+      at('read', name, (path) => {
+        const status = statOf(fs, path)
+        return status?.isFile() ? status.mtimeMs : undefined
+      }),
+    write: (name, text, options = {}) => {
+      warnOfUnknownOptions(undefined, 'write()', options, {
+        isSecret: true,
+        isPublic: true,
+        like: true,
+      })
+      latest.delete(name)
+      held?.renew()
+      at('write', name, (path) => replaceFile(fs, path, text, options))
+    },
+    async writeSoon(name, text, options) {
+      held?.renew()
+      const [path, own] = [pathIn(fs, pinned, name), Symbol(name)]
+      const isLatest = () => latest.get(name) === own
+      latest.set(name, own)
+      await replaceFileSoon(fs, path, text, isLatest, options).catch((error: unknown) => {
+        if (isLatest()) throw explained(`cannot write ${path}`, error)
+      })
+    },
+    renew: () => held?.renew(),
+    claim() {
+      const claim = at('write', LOCK, () => claimFolder(fs, pinned))
+      held = claim
+      return () => {
+        held = undefined
+        claim.release()
+      }
+    },
+  }
+}
+
+function attempt<Result>(what: string, act: () => Result): Result {
+  try {
+    return act()
+  } catch (error) {
+    throw explained(what, error)
+  }
+}
+
+function explained(what: string, error: unknown): UsageError {
+  if (error instanceof UsageError) return error
+  // The system adds its call and a path, which may be that of a draft, or part of a secret.
+  const { message, syscall, code } = error as Error & { syscall?: string; code?: string }
+  const [reason] = message.split(`, ${syscall}`)
+  const cause = Object.assign(new Error(reason), { code })
+  return new UsageError(`${what}: ${reason}`, { cause })
+}
+
+/** A file is not absent if a link on its path leads nowhere, for example to a disk that is not mounted. @throws Error then. */
+function checkLinks(fs: FileSystem, path: string): void {
+  const parent = fs.path.dirname(path)
+  if (exists(fs, path) || parent === path) return
+  checkLinks(fs, parent)
+  if (statOf(fs, path, 'lstat')?.isSymbolicLink()) {
+    throw new Error(`the link ${path} leads nowhere (ENOENT)`)
+  }
+}

@@ -1,0 +1,87 @@
+// What sockets need from a machine. src/host/system implements it for Node.js. Most members are those of a Host.
+
+import type { Address, Clock, Host, Stream, StreamHandlers } from './host.ts'
+
+/** A TCP address, or the path of a Unix socket. */
+export type StreamAddress = Address | { readonly path: string }
+
+/** No timer, server or stream of sockets may keep the process alive. Only hold() does. */
+export interface SocketHost
+  extends Pick<Host, 'resolve' | 'interfaces' | 'allocate' | 'random' | 'ciphers'> {
+  readonly clock: Pick<Clock, 'now' | 'timer' | 'defer'>
+  /** How long the event loop has not been waiting so far. A host without it never blocks, as in a simulation. */
+  readonly busyMs?: () => number
+  /** Returns a path for `ipc://*`. A host without this function has no paths as addresses. */
+  readonly freePath?: () => string
+  /** Says why this host cannot use a path, or returns undefined if it can. */
+  readonly faultOfPath?: (path: string) => string | undefined
+  /** A host without it has `inproc` only within a thread. */
+  readonly threads?: SocketThreads
+  /** Starts a server. @throws Error with the `code` of the system if `isUrgent` is set and the failure is known at once. */
+  listen(
+    at: StreamAddress,
+    options: ListenOptions,
+    accept: (stream: Stream) => StreamHandlers,
+  ): SocketServer
+  /** Begins to connect. The handlers get the result, always after this function has returned. */
+  connect(to: StreamAddress, options: StreamOptions, handlers: StreamHandlers): Stream
+  /** Keeps the process alive until release() has been called as often. */
+  hold(): void
+  release(): void
+  /** @returns a function that ends the calls. */
+  watchProgram(handlers: ProgramHandlers): () => void
+  /** Tells the person who runs the program. @param isUrgent whether the event loop may never run again. */
+  warn(message: string, isUrgent?: boolean): void
+}
+
+export interface StreamOptions {
+  /** How long TCP is idle before its first keepalive, or 0 for the default of the system. Undefined: no keepalive. */
+  readonly keepaliveMs: number | undefined
+}
+
+/** A server at `::` also accepts IPv4. */
+export interface ListenOptions extends StreamOptions {
+  readonly backlog: number
+  /** Whether the caller needs the port or the failure at once. A host that cannot do that reports both later. */
+  readonly isUrgent: boolean
+}
+
+export interface SocketServer {
+  /** Rejects with an error that has the `code` of the system. */
+  readonly listening: Promise<void>
+  /** The port that was asked for, until the server listens. */
+  readonly port: number
+  /** Accepts no more connections. Existing ones stay. */
+  close(): void
+}
+
+/** Gets a stream that is open already. */
+export type StreamTaker = (stream: Stream) => StreamHandlers
+
+/** Opens a stream to the thread that has a name. The stream closes if the name is gone meanwhile. */
+export type ThreadDial = (take: StreamTaker) => void
+
+/** The names that the threads of a process share. */
+export interface SocketThreads {
+  /** Whether the process goes on when this thread ends. */
+  isWorker(): boolean
+  /** Lets other threads dial a name. @returns a function that ends this. Existing streams stay. */
+  offer(name: string, take: StreamTaker): () => void
+  /**
+   * Calls back later whenever another thread turns out to have the name.
+   * @param find gets undefined if the host cannot reach that thread. The host warns of it.
+   * @returns a function that ends the calls.
+   */
+  seek(name: string, find: (dial: ThreadDial | undefined) => void): () => void
+  /** Says that this thread has a ZAP handler. @returns a function that takes it back. */
+  claimHandler(): () => void
+  /** Whether another thread has a ZAP handler. It may wait for a busy thread. */
+  hasHandler(): Promise<boolean>
+}
+
+export interface ProgramHandlers {
+  /** The program has nothing left to do. It ends unless hold() is called. */
+  idle(): void
+  /** The process ends now. Only what is written during this call can leave. */
+  exit(): void
+}

@@ -1,0 +1,84 @@
+// Ties a node to the process whose main part it is: to its signals, and to its standard error.
+
+import { LyreError } from '../../errors.ts'
+
+/** What a process needs of its node. */
+export interface ProgramNode {
+  readonly name: string
+  start(): Promise<void>
+  stop(): Promise<void>
+  on(type: 'warning', handler: (warning: { readonly text: string }) => void): unknown
+  listenerCount(type: 'warning'): number
+}
+
+type ProgramProcess = Pick<NodeJS.Process, 'on' | 'off' | 'exit' | 'listenerCount'>
+
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
+/** How long a program has for its own work after a signal has stopped its node. */
+const EXIT_MS = 2_000
+/** npm passes on a Ctrl-C that the program also gets itself. So only a signal after this time, which stop() may take, is a second one. */
+const REPEAT_MS = 1_000
+
+/**
+ * Starts the node. Whenever it runs, a signal stops it and ends the process.
+ * @param listen adds a listener that the handlers of the program cannot disturb.
+ * @param own the process of the program. In a simulation it is not the real one.
+ * @throws the errors of start().
+ */
+export async function startAsProgram(
+  node: ProgramNode,
+  listen: (type: 'start' | 'stop', listener: () => void) => unknown,
+  own: ProgramProcess = process,
+): Promise<void> {
+  node.on('warning', ({ text }) => {
+    // Peers choose parts of the text, which must not control the terminal.
+    const line = `${node.name}: ${text}`.replaceAll(/\p{Cc}/gu, ' ')
+    if (node.listenerCount('warning') === 1) console.error(line)
+  })
+  const unlisten = () => {
+    for (const signal of SIGNALS) own.off(signal, stop)
+  }
+  let stopped: Promise<void> | undefined
+  const stop = () => {
+    // Without a handler, the next signal ends the process at once, also if a disk hangs.
+    setTimeout(unlisten, REPEAT_MS).unref()
+    endQuietly(own)
+    // The timer fires only if something else keeps the process alive, such as an interval of the program.
+    stopped = node.stop().finally(() => setTimeout(own.exit, EXIT_MS).unref())
+  }
+  const listenToSignals = () => {
+    unlisten()
+    for (const signal of SIGNALS) own.on(signal, stop)
+  }
+  listen('start', listenToSignals)
+  listen('stop', unlisten)
+  listenToSignals()
+  try {
+    await node.start()
+  } catch (error) {
+    unlisten()
+    if (stopped === undefined) throw error
+  }
+  if (stopped !== undefined) await stopped.then(() => own.exit())
+}
+
+/** The processes that have got a signal. */
+const ending = new WeakSet<object>()
+
+/** Whether an uncaught error comes only from a signal: that has closed what the program was waiting for, or was using in a timer. */
+export function isCausedBySignal(own: object, error: unknown): boolean {
+  return ending.has(own) && error instanceof LyreError
+}
+
+/** Lets the process end with 0, unless it has handlers of its own or a real fault. */
+function endQuietly(own: ProgramProcess): void {
+  if (ending.has(own)) return
+  ending.add(own)
+  own.on('uncaughtException', (error) => {
+    if (isCausedBySignal(own, error) || own.listenerCount('uncaughtException') > 1) return
+    console.error(error)
+    own.exit(1)
+  })
+  // Node.js would exit with 13 if the top level still awaits something.
+  own.on('beforeExit', () => own.listenerCount('beforeExit') === 1 && own.exit())
+}

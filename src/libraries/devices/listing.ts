@@ -1,0 +1,63 @@
+// The list of devices as plain data, for programs and people.
+
+import type { Rule } from '../../../protocol/devices/rights.ts'
+import type { Standing } from '../../../protocol/devices/standing.ts'
+
+/** A device in the list. */
+export interface ListedDevice {
+  /** Its public key: 64 hexadecimal digits. */
+  readonly id: string
+  readonly name: string
+  /** Owners have the role `owner`. */
+  readonly roles: readonly string[]
+  /** The names that its nodes may have, beside its own and those that begin with `NAME/`. */
+  readonly nodes: readonly string[]
+  /** Whether two owners have changed it without knowing of each other. Only what both gave it holds, until an owner merges the changes. */
+  readonly isContested: boolean
+}
+
+/** A role that has rules, or had some. */
+export interface ListedRole {
+  readonly name: string
+  readonly rules: readonly Rule[]
+  /** As for a device. */
+  readonly isContested: boolean
+}
+
+/** The list of devices. Everything in it is sorted by name. */
+export interface DeviceListing {
+  /** Whether missing rights are refused, and names are verified. */
+  readonly isEnforced: boolean
+  readonly devices: readonly ListedDevice[]
+  readonly roles: readonly ListedRole[]
+  /** `isReplaced` is set if another key has taken its place in a pairing. */
+  readonly revoked: readonly {
+    readonly id: string
+    readonly name: string
+    readonly isReplaced?: true
+  }[]
+}
+
+export function listingOf(standing: Standing): DeviceListing {
+  const devices = [...standing.devices.values()].map(({ id, name, nodes, isContested }) => {
+    const roles = standing.deviceOf({ id, via: undefined })?.roles ?? []
+    return { id, name, roles: [...roles], nodes: [...nodes], isContested }
+  })
+  const roles = [...standing.roles].map(([name, { rules, isContested }]) => {
+    return { name, rules: rules.map((rule) => ({ ...rule })), isContested }
+  })
+  const revoked = [...standing.revoked].map(([id, name]) => {
+    return { id, name, ...(standing.formers.get(id)?.isReplaced && { isReplaced: true as const }) }
+  })
+  const { isEnforced } = standing
+  return { isEnforced, devices: byName(devices), roles: byName(roles), revoked: byName(revoked) }
+}
+
+/** Sorts so that `pi-2` comes before `pi-10`, in each locale. */
+export function byName<Named extends { readonly name: string }>(items: Named[]): Named[] {
+  const keyOf = ({ name }: Named): string =>
+    name.replace(/\d+/g, (digits) => digits.padStart(12, '0'))
+  return items.sort(
+    (one, other) => Number(keyOf(one) > keyOf(other)) - Number(keyOf(one) < keyOf(other)),
+  )
+}

@@ -1,0 +1,47 @@
+// Lets the programs of one machine change the list one after the other, so that each change knows the one before.
+
+import { pause } from '../../base/signals.ts'
+import { UsageError } from '../../errors.ts'
+import type { Lyre } from '../../node/lyre.ts'
+import type { OwnDevice } from '../../node/security/own-device.ts'
+import type { SpreadOptions } from './spread.ts'
+
+/** A change holds the lock for two syncs. */
+const WAIT_MS = 60_000
+const RETRY_MS_MAX = 200
+
+/** Calls `change` while this process has the lock of the list: at once, if that is free. @throws UsageError if it stays taken; the reason of the signal. */
+export async function takeTurn(
+  lyre: Lyre,
+  device: OwnDevice,
+  { signal = new AbortController().signal }: SpreadOptions,
+  change: () => void,
+): Promise<void> {
+  const { clock, host } = lyre
+  const { path } = device.folder
+  const lateAt = clock.now() + WAIT_MS
+  const claim = (): (() => void) | undefined => {
+    try {
+      return host.storage.folder(path).claim()
+    } catch (error) {
+      // If the disk refuses the lock, the change says why it cannot be saved.
+      return error instanceof UsageError && error.cause === undefined ? undefined : () => {}
+    }
+  }
+  let release = claim()
+  while (release === undefined) {
+    if (clock.now() >= lateAt) {
+      throw new UsageError(
+        `another program has changed ${path} for a minute: end it, and try again`,
+      )
+    }
+    await pause(clock, RETRY_MS_MAX * lyre.random(), signal)
+    signal.throwIfAborted()
+    release = claim()
+  }
+  try {
+    change()
+  } finally {
+    release()
+  }
+}

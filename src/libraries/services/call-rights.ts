@@ -1,0 +1,75 @@
+// Applies the rights `call` and `serve` to the calls of one node.
+// Spec: calls.md 6.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { CallRequest } from '../../../protocol/services/caller.ts'
+import { ID_HEADER } from '../../../protocol/zre/zre.ts'
+import { type Actor, type Lyre, Rights, type Scope } from '../kit.ts'
+
+type Method = Pick<CallRequest, 'service' | 'method'>
+
+/** Its methods return undefined if something is allowed, and otherwise the text that names the missing rule. They also warn. */
+export class CallRights {
+  /** Without a device key, everything is allowed. */
+  readonly hasDevices: boolean
+  readonly #lyre: Lyre
+  readonly #rights: Rights
+  /** The services that peers announce, and may not serve. */
+  readonly #refused = new Map<Uuid, readonly string[]>()
+
+  /** @param changed called after each change of the list while the node runs. */
+  constructor(scope: Scope, changed: () => void) {
+    const { lyre } = scope
+    const rights = Rights.of(lyre)
+    this.#lyre = lyre
+    this.#rights = rights
+    this.hasDevices = rights.hasDevices
+    if (!rights.hasDevices) return
+    // Siblings share the list with their parent, so a lasting watch would keep each former tab in memory.
+    let unwatch = lyre.state === 'stopped' ? undefined : rights.watch(changed)
+    scope.on(lyre, 'start', () => {
+      unwatch ??= rights.watch(changed)
+    })
+    scope.on(lyre, 'stop', () => {
+      unwatch?.()
+      unwatch = undefined
+    })
+  }
+
+  refusalToCall(caller: Actor, { service, method }: Method): string | undefined {
+    return this.#rights.refusal(caller, 'call', `${service}.${method}`)
+  }
+
+  refusalToServe(server: Actor, service: string): string | undefined {
+    return this.#rights.refusal(server, 'serve', service)
+  }
+
+  /** A peer announces its services, or exits with none. @returns those that it may serve. */
+  sift(peer: Peer, services: readonly string[]): readonly string[] {
+    if (!this.hasDevices) return services
+    const mayServe = (service: string): boolean => this.#rights.allows(peer, 'serve', service)
+    const refused = services.filter((service) => !mayServe(service))
+    if (refused.length === 0) this.#refused.delete(peer.uuid)
+    else this.#refused.set(peer.uuid, refused)
+    return services.filter(mayServe)
+  }
+
+  /** Why a peer does not get a call, although it announces the service and the caller would take it. */
+  refusalOfServers({ service, uuid: only, name }: CallRequest): string | undefined {
+    for (const [uuid, services] of this.#refused) {
+      const peer = this.#lyre.peer(uuid)
+      if (peer === undefined || (only ?? uuid) !== uuid || !services.includes(service)) continue
+      if (name === undefined || this.isNamed(peer, name)) return this.refusalToServe(peer, service)
+    }
+    return undefined
+  }
+
+  /** Whether a peer has this uuid, name or stable id. */
+  isNamed(peer: Peer | undefined, name: string): boolean {
+    if (peer === undefined) return false
+    if (peer.uuid === name || peer.name === name) return true
+    if (peer.headers[ID_HEADER] !== name) return false
+    return !this.#rights.isEnforced || this.#lyre.peerByStableId(name) !== undefined
+  }
+}

@@ -1,0 +1,244 @@
+// One call to one peer or to the best one: checks the arguments and the results, and turns failures into errors.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { Queue } from '../../../protocol/base/queue.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { CallFailure, CallReceiver, OutgoingCall } from '../../../protocol/services/caller.ts'
+import {
+  type CalleeMessage,
+  CREDIT_BYTES,
+  CREDIT_VALUES,
+} from '../../../protocol/services/calls.ts'
+import { type CallSite, isPromise, listen, onAbort, UsageError } from '../kit.ts'
+import type { AnswerSink } from './answer.ts'
+import { CallError, errorOf, slowValidator, whyNotSent, withOrigin } from './errors.ts'
+import type { Hub } from './hub.ts'
+import type { UnreadValue } from './json-guard.ts'
+import type { CallOutcome } from './meter.ts'
+import type { CallTarget } from './remote.ts'
+import { validate } from './service.ts'
+
+/** A call of the application, from its arguments to its answer. */
+export class Call implements CallReceiver {
+  readonly #hub: Hub
+  readonly #target: CallTarget
+  readonly #sink: AnswerSink
+  readonly #site: CallSite
+  readonly #beganAt: number
+  #call: OutgoingCall | undefined
+  /** The peer that answers. */
+  #peer: Peer | undefined
+  #isOver = false
+  #isStream = false
+  #stopListening: (() => void) | undefined
+  #stopWatching: (() => void) | undefined
+  /** Whether a validator runs, or the application has not taken a value. Later steps wait, so that nothing overtakes that. */
+  #isWaiting = false
+  #steps: Queue<() => void> | undefined
+  /** Values that have arrived, and that the application has not taken. */
+  #untakenCount = 0
+  #untakenBytes = 0
+  /** Values that the application has taken, and that the peer does not know of. */
+  #takenCount = 0
+  #takenBytes = 0
+
+  constructor(hub: Hub, target: CallTarget, sink: AnswerSink, site: CallSite) {
+    this.#hub = hub
+    this.#target = target
+    this.#sink = sink
+    this.#site = site
+    this.#beganAt = hub.lyre.clock.now()
+  }
+
+  start(args: readonly unknown[]): void {
+    if (!this.#listen()) return
+    try {
+      // The peer validates the arguments itself, so it gets them as they are.
+      const valid = validate(this.#target.options.arguments, args, 'arguments')
+      const isHeld = isPromise(valid)
+      if (isHeld) {
+        valid.then(
+          () => this.#call !== undefined && this.#hub.release(this.#call),
+          (error) => this.#refuse(error),
+        )
+      }
+      this.#send(args, isHeld)
+    } catch (error) {
+      this.#refuse(error)
+    }
+  }
+
+  /** Nobody waits for the answer any more. */
+  cancel(): void {
+    this.#end('cancelled')
+  }
+
+  handleAnswer(message: CalleeMessage, uuid: Uuid): void {
+    this.#peer ??= this.#hub.peer(uuid)
+    switch (message.type) {
+      case 'result':
+        this.#accept(message.value, (value) => this.#end('ok') && this.#sink.resolve(value))
+        break
+      case 'stream':
+        this.#isStream = true
+        this.#sink.begin()
+        break
+      case 'value':
+        if (this.#isStream) this.#handleValue(message.value as UnreadValue)
+        break
+      case 'end':
+        this.#atLast(() => this.#end('ok') && this.#sink.end())
+    }
+  }
+
+  handleFailure(failure: CallFailure): void {
+    const { name } = this.#target
+    const uuid = ('uuid' in failure ? failure.uuid : undefined) ?? this.#target.uuid
+    if (uuid !== undefined) this.#peer = this.#hub.peer(uuid)
+    else if (name !== undefined) this.#peer = this.#hub.peerNamed(name)
+    const refusal =
+      failure.type === 'unserved' ? this.#hub.rights.refusalOfServers(this.#target) : undefined
+    const error =
+      failure.type === 'timeout' && this.#call?.isHeld
+        ? slowValidator('arguments', this.#target)
+        : errorOf(failure, this.#target, { peer: this.#peer, refusal, lyre: this.#hub.lyre })
+    const outcome = failure.type === 'error' || failure.type === 'refusal' ? 'failed' : failure.type
+    this.#atLast(() => this.#fail(error, outcome))
+  }
+
+  #send(args: readonly unknown[], isHeld: boolean): void {
+    try {
+      const call = this.#hub.call(this.#target, { args, receiver: this, isHeld })
+      if (this.#isOver) this.#hub.cancel(call)
+      else this.#call = call
+    } catch (cause) {
+      this.#fail(new UsageError(whyNotSent('arguments', this.#target, cause), { cause }))
+    }
+  }
+
+  /** A value stays unparsed until the application waits for it, because parsed JSON takes much more memory. */
+  #handleValue(unread: UnreadValue): void {
+    this.#untakenBytes += unread.bytes
+    if (++this.#untakenCount > CREDIT_VALUES || this.#untakenBytes > this.#hub.streamBytesMax) {
+      const problem = this.#untakenCount > CREDIT_VALUES ? 'it was asked for' : 'this node can keep'
+      const error = new CallError('result', `${this.#peer?.name} sent more values than ${problem}`)
+      if (this.#call !== undefined) this.#hub.cancel(this.#call)
+      this.#atLast(() => this.#fail(error))
+      return
+    }
+    this.#inTurn(() => {
+      this.#isWaiting = true
+      const pass = (): void => this.#pass(unread)
+      // Many loops may ask at once. Each uses a heavy value before the next one is parsed.
+      this.#sink.offer(unread.isHeavy ? () => this.#hub.lyre.clock.defer(pass) : pass)
+    })
+  }
+
+  #pass(unread: UnreadValue): void {
+    if (this.#isOver) return
+    const taken = (): void => this.#handleTaken(unread.bytes)
+    try {
+      this.#accept(unread.read(), (value) => this.#sink.push(value, taken))
+    } catch (error) {
+      this.#refuse(error)
+    }
+  }
+
+  /** Asks the peer for more values when the application has taken some. Asking for each one would double the messages. */
+  #handleTaken(bytes: number): void {
+    this.#untakenCount--
+    this.#untakenBytes -= bytes
+    this.#takenBytes += bytes
+    if (++this.#takenCount >= CREDIT_VALUES / 2 || this.#takenBytes >= CREDIT_BYTES / 2) {
+      if (this.#call !== undefined) this.#hub.take(this.#call, this.#takenCount)
+      this.#takenCount = 0
+      this.#takenBytes = 0
+    }
+    this.#isWaiting = false
+    while (!this.#isWaiting && this.#steps?.length) this.#steps.shift()?.()
+  }
+
+  /** Validates a result or a value, and passes it on. */
+  #accept(value: unknown, pass: (valid: unknown) => void): void {
+    let valid: unknown
+    try {
+      valid = validate(this.#target.options.result, value, 'result')
+    } catch (error) {
+      this.#refuse(error)
+      return
+    }
+    if (this.#target.options.result === undefined || !isPromise(valid)) {
+      pass(valid)
+      return
+    }
+    valid.then(
+      (done) => this.#isOver || pass(done),
+      (error) => this.#refuse(error),
+    )
+    if (!this.#listen() || this.#isStream) return
+    // The caller machine has ended the call, so it no longer watches the time and the node.
+    const { lyre } = this.#hub
+    const leftMs = this.#beganAt + this.#target.timeoutMs - lyre.clock.now()
+    const cancel = lyre.clock.schedule(leftMs, () =>
+      this.#fail(slowValidator('result', this.#target), 'timeout'),
+    )
+    const unlisten = listen(lyre, 'stop', () => this.handleFailure({ type: 'stop' }))
+    this.#stopWatching = () => {
+      cancel()
+      unlisten()
+    }
+  }
+
+  #inTurn(step: () => void): void {
+    if (this.#isOver) return
+    if (!this.#isWaiting) step()
+    else {
+      this.#steps ??= new Queue()
+      this.#steps.push(step)
+    }
+  }
+
+  /** The peer sends nothing more. The application may never take what has arrived, so its signal must not keep that in memory. */
+  #atLast(step: () => void): void {
+    if (this.#target.options.result === undefined) this.#stopListening?.()
+    this.#inTurn(step)
+  }
+
+  /** @returns false if the signal is aborted already, which ends the call. */
+  #listen(): boolean {
+    const { signal } = this.#target
+    if (signal === undefined) return true
+    const abort = (): unknown => this.#end('cancelled') && this.#sink.fail(signal.reason)
+    if (signal.aborted) abort()
+    else this.#stopListening ??= onAbort(signal, abort)
+    return !signal.aborted
+  }
+
+  /** A validator has refused something, or has thrown an error of its own, which stays as it is. */
+  #refuse(error: unknown): void {
+    if (error instanceof CallError && error.service === undefined) this.#fail(error)
+    else if (this.#end('failed')) this.#sink.fail(error)
+  }
+
+  #fail(error: Error, outcome: CallOutcome = 'failed'): void {
+    if (!this.#end(outcome)) return
+    this.#sink.fail(
+      withOrigin(error, { request: this.#target, peer: this.#peer, site: this.#site }),
+    )
+  }
+
+  /** Cancels the call if a peer still has it. @returns false if it has ended before. */
+  #end(outcome: CallOutcome): boolean {
+    if (this.#isOver) return false
+    this.#isOver = true
+    this.#stopListening?.()
+    this.#stopWatching?.()
+    if (this.#call !== undefined) this.#hub.cancel(this.#call)
+    this.#call = undefined
+    this.#steps = undefined
+    const { meter, lyre } = this.#hub
+    meter.count('out', this.#target, outcome)
+    if (!this.#isStream) meter.time('out', lyre.clock.now() - this.#beganAt)
+    return true
+  }
+}

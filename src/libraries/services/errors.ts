@@ -1,0 +1,152 @@
+// The errors of calls.
+
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { CallFailure, CallRequest } from '../../../protocol/services/caller.ts'
+import {
+  type CallSite,
+  describeAbsence,
+  type Lyre,
+  LyreError,
+  TimeoutError,
+  UsageError,
+  withSite,
+} from '../kit.ts'
+
+/**
+ * A call failed. If the handler threw an error, `code` is the code of that error; without a code, it is `failed`.
+ * Other codes: `unserved`: no peer serves it. `unreachable`, only from all(): a node that may serve it did not answer.
+ * `exit`: the peer exited, and may have run it or not. `stop`: this node stopped.
+ * `lost`: it ran, but its answer was lost. `busy`: the peer has too many calls. `method`: the peer has no such method. `arguments`,
+ * `result`: a validator refused them, they cannot travel, or they exceed a limit. `forbidden`: the list of devices lacks a rule.
+ */
+export class CallError extends LyreError {
+  override readonly name = 'CallError'
+  readonly code: string
+  /** The message without the name of the call. If the handler threw an error, it is the message of that error. */
+  readonly reason: string
+  /** The name of the service. */
+  readonly service: string | undefined
+  /** The name of the method. */
+  readonly method: string | undefined
+  /** The peer that had the call. */
+  readonly peer: Peer | undefined
+
+  constructor(code: string, message: string, peer?: Peer) {
+    super(message)
+    this.code = code
+    this.reason = message
+    this.peer = peer
+  }
+}
+
+/** The call that has failed, and where the program made it. */
+export interface CallOrigin {
+  readonly request: Pick<CallRequest, 'service' | 'method' | 'isExact'>
+  readonly peer: Peer | undefined
+  readonly site: CallSite
+}
+
+/** Makes an error of Lyre tell its call: in fields, in its stack, and in its message unless that names the call already. */
+export function withOrigin(error: Error, { request, peer, site }: CallOrigin): Error {
+  const { service, method, isExact } = request
+  const what = `${service}.${method}`
+  const where = peer === undefined ? '' : ` at ${peer.name}`
+  const isNamed = error.message.includes(what) && error.message.includes(peer?.name ?? '')
+  const title = isNamed ? error.message : `${what} failed${where}: ${error.message}`
+  // Programs that use service() may compare the message with that of the handler.
+  const message = isExact ? title : error.message
+  return withSite(Object.assign(error, { service, method, peer, message }), site, title)
+}
+
+/** What the node knows when a call fails. */
+interface Circumstances {
+  readonly lyre: Pick<Lyre, 'peers'>
+  readonly peer: Peer | undefined
+  /** Why a peer that announces the service may not serve it. */
+  readonly refusal?: string | undefined
+}
+
+/** Creates the error for an application. */
+export function errorOf(
+  failure: CallFailure,
+  { service, method, timeoutMs, uuid, name: meant = uuid }: CallRequest,
+  { lyre, peer, refusal }: Circumstances,
+): Error {
+  const what = `${service}.${method}`
+  const name = peer?.name ?? 'a peer that has exited'
+  switch (failure.type) {
+    case 'unserved': {
+      if (peer === undefined && meant !== undefined) {
+        return new CallError(
+          'unserved',
+          `${what} cannot be called: ${describeAbsence(lyre.peers(), meant)}`,
+        )
+      }
+      const text = peer === undefined ? `no peer serves ${what}` : `${name} does not serve ${what}`
+      const cause = refusal === undefined ? '' : ` with the right to do so: ${refusal}`
+      return new CallError('unserved', text + cause)
+    }
+    case 'timeout':
+      return new TimeoutError(
+        failure.uuid === undefined
+          ? `no peer had room for ${what} within ${timeoutMs} ms`
+          : `${name} did not answer ${what} within ${timeoutMs} ms`,
+      )
+    case 'exit':
+      return new CallError('exit', `${name} exited before it answered ${what}`, peer)
+    case 'stop':
+      return new CallError('stop', `this node stopped before ${what} was answered`)
+    case 'refusal':
+      return new CallError(failure.code, `${name} ${failure.text}`, peer)
+    case 'error':
+      return new CallError(failure.code, failure.text, peer)
+  }
+}
+
+/** A service has no handler for a method. */
+export function noMethod(service: string, method: string): CallError {
+  return new CallError('method', `${service} has no method ${method}`)
+}
+
+/** Why the calls of a method wait that takes one at a time. @param what such as `motor.move`. */
+export function whyBlocked(what: string, callerName: string): string {
+  const problem = `${what} takes one call at a time, and later calls wait for a call of ${callerName} that no caller waits for any more`
+  return `${problem}. Let its handler end when the signal of its call is aborted`
+}
+
+/** Like whyBlocked(), for a stream that waits for its caller. */
+export function whyUnread(what: string, callerName: string): string {
+  const problem = `${what} takes one call at a time, and later calls wait for a stream that ${callerName} does not read, or reads slowly`
+  return `${problem}. Let ${callerName} read it to its end, or cancel it`
+}
+
+/** A validator has not ended in time. */
+export function slowValidator(
+  part: 'arguments' | 'result',
+  { service, method, timeoutMs }: CallRequest,
+): TimeoutError {
+  const what = `the validator for the ${part} of ${service}.${method}`
+  return new TimeoutError(`${what} did not end within ${timeoutMs} ms`)
+}
+
+/** Why arguments or a result were not sent: "the result of lamp.set cannot be sent: ...". */
+export function whyNotSent(
+  part: 'arguments' | 'result',
+  { service, method, isExact }: CallOrigin['request'],
+  error: unknown,
+): string {
+  const noJson = part === 'result' ? 'is no JSON data' : 'are no JSON data'
+  const problem = isExact || error instanceof UsageError ? 'cannot be sent' : noJson
+  return `the ${part} of ${service}.${method} ${problem}: ${describeError(error).text}`
+}
+
+/** What crosses the network of an error that a handler threw. Its stack does not. */
+export function describeError(error: unknown): { readonly code: string; readonly text: string } {
+  try {
+    const { code = 'failed', message = String(error) } =
+      typeof error === 'object' && error !== null ? (error as Partial<CallError>) : {}
+    return { code: String(code), text: String(message) }
+  } catch {
+    return { code: 'failed', text: 'the handler threw something that has no text' }
+  }
+}

@@ -1,0 +1,87 @@
+// Exports of 'lyre/services': typed calls between nodes.
+
+import { createAsyncStore } from '../../host/system/async-store.ts'
+import { copyOptions, type Lyre, UsageError, warnOfUnknownOptions } from '../kit.ts'
+import type { CallContext, ContextStore, ServeOptions } from './handlers.ts'
+import { type Handlers, type Implementation, type Serving, startServing } from './serve.ts'
+import type { AnyService, Service, ServiceDefinition } from './service.ts'
+
+export type { SchemaIssue, SchemaResult, StandardSchema } from '../kit.ts'
+export type { Reply } from './all.ts'
+export type { Server } from './announcements.ts'
+export { CallError } from './errors.ts'
+export type { CallContext, FailedCall, ServeOptions } from './handlers.ts'
+export type {
+  CalledMethods,
+  MethodSchemas,
+  OptionsOfMethod,
+  ServedMethods,
+  ServiceSchemas,
+  ValidatorOf,
+} from './method-types.ts'
+export { methodOf, type RemoteMethod } from './remote.ts'
+export type { Handler, Handlers, Implementation, Served, Serving } from './serve.ts'
+export {
+  type AnyService,
+  defineService,
+  inferService,
+  type MethodOptions,
+  type Service,
+  type ServiceDefinition,
+  service,
+} from './service.ts'
+export {
+  type AllOptions,
+  all,
+  findServers,
+  type Remote,
+  type RemoteOfAll,
+  servers,
+  type UseOptions,
+  use,
+  watchServers,
+} from './use.ts'
+
+const contexts: ContextStore = createAsyncStore<CallContext>()
+
+/**
+ * Lets peers call the methods of `handlers`. This also works before start(), and lasts until you call close() of the result.
+ * @param handlers all their methods can be called, also those that the interface does not have.
+ * @throws UsageError if this node serves the service already, or 1,024 others.
+ */
+export function serve<Methods extends object, Called extends object = Methods>(
+  lyre: Lyre,
+  service: ServiceDefinition<Called, Methods>,
+  handlers: Implementation<Methods>,
+  options?: ServeOptions,
+): Serving
+// Types such as Parameters<typeof serve> see only the last overload, and programs for service() may use them.
+/** Serves a result of service(). @deprecated Use defineService() and callContext(). */
+export function serve<Methods extends object>(
+  lyre: Lyre,
+  service: Service<Methods>,
+  handlers: Handlers<Methods>,
+  options?: ServeOptions,
+): Serving
+/** Serves a result of either function. */
+export function serve(
+  lyre: Lyre,
+  service: AnyService,
+  handlers: object,
+  options: ServeOptions = {},
+): Serving {
+  warnOfUnknownOptions(lyre, 'serve()', options, { onError: true })
+  const { onError } = copyOptions(options, { onError: true })
+  return startServing(lyre, { service, handlers, onError, contexts })
+}
+
+/**
+ * The caller and the signal of the call that is being handled. It works anywhere in a handler of defineService(), also after an `await`
+ * and in the functions that the handler calls.
+ * @throws UsageError outside of such a handler.
+ */
+export function callContext(): CallContext {
+  const context = contexts.getStore()
+  if (context !== undefined) return context
+  throw new UsageError('callContext() works only in a handler of a service of defineService()')
+}

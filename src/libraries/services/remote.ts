@@ -1,0 +1,90 @@
+// The object that use() and all() return: it has a method for every name.
+
+import type { CallRequest } from '../../../protocol/services/caller.ts'
+import { NAME_BYTES_MAX } from '../../../protocol/services/calls.ts'
+import { fits } from '../../../protocol/zre/zre.ts'
+import { type CallSite, captureSite, checkSignal, noteWork, UsageError } from '../kit.ts'
+import { type AnyService, checkService, type MethodOptions, optionsOf } from './service.ts'
+
+/** What to call. All calls of a method share it. */
+export interface CallTarget extends CallRequest {
+  readonly options: MethodOptions
+  readonly signal: AbortSignal | undefined
+}
+
+/** A method of any service. Its answer is a promise, and also a stream for `for await`. */
+export type RemoteMethod = (
+  ...args: readonly unknown[]
+) => Promise<unknown> & AsyncIterable<unknown>
+
+/** The options of use() and all() that all their calls share. */
+type SharedOptions = {
+  readonly [Name in 'timeoutMs' | 'findMs' | 'signal' | 'uuid' | 'name']?:
+    | CallTarget[Name]
+    | undefined
+}
+
+/** Makes one call. */
+type Start = (target: CallTarget, args: readonly unknown[], site: CallSite) => unknown
+
+/** `await`, loggers and test runners call these on any object, so they are no methods of a service. */
+const PROBED: ReadonlySet<string> = new Set(['then', 'asymmetricMatch'])
+/**
+ * pino reads these in a row to find out whether it logs an HTTP request or response, and then calls methods of one. A service may have
+ * any of them, so the last two are only missing in this row.
+ */
+const HTTP_PROBE: readonly string[] = ['method', 'headers', 'socket', 'setHeader']
+const METHOD_OF = Symbol('methodOf')
+
+/** @throws UsageError if an option is wrong. */
+export function createRemote(service: AnyService, options: SharedOptions, start: Start): object {
+  checkService(service)
+  const { timeoutMs = 30_000, findMs = 5_000, signal, uuid, name } = options
+  for (const [option, ms] of Object.entries({ timeoutMs, findMs })) {
+    if (typeof ms === 'number' && ms >= 0) continue
+    throw new UsageError(`${option} has to be a number from 0, not ${String(ms)}`)
+  }
+  checkSignal(signal)
+  let probedCount = 0
+  const create = (method: string): unknown => {
+    if (!fits(method, NAME_BYTES_MAX)) throw new UsageError('the name of a method is too long')
+    const options = optionsOf(service, method)
+    const { idempotent: isIdempotent = false } = options
+    const request = { service: service.name, method, isIdempotent, isExact: service.isExact }
+    const target: CallTarget = { ...request, uuid, name, timeoutMs, findMs, options, signal }
+    const describeCall = (): string => `the call ${service.name}.${method}()`
+    const call = (...args: readonly unknown[]): unknown => {
+      probedCount = 0
+      return noteWork(start(target, args, captureSite(call)), call, describeCall)
+    }
+    return call
+  }
+  const describe = (): string => `[service ${service.name}]`
+  const own: object = Object.create({
+    [METHOD_OF]: create,
+    [Symbol.for('nodejs.util.inspect.custom')]: describe,
+    [Symbol.for('chai/inspect')]: describe,
+    toJSON: describe,
+    toString: describe,
+  })
+  const methods = new Map<string, unknown>()
+  const get = (_: object, key: string | symbol): unknown => {
+    if (typeof key === 'symbol' || key in own || PROBED.has(key)) return Reflect.get(own, key)
+    probedCount = key === HTTP_PROBE[probedCount] ? probedCount + 1 : Number(key === HTTP_PROBE[0])
+    if (probedCount > 2) return undefined
+    if (!methods.has(key)) methods.set(key, create(key))
+    return methods.get(key)
+  }
+  return new Proxy(own, { get })
+}
+
+/**
+ * A method of a result of use() or all() by its name, for programs that learn the name at run time. It also works for names that the
+ * object keeps for itself, such as `then` and `toJSON`.
+ * @throws UsageError if the name is too long.
+ */
+export function methodOf(remote: object, name: string): RemoteMethod {
+  const create = (remote as { readonly [METHOD_OF]?: (name: string) => RemoteMethod })?.[METHOD_OF]
+  if (create === undefined) throw new UsageError('methodOf() needs a result of use() or all()')
+  return create(name)
+}

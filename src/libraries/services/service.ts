@@ -1,0 +1,177 @@
+// The definition of a service, which its callers and its servers share.
+
+import { NAME_BYTES_MAX } from '../../../protocol/services/calls.ts'
+import { fits } from '../../../protocol/zre/zre.ts'
+import {
+  formatIssues,
+  isOn,
+  isPromise,
+  type SchemaResult,
+  type StandardSchema,
+  shown,
+  UsageError,
+  warnOfUnknownOptions,
+} from '../kit.ts'
+import { CallError } from './errors.ts'
+import type {
+  CalledMethods,
+  OptionsOfMethod,
+  ServedMethods,
+  ServiceSchemas,
+} from './method-types.ts'
+
+/** Options of one method of a service. */
+export interface MethodOptions {
+  /** Running it on two peers does no harm. If a peer does not answer, the call then goes to another one. Default: false. */
+  readonly idempotent?: boolean | undefined
+  /** A peer runs only one call of it at a time, and the others wait, also for the handler of a cancelled call. Default: false. */
+  readonly oneAtATime?: boolean | undefined
+  /** Validates the array of arguments, on both sides. */
+  readonly arguments?: StandardSchema | undefined
+  /** Validates the result, or each value of a stream, where it arrives. */
+  readonly result?: StandardSchema | undefined
+}
+
+/** What both kinds of definition have. */
+interface Definition<Methods extends object> {
+  readonly name: string
+  readonly methods: { readonly [Name in keyof Methods]?: MethodOptions }
+  /** Only for the compiler. */
+  readonly '~methods'?: Methods
+}
+
+/**
+ * A service: its name, and an interface with its methods. Create it with defineService() or inferService().
+ * @typeParam Served the methods as their handlers see them. They differ from those of callers if a validator transforms its value.
+ */
+export interface ServiceDefinition<Methods extends object, Served extends object = Methods>
+  extends Definition<Methods> {
+  /** Only for the compiler. */
+  readonly '~served'?: Served
+  /** Handlers get exactly the arguments of their callers, and data arrives as what it is. */
+  readonly isExact: true
+}
+
+/** A result of service(). @deprecated Use ServiceDefinition. */
+export interface Service<Methods extends object> extends Definition<Methods> {
+  readonly isExact?: false | undefined
+}
+
+/** A result of defineService(), inferService() or service(). */
+export type AnyService<Methods extends object = object> =
+  // biome-ignore lint/suspicious/noExplicitAny: callers do not depend on the types of handlers.
+  ServiceDefinition<Methods, any> | Service<Methods>
+
+/**
+ * Defines a service: `defineService<Lamp>('lamp', { set: { idempotent: true } })`.
+ * @param methods options for single methods. The compiler refuses a validator that contradicts its method.
+ * @throws UsageError if the name is wrong.
+ */
+export function defineService<Methods extends object>(
+  name: string,
+  methods: { readonly [Name in keyof Methods]?: OptionsOfMethod<Methods[Name]> } = {},
+): ServiceDefinition<Methods> {
+  return { ...define<Methods>(name, methods, METHOD_OPTIONS), isExact: true }
+}
+
+/**
+ * Defines a service whose types follow from its validators:
+ * `inferService('door', { open: { arguments: z.tuple([z.string()]), result: z.boolean() } })`.
+ * @param methods all methods of the service, with their options.
+ * @throws UsageError if the name is wrong.
+ */
+export function inferService<Schemas extends ServiceSchemas<Schemas>>(
+  name: string,
+  methods: Schemas,
+): ServiceDefinition<CalledMethods<Schemas>, ServedMethods<Schemas>> {
+  if (typeof methods !== 'object' || methods === null) {
+    throw new UsageError(
+      'inferService() takes a name, and an object with the options of each method',
+    )
+  }
+  return { ...define<CalledMethods<Schemas>>(name, methods, INFERRED_OPTIONS), isExact: true }
+}
+
+/**
+ * Defines a service whose handlers get their context after the arguments, and whose data is JSON and bytes.
+ * @deprecated Use defineService() and callContext(). Here, a handler gets the context in place of an argument that its caller left out.
+ * @throws UsageError if the name is wrong.
+ */
+export function service<Methods extends object>(
+  name: string,
+  methods: { readonly [Name in keyof Methods]?: MethodOptions } = {},
+): Service<Methods> {
+  return define(name, methods, METHOD_OPTIONS)
+}
+
+function define<Methods extends object>(
+  name: string,
+  methods: object,
+  known: typeof METHOD_OPTIONS,
+): Definition<Methods> {
+  if (typeof name !== 'string' || name === '' || !fits(name, NAME_BYTES_MAX)) {
+    throw new UsageError(
+      `the name of a service is a string of 1 to ${NAME_BYTES_MAX} bytes of UTF-8`,
+    )
+  }
+  const entries = entriesOf(methods)
+  for (const [method, options] of entries) {
+    warnOfUnknownOptions(undefined, `the method ${name}.${method}`, options, known)
+  }
+  return { name, methods: Object.fromEntries(entries) as Definition<Methods>['methods'] }
+}
+
+/** The options of methods by their names, also those of a Map, of getters and of prototypes. */
+function entriesOf(methods: object): [string, MethodOptions | undefined][] {
+  if (methods instanceof Map) return [...methods]
+  const given = Object(methods)
+  const entries = new Map(Object.entries<MethodOptions | undefined>(given))
+  for (let at = Object.getPrototypeOf(given); at !== null; at = Object.getPrototypeOf(at)) {
+    for (const name of Object.getOwnPropertyNames(at)) {
+      if (name in Object.prototype || typeof given[name] !== 'object') continue
+      entries.set(name, given[name])
+    }
+  }
+  return [...entries]
+}
+
+/** @throws UsageError unless it is a definition. */
+export function checkService(service: AnyService): void {
+  if (typeof service?.name === 'string' && Object(service.methods) === service.methods) return
+  const name = typeof service === 'string' ? service : 'name'
+  throw new UsageError(
+    `a service needs its definition: defineService('${name}'), not ${shown(service)}`,
+  )
+}
+
+/** The options of a method by its name, which may come from a peer. */
+export function optionsOf({ methods }: AnyService, method: string): MethodOptions {
+  const known = methods as Readonly<Record<string, MethodOptions | undefined>>
+  const options = (Object.hasOwn(known, method) && known[method]) || NO_OPTIONS
+  const { idempotent, oneAtATime } = options
+  if (typeof idempotent !== 'string' && typeof oneAtATime !== 'string') return options
+  const { arguments: args, result } = options
+  return { idempotent: isOn(idempotent), oneAtATime: isOn(oneAtATime), arguments: args, result }
+}
+
+const METHOD_OPTIONS = { idempotent: true, oneAtATime: true, arguments: true, result: true }
+const INFERRED_OPTIONS = { ...METHOD_OPTIONS, stream: true }
+const NO_OPTIONS: MethodOptions = {}
+
+/**
+ * Validates a value. @returns the value that the validator returns, or a promise of it if the validator is asynchronous.
+ * @throws CallError with this code.
+ */
+export function validate(
+  schema: StandardSchema | undefined,
+  value: unknown,
+  code: 'arguments' | 'result',
+): unknown {
+  if (schema === undefined) return value
+  const accept = (result: SchemaResult<unknown>): unknown => {
+    if (!result.issues) return result.value
+    throw new CallError(code, formatIssues(result.issues, code))
+  }
+  const result = schema['~standard'].validate(value)
+  return isPromise(result) ? Promise.resolve(result).then(accept) : accept(result)
+}

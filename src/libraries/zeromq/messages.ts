@@ -1,0 +1,59 @@
+// Turns what programs send into frames, and frames into what programs receive.
+
+import type { Frames } from '../../../protocol/sockets/pipe.ts'
+import { IDENTITY_BYTES_MAX } from '../../../protocol/zmtp/mechanism.ts'
+
+/** One received frame: a `Buffer` with its own `ArrayBuffer`. In a project without the types of Node.js, its type is `Uint8Array`. */
+export type Message = typeof globalThis extends {
+  Buffer: { isBuffer(value: unknown): value is infer NodeBuffer }
+}
+  ? NodeBuffer
+  : Uint8Array
+
+/** One frame to send. `null` is an empty frame, and a number is sent as text. Do not change more than 128 bytes after sending them. */
+export type MessageLike = ArrayBufferView | ArrayBuffer | SharedArrayBuffer | string | number | null
+
+const EMPTY = new Uint8Array(0)
+/** V8 keeps arrays up to this size in its heap, where clearing them costs nothing. */
+const HEAP_BYTES_MAX = 64
+
+/** @throws TypeError if there is no frame. */
+export function framesOf(message: unknown): Frames {
+  if (!Array.isArray(message)) {
+    if (message !== undefined) return [frameOf(message)]
+  } else if (message.length > 0) {
+    const frames: Frames = new Array(message.length)
+    for (let index = 0; index < frames.length; index++) frames[index] = frameOf(message[index])
+    return frames
+  }
+  throw new TypeError('Message must be present')
+}
+
+export function frameOf(part: unknown): Uint8Array {
+  if (part instanceof Uint8Array) return part
+  if (typeof part === 'string') return Buffer.from(part)
+  if (part === null) return EMPTY
+  if (ArrayBuffer.isView(part)) return new Uint8Array(part.buffer, part.byteOffset, part.byteLength)
+  // Unlike `instanceof`, this also knows the buffers of other realms, as in Jest.
+  const isMemory = /^\[object (Shared)?ArrayBuffer\]$/.test(Object.prototype.toString.call(part))
+  return isMemory ? new Uint8Array(part as ArrayBuffer) : Buffer.from(String(part))
+}
+
+/** Replaces the frames in their array. Programs read `frame.buffer`, so that must not contain other messages. */
+export function messagesOf(frames: Frames): Message[] {
+  for (let index = 0; index < frames.length; index++) {
+    frames[index] = messageOf(frames[index] as Uint8Array)
+  }
+  return frames as Message[]
+}
+
+function messageOf(frame: Uint8Array): Message {
+  const { length } = frame
+  // A shorter frame may be a routing id, which its pipe still needs.
+  if (length > IDENTITY_BYTES_MAX && length === frame.buffer.byteLength) {
+    return Buffer.from(frame.buffer)
+  }
+  const copy = length > HEAP_BYTES_MAX ? Buffer.allocUnsafeSlow(length) : Buffer.alloc(length)
+  copy.set(frame)
+  return copy
+}

@@ -1,0 +1,39 @@
+// What the sockets of one context share.
+
+import type { SocketNode } from '../../../base/socket-node.ts'
+import type { SocketHost } from '../../../host/socket-host.ts'
+import { InprocTransport } from './inproc.ts'
+import { nameTransport } from './names/transport.ts'
+import { CONTEXT_SETTINGS } from './options.ts'
+import { TurnBudget } from './pace.ts'
+import { Polling } from './polling.ts'
+import { Sessions } from './sessions.ts'
+import { ipcTransport, tcpTransport } from './stream-transports.ts'
+import type { Surroundings, Transport } from './types.ts'
+
+/** @param node finds the names of `lyre://`. */
+export function createSurroundings(host: SocketHost, node?: SocketNode): Surroundings {
+  const settings = { ...CONTEXT_SETTINGS }
+  const transports = new Map<string, Transport>([
+    ['tcp', tcpTransport],
+    ['inproc', new InprocTransport()],
+    ['lyre', nameTransport(node)],
+  ])
+  if (host.freePath !== undefined) transports.set('ipc', ipcTransport(host.freePath))
+  const polling = new Polling(host)
+  const sessions = new Sessions(host, settings, polling)
+  return {
+    host,
+    settings,
+    transports,
+    sessions,
+    polling,
+    budget: new TurnBudget(host),
+    socketCount: 0,
+  }
+}
+
+/** Lets `inproc` reach the other threads of the host. One context of a thread may do so, before it has sockets. */
+export function shareWithThreads({ host, transports }: Surroundings): void {
+  transports.set('inproc', new InprocTransport(host.threads))
+}

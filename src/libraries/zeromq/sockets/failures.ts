@@ -1,0 +1,53 @@
+// Turns failures of handshakes and of the system into the events and errors that programs for ZeroMQ know.
+
+import type { WireError } from '../../../../protocol/base/errors.ts'
+import { ZapRefusal } from '../../../../protocol/security/zap.ts'
+import { isSocketErrorCode, SocketError } from '../../../../protocol/sockets/errors.ts'
+import { Refusal } from '../../../../protocol/zmtp/mechanism.ts'
+import type { AuthError, Event, ProtoError } from './events.ts'
+
+/** The codes for broken rules. */
+const PROTOCOL_CODES = new Map([
+  ['zmtp.md 2.4', 'MECHANISM_MISMATCH'],
+  ['zmtp.md 4.1', 'UNEXPECTED_COMMAND'],
+  ['zmtp.md 4.2', 'INVALID_METADATA'],
+  ['zmtp.md 4.3', 'INVALID_METADATA'],
+  ['zmtp.md 4.4', 'INVALID_METADATA'],
+  ['zap.md 1.1', 'UNEXPECTED_COMMAND'],
+  ['zap.md 1.2', 'MALFORMED_COMMAND_HELLO'],
+  ['zap.md 2.3', 'UNEXPECTED_COMMAND'],
+])
+const TIMED_OUT = 'zmtp.md 4.5'
+
+export function failedHandshake(cause: WireError, address: string): Event {
+  const verdict = cause instanceof ZapRefusal ? cause.verdict : undefined
+  const status = verdict ?? (cause instanceof Refusal ? cause.reason : undefined)
+  if (status === '300' || status === '400' || status === '500') {
+    const error = new Error('Authentication failure', { cause }) as AuthError
+    error.status = Number(status) as AuthError['status']
+    return { type: 'handshake:error:auth', address, error }
+  }
+  if (verdict === 'NO_HANDLER' || cause.rule === TIMED_OUT) {
+    const error = new SocketError(verdict === undefined ? 'ETIMEDOUT' : 'EFAULT')
+    return { type: 'handshake:error:other', address, error: Object.assign(error, { cause }) }
+  }
+  const error = new Error(`${verdict ? 'ZAP' : 'ZMTP'} protocol error`, { cause }) as ProtoError
+  const otherCode = cause.rule.startsWith('curve') ? 'CRYPTOGRAPHIC' : 'UNSPECIFIED'
+  error.code = verdict
+    ? `ERR_ZAP_${verdict}`
+    : `ERR_ZMTP_${PROTOCOL_CODES.get(cause.rule) ?? otherCode}`
+  return { type: 'handshake:error:protocol', address, error }
+}
+
+/** The stream has ended during the handshake. */
+export function brokenHandshake(address: string): Event {
+  return { type: 'handshake:error:other', address, error: new SocketError('EPIPE') }
+}
+
+/** Takes an error with a `code` of the system, also in its cause. */
+export function socketErrorOf(failure: unknown): SocketError {
+  if (failure instanceof SocketError) return failure
+  const { code, cause } = failure as { code?: unknown; cause?: { code?: unknown } }
+  const error = new SocketError([code, cause?.code].find(isSocketErrorCode) ?? 'EINVAL')
+  return Object.assign(error, { cause: failure })
+}

@@ -1,0 +1,319 @@
+// A connection that speaks ZMTP: its handshake, its messages and its heartbeats.
+// Spec: zmtp.md.
+
+import { NO_BYTES } from '../../../../protocol/base/bytes.ts'
+import type { WireError } from '../../../../protocol/base/errors.ts'
+import type { Frames, Pipe } from '../../../../protocol/sockets/pipe.ts'
+import { SOCKET_TOPIC_BYTES_MAX } from '../../../../protocol/sockets/topics.ts'
+import {
+  type AnySocketType,
+  NullMechanism,
+  type Subscription,
+  ZmtpConnection,
+  type ZmtpEvent,
+  type ZmtpLimits,
+} from '../../../../protocol/zmtp/zmtp.ts'
+import type { StreamHandlers, Timer } from '../../../host/host.ts'
+import { brokenHandshake, failedHandshake } from './failures.ts'
+import { BLOCK_MS, LONG_BLOCK_MS, type Pause } from './polling.ts'
+import { StreamConnection } from './stream-connection.ts'
+import { NEVER, patientTimer } from './timers.ts'
+import type { EndpointOwner, Handshake } from './types.ts'
+
+/** An empty frame takes memory, too. So a message may have one frame for this many bytes of its limit, within this range. */
+const FRAME_COST_BYTES = 16
+const MESSAGE_FRAMES = { min: 256, max: 1_000_000 }
+/** The most parts in one call of write(), because each is an argument. */
+const WRITE_PARTS_MAX = 1_024
+
+const OLD_PEER =
+  'A socket has refused a peer that speaks a version of ZMTP before 3.0, as libzmq 3 and JeroMQ 0.3 do. Upgrade the ZeroMQ library of that peer.'
+const GIVEN_UP =
+  'A peer has given up its handshake while this program blocked the event loop. If it has closed its socket, the messages that it had queued are lost. Move long computations to a worker thread.'
+const UNANSWERED =
+  'A peer has closed its connection because this program blocked the event loop and answered no heartbeat. Replies and other messages between the two are lost. Move long computations to a worker thread, or raise the heartbeatTimeout of that peer.'
+
+export class MessageConnection extends StreamConnection {
+  /** Undefined while the ciphers are loaded. */
+  #zmtp: ZmtpConnection | undefined
+  /** What has arrived meanwhile. */
+  #early: Uint8Array[] = []
+  #zap: Handshake['zap']
+  #cancelZap: (() => void) | undefined
+  #unwatch: (() => void) | undefined
+  /** The pipe of its session, which may outlive both. */
+  #pipe: Pipe | undefined
+  #hasFailed = false
+  /** The last pause that has brought a PING. */
+  #pingedPause: Pause | undefined
+  readonly #timer: Timer = patientTimer(this.host, () => this.#handleTimeout())
+  #timerAt = NEVER
+  #pingAt = NEVER
+  /** When the peer counts as gone, unless something arrives. */
+  #silentAt = NEVER
+
+  override get handlers(): StreamHandlers {
+    return {
+      ...super.handlers,
+      room: () => this.#zmtp?.room(),
+      filled: (count) => {
+        this.noteArrival()
+        if (this.isClosed) return
+        this.#zmtp?.filled(count, this.host.clock.now())
+        this.#handleArrival()
+      },
+    }
+  }
+
+  protected get outputBytes(): number {
+    return this.#zmtp?.outputBytes ?? 0
+  }
+
+  start(): void {
+    this.polling.handleEvent(true)
+    this.lateMs = Math.max(this.lateMs, this.polling.turnMs)
+    const { type, settings } = this.owner
+    const socketType = type as AnySocketType
+    const handshake = this.owner.secure(
+      new NullMechanism({ socketType, identity: settings.routingId }),
+    )
+    if (!(handshake instanceof Promise)) this.#begin(handshake)
+    else {
+      handshake.then(
+        (loaded) => this.#begin(loaded),
+        (error: unknown) => {
+          this.host.warn(`A socket cannot secure its connection: ${error}`)
+          this.outcome = 'refused'
+          this.abort()
+        },
+      )
+    }
+  }
+
+  subscribe({ type, topic }: Subscription): void {
+    if (this.isClosed) return
+    this.#zmtp?.[type](topic)
+    this.writeSoon()
+  }
+
+  protected receive(bytes: Uint8Array): void {
+    if (this.#zmtp === undefined) {
+      this.#early.push(bytes)
+      this.pause()
+      return
+    }
+    this.#zmtp.handleBytes(bytes, this.host.clock.now())
+    this.#handleArrival()
+  }
+
+  protected encode(frames: Frames): void {
+    this.hasSent = true
+    this.#zmtp?.send(frames)
+  }
+
+  protected write(): boolean {
+    const zmtp = this.#zmtp
+    let part = zmtp?.pollOutput()
+    if (zmtp === undefined || part === undefined) return true
+    let hasLeft = true
+    while (part !== undefined) {
+      const parts = [part]
+      for (part = zmtp.pollOutput(); part && parts.length < WRITE_PARTS_MAX; ) {
+        parts.push(part)
+        part = zmtp.pollOutput()
+      }
+      hasLeft = this.stream.write(...parts)
+    }
+    zmtp.release(hasLeft)
+    return hasLeft
+  }
+
+  protected drained(): void {
+    this.#zmtp?.drained()
+  }
+
+  protected read(isLast: boolean): void {
+    const zmtp = this.#zmtp
+    if (zmtp === undefined) return
+    const { session } = this
+    const now = this.host.clock.now()
+    const { outputBytes, ready: wasReady } = zmtp
+    while (!this.isClosed) {
+      if (!isLast && zmtp.ready && session.pipe?.mustPause()) {
+        this.pause()
+        break
+      }
+      const event = zmtp.pollEvent(now)
+      if (event === undefined) break
+      if (event.type === 'message') {
+        const first = event.octets.subarray(event.start, event.end)
+        session.deliver(event.rest.length === 0 ? [first] : [first].concat(event.rest))
+      } else this.#handleEvent(event, now)
+    }
+    if (this.isClosed || isLast) return
+    if (zmtp.outputBytes > outputBytes) {
+      if (wasReady && zmtp.hasPinged) this.#pingedPause = this.polling.pause
+      this.flush()
+    }
+    this.#askHandler()
+    this.#setTimer(zmtp)
+  }
+
+  override resume(): void {
+    // A paused stream is not silent.
+    this.#zmtp?.excuse(this.host.clock.now())
+    this.#silentAt = NEVER
+    super.resume()
+  }
+
+  protected override lossIn(pause: Pause): string | undefined {
+    if (pause === this.#pingedPause && pause.turnMs >= BLOCK_MS) return UNANSWERED
+    return this.outcome !== 'worked' && pause.turnMs >= LONG_BLOCK_MS
+      ? GIVEN_UP
+      : super.lossIn(pause)
+  }
+
+  protected stop(): void {
+    this.#timer.set(NEVER)
+    this.#cancelZap?.()
+    // The list may have ended this connection, and tells its watchers in the next turn.
+    if (this.#unwatch !== undefined) this.host.clock.defer(this.#unwatch)
+    this.#zmtp?.close()
+    if (this.outcome === 'worked' || this.#hasFailed || this.session.isEnded) return
+    this.owner.report(brokenHandshake(this.address))
+  }
+
+  #begin({ mechanism, zap, watch }: Handshake): void {
+    if (this.isClosed) return
+    const { clock, allocate } = this.host
+    const socketType = this.owner.type as AnySocketType
+    const options = {
+      socketType,
+      mechanism,
+      limits: limitsOf(this.owner),
+      allocate,
+      copiesViews: true,
+    }
+    this.#zmtp = new ZmtpConnection(options, clock.now())
+    this.#zap = zap
+    this.#unwatch = watch?.(() => mechanism.seal?.hasLapsed && this.#handleRefusal())
+    this.flush()
+    for (const bytes of this.#early.splice(0)) this.#zmtp.handleBytes(bytes, clock.now())
+    this.#setTimer(this.#zmtp)
+    this.resume()
+  }
+
+  /** What a revoked device has sent must not reach the program later. */
+  #handleRefusal(): void {
+    if (this.#pipe !== undefined) this.owner.pattern.discard(this.#pipe)
+    if (!this.isClosed) this.abort()
+  }
+
+  #handleArrival(): void {
+    this.#silentAt = NEVER
+    if (this.outcome !== 'worked') this.lateMs = Math.max(this.lateMs, this.polling.turnMs)
+    if (!this.isPaused) this.read(false)
+  }
+
+  #handleEvent(event: ZmtpEvent, now: number): void {
+    if (event.type === 'ready') this.#handleReady(event.identity, now)
+    else if (event.type === 'closed') this.#handleFailure(event.error)
+    else if (event.type === 'subscribe' || event.type === 'cancel') {
+      if (!this.session.subscribe(event)) this.abort()
+    }
+  }
+
+  #handleReady(identity: Uint8Array, now: number): void {
+    const zmtp = this.#zmtp as ZmtpConnection
+    const { heartbeatInterval } = this.owner.settings
+    this.#zap = undefined
+    this.outcome = 'worked'
+    this.owner.report({ type: 'handshake', address: this.address })
+    if (!this.session.admit(identity)) {
+      this.close()
+      return
+    }
+    this.#pipe = this.session.pipe
+    if (this.lateMs >= BLOCK_MS) this.owner.handleLatePeer(this.lateMs)
+    zmtp.allowMessages(limitsOf(this.owner).messageBytesMax)
+    if (heartbeatInterval > 0 && zmtp.heartbeats) this.#pingAt = now + heartbeatInterval
+    // The peer judges our silence only after it has seen a PING, so the first one goes at once.
+    if (this.owner.hasDefaultHeartbeats && zmtp.heartbeats) zmtp.ping(NO_BYTES)
+    this.session.start()
+  }
+
+  #handleFailure(error: WireError): void {
+    this.#hasFailed = true
+    if (this.outcome === 'worked') {
+      this.abort()
+      return
+    }
+    if (error.rule === 'zmtp.md 2.3') this.owner.warn(OLD_PEER)
+    const event = failedHandshake(error, this.address)
+    if (event.type !== 'handshake:error:other') this.outcome = 'refused'
+    this.owner.report(event)
+    this.close()
+  }
+
+  #askHandler(): void {
+    const zap = this.#zap
+    const credentials = zap?.mechanism.pollCredentials()
+    if (zap === undefined || credentials === undefined) return
+    this.#cancelZap = zap.ask(credentials, this.stream.remoteAddress, (verdict) => {
+      zap.mechanism.decide(verdict)
+      this.read(false)
+    })
+  }
+
+  /** The timer may be early, so that reads need not move it. */
+  #setTimer(zmtp: ZmtpConnection): void {
+    const at = Math.min(zmtp.pollTimeout(), this.#pingAt, this.#silentAt)
+    if (at >= this.#timerAt) return
+    this.#timerAt = at
+    this.#timer.set(at)
+  }
+
+  #handleTimeout(): void {
+    const zmtp = this.#zmtp
+    if (zmtp === undefined || this.isClosed) return
+    const now = this.host.clock.now()
+    this.#timerAt = NEVER
+    if (this.isPaused) zmtp.excuse(now)
+    if (this.isPaused || this.#mayBeFull(zmtp)) this.#silentAt = NEVER
+    if (now >= this.#silentAt) {
+      this.abort()
+      return
+    }
+    if (now >= this.#pingAt) this.#ping(zmtp, now)
+    zmtp.handleTimeout(now)
+    if (this.isPaused) this.#setTimer(zmtp)
+    else this.read(false)
+  }
+
+  /** A peer with a full queue reads no PINGs. If it sends none itself, it is silent for as long as its program is busy. */
+  #mayBeFull(zmtp: ZmtpConnection): boolean {
+    return this.owner.hasDefaultHeartbeats === true && this.hasSent && !zmtp.hasPinged
+  }
+
+  #ping(zmtp: ZmtpConnection, now: number): void {
+    const { heartbeatInterval, heartbeatTimeout, heartbeatTimeToLive } = this.owner.settings
+    const timeoutMs = heartbeatTimeout < 0 ? heartbeatInterval : heartbeatTimeout
+    this.#pingAt = now + heartbeatInterval
+    if (timeoutMs > 0) this.#silentAt = Math.min(this.#silentAt, now + timeoutMs)
+    if (this.isBlocked && zmtp.outputBytes > 0) return
+    zmtp.ping(NO_BYTES, heartbeatTimeToLive)
+    this.flush()
+  }
+}
+
+function limitsOf({ settings, context }: EndpointOwner): ZmtpLimits {
+  const { maxMessageSize, handshakeInterval } = settings
+  const messageBytesMax = maxMessageSize < 0 ? context.settings.maxMessageSize : maxMessageSize
+  const frameCount = Math.floor(messageBytesMax / FRAME_COST_BYTES)
+  return {
+    handshakeTimeoutMs: handshakeInterval > 0 ? handshakeInterval : NEVER,
+    messageBytesMax,
+    messageFramesMax: Math.min(Math.max(frameCount, MESSAGE_FRAMES.min), MESSAGE_FRAMES.max),
+    topicBytesMax: SOCKET_TOPIC_BYTES_MAX,
+  }
+}

@@ -1,0 +1,62 @@
+// Decides when a loop over a socket has to let the event loop run. Otherwise, a loop with `await` would stop all I/O and timers.
+
+import type { SocketHost } from '../../../host/socket-host.ts'
+
+/** The most steps in one turn. Time alone would not do, because it stands still in the simulator. */
+const STEPS_MAX = 512
+/** The longest turn, including the program's own work between the steps. */
+const TURN_MS = 5
+
+/** How much loops may still do in the present turn. */
+export class TurnBudget {
+  readonly #clock: SocketHost['clock']
+  #stepCount = 0
+  #endAt = 0
+
+  constructor({ clock }: SocketHost) {
+    this.#clock = clock
+    this.renew()
+  }
+
+  renew(): void {
+    this.#stepCount = 0
+    this.#endAt = this.#clock.now() + TURN_MS
+  }
+
+  /** Counts a step. @returns whether the budget is used up. */
+  spend(): boolean {
+    return ++this.#stepCount >= STEPS_MAX || this.#clock.now() >= this.#endAt
+  }
+}
+
+/** The pace of one loop. Each waits for a turn of its own, so that a slow loop does not throttle the others. */
+export class Pace {
+  readonly #clock: SocketHost['clock']
+  readonly #budget: TurnBudget
+  #nextTurn: Promise<void> | undefined
+
+  constructor(host: SocketHost, budget = new TurnBudget(host)) {
+    this.#clock = host.clock
+    this.#budget = budget
+  }
+
+  beginTurn(): void {
+    this.#budget.renew()
+  }
+
+  /** Counts a step. @returns whether the turn is over. It stays so until the next one, so that results keep their order. */
+  step(): boolean {
+    return this.#budget.spend() || this.#nextTurn !== undefined
+  }
+
+  nextTurn(): Promise<void> {
+    this.#nextTurn ??= new Promise((resolve) =>
+      this.#clock.defer(() => {
+        this.#nextTurn = undefined
+        this.beginTurn()
+        resolve()
+      }),
+    )
+    return this.#nextTurn
+  }
+}

@@ -1,0 +1,146 @@
+// Read before writing. While a program computes, a peer may close its connection, and a message that is written before that end has
+// been read is lost. So after a long turn of the event loop, messages wait until the loop has polled.
+
+import type { Timer } from '../../../host/host.ts'
+import type { SocketHost } from '../../../host/socket-host.ts'
+import { deadlineOf, NEVER, weakTimer } from './timers.ts'
+
+/** A peer that closes during a shorter turn is like one that closes while the message travels. */
+const LONG_TURN_MS = 100
+/** From this time on, a turn explains a loss. */
+export const BLOCK_MS = 200
+/** From this time on, a turn is worth a warning also if only the peer can know of a loss. */
+export const LONG_BLOCK_MS = 1_000
+/** Without traffic, many short turns would look like a long one. */
+const PROBE_MS = 500
+/** The end of a stream comes one poll after its last bytes. Peers that keep sending must not prolong the wait. */
+const POLLS_MAX = 3
+/** The busy time is asked for at most so often. */
+const SAMPLE_MS = 5
+
+/** One wait for the event loop. */
+export interface Pause {
+  readonly beganAt: number
+  /** How long the turn before it has lasted, at most. */
+  readonly turnMs: number
+}
+
+/** The event loop, as the sockets of one context see it. */
+export class Polling {
+  /** Set from a long turn until the loop has read what has arrived meanwhile. */
+  pause: Pause | undefined
+  /** Whether messages have to wait. A program that goes on sending ends this before the pause. */
+  isHolding = false
+  readonly #host: SocketHost
+  readonly #probe: Timer
+  readonly #waiting = new Set<() => void>()
+  /** When the loop was last known to poll, and its busy time then. */
+  #polledAt = 0
+  #busyMs = 0
+  #pollCount = 0
+  #heldCount = 0
+  #hasArrival = false
+
+  constructor(host: SocketHost) {
+    this.#host = host
+    this.#probe = weakTimer(host, () => {
+      this.handleEvent(false)
+      this.#probe.set(deadlineOf(host, PROBE_MS))
+    })
+  }
+
+  /** The context has its first socket, so the time before does not count. */
+  start(): void {
+    this.#reset()
+    if (this.#host.busyMs !== undefined) this.#probe.set(deadlineOf(this.#host, PROBE_MS))
+  }
+
+  /** The last socket has closed. */
+  stop(): void {
+    this.#probe.set(NEVER)
+  }
+
+  /**
+   * Call it before a message is sent.
+   * @param mark the size of the socket's queues, or 0. A burst must not fill them, because a publisher would drop the rest.
+   */
+  handleSend(mark: number): void {
+    const now = this.#host.clock.now()
+    if (this.pause === undefined) this.#check(now)
+    else if (
+      2 * ++this.#heldCount >= (mark || Number.POSITIVE_INFINITY) ||
+      this.stuckMs >= LONG_TURN_MS
+    )
+      this.release()
+  }
+
+  /** The loop has delivered an event of a stream, or has ended a turn. */
+  handleEvent(isArrival: boolean): void {
+    this.#hasArrival ||= isArrival
+    const now = this.#host.clock.now()
+    if (this.pause !== undefined || now - this.#polledAt < SAMPLE_MS) return
+    this.#check(now)
+    if (this.pause === undefined) this.#reset()
+  }
+
+  /** The turn before the present pause, or 0. */
+  get turnMs(): number {
+    return this.pause?.turnMs ?? 0
+  }
+
+  /** For how long the program has kept the loop from beginning the pause. */
+  get stuckMs(): number {
+    const { pause } = this
+    return pause === undefined || this.#pollCount > 0 ? 0 : this.#host.clock.now() - pause.beganAt
+  }
+
+  /** Whether a message waits. The program gets no new one then, because its next job would delay that message. */
+  get hasHeld(): boolean {
+    return this.#waiting.size > 0
+  }
+
+  /** Calls back once, when messages no longer have to wait. */
+  afterHold(callback: () => void): void {
+    this.#waiting.add(callback)
+  }
+
+  /** Lets the waiting messages go now. */
+  release(): void {
+    this.isHolding = false
+    if (this.#waiting.size === 0) return
+    const callbacks = [...this.#waiting]
+    this.#waiting.clear()
+    for (const callback of callbacks) callback()
+  }
+
+  #reset(): void {
+    this.#polledAt = this.#host.clock.now()
+    this.#busyMs = this.#host.busyMs?.() ?? 0
+  }
+
+  #check(now: number): void {
+    const { busyMs, clock } = this.#host
+    if (busyMs === undefined || now - this.#polledAt < LONG_TURN_MS) return
+    const turnMs = busyMs() - this.#busyMs
+    if (turnMs < LONG_TURN_MS) return
+    this.pause = { beganAt: now, turnMs }
+    this.isHolding = true
+    this.#pollCount = 0
+    this.#heldCount = 0
+    clock.defer(this.#endTurn)
+  }
+
+  /** No poll may have come before the first call. A program that stays busy gets no further ones, because each costs a long turn. */
+  readonly #endTurn = (): void => {
+    const isLong = (this.#host.busyMs?.() ?? 0) - this.#busyMs >= LONG_TURN_MS
+    const isRead = this.#pollCount > 0 && (isLong || !this.#hasArrival)
+    this.#hasArrival = false
+    this.#reset()
+    if (!isRead && this.#pollCount++ < POLLS_MAX) {
+      this.#host.clock.defer(this.#endTurn)
+      return
+    }
+    this.pause = undefined
+    this.release()
+  }
+}

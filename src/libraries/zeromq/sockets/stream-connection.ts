@@ -1,0 +1,243 @@
+// One connection over a stream: when it writes, when it pauses, and how it ends. Subclasses add the format.
+
+import type { Frames } from '../../../../protocol/sockets/pipe.ts'
+import type { Subscription } from '../../../../protocol/zmtp/subscriptions.ts'
+import type { Stream, StreamHandlers, Timer } from '../../../host/host.ts'
+import type { SocketHost } from '../../../host/socket-host.ts'
+import { BLOCK_MS, type Pause, type Polling } from './polling.ts'
+import type { Connection, Session } from './session.ts'
+import { deadlineOf, NEVER, weakTimer } from './timers.ts'
+import type { EndpointOwner } from './types.ts'
+
+/** So many messages of a turn are written one by one, because the program may be busy for long after each of them. */
+const PROMPT_MESSAGES_MAX = 16
+/** Gathered messages are written when they reach this size. */
+const GATHERED_BYTES_MAX = 65_536
+/** How long we read on after close(). Closing with unread bytes would reset the connection, and drop what the system has not sent. */
+const CLOSING_MS = 1_000
+/** How long part() waits for a silent peer. The system delivers the rest by itself, unless the peer sends again. */
+const SILENCE_MS = 10_000
+const UNCONFIRMED =
+  'A socket has closed before a silent peer had read all its messages, and the last ones may be lost. If that peer is only slow, give it a heartbeatInterval.'
+
+const CLOSED_MEANWHILE =
+  'A peer has closed its connection while this program blocked the event loop, and messages for it are lost. Move long computations to a worker thread.'
+
+/** `refused`: the handshake has failed, and would probably fail again. */
+export type Outcome = 'refused' | 'lost' | 'worked'
+
+export abstract class StreamConnection implements Connection {
+  hasSent = false
+  /** The longest turn of the program that has delayed its beginning. */
+  lateMs = 0
+  protected readonly session: Session
+  protected readonly owner: EndpointOwner
+  protected readonly host: SocketHost
+  protected readonly stream: Stream
+  /** The address in events. */
+  protected readonly address: string
+  protected outcome: Outcome = 'lost'
+  protected isClosed = false
+  /** Whether the stream has bytes that have not left. */
+  protected isBlocked = false
+  protected isPaused = false
+  protected readonly polling: Polling
+  /** The last pause during which messages were encoded, or waited to be written. */
+  #riskyPause: Pause | undefined
+  readonly #handleEnd: (outcome: Outcome) => void
+  #turnMessages = 0
+  #isGathering = false
+  /** Destroys the stream after our end. */
+  #ending: Timer | undefined
+  /** Whether the connection is closed, but the session has not been told. */
+  #isParting = false
+
+  constructor(
+    session: Session,
+    stream: Stream,
+    address: string,
+    handleEnd: (outcome: Outcome) => void,
+  ) {
+    this.session = session
+    this.owner = session.owner
+    this.host = session.owner.context.host
+    this.polling = session.owner.context.polling
+    this.stream = stream
+    this.address = address
+    this.#handleEnd = handleEnd
+    session.begin(this)
+  }
+
+  /** The callbacks for the stream, which is open already. */
+  get handlers(): StreamHandlers {
+    return {
+      open: () => {},
+      receive: (bytes) => {
+        this.noteArrival()
+        if (!this.isClosed) this.receive(bytes)
+      },
+      drain: () => this.#handleDrain(),
+      close: () => this.#handleClose(),
+    }
+  }
+
+  get hasUnsent(): boolean {
+    const isOpen = this.outcome === 'worked' && !this.isClosed
+    const isWriting = isOpen && (this.isBlocked || this.outputBytes > 0)
+    return isWriting || (this.session.pipe?.unsentCount ?? 0) > 0
+  }
+
+  /** Bytes that wait for write(). */
+  protected abstract get outputBytes(): number
+
+  /** Begins to talk. */
+  abstract start(): void
+  abstract subscribe(subscription: Subscription): void
+  protected abstract receive(bytes: Uint8Array): void
+  protected abstract encode(frames: Frames): void
+  /** Passes all output to the stream. @returns whether it has left. */
+  protected abstract write(): boolean
+  /** Handles what has arrived. @param isLast whether the stream has ended, so that marks no longer count. */
+  protected abstract read(isLast: boolean): void
+  /** The stream no longer needs what was written. */
+  protected abstract drained(): void
+  /** Frees everything, because the connection has ended. */
+  protected abstract stop(): void
+
+  offer(frames: Frames, isGreeting = false): boolean {
+    if (this.isBlocked) return false
+    const { polling } = this
+    if (polling.isHolding && !isGreeting) {
+      polling.afterHold(this.#pump)
+      return false
+    }
+    this.#riskyPause = polling.pause
+    this.encode(frames)
+    this.writeSoon()
+    return true
+  }
+
+  resume(): void {
+    if (this.isClosed || !this.isPaused) return
+    this.isPaused = false
+    this.read(false)
+    if (!this.isPaused && !this.isClosed) this.stream.resume()
+  }
+
+  flush(): void {
+    if (!this.isBlocked && !this.isClosed) this.isBlocked = !this.write()
+  }
+
+  part(): void {
+    if (this.isClosed) return
+    this.#isParting = true
+    this.#end(this.#silenceMs)
+    this.#stop()
+  }
+
+  close(): void {
+    this.flush()
+    if (this.#isParting) this.#ending?.set(deadlineOf(this.host, CLOSING_MS))
+    else if (this.isClosed) return
+    else if (this.isBlocked) this.stream.destroy()
+    else this.#end(CLOSING_MS)
+    this.#finish()
+  }
+
+  /** Closes a connection whose peer does not answer. */
+  protected abort(): void {
+    if (this.isClosed) return
+    this.stream.destroy()
+    this.#finish()
+  }
+
+  protected noteArrival(): void {
+    this.polling.handleEvent(true)
+    if (this.#isParting) this.#ending?.set(deadlineOf(this.host, this.#silenceMs))
+    else this.owner.handleArrival()
+  }
+
+  /** The peer has closed during a long turn. @returns the warning, if that has cost messages. */
+  protected lossIn(pause: Pause): string | undefined {
+    const { session } = this
+    const dropsQueue = !session.isLasting && (session.pipe?.unsentCount ?? 0) > 0
+    const isLost = pause === this.#riskyPause || dropsQueue
+    return isLost && pause.turnMs >= BLOCK_MS ? CLOSED_MEANWHILE : undefined
+  }
+
+  protected pause(): void {
+    this.isPaused = true
+    this.stream.pause()
+  }
+
+  /** Writes the first messages of a turn at once. After a turn with more of them, it gathers until a turn has fewer. */
+  protected writeSoon(): void {
+    if (this.#turnMessages++ === 0 && !this.#isGathering) this.host.clock.defer(this.#endTurn)
+    const isPrompt = !this.#isGathering && this.#turnMessages <= PROMPT_MESSAGES_MAX
+    if (isPrompt || this.outputBytes >= GATHERED_BYTES_MAX) this.flush()
+  }
+
+  readonly #endTurn = (): void => {
+    this.#isGathering = this.#turnMessages > PROMPT_MESSAGES_MAX
+    this.#turnMessages = 0
+    if (this.#isGathering) this.host.clock.defer(this.#endTurn)
+    if (this.isClosed) return
+    this.polling.handleEvent(false)
+    if (this.hasSent && this.outputBytes > 0) this.#riskyPause = this.polling.pause
+    this.flush()
+    this.session.pump()
+  }
+
+  readonly #pump = (): void => {
+    if (!this.isClosed) this.session.pump()
+  }
+
+  #handleDrain(): void {
+    if (this.isClosed) return
+    this.polling.handleEvent(false)
+    this.isBlocked = false
+    this.drained()
+    this.flush()
+    this.session.pump()
+  }
+
+  #handleClose(): void {
+    this.polling.handleEvent(true)
+    // The stream takes nothing more, so later messages stay in the pipe.
+    this.isBlocked = true
+    if (!this.isClosed) this.read(true)
+    const { pause } = this.polling
+    const loss = pause && !this.isClosed ? this.lossIn(pause) : undefined
+    if (loss !== undefined) this.owner.warn(loss)
+    this.#ending?.set(NEVER)
+    if (!this.isClosed || this.#isParting) this.#finish()
+  }
+
+  get #silenceMs(): number {
+    return Math.max(SILENCE_MS, 2 * this.owner.settings.heartbeatInterval)
+  }
+
+  #end(patienceMs: number): void {
+    this.isBlocked = true
+    this.#ending = weakTimer(this.host, () => {
+      if (this.#isParting) this.owner.warn(UNCONFIRMED)
+      this.stream.destroy()
+    })
+    this.#ending.set(deadlineOf(this.host, patienceMs))
+    this.stream.resume()
+    this.stream.end()
+  }
+
+  #stop(): void {
+    this.isClosed = true
+    this.stop()
+    this.owner.report({ type: 'disconnect', address: this.address })
+  }
+
+  #finish(): void {
+    if (!this.#isParting) this.#stop()
+    this.#isParting = false
+    this.session.lose()
+    this.#handleEnd(this.outcome)
+  }
+}

@@ -1,0 +1,87 @@
+// The interfaces between a socket, its context and its transports.
+
+import type { ZapMechanism, ZapVerdict } from '../../../../protocol/security/zap.ts'
+import type { Pattern } from '../../../../protocol/sockets/pattern.ts'
+import type { PatternType } from '../../../../protocol/sockets/sockets.ts'
+import type { Mechanism } from '../../../../protocol/zmtp/mechanism.ts'
+import type { SocketHost } from '../../../host/socket-host.ts'
+import type { Event } from './events.ts'
+import type { ContextSettings, SocketSettings } from './options.ts'
+import type { TurnBudget } from './pace.ts'
+import type { Polling } from './polling.ts'
+import type { Sessions } from './sessions.ts'
+
+/** What the parts of a socket use of its context. */
+export interface Surroundings {
+  readonly host: SocketHost
+  readonly settings: ContextSettings
+  /** By the name before `://`. */
+  readonly transports: Map<string, Transport>
+  readonly sessions: Sessions
+  readonly polling: Polling
+  /** With one for each socket, a loop over two sockets would pass one message in two turns of a busy program. */
+  readonly budget: TurnBudget
+  socketCount: number
+}
+
+/** Its functions get what follows `://`, and throw a SocketError. */
+export interface Transport {
+  /** @param isUrgent whether the address or the failure is needed at once. */
+  bind(path: string, owner: EndpointOwner, isUrgent: boolean): Binding
+  connect(path: string, owner: EndpointOwner): Endpoint
+  /** Whether a socket has bound this name. ZAP asks `inproc` for its handler. */
+  isBound?(path: string): boolean | Promise<boolean>
+}
+
+/** The result of one `bind()` or `connect()`. */
+export interface Endpoint {
+  /** The whole address, without wildcards. */
+  readonly address: string
+  /** Takes no more peers, and lets all sessions leave. */
+  close(): void
+}
+
+export interface Binding extends Endpoint {
+  /** Settles when the address is final. Undefined if it is so from the start. */
+  readonly listening?: Promise<void>
+}
+
+/** A socket, as one of its endpoints sees it. A transport may pass on a changed copy. */
+export interface EndpointOwner {
+  readonly context: Surroundings
+  readonly type: PatternType
+  readonly pattern: Pattern
+  /** As they were at `bind()` or `connect()`. */
+  readonly settings: Readonly<SocketSettings>
+  /** The id that a ROUTER or STREAM gave to this peer in `connect()`. */
+  readonly peerId?: Uint8Array | undefined
+  /** Whether the heartbeats are a default of Lyre, which must not cost the messages of a peer that has none. */
+  readonly hasDefaultHeartbeats?: boolean
+  /** The present value of the option `linger`. */
+  lingerMs(): number
+  /** Creates the security of one connection. @param inner has our properties. */
+  secure(inner: Mechanism): Handshake | Promise<Handshake>
+  report(event: Event): void
+  /** A connection has read some bytes. */
+  handleArrival(): void
+  /** A peer has ended a handshake that a long turn of the program has delayed by this time. */
+  handleLatePeer(lateMs: number): void
+  /** Tells the person who runs the program, once for each message and socket. @param isUrgent as for the host. */
+  warn(message: string, isUrgent?: boolean): void
+}
+
+export interface Handshake {
+  readonly mechanism: Mechanism
+  /** Calls back when the seal of the mechanism may have lapsed. @returns a function that ends this. */
+  readonly watch?: (listener: () => void) => () => void
+  /** Only if a ZAP handler has to be asked. */
+  readonly zap?: {
+    readonly mechanism: ZapMechanism
+    /** Calls back later. @returns a function that gives up. */
+    ask(
+      credentials: readonly Uint8Array[],
+      address: string,
+      answer: (verdict: ZapVerdict) => void,
+    ): () => void
+  }
+}

@@ -1,0 +1,68 @@
+// The one `send()` or `receive()` of a socket that waits.
+
+import { SocketError, type SocketErrorCode } from '../../../../protocol/sockets/errors.ts'
+import type { Timer } from '../../../host/host.ts'
+import type { SocketHost } from '../../../host/socket-host.ts'
+import { deadlineOf, NEVER, patientTimer } from './timers.ts'
+
+/** A call that could not finish at once. */
+export interface Call {
+  /** Tries again. @param isLast whether its time is over. @returns whether the call has settled. */
+  attempt(isLast: boolean): boolean
+  /** The code with which it fails if it waits no longer. */
+  failure(): SocketErrorCode
+  reject(error: SocketError): void
+}
+
+/** It keeps the process alive while it has a call. */
+export class Waiting {
+  readonly #host: SocketHost
+  readonly #timer: Timer
+  #call: Call | undefined
+  #deadline = NEVER
+
+  constructor(host: SocketHost) {
+    this.#host = host
+    this.#timer = patientTimer(host, () => this.#handleTimeout())
+  }
+
+  get isBusy(): boolean {
+    return this.#call !== undefined
+  }
+
+  /** @param timeoutMs -1 is for ever. */
+  begin(call: Call, timeoutMs: number): void {
+    this.#call = call
+    this.#host.hold()
+    if (timeoutMs === 0) this.giveUp()
+    else if (timeoutMs > 0) {
+      this.#deadline = deadlineOf(this.#host, timeoutMs)
+      this.#timer.set(this.#deadline)
+    }
+  }
+
+  retry(): void {
+    if (this.#call?.attempt(false)) this.#end()
+  }
+
+  giveUp(): void {
+    const call = this.#call
+    if (call === undefined) return
+    this.#end()
+    call.reject(new SocketError(call.failure()))
+  }
+
+  #handleTimeout(): void {
+    if (this.#host.clock.now() < this.#deadline) this.#timer.set(this.#deadline)
+    else if (this.#call?.attempt(true)) this.#end()
+    else this.giveUp()
+  }
+
+  #end(): void {
+    this.#call = undefined
+    this.#host.release()
+    if (this.#deadline === NEVER) return
+    this.#deadline = NEVER
+    this.#timer.set(NEVER)
+  }
+}

@@ -1,0 +1,187 @@
+// The channels of a node. They see all events first, so that the application gets only its own.
+// Spec: channels.md.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { ChannelBook, type ChannelEvent } from '../../../protocol/channels/channel-book.ts'
+import {
+  channelOfGroup,
+  encodeMark,
+  groupOfChannel,
+  isChannelName,
+} from '../../../protocol/channels/channels.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Frames } from '../../../protocol/zre/zre.ts'
+import type { Content } from '../../base/content.ts'
+import type { LyreEvent } from '../../base/events.ts'
+import { UsageError } from '../../errors.ts'
+import { Channel, type Withdrawal } from './channel.ts'
+
+/** What the channels need of their node. */
+export interface ChannelsNode {
+  readonly uuid: Uuid
+  /** Checks content and turns it into frames. @throws UsageError */
+  frames(content: Content): Frames
+  whisper(uuid: Uuid, frames: Frames, signal?: Withdrawal): number
+  shout(group: string, frames: Frames): number
+  join(group: string): void
+  leave(group: string): void
+  peer(uuid: Uuid): Peer | undefined
+  members(group: string): Peer[]
+  /** Reports an error that a handler threw. */
+  surface(error: unknown): void
+}
+
+/** Aborted if one of two is. */
+class EitherWithdrawal implements Withdrawal {
+  readonly #one: Withdrawal
+  readonly #other: Withdrawal
+
+  constructor(one: Withdrawal, other: Withdrawal) {
+    this.#one = one
+    this.#other = other
+  }
+
+  get aborted(): boolean {
+    return this.#one.aborted || this.#other.aborted
+  }
+}
+
+/** All channels of one node. */
+export class Channels {
+  readonly #node: ChannelsNode
+  readonly #channels = new Map<string, Channel>()
+  readonly #book: ChannelBook
+  /**
+   * Withdraws what waits for a peer when it exits. Messages of the application wait until the peer is back, but it is not in the
+   * channel then, and would take them for content.
+   */
+  readonly #contacts = new Map<Uuid, { aborted: boolean }>()
+  /** The peer of the event that is being handled. It may have exited already. */
+  #peer: Peer | undefined
+
+  constructor(node: ChannelsNode) {
+    this.#node = node
+    this.#book = new ChannelBook(node.uuid, {
+      whisper: (uuid, content) => {
+        node.whisper(uuid, content, this.#contactWith(uuid))
+      },
+      event: (event) => this.#tell(event),
+    })
+  }
+
+  /**
+   * Opens a channel, or returns it if it is open.
+   * @param joins if false, the node is in the channel only with peers that have joined its group (channels.md 2.7).
+   * @throws UsageError if the name is wrong.
+   */
+  open(name: string, { joins = true } = {}): Channel {
+    const there = this.#channels.get(name)
+    if (there !== undefined && joins) this.#node.join(groupOfChannel(name))
+    if (there !== undefined) return there
+    if (!isChannelName(name)) {
+      throw new UsageError(
+        'the name of a channel is a string of 1 to 200 bytes without control characters',
+      )
+    }
+    const group = groupOfChannel(name)
+    const mark = encodeMark({ type: 'message', name })
+    const channel = new Channel(name, {
+      send: (uuid, content, signal) => {
+        const frames = this.#node.frames(content)
+        if (signal?.aborted || !this.#book.isMember(name, uuid)) return 0
+        const contact = this.#contactWith(uuid)
+        const withdrawal = signal === undefined ? contact : new EitherWithdrawal(signal, contact)
+        return this.#node.whisper(uuid, [mark, ...frames], withdrawal)
+      },
+      shout: (content) => {
+        const frames = this.#node.frames(content)
+        const count = this.#book.members(name).length
+        return count === 0 ? 0 : Math.min(count, this.#node.shout(group, frames))
+      },
+      peers: () => this.#book.members(name).flatMap((uuid) => this.#node.peer(uuid) ?? []),
+      close: () => {
+        if (this.#channels.get(name) !== channel) return
+        this.#book.close(name)
+        this.#channels.delete(name)
+        this.#node.leave(group)
+      },
+    })
+    this.#channels.set(name, channel)
+    if (joins) this.#node.join(group)
+    this.#book.open(
+      name,
+      this.#node.members(group).map(({ uuid }) => uuid),
+    )
+    return channel
+  }
+
+  /** Sends a message to a peer that has opened a channel, whether or not this node has. */
+  answer(uuid: Uuid, name: string, message: Uint8Array): void {
+    this.#book.openTo(uuid, name)
+    const mark = encodeMark({ type: 'message', name })
+    this.#node.whisper(uuid, [mark, message], this.#contactWith(uuid))
+  }
+
+  /** Whether a peer that answers is in the group of an open channel, and has not opened the channel to this node yet. */
+  awaitsOpening(name: string): boolean {
+    const isAwaited = ({ uuid, state }: Peer) =>
+      state === 'entered' && !this.#book.isMember(name, uuid)
+    return this.#channels.has(name) && this.#node.members(groupOfChannel(name)).some(isAwaited)
+  }
+
+  /** The frames for a whisper of the application itself. */
+  wrap(uuid: Uuid, frames: Frames): Frames {
+    return this.#book.wrap(uuid, frames)
+  }
+
+  /** @returns the event for the application, or undefined if it belongs to a channel. */
+  take(event: LyreEvent): LyreEvent | undefined {
+    if (!('peer' in event)) return event
+    const { peer } = event
+    this.#peer = peer
+    switch (event.type) {
+      case 'whisper': {
+        const content = this.#book.handleWhisper(peer.uuid, event.content)
+        if (content === event.content) return event
+        return content && { ...event, content }
+      }
+      case 'shout':
+        return this.#book.handleShout(peer.uuid, event.group, event.content) ? undefined : event
+      case 'join':
+        return this.#book.handleJoin(peer.uuid, event.group) ? undefined : event
+      case 'leave':
+        return this.#book.handleLeave(peer.uuid, event.group) ? undefined : event
+      case 'leader':
+        return channelOfGroup(event.group) === undefined ? event : undefined
+      case 'exit':
+        // A node that stops still sends what waits, before its goodbye.
+        if (event.cause !== 'stop') this.#contactWith(peer.uuid).aborted = true
+        this.#contacts.delete(peer.uuid)
+        this.#book.handleExit(peer.uuid)
+        return event
+      default:
+        return event
+    }
+  }
+
+  #contactWith(uuid: Uuid): { aborted: boolean } {
+    let contact = this.#contacts.get(uuid)
+    if (contact === undefined) {
+      contact = { aborted: false }
+      this.#contacts.set(uuid, contact)
+    }
+    return contact
+  }
+
+  #tell({ type, name, uuid, content }: ChannelEvent): void {
+    const channel = this.#channels.get(name)
+    const peer = this.#peer?.uuid === uuid ? this.#peer : this.#node.peer(uuid)
+    if (channel === undefined || peer === undefined) return
+    try {
+      if (type === 'message') channel.emit(type, { peer, content })
+      else channel.emit(type, { peer })
+    } catch (error) {
+      this.#node.surface(error)
+    }
+  }
+}

@@ -1,0 +1,83 @@
+// Shows the logs of all nodes to a program that has a node already.
+
+import { EventEmitter } from 'eventemitter3'
+import { NEVER } from '../../../protocol/base/time.ts'
+import type { LogLevel } from '../../../protocol/log/log.ts'
+import { refuseUnknownOptions } from '../../base/unknown-options.ts'
+import { UsageError } from '../../errors.ts'
+import type { Timer } from '../../host/host.ts'
+import { LogExchange } from '../log/exchange.ts'
+import { type LogLine, lineOf } from '../log/lines.ts'
+import { LogReceiver } from '../log/receiver.ts'
+import type { Lyre } from '../lyre.ts'
+import { Membership } from '../security/membership.ts'
+import { checkLevel, HOLD_MS } from './collector.ts'
+
+/** The handler of each event, for `watch.on(type, handler)`. */
+export interface LogWatchEvents {
+  /** A record, a gap or a restart, as a collector emits it. */
+  line: (line: LogLine) => void
+}
+
+/** The logs of all nodes, until it is closed. Create it with watchLogs(). */
+export class LogWatch extends EventEmitter<LogWatchEvents> {
+  readonly #receiver: LogReceiver
+  readonly #timer: Timer
+
+  /** Use watchLogs(). */
+  constructor(lyre: Lyre, level: LogLevel) {
+    super()
+    const exchange = LogExchange.of(lyre)
+    if (exchange === undefined) throw new UsageError('watchLogs() takes a node')
+    const { host } = lyre
+    const timer = host.clock.timer(() => receiver.handleTimeout(host.clock.now()))
+    const receiver: LogReceiver = new LogReceiver(
+      host,
+      // It has no port of its own.
+      { level, holdMs: HOLD_MS, connectionsMax: 0, membership: new Membership(host, undefined) },
+      {
+        event: (collected) => {
+          try {
+            this.emit('line', lineOf(collected))
+          } catch (error) {
+            host.surface(error)
+          }
+        },
+        sooner: () => timer.set(receiver.pollTimeout()),
+      },
+    )
+    receiver.attach(exchange, { keeps: false })
+    this.#receiver = receiver
+    this.#timer = timer
+  }
+
+  /** How many nodes log, also if they have no record of this level. */
+  get nodeCount(): number {
+    return this.#receiver.diagnostics().connections
+  }
+
+  /** Emits the records that it still holds. It is idempotent. */
+  close(): void {
+    void this.#receiver.stop()
+    this.#timer.set(NEVER)
+  }
+
+  /** Calls close() at the end of an `await using` block. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.close()
+  }
+}
+
+/**
+ * Gets the latest records of all nodes that log, this one too, and then each new one. It only looks: nodes still keep their last
+ * words for a collector. Zyre nodes and earlier Lyres send their logs only to createCollector().
+ * @param options `level`: this level and more severe ones. Default: `info`.
+ * @throws UsageError if an option is wrong, or the node is in too many groups.
+ */
+export function watchLogs(
+  lyre: Lyre,
+  options: { readonly level?: LogLevel | undefined } = {},
+): LogWatch {
+  refuseUnknownOptions('watchLogs()', options, { level: true })
+  return new LogWatch(lyre, checkLevel(options.level ?? 'info'))
+}

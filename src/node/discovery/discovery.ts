@@ -1,0 +1,31 @@
+// The interface of all ways to find nodes. A node can use several at once.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import type { ExitCause } from '../../../protocol/peers/peer-record.ts'
+import type { Whereabouts } from '../../base/whereabouts.ts'
+
+/** A way to find other nodes, and to be found. */
+export interface Discovery {
+  /** Announces the node at these addresses only. Call it again when they change. */
+  start(at: Whereabouts): Promise<void>
+  /** Opens sockets again that may no longer receive anything, and announces the node at once. For after a sleep or a lost network. */
+  renew(): Promise<void>
+  /** Whether start() could not do everything. Call it again after a moment. */
+  readonly isPartial?: boolean
+  /** Announces that the node leaves, and closes all sockets. */
+  stop(): Promise<void>
+  handleTimeout(now: number): void
+  pollTimeout(): number
+  handleEnter?(uuid: Uuid, now: number): void
+  handleExit?(peer: { readonly uuid: Uuid; readonly cause: ExitCause }, now: number): void
+}
+
+/** Reports about other nodes. Anybody on the network can forge them. */
+export interface DiscoveryHandlers {
+  /** A node announced its inbox. */
+  alive(uuid: Uuid, endpoint: string): void
+  /** A node announced that it leaves. */
+  goodbye(uuid: Uuid): void
+  /** pollTimeout() may be sooner than before. */
+  sooner(): void
+}

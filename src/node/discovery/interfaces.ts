@@ -1,0 +1,422 @@
+// Chooses the interfaces that a node uses. Users need to understand the choice, so each interface gets a reason.
+
+import {
+  bitsOf,
+  canonicalIpv6,
+  formatNetwork,
+  isAddress,
+  isLinkLocal,
+  isNear,
+  withoutZone,
+} from '../../../protocol/base/addresses.ts'
+import { BEACON_MULTICAST, BEACON_MULTICAST_IPV6 } from '../../../protocol/discovery/beacon.ts'
+import type { ChosenInterface } from '../../base/whereabouts.ts'
+import { NetworkError, UsageError } from '../../errors.ts'
+import type { Host, NetworkInterface } from '../../host/host.ts'
+import type { SendFailure } from './beacon-diagnostics.ts'
+
+/**
+ * Why a node does not use an interface. `excluded`: a pattern with `!` leaves it out. `not-named`: the option `interface` names others.
+ * `ipv6-off`, `ipv4-there`: IPv6 is not wanted there. `no-multicast`: beacons of IPv6 cannot leave. `same-network`, `same-interface`:
+ * another address is used. `other-kind`: there are better ones. `cannot-listen`: no TCP port could be opened.
+ */
+export type SkipCode =
+  | 'excluded'
+  | 'not-named'
+  | 'ipv6-off'
+  | 'ipv4-there'
+  | 'no-multicast'
+  | 'same-network'
+  | 'same-interface'
+  | 'other-kind'
+  | 'cannot-listen'
+
+/** An interface that a node does not use. */
+export interface SkippedInterface {
+  readonly name: string
+  readonly address: string
+  /** Missing only in diagnostics that an older version saved. */
+  readonly code?: SkipCode
+  readonly reason: string
+}
+
+/** Why an interface is not used. */
+type Refusal = Required<Pick<SkippedInterface, 'code' | 'reason'>>
+
+/** The interfaces that a node uses, and those that it does not use. */
+export interface InterfaceChoice {
+  /** The address of the first one is given to nodes that are on none of these networks. */
+  readonly chosen: readonly ChosenInterface[]
+  /** Interfaces that the node does not use, with reasons. */
+  readonly skipped: readonly SkippedInterface[]
+  /** Set if the operating system refused to list the interfaces. The node then uses the last list. */
+  readonly unlisted?: {
+    /** How often it refused. */
+    readonly count: number
+    readonly error: string
+    /** The reason for it. Missing if an older version wrote the diagnostics. */
+    readonly code?: SendFailure['code']
+    /** Time since the last refusal, in milliseconds. */
+    readonly msAgo: number
+  }
+}
+
+/** Other influences on the choice. */
+export interface InterfaceWishes {
+  /** The option `ipv6`. Undefined: only on interfaces without an IPv4 address. */
+  readonly ipv6?: boolean | undefined
+  /** Addresses that the node already uses. It keeps them if the others are no better. */
+  readonly held?: readonly string[]
+  /** Addresses of this machine on whose networks a neighbour beacons that the node receives nowhere else. */
+  readonly heard?: readonly string[]
+}
+
+/**
+ * Lists the interfaces. If the operating system refuses, the result has the addresses in `wanted`, which are enough to open sockets.
+ * @throws NetworkError if there is neither a list nor such an address.
+ */
+export function listInterfaces(
+  host: Pick<Host, 'interfaces'>,
+  wanted: readonly string[],
+): readonly NetworkInterface[] {
+  try {
+    return host.interfaces()
+  } catch (cause) {
+    const given = wanted.map(interfaceAt).filter((found) => found !== undefined)
+    if (given.length > 0) return given
+    const advice = "name an address of this machine, such as interface: '192.168.1.7' (--interface)"
+    throw new NetworkError(`${(cause as Error).message}: ${advice}`, { cause })
+  }
+}
+
+/** Whether the machine has an address. True if the operating system does not list them. */
+export function hasAddress(host: Pick<Host, 'interfaces'>, address: string): boolean {
+  try {
+    return host.interfaces().some((found) => found.address === address)
+  } catch {
+    return true
+  }
+}
+
+/**
+ * Builds an interface from an address that the user gave. `192.168.1.7/24` contains the network; without it, every address counts as
+ * a neighbour. IPv6 beacons need the name of the interface, which only link-local addresses contain.
+ */
+function interfaceAt(wanted: string): NetworkInterface | undefined {
+  const [text = '', bits = '0'] = wanted.split('/')
+  const address = canonicalIpv6(text) ?? text
+  const isNetwork =
+    Number(bits) > 0 && Number(bits) < 31 && wanted === formatNetwork(address, Number(bits))
+  if (!isAddress(address) || isNetwork) return undefined
+  if (address.startsWith('127.')) return { ...LOOPBACK, family: 'IPv4', address }
+  if (address === '::1') {
+    return { ...LOOPBACK, family: 'IPv6', address, netmask: IPV6_HOST, broadcasts: false }
+  }
+  const network = { address, loopback: false, broadcasts: true }
+  const [, zone = ''] = address.split('%')
+  if (zone !== '') return { ...network, name: zone, family: 'IPv6', netmask: IPV6_NETWORK }
+  if (address.includes(':')) return undefined
+  return { ...network, name: 'unlisted', family: 'IPv4', netmask: maskOf(Number(bits)) }
+}
+
+/** Networks of containers and virtual machines, by name. */
+const VIRTUAL =
+  /^(docker|podman|br-[\da-f]+$|veth|virbr|lxc|lxdbr|cni|flannel|cali|vmnet|vboxnet|awdl|llw|anpi|vEthernet \(|VirtualBox |VMware )/
+/** Tunnels, by name. Their other end may be anywhere in the world, so a beacon is not enough to use them. */
+const TUNNEL = /^(tun|tap|utun|wg|zt|tailscale|ppp|nordlynx|zerotier|openvpn|wireguard)/i
+
+/**
+ * Chooses the interfaces that match `wanted`: names, addresses, networks (`10.0.0.0/8`, `fd00::/8`), or patterns with `*` and `?`.
+ * `!` excludes. Without a name, it chooses the interfaces of the best kind (see RANKS), and those in `heard`.
+ * It chooses one IPv6 address for each interface: preferably a unique-local one, because global ones can be reached from far away.
+ * @throws UsageError if no interface fits.
+ */
+export function chooseInterfaces(
+  interfaces: readonly NetworkInterface[],
+  wanted: readonly string[],
+  { ipv6, held = [], heard = [] }: InterfaceWishes = {},
+): InterfaceChoice {
+  const patterns = wanted.filter((pattern) => !pattern.startsWith('!')).map(patternOf)
+  const excluded = wanted.filter((pattern) => pattern.startsWith('!')).map(patternOf)
+  const withIpv4 = interfaces.filter(({ family }) => family === 'IPv4').map(deviceOf)
+  const skipped: SkippedInterface[] = []
+  const fitting: Candidate[] = []
+  for (const found of interfaces) {
+    const { name, address } = found
+    const wishes = { patterns, excluded, ipv6, hasIpv4: withIpv4.includes(deviceOf(found)) }
+    const verdict = judge(found, wishes)
+    const order = 2 * orderOf(found) - (held.includes(address) ? 1 : 0)
+    if ('code' in verdict) skipped.push({ name, address, ...verdict })
+    else fitting.push({ found, order, ...verdict })
+  }
+  fitting.sort((one, other) => one.rank - other.rank || one.order - other.order)
+  const [best] = fitting
+  if (best === undefined) throw new UsageError(nothingFits(interfaces, wanted))
+  const chosen: ChosenInterface[] = []
+  for (const { found, rank, order: _, ...why } of fitting) {
+    const { name, address } = found
+    const isWorse = patterns.length === 0 && rank > best.rank
+    const isHeard = isWorse && heard.includes(address) && !TUNNEL.test(name)
+    const sender = chosen.find((other) => other.name === name && other.family === 'IPv6')
+    if (found.family === 'IPv6' && sender !== undefined && isFirstLinkLocal(found, chosen)) {
+      const reason = `beacons come from ${sender.address}`
+      chosen.push({ ...choose(found, { ...why, reason }), quiet: true })
+      continue
+    }
+    const worse: Refusal = { code: 'other-kind', reason: RANKS[rank] ?? '' }
+    const taken = takenBy(chosen, found) ?? (isWorse && !isHeard ? worse : undefined)
+    if (taken !== undefined) skipped.push({ name, address, ...taken })
+    else if (isHeard) {
+      chosen.push({ ...choose(found, { reason: 'a neighbour beacons there' }), heard: true })
+    } else chosen.push(choose(found, why))
+  }
+  return { chosen, skipped }
+}
+
+/**
+ * Whether the machine is only offline if no interface fits `wanted`. If it has interfaces and `wanted` names others, the name may be
+ * wrong.
+ */
+export function isOffline(
+  interfaces: readonly NetworkInterface[],
+  wanted: readonly string[],
+): boolean {
+  return interfaces.length === 0 || wanted.every((pattern) => pattern.startsWith('!'))
+}
+
+/** Whether a node only makes do with an address until its network is up: a link-local one, loopback, or the bridge of containers. */
+export function isMakeshift(chosen: ChosenInterface): boolean {
+  const isSelfAssigned = isLinkLocal(chosen.address) || chosen.address.startsWith('169.254.')
+  return isSelfAssigned || !(chosen.named || kindOf(chosen) === 'network')
+}
+
+/** Why an interface is used. */
+type Reason = Pick<ChosenInterface, 'reason' | 'named'>
+
+/** An interface that fits. The lowest rank is the best, and of equal ones the lowest order. */
+interface Candidate extends Reason {
+  readonly found: NetworkInterface
+  readonly rank: number
+  readonly order: number
+}
+
+/** Why an address is not needed besides the chosen ones. */
+function takenBy(chosen: readonly ChosenInterface[], found: NetworkInterface): Refusal | undefined {
+  // A prefix of 0 bits means that the network is unknown.
+  const same = chosen.find((other) => prefixOf(found) > 0 && networkOf(other) === networkOf(found))
+  if (same !== undefined) {
+    return { code: 'same-network', reason: `${same.address} is on the same network` }
+  }
+  if (found.family === 'IPv4') return undefined
+  const other = chosen.find(({ name, family }) => name === found.name && family === 'IPv6')
+  if (other === undefined) return undefined
+  return { code: 'same-interface', reason: `${other.address} is used there` }
+}
+
+/** Neighbours without another IPv6 address can only dial a link-local one, so one of them is needed. */
+function isFirstLinkLocal(
+  { name, address }: NetworkInterface,
+  chosen: readonly ChosenInterface[],
+): boolean {
+  const isThere = chosen.some((other) => other.name === name && isLinkLocal(other.address))
+  return isLinkLocal(address) && !isThere
+}
+
+function choose(found: NetworkInterface, why: Reason): ChosenInterface {
+  const { reason } = why
+  if (found.family === 'IPv4') {
+    return found.broadcasts
+      ? { ...found, beaconsTo: broadcastOf(found), ...why }
+      : { ...found, beaconsTo: BEACON_MULTICAST, ...why, reason: `${reason}; ${MULTICAST_REASON}` }
+  }
+  const { name, zone = name } = found
+  const beaconsTo = `${BEACON_MULTICAST_IPV6}%${zone}`
+  const text = found.broadcasts ? reason : `${reason}; ${NO_MULTICAST_REASON}`
+  return { ...found, beaconsTo, ...why, reason: text }
+}
+
+function nothingFits(interfaces: readonly NetworkInterface[], wanted: readonly string[]): string {
+  const there = interfaces.map(({ name, address }) => `${name} (${address})`).join(', ')
+  if (wanted.length === 0) return `this machine has no usable interface: ${there || 'none at all'}`
+  const what = wanted.join(', ')
+  return `no interface has the name or address ${what}; this machine has ${there || 'none at all'}`
+}
+
+/** Linux lists an address with a label, such as `eth0:avahi` or `eth0:0`, under that label. The name of a device has no colon. */
+function deviceOf({ name }: NetworkInterface): string {
+  return name.replace(/:.*/, '')
+}
+
+/** An entry of the option `interface`. */
+interface Pattern {
+  readonly text: string
+  /** @returns what matched. */
+  fits(found: NetworkInterface): 'name' | 'address' | undefined
+}
+
+function patternOf(wanted: string): Pattern {
+  const text = wanted.replace(/^!/, '')
+  const [, network = '', bits] = /^([\da-fA-F:.]+)\/(\d{1,3})$/.exec(text) ?? []
+  if (bits !== undefined) {
+    const isInside = (inside: string) => isNear(inside, network, Number(bits))
+    return { text, fits: ({ address }) => (isInside(withoutZone(address)) ? 'address' : undefined) }
+  }
+  const escaped = (canonicalIpv6(text) ?? text).replaceAll(/[.+^${}()|[\]\\]/g, '\\$&')
+  const regexp = new RegExp(`^${escaped.replaceAll('*', '.*').replaceAll('?', '.')}$`)
+  return {
+    text,
+    fits(found) {
+      const { name, address } = found
+      if (regexp.test(name) || regexp.test(deviceOf(found))) return 'name'
+      return regexp.test(address) || regexp.test(withoutZone(address)) ? 'address' : undefined
+    },
+  }
+}
+
+function judge(
+  found: NetworkInterface,
+  {
+    patterns,
+    excluded,
+    ...wishes
+  }: {
+    readonly patterns: readonly Pattern[]
+    readonly excluded: readonly Pattern[]
+    readonly ipv6: boolean | undefined
+    readonly hasIpv4: boolean
+  },
+): Refusal | (Reason & { readonly rank: number }) {
+  const out = excluded.find((pattern) => pattern.fits(found))
+  if (out !== undefined) return { code: 'excluded', reason: `!${out.text} leaves it out` }
+  const index = patterns.findIndex((pattern) => pattern.fits(found))
+  const pattern = patterns[index]
+  if (pattern === undefined && patterns.length > 0) {
+    const others = patterns.map(({ text }) => text).join(', ')
+    return { code: 'not-named', reason: `${others} was asked for` }
+  }
+  const isNamed = pattern?.fits(found) === 'address'
+  const refusal = found.family === 'IPv6' ? refuseIpv6(found, { ...wishes, isNamed }) : undefined
+  if (refusal !== undefined) return refusal
+  const rank = rankOf(found, wishes.ipv6 === true)
+  if (pattern === undefined) return { rank, reason: RANKS[rank] ?? '' }
+  return { rank: index * RANKS.length + rank, reason: `asked for as ${pattern.text}`, named: true }
+}
+
+/** IPv6 is used if the user wants it, or if the interface has no IPv4 address. */
+function refuseIpv6(
+  { loopback, broadcasts }: NetworkInterface,
+  {
+    ipv6,
+    hasIpv4,
+    isNamed,
+  }: {
+    readonly ipv6: boolean | undefined
+    readonly hasIpv4: boolean
+    /** The user gave its address or network. */
+    readonly isNamed: boolean
+  },
+): Refusal | undefined {
+  if (ipv6 === false) return { code: 'ipv6-off', reason: 'IPv6 is switched off' }
+  if (isNamed) return undefined
+  if (loopback && !broadcasts) return { code: 'no-multicast', reason: NO_MULTICAST_REASON }
+  if (!hasIpv4 || ipv6 !== undefined) return undefined
+  return { code: 'ipv4-there', reason: 'it has IPv4, and IPv6 was not asked for' }
+}
+
+/** Whether an address is on the network of an interface. */
+export function onNetwork(address: string, found: NetworkInterface): boolean {
+  const { address: ours, netmask } = found
+  if (address.includes(':') || ours.includes(':')) return isNear(address, ours, prefixOf(found))
+  const mask = ipv4(netmask)
+  return (ipv4(address) & mask) === (ipv4(ours) & mask)
+}
+
+/** Whether name, address and network are the same. */
+export function isSame(one: ChosenInterface, other: ChosenInterface): boolean {
+  return one.name === other.name && one.address === other.address && one.netmask === other.netmask
+}
+
+/** The network of an interface, such as `10.1.0.0/20`, `fd00:7::/64` or `fe80::%eth0/64`. */
+export function networkOf(found: NetworkInterface): string {
+  return formatNetwork(found.address, prefixOf(found))
+}
+
+/** The length of the network part of its address, in bits. */
+export function prefixOf({ netmask }: NetworkInterface): number {
+  return bitsOf(netmask)
+}
+
+/** For a loopback without broadcast (beacon.md 2.7). */
+const MULTICAST_REASON = `it has no broadcast on this system, so beacons go to the multicast group ${BEACON_MULTICAST}`
+/** For a loopback without multicast. Linux has no route for it. */
+const NO_MULTICAST_REASON =
+  'loopback has no multicast of IPv6 on this system, so no beacon is heard there'
+/** Kinds of interfaces, the best first. */
+const RANKS = [
+  'it reaches a network',
+  'it looks like a container, a virtual machine or a tunnel',
+  'it has a link-local address',
+  'loopback reaches this machine only',
+]
+
+const LOOPBACK = { name: 'lo', netmask: '255.0.0.0', loopback: true, broadcasts: true }
+const IPV6_NETWORK = 'ffff:ffff:ffff:ffff::'
+const IPV6_HOST = 'ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff'
+
+const KINDS = ['network', 'virtual', 'link-local', 'loopback'] as const
+
+/** The kind of an interface, guessed from its name and address. */
+export function kindOf(found: NetworkInterface): (typeof KINDS)[number] {
+  return KINDS[rankOf(found, false)] ?? 'network'
+}
+
+/** Each interface has a link-local IPv6 address. If the user wants IPv6, it is as good as others, else it is a last resort. */
+function rankOf({ name, address, loopback }: NetworkInterface, isIpv6Wanted: boolean): number {
+  if (loopback) return 3
+  if (address.startsWith('169.254.') || (isLinkLocal(address) && !isIpv6Wanted)) return 2
+  return VIRTUAL.test(name) || TUNNEL.test(name) ? 1 : 0
+}
+
+/** IPv4 comes first, because every node supports it, then addresses that seldom change. */
+function orderOf({ family, address }: NetworkInterface): number {
+  if (family === 'IPv4') return 0
+  if (isLinkLocal(address)) return 3
+  return /^f[cd]/.test(address) ? 1 : 2
+}
+
+function maskOf(bits: number): string {
+  return dotted(bits === 0 ? 0 : -1 << (32 - bits))
+}
+
+/**
+ * The directed broadcast address. A network of one or two addresses has none (RFC 3021), so it gets the limited broadcast address,
+ * which also leaves by the interface of its sender.
+ */
+function broadcastOf(found: NetworkInterface): string {
+  const { address, netmask, loopback } = found
+  if (prefixOf(found) > 30 && !loopback) return '255.255.255.255'
+  return dotted(ipv4(address) | ~ipv4(netmask))
+}
+
+function dotted(bits: number): string {
+  return [24, 16, 8, 0].map((shift) => (bits >>> shift) & 0xff).join('.')
+}
+
+/** Does not split the text, because it runs several times for each beacon. */
+function ipv4(text: string): number {
+  let bits = 0
+  let part = 0
+  for (let index = 0; index < text.length; index++) {
+    const unit = text.charCodeAt(index)
+    if (unit === DOT) {
+      bits = (bits << 8) | part
+      part = 0
+    } else {
+      part = 10 * part + unit - ZERO
+    }
+  }
+  return (bits << 8) | part
+}
+
+const DOT = 0x2e
+const ZERO = 0x30

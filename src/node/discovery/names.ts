@@ -1,0 +1,38 @@
+// Looks up the host names of seeds and gossip hubs.
+
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import type { Lookup } from '../../../protocol/discovery/host-lookups.ts'
+import { Turns } from '../../base/turns.ts'
+import type { Host } from '../../host/host.ts'
+
+/** A lookup that fails after this time has waited for a silent name server. */
+const SILENT_MS = 2_000
+const SILENT_NAMES_MAX = 1_024
+
+/** The names whose last lookup got no answer. Node.js has two threads for the lookups of a process, and these names share one. */
+interface Unanswered {
+  readonly names: RecentMap<string, true>
+  readonly turns: Turns
+}
+
+const unansweredOf = new WeakMap<Host, Unanswered>()
+
+/** Looks up a name. The promise never rejects: an error is the reason for an empty answer. */
+export function lookUp(host: Host, name: string): Promise<Lookup> {
+  const unanswered = unansweredOf.get(host) ?? {
+    names: new RecentMap(SILENT_NAMES_MAX),
+    turns: new Turns(),
+  }
+  const { names, turns }: Unanswered = unanswered
+  unansweredOf.set(host, unanswered)
+  const ask = async (): Promise<Lookup> => {
+    const beganAt = host.clock.now()
+    try {
+      return { addresses: await host.resolve(name), reason: `${name} has no address` }
+    } catch (error) {
+      if (host.clock.now() - beganAt >= SILENT_MS) names.set(name, true)
+      return { addresses: [], reason: (error as Error).message }
+    }
+  }
+  return names.delete(name) ? turns.take(ask) : ask()
+}

@@ -1,0 +1,211 @@
+// Discovery by a scan: sends the beacon of the node to each address of its subnets. protocol/discovery/scan.ts sets the pace.
+// Spec: scan.md.
+
+import { parseEndpoint } from '../../../protocol/base/endpoints.ts'
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import {
+  isScannable,
+  SCAN_BITS_MIN,
+  SCAN_PORTS,
+  Scan,
+  type ScanProgress,
+} from '../../../protocol/discovery/scan.ts'
+import type { PeerChange } from '../../base/part.ts'
+import type { ChosenInterface, Place, Whereabouts } from '../../base/whereabouts.ts'
+import { NetworkError, UsageError } from '../../errors.ts'
+import type { Address, DatagramSocket, Host } from '../../host/host.ts'
+import type { Discovery } from './discovery.ts'
+import { isMakeshift, isSame, networkOf, prefixOf } from './interfaces.ts'
+
+/** The scan of one subnet. */
+export interface ScanDiagnostics extends ScanProgress {
+  /** The name of the interface. */
+  readonly name: string
+  /** The subnet, such as `192.168.1.0/24`. */
+  readonly network: string
+  /** Why the node does not scan there, as a sentence. Null if it does. */
+  readonly refusal: string | null
+  /** Sent datagrams, including failed attempts. */
+  readonly sent: number
+  /** The last error. Some systems report one for each absent host. */
+  readonly lastError: string | null
+}
+
+/** What a scan needs of its node. */
+export interface ScanHandlers {
+  /** The beacon of this node for an inbox at this port. */
+  beacon(inboxPort: number): Uint8Array
+  /** A datagram arrived at the socket of a scan. */
+  receive(bytes: Uint8Array, from: Address): void
+  peerCount(): number
+  /** The node has come to a subnet that is too large. */
+  refused(reason: string): void
+}
+
+/** The scan on one interface. */
+interface Line extends Place {
+  /** Undefined if the subnet is too large. */
+  readonly scan: Scan | undefined
+  socket: DatagramSocket | undefined
+  sentCount: number
+  lastError: string | null
+}
+
+/** As many as the largest subnet has addresses. */
+const EXITS_MAX = 1_024
+
+/** The scans of one node. */
+export class ScanDiscovery implements Discovery {
+  readonly #host: Host
+  readonly #beaconPort: number
+  readonly #handlers: ScanHandlers
+  /** When the last peer at each address exited. A line is new when its cable returns, and begins with these. */
+  readonly #exits = new RecentMap<string, number>(EXITS_MAX)
+  #lines: readonly Line[] = []
+  #isNew = true
+
+  constructor(host: Host, beaconPort: number, handlers: ScanHandlers) {
+    this.#host = host
+    this.#beaconPort = beaconPort
+    this.#handlers = handlers
+  }
+
+  /** @throws UsageError at the first call, if the node is on a network and all its subnets are too large. */
+  async start({ places: all }: Whereabouts): Promise<void> {
+    const hasIpv4 = all.some(({ chosen }) => chosen.family === 'IPv4')
+    const places = all.filter(({ chosen }) => (hasIpv4 ? chosen.family === 'IPv4' : !chosen.quiet))
+    const meant = places.find(({ chosen }) => !isMakeshift(chosen))
+    if (this.#isNew && meant !== undefined && places.every(({ chosen }) => isTooLarge(chosen))) {
+      throw new UsageError(`${refusalOf(meant.chosen)}: ${SCAN_REMEDY}`)
+    }
+    this.#isNew = false
+    const before = this.#lines
+    const isAt = (place: Place) => (line: Line) =>
+      isSame(line.chosen, place.chosen) && line.inboxPort === place.inboxPort
+    this.#lines = places.map((place) => before.find(isAt(place)) ?? this.#createLine(place))
+    await close(before.filter((line) => !this.#lines.includes(line)))
+    for (const line of this.#lines) {
+      if (line.scan !== undefined) await this.#open(line)
+      else if (!before.includes(line) && !line.chosen.loopback) {
+        this.#handlers.refused(refusalOf(line.chosen))
+      }
+    }
+  }
+
+  get isPartial(): boolean {
+    return this.#lines.some(({ scan, socket }) => scan !== undefined && socket === undefined)
+  }
+
+  async renew(): Promise<void> {
+    for (const { scan } of this.#lines) {
+      scan?.restart()
+      scan?.hurry(this.#host.clock.now())
+    }
+  }
+
+  async stop(): Promise<void> {
+    const lines = this.#lines
+    this.#lines = []
+    await close(lines)
+  }
+
+  handleTimeout(now: number): void {
+    for (const line of this.#lines) {
+      const { scan, socket, inboxPort } = line
+      const address = socket && scan?.take(now, this.#handlers.peerCount())
+      if (address === undefined) continue
+      line.sentCount++
+      socket?.send(this.#handlers.beacon(inboxPort), { address, port: this.#beaconPort })
+    }
+  }
+
+  pollTimeout(): number {
+    let at = Number.POSITIVE_INFINITY
+    for (const { scan, socket } of this.#lines) {
+      if (scan && socket) at = Math.min(at, scan.pollTimeout(this.#handlers.peerCount()))
+    }
+    return at
+  }
+
+  /** A datagram of another node's scan arrived from this address. */
+  handleOtherScan(address: string): void {
+    for (const { scan } of this.#lines) scan?.handleOtherScan(address, this.#host.clock.now())
+  }
+
+  handlePeer({ type, peer }: PeerChange, now: number): void {
+    if (type !== 'enter' && type !== 'exit') return
+    const address = parseEndpoint(peer.endpoint)?.host ?? ''
+    if (type === 'enter') this.#exits.delete(address)
+    else this.#exits.set(address, now)
+    for (const { scan } of this.#lines) {
+      if (type === 'enter') scan?.handleEnter(address, now, this.#handlers.peerCount())
+      else scan?.handleExit(address, now)
+    }
+  }
+
+  diagnostics(): ScanDiagnostics[] {
+    return this.#lines.map(({ chosen, scan, socket, sentCount, lastError }) => ({
+      name: chosen.name,
+      network: networkOf(chosen),
+      refusal: scan === undefined ? refusalOf(chosen) : socket === undefined ? lastError : null,
+      ...(scan?.progress ?? { addresses: 0, reached: 0, rounds: 0 }),
+      sent: sentCount,
+      lastError,
+    }))
+  }
+
+  #createLine(place: Place): Line {
+    const { chosen } = place
+    const seed = this.#host.random(3).reduce((sum, byte) => 256 * sum + byte, 0)
+    const options = { address: chosen.address, bits: prefixOf(chosen), seed }
+    const now = this.#host.clock.now()
+    const scan = isTooLarge(chosen) ? undefined : new Scan(options, now)
+    for (const [address, at] of this.#exits) scan?.handleExit(address, at)
+    scan?.hurry(now)
+    return { ...place, scan, socket: undefined, sentCount: 0, lastError: null }
+  }
+
+  /** Opens a socket at the first free port for scans, unless the line has one. */
+  async #open(line: Line): Promise<void> {
+    const { address } = line.chosen
+    const handlers = {
+      receive: (bytes: Uint8Array, from: Address) => this.#handlers.receive(bytes, from),
+      fail: (error: Error) => {
+        line.lastError = error.message
+      },
+    }
+    for (let port = SCAN_PORTS.from; port <= SCAN_PORTS.to && !line.socket; port++) {
+      try {
+        const options = { address, port, shared: false, broadcast: false }
+        line.socket = await this.#host.datagrams.open(options, handlers)
+        line.lastError = null
+      } catch (error) {
+        if (!(error instanceof NetworkError)) throw error
+        line.lastError = error.message
+      }
+    }
+    // The node may have stopped meanwhile.
+    if (!this.#lines.includes(line)) await close([line])
+  }
+}
+
+/** What to do about a subnet that is too large. */
+export const SCAN_REMEDY =
+  'leave out scan (--scan), and name a node (seeds, --connect) or a gossip hub (gossipConnect, --gossip-connect)'
+
+/** Whether a scan refuses the subnet of an interface. */
+export function isTooLarge(chosen: ChosenInterface): boolean {
+  return !isScannable(chosen.address, prefixOf(chosen))
+}
+
+function refusalOf(chosen: ChosenInterface): string {
+  const where = `scan refuses ${networkOf(chosen)} on ${chosen.name}`
+  if (chosen.family === 'IPv6') return `${where}, because it works only with IPv4`
+  return `${where}, because the subnet is larger than /${SCAN_BITS_MIN} and a scan would load the network for too long`
+}
+
+async function close(lines: readonly Line[]): Promise<void> {
+  const sockets = lines.map(({ socket }) => socket)
+  for (const line of lines) line.socket = undefined
+  await Promise.all(sockets.map((socket) => socket?.close()))
+}

@@ -1,0 +1,134 @@
+// Discovery by seeds: endpoints of other nodes that the application knows. protocol/discovery/seeds.ts decides when to dial each, and
+// harmony.ts finds out which node is there. This file connects the two, and looks up host names.
+// Spec: harmony.md 8.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import { type Seed, type SeedDiagnostics, Seeds } from '../../../protocol/discovery/seeds.ts'
+import type { SeedOutcome } from '../../../protocol/peers/effects.ts'
+import type { ExitCause } from '../../../protocol/peers/peer-record.ts'
+import type { Whereabouts } from '../../base/whereabouts.ts'
+import type { Host } from '../../host/host.ts'
+import type { Discovery } from './discovery.ts'
+import { lookUp } from './names.ts'
+
+/** The callbacks of seeds. */
+export interface SeedHandlers {
+  /** Dials the node at an endpoint, whatever its uuid. */
+  dial(endpoint: string): void
+  /** Where a peer is that has entered. */
+  placeOf(uuid: Uuid): string | undefined
+  /** pollTimeout() may be sooner than before. */
+  sooner(): void
+}
+
+const FOUND_MAX = 1_024
+/** No event says that a peer has moved. The node is awake each second anyway while it has peers. */
+const LOOK_MS = 2_000
+
+/** The seeds of one node. */
+export class SeedDiscovery implements Discovery {
+  readonly #host: Host
+  readonly #handlers: SeedHandlers
+  readonly #list: readonly Seed[]
+  readonly #seeds: Seeds
+  /** Where the nodes were that answered at a seed. Undefined until they have entered. */
+  readonly #places = new RecentMap<Uuid, string | undefined>(FOUND_MAX)
+  #lookAt = 0
+  #isStopped = true
+  #draining = false
+
+  constructor(
+    host: Host,
+    { uuid, seeds }: { readonly uuid: Uuid; readonly seeds: readonly Seed[] },
+    handlers: SeedHandlers,
+  ) {
+    this.#host = host
+    this.#handlers = handlers
+    this.#list = seeds
+    this.#seeds = new Seeds(uuid)
+  }
+
+  async start({ places }: Whereabouts): Promise<void> {
+    if (places.length === 0) return
+    const now = this.#host.clock.now()
+    if (this.#isStopped) this.#seeds.start(this.#list, now)
+    this.#isStopped = false
+    await this.renew()
+  }
+
+  /** Soon dials the seeds that wait for their next attempt. */
+  async renew(): Promise<void> {
+    if (this.#isStopped) return
+    this.#seeds.move(this.#host.clock.now())
+    this.#drain()
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    this.#seeds.stop()
+  }
+
+  /** The result of dialling a seed. */
+  handleOutcome(outcome: SeedOutcome): void {
+    const { uuid } = outcome
+    const present = uuid !== undefined && this.#handlers.placeOf(uuid) !== undefined
+    if (uuid !== undefined) this.#places.set(uuid, this.#handlers.placeOf(uuid))
+    this.#seeds.handleOutcome({ ...outcome, present }, this.#host.clock.now())
+    this.#drain()
+  }
+
+  handleEnter(uuid: Uuid, now: number): void {
+    if (this.#places.has(uuid)) this.#places.set(uuid, this.#handlers.placeOf(uuid))
+    this.#seeds.handleEnter(uuid, now)
+  }
+
+  handleExit(
+    { uuid, cause }: { readonly uuid: Uuid; readonly cause: ExitCause },
+    now: number,
+  ): void {
+    this.#seeds.handleExit(uuid, cause, now)
+  }
+
+  handleTimeout(now: number): void {
+    if (now >= this.#lookAt) this.#lookForMoves(now)
+    this.#seeds.handleTimeout(now)
+    this.#drain()
+  }
+
+  pollTimeout(): number {
+    return this.#seeds.pollTimeout()
+  }
+
+  diagnostics(): SeedDiagnostics[] {
+    return this.#seeds.diagnostics(this.#host.clock.now())
+  }
+
+  #lookForMoves(now: number): void {
+    this.#lookAt = now + LOOK_MS
+    for (const [uuid, before] of this.#places) {
+      const place = this.#handlers.placeOf(uuid)
+      if (before === undefined || place === undefined || place === before) continue
+      this.#places.delete(uuid)
+      this.#seeds.handleMove(uuid, now)
+    }
+  }
+
+  #drain(): void {
+    if (this.#draining) return
+    this.#draining = true
+    for (let effect = this.#seeds.pollEffect(); effect; effect = this.#seeds.pollEffect()) {
+      if (effect.type === 'dial') this.#handlers.dial(effect.endpoint)
+      else void this.#resolve(effect.host)
+    }
+    this.#draining = false
+    this.#handlers.sooner()
+  }
+
+  async #resolve(name: string): Promise<void> {
+    const lookup = await lookUp(this.#host, name)
+    if (this.#isStopped) return
+    this.#seeds.handleResolved(name, lookup, this.#host.clock.now())
+    this.#drain()
+  }
+}

@@ -1,0 +1,174 @@
+// The channel `lyre/log` of one node, which its own log and its collectors share. It also passes the node's records to these.
+// Spec: log.md 7.
+
+import { NO_BYTES, Reader, type Uuid } from '../../../protocol/base/bytes.ts'
+import { parseEndpoint } from '../../../protocol/base/endpoints.ts'
+import { WireError } from '../../../protocol/base/errors.ts'
+import {
+  decodeLogMessage,
+  encodeLogMessage,
+  type LogBatch,
+  type LogMessage,
+  type LogWish,
+} from '../../../protocol/log/log-batches.ts'
+import type { LoggingPeer } from '../../../protocol/log/log-collector.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import { ID_HEADER } from '../../../protocol/zre/zre.ts'
+import type { NodeClock } from '../../base/node-clock.ts'
+import type { Channel } from '../channels/channel.ts'
+
+type Sender = Pick<Peer, 'uuid' | 'endpoint' | 'headers'>
+
+/** What the exchange needs of its node. */
+export interface ExchangeNode {
+  readonly clock: NodeClock
+  readonly messageBytesMax: number
+  self(): Sender
+  random(count: number): Uint8Array
+  /** Only collectors join the group of the channel, so that nodes that log do not greet each other. */
+  channel(options: { readonly joins: boolean }): Channel
+  /** Sends to a peer in the channel, whatever the limits for content of this node are. */
+  send(uuid: Uuid, message: Uint8Array): void
+}
+
+/** The log of the node. */
+export interface LogServer {
+  handleWish(uuid: Uuid, wish: LogWish): void
+  handleExit(uuid: Uuid): void
+}
+
+/** A collector of the node. */
+export interface LogReader {
+  wish(): Pick<LogWish, 'level' | 'keeps'>
+  take(peer: LoggingPeer, batch: LogBatch): void
+  /** A message was unreadable. */
+  refuse(): void
+}
+
+/** The place of a collector at the exchange. */
+export interface Reading {
+  /** The wish has changed. */
+  renew(): void
+  /** Tells a peer that its batches are saved up to this one. */
+  keep(peer: LoggingPeer, number: number): void
+  close(): void
+}
+
+const NO_WISH = { level: 0, keeps: false }
+const exchangeOf = new WeakMap<object, LogExchange>()
+
+/** Passes wishes and batches. */
+export class LogExchange {
+  readonly #node: ExchangeNode
+  readonly #readers = new Map<number, LogReader>()
+  /** The peers that have sent a batch since they entered, with the number of that contact. */
+  readonly #contacts = new Map<Uuid, number>()
+  #contactCount = 0
+  #server: LogServer | undefined
+  #channel: Channel | undefined
+
+  /** Undefined unless `node` is a node. */
+  static of(node: object): LogExchange | undefined {
+    return exchangeOf.get(node)
+  }
+
+  constructor(owner: object, node: ExchangeNode) {
+    this.#node = node
+    exchangeOf.set(owner, this)
+  }
+
+  /** The nodes that send their logs to this one. */
+  get senderCount(): number {
+    return this.#contacts.size
+  }
+
+  /** The node logs from now on. */
+  serve(server: LogServer): void {
+    this.#server = server
+    const known = this.#members()
+    this.#open({ joins: false })
+    for (const uuid of known) this.send(uuid, encodeLogMessage({ type: 'offer' }))
+  }
+
+  /** Asks all nodes for their logs. @throws UsageError if the node is in too many groups. */
+  collect(reader: LogReader): Reading {
+    const known = this.#members()
+    this.#open({ joins: true })
+    const id = new Reader(this.#node.random(4), '').u32()
+    this.#readers.set(id, reader)
+    const tell = (uuids: readonly Uuid[], wish = reader.wish()) => {
+      for (const uuid of uuids) this.#wish(uuid, id, wish)
+    }
+    tell(known)
+    return {
+      renew: () => tell(this.#members()),
+      keep: ({ uuid, contact }, kept) => {
+        if (this.#contacts.get(uuid) === contact) this.#wish(uuid, id, { ...reader.wish(), kept })
+      },
+      close: () => this.#readers.delete(id) && tell(this.#members(), NO_WISH),
+    }
+  }
+
+  send(uuid: Uuid, message: Uint8Array): void {
+    const self = this.#node.self()
+    if (uuid === self.uuid) this.#node.clock.defer(() => this.#read(self, message))
+    else this.#node.send(uuid, message)
+  }
+
+  #members(): Uuid[] {
+    return [this.#node.self(), ...(this.#channel?.peers() ?? [])].map(({ uuid }) => uuid)
+  }
+
+  #open(options: { readonly joins: boolean }): void {
+    const channel = this.#node.channel(options)
+    if (channel === this.#channel) return
+    this.#channel = channel
+      .on('enter', ({ peer }) => this.#ask(peer.uuid))
+      .on('message', ({ peer, content }) => this.#read(peer, content[0] ?? NO_BYTES))
+      .on('exit', ({ peer }) => {
+        this.#contacts.delete(peer.uuid)
+        this.#server?.handleExit(peer.uuid)
+      })
+  }
+
+  #ask(uuid: Uuid): void {
+    for (const [id, reader] of this.#readers) this.#wish(uuid, id, reader.wish())
+  }
+
+  #wish(
+    uuid: Uuid,
+    reader: number,
+    wish: Pick<LogWish, 'level' | 'keeps'> & Partial<LogWish>,
+  ): void {
+    const { clock, messageBytesMax: bytesMax } = this.#node
+    const usual = { reader, bytesMax, timeMs: clock.wall(), confirmed: 0, kept: 0 }
+    this.send(uuid, encodeLogMessage({ type: 'wish', ...usual, ...wish }))
+  }
+
+  #read(peer: Sender, bytes: Uint8Array): void {
+    let message: LogMessage | undefined
+    try {
+      message = decodeLogMessage(bytes)
+    } catch (error) {
+      if (!(error instanceof WireError)) throw error
+      for (const reader of this.#readers.values()) reader.refuse()
+    }
+    if (message?.type === 'offer') this.#ask(peer.uuid)
+    else if (message?.type === 'wish') this.#server?.handleWish(peer.uuid, message)
+    else if (message !== undefined) this.#take(peer, message)
+  }
+
+  #take({ uuid, endpoint, headers }: Sender, batch: LogBatch): void {
+    const reader = this.#readers.get(batch.reader)
+    if (reader === undefined) {
+      this.#wish(uuid, batch.reader, NO_WISH)
+      return
+    }
+    const contact = this.#contacts.get(uuid) ?? ++this.#contactCount
+    this.#contacts.set(uuid, contact)
+    const address = parseEndpoint(endpoint)?.host ?? ''
+    reader.take({ uuid, address, stableId: headers[ID_HEADER], contact }, batch)
+    if (batch.number === 0 || !this.#readers.has(batch.reader)) return
+    this.#wish(uuid, batch.reader, { ...reader.wish(), confirmed: batch.number })
+  }
+}

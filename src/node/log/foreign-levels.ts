@@ -1,0 +1,68 @@
+// The levels of other loggers, such as pino, winston, syslog, Python and Java, as levels of Lyre.
+
+import { LOG_LEVELS, type LogLevel } from '../../../protocol/log/log.ts'
+
+const NAME_KEY = /^level_?name$/i
+const KEY = /^(?:(?:log[._]?)?level|lvl|@l)$/i
+/** Programs also have fields of their own with such a name. */
+const SEVERITY_KEY = /^severity(?:_?text)?$/i
+
+const WORDS: readonly (readonly [LogLevel, string])[] = [
+  ['error', 'emergency emerg panic dpanic fatal ftl alert critical crit severe error err eror'],
+  ['warning', 'warning warn wrn'],
+  ['info', 'notice informational information info inf log'],
+  ['debug', 'http verbose config debug dbug dbg fine finer finest trace trc silly'],
+]
+const NAMES: ReadonlyMap<string, LogLevel> = new Map(
+  WORDS.flatMap(([level, words]) => words.split(' ').map((word) => [word, level] as const)),
+)
+
+/** The numbers of syslog, from 0 on. */
+const SYSLOG = ['emerg', 'alert', 'crit', 'err', 'warning', 'notice', 'info', 'debug']
+
+/** The lowest number of each level in pino. Custom levels count as the next one below. */
+const NUMBERS: readonly (readonly [from: number, level: LogLevel])[] = [
+  [50, 'error'],
+  [40, 'warning'],
+  [30, 'info'],
+  [10, 'debug'],
+]
+
+/** Whether a key is for the name of a level. Loggers that have such a key give their numbers other meanings than pino. */
+export function isNameKey(key: string): boolean {
+  return NAME_KEY.test(key)
+}
+
+/** Whether a key may have the level of its line. */
+export function isLevelKey(key: string): boolean {
+  return NAME_KEY.test(key) || KEY.test(key) || SEVERITY_KEY.test(key)
+}
+
+/** Whether a key has the level only if no other key has it. */
+export function isSeverityKey(key: string): boolean {
+  return SEVERITY_KEY.test(key)
+}
+
+/** The key with the level of a line. Undefined if no key has a known level. */
+export function levelKeyOf(line: Readonly<Record<string, unknown>>): string | undefined {
+  const keys = Object.keys(line).filter((key) => isLevelKey(key) && levelOf(line[key]))
+  const [named, plain, severity] = [NAME_KEY, KEY, SEVERITY_KEY].map((kind) =>
+    keys.find((key) => kind.test(key)),
+  )
+  if (named !== undefined || plain === undefined || severity === undefined) {
+    return named ?? plain ?? severity
+  }
+  // A number beside `"severity":"ERROR"` may be the level of a tank, so the more severe one counts.
+  const isName = (key: string) => Number.isNaN(Number(line[key]))
+  const rankOf = (key: string) => LOG_LEVELS[levelOf(line[key]) as LogLevel]
+  return !isName(plain) && isName(severity) && rankOf(severity) < rankOf(plain) ? severity : plain
+}
+
+/** Reads a name or a number. @returns undefined if it is no known level. */
+export function levelOf(level: unknown): LogLevel | undefined {
+  if (typeof level !== 'string' && typeof level !== 'number') return undefined
+  const word = String(level).trim().toLowerCase()
+  if (!/^\d+(\.\d+)?$/.test(word)) return NAMES.get(word)
+  const number = Number(word)
+  return NAMES.get(SYSLOG[number] ?? '') ?? NUMBERS.find(([from]) => number >= from)?.[1]
+}

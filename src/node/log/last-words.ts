@@ -1,0 +1,199 @@
+// Saves the records that have reached no collector, so that the next start sends them. A node whose collector is there writes nothing.
+// Spec: log.md 8.
+
+import { NEVER } from '../../../protocol/base/time.ts'
+import { CLOCK_SET_MS_MIN } from '../../../protocol/log/clock-offset.ts'
+import { LOG_LEVELS } from '../../../protocol/log/log.ts'
+import type { LogCourier, LogInstant } from '../../../protocol/log/log-courier.ts'
+import { type LogRun, type Shelf, urgentOf } from '../../../protocol/log/log-run.ts'
+import {
+  type DatedRun,
+  restoreRuns,
+  type SavedRuns,
+  saveRuns,
+} from '../../../protocol/log/saved-runs.ts'
+import type { Clock, Timer } from '../../host/host.ts'
+
+/** The file in the state folder. */
+export interface LastWordsFile {
+  /** @param as throws if the content is damaged. @returns undefined if the file is absent or damaged. */
+  readLog<Content>(as: (saved: SavedRuns) => Content): Content | undefined
+  /** @returns false if the write has failed. One that can wait is tried again by the file. */
+  saveLog(saved: SavedRuns, how: Pick<Saving, 'canWait'>): boolean
+  /** Calls back while no other node uses the folder. */
+  borrow(use: () => void): void
+}
+
+interface Saving {
+  /** Whether the present run is saved too. */
+  readonly withOwn: boolean
+  readonly isEnd: boolean
+  /** The write goes on in the background, because one sync can take seconds. */
+  readonly canWait: boolean
+}
+
+/** A collector that is there has saved a record after this time. */
+const UNCONFIRMED_MS = 2_000
+/** The pause between two writes doubles up to this time, so that a flood of records does not wear out the card. */
+const PAUSE_MS_MAX = 600_000
+/** So many runs stay for a collector that wants more levels than the last one. */
+const UNWANTED_RUNS_MAX = 4
+
+/** What the last words need of their node. */
+interface LastWordsNode {
+  readonly own: LogRun
+  readonly courier: LogCourier
+  readonly clock: Pick<Clock, 'now' | 'timer'>
+  instant(): LogInstant
+  bootId(): string
+  /** The file has a write to begin. */
+  sooner(): void
+}
+
+/** The time between two writes. */
+class Pause {
+  #beganAt = -NEVER
+  #ms = 0
+
+  get endAt(): number {
+    return this.#beganAt + this.#ms
+  }
+
+  begin(now: number): void {
+    const isCalm = now - this.#beganAt > 2 * PAUSE_MS_MAX
+    this.#ms = isCalm ? UNCONFIRMED_MS : Math.min(PAUSE_MS_MAX, 2 * this.#ms)
+    this.#beganAt = now
+  }
+}
+
+/** The last words of one node. */
+export class LastWords {
+  readonly #file: LastWordsFile
+  readonly #own: LogRun
+  readonly #courier: LogCourier
+  readonly #node: LastWordsNode
+  /** It also runs while the node is not started. */
+  readonly #timer: Timer
+  #earlier: DatedRun[] = []
+  /** What matters about the content of the file. Undefined after a failed write. */
+  #saved: string | undefined = ''
+  #lookAt = NEVER
+  /** Whether something severe was logged since the last look. */
+  #hasSevere = false
+  /** Whether the last write may not have ended. */
+  #isPending = false
+  readonly #pause = new Pause()
+  /** Only writes of severe records count here, so that chatter does not delay the first error. */
+  readonly #severePause = new Pause()
+
+  constructor(file: LastWordsFile, node: LastWordsNode) {
+    const { own, courier, clock, instant } = node
+    this.#file = file
+    this.#own = own
+    this.#courier = courier
+    this.#node = node
+    this.#timer = clock.timer(() => this.#look(instant()))
+    this.#timer.unref?.()
+  }
+
+  /** Takes over the runs in the file. */
+  restore(): void {
+    const runs = this.#file.readLog((saved) => restoreRuns(saved, this.#node.bootId())) ?? []
+    const known = [...this.#earlier, this.#own].map(keyOf)
+    const fresh = runs.filter((run) => !known.includes(keyOf(run)))
+    if (fresh.length === 0) return
+    this.#earlier = [...this.#earlier, ...fresh]
+    this.#saved = essenceOf(runs)
+    this.#courier.carry(this.#earlier)
+  }
+
+  /** Something was logged, or a collector has confirmed records. */
+  handleChange({ isSevere }: { readonly isSevere: boolean }): void {
+    // The first severe record decides when to look, because an earlier look would find it not yet late.
+    if (this.#lookAt < NEVER && (this.#hasSevere || !isSevere)) return
+    this.#hasSevere = isSevere
+    const pause = isSevere ? this.#severePause : this.#pause
+    this.#setTimer(Math.max(this.#node.clock.now() + UNCONFIRMED_MS, pause.endAt))
+  }
+
+  /** The node stops, or its process ends. @returns whether the records that matter are safe now. */
+  end(instant: LogInstant): boolean {
+    this.#setTimer(NEVER)
+    if (this.#isPending) this.#saved = undefined
+    const withOwn = this.#courier.hasStranded || urgentOf(this.#own).length > 0
+    return this.#save(instant, { withOwn, isEnd: true, canWait: false }) !== 'failed'
+  }
+
+  #setTimer(at: number): void {
+    this.#lookAt = at
+    this.#timer.set(at)
+  }
+
+  #look(instant: LogInstant): void {
+    const { now, at } = instant
+    const isSevere = this.#hasSevere
+    this.#lookAt = NEVER
+    this.#hasSevere = false
+    const level = this.#courier.hasKeeper(now) ? 0 : (this.#courier.keptLevel ?? NEVER)
+    const urgent = urgentOf(this.#own)
+    const stranded = [...this.#own.shelves].flatMap(([its, shelf]) =>
+      its <= level && shelf.last > shelf.given ? [shelf] : [],
+    )
+    const isLate = (shelf: Shelf, mark: number) =>
+      at - (shelf.get(mark + 1)?.at ?? -NEVER) >= 0.9 * UNCONFIRMED_MS
+    const withOwn =
+      urgent.some((shelf) => isLate(shelf, shelf.safe)) ||
+      stranded.some((shelf) => isLate(shelf, shelf.given))
+    const result = this.#save(instant, { withOwn, isEnd: false, canWait: !isSevere })
+    if (result !== 'same') this.#pause.begin(now)
+    if (result !== 'same' && isSevere) this.#severePause.begin(now)
+    if (result === 'failed' || (!withOwn && urgent.length + stranded.length > 0))
+      this.handleChange({ isSevere: urgent.length > 0 })
+  }
+
+  #save(instant: LogInstant, how: Saving): 'same' | 'written' | 'failed' {
+    if (essenceOf(this.#unsafe(instant, how)) === this.#saved) return 'same'
+    let isWritten = false
+    this.#file.borrow(() => {
+      // Another process may have used the folder while this node was not started.
+      this.restore()
+      const runs = this.#unsafe(instant, how)
+      isWritten = this.#file.saveLog(saveRuns(runs), how)
+      this.#saved = isWritten ? essenceOf(runs) : undefined
+      this.#isPending = how.canWait
+    })
+    if (how.canWait) this.#node.sooner()
+    return isWritten ? 'written' : 'failed'
+  }
+
+  #unsafe({ at, timeMs }: LogInstant, { withOwn, isEnd }: Saving): DatedRun[] {
+    const level = this.#courier.keptLevel ?? NEVER
+    // A short job never hears that chatter is saved, and would send it again after each start.
+    const markOf = ({ safe, given }: Shelf) => (isEnd ? Math.max(safe, given) : safe)
+    const hasUnsafe = (run: LogRun, levelMax: number) =>
+      urgentOf(run).length > 0 ||
+      [...run.shelves].some(([its, shelf]) => its <= levelMax && shelf.last > markOf(shelf))
+    const unsafe = this.#earlier.filter((run) => hasUnsafe(run, NEVER))
+    const surplus = unsafe.filter((run) => !hasUnsafe(run, level)).slice(0, -UNWANTED_RUNS_MAX)
+    const earlier = unsafe.filter((run) => !surplus.includes(run))
+    if (!withOwn) return earlier
+    const bootMs = [this.#courier.bootMs, timeMs - at].find((ms = 0) => ms > CLOCK_SET_MS_MIN)
+    const { node, name, epoch, beganAt, shelves } = this.#own
+    const boot = { bootId: this.#node.bootId(), dates: { endedAt: at, timeMs: bootMs } }
+    return [...earlier, { node, name, epoch, beganAt, shelves, ...boot }]
+  }
+}
+
+function keyOf({ node, epoch }: LogRun): string {
+  return `${node} ${epoch}`
+}
+
+/** Changes with each record except the regular status, which would wear out the card, and when all of a level are safe. */
+function essenceOf(runs: readonly LogRun[]): string {
+  const lastsOf = ({ shelves }: LogRun) =>
+    Array.from(shelves, ([level, { last, lastNews, safe }]) => {
+      const its = level === LOG_LEVELS.error ? last : lastNews
+      return its > safe ? [`${level}:${its}`] : []
+    })
+  return runs.map((run) => `${keyOf(run)} ${lastsOf(run).flat()}`).join('\n')
+}

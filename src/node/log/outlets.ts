@@ -1,0 +1,234 @@
+// The ways on which the records of a node leave it: over its contacts, over a connection to each foreign or earlier collector, and
+// into the state folder.
+// Spec: log.md 5, 7 and 8.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { NEVER } from '../../../protocol/base/time.ts'
+import { LOG_EVENTS, LOG_LEVELS, type LogLevel } from '../../../protocol/log/log.ts'
+import { LogCourier, type Parcel } from '../../../protocol/log/log-courier.ts'
+import type { LogEntry } from '../../../protocol/log/log-run.ts'
+import type { Problems } from '../../base/problems.ts'
+import type { Host } from '../../host/host.ts'
+import type { LogExchange } from './exchange.ts'
+import { LastWords, type LastWordsFile } from './last-words.ts'
+import {
+  LogSender,
+  type LogSenderDiagnostics,
+  type LogSenderOptions,
+  type LogTargetDiagnostics,
+} from './sender.ts'
+
+/** What the outlets need of their node. */
+export interface OutletsNode {
+  readonly exchange: LogExchange
+  readonly problems: Problems
+  /** Undefined without a state folder. */
+  readonly file: LastWordsFile | undefined
+  bootId(): string
+  endpointOf(uuid: Uuid): string | undefined
+  /** pollTimeout() may be sooner than before. */
+  sooner(): void
+  /** Writes all that is queued for peers now, because the process may end. */
+  write(): void
+  /** `isFlushed` may have changed. */
+  settle(): void
+}
+
+/** Collectors answer the first beacon of a node within the shorter time. If that is lost, they answer the second one. */
+const [MET_MS, SOUGHT_MS] = [300, 1_500]
+/** A collector that is a peer, and has no connection after this time, is a problem. */
+const UNREACHED_MS = 15_000
+
+/** The log of one node, once it has a level. */
+export class LogOutlets {
+  readonly sender: LogSender
+  readonly #host: Host
+  readonly #node: OutletsNode
+  readonly #courier: LogCourier
+  readonly #lastWords: LastWords | undefined
+  #isOff = false
+  /** Undefined unless the node is started. */
+  #startedAt: number | undefined
+  #isServing = false
+  #isFinishing = false
+  #isDeferred = false
+
+  constructor(host: Host, options: LogSenderOptions, node: OutletsNode) {
+    this.#host = host
+    this.#node = node
+    this.sender = new LogSender(host, options, node)
+    const own = this.sender.run
+    const courier = new LogCourier(own)
+    this.#courier = courier
+    this.#lastWords =
+      node.file &&
+      new LastWords(node.file, {
+        ...{ own, courier, clock: host.clock },
+        instant: () => this.sender.clock.read(),
+        bootId: () => node.bootId(),
+        sooner: () => node.sooner(),
+      })
+  }
+
+  /** Whether stop() need not wait any longer. */
+  get isFlushed(): boolean {
+    const courier = this.#courier
+    const isDone = courier.isDone && (this.#lastWords === undefined || !courier.isSaving)
+    return this.#isOff || (isDone && this.#host.clock.now() >= this.#metAt)
+  }
+
+  /** Whether more records would push out none that a collector still needs. Collectors with a port of their own do not tell. */
+  get isSent(): boolean {
+    const isSent = this.#courier.isSent && this.#host.clock.now() >= this.#metAt
+    return !this.sender.hasCollector && (this.#isOff || isSent)
+  }
+
+  /** See `LogCourier.hasUnseen()`. */
+  hasUnsent({ isFlushed }: { readonly isFlushed: boolean }): boolean {
+    if (this.#isOff || this.sender.hasCollector) return false
+    const isServed = isFlushed && this.#startedAt !== undefined
+    return this.#courier.hasUnseen(isServed ? this.#host.clock.now() : undefined)
+  }
+
+  setLevel(level: LogLevel | 'off'): void {
+    if (level === 'off') this.flush()
+    this.#isOff = level === 'off'
+    this.sender.setLevel(level)
+    this.#send()
+  }
+
+  start(endpoint: string): void {
+    this.#startedAt = this.#host.clock.now()
+    this.sender.start(endpoint)
+    this.#lastWords?.restore()
+    if (!this.#isServing) this.#serve()
+    this.#sendSoon()
+  }
+
+  log(entry: LogEntry): void {
+    this.sender.log(entry)
+    const { level, event } = entry
+    if (level === LOG_LEVELS.error) this.rush()
+    const isSevere =
+      level === LOG_LEVELS.error || (level === LOG_LEVELS.warning && event === LOG_EVENTS.text)
+    this.#lastWords?.handleChange({ isSevere })
+    this.#sendSoon()
+  }
+
+  handleTimeout(now: number): void {
+    this.sender.handleTimeout(now)
+    if (this.#startedAt === undefined) return
+    if (now >= this.#courier.pollTimeout() || this.#isFinishing) this.#send()
+  }
+
+  pollTimeout(): number {
+    if (this.#startedAt === undefined) return NEVER
+    const metAt = this.#isFinishing && this.#metAt > this.#host.clock.now() ? this.#metAt : NEVER
+    return Math.min(
+      this.sender.pollTimeout(),
+      this.#isOff ? NEVER : this.#courier.pollTimeout(),
+      metAt,
+    )
+  }
+
+  /** Raises a problem for each collector with a port of its own that gets nothing. */
+  check(): void {
+    const { problems } = this.#node
+    const unreached = this.sender.unreached()
+    problems.keep(this, 'log-unsent', [...unreached.keys()])
+    for (const [subject, why] of unreached) {
+      const text = `the collector at ${subject} gets no logs of this node: ${why}`
+      problems.raise(this, 'log-unsent', text, {
+        subject,
+        severity: 'warning',
+        afterMs: UNREACHED_MS,
+      })
+    }
+  }
+
+  /** The node is about to stop, and waits for `isFlushed`. */
+  finish(): void {
+    this.#isFinishing = true
+    this.#courier.setStopping(true)
+    this.#send()
+  }
+
+  /** Sends the new records now, because the process may end before its next turn. */
+  rush(): void {
+    if (this.#startedAt === undefined || this.#isOff) return
+    const parcels = this.#courier.rush(this.sender.clock.read())
+    this.#post(parcels)
+    if (parcels.length > 0) this.#node.write()
+  }
+
+  /** Sends the latest records, because there is no time to wait for collectors. */
+  flush(): void {
+    if (this.#startedAt === undefined || this.#isOff) return
+    this.#post(this.#courier.flush(this.sender.clock.read()))
+  }
+
+  /** @returns whether the records that matter have reached a collector that keeps them, or the state folder. */
+  save(): boolean {
+    return this.#isOff || (this.#lastWords?.end(this.sender.clock.read()) ?? false)
+  }
+
+  async stop(lingerMs: number): Promise<void> {
+    this.#startedAt = undefined
+    this.#isFinishing = false
+    this.#courier.setStopping(false)
+    this.#node.problems.clear(this)
+    await this.sender.stop(lingerMs)
+  }
+
+  diagnostics(): LogSenderDiagnostics {
+    const all = this.sender.diagnostics()
+    const readers = this.#isOff || this.#startedAt === undefined ? [] : this.#courier.diagnostics()
+    const peers = readers.map(({ uuid, sent, dropped }): LogTargetDiagnostics => {
+      const endpoint = this.#node.endpointOf(uuid) ?? ''
+      return { endpoint, state: 'connected', lastError: null, sent, dropped }
+    })
+    return { ...all, collectors: [...peers, ...all.collectors] }
+  }
+
+  /** Until when a node that has only just started waits for collectors that it has not met. Only its own records are not worth that. */
+  get #metAt(): number {
+    const hasNews = this.#courier.runs.some(({ shelves }) =>
+      [...shelves].some(([level, { lastText }]) => lastText > 0 || level === LOG_LEVELS.error),
+    )
+    if (this.#startedAt === undefined || !hasNews) return -NEVER
+    const hasMet = this.#courier.readerCount > 0 || this.sender.hasCollector
+    return this.#startedAt + (hasMet ? MET_MS : SOUGHT_MS)
+  }
+
+  #serve(): void {
+    this.#isServing = true
+    this.#node.exchange.serve({
+      handleWish: (uuid, wish) => {
+        this.#courier.handleWish(uuid, wish, this.sender.clock.read())
+        this.#lastWords?.handleChange({ isSevere: false })
+        this.#send()
+      },
+      handleExit: (uuid) => this.#courier.handleExit(uuid),
+    })
+  }
+
+  #sendSoon(): void {
+    if (this.#isDeferred || this.#startedAt === undefined) return
+    this.#isDeferred = true
+    this.#host.clock.defer(() => {
+      this.#isDeferred = false
+      this.#send()
+    })
+  }
+
+  #send(): void {
+    if (this.#startedAt === undefined) return
+    if (!this.#isOff) this.#post(this.#courier.poll(this.sender.clock.read()))
+    this.#node.sooner()
+    if (this.#isFinishing) this.#node.settle()
+  }
+
+  #post(parcels: readonly Parcel[]): void {
+    for (const parcel of parcels) this.#node.exchange.send(parcel.uuid, parcel.message)
+  }
+}

@@ -1,0 +1,274 @@
+// Receives the logs of nodes: over the contacts of a node, and at a SUB socket to which foreign and earlier nodes connect. log-collector.ts orders the records.
+// Spec: log.md 6 and 7.
+
+import { NO_BYTES } from '../../../protocol/base/bytes.ts'
+import { formatEndpoint } from '../../../protocol/base/endpoints.ts'
+import { NEVER } from '../../../protocol/base/time.ts'
+import {
+  decodeSource,
+  LOG_HEADER,
+  LOG_LEVELS,
+  LOG_RECORD_BYTES_MAX,
+  type LogLevel,
+} from '../../../protocol/log/log.ts'
+import {
+  type CollectedEvent,
+  LogCollector,
+  type LoggingNodeDiagnostics,
+  type LogRefusal,
+} from '../../../protocol/log/log-collector.ts'
+import { NullMechanism, ZMTP_LIMITS } from '../../../protocol/zmtp/zmtp.ts'
+import type { Address, Host, Stream, StreamServer } from '../../host/host.ts'
+import type { Membership } from '../security/membership.ts'
+import { ServiceConnections } from '../transport/service-connections.ts'
+import type { LogExchange, Reading } from './exchange.ts'
+import { Keeping } from './keeping.ts'
+
+/** The settings of a receiver. */
+export interface LogReceiverOptions {
+  /** The least severe level to collect. */
+  readonly level: LogLevel
+  /** How long to hold each record, so that older ones that arrive later can come first. */
+  readonly holdMs: number
+  /** Connections at a time. */
+  readonly connectionsMax: number
+  readonly membership: Membership
+}
+
+/** The callbacks of a receiver. */
+export interface LogReceiverHandlers {
+  /** A record, or a note that records are missing. */
+  event(event: CollectedEvent): void
+  /** Nodes are about to hear that all events so far are saved. */
+  keep?(): void
+  /** pollTimeout() may be sooner than before. */
+  sooner(): void
+}
+
+/** The state of a collector. */
+export interface LogReceiverDiagnostics {
+  /** The endpoints at which it listens. */
+  readonly endpoints: readonly string[]
+  /** The nodes that send their logs now. */
+  readonly connections: number
+  readonly nodes: readonly LoggingNodeDiagnostics[]
+  /** Records that it holds for `holdMs`. */
+  readonly held: number
+  /** Refused messages by reason. */
+  readonly refused: Readonly<Record<LogRefusal, number>>
+  /** How often a connection was refused or closed, by reason. */
+  readonly counters: Readonly<Record<string, number>>
+}
+
+/** Records that are held at a time. */
+const HELD_MAX = 16_384
+/** Nodes that are remembered, connected or not. */
+const NODES_MAX = 4_096
+const LIMITS = { ...ZMTP_LIMITS, messageBytesMax: LOG_RECORD_BYTES_MAX, messageFramesMax: 2 }
+const PROPERTY = LOG_HEADER.toLowerCase()
+
+/** Receives the logs of other nodes. */
+export class LogReceiver {
+  readonly #host: Host
+  readonly #handlers: LogReceiverHandlers
+  readonly #collector: LogCollector
+  readonly #connections: ServiceConnections
+  readonly #servers = new Map<string, StreamServer>()
+  readonly #keeping: Keeping
+  #level: LogLevel
+  #keeps = false
+  #exchange: LogExchange | undefined
+  #reading: Reading | undefined
+  #unreadableCount = 0
+  #isStopped = false
+
+  constructor(host: Host, options: LogReceiverOptions, handlers: LogReceiverHandlers) {
+    const { level, holdMs, connectionsMax, membership } = options
+    this.#host = host
+    this.#handlers = handlers
+    this.#level = level
+    this.#keeping = new Keeping(holdMs)
+    const limits = { heldMax: HELD_MAX, nodesMax: NODES_MAX }
+    this.#collector = new LogCollector({ level, holdMs, ...limits })
+    this.#connections = new ServiceConnections(
+      host,
+      {
+        limits: LIMITS,
+        membership,
+        acceptedMax: connectionsMax,
+        crowded: 'too many connections',
+        begin: () => ({
+          socketType: 'SUB',
+          mechanism: new NullMechanism({ socketType: 'SUB' }),
+        }),
+        connect: () => {
+          throw new Error('a collector dials nobody')
+        },
+      },
+      {
+        event: ({ connection, stream }, event, now) => {
+          const instant = { now, timeMs: host.clock.wall() }
+          if (event.type === 'ready') {
+            const source = decodeSource(event.metadata.get(PROPERTY))
+            const answers = this.#connections.line(connection)?.zmtp.heartbeats === true
+            const about = { source, address: stream.remoteAddress, answers }
+            this.#collector.handleOpen(connection, about, instant)
+            this.#drain()
+          } else if (event.type === 'message') {
+            this.#collector.handleMessage(connection, event.frames, instant)
+          } else if (event.type === 'pong') {
+            this.#collector.handleAnswer(connection, now)
+          }
+        },
+        closed: ({ connection }) => this.#collector.handleClose(connection),
+        drained: () => false,
+        settle: (now) => this.#settle(now),
+      },
+    )
+  }
+
+  /**
+   * Listens at one more address. Port 0 means any port.
+   * @returns the endpoint for the header X-ZRELOG.
+   * @throws NetworkError if the address or port is not available.
+   */
+  async listen(at: Address): Promise<string> {
+    const server = await this.#host.streams.listen(at, (stream: Stream) =>
+      this.#connections.accept(stream),
+    )
+    const endpoint = formatEndpoint(at.address, server.port)
+    this.#servers.set(endpoint, server)
+    return endpoint
+  }
+
+  /** Asks the peers of a node for their logs. @param keeps whether the records are saved. @internal */
+  attach(exchange: LogExchange, { keeps }: { readonly keeps: boolean }): void {
+    const { clock } = this.#host
+    this.#exchange = exchange
+    this.#keeps = keeps
+    this.#reading = exchange.collect({
+      wish: () => ({ level: LOG_LEVELS[this.#level], keeps: this.#keeps }),
+      take: (peer, batch) => {
+        const now = clock.now()
+        this.#collector.handleBatch(peer, batch, { now, timeMs: clock.wall() })
+        if (this.#keeps) this.#keeping.handleBatch(peer, batch, now)
+        this.#settle(now)
+      },
+      refuse: () => this.#unreadableCount++,
+    })
+  }
+
+  /** A collector that saves again may have lost records, so it asks for all that nodes still have. */
+  setKeeps(keeps: boolean): void {
+    if (keeps === this.#keeps || this.#exchange === undefined) return
+    this.#keeps = keeps
+    this.#keeping.poll(NEVER)
+    if (!keeps) {
+      this.#reading?.renew()
+      return
+    }
+    this.#reading?.close()
+    this.#collector.forgetRecords()
+    this.attach(this.#exchange, { keeps })
+  }
+
+  /** Emits what it holds, and tells nodes that it is saved, because their contacts are about to end. */
+  finish(): void {
+    if (!this.#keeps) return
+    this.#report(NEVER)
+    this.#keep(NEVER)
+  }
+
+  /** Changes the least severe level to collect. */
+  setLevel(level: LogLevel): void {
+    this.#level = level
+    this.#reading?.renew()
+    this.#collector.setLevel(level)
+    this.#drain()
+  }
+
+  /** If it is called early, it asks for the timer to be set again. */
+  handleTimeout(now: number): void {
+    const dueAt = this.pollTimeout()
+    if (now < dueAt) {
+      this.#handlers.sooner()
+      return
+    }
+    this.#connections.handleTimeout(now, dueAt)
+    this.#collector.handleTimeout(now)
+    this.#drain()
+    this.#report(now)
+    this.#keep(now)
+    this.#settle(now)
+  }
+
+  pollTimeout(): number {
+    return Math.min(
+      this.#connections.pollTimeout(),
+      this.#collector.pollTimeout(),
+      this.#keeping.pollTimeout(),
+    )
+  }
+
+  /** Closes everything, and reports the records that it still holds. */
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    this.#reading?.close()
+    for (const server of this.#servers.values()) server.close()
+    this.#servers.clear()
+    this.#report(Number.POSITIVE_INFINITY)
+    await this.#connections.stop()
+  }
+
+  /** Endpoints, nodes and refused messages. */
+  diagnostics(): LogReceiverDiagnostics {
+    const { nodes, held, refused } = this.#collector.diagnostics(this.#host.clock.now())
+    const endpoints = [...this.#servers.keys()]
+    const { acceptedCount, counters } = this.#connections
+    const connections = acceptedCount + (this.#exchange?.senderCount ?? 0)
+    const malformed = refused.malformed + this.#unreadableCount
+    return { endpoints, connections, nodes, held, refused: { ...refused, malformed }, counters }
+  }
+
+  #drain(): void {
+    for (let next = this.#collector.pollEffect(); next; next = this.#collector.pollEffect()) {
+      const { connection } = next
+      const zmtp = this.#connections.line(connection)?.zmtp
+      switch (next.type) {
+        case 'subscribe':
+        case 'cancel':
+          zmtp?.[next.type](next.topic)
+          this.#connections.flush(connection)
+          break
+        case 'ping':
+          zmtp?.ping(NO_BYTES)
+          this.#connections.flush(connection)
+          break
+        case 'close':
+          this.#connections.close(connection, 'does not answer')
+          break
+      }
+    }
+  }
+
+  #keep(now: number): void {
+    const receipts = this.#keeping.poll(now)
+    if (receipts.length === 0 || this.#isStopped) return
+    const reading = this.#reading
+    this.#handlers.keep?.()
+    if (this.#keeps && reading === this.#reading)
+      for (const { peer, number } of receipts) reading?.keep(peer, number)
+  }
+
+  #settle(now: number): void {
+    if (this.#isStopped) return
+    this.#report(now)
+    this.#handlers.sooner()
+  }
+
+  #report(now: number): void {
+    for (let next = this.#collector.pollEvent(now); next; next = this.#collector.pollEvent(now)) {
+      this.#handlers.event(next)
+    }
+  }
+}

@@ -1,0 +1,105 @@
+// The owner's side of an admission: it grants the key of a newcomer, and gives it the network key and the list.
+// Spec: device.md 9.
+
+import { packEntries } from '../../../protocol/devices/entries.ts'
+import type { Granted } from '../../../protocol/devices/standing.ts'
+import { PairingError, UsageError } from '../../errors.ts'
+import type { Host } from '../../host/host.ts'
+import { asOfNow, findKey } from '../security/key-file.ts'
+import { type Description, ListEditor } from '../security/list-editor.ts'
+import { formatForNewcomer, NetworkKey } from '../security/network-key.ts'
+import { OwnDevice } from '../security/own-device.ts'
+import type { Conversation } from './conversation.ts'
+
+/** The keys of a machine that admits others. */
+export interface OwnerKeys {
+  /** The key of the network, the text of its file, or its path. A former key that the network still accepts is not passed on. */
+  readonly networkKey: NetworkKey | string
+  /** The path of the owner's device key, as in the options of a node. */
+  readonly deviceKey?: string | undefined
+}
+
+/** A machine that is a device now. */
+export interface Admitted {
+  /** Its public key: 64 hexadecimal digits. */
+  readonly id: string
+  readonly name: string
+  readonly roles: readonly string[]
+}
+
+/**
+ * Decides what the list says about a newcomer.
+ * @param listed its present entry, if it has one. @param wish the name that it would like.
+ * @returns undefined if it needs a new key. @throws UsageError if it cannot be admitted.
+ */
+export type Describe = (
+  listed: Granted | undefined,
+  wish: string,
+) => (Description & { readonly replaced?: Granted | undefined }) | undefined
+
+/** @throws UsageError if there is no key. */
+export function networkKeyOf(host: Host, { networkKey }: OwnerKeys): NetworkKey {
+  const key = typeof networkKey === 'string' ? findKey(host, networkKey) : networkKey
+  if (key instanceof NetworkKey) return asOfNow(host, key)
+  throw new UsageError('networkKey has to be a NetworkKey, or the path or text of a key file')
+}
+
+/** An owner that admits machines. */
+export class Admitter {
+  readonly editor: ListEditor
+  /** The public half of the recovery key. */
+  readonly network: string
+  readonly #device: OwnDevice
+  readonly #keyText: string
+
+  /** @throws UsageError unless this machine is an owner. */
+  static async open(host: Host, keys: OwnerKeys): Promise<Admitter> {
+    const key = networkKeyOf(host, keys)
+    const device = OwnDevice.find(host, key, keys.deviceKey)
+    if (device === undefined) {
+      throw new UsageError('this machine has no list of devices: begin one with lyre devices init')
+    }
+    device.prepare(await host.ciphers())
+    return new Admitter(device, formatForNewcomer(key))
+  }
+
+  private constructor(device: OwnDevice, keyText: string) {
+    this.editor = new ListEditor(device)
+    this.editor.checkOwner()
+    this.network = device.list.network
+    this.#device = device
+    this.#keyText = keyText
+  }
+
+  /**
+   * Resolves when the newcomer has saved everything.
+   * @param granted called when the grant is on our disk.
+   * @throws PairingError or TimeoutError if the newcomer fails; UsageError if this side does.
+   */
+  async admit(
+    talk: Conversation,
+    describe: Describe,
+    granted?: (id: string) => void,
+  ): Promise<Admitted> {
+    const { notary, list } = this.#device
+    // Its second key may be left from an earlier admission.
+    for (const isRenewal of [false, true, true]) {
+      talk.send({ type: 'ask', network: this.network, isRenewal })
+      const { id, signature, name: wish } = await talk.receive('device')
+      if (!notary.verify(id, 'ADMISSION', talk.challenge, signature)) break
+      const { devices, revoked } = this.editor.standing
+      const description = revoked.has(id) ? undefined : describe(devices.get(id), wish)
+      if (description === undefined) continue
+      this.editor.grant(id, description, description.replaced)
+      granted?.(id)
+      talk.send({
+        type: 'grant',
+        keyText: this.#keyText,
+        entries: packEntries(list.entries.values()),
+      })
+      await talk.receive('saved')
+      return { id, name: description.name, roles: description.roles }
+    }
+    throw new PairingError('failed', 'the other machine has no device key of its own')
+  }
+}

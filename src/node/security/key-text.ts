@@ -1,0 +1,95 @@
+// Reads the text of a key file in the forms in which people store it. Variables, dashboards and editors change its line feeds, quotes
+// and encoding. The keys themselves survive that, because Z85 has no spaces, quotes or backslashes.
+
+import { decodeCertificate, decodeZ85 } from '../../../protocol/security/certificate.ts'
+import { KEY_BYTES } from '../../../protocol/security/curve.ts'
+import { isRandom } from '../../base/secrets.ts'
+import { UsageError } from '../../errors.ts'
+
+/** A field, or the name of the section that begins with it. */
+const FIELD = /(?:(curve|former)\s*)?(public-key|secret-key|until)\s*=\s*["']*([^\s"']*)/g
+const KEY_FIELD = /(?:public|secret)-key\s*=/
+
+/** The field of a key whose nodes need a device key too. */
+export const DEVICE_FIELD = 'lyre/device-key'
+/** The id of the network. */
+export const ID_FIELD = 'lyre/network'
+
+/** The fields of a key file, by section and name: `curve/public-key`. */
+export function fieldsOf(given: string): ReadonlyMap<string, string> {
+  const text = plainOf(given)
+  const exact = decodeCertificate(text)
+  if (exact.has('curve/secret-key')) return exact
+  // In a single line, the first comment would hide everything.
+  const lines = text.trim().split(/[\r\n]/)
+  const kept = lines.length > 1 ? lines.filter((line) => !/^\s*#/.test(line)) : lines
+  const words = kept.join(' ').replace(/\s+/g, ' ')
+  const fields = new Map<string, string>()
+  let section = 'curve'
+  for (const [, begun, name, value = ''] of words.matchAll(FIELD)) {
+    section = begun ?? section
+    fields.set(`${section}/${name}`, value)
+  }
+  if (/device-key ?=/.test(words)) fields.set(DEVICE_FIELD, 'needed')
+  const [, networkId] = /\bnetwork ?= ?["\u201c]? ?([\da-f]{16})/.exec(words) ?? []
+  if (networkId !== undefined) fields.set(ID_FIELD, networkId)
+  return fields
+}
+
+/** Whether a text is the content of a key file in any form that NetworkKey.parse() reads, or half of a key, and so not a path. */
+export function looksLikeKey(text: string): boolean {
+  return KEY_FIELD.test(plainOf(text)) || isBareKey(text)
+}
+
+/** Whether a text is the 40 characters of a public or secret key. Many paths are valid Z85 too, but have none of its rare signs. */
+export function isBareKey(given: string): boolean {
+  const text = given.trim()
+  const isZ85 = text.length === 40 && decodeZ85(text)?.length === KEY_BYTES
+  return isZ85 && /[^\w./:-]/.test(text) && isRandom(text)
+}
+
+/** A file with a key as its name would show the key to everybody. @throws UsageError if the path is a key. */
+export function refuseKey(what: string, path: string): void {
+  if (looksLikeKey(path)) throw new UsageError(`${what} has to be a path, but looks like a key`)
+}
+
+/** Undoes base64, wide encodings and escapes. */
+function plainOf(given: string): string {
+  // Keys are ASCII, so UTF-16 and UTF-32 that were read as UTF-8 only have zeros and a mark too many.
+  const narrow = (text: string): string =>
+    text.replace(/[\0\ufeff\ufffd\xfe\xff]|\xef\xbb\xbf/g, '')
+  const text = unescaped(narrow(given))
+  const decoded = unescaped(narrow(fromBase64(text)))
+  return KEY_FIELD.test(decoded) ? decoded : text
+}
+
+const ESCAPES: ReadonlyMap<string, string> = new Map([
+  ['n', '\n'],
+  ['r', '\r'],
+  ['t', '\t'],
+])
+
+/** Escapes may have been escaped again. Word processors curl quotes. */
+function unescaped(text: string): string {
+  return text
+    .replace(/\\+(?:u([\da-f]{4})|([nrt]))?/g, (_, code?: string, letter = '') =>
+      code === undefined
+        ? (ESCAPES.get(letter) ?? '')
+        : String.fromCharCode(Number.parseInt(code, 16)),
+    )
+    .replace(/[\u2018\u2019\u201c-\u201e]/g, '"')
+}
+
+/** Empty if the text is not base64 or base64url. */
+function fromBase64(text: string): string {
+  try {
+    return atob(
+      text
+        .replace(/[\s"']/g, '')
+        .replaceAll('-', '+')
+        .replaceAll('_', '/'),
+    )
+  } catch {
+    return ''
+  }
+}

@@ -1,0 +1,58 @@
+// The problem `peer-restarting`: a program that a service manager starts again and again looks healthy most of the time.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import { ID_HEADER } from '../../../protocol/zre/zre.ts'
+import type { Problems } from '../../base/problems.ts'
+import { ownedId } from './recognition.ts'
+
+/** So many new starts after a crash within this time are a loop. */
+const [RESTARTS_MAX, RESTARTS_MS] = [3, 600_000]
+/** A loop is over if its program has run for this multiple of its last life, and at least a minute. */
+const [LIVES_FACTOR, RUNNING_MS_MIN] = [2, 60_000]
+const NODES_MAX = 256
+
+/** Counts the restarts of the peers of one node. */
+export class CrashLoops {
+  readonly #problems: Problems
+  /** By stable id and device, or else by name. The last time is last. */
+  readonly #restartAts = new RecentMap<string, readonly number[]>(NODES_MAX)
+
+  constructor(problems: Problems) {
+    this.#problems = problems
+  }
+
+  /** A peer has taken the place of one that has gone without a goodbye. */
+  handleReturn(
+    former: {
+      readonly uuid: Uuid | undefined
+      readonly id: string | undefined
+      readonly device?: string | undefined
+    },
+    { uuid, name, headers, device }: Peer,
+    now: number,
+  ): void {
+    if (uuid === former.uuid) return
+    const id = headers[ID_HEADER]
+    const topic = id === undefined ? name : ownedId(id, device?.id)
+    // A container may have a new state folder after each start.
+    const formerTopic = former.id === undefined ? name : ownedId(former.id, former.device)
+    const before = this.#restartAts.get(formerTopic) ?? []
+    const ats = [...before.filter((at) => now - at < RESTARTS_MS), now]
+    this.#restartAts.set(topic, ats.slice(-RESTARTS_MAX))
+    if (ats.length < RESTARTS_MAX) return
+    const lifeMs = now - (ats.at(-2) as number)
+    const text = `${name} crashes and starts again and again: look at its log`
+    this.#problems.raise(this, 'peer-restarting', text, {
+      subject: name,
+      severity: id === undefined ? 'warning' : 'problem',
+      lastsMs: Math.max(RUNNING_MS_MIN, LIVES_FACTOR * lifeMs),
+    })
+  }
+
+  clear(): void {
+    this.#restartAts.clear()
+    this.#problems.clear(this)
+  }
+}

@@ -1,0 +1,63 @@
+// Adds the codes of reasons that have only a text, so that findings compare codes. Diagnostics that an older version saved as JSON
+// lack them, and so do unreachable peers: Harmony keeps the text alone.
+
+import type { PeerDiagnostics } from '../../../../protocol/peers/peer-record.ts'
+import { type FailureCode, failureCodeOf } from '../../discovery/failure-codes.ts'
+import type { InterfaceChoice, SkipCode } from '../../discovery/interfaces.ts'
+import type { Evidence } from './evidence.ts'
+
+/** A peer with the reason why it is unreachable. */
+export interface CodedPeer extends PeerDiagnostics {
+  /** `handshake-lost`: the connection ended before both sides had agreed on the protocol. */
+  readonly unreachableCode: FailureCode | 'handshake-lost'
+}
+
+/** Evidence with all codes. */
+export interface CodedEvidence extends Evidence {
+  readonly peers: readonly CodedPeer[]
+}
+
+/** Adds the missing codes. */
+export function withCodes(evidence: Evidence): CodedEvidence {
+  const { interface: choice, beacon, peers } = evidence
+  const failures = beacon?.failures.map((failure) => {
+    return { ...failure, code: failure.code ?? failureCodeOf(failure.error) }
+  })
+  return {
+    ...evidence,
+    interface: choice && choiceWithCodes(choice),
+    beacon: beacon && { ...beacon, failures: failures ?? [] },
+    peers: peers.map((peer) => ({ unreachableCode: unreachableCodeOf(peer), ...peer })),
+  }
+}
+
+function choiceWithCodes(choice: InterfaceChoice): InterfaceChoice {
+  const { unlisted } = choice
+  return {
+    chosen: choice.chosen.map((chosen) =>
+      chosen.reason.startsWith('asked for as ') ? { ...chosen, named: true } : chosen,
+    ),
+    skipped: choice.skipped.map((skipped) => {
+      const code: SkipCode | undefined = skipped.code
+      return { ...skipped, code: code ?? skipCodeOf(skipped.reason) }
+    }),
+    ...(unlisted !== undefined && {
+      unlisted: { ...unlisted, code: unlisted.code ?? failureCodeOf(unlisted.error) },
+    }),
+  }
+}
+
+/** Findings treat all codes alike, except the first two. */
+function skipCodeOf(reason: string): SkipCode {
+  if (reason.startsWith('cannot listen')) return 'cannot-listen'
+  return reason === 'IPv6 is switched off' ? 'ipv6-off' : 'other-kind'
+}
+
+function unreachableCodeOf({ unreachable }: PeerDiagnostics): CodedPeer['unreachableCode'] {
+  return unreachable?.includes('handshake') ? 'handshake-lost' : failureCodeOf(unreachable)
+}
+
+/** Whether a counter of diagnostics() is about connections that were closed because of malformed messages. */
+export function isMalformed(counter: string): boolean {
+  return counter === 'hello-refused' || counter.startsWith('refused: zre.md')
+}

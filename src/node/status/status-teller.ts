@@ -1,0 +1,95 @@
+// Tells the status of this node to the peers that ask for it.
+// Spec: status.md.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { groupOfChannel } from '../../../protocol/channels/channels.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import {
+  CLOCK_SLACK_MS,
+  encodeStatus,
+  type NodeStatus,
+  STATUS_CHANNEL,
+} from '../../../protocol/status/status.ts'
+import { Alarm } from '../../base/alarm.ts'
+import type { LyreEvent } from '../../base/events.ts'
+import type { NodeClock } from '../../base/node-clock.ts'
+import { type Queues, SlowPeers } from '../../base/slow-peers.ts'
+
+/** What the teller needs of its node. */
+export interface TellerNode extends Queues {
+  readonly clock: NodeClock
+  readonly messageBytesMax: number
+  statusFor(uuid: Uuid): NodeStatus
+  /** Whether a peer has promised to understand a status. Some programs join every group. */
+  tellsStatus(uuid: Uuid): boolean
+  send(uuid: Uuid, message: Uint8Array): void
+  /** Ends the losses of the node, if the peer may ask for that, and this group acknowledges them. */
+  acknowledge(peer: Peer, group: string): void
+}
+
+const GROUP = groupOfChannel(STATUS_CHANNEL)
+const INTERVAL_MS = 1_000
+/** No event tells that the wall clock has been set. */
+const CLOCK_CHECK_MS = 10_000
+/** What a message has beside its content: the header of a WHISPER and the mark of the channel. */
+const HEADER_BYTES = 64
+
+/** The peers that ask one node. */
+export class StatusTeller {
+  readonly #node: TellerNode
+  readonly #askers = new Set<Uuid>()
+  readonly #slowPeers: SlowPeers
+  readonly #alarm: Alarm
+  readonly #clockAlarm: Alarm
+  #toldAt = Number.NEGATIVE_INFINITY
+  /** The wall clock minus the monotonic one, at the last check. */
+  #offsetMs = 0
+
+  constructor(node: TellerNode) {
+    this.#node = node
+    this.#slowPeers = new SlowPeers(node, (uuid) => this.#tell(uuid))
+    this.#alarm = new Alarm(node.clock, () => {
+      this.#toldAt = node.clock.now()
+      for (const uuid of this.#askers) this.#tell(uuid)
+    })
+    this.#clockAlarm = new Alarm(node.clock, () => this.#watchClock(true))
+  }
+
+  /** The node has this event, which may be about a group that the application does not see. */
+  handleEvent(event: LyreEvent): void {
+    if (event.type === 'join' && event.group === GROUP) {
+      const { uuid } = event.peer
+      if (this.#node.tellsStatus(uuid)) this.#askers.add(uuid)
+      this.#tell(uuid)
+      this.#watchClock(this.#askers.size > 1)
+    } else if (event.type === 'join' && event.group.startsWith(`${GROUP}/`)) {
+      this.#node.acknowledge(event.peer, event.group)
+    } else if (event.type === 'exit' || (event.type === 'leave' && event.group === GROUP)) {
+      this.#askers.delete(event.peer.uuid)
+      if (this.#askers.size > 0) return
+      this.#alarm.clear()
+      this.#clockAlarm.clear()
+    }
+  }
+
+  /** The problems or the version have changed. */
+  handleChange(): void {
+    if (this.#askers.size > 0)
+      this.#alarm.by(Math.max(this.#node.clock.now(), this.#toldAt + INTERVAL_MS))
+  }
+
+  /** @param isKnown whether a peer has been told the clock before. */
+  #watchClock(isKnown: boolean): void {
+    const { clock } = this.#node
+    const offsetMs = clock.wall() - clock.now()
+    if (isKnown && Math.abs(offsetMs - this.#offsetMs) >= CLOCK_SLACK_MS) this.handleChange()
+    this.#offsetMs = offsetMs
+    if (this.#askers.size > 0) this.#clockAlarm.within(CLOCK_CHECK_MS)
+  }
+
+  #tell(uuid: Uuid): void {
+    if (!this.#askers.has(uuid) || this.#slowPeers.mustWait(uuid)) return
+    const node = this.#node
+    node.send(uuid, encodeStatus(node.statusFor(uuid), node.messageBytesMax - HEADER_BYTES))
+  }
+}

@@ -1,0 +1,44 @@
+// Asks peers what they have read, so that this node can free the messages that it keeps for them.
+// Spec: zmtp.md 8.6.
+
+import type { Mailbox } from '../../../protocol/peers/mailbox.ts'
+import type { Host } from '../../host/host.ts'
+import type { Link } from './link.ts'
+import { PingNumbers } from './ping-numbers.ts'
+
+/**
+ * A peer is asked after this many bytes, or after a quarter of `keptBytesMax` if that is less. Each request costs both sides a
+ * system call and a turn: with one for each 128 KiB, small messages take a twentieth longer.
+ */
+const LINK_BYTES = 1_048_576
+const KEPT_SHARE = 4
+/**
+ * All links together may write this many bytes between two requests, because memory that can be used again soon is faster than new
+ * memory. A single link may always write the other number.
+ */
+const TOTAL_BYTES = 8_388_608
+const LINK_BYTES_MIN = 131_072
+
+/** Decides when the peers of a node are asked. */
+export class ConfirmationRequests {
+  readonly #clock: Host['clock']
+  readonly #numbers: PingNumbers
+  readonly #linkBytes: number
+
+  constructor({ clock, random }: Host, keptBytesMax: number) {
+    this.#clock = clock
+    this.#numbers = new PingNumbers((count) => random(count))
+    this.#linkBytes = Math.min(LINK_BYTES, keptBytesMax / KEPT_SHARE)
+  }
+
+  /** Whether a link has written enough since the last request. */
+  isDue(link: Link, linkCount: number): boolean {
+    const shareBytes = Math.max(LINK_BYTES_MIN, TOTAL_BYTES / linkCount)
+    return link.resumable && link.unaskedBytes >= Math.min(this.#linkBytes, shareBytes)
+  }
+
+  /** Asks behind everything that was written. */
+  send(link: Link, mailbox: Mailbox | undefined): void {
+    link.ask(this.#numbers.next(), this.#clock.now(), mailbox)
+  }
+}

@@ -1,0 +1,74 @@
+// Shares each turn of the event loop between connections, so that one that sends very much cannot delay the others. libuv reads
+// up to 2 MiB from one socket in a row, and handling that many small messages can take a second.
+
+import type { Clock } from '../../host/host.ts'
+
+/** The highest cost of all connections together in one turn, in bytes. */
+const TURN_COST_MAX = 4_194_304
+/** The cost that each connection may have in any case, however many there are. */
+const TURN_COST_MIN = 131_072
+
+/** A connection, with what it has cost. */
+export interface TurnTaker {
+  /** The turn that `cost` is about. */
+  turn: number
+  cost: number
+  /** Whether it has used up its share and waits for the next turn. */
+  resting: boolean
+}
+
+/** The current turn, and the connections that wait for the next one. */
+export class FairTurns<Taker extends TurnTaker> {
+  readonly #clock: Clock
+  readonly #next: (takers: readonly Taker[]) => void
+  #turn = 0
+  #cost = 0
+  #isEndAwaited = false
+  #resting: Taker[] = []
+  #share = TURN_COST_MAX
+
+  /** @param next is called in the next turn with the connections that rested. */
+  constructor(clock: Clock, next: (takers: readonly Taker[]) => void) {
+    this.#clock = clock
+    this.#next = next
+  }
+
+  /** Adds to the cost of a connection. Small costs do not need a turn to end, so a quiet node pays nothing for this. */
+  spend(taker: Taker, cost: number): void {
+    if (taker.turn !== this.#turn) {
+      taker.turn = this.#turn
+      taker.cost = 0
+    }
+    taker.cost += cost
+    this.#cost += cost
+    if (this.#isEndAwaited || this.#cost < TURN_COST_MIN) return
+    this.#isEndAwaited = true
+    this.#clock.defer(this.#end)
+  }
+
+  /** The cost that a connection may still have in this turn. */
+  leftOf({ turn, cost }: Taker): number {
+    const own = turn === this.#turn ? cost : 0
+    const left = Math.max(TURN_COST_MAX - this.#cost, TURN_COST_MIN - own)
+    return Math.min(this.#share - own, left)
+  }
+
+  /** A connection has used up its share. */
+  rest(taker: Taker): void {
+    taker.resting = true
+    this.#resting.push(taker)
+  }
+
+  /** A closure inside spend() would make each of its calls allocate. */
+  readonly #end = (): void => {
+    const takers = this.#resting
+    this.#resting = []
+    this.#turn++
+    this.#cost = 0
+    this.#isEndAwaited = false
+    this.#share = Math.max(TURN_COST_MIN, TURN_COST_MAX / Math.max(1, takers.length))
+    if (takers.length === 0) return
+    for (const taker of takers) taker.resting = false
+    this.#next(takers)
+  }
+}

@@ -1,0 +1,316 @@
+// One connection of a mesh. `Link` has the data of mesh.ts about it. Subclasses carry the messages: ZmtpLink as bytes, and the
+// simulator's MessageLink as objects. A link is one object with a subclass instead of two objects, because creating the second one
+// takes 7 % of the time when many nodes come and go.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import type { WireError } from '../../../protocol/base/errors.ts'
+import type { Claim } from '../../../protocol/devices/device.ts'
+import type { ContactOffer, Continuation } from '../../../protocol/peers/effects.ts'
+import type { KeptMessages, Mailbox, Mark, Wire } from '../../../protocol/peers/mailbox.ts'
+import type { ConnectionId } from '../../../protocol/peers/peer-record.ts'
+import type {
+  Agreement,
+  ContactToken,
+  KnownContact,
+} from '../../../protocol/zmtp/contact-mechanism.ts'
+import type { Roll, RollCall } from '../../../protocol/zmtp/rolls.ts'
+import type { ZmtpLimits } from '../../../protocol/zmtp/zmtp.ts'
+import { HELLO_BYTES_MAX, type ZreCommand, type ZreMessage } from '../../../protocol/zre/zre.ts'
+import type { Stream, StreamHandlers } from '../../host/host.ts'
+import type { Membership } from '../security/membership.ts'
+import { type Counts, countMessage, type Tap, type Traffic } from './traffic.ts'
+
+/** The data about a node that its links need. */
+export interface LinkOptions {
+  readonly uuid: Uuid
+  /** The limits for peers. Before its HELLO, a peer can send at most STRANGER_BYTES_MAX in a message. */
+  readonly zmtp: ZmtpLimits
+  /** Encrypts the connections of a sealed network. */
+  readonly membership: Membership
+  readonly traffic: Traffic
+  /** Called for each message, before the node acts on it. */
+  readonly tap?: Tap | undefined
+}
+
+/**
+ * Deadline for the handshake of a connection that we dial. It is longer than for accepted connections, because a process with
+ * many nodes accepts only one connection per node and turn, and dialling again would add to its work.
+ */
+export function dialTimeoutMs({ handshakeTimeoutMs }: ZmtpLimits): number {
+  return 3 * handshakeTimeoutMs
+}
+
+/** The largest HELLO, and the largest message before it, so that strangers cannot make us allocate more. */
+export const STRANGER_BYTES_MAX = HELLO_BYTES_MAX + 64
+
+/** An event of a link. Messages are separate. */
+export type LinkEvent =
+  /**
+   * The handshake is done. `sequence`: an older Lyre wants to continue after this message. `agreement`: the result of the handshake
+   * about the contact, if both sides can continue one.
+   */
+  | {
+      readonly type: 'ready'
+      readonly uuid: Uuid | undefined
+      readonly sequence: number | undefined
+      readonly agreement: (Agreement & ContactOffer) | undefined
+      readonly claim?: Claim | undefined
+    }
+  /** The answer to the ping() with this number. */
+  | { readonly type: 'pong'; readonly number: number | undefined }
+  | RollCall
+  | Roll
+  /** Several frames were read, but no whole message. There may be more to read. */
+  | { readonly type: 'passed' }
+  /** The other side broke the protocol. Nothing follows. */
+  | { readonly type: 'closed'; readonly error: WireError }
+
+/** The functions of the mesh that its links call. */
+export interface LinkOwner {
+  readonly sent: Counts
+  readonly tap: Tap | undefined
+  open(link: Link): void
+  /** Bytes have arrived. @returns the time, which counts for all messages in them. */
+  hear(link: Link): number
+  /** The link has taken the bytes that arrived, so its messages can be read. */
+  read(link: Link, bytes: number, now: number): void
+  drain(link: Link): void
+  close(link: Link, reason: string, nobodyListens: boolean): void
+}
+
+/** Returns what an accepted connection has to prove in order to continue a contact. */
+export type ContactWith = (uuid: Uuid) => KnownContact | undefined
+
+/** A connection that this node dials. */
+export interface Dial {
+  readonly endpoint: string
+  /** The contact that continues over the connection. */
+  readonly continues: Continuation | undefined
+}
+
+/** Creates the link of a connection. @param dial undefined if the connection was accepted. */
+export type CreateLink = (owner: LinkOwner, connection: ConnectionId, dial?: Dial) => Link
+
+/** A PING without an answer. */
+interface Ping {
+  readonly number: number
+  readonly at: number
+  /** How many bytes of the link were queued before it. */
+  readonly position: number
+  /** How many messages of the contact were written before it. */
+  readonly count: number
+  /** The position of the mailbox. */
+  readonly mark: Mark | undefined
+}
+
+/** The most PINGs without an answer, because the other side does not answer more at once (zmtp.md 5.3). */
+const PINGS_MAX = 16
+/** How long the other side may send without hearing that its data arrives (zmtp.md 8.7). */
+const PROGRESS_MS = 1_000
+/** A piece of this size may have been on its way for a long time. */
+const LARGE_PIECE_BYTES = 32_768
+
+/** One connection, accepted or dialled. If its contact can be continued, it keeps unconfirmed messages, even after it is lost. */
+export abstract class Link implements StreamHandlers, Wire, KeptMessages {
+  readonly connection: ConnectionId
+  /** Set before the link gets any event. */
+  stream!: Stream
+  /** Whether the link belongs to the mesh: false after it was closed, refused or lost. */
+  live = false
+  /** Whether TCP is connected. */
+  isOpen: boolean
+  /** Whether the handshake is done. */
+  up = false
+  /** Whether its peer is known, by its HELLO or because it continues an earlier contact. */
+  known = false
+
+  /** Whether harmony.ts has stopped reading from it. */
+  held = false
+  /** Whether Mesh.resume() was called, and delivery has not begun yet. */
+  resuming = false
+
+  /** Whether it waits for the next flush. */
+  dirty = false
+  /** Whether Mesh.write() was called since the last flush. */
+  told = false
+  /** Whether a PING has to follow the messages of the next flush. */
+  asks = false
+  /** Whether the stream has to end once the mailbox is empty, because the mesh stops. */
+  ending = false
+  /** Whether the stream has ended, so that nothing can be written. */
+  ended = false
+
+  /**
+   * Whether this node sends messages over it. It does so over dialled connections, and over accepted ones after Mesh.share().
+   */
+  writes: boolean
+  /** Whether both sides can continue their contact over another connection. */
+  resumable = false
+  token: ContactToken = ''
+  /** Whether a mailbox was written over this link. */
+  hasMailbox = false
+  /** How many messages of the contact the other side is known to have. */
+  confirmed = 0
+  /** PINGs without an answer, in order. */
+  #pings: Ping[] | undefined = undefined
+  /** The position at which the last PING was queued. */
+  #pingedTo = 0
+
+  /** Since when data arrives whose sender waits for an answer. */
+  readingSince: number | undefined = undefined
+  #reportedAt = Number.NEGATIVE_INFINITY
+
+  /** Bytes of the message that poll() returned last, without the ZMTP framing. */
+  messageBytes = 0
+
+  // For fair-turns.ts.
+  turn = 0
+  cost = 0
+  resting = false
+
+  // For unread-memory.ts.
+  countedBytes = 0
+  unreadSince: number | undefined = undefined
+
+  protected readonly owner: LinkOwner
+
+  constructor(owner: LinkOwner, connection: ConnectionId) {
+    this.owner = owner
+    this.connection = connection
+    this.isOpen = connection < 0
+    this.writes = connection > 0
+  }
+
+  /** Whether messages can be written. */
+  abstract get ready(): boolean
+  /** Whether the other side answers ping(). */
+  abstract get heartbeats(): boolean
+  /** Bytes that are queued and not passed to the stream yet. */
+  abstract get outputBytes(): number
+  /** Memory of everything that arrived and was not returned by poll(). */
+  abstract get unreadBytes(): number
+
+  /** @returns the next message or event, or undefined if more bytes are needed. */
+  abstract poll(now: number): ZreMessage | LinkEvent | undefined
+  /** Queues a message. @returns its bytes, counted like `messageBytes`. */
+  protected abstract queue(command: ZreCommand, sequence: number): number
+  /** Queues a PING behind all messages that were queued before it. */
+  protected abstract ping(number: number): void
+  /** Queues a PONG that answers no PING. */
+  protected abstract reportProgress(): void
+  /** Queues a call for the roll of the other side, or our roll. */
+  abstract sendRoll(command: RollCall | Roll): void
+  /** How many bytes were queued since keep(). */
+  protected abstract get position(): number
+  /** Memory of everything that is kept until the other side confirms it. */
+  abstract get keptBytes(): number
+  /** Keeps everything that is written from now on until free(). */
+  abstract keep(): void
+  /** Frees the memory up to a position, because the other side has everything before it. */
+  protected abstract free(position: number): void
+  /**
+   * Queues the messages that another link of the same contact has kept, except the first `read` messages of the contact.
+   * @returns how many of these messages came from the application.
+   */
+  abstract repeat(other: KeptMessages, read: number): number
+  /** Passes everything that is queued to the stream. */
+  abstract writeOutput(): void
+
+  /** When handleTimeout() has something to do; Infinity if never. */
+  abstract pollTimeout(): number
+  /** Closes the link if the other side is late: poll() then returns `closed`. */
+  abstract handleTimeout(now: number): void
+  /** Restarts the deadline, because this node was not reading. */
+  abstract excuse(now: number): void
+
+  /**
+   * Asks the other side to confirm everything that was written so far.
+   * @param number identifies the PING. It must be impossible to guess, because an answer frees memory.
+   */
+  ask(number: number, now: number, mailbox: Mailbox | undefined): void {
+    const pings = this.#pings ?? []
+    if (!this.heartbeats || pings.length >= (this.resumable ? PINGS_MAX : 1)) return
+    this.#pings = pings
+    const { position } = this
+    const count = mailbox?.writtenCount ?? 0
+    pings.push({ number, at: now, position, count, mark: mailbox?.mark() })
+    this.#pingedTo = position
+    this.ping(number)
+  }
+
+  /** Bytes that were written since the last PING. */
+  get unaskedBytes(): number {
+    return this.position - this.#pingedTo
+  }
+
+  /** A PONG arrived. @returns the PING that it answers, if there is one. */
+  handlePong(number: number | undefined): Ping | undefined {
+    const index = this.#pings?.findIndex((ping) => ping.number === number) ?? -1
+    const ping = this.#pings?.[index]
+    if (ping === undefined) return undefined
+    this.#pings?.splice(0, index + 1)
+    if (this.#pings?.length === 0) this.#pings = undefined
+    if (this.resumable) {
+      this.confirmed = Math.max(this.confirmed, ping.count)
+      this.free(ping.position)
+    }
+    return ping
+  }
+
+  /** Bytes have arrived. */
+  handleBytes(bytes: number, now: number): void {
+    if (this.up) this.readingSince ??= bytes < LARGE_PIECE_BYTES ? now : this.#reportedAt
+  }
+
+  /** Everything that has arrived was read. Tells the other side so if it has had no answer for a while. */
+  handleRead(now: number, progressMs: number): void {
+    const since = this.readingSince
+    if (since === undefined || !this.resumable) return
+    if (this.outputBytes > 0) {
+      this.readingSince = undefined
+    } else if (now - since >= Math.min(PROGRESS_MS, progressMs)) {
+      this.readingSince = now
+      this.#reportedAt = now
+      this.reportProgress()
+    }
+  }
+
+  /** Applies the result of the handshake about the contact. */
+  agree({ continues, token, read }: Agreement): void {
+    this.resumable = true
+    this.token = token
+    this.confirmed = read
+    if (continues) this.trust()
+  }
+
+  /** Lifts the limits for strangers. */
+  trust(): void {
+    this.known = true
+  }
+
+  /** Frees the memory of an unfinished message, because the link has left the mesh. */
+  stopReading(): void {}
+
+  /** Queues a message and counts it. All sent messages pass through here. */
+  send(command: ZreCommand, sequence: number): void {
+    const bytes = this.queue(command, sequence)
+    const { sent, tap } = this.owner
+    countMessage(sent, command.type, bytes)
+    const { connection } = this
+    tap?.({ direction: 'out', connection, message: { ...command, sequence }, bytes })
+  }
+
+  abstract receive(bytes: Uint8Array): void
+
+  open(): void {
+    this.owner.open(this)
+  }
+
+  drain(): void {
+    this.owner.drain(this)
+  }
+
+  close(reason: string, nobodyListens = false): void {
+    this.owner.close(this, reason, nobodyListens)
+  }
+}

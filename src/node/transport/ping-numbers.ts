@@ -1,0 +1,33 @@
+// The numbers in our PINGs. They must be impossible to guess, because the answer to a PING frees memory.
+
+import type { Host } from '../../host/host.ts'
+
+const NUMBER_BYTES = 6
+/**
+ * How many numbers are drawn at once. The system needs the same time for one number as for all: drawing single numbers took 7 %
+ * of the time of a busy sender.
+ */
+const DRAWN_COUNT = 32
+
+/** Draws numbers of 48 bits. */
+export class PingNumbers {
+  readonly #random: Host['random']
+  #octets: Uint8Array = new Uint8Array(0)
+  #at = 0
+
+  constructor(random: Host['random']) {
+    this.#random = random
+  }
+
+  next(): number {
+    if (this.#at === this.#octets.length) {
+      this.#octets = this.#random(DRAWN_COUNT * NUMBER_BYTES)
+      this.#at = 0
+    }
+    let number = 0
+    for (let end = this.#at + NUMBER_BYTES; this.#at < end; this.#at++) {
+      number = number * 0x100 + (this.#octets[this.#at] as number)
+    }
+    return number
+  }
+}

@@ -1,0 +1,27 @@
+// Lets a part of Lyre follow the values that its own node sets. Programs have no event for that.
+
+import { decodeValue } from '../../../protocol/values/values.ts'
+import { LibraryListeners } from '../../base/library-listeners.ts'
+import type { OwnValue } from './values.ts'
+
+/** The type under which a node passes an {@link OwnChange} to its library listeners. */
+export const OWN_CHANGE: unique symbol = Symbol('own value')
+
+/** A call of set(). */
+export interface OwnChange {
+  readonly key: string
+  /** Undefined if the value is deleted. */
+  readonly data: Uint8Array | undefined
+  readonly ageMs: number
+}
+
+/** The listener gets each value as peers get it. @returns a function that ends this. */
+export function listenToOwnValues(
+  node: object,
+  listener: (value: Pick<OwnValue, 'key' | 'value' | 'ageMs'>) => void,
+): () => void {
+  const listeners = LibraryListeners.of(node) as LibraryListeners
+  return listeners.add(OWN_CHANGE, ({ key, data, ageMs }: OwnChange) =>
+    listener({ key, value: data && decodeValue(data), ageMs }),
+  )
+}

@@ -1,0 +1,374 @@
+// The live values of a node and of its peers, in the channel `lyre/values`.
+// Spec: values.md.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { WireError } from '../../../protocol/base/errors.ts'
+import { NEVER } from '../../../protocol/base/time.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import { OwnValues } from '../../../protocol/values/own-values.ts'
+import type { PeerValue } from '../../../protocol/values/peer-values.ts'
+import { PeerValues, type ValueChange } from '../../../protocol/values/peer-values.ts'
+import { isMember } from '../../../protocol/values/private-groups.ts'
+import {
+  decodeValue,
+  encodeValueOrThrow,
+  VALUE_KEY_BYTES_MAX,
+} from '../../../protocol/values/values.ts'
+import { isWanted, mayBeWanted, PeerWishes, wishOfGroup } from '../../../protocol/values/wishes.ts'
+import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
+import type { LyreEvent, ValueEvent, WarningEvent } from '../../base/events.ts'
+import { type Queues, SlowPeers } from '../../base/slow-peers.ts'
+import { UsageError } from '../../errors.ts'
+import type { Clock, Timer } from '../../host/host.ts'
+import type { Channel } from '../channels/channel.ts'
+import type { Actor, Rights } from '../security/rights.ts'
+import type { OwnChange } from './own-value-listeners.ts'
+import { OwnWishes, type WishesNode } from './own-wishes.ts'
+
+/** Who gets a value, and for how long. */
+export interface ValueOptions {
+  /** Only peers in this group get the value, also if they join it later. Default: all peers. */
+  readonly group?: string | undefined
+  /** How long others keep the value after this node is gone, in milliseconds, up to 7 days. Default: 0. */
+  readonly keepMs?: number | undefined
+  /** How old the value is already, in milliseconds, if it was measured earlier or elsewhere. Default: 0. */
+  readonly ageMs?: number | undefined
+}
+
+/** A live value of this node. */
+export interface OwnValue {
+  readonly key: string
+  readonly value: unknown
+  readonly ageMs: number
+  readonly group: string | undefined
+  readonly keepMs: number
+}
+
+/** The samples of the metrics of live values. */
+type ValueSamples = Record<
+  'lyre_values' | 'lyre_value_changes_total',
+  { readonly labels: Record<string, string>; readonly value: number }[]
+>
+
+/** What the values need of their node. */
+export interface ValuesNode extends WishesNode, Queues {
+  readonly clock: Clock
+  readonly messageBytesMax: number
+  /** The option `want`. */
+  readonly wishes: readonly string[]
+  readonly rights: Rights
+  /** The node, as the rights know it. */
+  readonly self: Actor
+  channel(name: string): Channel
+  /** Whether a peer is about to open this channel. */
+  awaitsOpening(name: string): boolean
+  /** All groups that peers are in, also those that the application does not see. */
+  peerGroups(): string[]
+  members(group: string): Peer[]
+  peer(uuid: Uuid): Peer | undefined
+  /** Passes an event to the application. */
+  tell(event: ValueEvent): void
+  /** Passes a call of set() to the parts of Lyre that follow them. */
+  tellOwn(change: OwnChange): void
+  /** Emits a warning in a later turn. */
+  warn(warning: WarningEvent): void
+  /** Counts something that was ignored. */
+  count(reason: string): void
+  addMetrics(source: () => ValueSamples): void
+  beforeStop(hook: () => unknown): void
+}
+
+/** What a message has beside its content: the header of a WHISPER and the mark of the channel. */
+const HEADER_BYTES_MAX = 512
+/** The channel of live values. */
+export const VALUES_CHANNEL = 'lyre/values'
+/** The beginning of the keys of Lyre's libraries. */
+const LIBRARY_PREFIX = 'lyre/'
+/** How long a stop waits for new peers to open the channel. It is half of the usual time of a stop. */
+const OPENING_MS = 500
+/** Seven days. */
+const KEEP_MAX_MS = 604_800_000
+
+/** All live values that a node has and knows. */
+export class Values {
+  readonly #node: ValuesNode
+  readonly #channel: Channel
+  readonly #own: OwnValues
+  readonly #theirs = new PeerValues((owner, key) => this.#allows(owner, key))
+  readonly #timer: Timer
+  readonly #ownWishes: OwnWishes
+  readonly #peerWishes = new PeerWishes()
+  /** The wishes whose values the application sees. They follow #ownWishes in the next turn, so that want() itself emits no event. */
+  #shown: readonly string[]
+  readonly #showTimer: Timer
+  /** Peers with a long queue. What changes meanwhile is sent once, when there is room. */
+  readonly #slowPeers: SlowPeers
+  readonly #unseenListeners = new Set<(change: ValueChange) => void>()
+  readonly #changeCounts = { in: 0, out: 0 }
+  #hasWarned = false
+
+  /** Opens the channel. @throws UsageError if the node is in too many groups. */
+  constructor(node: ValuesNode) {
+    this.#node = node
+    this.#slowPeers = new SlowPeers(node, (uuid) => this.#write(uuid))
+    const isIn = (uuid: Uuid, group: string) => isMember(node.peer(uuid), group)
+    const wishesOf = (uuid: Uuid) => this.#peerWishes.of(uuid)
+    this.#own = new OwnValues(isIn, node.messageBytesMax - HEADER_BYTES_MAX, wishesOf)
+    this.#timer = node.clock.timer(() => this.#forget(this.#theirs.handleTimeout(node.clock.now())))
+    this.#showTimer = node.clock.timer(() => this.#show())
+    // Before the channel opens, or peers would send everything (values.md 4.2).
+    this.#ownWishes = new OwnWishes(node, node.wishes)
+    this.#shown = this.#ownWishes.list()
+    this.#channel = node.channel(VALUES_CHANNEL)
+    for (const group of node.peerGroups()) {
+      const wish = wishOfGroup(group)
+      if (wish === undefined) continue
+      for (const { uuid } of node.members(group)) this.#peerWishes.add(uuid, wish)
+    }
+    this.#channel.on('enter', ({ peer }) => this.#enter(peer))
+    this.#channel.on('exit', ({ peer }) => {
+      this.#own.handleExit(peer.uuid)
+      this.#forget(this.#theirs.handleExit(peer, node.clock.now()))
+    })
+    this.#channel.on('message', ({ peer, content }) => this.#read(peer, content))
+    node.beforeStop(() => this.#sendLast())
+    node.addMetrics(() => this.#samples())
+    for (const peer of this.#channel.peers()) this.#enter(peer)
+  }
+
+  /** @throws UsageError if an argument is wrong or a limit is exceeded. */
+  set(key: string, value: unknown, { group, keepMs = 0, ageMs = 0 }: ValueOptions): void {
+    if (typeof key !== 'string' || key === '' || !fits(key, VALUE_KEY_BYTES_MAX)) {
+      throw new UsageError(
+        `the key of a value is a string of 1 to ${VALUE_KEY_BYTES_MAX} bytes of UTF-8`,
+      )
+    }
+    if (
+      group !== undefined &&
+      (typeof group !== 'string' || group === '' || !fits(group, TEXT_BYTES_MAX))
+    ) {
+      throw new UsageError(`a group is a string of 1 to ${TEXT_BYTES_MAX} bytes of UTF-8`)
+    }
+    if (!(keepMs >= 0 && keepMs <= KEEP_MAX_MS)) {
+      throw new UsageError(
+        `keepMs has to be from 0 to ${KEEP_MAX_MS} (7 days), not ${String(keepMs)}`,
+      )
+    }
+    if (!Number.isFinite(ageMs) || ageMs < 0) {
+      throw new UsageError(`ageMs has to be a number from 0, not ${String(ageMs)}`)
+    }
+    const data = value === undefined ? undefined : encode(key, value)
+    const at = this.#node.clock.now() - ageMs
+    const exceeded = this.#own.set(key, data && { data, group, keepMs: Math.round(keepMs), at })
+    if (exceeded?.limit === 'count') {
+      throw new UsageError(
+        `a node can have ${exceeded.max} values: take one back with set(key, undefined)`,
+      )
+    }
+    if (exceeded !== undefined) {
+      throw new UsageError(
+        `the value of ${key} is too large: all values of a node together can have ${exceeded.max} bytes`,
+      )
+    }
+    if (data !== undefined) this.#maySet(this.#node.self, key)
+    this.#changeCounts.out++
+    this.#node.tellOwn({ key, data, ageMs })
+    this.#writeAll()
+  }
+
+  own(): OwnValue[] {
+    const now = this.#node.clock.now()
+    return this.#own.list().map(({ key, data, group, keepMs, at }) => {
+      return { key, value: decodeValue(data), ageMs: Math.round(now - at), group, keepMs }
+    })
+  }
+
+  list(key: string | undefined): PeerValue[] {
+    // Libraries look for their keys also where no part of them wants these.
+    const isOfProgram = typeof key === 'string' && !key.startsWith(LIBRARY_PREFIX)
+    if (isOfProgram && !this.#hasWarned && !mayBeWanted(this.#ownWishes.list(), key)) {
+      this.#hasWarned = true
+      const text = `values('${key}') is always empty, because this node does not want that key: add it to the option want, or call want()`
+      this.#node.warn({ type: 'warning', code: 'value-unwanted', text, causes: [] })
+    }
+    const known = this.#theirs.list(key, this.#node.clock.now())
+    return known.filter((value) => isWanted(this.#shown, value.key))
+  }
+
+  /** @returns a function that withdraws the wishes. @throws UsageError if a limit is exceeded. */
+  want(wishes: readonly string[]): () => void {
+    const withdraw = this.#ownWishes.add(wishes)
+    const showSoon = () => this.#showTimer.set(this.#node.clock.now())
+    showSoon()
+    return () => {
+      withdraw()
+      showSoon()
+    }
+  }
+
+  /** See wantUnseen() of unseen-wishes.ts. */
+  wantUnseen(wishes: readonly string[], listener: (change: ValueChange) => void): () => void {
+    const withdraw = this.#ownWishes.add(wishes, { isSeen: false })
+    const hear = (change: ValueChange) => isWanted(wishes, change.key) && listener(change)
+    this.#unseenListeners.add(hear)
+    for (const { isOld, ...known } of this.#theirs.list(undefined, this.#node.clock.now())) {
+      if (!isOld) hear({ ...known, previous: undefined })
+    }
+    return () => {
+      withdraw()
+      this.#unseenListeners.delete(hear)
+    }
+  }
+
+  /** The node has this event, which may be about a group that the application does not see. */
+  handleEvent(event: LyreEvent): void {
+    if (event.type === 'join' || event.type === 'leave') {
+      const { uuid } = event.peer
+      const wish = wishOfGroup(event.group)
+      if (wish === undefined) this.#own.handleGroup(uuid, event.group)
+      else {
+        if (event.type === 'join') this.#peerWishes.add(uuid, wish)
+        else this.#peerWishes.remove(uuid, wish)
+        this.#own.handleWishes(uuid)
+      }
+      if (this.#own.isPending(uuid)) this.#send(uuid)
+    } else if (event.type === 'exit') this.#peerWishes.handleExit(event.peer.uuid)
+    else if (event.type === 'stop') this.#forget(this.#theirs.clear())
+    // A problem ends after a minute, and a peer such as `lyre status` has to see it.
+    else if (event.type === 'enter' && this.#node.rights.hasDevices) this.#checkOwn()
+  }
+
+  /** The list of devices has changed. */
+  reconsider(): void {
+    this.#checkOwn()
+    this.#tell(this.#theirs.reconsider(this.#node.clock.now()))
+  }
+
+  /** Warns of each value that peers refuse. They get it all the same, and show it when a rule allows it. */
+  #checkOwn(): void {
+    for (const { key } of this.#own.list()) this.#maySet(this.#node.self, key)
+  }
+
+  /** values.md 6.1 and 6.2. */
+  #allows(owner: Peer, key: string): boolean {
+    const { rights } = this.#node
+    if (!rights.hasDevices) return true
+    const actor = this.#node.peer(owner.uuid) ?? owner
+    const isMember = rights.allows(actor, 'join', '')
+    return isMember && rights.nameOf(actor, owner.name) === owner.name && this.#maySet(actor, key)
+  }
+
+  #maySet(actor: Actor, key: string): boolean {
+    return key.startsWith(LIBRARY_PREFIX) || !this.#node.rights.refusal(actor, 'set', key)
+  }
+
+  /** Tells the application of the values that a new wish shows, and of those that a withdrawn one hides (values.md 4.6). */
+  #show(): void {
+    const [before, after] = [this.#shown, this.#ownWishes.list()]
+    if (before.length === after.length && before.every((wish) => after.includes(wish))) return
+    this.#shown = after
+    const changes: ValueChange[] = []
+    for (const { isOld: _, ...known } of this.#theirs.list(undefined, this.#node.clock.now())) {
+      const isShown = isWanted(after, known.key)
+      if (isShown === isWanted(before, known.key)) continue
+      if (isShown) changes.push({ ...known, previous: undefined })
+      else changes.push({ ...known, value: undefined, previous: known.value, ageMs: 0 })
+    }
+    this.#emit(changes)
+  }
+
+  #sendLast(): Promise<void> | undefined {
+    // A long queue holds back no value at the end: all of them together are small.
+    const send = () => {
+      for (const uuid of this.#own.pending) this.#send(uuid)
+    }
+    send()
+    if (
+      !this.#own.list().some(({ keepMs }) => keepMs > 0) ||
+      !this.#node.awaitsOpening(VALUES_CHANNEL)
+    )
+      return undefined
+    // A sensor stops as soon as it has a peer, and the channel opens half a round trip after that.
+    const { clock } = this.#node
+    return new Promise((resolve) => {
+      const look = () => this.#node.awaitsOpening(VALUES_CHANNEL) || end()
+      const end = () => {
+        timer.set(NEVER)
+        this.#channel.off('enter', look)
+        send()
+        resolve()
+      }
+      const timer = clock.timer(end)
+      timer.set(clock.now() + OPENING_MS)
+      this.#channel.on('enter', look)
+    })
+  }
+
+  #samples(): ValueSamples {
+    const counts = { own: this.#own.list().length, ...this.#theirs.counts() }
+    return {
+      lyre_values: Object.entries(counts).map(([owner, value]) => ({ labels: { owner }, value })),
+      lyre_value_changes_total: Object.entries(this.#changeCounts).map(([direction, value]) => ({
+        labels: { direction },
+        value,
+      })),
+    }
+  }
+
+  /** The first values do not wait for a long queue, because the peer takes the end of that queue for our whole answer. */
+  #enter({ uuid }: Peer): void {
+    this.#own.handleEnter(uuid)
+    this.#send(uuid)
+  }
+
+  #read(peer: Peer, content: readonly Uint8Array[]): void {
+    const { refusedCount } = this.#theirs
+    try {
+      const changes = this.#theirs.handleMessage(peer, content, this.#node.clock.now())
+      if (this.#theirs.refusedCount > refusedCount) this.#node.count('values-limit')
+      this.#tell(changes)
+    } catch (error) {
+      if (!(error instanceof WireError)) throw error
+      this.#node.count('values-refused')
+    }
+  }
+
+  #writeAll(): void {
+    for (const uuid of this.#own.pending) this.#write(uuid)
+  }
+
+  #write(uuid: Uuid): void {
+    if (!this.#slowPeers.mustWait(uuid)) this.#send(uuid)
+  }
+
+  #send(uuid: Uuid): void {
+    for (const message of this.#own.take(uuid, this.#node.clock.now(), { withScopes: true })) {
+      this.#channel.send(uuid, message)
+    }
+  }
+
+  /** Tells that values of gone peers have ended. A message never makes the next one end sooner, so it need not set the timer. */
+  #forget(changes: readonly ValueChange[]): void {
+    this.#timer.set(this.#theirs.pollTimeout())
+    this.#tell(changes)
+  }
+
+  #tell(changes: readonly ValueChange[]): void {
+    for (const listener of this.#unseenListeners) changes.forEach(listener)
+    this.#emit(changes.filter(({ key }) => isWanted(this.#shown, key)))
+  }
+
+  #emit(changes: readonly ValueChange[]): void {
+    this.#changeCounts.in += changes.length
+    for (const change of changes) this.#node.tell({ type: 'value', ...change })
+  }
+}
+
+function encode(key: string, value: unknown): Uint8Array {
+  try {
+    return encodeValueOrThrow(value)
+  } catch (cause) {
+    const rule = `the value of ${key} has to be a Uint8Array, or data that JSON can hold`
+    throw new UsageError(`${rule}: ${(cause as Error | undefined)?.message}`, { cause })
+  }
+}

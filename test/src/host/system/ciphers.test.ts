@@ -1,0 +1,63 @@
+/** The system's ciphers give the same bytes as another implementation, and the sessions of libzmq. */
+
+import { spawnSync } from 'node:child_process'
+import t from 'tap'
+import { loadCiphers } from '../../../../src/host/system/ciphers.ts'
+import { testCiphers } from '../../../support/ciphers.ts'
+import { ALICE, BOB, CURVE_VECTORS } from '../../../support/curve.ts'
+import { pattern } from '../../../support/octets.ts'
+import { findVector, fromHex, toHex } from '../../../support/vectors.ts'
+
+t.test('keys are those of crypto_box_beforenm', async (t) => {
+  const ciphers = await loadCiphers()
+  const { decoded } = findVector(CURVE_VECTORS, 'dealer-router-keys')
+  const client = {
+    publicKey: fromHex(decoded.client_transient_public),
+    secretKey: fromHex(decoded.client_transient_secret),
+  }
+  const key = ciphers.agree(client, fromHex(decoded.server_transient_public))
+  t.equal(toHex(key as Uint8Array), decoded.shared_precomputed)
+  const drawn = ciphers.createKeyPair()
+  for (const pair of [ALICE, BOB, drawn]) {
+    t.same(ciphers.agree(pair, drawn.publicKey), testCiphers.agree(pair, drawn.publicKey))
+  }
+  // The weak keys 0, 1 and -1.
+  for (const weak of ['00'.repeat(32), `01${'00'.repeat(31)}`, `ec${'ff'.repeat(30)}7f`]) {
+    t.equal(ciphers.agree(ALICE, fromHex(weak)), undefined)
+  }
+})
+
+t.test('boxes, records and hashes are the same', async (t) => {
+  const ciphers = await loadCiphers()
+  for (const [name, nonce] of [
+    ['box', pattern(24)],
+    ['record', pattern(12)],
+  ] as const) {
+    const sealed = ciphers[name]?.seal(pattern(1_000), nonce, pattern(32))
+    t.same(sealed, testCiphers[name].seal(pattern(1_000), nonce, pattern(32)), name)
+  }
+  t.same(ciphers.prove(pattern(32), pattern(9)), testCiphers.prove(pattern(32), pattern(9)))
+})
+
+t.test(
+  'a garbage collection during the export of a new key does not freeze the process',
+  async (t) => {
+    // Node.js sets `crv` on the object that it exports to, while it holds the lock of the key.
+    const program = `
+    const { loadCiphers } = await import('${new URL('../../../../src/host/system/ciphers.ts', import.meta.url)}')
+    const ciphers = await loadCiphers()
+    Object.defineProperty(Object.prototype, 'crv', {
+      set(value) {
+        gc()
+        Object.defineProperty(this, 'crv', { value, enumerable: true })
+      },
+    })
+    for (let count = 0; count < 3; count++) ciphers.createKeyPair()`
+    const flags = ['--expose-gc', '--import=tsx', '--input-type=module', '--eval', program]
+    const { status } = spawnSync(process.execPath, flags, {
+      timeout: 120_000,
+      killSignal: 'SIGKILL',
+    })
+    t.equal(status, 0)
+  },
+)

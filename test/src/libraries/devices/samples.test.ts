@@ -1,0 +1,43 @@
+/** The stored formats of devices still open. */
+
+import { cpSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import t from 'tap'
+import { toHex } from '../../../../protocol/base/bytes.ts'
+import { isGenuine } from '../../../../protocol/devices/entries.ts'
+import { systemHost } from '../../../../src/host/system/index.ts'
+import { createLyre } from '../../../../src/index.ts'
+import { devices } from '../../../../src/libraries/devices/index.ts'
+import { readInvitation } from '../../../../src/libraries/devices/invitation-file.ts'
+import { parseRecoveryKey } from '../../../../src/libraries/devices/recovery-key.ts'
+import { signingPairOf } from '../../../../src/node/security/device-key.ts'
+import { findKey } from '../../../../src/node/security/key-file.ts'
+import { OwnDevice } from '../../../../src/node/security/own-device.ts'
+import { newFolder } from '../../../support/folders.ts'
+
+t.test('a device key, its list, an invitation and a recovery key of version 1 open', async (t) => {
+  const folder = newFolder(t)
+  cpSync(new URL('../../../fixtures/samples/devices', import.meta.url), folder, { recursive: true })
+  const networkKey = join(folder, 'network')
+  t.match(devices(createLyre({ networkKey, interface: '127.0.0.1' })).list(), {
+    isEnforced: true,
+    devices: [
+      { name: 'door', roles: ['door'], nodes: ['front'] },
+      { name: 'laptop', roles: ['owner'] },
+    ],
+    roles: [{ name: 'door', rules: [{ right: 'serve', pattern: 'door' }] }, { name: 'everyone' }],
+    revoked: [{ name: 'lost' }],
+  })
+  const ciphers = await systemHost.ciphers()
+  const device = OwnDevice.find(systemHost, findKey(systemHost, networkKey), undefined) as OwnDevice
+  device.prepare(ciphers)
+  const { entries, network } = device.list
+  t.ok([...entries.values()].every((entry) => isGenuine(device.notary, entry)))
+  t.match(readInvitation(systemHost, join(folder, 'invitation')), {
+    network,
+    count: 50,
+    roles: ['sensor'],
+  })
+  const secretKey = parseRecoveryKey(ciphers, readFileSync(join(folder, 'paper'), 'utf8'))
+  t.equal(toHex(signingPairOf(ciphers, secretKey).publicKey), network)
+})
