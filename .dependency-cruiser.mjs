@@ -72,7 +72,7 @@ const PACKAGES = {
   'src/node/*.ts': 'eventemitter3 uuid',
   [WITH_KIT]: 'eventemitter3 ignore mqtt yjs y-protocols @automerge/automerge-repo',
   [`json/ ${ZEROMQ}`]: 'node:*',
-  'sim/world/digest.ts sim/world/turn.ts': 'node:*',
+  'sim/world/digest.ts sim/world/event-loop-turn.ts': 'node:*',
   'sim/scenarios/ sim/sweeps/': 'node:* esbuild',
   'web/server/': 'node:* mrmime uqr',
   'web/shared/ web/client/ web/page/': 'eventemitter3 preact d3-force uplot',

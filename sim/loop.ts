@@ -2,7 +2,7 @@
 
 import { UsageError } from '../src/errors.ts'
 import type { VirtualClock } from './world/clock.ts'
-import { turn } from './world/turn.ts'
+import { turn } from './world/event-loop-turn.ts'
 
 /** Steps between two turns of the real event loop, so that the process still handles signals. */
 const STEPS_MAX = 20_000

@@ -3,7 +3,13 @@
 
 import type { Uuid } from '../base/bytes.ts'
 import type { Frames } from '../zre/zre.ts'
-import { channelOfGroup, decodeMark, encodeMark, encodeOpening, isMarked } from './channels.ts'
+import {
+  channelOfGroup,
+  decodeMark,
+  encodeMark,
+  encodeOpening,
+  hasChannelPrefix,
+} from './channels.ts'
 
 /** An event of a channel. */
 export interface ChannelEvent {
@@ -79,7 +85,7 @@ export class ChannelBook {
 
   /** @returns the frames for a whisper of the application itself. */
   wrap(uuid: Uuid, content: Frames): Frames {
-    const isPlain = this.#lines.size === 0 || !isMarked(content)
+    const isPlain = this.#lines.size === 0 || !hasChannelPrefix(content)
     if (isPlain || !this.#lines.get(uuid)?.ours.size) return content
     return [encodeMark({ type: 'plain' }), ...content]
   }

@@ -47,7 +47,7 @@ export function publicGroups(groups: Iterable<string>): string[] {
 }
 
 /** Whether the first frame of a whisper looks like a mark. */
-export function isMarked([first]: Frames): boolean {
+export function hasChannelPrefix([first]: Frames): boolean {
   return first?.[0] === TILDE && fromUtf8(first.subarray(0, PREFIX.length)) === PREFIX
 }
 
@@ -79,7 +79,7 @@ function isSame(one: Uint8Array, other: Uint8Array): boolean {
 
 function readMark(content: Frames): ChannelMark | undefined {
   const first = content[0] as Uint8Array
-  if (first.length > MARK_BYTES_MAX || !isMarked(content)) return undefined
+  if (first.length > MARK_BYTES_MAX || !hasChannelPrefix(content)) return undefined
   const [name = '', sign] = fromUtf8(first).slice(PREFIX.length).split('\n')
   if (sign === undefined) return name === '' ? { type: 'plain' } : { type: 'message', name }
   if (name === '' || content.length > 1) return undefined

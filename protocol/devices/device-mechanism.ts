@@ -14,7 +14,7 @@ import {
   type Metadata,
 } from '../zmtp/mechanism.ts'
 import { decodeIdentity } from '../zre/zre.ts'
-import { type Claim, isMarked, numberOfVia, uuidOfDevice, VIAS, type Via } from './device.ts'
+import { type Claim, isDeviceUuid, numberOfVia, uuidOfDevice, VIAS, type Via } from './device.ts'
 import { ListExchange } from './exchange.ts'
 import type { DeviceList } from './list.ts'
 import { ID_BYTES, type Notary, SIGNATURE_BYTES, type SigningPair } from './signatures.ts'
@@ -149,7 +149,7 @@ export class DeviceMechanism implements Mechanism {
     const proof = metadata.get(PROPERTY.toLowerCase())
     const uuid = isContact ? decodeIdentity(metadata.get('identity') ?? NO_BYTES) : undefined
     if (proof === undefined) {
-      if (uuid === undefined || !isMarked(uuid)) return
+      if (uuid === undefined || !isDeviceUuid(uuid)) return
       throw new WireError('device.md 4.4', 'the peer uses the uuid of a device without its proof')
     }
     const fields = proof.subarray(0, Math.max(0, proof.length - SIGNATURE_BYTES))

@@ -45,7 +45,7 @@ const MARK = '4c595245'
 const UNMARKED_BYTES = 12
 
 /** Whether a uuid is valid only with the proof of its device. */
-export function isMarked(uuid: Uuid): boolean {
+export function isDeviceUuid(uuid: Uuid): boolean {
   return uuid.endsWith(MARK)
 }
 

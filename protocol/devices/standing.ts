@@ -7,7 +7,7 @@ import { type Base, type Entry, type Grant, REPLACED, type RoleRules, wordsOf } 
 import { covers, EVERYONE, KEY_ONLY, OWNER, type Right, type Rule } from './rights.ts'
 
 /** A node, by the key that it has proved. Undefined stands for a node without a device key. */
-export type Holder = Pick<Device, 'id' | 'via'> | undefined
+export type KeyHolder = Pick<Device, 'id' | 'via'> | undefined
 
 /** A listed device. */
 export interface Granted extends Omit<Grant, 'type' | 'device' | 'replaces'> {
@@ -81,7 +81,7 @@ export class Standing {
   }
 
   /** Undefined unless the key is listed. */
-  deviceOf(holder: Holder): Device | undefined {
+  deviceOf(holder: KeyHolder): Device | undefined {
     const granted = holder && this.devices.get(holder.id)
     if (holder === undefined || granted === undefined) return undefined
     const { id, via } = holder
@@ -92,16 +92,16 @@ export class Standing {
   }
 
   /** Whether a node may connect. */
-  admits(holder: Holder): boolean {
+  admits(holder: KeyHolder): boolean {
     return this.isEnforced ? this.allows(holder, 'join', '') : !this.isRevoked(holder)
   }
 
-  isRevoked(holder: Holder): boolean {
+  isRevoked(holder: KeyHolder): boolean {
     return holder !== undefined && this.revoked.has(holder.id)
   }
 
   /** Whether the rules allow something, even if the list is not enforced. */
-  allows(holder: Holder, right: Right, name: string): boolean {
+  allows(holder: KeyHolder, right: Right, name: string): boolean {
     const granted = holder && this.devices.get(holder.id)
     if (granted === undefined) {
       if (this.isRevoked(holder) || !this.has(KEY_ONLY, 'join', '')) return false
@@ -119,7 +119,7 @@ export class Standing {
   }
 
   /** The name of a node in an enforced list: one that its device may use, or one with the name of its device before it. */
-  nameOf(holder: Holder, given: string): string {
+  nameOf(holder: KeyHolder, given: string): string {
     const granted = holder && this.devices.get(holder.id)
     const isListed = given === granted?.name || granted?.nodes.includes(given)
     if (isListed && holder?.via === undefined) return given

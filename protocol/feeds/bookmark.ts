@@ -4,7 +4,7 @@
 
 import type { Trail } from './history.ts'
 import { Position } from './position.ts'
-import type { SavedPart, SavedPosition } from './saved.ts'
+import type { SavedPart, SavedPosition } from './saved-state.ts'
 
 const NAMES_MAX = 8
 const SKIPPED_MAX = 64

@@ -34,14 +34,14 @@ export interface Source {
   anchoredTip: number
 }
 
-interface Holder {
+interface HolderSources {
   readonly sources: Map<string, Source>
   weight: number
 }
 
 /** All sources of one puller. */
 export class Sources {
-  readonly #holders = new Map<Uuid, Holder>()
+  readonly #holders = new Map<Uuid, HolderSources>()
   readonly #origins = new Map<string, Set<Source>>()
   /** By origin, the grace that a holder cut short by leaving. It goes on, or a cron job would never stay long enough. */
   readonly #graces = new RecentMap<string, Grace>(GRACES_MAX)
@@ -98,7 +98,7 @@ export class Sources {
     const { id, origin } = source.remote.log
     if (source.remote.isInGrace(now)) this.#graces.set(origin, source.remote.grace)
     else this.#graces.delete(origin)
-    const holder = this.#holders.get(source.peer) as Holder
+    const holder = this.#holders.get(source.peer) as HolderSources
     const siblings = this.#origins.get(origin) as Set<Source>
     holder.sources.delete(id)
     siblings.delete(source)

@@ -14,7 +14,7 @@ import {
 } from './fields.ts'
 import type { Mark } from './marks.ts'
 import { LOGS_MAX } from './retention.ts'
-import { readerOfState } from './saved.ts'
+import { readerOfState } from './saved-state.ts'
 
 const VERSION = 1
 

@@ -67,16 +67,16 @@ interface OpenRequest {
 
 interface SlowRequest {
   /** The holder that should have it. */
-  readonly holder: Holder
+  readonly holder: PieceSource
   /** The one that has it. */
-  readonly other: Holder
+  readonly other: PieceSource
   readonly piece: number
   readonly request: OpenRequest
   /** From when on it is late. */
   readonly lateAt: number
 }
 
-interface Holder {
+interface PieceSource {
   readonly uuid: Uuid
   /** How many pieces it says that it has. */
   said: number
@@ -105,7 +105,7 @@ export class PieceFetcher {
   readonly #held: PieceSet
   readonly #hash: (bytes: Uint8Array) => Uint8Array
   readonly #wanted: WantedPieces
-  readonly #holders = new Map<Uuid, Holder>()
+  readonly #holders = new Map<Uuid, PieceSource>()
   readonly #effects = new Queue<FetchEffect>()
   /** Of pieces that were requested, or wait for the disk. */
   #openBytes = 0
@@ -264,7 +264,7 @@ export class PieceFetcher {
     this.#request(holder, piece, now)
   }
 
-  #request(holder: Holder, piece: number, now: number): void {
+  #request(holder: PieceSource, piece: number, now: number): void {
     const size = this.#pieces.bytesOf(piece)
     if (holder.requests.size === 0) holder.heardAt = now
     this.#wanted.delete(piece)
@@ -294,8 +294,8 @@ export class PieceFetcher {
   }
 
   /** The holder that should get the next request (files.md 4.6). */
-  #freeHolder(): Holder | undefined {
-    let best: Holder | undefined
+  #freeHolder(): PieceSource | undefined {
+    let best: PieceSource | undefined
     for (const holder of this.#holders.values()) {
       if (holder.isExhausted || holder.restsUntil > 0) continue
       if (holder.requests.size >= HOLDER_REQUESTS_MAX) continue
@@ -310,7 +310,7 @@ export class PieceFetcher {
    * The piece after the last one, because disks are faster with neighbours: small files share a folder, and large pieces lie in a row.
    * Among several holders, it matters more that a large piece is rare.
    */
-  #nextInRun(holder: Holder): number | undefined {
+  #nextInRun(holder: PieceSource): number | undefined {
     const { lastPiece } = holder
     if (lastPiece === undefined) return undefined
     const piece = lastPiece + 1
@@ -322,7 +322,7 @@ export class PieceFetcher {
   }
 
   /** A wanted piece of this holder, and among some of them the one that fewest others have. */
-  #choose(holder: Holder): number | undefined {
+  #choose(holder: PieceSource): number | undefined {
     let rarest: number | undefined
     let fewest = NEVER
     const { size } = this.#wanted
@@ -347,11 +347,11 @@ export class PieceFetcher {
     return count
   }
 
-  #isAt({ said, has }: Holder, piece: number): boolean {
+  #isAt({ said, has }: PieceSource, piece: number): boolean {
     return said === this.#pieces.count || has?.has(piece) === true
   }
 
-  #cancel(holder: Holder): void {
+  #cancel(holder: PieceSource): void {
     for (const piece of [...holder.requests.keys()]) {
       this.#release(holder, piece)
       this.#effects.push({ type: 'cancel', uuid: holder.uuid, piece })
@@ -359,7 +359,7 @@ export class PieceFetcher {
   }
 
   /** A piece is wanted again. Holders that had nothing else may have it. */
-  #release(holder: Holder, piece: number): void {
+  #release(holder: PieceSource, piece: number): void {
     const size = this.#pieces.bytesOf(piece)
     holder.requests.delete(piece)
     holder.requestedBytes -= size
@@ -369,7 +369,7 @@ export class PieceFetcher {
     for (const other of this.#holders.values()) other.isExhausted = false
   }
 
-  #rest(holder: Holder, now: number): void {
+  #rest(holder: PieceSource, now: number): void {
     // All open requests may fail for the same reason.
     if (holder.restsUntil > now) return
     const ms = Math.min(REST_MAX_MS, REST_MIN_MS * 2 ** holder.failureCount++)
@@ -377,7 +377,7 @@ export class PieceFetcher {
   }
 }
 
-function compare(one: Holder, other: Holder): number {
+function compare(one: PieceSource, other: PieceSource): number {
   return (
     one.failureCount - other.failureCount ||
     one.requestedBytes - other.requestedBytes ||

@@ -14,7 +14,7 @@ import {
   type LogWish,
 } from './log-batches.ts'
 import { type Marks, markOf, type Order, type Packed, pack } from './log-packing.ts'
-import { chooseLatest, type LogRun, type OwnRun, type Shelf, urgentOf } from './log-run.ts'
+import { chooseLatest, type LevelBuffer, type LogRun, type OwnRun, urgentOf } from './log-run.ts'
 import { bytesOf, LogWindow, type Sent, STEP_BYTES, takeUpTo } from './log-window.ts'
 
 /** An instant by all clocks of a node: the monotonic one, the uptime, and the time since 1970. */
@@ -132,7 +132,9 @@ export class LogCourier {
   get isSaving(): boolean {
     const urgent = this.runs.flatMap((run) => urgentOf(run))
     return [...this.#readers.values()].some(({ unsaved }) =>
-      urgent.some((shelf) => (unsaved.at(-1)?.marks.get(shelf) ?? 0) > shelf.safe),
+      urgent.some(
+        (levelBuffer) => (unsaved.at(-1)?.marks.get(levelBuffer) ?? 0) > levelBuffer.safe,
+      ),
     )
   }
 
@@ -141,10 +143,10 @@ export class LogCourier {
    * own end, after flush(), does not count.
    */
   get hasStranded(): boolean {
-    return [...this.#own.shelves].some(([level, shelf]) => {
-      const { last, lastText, given } = shelf
+    return [...this.#own.levelBuffers].some(([level, levelBuffer]) => {
+      const { last, lastText, given } = levelBuffer
       if (level > (this.#keptLevel ?? NEVER) || last <= given) return false
-      return lastText > given || (shelf.get(given + 1)?.place ?? 0) < this.#flushedCount
+      return lastText > given || (levelBuffer.get(given + 1)?.place ?? 0) < this.#flushedCount
     })
   }
 
@@ -165,7 +167,7 @@ export class LogCourier {
       .filter((reader) => flushedAt !== undefined && isReading(reader, flushedAt))
       .map(({ wish }) => wish.level)
     const sentLevel = Math.max(0, ...levels)
-    const markOf = ({ seen }: Shelf, level: number) => (level <= sentLevel ? NEVER : seen)
+    const markOf = ({ seen }: LevelBuffer, level: number) => (level <= sentLevel ? NEVER : seen)
     return urgentOf(this.#own, markOf, Math.max(wanted, LOG_LEVELS.warning)).length > 0
   }
 
@@ -199,12 +201,13 @@ export class LogCourier {
       // The later marks include the earlier ones.
       if (reader.unsaved.push(sent) > UNSAVED_MAX) reader.unsaved.splice(UNSAVED_MAX / 2, 1)
     }
-    for (const [shelf, sequence] of reader.marks) shelf.seen = Math.max(shelf.seen, sequence)
+    for (const [levelBuffer, sequence] of reader.marks)
+      levelBuffer.seen = Math.max(levelBuffer.seen, sequence)
     if (!wish.keeps) reader.unsaved = []
-    for (const [shelf, sequence] of reader.unsaved.at(-1)?.marks ?? [])
-      shelf.given = Math.max(shelf.given, sequence)
-    for (const [shelf, sequence] of takeUpTo(reader.unsaved, wish.kept).at(-1)?.marks ?? [])
-      shelf.safe = Math.max(shelf.safe, sequence)
+    for (const [levelBuffer, sequence] of reader.unsaved.at(-1)?.marks ?? [])
+      levelBuffer.given = Math.max(levelBuffer.given, sequence)
+    for (const [levelBuffer, sequence] of takeUpTo(reader.unsaved, wish.kept).at(-1)?.marks ?? [])
+      levelBuffer.safe = Math.max(levelBuffer.safe, sequence)
   }
 
   handleExit(uuid: Uuid): void {
@@ -254,7 +257,7 @@ export class LogCourier {
       const order = this.#orderOf(reader, run, instant)
       const firsts = chooseLatest(
         [run],
-        (shelf, level) => (level <= order.level ? markOf(order.marks, shelf) : NEVER),
+        (levelBuffer, level) => (level <= order.level ? markOf(order.marks, levelBuffer) : NEVER),
         FLUSHED,
       )
       for (let { marks } = order; ; ) {
@@ -264,11 +267,12 @@ export class LogCourier {
         marks = packed.marks
       }
       if (!isReading(reader, instant.now)) continue
-      for (const [level, shelf] of run.shelves) {
-        const hasGap = (firsts.get(shelf) ?? shelf.last + 1) > markOf(order.marks, shelf) + 1
+      for (const [level, levelBuffer] of run.levelBuffers) {
+        const hasGap =
+          (firsts.get(levelBuffer) ?? levelBuffer.last + 1) > markOf(order.marks, levelBuffer) + 1
         if (level > order.level || hasGap) continue
-        shelf.seen = shelf.last
-        if (reader.wish.keeps) shelf.given = shelf.last
+        levelBuffer.seen = levelBuffer.last
+        if (reader.wish.keeps) levelBuffer.given = levelBuffer.last
       }
     }
     return parcels
@@ -363,9 +367,14 @@ function hasRoom({ window }: Reader): boolean {
 
 /** A job that cron starts would send its saved runs to a viewer again and again. Only those with errors are worth that (log.md 8.4). */
 function withoutSeen(run: LogRun, marks: Marks): Marks {
-  const seen = [...run.shelves.values()].filter((shelf) => shelf.seenBefore > markOf(marks, shelf))
+  const seen = [...run.levelBuffers.values()].filter(
+    (levelBuffer) => levelBuffer.seenBefore > markOf(marks, levelBuffer),
+  )
   if (seen.length === 0 || urgentOf(run).length > 0) return marks
-  return new Map([...marks, ...seen.map((shelf) => [shelf, shelf.seenBefore] as const)])
+  return new Map([
+    ...marks,
+    ...seen.map((levelBuffer) => [levelBuffer, levelBuffer.seenBefore] as const),
+  ])
 }
 
 function isReading({ window }: Reader, now: number): boolean {

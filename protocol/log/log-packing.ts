@@ -2,10 +2,10 @@
 // Spec: log.md 7.3, 7.4 and 7.7.
 
 import { BATCH_HEAD_BYTES, type BatchEntry, ENTRY_HEAD_BYTES } from './log-batches.ts'
-import type { KeptRecord, LogRun, Shelf } from './log-run.ts'
+import type { KeptRecord, LevelBuffer, LogRun } from './log-run.ts'
 
-/** The last sequence of each shelf that a collector has, or knows to be lost. */
-export type Marks = ReadonlyMap<Shelf, number>
+/** The last sequence of each level buffer that a collector has, or knows to be lost. */
+export type Marks = ReadonlyMap<LevelBuffer, number>
 
 /** What a batch may have. */
 export interface Order {
@@ -20,7 +20,7 @@ export interface Order {
   readonly at: number
   /** Gaps and the most severe records come first, because time may run out. Otherwise the oldest do. */
   readonly isHurried: boolean
-  /** If it is set, records before these are left out too, and all of shelves that it lacks. */
+  /** If it is set, records before these are left out too, and all of level buffers that it lacks. */
   readonly firsts?: Marks | undefined
 }
 
@@ -33,10 +33,10 @@ export interface Packed {
   readonly isFull: boolean
 }
 
-/** The next record of a shelf, or the next records that are left out. */
+/** The next record of a level buffer, or the next records that are left out. */
 interface Choice {
   readonly level: number
-  readonly shelf: Shelf
+  readonly levelBuffer: LevelBuffer
   readonly sequence: number
   readonly count: number
   readonly record: KeptRecord | undefined
@@ -46,8 +46,8 @@ interface Choice {
 const FILL_BYTES = 16_384
 
 /** What is gone, and was saved by some collector, is no loss for a new one. */
-export function markOf(marks: Marks, shelf: Shelf): number {
-  return marks.get(shelf) ?? Math.min(shelf.safe, shelf.first - 1)
+export function markOf(marks: Marks, levelBuffer: LevelBuffer): number {
+  return marks.get(levelBuffer) ?? Math.min(levelBuffer.safe, levelBuffer.first - 1)
 }
 
 /** A record that is too large for the collector becomes a gap. */
@@ -55,13 +55,13 @@ export function pack(run: LogRun, order: Order): Packed {
   const entries: BatchEntry[] = []
   const marks = new Map(order.marks)
   const roomBytes = order.bytesMax - BATCH_HEAD_BYTES
-  const shelves = [...run.shelves]
+  const levelBuffers = [...run.levelBuffers]
     .filter(([level]) => level <= order.level)
     .sort(([one], [other]) => one - other)
   for (let bytes = 0; ; ) {
-    const next = choose(shelves, marks, order)
+    const next = choose(levelBuffers, marks, order)
     if (next === undefined) return { entries, bytes, marks, isFull: false }
-    const { level, shelf, sequence, count, record, at } = next
+    const { level, levelBuffer, sequence, count, record, at } = next
     const fits = record !== undefined && ENTRY_HEAD_BYTES + record.octets.length <= roomBytes
     const entryBytes = ENTRY_HEAD_BYTES + (fits ? record.octets.length : 0)
     if (
@@ -74,25 +74,33 @@ export function pack(run: LogRun, order: Order): Packed {
     const ageMs = order.at - at
     if (fits) entries.push({ type: 'record', ageMs, octets: record.octets })
     else entries.push({ type: 'gap', ageMs, level, sequence, count })
-    marks.set(shelf, sequence + count - 1)
+    marks.set(levelBuffer, sequence + count - 1)
   }
 }
 
-/** @param shelves the most severe first. */
+/** @param level buffers the most severe first. */
 function choose(
-  shelves: readonly (readonly [number, Shelf])[],
+  levelBuffers: readonly (readonly [number, LevelBuffer])[],
   marks: Marks,
   { isHurried, firsts }: Order,
 ): Choice | undefined {
   let best: Choice | undefined
-  for (const [level, shelf] of shelves) {
-    const sequence = markOf(marks, shelf) + 1
-    if (sequence > shelf.last) continue
-    const first = firsts === undefined ? shelf.first : (firsts.get(shelf) ?? shelf.last + 1)
+  for (const [level, levelBuffer] of levelBuffers) {
+    const sequence = markOf(marks, levelBuffer) + 1
+    if (sequence > levelBuffer.last) continue
+    const first =
+      firsts === undefined ? levelBuffer.first : (firsts.get(levelBuffer) ?? levelBuffer.last + 1)
     const count = Math.max(1, first - sequence)
-    const last = shelf.get(sequence + count - 1)
+    const last = levelBuffer.get(sequence + count - 1)
     const record = sequence < first ? undefined : last
-    const choice = { level, shelf, sequence, count, record, at: last?.at ?? shelf.droppedAt }
+    const choice = {
+      level,
+      levelBuffer,
+      sequence,
+      count,
+      record,
+      at: last?.at ?? levelBuffer.droppedAt,
+    }
     if (isHurried && record === undefined) return choice
     if (best === undefined || (!isHurried && isBefore(choice, best))) best = choice
   }

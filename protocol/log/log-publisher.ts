@@ -226,9 +226,9 @@ export class LogPublisher {
   }
 
   diagnostics(): LogPublisherDiagnostics {
-    const shelves = [...this.run.shelves.values()]
-    const kept = shelves.reduce((sum, { size }) => sum + size, 0)
-    const keptBytes = shelves.reduce((sum, { bytes }) => sum + bytes, 0)
+    const levelBuffers = [...this.run.levelBuffers.values()]
+    const kept = levelBuffers.reduce((sum, { size }) => sum + size, 0)
+    const keptBytes = levelBuffers.reduce((sum, { bytes }) => sum + bytes, 0)
     const connections = [...this.#connections.values()].map(
       ({ connection, subscriptions, sent, dropped }) => {
         return { connection, topics: subscriptions.size, sent, dropped }

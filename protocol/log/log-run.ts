@@ -49,13 +49,13 @@ export interface OwnRecord extends KeptRecord {
 }
 
 /** The limits of one level. One record is always kept, however large. */
-export interface ShelfLimits {
+export interface LevelBufferLimits {
   readonly recordsMax: number
   readonly bytesMax: number
 }
 
 /** The latest records of one level, without a hole. */
-export class Shelf<Kept extends KeptRecord = KeptRecord> {
+export class LevelBuffer<Kept extends KeptRecord = KeptRecord> {
   /** The sequence up to which a collector has saved the records. */
   safe: number
   /** The same for records that such a collector has received. */
@@ -121,7 +121,7 @@ export class Shelf<Kept extends KeptRecord = KeptRecord> {
   }
 
   /** Removes the oldest record if there are too many. */
-  shed({ recordsMax, bytesMax }: ShelfLimits): Kept | undefined {
+  shed({ recordsMax, bytesMax }: LevelBufferLimits): Kept | undefined {
     const { size, first } = this
     if (size <= 1 || (size <= recordsMax && this.#bytes <= bytesMax)) return undefined
     const record = this.#records.get(first) as Kept
@@ -141,7 +141,7 @@ export interface LogRun {
   /** The same instant by the uptime of its machine. */
   readonly beganAt: number
   /** By level. */
-  readonly shelves: ReadonlyMap<number, Shelf>
+  readonly levelBuffers: ReadonlyMap<number, LevelBuffer>
   /** Set if the machine has booted since, so that the uptimes are those of another boot. */
   readonly boot?: {
     /** The last uptime that is known of that boot. */
@@ -152,45 +152,45 @@ export interface LogRun {
 }
 
 /**
- * The shelves that have an error, or a warning of the application, that is not safe.
+ * The level buffers that have an error, or a warning of the application, that is not safe.
  * @param markOf the sequence up to which records count as safe.
  * @param levelMax includes less severe records of the application.
  */
 export function urgentOf(
-  { shelves }: LogRun,
-  markOf: (shelf: Shelf, level: number) => number = ({ safe }) => safe,
+  { levelBuffers }: LogRun,
+  markOf: (levelBuffer: LevelBuffer, level: number) => number = ({ safe }) => safe,
   levelMax: number = LOG_LEVELS.warning,
-): Shelf[] {
-  return [...shelves].flatMap(([level, shelf]) => {
-    const last = level === LOG_LEVELS.error ? shelf.last : shelf.lastText
-    return level <= levelMax && last > markOf(shelf, level) ? [shelf] : []
+): LevelBuffer[] {
+  return [...levelBuffers].flatMap(([level, levelBuffer]) => {
+    const last = level === LOG_LEVELS.error ? levelBuffer.last : levelBuffer.lastText
+    return level <= levelMax && last > markOf(levelBuffer, level) ? [levelBuffer] : []
   })
 }
 
 /**
  * Chooses the records that matter most if only a few can stay: the most severe ones, and of these the latest of each run.
- * @param markOf the sequence behind which records are wanted. @returns the first sequence of each shelf that has a chosen record.
+ * @param markOf the sequence behind which records are wanted. @returns the first sequence of each level buffer that has a chosen record.
  */
 export function chooseLatest(
   runs: readonly LogRun[],
-  markOf: (shelf: Shelf, level: number) => number,
-  { recordsMax, bytesMax }: ShelfLimits,
-): Map<Shelf, number> {
-  const firsts = new Map<Shelf, number>()
-  const levels = new Set(runs.flatMap(({ shelves }) => [...shelves.keys()]))
+  markOf: (levelBuffer: LevelBuffer, level: number) => number,
+  { recordsMax, bytesMax }: LevelBufferLimits,
+): Map<LevelBuffer, number> {
+  const firsts = new Map<LevelBuffer, number>()
+  const levels = new Set(runs.flatMap(({ levelBuffers }) => [...levelBuffers.keys()]))
   let bytes = 0
   let count = 0
   for (const level of [...levels].sort((one, other) => one - other)) {
-    let shelves = runs.flatMap(({ shelves }) => shelves.get(level) ?? []).reverse()
-    while (shelves.length > 0) {
-      shelves = shelves.filter((shelf) => {
-        const sequence = (firsts.get(shelf) ?? shelf.last + 1) - 1
-        const record = sequence > markOf(shelf, level) ? shelf.get(sequence) : undefined
+    let levelBuffers = runs.flatMap(({ levelBuffers }) => levelBuffers.get(level) ?? []).reverse()
+    while (levelBuffers.length > 0) {
+      levelBuffers = levelBuffers.filter((levelBuffer) => {
+        const sequence = (firsts.get(levelBuffer) ?? levelBuffer.last + 1) - 1
+        const record = sequence > markOf(levelBuffer, level) ? levelBuffer.get(sequence) : undefined
         if (record === undefined || count >= recordsMax) return false
         if (bytes + record.octets.length > bytesMax) return false
         bytes += record.octets.length
         count++
-        firsts.set(shelf, sequence)
+        firsts.set(levelBuffer, sequence)
         return true
       })
     }
@@ -224,16 +224,16 @@ export class OwnRun implements LogRun {
   readonly name: string
   readonly epoch: number
   readonly beganAt: number
-  readonly #limits: ShelfLimits
+  readonly #limits: LevelBufferLimits
   readonly #dropped: (record: OwnRecord) => void
-  readonly #shelves = new Map<number, Shelf<OwnRecord>>()
+  readonly #levelBuffers = new Map<number, LevelBuffer<OwnRecord>>()
   readonly #memories = new Map<number, Memory>()
   #fresh: Fresh[] = []
   #keptCount = 0
 
   /** @param dropped called for each record that has to make room. */
   constructor(
-    options: Pick<LogRun, 'node' | 'name' | 'epoch' | 'beganAt'> & ShelfLimits,
+    options: Pick<LogRun, 'node' | 'name' | 'epoch' | 'beganAt'> & LevelBufferLimits,
     dropped: (record: OwnRecord) => void,
   ) {
     this.node = options.node
@@ -249,9 +249,9 @@ export class OwnRun implements LogRun {
     return this.#keptCount + this.#fresh.length
   }
 
-  get shelves(): ReadonlyMap<number, Shelf<OwnRecord>> {
+  get levelBuffers(): ReadonlyMap<number, LevelBuffer<OwnRecord>> {
     this.settle()
-    return this.#shelves
+    return this.#levelBuffers
   }
 
   /** @param timeMs when it happened, in milliseconds since 1970. @param at the same by the uptime. */
@@ -264,8 +264,8 @@ export class OwnRun implements LogRun {
   /** The oldest record of any level that is at a place or behind it. */
   from(place: number): OwnRecord | undefined {
     let oldest: OwnRecord | undefined
-    for (const shelf of this.shelves.values()) {
-      const record = search(shelf, place)
+    for (const levelBuffer of this.levelBuffers.values()) {
+      const record = search(levelBuffer, place)
       if (record !== undefined && record.place < (oldest?.place ?? this.#keptCount)) oldest = record
     }
     return oldest
@@ -281,11 +281,11 @@ export class OwnRun implements LogRun {
 
   #keep({ entry, timeMs, at, text, json }: Fresh): void {
     const { level, event, peer, group = '' } = entry
-    const shelf = this.#shelves.get(level) ?? new Shelf<OwnRecord>()
-    this.#shelves.set(level, shelf)
-    const number = { epoch: this.epoch, sequence: shelf.last + 1 }
+    const levelBuffer = this.#levelBuffers.get(level) ?? new LevelBuffer<OwnRecord>()
+    this.#levelBuffers.set(level, levelBuffer)
+    const number = { epoch: this.epoch, sequence: levelBuffer.last + 1 }
     const who = { node: this.node, peer: peer?.uuid, group, text, fields: undefined }
-    shelf.add({
+    levelBuffer.add({
       octets: this.#place(
         encodeLog({ version: 2, level, event, ...number, timeMs, ...who }, json),
         level,
@@ -299,7 +299,8 @@ export class OwnRun implements LogRun {
       text: cut(text === '' ? group : text, TEXT_BYTES_MAX),
       octetsV1: undefined,
     })
-    for (let old = shelf.shed(this.#limits); old; old = shelf.shed(this.#limits)) this.#dropped(old)
+    for (let old = levelBuffer.shed(this.#limits); old; old = levelBuffer.shed(this.#limits))
+      this.#dropped(old)
   }
 
   #place(octets: Uint8Array, level: number): Uint8Array {
@@ -315,15 +316,18 @@ export class OwnRun implements LogRun {
   }
 }
 
-/** The oldest record of a shelf that is at a place or behind it. */
-function search(shelf: Shelf<OwnRecord>, place: number): OwnRecord | undefined {
-  const newest = shelf.get(shelf.last)
+/** The oldest record of a level buffer that is at a place or behind it. */
+function search(levelBuffer: LevelBuffer<OwnRecord>, place: number): OwnRecord | undefined {
+  const newest = levelBuffer.get(levelBuffer.last)
   if (newest === undefined || newest.place < place) return undefined
-  let [low, high] = [Math.max(shelf.first, shelf.last - (newest.place - place)), shelf.last]
+  let [low, high] = [
+    Math.max(levelBuffer.first, levelBuffer.last - (newest.place - place)),
+    levelBuffer.last,
+  ]
   while (low < high) {
     const middle = Math.floor((low + high) / 2)
-    if ((shelf.get(middle) as OwnRecord).place < place) low = middle + 1
+    if ((levelBuffer.get(middle) as OwnRecord).place < place) low = middle + 1
     else high = middle
   }
-  return shelf.get(low)
+  return levelBuffer.get(low)
 }

@@ -3,7 +3,7 @@
 
 import { isUuid, type Uuid } from '../base/bytes.ts'
 import { decodeLog, encodeLog, type LogRecordV2 } from './log.ts'
-import { chooseLatest, type KeptRecord, type LogRun, Shelf, urgentOf } from './log-run.ts'
+import { chooseLatest, type KeptRecord, LevelBuffer, type LogRun, urgentOf } from './log-run.ts'
 
 /** A run, and the boot of its machine. */
 export interface DatedRun extends LogRun {
@@ -60,9 +60,11 @@ export function saveRuns(all: readonly DatedRun[]): SavedRuns {
   const order = [...runs.filter((run) => run !== urgent[0]), ...urgent.slice(0, 1)]
   const firsts = chooseLatest(order, ({ safe }) => safe, LIMITS)
   return {
-    runs: runs.map(({ node, name, epoch, beganAt, bootId, dates, shelves }) => ({
+    runs: runs.map(({ node, name, epoch, beganAt, bootId, dates, levelBuffers }) => ({
       ...{ node, name, epoch, beganAt, bootId, dates },
-      levels: [...shelves].map(([level, shelf]) => saveShelf(level, shelf, firsts.get(shelf))),
+      levels: [...levelBuffers].map(([level, levelBuffer]) =>
+        saveLevelBuffer(level, levelBuffer, firsts.get(levelBuffer)),
+      ),
     })),
   }
 }
@@ -76,26 +78,30 @@ function withCountsOf(all: readonly DatedRun[], some: readonly DatedRun[]): read
 
 /** The first of several runs, with the counts of all and without records. A collector gets them as gaps. */
 function countsOf(first: DatedRun, runs: readonly DatedRun[]): DatedRun {
-  const shelves = new Map<number, Shelf>()
-  for (const [level, shelf] of runs.flatMap((run) => [...run.shelves])) {
+  const levelBuffers = new Map<number, LevelBuffer>()
+  for (const [level, levelBuffer] of runs.flatMap((run) => [...run.levelBuffers])) {
     // A collector cannot tell which of these records it has, so those that it has received do not count.
-    const [last, safe] = [shelf.last, Math.max(shelf.safe, shelf.given)]
-    const before = shelves.get(level)
+    const [last, safe] = [levelBuffer.last, Math.max(levelBuffer.safe, levelBuffer.given)]
+    const before = levelBuffers.get(level)
     const counts = { count: (before?.last ?? safe) + last - safe, safe: before?.safe ?? safe }
-    const seen = (before?.seen ?? safe) + Math.max(0, shelf.seen - safe)
-    shelves.set(level, new Shelf({ ...counts, seen, droppedAt: first.dates.endedAt }))
+    const seen = (before?.seen ?? safe) + Math.max(0, levelBuffer.seen - safe)
+    levelBuffers.set(level, new LevelBuffer({ ...counts, seen, droppedAt: first.dates.endedAt }))
   }
-  return { ...first, shelves }
+  return { ...first, levelBuffers }
 }
 
-function saveShelf(level: number, shelf: Shelf, first = shelf.last + 1): SavedLevel {
-  const records = Array.from({ length: shelf.last + 1 - first }, (_, index): SavedRecord => {
-    const { octets, at, place } = shelf.get(first + index) as KeptRecord
+function saveLevelBuffer(
+  level: number,
+  levelBuffer: LevelBuffer,
+  first = levelBuffer.last + 1,
+): SavedLevel {
+  const records = Array.from({ length: levelBuffer.last + 1 - first }, (_, index): SavedRecord => {
+    const { octets, at, place } = levelBuffer.get(first + index) as KeptRecord
     const { event, timeMs, peer, group, text, fields } = decodeLog([octets]) as LogRecordV2
     return { event, timeMs, at, place, peer, group, text, fields }
   })
-  const droppedAt = shelf.get(first - 1)?.at ?? shelf.droppedAt
-  const { safe, given, seen } = shelf
+  const droppedAt = levelBuffer.get(first - 1)?.at ?? levelBuffer.droppedAt
+  const { safe, given, seen } = levelBuffer
   return { level, safe, given, seen, count: first - 1, droppedAt, records }
 }
 
@@ -106,26 +112,26 @@ export function restoreRuns(saved: SavedRuns, bootId: string): DatedRun[] {
     if (!isUuid(node) || typeof name !== 'string') throw new TypeError('a run without its node')
     checkCounts(epoch)
     checkTimes(beganAt, dates.endedAt, dates.timeMs ?? 0)
-    const shelves = new Map(levels.map((one) => [one.level, restoreShelf(run, one)]))
-    return { ...run, shelves, ...(run.bootId !== bootId && { boot: dates }) }
+    const levelBuffers = new Map(levels.map((one) => [one.level, restoreLevelBuffer(run, one)]))
+    return { ...run, levelBuffers, ...(run.bootId !== bootId && { boot: dates }) }
   })
 }
 
-function restoreShelf(
+function restoreLevelBuffer(
   { node, epoch }: Pick<LogRun, 'node' | 'epoch'>,
   { level, records, ...before }: SavedLevel,
-): Shelf {
+): LevelBuffer {
   checkCounts(level - 1, 255 - level, before.safe, before.given, before.seen ?? 0, before.count)
   checkTimes(before.droppedAt)
-  const shelf = new Shelf(before)
+  const levelBuffer = new LevelBuffer(before)
   for (const { at, place, ...record } of records) {
     checkTimes(at, place)
-    const number = { level, epoch, sequence: shelf.last + 1 }
+    const number = { level, epoch, sequence: levelBuffer.last + 1 }
     const octets = encodeLog({ ...record, version: 2, node, ...number })
     decodeLog([octets])
-    shelf.add({ octets, event: record.event, at, place })
+    levelBuffer.add({ octets, event: record.event, at, place })
   }
-  return shelf
+  return levelBuffer
 }
 
 function checkCounts(...counts: readonly number[]): void {

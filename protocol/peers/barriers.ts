@@ -4,7 +4,7 @@
 
 import type { Core } from './core.ts'
 import type { PeerRecord } from './peer-record.ts'
-import { post } from './speaking.ts'
+import { post } from './sending.ts'
 
 /** What one wait expects of one peer. */
 interface Barrier {

@@ -4,7 +4,7 @@
 import type { Uuid } from '../base/bytes.ts'
 import { parseEndpoint } from '../base/endpoints.ts'
 import { NEVER } from '../base/time.ts'
-import { isMarked } from '../devices/device.ts'
+import { isDeviceUuid } from '../devices/device.ts'
 import type { Outcome } from './address-book.ts'
 import type { Core } from './core.ts'
 import { DIAL, shareOf } from './dials.ts'
@@ -241,7 +241,7 @@ export function inherit(core: Core, peer: PeerRecord): boolean {
   const owner = core.connections.ownerOf(peer.endpoint)
   if (owner === undefined || !isAtHome(peer) || !isUnclaimed(owner)) return false
   // That connection has proved nothing (device.md 4.5).
-  if (isMarked(peer.uuid)) return false
+  if (isDeviceUuid(peer.uuid)) return false
   if (owner.mailbox.waiting.messages + peer.mailbox.waiting.messages > 0) return false
   core.connections.handOver(owner, peer)
   peer.inheritGreeting(owner)

@@ -8,7 +8,7 @@ import { identifyPeer } from './identifying.ts'
 import { handshakeMs } from './liveness.ts'
 import type { PeerRecord } from './peer-record.ts'
 import { expectAnswer } from './probing.ts'
-import { measure, write } from './speaking.ts'
+import { measure, write } from './sending.ts'
 
 /** Sends our HELLO, always as the first message (harmony.md 2.1). */
 export function greet(core: Core, peer: PeerRecord): void {

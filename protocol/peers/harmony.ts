@@ -11,15 +11,15 @@ import type { Claim } from '../devices/device.ts'
 import type { KnownContact } from '../zmtp/contact-mechanism.ts'
 import type { Roll, RollCall } from '../zmtp/rolls.ts'
 import type { Frames, ZreMessage } from '../zre/zre.ts'
-import { handleRollCommand } from './calling.ts'
 import { isAccepted } from './connections.ts'
 import { Core } from './core.ts'
 import { dial, takeBack } from './dialling.ts'
 import { abandon, forget } from './disconnecting.ts'
 import type { Effect, LinkChange } from './effects.ts'
+import { end, handleLoss, leave } from './exits.ts'
 import { toldEndpoint } from './greeting.ts'
-import { handleCommand } from './hearing.ts'
 import { reconsider } from './identifying.ts'
+import { handleRollCommand } from './indirect-heartbeats.ts'
 import type { Jam } from './jams.ts'
 import { sweepIntervalMs } from './liveness.ts'
 import type { Mailbox, MessageCounts, Withdrawal } from './mailbox.ts'
@@ -32,7 +32,6 @@ import {
   handleStranger,
 } from './meeting.ts'
 import type { HarmonyOptions } from './options.ts'
-import { end, handleLoss, leave } from './parting.ts'
 import {
   type ConnectionId,
   diagnose,
@@ -42,8 +41,9 @@ import {
   type Source,
 } from './peer-record.ts'
 import { handleAnswer, startProbe } from './probing.ts'
+import { handleCommand } from './receiving.ts'
+import { askRead, measure, ping, shout, tellStatus, whisper, write } from './sending.ts'
 import { hearOverOurs } from './sharing.ts'
-import { askRead, measure, ping, shout, tellStatus, whisper, write } from './speaking.ts'
 import { pingSuspects } from './suspecting.ts'
 import { Sync, type SyncContacts, type SyncOptions, type SyncState } from './sync.ts'
 import { handleNoAnswer, handleReport, sweep } from './watching.ts'

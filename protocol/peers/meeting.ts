@@ -5,7 +5,7 @@ import { isLoopback } from '../base/addresses.ts'
 import type { Uuid } from '../base/bytes.ts'
 import { formatEndpoint, type OwnEndpoint, parseEndpoint, reachable } from '../base/endpoints.ts'
 import { NEVER } from '../base/time.ts'
-import { isMarked } from '../devices/device.ts'
+import { isDeviceUuid } from '../devices/device.ts'
 import {
   type Headers,
   type Hello,
@@ -30,15 +30,15 @@ import {
 } from './dialling.ts'
 import { closeArrival, forget } from './disconnecting.ts'
 import type { ContactOffer, Up } from './effects.ts'
+import { leave } from './exits.ts'
 import { greet, learn } from './greeting.ts'
-import { limitGroups } from './hearing.ts'
-import { leave } from './parting.ts'
 import type { ConnectionId, PeerRecord } from './peer-record.ts'
 import { ANSWER_TIMEOUT_MS } from './probes.ts'
 import { expectAnswer, startProbe } from './probing.ts'
+import { limitGroups } from './receiving.ts'
 import { canHaveRead } from './resumption.ts'
+import { measure, write } from './sending.ts'
 import { shareIfCrowded, shareResumed } from './sharing.ts'
-import { measure, write } from './speaking.ts'
 import { isLate, reconnectSilent } from './suspecting.ts'
 
 type HelloMessage = ZreMessage & { readonly type: 'hello' }
@@ -59,7 +59,7 @@ export function handleReached(
 ): void {
   const { uuid, contact } = up
   if (peer.isSeed && uuid !== undefined && !identify(core, peer, uuid)) return
-  if (uuid !== peer.uuid && (uuid !== undefined || peer.named || isMarked(peer.uuid))) {
+  if (uuid !== peer.uuid && (uuid !== undefined || peer.named || isDeviceUuid(peer.uuid))) {
     core.count('wrong-owner')
     leaveEndpoint(core, peer, { reason: 'another node is at its endpoint', nobodyListens: true })
     return
@@ -387,7 +387,7 @@ function seedOf(
   for (const host of [address, '127.0.0.1', '::1']) {
     const owner = core.connections.ownerOf(formatEndpoint(host, port))
     // A seed that is connected has not named itself, and so has not proved a marked uuid.
-    if (owner?.isUp && isMarked(uuid)) continue
+    if (owner?.isUp && isDeviceUuid(uuid)) continue
     if (owner?.isSeed && leadsTo(core, address, owner)) return owner
   }
   return undefined

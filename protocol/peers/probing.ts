@@ -5,7 +5,7 @@ import type { Core } from './core.ts'
 import { closeArrival } from './disconnecting.ts'
 import type { ExitCause, PeerRecord } from './peer-record.ts'
 import { ANSWER_TIMEOUT_MS } from './probes.ts'
-import { measure, ping } from './speaking.ts'
+import { measure, ping } from './sending.ts'
 
 /** Asks a peer for a sign of life, unless it is being probed already. @param cause why it exits if it does not answer. */
 export function startProbe(

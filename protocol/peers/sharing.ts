@@ -5,11 +5,11 @@ import type { ZreMessage } from '../zre/zre.ts'
 import { refusalOf } from './arrivals.ts'
 import type { Core } from './core.ts'
 import { takeBack } from './dialling.ts'
+import { leave } from './exits.ts'
 import { greet, learn } from './greeting.ts'
 import { isQuiet } from './liveness.ts'
-import { leave } from './parting.ts'
 import type { ConnectionId, PeerRecord } from './peer-record.ts'
-import { ping, write } from './speaking.ts'
+import { ping, write } from './sending.ts'
 
 /** If this node cannot connect to a peer for this long, the peer's own connection is used in both directions. */
 const SHARE_AFTER_MS = 1_000

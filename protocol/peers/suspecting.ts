@@ -1,12 +1,12 @@
 // Pings quiet peers and replaces dead connections, no faster than the network answers.
 // Spec: harmony.md 4.14, 4.15 and 5.17.
 
-import { isListed } from './calling.ts'
 import type { Core } from './core.ts'
+import { isListed } from './indirect-heartbeats.ts'
 import { graceMs, isQuiet, quietMs, sweepIntervalMs } from './liveness.ts'
 import { FEW_PEERS } from './pace.ts'
 import type { PeerRecord } from './peer-record.ts'
-import { measure } from './speaking.ts'
+import { measure } from './sending.ts'
 import type { Renewal } from './suspects.ts'
 
 /** If more than a few peers are silent, only so many of them are dialled at a time. */

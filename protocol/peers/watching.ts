@@ -3,7 +3,6 @@
 
 import type { Uuid } from '../base/bytes.ts'
 import { NEVER } from '../base/time.ts'
-import { callRolls } from './calling.ts'
 import type { Core } from './core.ts'
 import {
   endIfGone,
@@ -15,13 +14,14 @@ import {
   takeBack,
 } from './dialling.ts'
 import { closeArrival, forget } from './disconnecting.ts'
+import { pingInTurn } from './idle-pings.ts'
+import { callRolls } from './indirect-heartbeats.ts'
 import { graceMs, handshakeMs, judgeSilence, sweepIntervalMs } from './liveness.ts'
 import type { PeerRecord, Source } from './peer-record.ts'
 import { handleAnswer, startProbe } from './probing.ts'
+import { ping } from './sending.ts'
 import { checkGreeted, shareIfOneWay } from './sharing.ts'
-import { ping } from './speaking.ts'
 import { isLate, planPings, reconnectSilent, renew, renewStalled } from './suspecting.ts'
-import { pingInTurn } from './turns.ts'
 
 /** How long a dial may take on a busy machine before the peer is forgotten (harmony.md 6.3). */
 const DIAL_TIMEOUT_MS = 15_000

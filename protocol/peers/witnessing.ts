@@ -18,7 +18,7 @@ import {
 } from './members.ts'
 import type { PeerRecord, Source } from './peer-record.ts'
 import { hostOf, LISTEN_MS } from './search.ts'
-import { post } from './speaking.ts'
+import { post } from './sending.ts'
 
 /** What a SHOUT has beside its content. */
 const HEADER_BYTES_MAX = 64

@@ -16,8 +16,8 @@ import {
   OPEN_CALLS_MAX,
   SMALL_CALL_BYTES,
 } from './calls.ts'
+import { MethodLocks } from './method-locks.ts'
 import { REMEMBERED_MS, RememberedCalls } from './remembered-calls.ts'
-import { Turns } from './turns.ts'
 
 /** Calls of one caller that have not ended. Cancelled ones count until their handlers have returned, or for ABANDONED_MS. */
 const CALLS_MAX = 4 * OPEN_CALLS_MAX
@@ -106,7 +106,7 @@ export class Callee {
   readonly #services = new Map<string, ReadonlySet<string>>()
   readonly #callers = new Map<Uuid, CallerRecord>()
   readonly #arrived = new Queue<IncomingCall>()
-  readonly #turns = new Turns<IncomingCall>()
+  readonly #methodLocks = new MethodLocks<IncomingCall>()
   /** Calls that run although no caller waits for them, and when to forget them. Undefined: the next handleTimeout() decides. */
   readonly #orphans = new Map<IncomingCall, number | undefined>()
   #orphansDueAt = Number.POSITIVE_INFINITY
@@ -229,7 +229,7 @@ export class Callee {
       if (call.isAborted) this.#remove(call)
       else if (single === undefined)
         this.#refuse(call, 'unserved', `does not serve ${call.service}`)
-      else if (!single.has(call.method) || call.hasTurn || this.#turns.take(call)) {
+      else if (!single.has(call.method) || call.hasTurn || this.#methodLocks.take(call)) {
         call.isRunning = true
         return call
       }
@@ -257,7 +257,7 @@ export class Callee {
 
   /** The stream of a call that has a turn begins or ceases to wait for its caller. */
   setUnread(call: IncomingCall, isUnread: boolean): void {
-    this.#turns.setUnread(call, isUnread)
+    this.#methodLocks.setUnread(call, isUnread)
   }
 
   /**
@@ -268,7 +268,7 @@ export class Callee {
   holdAnswer(call: IncomingCall, outcome: Outcome): void {
     call.heldAnswer = encodeCallMessage(messageOf(outcome, call, this.#running - 1))
     call.hasLeftTurn = true
-    this.#queue(this.#turns.passOverCaller(call))
+    this.#queue(this.#methodLocks.passOverCaller(call))
   }
 
   /**
@@ -291,14 +291,14 @@ export class Callee {
 
   /** When handleTimeout() is due. */
   pollTimeout(): number {
-    const dueAt = Math.min(this.#dueAt, this.#turns.pollTimeout())
+    const dueAt = Math.min(this.#dueAt, this.#methodLocks.pollTimeout())
     return this.#orphans.size === 0 ? dueAt : Math.min(dueAt, this.#orphansDueAt)
   }
 
   /** Forgets calls that ended long ago, and calls without a caller whose handlers do not return. Reports blocked methods. */
   handleTimeout(now: number): void {
     if (now >= this.#orphansDueAt) this.#forgetOrphans(now)
-    for (const { holder, blockedMs, isUnread } of this.#turns.handleTimeout(now)) {
+    for (const { holder, blockedMs, isUnread } of this.#methodLocks.handleTimeout(now)) {
       if (!isUnread && !holder.isAborted && blockedMs >= REMEMBERED_MS) this.#abort(holder)
       else this.#handlers.blocked?.(holder, isUnread)
     }
@@ -327,7 +327,7 @@ export class Callee {
   /** The turn of a method ends only with its handler, so a call that has it is never forgotten. */
   #orphan(call: IncomingCall): void {
     if (call.hasTurn) {
-      this.#turns.abandon(call)
+      this.#methodLocks.abandon(call)
       return
     }
     // With other orphans, a time is set already, and looking at all of them for each new one would take too long.
@@ -346,7 +346,7 @@ export class Callee {
     if (known !== undefined) {
       // A call that runs will answer. A stream that was aborted cannot.
       if (known.isAborted) this.#handlers.send(uuid, lostAnswer(id))
-      else if (known.hasTurn) this.#turns.reclaim(known)
+      else if (known.hasTurn) this.#methodLocks.reclaim(known)
       else this.#orphans.delete(known)
       return
     }
@@ -380,7 +380,7 @@ export class Callee {
     if (call.isRunning) {
       this.#orphan(call)
       this.#handlers.abort(call)
-    } else if (this.#turns.leave(call)) this.#remove(call)
+    } else if (this.#methodLocks.leave(call)) this.#remove(call)
     // next() removes it. It has not run, so the caller may send it again.
     else this.#leaveCaller(call)
   }
@@ -410,8 +410,8 @@ export class Callee {
     this.#memoryBytes -= call.memoryBytes
     this.#running--
     call.isRemoved = true
-    if (call.hasTurn) this.#queue(this.#turns.pass(call))
-    else if (call.hasLeftTurn) this.#queue(this.#turns.resumeCaller(call))
+    if (call.hasTurn) this.#queue(this.#methodLocks.pass(call))
+    else if (call.hasLeftTurn) this.#queue(this.#methodLocks.resumeCaller(call))
   }
 
   #queue(next: IncomingCall | undefined): void {

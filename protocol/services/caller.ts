@@ -2,7 +2,7 @@
 // Spec: calls.md 2.
 
 import type { Uuid } from '../base/bytes.ts'
-import { Line } from '../base/line.ts'
+import { LinkedQueue } from '../base/linked-queue.ts'
 import type { Frames } from '../zre/zre.ts'
 import {
   type CalleeMessage,
@@ -135,7 +135,7 @@ export class Caller {
   readonly #handlers: CallerHandlers
   readonly #calls = new Map<number, OutgoingCall>()
   /** Calls without a place, for each service and peer that they ask for. */
-  readonly #waiting = new Map<string, Line<OutgoingCall>>()
+  readonly #waiting = new Map<string, LinkedQueue<OutgoingCall>>()
   #nextId: number
   #dueAt = Number.POSITIVE_INFINITY
 
@@ -480,7 +480,7 @@ export class Caller {
     // A call that has been somewhere may fit no server, and must not hold up others.
     const isNew = call.firstSentAt === Number.POSITIVE_INFINITY
     const key = isNew ? keyOf(call.request) : `${call.id}`
-    const line = this.#waiting.get(key) ?? new Line()
+    const line = this.#waiting.get(key) ?? new LinkedQueue()
     this.#waiting.set(key, line)
     line.push(call)
     call.lineKey = key
@@ -491,7 +491,7 @@ export class Caller {
     const key = call.lineKey
     if (key === undefined) return
     call.lineKey = undefined
-    const line = this.#waiting.get(key) as Line<OutgoingCall>
+    const line = this.#waiting.get(key) as LinkedQueue<OutgoingCall>
     line.delete(call)
     if (line.first === undefined) this.#waiting.delete(key)
   }

@@ -2,9 +2,9 @@
 // Spec: sockets.md 3 and 4, after 28/REQREP, 30/PIPELINE and 31/EXPAIR.
 
 import { isEqual, NO_BYTES, Writer } from '../base/bytes.ts'
+import { RoundRobin } from './fair-queue.ts'
 import { Pattern, type SendResult } from './pattern.ts'
 import type { Frames, Pipe } from './pipe.ts'
-import { RoundRobin } from './turns.ts'
 
 export class DealerPattern extends Pattern {
   protected readonly outgoing: RoundRobin = new RoundRobin()

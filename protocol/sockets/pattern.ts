@@ -4,8 +4,8 @@
 
 import { NO_BYTES } from '../base/bytes.ts'
 import type { Subscription } from '../zmtp/subscriptions.ts'
+import { FairQueue } from './fair-queue.ts'
 import { type Frames, type Marks, Pipe } from './pipe.ts'
-import { FairQueue } from './turns.ts'
 
 /** The options that patterns read, with their names in the package `zeromq`. They may change at any time. */
 export interface PatternOptions extends Marks {

@@ -1,7 +1,7 @@
 // Applications that misbehave: handlers that throw, and readers of lyre.events() that are slow or never read. Errors that are
 // thrown on purpose are remembered, so that a run can distinguish them from real ones.
 
-import { channelOfGroup, isMarked } from '../../protocol/channels/channels.ts'
+import { channelOfGroup, hasChannelPrefix } from '../../protocol/channels/channels.ts'
 import { EVENT_TYPES, type LyreEvent, type OverrunEvent } from '../../src/base/events.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options.ts'
@@ -181,6 +181,6 @@ export class ApplicationFaults {
 
 /** Applications do not get these events. */
 function isOfChannel(event: LyreEvent): boolean {
-  if (event.type === 'whisper') return isMarked(event.content)
+  if (event.type === 'whisper') return hasChannelPrefix(event.content)
   return 'group' in event && channelOfGroup(event.group ?? '') !== undefined
 }

@@ -1,5 +1,5 @@
 // The interface of everything in a node that is not on the path of messages: discovery, logs, metrics, the state folder.
-// parts.ts lists the parts, and pump.ts calls them. To add a feature, implement this interface in a new file and add it to that list.
+// parts.ts lists the parts, and driver.ts calls them. To add a feature, implement this interface in a new file and add it to that list.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { LinkChange, PeerEvent, Trace } from '../../protocol/peers/effects.ts'

@@ -3,7 +3,7 @@
 
 import type { Disk } from '../host/host.ts'
 import { awaitSteps, type Replacement, replace } from './replacing.ts'
-import { Turns } from './turns.ts'
+import { SerialQueue } from './serial-queue.ts'
 
 /** A save that may not have begun. */
 interface Save {
@@ -15,8 +15,8 @@ interface Save {
 /** The calls for one disk. Its maps have absolute paths as keys, and only those that are in use. */
 export class SaveQueue {
   readonly #disk: Disk
-  readonly #saveTurns = new Turns()
-  readonly #fileTurns = new Map<string, Turns>()
+  readonly #saveJobs = new SerialQueue()
+  readonly #fileJobs = new Map<string, SerialQueue>()
   /** By file: the end of its last save. */
   readonly #latest = new Map<string, Promise<void>>()
   /** The last save, until it begins. Only that one can take newer content without changing the order. */
@@ -35,7 +35,7 @@ export class SaveQueue {
       return await last.ended
     }
     const file = this.#disk.path.resolve(path)
-    const ended = this.#saveTurns.take(() =>
+    const ended = this.#saveJobs.take(() =>
       this.#inTurn(file, () => {
         if (this.#last === save) this.#last = undefined
         return awaitSteps(replace(this.#disk, path, save.content))
@@ -59,12 +59,12 @@ export class SaveQueue {
   }
 
   async #inTurn<Result>(file: string, act: () => Promise<Result>): Promise<Result> {
-    const turns = this.#fileTurns.get(file) ?? new Turns()
-    this.#fileTurns.set(file, turns)
+    const jobs = this.#fileJobs.get(file) ?? new SerialQueue()
+    this.#fileJobs.set(file, jobs)
     try {
-      return await turns.take(act)
+      return await jobs.take(act)
     } finally {
-      if (turns.isIdle && this.#fileTurns.get(file) === turns) this.#fileTurns.delete(file)
+      if (jobs.isIdle && this.#fileJobs.get(file) === jobs) this.#fileJobs.delete(file)
     }
   }
 }

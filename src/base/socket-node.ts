@@ -1,6 +1,6 @@
 // What sockets use of a node. Both sides know only this file, so that a program loads only the side that it imports.
 
-import type { Holder } from '../../protocol/devices/standing.ts'
+import type { KeyHolder } from '../../protocol/devices/standing.ts'
 import type { Mechanism } from '../../protocol/zmtp/mechanism.ts'
 import type { Host } from '../host/host.ts'
 
@@ -43,7 +43,7 @@ export interface SocketNode {
 }
 
 export interface FollowedValue {
-  readonly owner: { readonly uuid: string; readonly name: string; readonly device?: Holder }
+  readonly owner: { readonly uuid: string; readonly name: string; readonly device?: KeyHolder }
   readonly key: string
   /** Undefined if it is gone. */
   readonly value: unknown

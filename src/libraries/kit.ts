@@ -36,11 +36,12 @@ export {
 export { listen } from '../base/library-listeners.ts'
 export type { NodeClock } from '../base/node-clock.ts'
 export { describeAbsence, nameOfNode } from '../base/peer-names.ts'
-export type { Progress } from '../base/progress.ts'
 export { saveFile } from '../base/save-file.ts'
 export { hideSecrets } from '../base/secrets.ts'
+export { SerialQueue } from '../base/serial-queue.ts'
 export { onAbort, pause } from '../base/signals.ts'
 export type { SlowPeers } from '../base/slow-peers.ts'
+export type { StallDetector } from '../base/stall-detector.ts'
 export {
   formatIssues,
   isPromise,
@@ -51,7 +52,6 @@ export {
   type StandardSchema,
 } from '../base/standard-schema.ts'
 export { isOn } from '../base/switches.ts'
-export { Turns } from '../base/turns.ts'
 export {
   type OptionNames,
   refuseUnknownOptions,

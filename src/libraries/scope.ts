@@ -6,11 +6,11 @@ import { Alarm, type TimeBase } from '../base/alarm.ts'
 import { captureSite, withSite } from '../base/call-site.ts'
 import { listen } from '../base/library-listeners.ts'
 import { type ProblemOptions, Problems } from '../base/problems.ts'
-import { Progress, type Standstill } from '../base/progress.ts'
 import { watchRunEnd } from '../base/run-end.ts'
 import { addWork, type FinishWork } from '../base/running-work.ts'
 import { onAbort } from '../base/signals.ts'
 import { SlowPeers } from '../base/slow-peers.ts'
+import { StallDetector, type Standstill } from '../base/stall-detector.ts'
 import { type WarningCode, type WarningOptions, Warnings } from '../base/warnings.ts'
 import { UsageError } from '../errors.ts'
 import type { Channel } from '../node/channels/channel.ts'
@@ -222,8 +222,8 @@ export class Scope {
   }
 
   /** Watches one kind of work, which is a problem while some of it waits and none finishes. Close it if it ends before the scope. */
-  progress(standstill: Standstill): Progress {
-    const progress = new Progress(this.lyre.clock, this.#warnings, standstill)
+  progress(standstill: Standstill): StallDetector {
+    const progress = new StallDetector(this.lyre.clock, this.#warnings, standstill)
     const forget = this.own(() => progress.close())
     progress.onClose = forget
     return progress

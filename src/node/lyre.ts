@@ -1,4 +1,4 @@
-// The public class of a node. harmony.ts holds the state of its peers; pump.ts connects that to the network.
+// The public class of a node. harmony.ts holds the state of its peers; driver.ts connects that to the network.
 
 import { EventEmitter } from 'eventemitter3'
 import { v4 } from 'uuid'
@@ -10,7 +10,7 @@ import {
   LOG_CHANNEL,
   publicGroups,
 } from '../../protocol/channels/channels.ts'
-import { type Device, isMarked } from '../../protocol/devices/device.ts'
+import { type Device, isDeviceUuid } from '../../protocol/devices/device.ts'
 import { OWNER } from '../../protocol/devices/rights.ts'
 import type { LogFields, LogLevel } from '../../protocol/log/log.ts'
 import { Harmony } from '../../protocol/peers/harmony.ts'
@@ -64,10 +64,10 @@ import type { Channel, Withdrawal } from './channels/channel.ts'
 import { Channels } from './channels/channels.ts'
 import { offerPeerGroups } from './channels/peer-channels.ts'
 import { createDeviceParts } from './devices/parts.ts'
+import { Driver, LINGER_MS, WORK_MS } from './driver.ts'
 import { type FindOptions, type Found, type List, Lists, offerLists } from './lists.ts'
 import { LogExchange } from './log/exchange.ts'
 import type { LyreLimits, LyreOptions } from './options.ts'
-import { LINGER_MS, Pump, WORK_MS } from './pump.ts'
 import { QuietPeers } from './quiet-peers.ts'
 import { type Round, repeat } from './rounds.ts'
 import type { Gate } from './security/gate.ts'
@@ -116,7 +116,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
   readonly #identity: State | undefined
   readonly #name: string
   readonly #harmony: Harmony
-  readonly #pump: Pump
+  readonly #driver: Driver
   readonly #membership: Membership
   readonly #rights: Rights
   readonly #quietPeers: QuietPeers
@@ -196,7 +196,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
       (uuid) => harmony.peer(uuid),
       (event) => this.#tellHandlers(event),
     )
-    this.#pump = new Pump(node, {
+    this.#driver = new Driver(node, {
       hooks,
       waiters,
       emit: (event) => this.#emit(event),
@@ -216,9 +216,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
         for (const event of events) this.#tellHandlers(event)
       },
     })
-    this.#metricSources.add(this.#pump.status.samples)
+    this.#metricSources.add(this.#driver.status.samples)
     const values = () => this.#openValues()
-    const homes = () => this.#pump.homes
+    const homes = () => this.#driver.homes
     offerToSockets(this, () => openSocketDoor(this, { membership, values, homes, woke }))
     offerPeerGroups(this, () => harmony.peerGroups())
     offerLists(this, () => this.#openLists())
@@ -229,7 +229,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     return new StatusTeller({
       clock: this.clock,
       messageBytesMax: this.#settings.limits.messageBytesMax,
-      statusFor: (uuid) => this.#pump.status.of(uuid),
+      statusFor: (uuid) => this.#driver.status.of(uuid),
       tellsStatus: (uuid) => this.#harmony.tellsStatus(uuid),
       send: (uuid, message) => this.#openChannels().answer(uuid, STATUS_CHANNEL, message),
       acknowledge: ({ device }, group) => {
@@ -249,8 +249,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
       openChannel: (channel) => this.#openChannels().open(channel, { joins: false }),
       send: (to, channel, message) => this.#openChannels().answer(to, channel, message),
       reconsider: () => {
-        this.#harmony.reconsider(this.#pump.now())
-        this.#pump.run()
+        this.#harmony.reconsider(this.#driver.now())
+        this.#driver.run()
         this.#values?.reconsider()
       },
       woke: () => this.#hooks?.handleWake(),
@@ -282,7 +282,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * `X-LYRE-INCARNATION`, the number of starts.
    */
   get headers(): Headers {
-    return this.#pump.headers
+    return this.#driver.headers
   }
 
   /** An id that stays the same over all starts with the same `state` folder: 32 hexadecimal digits. Undefined without `state`, or a sibling's `identity`. */
@@ -364,7 +364,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
 
   /** Whether the node runs. It follows the last call of start() or stop() at once: after `stop(); start()` it is `starting`. */
   get state(): 'stopped' | 'starting' | 'started' | 'stopping' {
-    return this.#pump.state
+    return this.#driver.state
   }
 
   /** Whether the node has a network key, and so encrypts all its connections. */
@@ -374,7 +374,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
 
   /** The endpoint that peers connect to, `tcp://HOST:PORT`. Undefined unless started, and `tcp://0.0.0.0:0` until the machine has an interface. */
   get endpoint(): string | undefined {
-    return this.#pump.endpoint
+    return this.#driver.endpoint
   }
 
   /**
@@ -394,7 +394,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     family?.siblings.add(family.node)
     const startCount = ++this.#startCount
     try {
-      await this.#pump.start(signal)
+      await this.#driver.start(signal)
       family?.siblings.look(family.node)
     } catch (error) {
       this.#leaveFamily(startCount)
@@ -428,7 +428,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
       throw new UsageError(`lingerMs has to be a number from 0, not ${lingerMs}`)
     const startCount = this.#startCount
     const workMs = options.lingerMs === undefined ? WORK_MS : Math.max(0, lingerMs - LINGER_MS)
-    const stopped = this.#pump.stop(
+    const stopped = this.#driver.stop(
       { lingerMs, signal },
       { ended: finishWork(this), timeoutMs: workMs },
     )
@@ -455,7 +455,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
       stableIdOf(options),
     )
     this.#siblings ??= new Siblings({
-      isStarted: () => this.#pump.phase === 'started',
+      isStarted: () => this.#driver.phase === 'started',
       addresses: () => [this, ...this.peers()],
     })
     const node: SiblingNode = {
@@ -463,7 +463,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
       clock: sibling.#host.clock,
       isLightweight: options.lightweight === true,
       meet: (uuid, endpoint) => {
-        if (sibling.#pump.phase !== 'started' || sibling.peer(uuid) !== undefined) return
+        if (sibling.#driver.phase !== 'started' || sibling.peer(uuid) !== undefined) return
         const canonical = canonicalEndpoint(endpoint)
         if (canonical !== undefined) sibling.#dial(uuid, canonical)
       },
@@ -481,7 +481,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * @throws UsageError if `hook` is no function.
    */
   beforeStop(hook: StopHook): () => void {
-    return this.#pump.stopHooks.add(hook)
+    return this.#driver.stopHooks.add(hook)
   }
 
   /**
@@ -498,7 +498,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     options: { readonly signal?: AbortSignal | undefined; readonly name?: string | undefined } = {},
   ): Promise<void> {
     warnOfUnknownOptions(this, 'every()', options, { signal: true, name: true })
-    return repeat(this, this.#pump.stopHooks, ms, round, options)
+    return repeat(this, this.#driver.stopHooks, ms, round, options)
   }
 
   /** Calls stop() at the end of the block: `await using lyre = createLyre()`. */
@@ -528,11 +528,11 @@ export class Lyre extends EventEmitter<LyreEvents> {
         `this node is in ${ownGroupCount} groups and cannot join another: leave() one first`,
       )
     }
-    this.#harmony.join(group, this.#pump.now())
+    this.#harmony.join(group, this.#driver.now())
     this.#groupBytes += groupBytes(group)
     this.#hooks?.handleAction({ type: 'join', group })
-    this.#pump.handleGroup('join', group)
-    this.#pump.run()
+    this.#driver.handleGroup('join', group)
+    this.#driver.run()
     return true
   }
 
@@ -543,12 +543,12 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   #leave(group: string): boolean {
-    const changed = this.#harmony.leave(group, this.#pump.now())
+    const changed = this.#harmony.leave(group, this.#driver.now())
     if (!changed) return false
     this.#groupBytes -= groupBytes(group)
     this.#hooks?.handleAction({ type: 'leave', group })
-    this.#pump.handleGroup('leave', group)
-    this.#pump.run()
+    this.#driver.handleGroup('leave', group)
+    this.#driver.run()
     return true
   }
 
@@ -577,9 +577,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   #whisper(uuid: Uuid, content: Frames, signal?: Withdrawal): number {
-    const count = this.#harmony.whisper(uuid, content, this.#pump.commandTime(), signal)
+    const count = this.#harmony.whisper(uuid, content, this.#driver.commandTime(), signal)
     this.#hooks?.handleAction({ type: 'whisper', uuid, content, count })
-    if (!this.#harmony.idle) this.#pump.run()
+    if (!this.#harmony.idle) this.#driver.run()
     return count
   }
 
@@ -608,9 +608,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   #shout(group: string, content: Frames): number {
-    const count = this.#harmony.shout(group, content, this.#pump.commandTime())
+    const count = this.#harmony.shout(group, content, this.#driver.commandTime())
     this.#hooks?.handleAction({ type: 'shout', group, content, count })
-    if (!this.#harmony.idle) this.#pump.run()
+    if (!this.#harmony.idle) this.#driver.run()
     return count
   }
 
@@ -685,7 +685,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   #openLists(): Lists {
-    const [{ clock }, harmony, pump] = [this.#host, this.#harmony, this.#pump]
+    const [{ clock }, harmony, driver] = [this.#host, this.#harmony, this.#driver]
     this.#lists ??= new Lists({
       clock,
       isStarted: () => this.state === 'started',
@@ -698,8 +698,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
       },
       sync: async ({ signal, timeoutMs = Number.POSITIVE_INFINITY, ...options }, site) => {
         const limits = { signal, timeoutMs: checkTimeout(timeoutMs), site }
-        if (pump.phase !== 'started') limits.timeoutMs = await this.#started(limits)
-        return awaitSync({ clock, harmony, pump, waiters: this.#waiters }, options, limits)
+        if (driver.phase !== 'started') limits.timeoutMs = await this.#started(limits)
+        return awaitSync({ clock, harmony, driver, waiters: this.#waiters }, options, limits)
       },
       warnOfUnknownOptions: (call, options) =>
         warnOfUnknownOptions(this, call, options, { signal: true, timeoutMs: true }),
@@ -734,7 +734,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
   ): boolean {
     if (type === 'warning' && args[0] !== this.#ownWarning) {
       const warning = args[0] as WarningEvent
-      this.#pump.log.handleWarning(warning)
+      this.#driver.log.handleWarning(warning)
       for (const stream of this.#streams) stream.push(warning)
       this.#hooks?.handleWake()
       this.#hooks?.handleTold(warning)
@@ -817,13 +817,13 @@ export class Lyre extends EventEmitter<LyreEvents> {
     if (endpoint === undefined) {
       throw new UsageError(`endpoint has to be tcp://HOST:PORT, not ${given}`)
     }
-    if (this.#pump.phase !== 'started') throw new UsageError('call start() before requirePeer()')
+    if (this.#driver.phase !== 'started') throw new UsageError('call start() before requirePeer()')
     this.#dial(uuid, endpoint)
   }
 
   #dial(uuid: Uuid, endpoint: string): void {
-    this.#harmony.handleDiscovered({ uuid, endpoint, source: 'manual' }, this.#pump.now())
-    this.#pump.run()
+    this.#harmony.handleDiscovered({ uuid, endpoint, source: 'manual' }, this.#driver.now())
+    this.#driver.run()
   }
 
   /** All peers that are here: they have entered and not exited. */
@@ -859,7 +859,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     if (this.#rights.isEnforced) {
       // Callers take one word for a name, a uuid or an id, so an id must not look like the other two.
       const holders = new Set(peers.map(({ device }) => `${device?.id} ${device?.via}`))
-      if (!isUuid(id) || isMarked(id) || holders.size > 1) return undefined
+      if (!isUuid(id) || isDeviceUuid(id) || holders.size > 1) return undefined
     }
     // Of equal starts the later peer wins, because a node on a read-only card cannot count.
     return peers.sort((a, b) => startsOf(a) - startsOf(b)).at(-1)
@@ -1037,15 +1037,15 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * @throws UsageError if an argument has the wrong type.
    */
   log(level: LogLevel, text: string, fields?: LogFields): void {
-    this.#pump.log.say(level, text, fields)
+    this.#driver.log.say(level, text, fields)
   }
 
   /** The highest level that is logged. You can change it at any time. Default: `off`. */
   get logLevel(): LogLevel | 'off' {
-    return this.#pump.log.level
+    return this.#driver.log.level
   }
   set logLevel(level: LogLevel | 'off') {
-    this.#pump.log.level = checkLogLevel(level)
+    this.#driver.log.level = checkLogLevel(level)
   }
 
   /** What is wrong with this node right now, the worst first. The event `problem` reports each change. */
@@ -1096,7 +1096,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
 
   /** The current state of this node and of its peers, as plain JSON. */
   diagnostics(): Diagnostics {
-    return this.#pump.diagnostics()
+    return this.#driver.diagnostics()
   }
 
   /**
@@ -1104,7 +1104,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * first call.
    */
   metrics(): Metrics {
-    return withSources(this.#pump.metrics(), this.#metricSources)
+    return withSources(this.#driver.metrics(), this.#metricSources)
   }
 
   /** For libraries: metrics() asks `source` for samples of the metrics in METRICS. @returns a function that ends this. */
@@ -1123,7 +1123,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const beganAt = clock.now()
     let leftMs = timeoutMs
     while (leftMs > START_WAIT_MS) {
-      const state = this.#pump.phase
+      const state = this.#driver.phase
       const startCount = this.#startCount
       const isStopped = state === 'stopped'
       if (!isStopped && state !== 'starting') break
@@ -1133,7 +1133,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
           poll: () => {
             // The stop is about to reject this wait.
             if (this.state === 'stopping') return undefined
-            return this.#pump.phase !== state || this.#startCount !== startCount || undefined
+            return this.#driver.phase !== state || this.#startCount !== startCount || undefined
           },
           late: () =>
             isStopped

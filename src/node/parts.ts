@@ -21,7 +21,7 @@ import { MissingPeers } from './status/missing-peers.ts'
 import { WireReporter } from './status/wire.ts'
 import { Status, type StatusHandlers } from './status.ts'
 
-/** The callbacks from the parts to the pump. */
+/** The callbacks from the parts to the driver. */
 export interface NodePartsHandlers
   extends Omit<DiscoveriesHandlers, 'outsider'>,
     Pick<ObserverHandlers, 'exchange' | 'settle' | 'write'> {
@@ -36,7 +36,7 @@ type PartFields = Pick<
   'beacon' | 'gossip' | 'mdns' | 'scan' | 'seeds' | 'identity' | 'log' | 'security'
 >
 
-/** All parts that the settings of a node ask for. pump.ts calls them through `list`, and a few also by name. */
+/** All parts that the settings of a node ask for. driver.ts calls them through `list`, and a few also by name. */
 export class NodeParts {
   readonly list: readonly NodePart<Partial<Diagnostics>>[]
   readonly discoveries: Discoveries

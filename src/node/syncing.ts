@@ -7,13 +7,13 @@ import type { Synced, SyncOptions } from '../../protocol/peers/sync.ts'
 import { checkSignal } from '../base/checks.ts'
 import type { Waiters, WaitLimits } from '../base/waiters.ts'
 import type { Clock } from '../host/host.ts'
-import type { Pump } from './pump.ts'
+import type { Driver } from './driver.ts'
 
 /** What a wait needs of its node. */
 export interface SyncingNode {
   readonly clock: Clock
   readonly harmony: Harmony
-  readonly pump: Pump
+  readonly driver: Driver
   readonly waiters: Waiters
 }
 
@@ -22,23 +22,23 @@ const STEP_MS = 100
 
 /** Waits until the node is in sync, or until `timeoutMs` has passed. @throws TimeoutError if the node stops; the signal's reason. */
 export async function awaitSync(
-  { clock, harmony, pump, waiters }: SyncingNode,
+  { clock, harmony, driver, waiters }: SyncingNode,
   options: SyncOptions,
   { timeoutMs, ...limits }: WaitLimits,
 ): Promise<Synced> {
   checkSignal(limits.signal)?.throwIfAborted()
   const endAt = clock.now() + timeoutMs
-  const sync = harmony.sync(options, pump.now())
+  const sync = harmony.sync(options, driver.now())
   let result: Synced | undefined
   let isDue = false
   // Each step has a turn of its own, so that the libraries have sent what follows from an event.
   const timer = clock.timer(() => {
-    const now = pump.now()
-    const { isFinal, isComplete, missing } = sync.step(pump.contacts(), now)
+    const now = driver.now()
+    const { isFinal, isComplete, missing } = sync.step(driver.contacts(), now)
     isDue = false
     if (isFinal || now >= endAt) result = { isComplete, missing }
     else timer.set(Math.min(endAt, now + STEP_MS))
-    pump.run()
+    driver.run()
     if (result !== undefined) waiters.settle()
   })
   const poll = (): Synced | undefined => {

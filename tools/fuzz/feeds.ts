@@ -25,7 +25,7 @@ import {
   encodePeers,
   encodePosition,
   type SavedPart,
-} from '../../protocol/feeds/saved.ts'
+} from '../../protocol/feeds/saved-state.ts'
 import { decodeBody, encodeBody } from '../../protocol/feeds/segment.ts'
 import { attempt, inputOf, statelessTarget } from './decoders.ts'
 import type { Random } from './random.ts'

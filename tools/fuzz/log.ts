@@ -138,7 +138,7 @@ class LogTrial implements Trial {
         this.#publisher.log({ level: 1 + level, event: 16, text: 'x'.repeat(level * 40) }, EPOCH)
         break
     }
-    for (const { size, bytes } of this.#publisher.run.shelves.values()) {
+    for (const { size, bytes } of this.#publisher.run.levelBuffers.values()) {
       expect(size <= RECORDS_MAX && (bytes <= 3_000 || size === 1), 'each ring is limited')
     }
     const { kept } = this.#publisher.diagnostics()

@@ -3,7 +3,7 @@
 import { matches } from '../../protocol/base/patterns.ts'
 import { isBytes } from '../../protocol/base/plain-data.ts'
 import { type KeySchemas, KeyValidators } from '../../src/base/key-schemas.ts'
-import { Turns } from '../../src/base/turns.ts'
+import { SerialQueue } from '../../src/base/serial-queue.ts'
 import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
 import { MapError } from '../../src/libraries/maps/errors.ts'
@@ -61,7 +61,7 @@ class TabMap implements BrowserMap {
   readonly #validators: KeyValidators | undefined
   readonly #copy: MapCopy
   readonly #watchers = new Set<Watcher>()
-  readonly #updates = new Turns()
+  readonly #updates = new SerialQueue()
   /** Why the copy is not up to date. */
   #failure: string | undefined
 

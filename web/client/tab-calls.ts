@@ -22,8 +22,8 @@ import type { UseOptions } from '../../src/libraries/services/use.ts'
 import { type BridgedCall, CallBridge, type CallStep } from '../shared/call-bridge.ts'
 import { type ErrorData, errorFromData, errorToData, pack } from '../shared/data.ts'
 import type { TabLine } from '../shared/exchange.ts'
+import { CallQueues, inTime } from './call-queues.ts'
 import { MethodTurns } from './method-turns.ts'
-import { inTime, Turns } from './turns.ts'
 
 /** The calls of each node. */
 export const callsOf = new WeakMap<object, TabCalls>()
@@ -34,7 +34,7 @@ export class TabCalls {
     run: (call, signal, ended) => this.#run(call, signal, ended),
     failed: (error, call) => this.#report(error, call),
   })
-  readonly #turns = new Turns()
+  readonly #callQueues = new CallQueues()
   readonly #methodTurns = new MethodTurns()
   readonly #request: (command: TabLine) => Promise<unknown>
   readonly #served = new Map<string, ServedService>()
@@ -54,7 +54,7 @@ export class TabCalls {
           late: () => slowValidator(part, target),
         })
       const prepare = async (): Promise<BridgedCall> => {
-        await this.#turns.take(`to ${service.name}`, () => check('arguments', args))
+        await this.#callQueues.take(`to ${service.name}`, () => check('arguments', args))
         const { idempotent } = rules
         return { service: service.name, method, args, options, isForAll, idempotent, isExact }
       }
@@ -122,7 +122,7 @@ export class TabCalls {
     // The service may have been replaced meanwhile.
     const served = this.#servedFor(call)
     const schema = optionsOf(served.service, call.method).arguments
-    const args = await this.#turns.take(`from ${context.peer.uuid} ${call.service}`, () =>
+    const args = await this.#callQueues.take(`from ${context.peer.uuid} ${call.service}`, () =>
       inTime(validate(schema, call.args, 'arguments'), { signal }),
     )
     signal.throwIfAborted()

@@ -12,7 +12,7 @@ import { describeMissing } from '../../shared/missing.ts'
 import { sortedOffers } from '../../shared/order.ts'
 import { Recent } from '../../shared/recent.ts'
 import { clean } from '../../terminal/controls.ts'
-import { sizeOf } from '../../terminal/progress.ts'
+import { sizeOf } from '../../terminal/progress-bar.ts'
 
 /** How many offers of a room are kept. */
 export const OFFERS_MAX = 256

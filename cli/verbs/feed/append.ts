@@ -10,6 +10,7 @@ import type { Verb } from '../../shared/verb.ts'
 import { find, type Visit } from '../../shared/visit.ts'
 import { clean } from '../../terminal/controls.ts'
 import { type BadLine, isBlank, readLines } from '../../terminal/lines.ts'
+import { onQueue, startInTurn, visitInTurn } from './append-queue.ts'
 import {
   type FeedSettings,
   feedOptions,
@@ -20,7 +21,6 @@ import {
   visitFeeds,
   withStore,
 } from './settings.ts'
-import { onQueue, startInTurn, visitInTurn } from './turns.ts'
 
 /** The flags of `lyre feed append`. */
 interface AppendSettings extends FeedSettings {

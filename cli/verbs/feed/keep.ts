@@ -5,7 +5,7 @@ import { openFeed } from '../../../src/libraries/feeds/index.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import type { Verb } from '../../shared/verb.ts'
 import { clean } from '../../terminal/controls.ts'
-import { sizeOf } from '../../terminal/progress.ts'
+import { sizeOf } from '../../terminal/progress-bar.ts'
 import { type FeedSettings, feedOptions, visitFeeds, withStore } from './settings.ts'
 
 /** Adds the flags of `lyre feed keep`, and what it does. */

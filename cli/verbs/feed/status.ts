@@ -22,7 +22,7 @@ import type { Surroundings } from '../../shared/surroundings.ts'
 import type { Verb } from '../../shared/verb.ts'
 import { visit } from '../../shared/visit.ts'
 import { clean } from '../../terminal/controls.ts'
-import { sizeOf } from '../../terminal/progress.ts'
+import { sizeOf } from '../../terminal/progress-bar.ts'
 import { tableOf } from '../../terminal/table.ts'
 
 /** The flags of `lyre feed status`. */

@@ -10,7 +10,7 @@ import type { NodeSettings, WaitSettings } from '../../shared/flags.ts'
 import type { Visit } from '../../shared/visit.ts'
 import { counted } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
-import { Progress, sizeOf } from '../../terminal/progress.ts'
+import { ProgressBar, sizeOf } from '../../terminal/progress-bar.ts'
 
 /** The flags of `lyre fetch`. */
 export interface FetchSettings extends NodeSettings, WaitSettings {
@@ -68,7 +68,7 @@ export class Fetches {
   readonly #visit: Visit
   readonly #settings: FetchSettings
   readonly #to: string
-  readonly #progress: Progress
+  readonly #progress: ProgressBar
   readonly #running = new Map<Offer, RunningFetch>()
   readonly #pending = new Set<Promise<void>>()
   #hasFailed = false
@@ -79,7 +79,7 @@ export class Fetches {
     this.#visit = visit
     this.#settings = settings
     this.#to = to
-    this.#progress = new Progress(visit.network)
+    this.#progress = new ProgressBar(visit.network)
     // AbortSignal.any() would leave something in the signal for each fetch.
     visit.signal.addEventListener('abort', () => {
       for (const { giveUp } of this.#running.values()) giveUp.abort(visit.signal.reason)

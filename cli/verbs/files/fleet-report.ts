@@ -5,7 +5,7 @@ import type { FleetFailure, FleetMember, Share } from '../../../src/libraries/fi
 import type { Visit } from '../../shared/visit.ts'
 import { counted } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
-import { Progress, sizeOf } from '../../terminal/progress.ts'
+import { ProgressBar, sizeOf } from '../../terminal/progress-bar.ts'
 import type { Standing } from './goal.ts'
 import { describeOmissions, shortOf, tableOfMachines } from './words.ts'
 
@@ -13,7 +13,7 @@ import { describeOmissions, shortOf, tableOfMachines } from './words.ts'
 export class FleetReport {
   readonly #visit: Visit
   readonly #share: Share
-  readonly #progress: Progress
+  readonly #progress: ProgressBar
   /** What was said last about each member, by uuid. */
   #said = new Map<string, { readonly member: string; readonly holder: string | undefined }>()
   #id: string | undefined
@@ -22,7 +22,7 @@ export class FleetReport {
   constructor(visit: Visit, share: Share) {
     this.#visit = visit
     this.#share = share
-    this.#progress = new Progress(visit.network)
+    this.#progress = new ProgressBar(visit.network)
   }
 
   /** Says what has changed. */

@@ -2,7 +2,7 @@
 
 import type { ReadProgress } from '../../../src/libraries/files/index.ts'
 import type { Visit } from '../../shared/visit.ts'
-import { Progress, sizeOf } from '../../terminal/progress.ts'
+import { ProgressBar, sizeOf } from '../../terminal/progress-bar.ts'
 
 const LARGE_BYTES = 104_857_600
 
@@ -11,7 +11,7 @@ export function showReading({ network, say }: Visit): {
   onProgress(progress: ReadProgress): void
   clear(): void
 } {
-  const bar = new Progress(network)
+  const bar = new ProgressBar(network)
   let isSaid = false
   return {
     onProgress(progress) {

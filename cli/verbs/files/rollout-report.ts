@@ -5,14 +5,14 @@ import type { Rollout, RolloutMachine } from '../../../src/libraries/files/index
 import type { Visit } from '../../shared/visit.ts'
 import { counted } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
-import { Progress, sizeOf } from '../../terminal/progress.ts'
+import { ProgressBar, sizeOf } from '../../terminal/progress-bar.ts'
 import { VolatileMachines } from './volatile-machines.ts'
 import { listOf, shortOf, tableOfMachines } from './words.ts'
 
 /** Says each change once. */
 export class RolloutReport {
   readonly #visit: Visit
-  readonly #progress: Progress
+  readonly #progress: ProgressBar
   readonly #volatile: VolatileMachines
   #last: Rollout | undefined
   /** What was said last about each machine, by uuid. */
@@ -20,7 +20,7 @@ export class RolloutReport {
 
   constructor(visit: Visit) {
     this.#visit = visit
-    this.#progress = new Progress(visit.network)
+    this.#progress = new ProgressBar(visit.network)
     this.#volatile = new VolatileMachines(visit.lyre)
   }
 

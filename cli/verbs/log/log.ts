@@ -25,8 +25,8 @@ import { warningLines } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
 import { tableOf } from '../../terminal/table.ts'
 import { ROTATION } from './archive.ts'
+import { Repeats } from './duplicate-records.ts'
 import { importLogs, query } from './query.ts'
-import { Repeats } from './repeats.ts'
 import {
   filterOf,
   type LogWishes,

@@ -9,7 +9,7 @@ import type { Surroundings } from '../../shared/surroundings.ts'
 import type { Verb } from '../../shared/verb.ts'
 import { counted } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
-import { reachMap } from './holders.ts'
+import { reachMap } from './shared.ts'
 import {
   confirm,
   ENDING,

@@ -13,7 +13,7 @@ import type { Visit } from '../../shared/visit.ts'
 import { formatAge, showValue } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
 import { entriesOfReply } from './backup.ts'
-import { PREFIX, reachMap } from './holders.ts'
+import { PREFIX, reachMap } from './shared.ts'
 import {
   confirm,
   ENDING,

@@ -17,7 +17,7 @@ import {
   visitMaps,
   withoutState,
   withSearch,
-} from './holders.ts'
+} from './shared.ts'
 
 /** The flags of `lyre map get`. */
 interface GetSettings extends SearchSettings {

@@ -9,7 +9,7 @@ import type { Verb } from '../../shared/verb.ts'
 import { type Visit, visit } from '../../shared/visit.ts'
 import { counted, listNames } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
-import { reachMap, withoutState } from './holders.ts'
+import { reachMap, withoutState } from './shared.ts'
 import {
   confirm,
   isAccepted,

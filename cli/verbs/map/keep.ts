@@ -17,7 +17,7 @@ import type { Surroundings } from '../../shared/surroundings.ts'
 import { repeated, type Verb } from '../../shared/verb.ts'
 import { counted, listNames } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
-import { visitMaps } from './holders.ts'
+import { visitMaps } from './shared.ts'
 
 /** Adds the flags of `lyre map keep`, and what it does. */
 export function declareKeep(verb: Verb): void {

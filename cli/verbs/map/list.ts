@@ -16,7 +16,7 @@ import type { Verb } from '../../shared/verb.ts'
 import { listNames } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
 import { tableOf } from '../../terminal/table.ts'
-import { PREFIX, visitMaps, withoutState } from './holders.ts'
+import { PREFIX, visitMaps, withoutState } from './shared.ts'
 
 /** Adds the flags of `lyre map list`, and what it does. */
 export function declareList(verb: Verb): void {

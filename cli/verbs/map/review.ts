@@ -9,7 +9,7 @@ import { listNames } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
 import { visitDevices } from '../devices/change.ts'
 import { type ListSettings, withList } from '../devices/flags.ts'
-import { withoutState } from './holders.ts'
+import { withoutState } from './shared.ts'
 import { type DecisionSettings, reviewMaps, withDecision, withQuestions } from './stranded.ts'
 
 /** Adds the flags of `lyre map review`, and what it does. */

@@ -16,7 +16,7 @@ import { unlessAborted, type Visit } from '../../shared/visit.ts'
 import { listNames } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
 import { readLines } from '../../terminal/lines.ts'
-import { PREFIX, type SearchSettings, visitMaps, withoutState, withSearch } from './holders.ts'
+import { PREFIX, type SearchSettings, visitMaps, withoutState, withSearch } from './shared.ts'
 
 /** The flags of withConfirmation() and withForce(). */
 export interface WriteSettings extends SearchSettings {

@@ -13,7 +13,7 @@ import { ProjectFiles } from './fs/project-files.ts'
 import { Life } from './life.ts'
 import { loadEntries } from './lyre-entries.ts'
 import { filesOf } from './options.ts'
-import { Progress } from './progress.ts'
+import { StartCheck } from './start-check.ts'
 import type { ProgramFileCopy, ProgramFileOptions, RunningFile } from './types.ts'
 
 /** What a scenario says about one copy of a program file. */
@@ -31,7 +31,7 @@ export class FileCopy implements ProgramFileCopy<unknown> {
   readonly index: number
   readonly output: string[] = []
   restarts = -1
-  readonly #progress: Progress
+  readonly #progress: StartCheck
   readonly #surroundings: Surroundings
   #code: { readonly bundle: Bundle; readonly projectFiles: ProjectFiles } | undefined
   #life: Life | undefined
@@ -51,7 +51,7 @@ export class FileCopy implements ProgramFileCopy<unknown> {
     this.settings = settings
     this.name = settings.name
     this.index = settings.index
-    this.#progress = new Progress(settings.options.node !== false)
+    this.#progress = new StartCheck(settings.options.node !== false)
     this.#surroundings = surroundings
   }
 

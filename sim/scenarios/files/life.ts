@@ -22,7 +22,7 @@ import { COMPILED_IMPORT, type Machine, namingPackage, REPLACE } from './machine
 import { Modules } from './modules.ts'
 import { simulateNavigator } from './navigator.ts'
 import { argsOf, envOf } from './options.ts'
-import type { Progress } from './progress.ts'
+import type { StartCheck } from './start-check.ts'
 import type { FileContext, ProgramFileOptions, RunningFile } from './types.ts'
 import { unwindingError } from './unwinding.ts'
 
@@ -45,7 +45,7 @@ export interface LifeSettings {
   readonly options: ProgramFileOptions
   readonly bundle: Bundle
   readonly projectFiles: ProjectFiles
-  readonly progress: Progress
+  readonly progress: StartCheck
   /** The lines of standard output, which it adds to. */
   readonly output: string[]
   /** A node that never starts. Faults reach the process through it, also before the program has created one. */

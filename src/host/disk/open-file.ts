@@ -2,8 +2,8 @@
 
 import { noteWork } from '../../base/begun-work.ts'
 import { bytesOf, codeOf } from '../../base/files.ts'
+import { SerialQueue } from '../../base/serial-queue.ts'
 import { isOn } from '../../base/switches.ts'
-import { Turns } from '../../base/turns.ts'
 import { UsageError } from '../../errors.ts'
 import type { DiskData, DiskEncoding, DiskFile, DiskStats, DiskWriteOptions } from '../host.ts'
 import { checkCount, checkMode, isText, warnOfIgnored } from './arguments.ts'
@@ -18,7 +18,7 @@ export class OpenFile implements DiskFile {
   readonly #fs: FileSystem
   readonly #path: string
   #descriptor: number | undefined
-  readonly #turns = new Turns()
+  readonly #jobs = new SerialQueue()
 
   constructor(fs: FileSystem, path: string, descriptor: number) {
     this.#fs = fs
@@ -126,7 +126,7 @@ export class OpenFile implements DiskFile {
   }
 
   async close(): Promise<void> {
-    if (this.#descriptor === undefined) return await this.#turns.idle()
+    if (this.#descriptor === undefined) return await this.#jobs.idle()
     const closed = this.#inTurn((file) => this.#fs.request('close', file))
     this.#descriptor = undefined
     await closed
@@ -188,7 +188,7 @@ export class OpenFile implements DiskFile {
     if (file === undefined) {
       throw Object.assign(new Error(`EBADF: ${this.#path} is closed`), { code: 'EBADF' })
     }
-    return await this.#turns.take(() => act(file))
+    return await this.#jobs.take(() => act(file))
   }
 }
 

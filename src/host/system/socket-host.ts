@@ -9,7 +9,7 @@ import { interfaces, resolve } from './addresses.ts'
 import { allocate } from './allocate.ts'
 import { loadCiphers } from './ciphers.ts'
 import { nodeCrypto } from './lazy-crypto.ts'
-import { connect, faultOfPath, listen } from './socket-streams.ts'
+import { connect, faultOfPath, listen } from './socket-listen-connect.ts'
 import { systemThreads } from './socket-threads.ts'
 import { systemTimers } from './timers.ts'
 

@@ -9,9 +9,9 @@ import { type DeviceNode, deviceNodeOf } from '../../node/devices/parts.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import { findDevice, ListEditor, type Some } from '../../node/security/list-editor.ts'
 import { Rights } from '../../node/security/rights.ts'
+import { takeTurn } from './list-lock.ts'
 import { type DeviceListing, type ListedDevice, listingOf } from './listing.ts'
 import { awaitSpread, SPREAD_MS, type Spread, type SpreadOptions } from './spread.ts'
-import { takeTurn } from './turns.ts'
 
 /** What set() changes. Fields that are left out stay as they are. */
 export interface DeviceChanges {

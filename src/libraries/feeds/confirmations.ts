@@ -5,6 +5,7 @@ import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import { tipOf, upTo, withMarks } from '../../../protocol/feeds/history.ts'
 import type { Mark } from '../../../protocol/feeds/marks.ts'
+import type { FetchProgress } from '../../../protocol/feeds/pending-wants.ts'
 import {
   countOf,
   intersect,
@@ -14,7 +15,6 @@ import {
   unite,
 } from '../../../protocol/feeds/ranges.ts'
 import { decidedIn, outcomeOf } from '../../../protocol/feeds/receipts.ts'
-import type { Progress } from '../../../protocol/feeds/wants.ts'
 import { Alarm, captureSite, type Waiters, withSite } from '../kit.ts'
 import type { FeedContext } from './context.ts'
 import { DeliveryError } from './errors.ts'
@@ -40,9 +40,9 @@ interface Found {
 }
 
 /** What other nodes have confirmed to the writer of a feed. */
-export class Confirmations {
+export class FeedConfirmations {
   readonly #context: FeedContext
-  readonly #progress: Progress
+  readonly #progress: FetchProgress
   readonly #waits: Waits
   readonly #expiries: Expiries
   readonly #fetches = new Lines()
@@ -61,7 +61,7 @@ export class Confirmations {
   /** The entries since the last fetched() that has come to a result, and the epoch of the newest. */
   #unjudged: Mark | undefined
 
-  constructor(context: FeedContext, progress: Progress, waiters: Waiters) {
+  constructor(context: FeedContext, progress: FetchProgress, waiters: Waiters) {
     this.#context = context
     this.#progress = progress
     this.#expiries = new Expiries(context)

@@ -3,10 +3,10 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { mayOffer, stillCounts } from '../../../protocol/feeds/admission.ts'
+import { NO_ORIGIN } from '../../../protocol/feeds/expected-readers.ts'
 import type { FeedMessage, HeldLog } from '../../../protocol/feeds/feeds.ts'
-import { NO_ORIGIN } from '../../../protocol/feeds/roster.ts'
 import type { FeedContext } from './context.ts'
-import { Holder } from './holder.ts'
+import { FeedHolder } from './holder.ts'
 import { Keeper } from './keeper.ts'
 import { Ledger, type SavedLedger } from './ledger.ts'
 import { Links, type Member } from './links.ts'
@@ -19,7 +19,7 @@ const RIGHTS_MS = 30_000
 /** All that a feed does with its peers. */
 export class Exchange {
   readonly context: FeedContext
-  readonly holder: Holder
+  readonly holder: FeedHolder
   readonly #keeper: Keeper | undefined
   readonly #status: StatusValue
   readonly #changed: () => void
@@ -42,7 +42,7 @@ export class Exchange {
     })
     this.context = { ...base, clock, random: () => lyre.random(), ledger, links }
     this.#changed = changed
-    this.holder = new Holder(this.context, changed, (peer, origin) => {
+    this.holder = new FeedHolder(this.context, changed, (peer, origin) => {
       const [pulling] = this.#pullings
       if (peer === lyre.uuid || pulling === undefined) return undefined
       // Each peer may begin to write.

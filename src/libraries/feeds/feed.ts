@@ -2,7 +2,7 @@
 
 import { isUuid } from '../../../protocol/base/bytes.ts'
 import type { Range } from '../../../protocol/feeds/ranges.ts'
-import type { SavedPosition } from '../../../protocol/feeds/saved.ts'
+import type { SavedPosition } from '../../../protocol/feeds/saved-state.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
 import {
   Alarm,
@@ -14,7 +14,7 @@ import {
   Waiters,
   warnOfUnknownOptions,
 } from '../kit.ts'
-import { Confirmations } from './confirmations.ts'
+import { FeedConfirmations } from './confirmations.ts'
 import type { FeedContext, HandlerCalls } from './context.ts'
 import { Exchange } from './exchange.ts'
 import type { SavedLedger } from './ledger.ts'
@@ -54,7 +54,7 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
   readonly #exchange: Exchange
   readonly #context: FeedContext
   readonly #waiters: Waiters
-  readonly #confirmations: Confirmations
+  readonly #confirmations: FeedConfirmations
   readonly #file: PositionFile
   readonly #calls: HandlerCalls
   readonly #release: () => void
@@ -77,7 +77,11 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
     this.#exchange = exchange
     this.#context = exchange.context
     this.#file = new PositionFile(this.#context, position, () => exchange.handleReceipts())
-    this.#confirmations = new Confirmations(this.#context, exchange.holder.progress, this.#waiters)
+    this.#confirmations = new FeedConfirmations(
+      this.#context,
+      exchange.holder.progress,
+      this.#waiters,
+    )
     this.#calls = calls
     this.#release = release
     scope.addMetrics(() => base.reports.samples(this.status()))
@@ -101,7 +105,7 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
 
   /** See `StoreOptions.readOf`. */
   readOf(log: LogSummary): Range[] {
-    return this.#context.ledger.roster.readOf(log)
+    return this.#context.ledger.expectedReaders.readOf(log)
   }
 
   /** The logs have changed. */

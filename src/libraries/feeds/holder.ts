@@ -7,15 +7,15 @@ import { Announcer, type AnnouncerOptions } from '../../../protocol/feeds/announ
 import { markOf } from '../../../protocol/feeds/batch.ts'
 import { CREDIT_BYTES, type Done, type Want, withinCredit } from '../../../protocol/feeds/feeds.ts'
 import { tipOf } from '../../../protocol/feeds/history.ts'
-import { type PendingWant, Progress, Wants } from '../../../protocol/feeds/wants.ts'
+import { FetchProgress, type PendingWant, Wants } from '../../../protocol/feeds/pending-wants.ts'
 import type { Alarm } from '../kit.ts'
 import type { FeedContext } from './context.ts'
 import type { Member } from './links.ts'
 import type { Excerpt } from './store/types.ts'
 
 /** The side of a feed that gives. */
-export class Holder {
-  readonly progress = new Progress()
+export class FeedHolder {
+  readonly progress = new FetchProgress()
   readonly #context: FeedContext
   readonly #wants: Wants
   readonly #announcer: Announcer

@@ -2,18 +2,18 @@
 // Spec: feeds.md.
 
 import { NEVER } from '../../../protocol/base/time.ts'
+import { admit, ExpectedReaders, NO_ORIGIN } from '../../../protocol/feeds/expected-readers.ts'
 import type { Done, Have, Receipt } from '../../../protocol/feeds/feeds.ts'
 import { Losses } from '../../../protocol/feeds/losses.ts'
 import { isCalled, readerKeyOf } from '../../../protocol/feeds/reader-keys.ts'
 import { Receipts } from '../../../protocol/feeds/receipts.ts'
-import { admit, NO_ORIGIN, Roster } from '../../../protocol/feeds/roster.ts'
 import {
   decodePeers,
   decodeReplaced,
   encodePeers,
   encodeReplaced,
   type SavedPeers,
-} from '../../../protocol/feeds/saved.ts'
+} from '../../../protocol/feeds/saved-state.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
 import type { Alarm, Lyre } from '../kit.ts'
 import type { Authority } from './authority.ts'
@@ -54,7 +54,7 @@ export class Ledger {
   /** The replaced devices whose readers were retired. Later readers with their names are those of their successors. */
   readonly #replaced: Set<string>
   #savedReplacedCount: number
-  #roster: Roster | undefined
+  #expectedReaders: ExpectedReaders | undefined
   #isChanged = false
 
   /** @throws as loadState(). */
@@ -96,9 +96,9 @@ export class Ledger {
     return [...this.receipts.all].filter((receipt) => !this.isOwn(receipt))
   }
 
-  get roster(): Roster {
-    this.#roster ??= new Roster(this.receipts.all)
-    return this.#roster
+  get expectedReaders(): ExpectedReaders {
+    this.#expectedReaders ??= new ExpectedReaders(this.receipts.all)
+    return this.#expectedReaders
   }
 
   /** Whether a receipt is from the reader of this node. */
@@ -212,7 +212,7 @@ export class Ledger {
       .of(receipt.origin, receipt.name)
       .find((it) => it.reader === receipt.reader && !it.isTransient === !receipt.isTransient)
     const results = admit(receipt, isCarried, known).map((each) => this.receipts.put(...each))
-    this.#roster = undefined
+    this.#expectedReaders = undefined
     return results.includes(true)
   }
 

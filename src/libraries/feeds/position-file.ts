@@ -2,14 +2,14 @@
 // Spec: feeds.md.
 
 import { Bookmark } from '../../../protocol/feeds/bookmark.ts'
+import { NO_ORIGIN } from '../../../protocol/feeds/expected-readers.ts'
 import type { Receipt } from '../../../protocol/feeds/feeds.ts'
 import { isCalled, readerKeyOf } from '../../../protocol/feeds/reader-keys.ts'
-import { NO_ORIGIN } from '../../../protocol/feeds/roster.ts'
 import {
   decodePosition,
   encodePosition,
   type SavedPosition,
-} from '../../../protocol/feeds/saved.ts'
+} from '../../../protocol/feeds/saved-state.ts'
 import type { Alarm } from '../kit.ts'
 import type { FeedContext } from './context.ts'
 import { loadState } from './store/journal.ts'

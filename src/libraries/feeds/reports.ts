@@ -1,6 +1,12 @@
 // The problems and counters of one feed.
 
-import { type Alarm, type MetricSource, type Progress, type Scope, UsageError } from '../kit.ts'
+import {
+  type Alarm,
+  type MetricSource,
+  type Scope,
+  type StallDetector,
+  UsageError,
+} from '../kit.ts'
 import { FeedFullError } from './errors.ts'
 import type { StoreProblem } from './store/types.ts'
 import type { FeedGap, FeedStatus } from './types.ts'
@@ -13,11 +19,11 @@ const DAY_MS = 86_400_000
 export class Reports {
   readonly entries = { appended: 0, read: 0, kept: 0, expired: 0, missed: 0 }
   readonly feed: string
-  readonly reads: Progress
+  readonly reads: StallDetector
   /** See `Store.isPinned`. */
   isPinned: () => boolean = () => false
   readonly #fullAlarm: Alarm
-  readonly #appends: Progress
+  readonly #appends: StallDetector
   readonly #scope: Scope
   #refusedCount = 0
 

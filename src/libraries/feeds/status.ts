@@ -45,7 +45,7 @@ export function statusOf({ store, links, ledger, reports }: FeedContext): FeedSt
     keeper: self.isKeeper,
   }
   const entries = logs.reduce((sum, { ranges }) => sum + countOf(ranges), 0)
-  const { receipts, roster } = ledger
+  const { receipts, expectedReaders } = ledger
   const known = new Set([...receipts.all].map(({ reader }) => reader))
   const present = new Map<string, { name: string; backlog: number }>()
   for (const member of [self, ...members].filter(({ isReader }) => isReader)) {
@@ -62,7 +62,7 @@ export function statusOf({ store, links, ledger, reports }: FeedContext): FeedSt
     bytes: logs.reduce((sum, { bytes }) => sum + bytes, 0),
     bytesMax: store.bytesMax,
     readers: (logs.length === 0 ? [] : [...readers])
-      .filter(([key]) => keys.has(key) || roster.has(key))
+      .filter(([key]) => keys.has(key) || expectedReaders.has(key))
       .map(([key, reader]) => ({
         ...reader,
         ...idOf(splitReaderKey(key).folder),

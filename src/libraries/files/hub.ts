@@ -31,14 +31,14 @@ import {
   onAbort,
   perNode,
   Scope,
-  Turns,
+  SerialQueue,
   UsageError,
 } from '../kit.ts'
 import { OfferEndedError } from './errors.ts'
 import type { Holder, Holding } from './holding.ts'
 import { Machines } from './machines.ts'
 import { FileMetrics } from './metrics.ts'
-import { Outbox } from './outbox.ts'
+import { FileOutbox } from './outbox.ts'
 import { type OfferRight, OfferSignatures } from './signatures.ts'
 import { Transfer, type TransferOptions, type TransferPeers } from './transfer.ts'
 import { Uploads } from './uploads.ts'
@@ -75,7 +75,7 @@ export class FilesHub {
   readonly records = new RecentMap<string, string>(RECORDS_MAX)
   readonly #scope: Scope
   readonly #channel: Channel
-  readonly #outbox: Outbox
+  readonly #outbox: FileOutbox
   readonly #metrics: FileMetrics
   readonly #uploads: Uploads
   readonly #holdings = new Map<string, Holding>()
@@ -90,7 +90,7 @@ export class FilesHub {
   readonly #transfers = new Map<Transfer, { readonly key: string; readonly version: OfferValue }>()
   readonly #watchers = new Set<(key: string) => void>()
   /** The fetches of each key that run or wait. */
-  readonly #fetches = new Map<string, Turns>()
+  readonly #fetches = new Map<string, SerialQueue>()
   /** Paths that are being written, and the keys of their offers. */
   readonly #claimed = new Map<string, string>()
   #privateCount = 0
@@ -103,7 +103,7 @@ export class FilesHub {
     this.signatures = new OfferSignatures(scope)
     this.problems = new PeerProblems(scope)
     this.#channel = scope.channel(FILES_CHANNEL)
-    this.#outbox = new Outbox(lyre.clock, this.#channel)
+    this.#outbox = new FileOutbox(lyre.clock, this.#channel)
     this.#check()
     this.#metrics = new FileMetrics(lyre, () => this.#holdings.values())
     this.#uploads = new Uploads(lyre, this.#outbox, this.#metrics, (uuid, id) =>
@@ -321,12 +321,12 @@ export class FilesHub {
 
   /** Runs the fetches of one key one after the other, because they write the same files. */
   async inTurn<Result>(key: string, act: () => Promise<Result>): Promise<Result> {
-    const turns = this.#fetches.get(key) ?? new Turns()
-    this.#fetches.set(key, turns)
+    const jobs = this.#fetches.get(key) ?? new SerialQueue()
+    this.#fetches.set(key, jobs)
     try {
-      return await turns.take(act)
+      return await jobs.take(act)
     } finally {
-      if (turns.isIdle) this.#fetches.delete(key)
+      if (jobs.isIdle) this.#fetches.delete(key)
     }
   }
 

@@ -7,7 +7,7 @@ import { encodeFilesMessage, type FilesMessage } from '../../../protocol/files/f
 import type { Channel, Lyre } from '../kit.ts'
 
 /** What one node sends in the channel of files. */
-export class Outbox {
+export class FileOutbox {
   readonly #clock: Lyre['clock']
   readonly #channel: Channel
   readonly #bundles = new Map<Uuid, Bundle>()

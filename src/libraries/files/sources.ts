@@ -1,7 +1,7 @@
 // Reads the files that the user shares, and describes them in a manifest.
 
 import { concatenate, cut, isEqual } from '../../../protocol/base/bytes.ts'
-import { RESTLESS } from '../../../protocol/files/changes.ts'
+import { RESTLESS } from '../../../protocol/files/debounce.ts'
 import { foldersOf, parentOf, sortOutPlain } from '../../../protocol/files/file-names.ts'
 import {
   type Attributes,

@@ -5,7 +5,7 @@ import { type FilesMessage, MANIFEST_PIECE, type OfferId } from '../../../protoc
 import { PieceFetcher } from '../../../protocol/files/piece-fetcher.ts'
 import type { PieceSet } from '../../../protocol/files/piece-set.ts'
 import type { PieceList } from '../../../protocol/files/piece-table.ts'
-import { Alarm, type Lyre, type Progress } from '../kit.ts'
+import { Alarm, type Lyre, type StallDetector } from '../kit.ts'
 
 /** What to fetch. */
 export interface TransferOptions {
@@ -38,7 +38,7 @@ export class Transfer {
   readonly #options: TransferOptions
   readonly #fetcher: PieceFetcher
   readonly #alarm: Alarm
-  readonly #progress: Progress
+  readonly #progress: StallDetector
   #resolve = () => {}
   #reject: (reason: unknown) => void = () => {}
   #isOver = false
@@ -47,7 +47,7 @@ export class Transfer {
   /** The holder of each piece that was requested and has not arrived. */
   readonly #awaited = new Map<number, Uuid>()
 
-  constructor(lyre: Lyre, peers: TransferPeers, options: TransferOptions, progress: Progress) {
+  constructor(lyre: Lyre, peers: TransferPeers, options: TransferOptions, progress: StallDetector) {
     this.#progress = progress
     this.id = options.id
     this.isManifest = options.isManifest

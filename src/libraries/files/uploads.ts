@@ -8,11 +8,11 @@ import {
   PART_BYTES,
   plainManifestIn,
 } from '../../../protocol/files/files.ts'
-import { Pace } from '../../../protocol/files/pace.ts'
+import { SendWindow } from '../../../protocol/files/send-window.ts'
 import type { Lyre } from '../kit.ts'
 import type { Holding } from './holding.ts'
 import type { FileMetrics } from './metrics.ts'
-import type { Outbox } from './outbox.ts'
+import type { FileOutbox } from './outbox.ts'
 
 /** A peer that fetches four offers at once has this many requests open. */
 const REQUESTS_MAX = 256
@@ -32,7 +32,7 @@ interface OpenRequest extends Request {
 
 /** What is on its way to one peer. */
 interface Traffic {
-  readonly pace: Pace
+  readonly pace: SendWindow
   /** What to do when each part on its way is taken. Until then the node may have to send it again. */
   readonly untaken: (() => void)[]
   /** Lets the next part go, if one waits. */
@@ -42,7 +42,7 @@ interface Traffic {
 /** What one node sends of its files. */
 export class Uploads {
   readonly #lyre: Lyre
-  readonly #outbox: Outbox
+  readonly #outbox: FileOutbox
   readonly #metrics: FileMetrics
   readonly #find: (uuid: Uuid, id: OfferId) => Holding | undefined
   readonly #traffic = new Map<Uuid, Traffic>()
@@ -51,7 +51,7 @@ export class Uploads {
   /** @param find returns the files with this id, if the peer may have them. */
   constructor(
     lyre: Lyre,
-    outbox: Outbox,
+    outbox: FileOutbox,
     metrics: FileMetrics,
     find: (uuid: Uuid, id: OfferId) => Holding | undefined,
   ) {
@@ -163,7 +163,7 @@ export class Uploads {
   #trafficWith(uuid: Uuid): Traffic {
     let traffic = this.#traffic.get(uuid)
     if (traffic === undefined) {
-      traffic = { pace: new Pace(), untaken: [], wake: () => {} }
+      traffic = { pace: new SendWindow(), untaken: [], wake: () => {} }
       this.#traffic.set(uuid, traffic)
     }
     return traffic

@@ -2,7 +2,7 @@
 // Spec: files.md.
 
 import { NEVER } from '../../../protocol/base/time.ts'
-import { Changes } from '../../../protocol/files/changes.ts'
+import { Changes } from '../../../protocol/files/debounce.ts'
 import {
   type Alarm,
   forEachAtOnce,

@@ -16,8 +16,8 @@ import {
   warnOfUnknownOptions,
 } from '../kit.ts'
 import { FenceStore } from './fence-store.ts'
+import { memberTableOf } from './member-table.ts'
 import { checkRole } from './options.ts'
-import { rosterOf } from './roster.ts'
 import type { FenceOptions } from './types.ts'
 
 /** The range of the wait for the leader of a new term. */
@@ -190,7 +190,7 @@ class Fence {
 
   #refuseBelow(term: number): void {
     this.#highest = Math.max(this.#highest, term)
-    rosterOf(this.#lyre).publishFence(this.#role, this.#highest)
+    memberTableOf(this.#lyre).publishFence(this.#role, this.#highest)
   }
 
   #warn({ message }: Error): void {
@@ -209,13 +209,13 @@ class Fence {
    * before the value with its term, so this waits for a lease from when it knows the role.
    */
   #isClaimed(term: number): Promise<boolean> {
-    const roster = rosterOf(this.#lyre)
+    const memberTable = memberTableOf(this.#lyre)
     const wait = Scope.overRestarts(this.#lyre)
     return new Promise((resolve) => {
       const end = wait.alarm(() => wait.close())
       const endWithin = (ms: number) => end.by(this.#lyre.clock.now() + ms)
       const look = () => {
-        const members = roster.members(this.#role)
+        const members = memberTable.members(this.#role)
         if (members.length === 0) return
         const charter = commonCharter(members)
         const known = Math.max(this.#highest, vouchedTerm(charter, members))
@@ -226,7 +226,7 @@ class Fence {
         wait.close()
       }
       wait.own(() => resolve(false))
-      wait.own(roster.watch(this.#role, look))
+      wait.own(memberTable.watch(this.#role, look))
       wait.on(this.#lyre, 'stop', () => wait.close())
       endWithin(CLAIM_MS.max)
       look()

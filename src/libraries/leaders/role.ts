@@ -26,7 +26,7 @@ import {
   UsageError,
 } from '../kit.ts'
 import { Eligibility } from './eligibility.ts'
-import { type Roster, rosterOf } from './roster.ts'
+import { type MemberTable, memberTableOf } from './member-table.ts'
 import { Vacancy } from './vacancy.ts'
 import { Voting } from './voting.ts'
 import { RoleWarnings } from './warnings.ts'
@@ -54,7 +54,7 @@ export class Role {
   readonly charter: Charter
   /** Closes with the last user. */
   readonly #scope: Scope
-  readonly #roster: Roster
+  readonly #memberTable: MemberTable
   readonly #channel: Channel
   readonly #eligibility: Eligibility
   /** Resolves when the previous voter of the role no longer writes. */
@@ -95,12 +95,12 @@ export class Role {
     this.name = name
     this.charter = charter
     this.#scope = scope
-    this.#roster = rosterOf(lyre)
+    this.#memberTable = memberTableOf(lyre)
     this.#eligibility = new Eligibility(scope, name, charter)
     this.#after = after
     this.#lookout = new Lookout(charter)
     this.#vacancy = new Vacancy(scope, name, charter)
-    scope.own(() => this.#roster.publish(name, undefined))
+    scope.own(() => this.#memberTable.publish(name, undefined))
     this.#channel = scope.channel(ROLE_PREFIX + name)
     this.publish()
     this.#census = this.#count()
@@ -111,7 +111,9 @@ export class Role {
       check.within(CHECK_MS)
       this.#eligibility.check()
       const { outlook } = this
-      const ignored = this.#roster.terms(name).find(({ term }) => !isInReach(term, outlook.term))
+      const ignored = this.#memberTable
+        .terms(name)
+        .find(({ term }) => !isInReach(term, outlook.term))
       warnings.check(this.#census, this.#voting?.isStarting === true, ignored)
       this.#vacancy.check(CHECK_MS, {
         outlook,
@@ -127,7 +129,7 @@ export class Role {
       if (this.outlook.term > this.#publishedTerm) this.publish()
       else this.#contender?.handleOutlook()
     }
-    scope.own(this.#roster.watch(name, recount))
+    scope.own(this.#memberTable.watch(name, recount))
     scope.own(
       Rights.of(lyre).watch(() => {
         this.#followList()
@@ -178,7 +180,7 @@ export class Role {
     this.#lookout.handleOwnTerm(this.#voting?.term ?? 0)
     const { term } = this.outlook
     this.#publishedTerm = term
-    this.#roster.publish(this.name, { ...this.charter, votes, contends, leads, term })
+    this.#memberTable.publish(this.name, { ...this.charter, votes, contends, leads, term })
   }
 
   /** A voter goes on voting after its own work, because the others may need it: until `signal` is aborted or the node stops. */
@@ -238,9 +240,9 @@ export class Role {
   }
 
   #count(): Census {
-    const members = this.#roster.members(this.name)
+    const members = this.#memberTable.members(this.name)
     this.#lookout.handleMembers(members, this.#scope.lyre.clock.uptime())
-    for (const { term } of this.#roster.terms(this.name)) this.#lookout.handleTerm(term)
+    for (const { term } of this.#memberTable.terms(this.name)) this.#lookout.handleTerm(term)
     const census = takeCensus(this.charter, members)
     this.#vacancy.handleMembers(members, census)
     return census

@@ -5,7 +5,7 @@ import { type Charter, majorityOf, TERM_MAX } from '../../../protocol/leaders/le
 import type { Census, Member } from '../../../protocol/leaders/members.ts'
 import type { Outlook } from '../../../protocol/leaders/outlook.ts'
 import type { Scope } from '../kit.ts'
-import type { NamedTerm } from './roster.ts'
+import type { NamedTerm } from './member-table.ts'
 
 /** Voters wait one lease after their start, and an election waits two for their disks. */
 const PATIENCE_LEASES = 3

@@ -6,7 +6,7 @@ import { NEVER } from '../../../protocol/base/time.ts'
 import type { LeaderMessage } from '../../../protocol/leaders/leaders.ts'
 import { Voter } from '../../../protocol/leaders/voter.ts'
 import type { Vote } from '../../../protocol/leaders/votes.ts'
-import type { Alarm, Progress, Scope } from '../kit.ts'
+import type { Alarm, Scope, StallDetector } from '../kit.ts'
 import { VoteFiles } from './vote-files.ts'
 
 const RETRY_MS = 5_000
@@ -25,7 +25,7 @@ export class Voting {
   readonly #scope: Scope
   readonly #role: VotingRole
   readonly #retry: Alarm
-  readonly #saves: Progress
+  readonly #saves: StallDetector
   #open: { readonly voter: Voter; readonly files: VoteFiles } | undefined
   /** The last work of the disk. It never rejects. */
   #writing: Promise<void>

@@ -4,7 +4,7 @@ import { NEVER } from '../../../protocol/base/time.ts'
 import { type Charter, majorityOf } from '../../../protocol/leaders/leaders.ts'
 import type { Census } from '../../../protocol/leaders/members.ts'
 import type { Scope, WarningCode } from '../kit.ts'
-import type { NamedTerm } from './roster.ts'
+import type { NamedTerm } from './member-table.ts'
 
 /** After a power cut, all machines boot within this time. */
 const BOOT_MS = 120_000

@@ -19,8 +19,8 @@ import {
   UsageError,
   VALUES_CHANNEL,
 } from '../kit.ts'
+import { memberTableOf } from './member-table.ts'
 import { checkRole } from './options.ts'
-import { rosterOf } from './roster.ts'
 import type { Leader, RoleStatus } from './types.ts'
 
 /**
@@ -37,13 +37,13 @@ export function watchLeader(
   checkNode(lyre, 'watchLeader()')
   checkRole(role)
   if (typeof listener !== 'function') throw new UsageError('watchLeader() takes a function')
-  const roster = rosterOf(lyre)
+  const memberTable = memberTableOf(lyre)
   const scope = Scope.overRestarts(lyre)
   /** Terms that a later one has followed. Their leaders still claim them if they have lost power. */
   let ended = new Map<Uuid, number>()
   let told: Member | undefined
   const look = () => {
-    const claimants = roster.members(role).filter(({ leads }) => leads > 0)
+    const claimants = memberTable.members(role).filter(({ leads }) => leads > 0)
     const leader = leaderAmong(claimants.filter(({ uuid, leads }) => ended.get(uuid) !== leads))
     const former = claimants.filter((member) => member !== leader && member.voters.length > 0)
     ended = new Map(former.map(({ uuid, leads }) => [uuid, leads]))
@@ -51,7 +51,7 @@ export function watchLeader(
     told = leader
     listener(leader && leaderOf(leader))
   }
-  scope.own(roster.watch(role, () => scope.defer(look)))
+  scope.own(memberTable.watch(role, () => scope.defer(look)))
   scope.defer(look)
   return () => scope.close()
 }
@@ -79,9 +79,9 @@ function roleList(lyre: Lyre): List<RoleStatus> {
 }
 
 function knownRoles(lyre: Lyre): RoleStatus[] {
-  const roster = rosterOf(lyre)
-  return roster.roles().flatMap((role) => {
-    const members = roster.members(role)
+  const memberTable = memberTableOf(lyre)
+  return memberTable.roles().flatMap((role) => {
+    const members = memberTable.members(role)
     if (members.length === 0) return []
     const charter = commonCharter(members)
     const { missing, doubled, strangers } = takeCensus(charter, members)

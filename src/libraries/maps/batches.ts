@@ -1,7 +1,7 @@
 // Gathers the writes of a program, so that those that overlap share one sync or one confirmation.
 
 import type { Entry } from '../../../protocol/maps/entry.ts'
-import { Turns } from '../kit.ts'
+import { SerialQueue } from '../kit.ts'
 
 /** Hashing, signing and sending so many entries takes a fraction of a second, so that an import does not block the event loop. */
 const WRITES_MAX = 1_000
@@ -16,7 +16,7 @@ interface Batch {
 /** Runs one job at a time, with the entries that were added before its turn. */
 export class Batches {
   readonly #job: (entries: readonly Entry[]) => Promise<void>
-  readonly #turns = new Turns()
+  readonly #jobs = new SerialQueue()
   /** The last batch, until its job begins. */
   #last: Batch | undefined
 
@@ -48,13 +48,13 @@ export class Batches {
 
   /** Resolves when the jobs so far have ended. */
   idle(): Promise<void> {
-    return this.#turns.idle()
+    return this.#jobs.idle()
   }
 
   #begin(): Batch {
     const entries: Entry[] = []
     const deferred: Batch['deferred'] = this.#last && []
-    const done = this.#turns.take(() => {
+    const done = this.#jobs.take(() => {
       if (this.#last?.entries === entries) this.#last = undefined
       for (const make of deferred ?? []) make()
       return this.#job(entries)

@@ -4,7 +4,7 @@
 import type { Proposal } from '../../../protocol/maps/maps.ts'
 import { piecesOf } from '../../../protocol/maps/pull.ts'
 import type { Replica } from '../../../protocol/maps/replica.ts'
-import { Turns, type Waiters, type WaitLimits } from '../kit.ts'
+import { SerialQueue, type Waiters, type WaitLimits } from '../kit.ts'
 import { MapTimeoutError } from './errors.ts'
 import type { Exchange } from './exchange.ts'
 import type { MapCheck, MapRefusal } from './types.ts'
@@ -14,7 +14,7 @@ export class Checks {
   readonly #exchange: Exchange
   readonly #waiters: Waiters
   /** A holder has one verdict at a time. */
-  readonly #turns = new Turns()
+  readonly #jobs = new SerialQueue()
 
   constructor(replica: Replica, exchange: Exchange, waiters: Waiters) {
     this.#replica = replica
@@ -24,7 +24,7 @@ export class Checks {
 
   /** @param limits for each piece of the values. */
   run(proposals: readonly Proposal[], limits: WaitLimits): Promise<MapCheck> {
-    return this.#turns.take(async () => {
+    return this.#jobs.take(async () => {
       const replica = this.#replica
       const holders = replica.holders().map((partner) => {
         return { partner, node: this.#exchange.nameOf(partner.uuid) }

@@ -26,7 +26,7 @@ interface Round {
   isSlow: boolean
 }
 
-export class Confirmations {
+export class MapConfirmations {
   readonly #context: MapContext
   readonly #replica: Replica
   readonly #exchange: Exchange

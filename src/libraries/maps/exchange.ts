@@ -5,7 +5,7 @@ import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
 import type { Replica } from '../../../protocol/maps/replica.ts'
 import type { TableEvent } from '../../../protocol/maps/table.ts'
-import type { Alarm, Channel, ChannelMessage, Progress, SlowPeers } from '../kit.ts'
+import type { Alarm, Channel, ChannelMessage, SlowPeers, StallDetector } from '../kit.ts'
 import type { MapContext } from './context.ts'
 
 /** Timers do not count the time that a machine sleeps, and cannot wait for months. */
@@ -25,7 +25,7 @@ export class Exchange {
   readonly #channel: Channel
   readonly #alarm: Alarm
   readonly #slow: SlowPeers
-  readonly #progress: Progress
+  readonly #progress: StallDetector
   #isBehind = false
 
   constructor(context: MapContext, replica: Replica, handlers: ExchangeHandlers) {

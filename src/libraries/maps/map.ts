@@ -18,7 +18,7 @@ import {
   warnOfMqttPattern,
 } from '../kit.ts'
 import { Checks } from './checks.ts'
-import { Confirmations } from './confirmations.ts'
+import { MapConfirmations } from './confirmations.ts'
 import type { MapContext } from './context.ts'
 import { Edits } from './edits.ts'
 import { Exchange } from './exchange.ts'
@@ -49,7 +49,7 @@ export class OpenMap extends Opened<MapEvents> implements SharedMap {
   readonly #replica: Replica
   readonly #exchange: Exchange
   readonly #waiters: Waiters
-  readonly #confirmations: Confirmations
+  readonly #confirmations: MapConfirmations
   readonly #writes: Writes
   readonly #view: View
   readonly #edits: Edits
@@ -82,7 +82,7 @@ export class OpenMap extends Opened<MapEvents> implements SharedMap {
     // A simulation runs the code that awaits a promise only after a callback of the clock.
     const woke = () => lyre.clock.defer(() => {})
     this.#waiters = new Waiters({ now: () => lyre.clock.now(), timer }, woke)
-    const confirmations = new Confirmations(context, replica, exchange, this.#waiters)
+    const confirmations = new MapConfirmations(context, replica, exchange, this.#waiters)
     this.#aheadAlarm = scope.alarm(() => this.#setAhead(true))
     this.#replica = replica
     this.#exchange = exchange

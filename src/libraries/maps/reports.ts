@@ -3,7 +3,7 @@
 import { NEVER } from '../../../protocol/base/time.ts'
 import { KEYS_MAX, TOTAL_BYTES_MAX } from '../../../protocol/maps/maps.ts'
 import type { Refusal } from '../../../protocol/maps/table.ts'
-import { type Progress, quoted, type Scope } from '../kit.ts'
+import { quoted, type Scope, type StallDetector } from '../kit.ts'
 import type { MapConflict } from './types.ts'
 
 /** What the limits of a map are, for messages. */
@@ -26,12 +26,12 @@ export class Reports {
     this.#name = name
   }
 
-  watchDisk(): Progress {
+  watchDisk(): StallDetector {
     const text = `the disk does not answer, so the map ${this.#name} is not saved: check the disk`
     return this.#scope.progress({ code: 'map-unwritten', subject: this.#name, text })
   }
 
-  watchPeers(): Progress {
+  watchPeers(): StallDetector {
     const text = `a peer does not send its entries of the map ${this.#name}, so this node may show old ones: check the connections with lyre status`
     return this.#scope.progress({ code: 'map-behind', subject: this.#name, text })
   }

@@ -2,7 +2,7 @@
 // Spec: maps.md 9.
 
 import { type Entry, sizeOf } from '../../../protocol/maps/entry.ts'
-import type { Alarm, Progress } from '../kit.ts'
+import type { Alarm, StallDetector } from '../kit.ts'
 import type { MapContext } from './context.ts'
 import type { MapFile } from './map-file.ts'
 
@@ -22,7 +22,7 @@ export class Saver {
   readonly #file: MapFile
   readonly #handlers: SaverHandlers
   readonly #alarm: Alarm
-  readonly #progress: Progress
+  readonly #progress: StallDetector
   /** The keys whose entries are not in the file yet. */
   #unsaved = new Set<string>()
   #savedCount = -1

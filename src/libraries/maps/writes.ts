@@ -7,7 +7,7 @@ import { type Entry, headOf } from '../../../protocol/maps/entry.ts'
 import type { Replica } from '../../../protocol/maps/replica.ts'
 import { UsageError } from '../kit.ts'
 import { Batches } from './batches.ts'
-import type { Confirmations } from './confirmations.ts'
+import type { MapConfirmations } from './confirmations.ts'
 import type { MapContext } from './context.ts'
 import { MapError } from './errors.ts'
 import type { Exchange } from './exchange.ts'
@@ -25,7 +25,7 @@ export type Content = Pick<Change, 'value' | 'expiresMs'>
 export interface WriteParts {
   readonly replica: Replica
   readonly exchange: Exchange
-  readonly confirmations: Confirmations
+  readonly confirmations: MapConfirmations
   /** Undefined: the node does without a disk. */
   readonly file: MapFile | undefined
 }

@@ -14,6 +14,7 @@ import {
   warnOfUnknownOptions,
   withSite,
 } from '../kit.ts'
+import { lookAtSite, type TurnHandlers, takeTurn } from './active-bridge.ts'
 import { answerCalls } from './answer-calls.ts'
 import { catchBriefVisits } from './brief-visits.ts'
 import { type Failure, loadConnect } from './client.ts'
@@ -35,7 +36,6 @@ import type { Connection, Part, Session } from './session.ts'
 import { SiteNodes } from './site-nodes.ts'
 import { contend, hasStandby } from './standby.ts'
 import { keepStoredTrue } from './stored-state.ts'
-import { lookAtSite, type TurnHandlers, takeTurn } from './turn.ts'
 import type { MqttBridge, MqttBridgeOptions, MqttBridgeState } from './types.ts'
 
 /**

@@ -1,7 +1,7 @@
 // The messages of QoS 1 that a broker has yet to confirm. A confirmation that it drops must not keep its place for ever.
 
 import type { Body } from '../../../protocol/mqtt/payloads.ts'
-import { type Alarm, type Progress, pause, type Scope } from '../kit.ts'
+import { type Alarm, pause, type Scope, type StallDetector } from '../kit.ts'
 import { asBuffer, type BrokerLimits, type Client, propertiesOf } from './client.ts'
 import type { RoundTrips } from './round-trips.ts'
 
@@ -28,11 +28,11 @@ export interface Wire {
   readonly limits: BrokerLimits
   readonly roundTrips: RoundTrips
   /** Shows a broker that answers nothing. */
-  readonly progress: Progress
+  readonly progress: StallDetector
 }
 
 /** The unconfirmed messages of one connection. */
-export class Confirmations {
+export class BrokerConfirmations {
   /** Of their payloads. */
   bytes = 0
   readonly #wire: Wire

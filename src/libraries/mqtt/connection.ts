@@ -19,7 +19,7 @@ import {
 import { keepAlive } from './keepalive.ts'
 import { Mirrors } from './mirrors.ts'
 import type { Broker } from './options.ts'
-import { Outbox } from './outbox.ts'
+import { BrokerOutbox } from './outbox.ts'
 import { Reports } from './reports.ts'
 import { RoundTrips } from './round-trips.ts'
 import type { Connection, Following, Message, SubscribeOptions } from './session.ts'
@@ -152,7 +152,7 @@ class Accepted implements OpenConnection {
   readonly #scope: Scope
   readonly #accepting: Accepting
   readonly #roundTrips: RoundTrips
-  readonly #outbox: Outbox
+  readonly #outbox: BrokerOutbox
   readonly #subscriptions: Subscriptions
   readonly #mirrors: Mirrors
 
@@ -168,7 +168,7 @@ class Accepted implements OpenConnection {
     this.#scope = scope
     this.#accepting = accepting
     this.#roundTrips = roundTrips
-    this.#outbox = new Outbox({ scope, client, limits, roundTrips, progress }, size, reports)
+    this.#outbox = new BrokerOutbox({ scope, client, limits, roundTrips, progress }, size, reports)
     this.#subscriptions = new Subscriptions(client, limits, reports)
     this.#mirrors = new Mirrors(scope, this.#subscriptions, roundTrips, reports)
     this.ledger = this.#outbox.ledger

@@ -11,7 +11,7 @@ const BURST_MAX = 500
 const MESSAGE_MS = 1
 
 /** The pace of one session. */
-export class Pace {
+export class HomeAssistantPace {
   readonly #session: Session
   /** When the state of a node is due, earliest first. Undefined stands for all nodes. */
   readonly #dueAt = new Map<string | undefined, number>()

@@ -20,7 +20,7 @@ import {
 import { isListedValue } from '../../../protocol/mqtt/mqtt.ts'
 import { isOnline } from '../../../protocol/mqtt/payloads.ts'
 import { Alarm, pause } from '../kit.ts'
-import { DIGEST_MS, Pace } from './home-assistant-pace.ts'
+import { DIGEST_MS, HomeAssistantPace } from './home-assistant-pace.ts'
 import { readParts } from './home-assistant-stored.ts'
 import type { ExportedNode, ExportedNodes, Session } from './session.ts'
 
@@ -34,7 +34,7 @@ const announcedBy = new WeakMap<ExportedNodes, ReadonlyMap<string, Announced | u
 export async function startHomeAssistant(session: Session): Promise<void> {
   if (!session.settings.homeAssistant || session.signal.aborted) return
   const devices = new Map<string, Device>()
-  const pace = new Pace(session)
+  const pace = new HomeAssistantPace(session)
   const update = (name: string): void => {
     const node = session.nodes.get(name)
     if (node === undefined) {
@@ -75,7 +75,7 @@ class Device {
   /** What the topics of all its parts begin with. */
   readonly topicStart: string
   readonly #session: Session
-  readonly #pace: Pace
+  readonly #pace: HomeAssistantPace
   readonly #alarm: Alarm
   #node: DescribedNode
   #hasHints = false
@@ -87,7 +87,7 @@ class Device {
   /** Set while the node is gone. */
   #forget: (() => void) | undefined
 
-  constructor(session: Session, pace: Pace, node: ExportedNode) {
+  constructor(session: Session, pace: HomeAssistantPace, node: ExportedNode) {
     this.#session = session
     this.#pace = pace
     this.#alarm = new Alarm(session.lyre.clock, () => void this.publish())

@@ -39,7 +39,7 @@ interface Entry {
   goneAt: number
 }
 
-interface Holder {
+interface ValuesOfName {
   uuid: Uuid
   hints?: ReadonlyMap<string, unknown>
   readonly entries: Map<string, Entry>
@@ -51,7 +51,7 @@ export class KeptValues {
   readonly #reports: Reports
   readonly #onChange: (name: string) => void
   /** In the order in which they were last set. */
-  readonly #holders = new Map<string, Holder>()
+  readonly #holders = new Map<string, ValuesOfName>()
   readonly #expiry: Alarm
   #bytes = 0
 
@@ -174,7 +174,7 @@ export class KeptValues {
   }
 }
 
-function goneAtOf({ entries }: Holder): number {
+function goneAtOf({ entries }: ValuesOfName): number {
   return [...entries.values()].reduce((at, { goneAt }) => Math.max(at, goneAt), -Infinity)
 }
 

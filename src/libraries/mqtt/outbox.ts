@@ -9,7 +9,7 @@ import { parseTopic } from '../../../protocol/mqtt/topics.ts'
 import { onAbort } from '../kit.ts'
 import { BATCHED_BYTES_MAX, Batch } from './batch.ts'
 import { asBuffer, propertiesOf } from './client.ts'
-import { Confirmations, type Outcome, type Wire } from './confirmations.ts'
+import { BrokerConfirmations, type Outcome, type Wire } from './confirmations.ts'
 import type { Reports } from './reports.ts'
 import { Retries } from './retries.ts'
 import { describeExcess, type SizeLimit } from './size-limit.ts'
@@ -47,13 +47,13 @@ interface Held {
 }
 
 /** The outgoing half of a connection. */
-export class Outbox {
+export class BrokerOutbox {
   /** The state of the site as it was written. */
   readonly ledger = new Ledger()
   readonly #wire: Wire
   readonly #reports: Reports
   readonly #size: SizeLimit
-  readonly #confirmations: Confirmations
+  readonly #confirmations: BrokerConfirmations
   readonly #retries: Retries
   /** State by topic, and between it the callbacks of afterState(). */
   readonly #waiting = new Map<string | object, Waiting | (() => void)>()
@@ -80,7 +80,7 @@ export class Outbox {
     this.#wire = wire
     this.#reports = reports
     this.#size = size
-    this.#confirmations = new Confirmations(wire)
+    this.#confirmations = new BrokerConfirmations(wire)
     this.#retries = new Retries(wire.scope, (topic, bodies) => {
       if (!this.#isOnItsWay(topic)) this.retain(topic, bodies)
     })

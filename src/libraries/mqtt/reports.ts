@@ -1,7 +1,7 @@
 // The problems and the counters of one bridge.
 
 import { cut } from '../../../protocol/base/bytes.ts'
-import type { MetricSource, Progress, Scope } from '../kit.ts'
+import type { MetricSource, Scope, StallDetector } from '../kit.ts'
 import type { MqttWarning } from './session.ts'
 
 /** The limit is for each code, so that a flood of one kind does not hide the others. */
@@ -37,7 +37,7 @@ export class Reports {
   }
 
   /** Watches the messages of one connection that the broker has to confirm. */
-  publications(): Progress {
+  publications(): StallDetector {
     const text = `the broker does not confirm the messages of the site ${this.#site}: check its load and its limits`
     return this.#scope.progress({ code: 'mqtt-stuck', subject: this.#site, text })
   }

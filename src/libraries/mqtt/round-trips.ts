@@ -1,7 +1,7 @@
 // Finds out when a broker has handled all earlier packets. MQTT has no request for that, but a broker answers in order, also to
 // a request that changes nothing. While its queue for a client is full, mosquitto drops answers too, so the request is repeated.
 
-import type { Alarm, Progress, Scope } from '../kit.ts'
+import type { Alarm, Scope, StallDetector } from '../kit.ts'
 import type { Client } from './client.ts'
 
 const REPEAT_MS = 1_000
@@ -16,14 +16,14 @@ export class RoundTrips {
   readonly #scope: Scope
   readonly #client: Client
   readonly #unusedTopic: string
-  readonly #progress: Progress
+  readonly #progress: StallDetector
   readonly #repeat: Alarm
   /** Oldest first. */
   readonly #waiters: Waiter[] = []
   #requestCount = 0
 
   /** @param unusedTopic a topic that the connection may subscribe to, and never does. */
-  constructor(scope: Scope, client: Client, unusedTopic: string, progress: Progress) {
+  constructor(scope: Scope, client: Client, unusedTopic: string, progress: StallDetector) {
     this.#scope = scope
     this.#client = client
     this.#unusedTopic = unusedTopic

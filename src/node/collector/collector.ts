@@ -9,7 +9,7 @@ import { LOG_HEADER, LOG_LEVELS, type LogLevel } from '../../../protocol/log/log
 import { LOG_CHANNEL_HEADER } from '../../../protocol/log/log-batches.ts'
 import { checkInteger, checkSignal, checkType } from '../../base/checks.ts'
 import { Problems } from '../../base/problems.ts'
-import { Turns } from '../../base/turns.ts'
+import { SerialQueue } from '../../base/serial-queue.ts'
 import {
   type OptionNames,
   refuseUnknownOptions,
@@ -99,7 +99,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
   #level: LogLevel
   #session: Session | undefined
   /** The last call of start() or stop(). The next one waits for it. */
-  readonly #turns = new Turns()
+  readonly #jobs = new SerialQueue()
   /** How many calls of stop() are waiting. */
   #stopCount = 0
 
@@ -158,7 +158,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
     warnOfUnknownOptions(this.lyre, 'start()', options, { signal: true })
     const { signal } = options
     checkSignal(signal)?.throwIfAborted()
-    await this.#turns.take(() => this.#open(signal))
+    await this.#jobs.take(() => this.#open(signal))
     if (!signal?.aborted) return
     await this.stop()
     signal.throwIfAborted()
@@ -168,7 +168,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
   async stop(): Promise<void> {
     this.#stopCount++
     this.#hurry()
-    await this.#turns.take(async () => {
+    await this.#jobs.take(async () => {
       this.#stopCount--
       const session = this.#session
       if (session === undefined) return

@@ -2,7 +2,7 @@
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import type { Lookup } from '../../../protocol/discovery/host-lookups.ts'
-import { Turns } from '../../base/turns.ts'
+import { SerialQueue } from '../../base/serial-queue.ts'
 import type { Host } from '../../host/host.ts'
 
 /** A lookup that fails after this time has waited for a silent name server. */
@@ -12,7 +12,7 @@ const SILENT_NAMES_MAX = 1_024
 /** The names whose last lookup got no answer. Node.js has two threads for the lookups of a process, and these names share one. */
 interface Unanswered {
   readonly names: RecentMap<string, true>
-  readonly turns: Turns
+  readonly jobs: SerialQueue
 }
 
 const unansweredOf = new WeakMap<Host, Unanswered>()
@@ -21,9 +21,9 @@ const unansweredOf = new WeakMap<Host, Unanswered>()
 export function lookUp(host: Host, name: string): Promise<Lookup> {
   const unanswered = unansweredOf.get(host) ?? {
     names: new RecentMap(SILENT_NAMES_MAX),
-    turns: new Turns(),
+    jobs: new SerialQueue(),
   }
-  const { names, turns }: Unanswered = unanswered
+  const { names, jobs }: Unanswered = unanswered
   unansweredOf.set(host, unanswered)
   const ask = async (): Promise<Lookup> => {
     const beganAt = host.clock.now()
@@ -34,5 +34,5 @@ export function lookUp(host: Host, name: string): Promise<Lookup> {
       return { addresses: [], reason: (error as Error).message }
     }
   }
-  return names.delete(name) ? turns.take(ask) : ask()
+  return names.delete(name) ? jobs.take(ask) : ask()
 }

@@ -5,7 +5,7 @@ import { NEVER } from '../../../protocol/base/time.ts'
 import { CLOCK_SET_MS_MIN } from '../../../protocol/log/clock-offset.ts'
 import { LOG_LEVELS } from '../../../protocol/log/log.ts'
 import type { LogCourier, LogInstant } from '../../../protocol/log/log-courier.ts'
-import { type LogRun, type Shelf, urgentOf } from '../../../protocol/log/log-run.ts'
+import { type LevelBuffer, type LogRun, urgentOf } from '../../../protocol/log/log-run.ts'
 import {
   type DatedRun,
   restoreRuns,
@@ -136,14 +136,14 @@ export class LastWords {
     this.#hasSevere = false
     const level = this.#courier.hasKeeper(now) ? 0 : (this.#courier.keptLevel ?? NEVER)
     const urgent = urgentOf(this.#own)
-    const stranded = [...this.#own.shelves].flatMap(([its, shelf]) =>
-      its <= level && shelf.last > shelf.given ? [shelf] : [],
+    const stranded = [...this.#own.levelBuffers].flatMap(([its, levelBuffer]) =>
+      its <= level && levelBuffer.last > levelBuffer.given ? [levelBuffer] : [],
     )
-    const isLate = (shelf: Shelf, mark: number) =>
-      at - (shelf.get(mark + 1)?.at ?? -NEVER) >= 0.9 * UNCONFIRMED_MS
+    const isLate = (levelBuffer: LevelBuffer, mark: number) =>
+      at - (levelBuffer.get(mark + 1)?.at ?? -NEVER) >= 0.9 * UNCONFIRMED_MS
     const withOwn =
-      urgent.some((shelf) => isLate(shelf, shelf.safe)) ||
-      stranded.some((shelf) => isLate(shelf, shelf.given))
+      urgent.some((levelBuffer) => isLate(levelBuffer, levelBuffer.safe)) ||
+      stranded.some((levelBuffer) => isLate(levelBuffer, levelBuffer.given))
     const result = this.#save(instant, { withOwn, isEnd: false, canWait: !isSevere })
     if (result !== 'same') this.#pause.begin(now)
     if (result !== 'same' && isSevere) this.#severePause.begin(now)
@@ -169,18 +169,20 @@ export class LastWords {
   #unsafe({ at, timeMs }: LogInstant, { withOwn, isEnd }: Saving): DatedRun[] {
     const level = this.#courier.keptLevel ?? NEVER
     // A short job never hears that chatter is saved, and would send it again after each start.
-    const markOf = ({ safe, given }: Shelf) => (isEnd ? Math.max(safe, given) : safe)
+    const markOf = ({ safe, given }: LevelBuffer) => (isEnd ? Math.max(safe, given) : safe)
     const hasUnsafe = (run: LogRun, levelMax: number) =>
       urgentOf(run).length > 0 ||
-      [...run.shelves].some(([its, shelf]) => its <= levelMax && shelf.last > markOf(shelf))
+      [...run.levelBuffers].some(
+        ([its, levelBuffer]) => its <= levelMax && levelBuffer.last > markOf(levelBuffer),
+      )
     const unsafe = this.#earlier.filter((run) => hasUnsafe(run, NEVER))
     const surplus = unsafe.filter((run) => !hasUnsafe(run, level)).slice(0, -UNWANTED_RUNS_MAX)
     const earlier = unsafe.filter((run) => !surplus.includes(run))
     if (!withOwn) return earlier
     const bootMs = [this.#courier.bootMs, timeMs - at].find((ms = 0) => ms > CLOCK_SET_MS_MIN)
-    const { node, name, epoch, beganAt, shelves } = this.#own
+    const { node, name, epoch, beganAt, levelBuffers } = this.#own
     const boot = { bootId: this.#node.bootId(), dates: { endedAt: at, timeMs: bootMs } }
-    return [...earlier, { node, name, epoch, beganAt, shelves, ...boot }]
+    return [...earlier, { node, name, epoch, beganAt, levelBuffers, ...boot }]
   }
 }
 
@@ -190,8 +192,8 @@ function keyOf({ node, epoch }: LogRun): string {
 
 /** Changes with each record except the regular status, which would wear out the card, and when all of a level are safe. */
 function essenceOf(runs: readonly LogRun[]): string {
-  const lastsOf = ({ shelves }: LogRun) =>
-    Array.from(shelves, ([level, { last, lastNews, safe }]) => {
+  const lastsOf = ({ levelBuffers }: LogRun) =>
+    Array.from(levelBuffers, ([level, { last, lastNews, safe }]) => {
       const its = level === LOG_LEVELS.error ? last : lastNews
       return its > safe ? [`${level}:${its}`] : []
     })

@@ -192,8 +192,8 @@ export class LogOutlets {
 
   /** Until when a node that has only just started waits for collectors that it has not met. Only its own records are not worth that. */
   get #metAt(): number {
-    const hasNews = this.#courier.runs.some(({ shelves }) =>
-      [...shelves].some(([level, { lastText }]) => lastText > 0 || level === LOG_LEVELS.error),
+    const hasNews = this.#courier.runs.some(({ levelBuffers }) =>
+      [...levelBuffers].some(([level, { lastText }]) => lastText > 0 || level === LOG_LEVELS.error),
     )
     if (this.#startedAt === undefined || !hasNews) return -NEVER
     const hasMet = this.#courier.readerCount > 0 || this.sender.hasCollector

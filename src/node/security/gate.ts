@@ -15,7 +15,7 @@ import {
   SALT_BYTES,
   type Side,
 } from '../../../protocol/devices/device-mechanism.ts'
-import type { Holder, Standing } from '../../../protocol/devices/standing.ts'
+import type { KeyHolder, Standing } from '../../../protocol/devices/standing.ts'
 import type { CurveOptions } from '../../../protocol/security/curve.ts'
 import { Refusal } from '../../../protocol/zmtp/mechanism.ts'
 import type { Host } from '../../host/host.ts'
@@ -27,7 +27,7 @@ export interface Terms {
   /** Whether the other side names the uuid of its node. */
   readonly isContact?: boolean
   /** Whether the other side has the rights for this connection. It is asked again after each change of the list. */
-  permits?(holder: Holder): boolean
+  permits?(holder: KeyHolder): boolean
   handleAccepted?(claim: Claim | undefined): void
 }
 
@@ -51,7 +51,7 @@ type Guarded = Pick<CurveOptions, 'inner' | 'isValid' | 'bind'>
 export class Gate {
   readonly device: OwnDevice
   readonly via: Via | undefined
-  readonly holder: NonNullable<Holder>
+  readonly holder: NonNullable<KeyHolder>
   /** The folder of the list in the state folder. */
   readonly stateFolder: ListFolder | undefined
   /** Called at the end of each handshake with the other side. It must not call the node at once. */
@@ -180,12 +180,12 @@ export class Gate {
   }
 
   /** A refused machine also refuses, so that both sides of a handshake come to the same result. */
-  #admits(holder: Holder): boolean {
+  #admits(holder: KeyHolder): boolean {
     if (holder?.id !== this.holder.id && this.device.doubt !== undefined) return false
     return this.standing.admits(holder) && this.standing.admits(this.holder)
   }
 
-  #nameOf(holder: Holder, given: string): string {
+  #nameOf(holder: KeyHolder, given: string): string {
     return this.standing.isEnforced ? this.standing.nameOf(holder, given) : given
   }
 

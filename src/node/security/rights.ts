@@ -8,7 +8,7 @@ import { KEY_ONLY, type Right } from '../../../protocol/devices/rights.ts'
 import {
   type Former,
   type Granted,
-  type Holder,
+  type KeyHolder,
   SHORT_ID_DIGITS,
   type Standing,
 } from '../../../protocol/devices/standing.ts'
@@ -18,7 +18,7 @@ import type { Gate } from './gate.ts'
 
 /** A peer, the node itself, or a signer. Only `id` and `via` of the device count, so an old snapshot gets the present rights. */
 export interface Actor {
-  readonly device?: Holder
+  readonly device?: KeyHolder
   /** Of a machine that may not join, and so has no name. */
   readonly address?: string | undefined
 }
@@ -32,7 +32,7 @@ export interface Signed {
 
 /** Something that was refused, or would be. */
 interface Complaint {
-  readonly holder: Holder
+  readonly holder: KeyHolder
   readonly right: Right
   readonly name: string
   readonly code: 'forbidden' | 'would-refuse'
@@ -79,7 +79,7 @@ export class Rights {
   }
 
   /** The key of this node, listed or not. Undefined without a device key. */
-  get holder(): Holder {
+  get holder(): KeyHolder {
     return this.#gate?.holder
   }
 

@@ -3,7 +3,12 @@
 import t from 'tap'
 import { concatenate, fromHex, uuidToBytes } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
-import { type Claim, isMarked, uuidOfDevice, type Via } from '../../../protocol/devices/device.ts'
+import {
+  type Claim,
+  isDeviceUuid,
+  uuidOfDevice,
+  type Via,
+} from '../../../protocol/devices/device.ts'
 import { DeviceMechanism, type Side } from '../../../protocol/devices/device-mechanism.ts'
 import { packEntries } from '../../../protocol/devices/entries.ts'
 import { decodeListNews, encodeListNews, ListExchange } from '../../../protocol/devices/exchange.ts'
@@ -101,7 +106,7 @@ t.test('both sides prove their keys, and have marked uuids (device.md 4.1 and 4.
   t.ok(client.curve.peer && server.curve.peer)
   const hash = testCiphers.prove(DOOR.publicKey, Uint8Array.of(...SALT, 0))
   t.same(uuidToBytes(uuidOf(DOOR)), concatenate([hash.subarray(0, 12), fromHex('4c595245')]))
-  t.ok(isMarked(uuidOf(DOOR)))
+  t.ok(isDeviceUuid(uuidOf(DOOR)))
 })
 
 t.test('a node without a device key of this network is judged without a claim', async (t) => {

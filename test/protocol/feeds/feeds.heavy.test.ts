@@ -14,6 +14,7 @@ import { finishedIn } from '../../../protocol/feeds/history.ts'
 import { Losses } from '../../../protocol/feeds/losses.ts'
 import { extendMarks } from '../../../protocol/feeds/marks.ts'
 import { Assembler, splitMessage } from '../../../protocol/feeds/parts.ts'
+import { FetchProgress, Wants } from '../../../protocol/feeds/pending-wants.ts'
 import { Position } from '../../../protocol/feeds/position.ts'
 import { Puller } from '../../../protocol/feeds/puller.ts'
 import { outcomeOf, Receipts } from '../../../protocol/feeds/receipts.ts'
@@ -22,8 +23,7 @@ import {
   decodePosition,
   encodePeers,
   encodePosition,
-} from '../../../protocol/feeds/saved.ts'
-import { Progress, Wants } from '../../../protocol/feeds/wants.ts'
+} from '../../../protocol/feeds/saved-state.ts'
 
 const name = (id) => `${id}`.padStart(16, '0')
 const hex = (text) => new Uint8Array(Buffer.from(text.replaceAll(' ', ''), 'hex'))
@@ -224,7 +224,7 @@ t.test('a WANT waits for its entries, and limits them (feeds.md 3.2, feeds.md 3.
   const counts = (credit) =>
     withinCredit([batch(1, 2), batch(3, 1)], credit).map((it) => it.entries.length)
   t.same([1, 100, 999].map(counts), [[1], [2], [2, 1]])
-  const progress = new Progress()
+  const progress = new FetchProgress()
   for (const it of [want(), want({ from: 999, credit: 0 }), want({ from: 5, isKeeper: true })])
     progress.handleWant('a', 'valve', it)
   t.same(
@@ -638,7 +638,7 @@ t.test('a WANT tells a writer what its puller has (feeds.md 7.9)', async (t) => 
 t.test(
   'an entry is fetched if a reader has got it or a keeper has it (feeds.md 7.10)',
   async (t) => {
-    const progress = new Progress()
+    const progress = new FetchProgress()
     const reached = (needed, receipts = []) =>
       progress.reachedIn(log(), undefined, needed, receipts)
     const ask = (peer, isKeeper, ...held) =>
@@ -723,7 +723,7 @@ t.test('a holder that owes entries keeps a reader busy, and is reported after th
 })
 
 t.test('a number that a puller once had counts as taken (feeds.md 7.12)', async (t) => {
-  const progress = new Progress()
+  const progress = new FetchProgress()
   for (const held of [[range(4, 5)], [range(8, 9)]])
     progress.handleWant('k', 'k', want({ isKeeper: true, held }))
   t.same(progress.untakenIn(log(), [range(1, 9)], [receipt(2)]), [range(3, 3), range(6, 7)])

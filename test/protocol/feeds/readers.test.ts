@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { Bookmark } from '../../../protocol/feeds/bookmark.ts'
+import { admit, ExpectedReaders, NO_ORIGIN } from '../../../protocol/feeds/expected-readers.ts'
 import { finishedIn, handledIn } from '../../../protocol/feeds/history.ts'
 import { isSurelyPassed, Position } from '../../../protocol/feeds/position.ts'
 import { rangeAt } from '../../../protocol/feeds/ranges.ts'
@@ -13,9 +14,8 @@ import {
   defaultBytesFor,
   grownSegmentBytesOf,
 } from '../../../protocol/feeds/retention.ts'
-import { admit, NO_ORIGIN, Roster } from '../../../protocol/feeds/roster.ts'
-import { decodePosition, encodePosition } from '../../../protocol/feeds/saved.ts'
 import { SavedIds } from '../../../protocol/feeds/saved-ids.ts'
+import { decodePosition, encodePosition } from '../../../protocol/feeds/saved-state.ts'
 import {
   decodeLimits,
   decodeTips,
@@ -80,7 +80,7 @@ t.test('a position tells handled entries from a thousand passed ones (feeds.md 4
 })
 
 t.test('an entry is read when all expected readers have finished it (feeds.md 7.6)', async (t) => {
-  const readOf = (...receipts) => new Roster(receipts).readOf({ origin, marks })
+  const readOf = (...receipts) => new ExpectedReaders(receipts).readOf({ origin, marks })
   t.same(readOf(), [])
   t.same(readOf(receipt(A, 5), receipt(B, 3)), [range(1, 3)])
   t.same(readOf(receipt(A, 5), receipt(B, 3, { origin: A })), [])
@@ -91,7 +91,7 @@ t.test('an entry is read when all expected readers have finished it (feeds.md 7.
   ]) {
     t.same(readOf(receipt(A, 5), other), [range(1, 5)])
   }
-  t.ok(new Roster([receipt(undefined, 1)]).has('pi'))
+  t.ok(new ExpectedReaders([receipt(undefined, 1)]).has('pi'))
   t.same(
     ['pi', 'AAAAAA', 'aa'].map((word) => isCalled(receipt(A, 1), word)),
     [true, true, false],
@@ -183,7 +183,8 @@ t.test(
 
 t.test('a reader is expected from its announcement on (feeds.md 7.11)', async (t) => {
   const announcement = receipt(A, 0, { origin: NO_ORIGIN, trails: [] })
-  const readWith = (...more) => new Roster([announcement, ...more]).readOf({ origin, marks })
+  const readWith = (...more) =>
+    new ExpectedReaders([announcement, ...more]).readOf({ origin, marks })
   t.same(readWith(receipt(B, 9)), [])
   t.same(readWith(receipt(B, 9), receipt(A, 5)), [range(1, 5)])
   t.same(readWith(receipt(B, 9), receipt(A, 5, { isForgotten: true })), [range(1, 9)])

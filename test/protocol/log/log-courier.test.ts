@@ -78,7 +78,12 @@ const wordsOf = (events) =>
 
 /** Saves runs, and reads them as a later start does. */
 function carry(runs, { bootId = 'same', dates = { endedAt: 0, timeMs: undefined } } = {}) {
-  const dated = runs.map((run) => ({ ...run, shelves: run.shelves, bootId: 'same', dates }))
+  const dated = runs.map((run) => ({
+    ...run,
+    levelBuffers: run.levelBuffers,
+    bootId: 'same',
+    dates,
+  }))
   return restoreRuns(JSON.parse(JSON.stringify(saveRuns(dated))), bootId)
 }
 
@@ -271,7 +276,7 @@ t.test(
       world.now += isReading ? 10 : 1_000
       world.courier.flush(world.instant())
       t.same(
-        [world.run.shelves.get(ERROR).given, world.courier.hasUnseen(world.now)],
+        [world.run.levelBuffers.get(ERROR).given, world.courier.hasUnseen(world.now)],
         [given, !isReading],
       )
     }
@@ -436,7 +441,7 @@ t.test(
     const runs = Array.from({ length: 40 }, (_, index) => {
       const run = runOf(index.toString(16).padStart(32, 'a'))
       world.log(ERROR, `crash ${index}`.padEnd(3_000), run)
-      run.shelves.get(ERROR).given = 1
+      run.levelBuffers.get(ERROR).given = 1
       return run
     })
     world.courier.carry(carry([...carry(runs.slice(0, 20)), ...runs.slice(20)]))
@@ -490,7 +495,7 @@ t.test('a viewer gets a saved run again only if it has errors (log.md 8.4)', asy
     const runs = Array.from({ length: 40 }, (_, index) => {
       const run = runOf(index.toString(16).padStart(32, 'a'))
       world.log(level, 'x', run)
-      run.shelves.get(level).seen = 1
+      run.levelBuffers.get(level).seen = 1
       return run
     })
     world.courier.carry(carry(runs))
@@ -505,7 +510,7 @@ t.test('a viewer gets a saved run again only if it has errors (log.md 8.4)', asy
 t.test('a damaged file of runs is refused (log.md 8.2)', async (t) => {
   const run = runOf()
   create().log(ERROR, 'text', run)
-  const dated = { ...run, shelves: run.shelves, bootId: 'a', dates: { endedAt: 1 } }
+  const dated = { ...run, levelBuffers: run.levelBuffers, bootId: 'a', dates: { endedAt: 1 } }
   const text = JSON.stringify(saveRuns([dated]))
   for (const [from, to] of [
     [NODE, 'nobody'],

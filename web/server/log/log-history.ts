@@ -10,7 +10,7 @@ import {
   patternOf,
   wordsOf,
 } from '../../shared/log.ts'
-import { bytesOf, type Lane, Shelf } from './shelf.ts'
+import { bytesOf, type Lane, RowBuffer } from './row-buffer.ts'
 
 type Level = LogRow['level']
 
@@ -27,16 +27,16 @@ const PAGE_BYTES_MAX = 300_000
 
 /** A bounded history. */
 export class LogHistory {
-  readonly #shelves = new Map<Level, Shelf>()
+  readonly #rowBuffers = new Map<Level, RowBuffer>()
 
   add(row: LogRow): void {
-    const shelf = this.#shelves.get(row.level) ?? new Shelf(BYTES_MAX[row.level])
-    this.#shelves.set(row.level, shelf)
-    shelf.add(row)
+    const rowBuffer = this.#rowBuffers.get(row.level) ?? new RowBuffer(BYTES_MAX[row.level])
+    this.#rowBuffers.set(row.level, rowBuffer)
+    rowBuffer.add(row)
   }
 
   forget(level: Level): void {
-    this.#shelves.delete(level)
+    this.#rowBuffers.delete(level)
   }
 
   find(query: LogQuery): LogExcerpt {
@@ -45,14 +45,14 @@ export class LogHistory {
     const nodes = new Set<string>()
     const lanes: Lane[] = []
     let cutAt = Number.NEGATIVE_INFINITY
-    for (const [level, shelf] of this.#shelves) {
-      for (const lane of shelf.lanes) {
+    for (const [level, rowBuffer] of this.#rowBuffers) {
+      for (const lane of rowBuffer.lanes) {
         nodes.add(lane.node)
         if (lane.node !== (query.node ?? lane.node)) continue
         counts[level] += lane.rows.length
         if (!levels.includes(level)) continue
         lanes.push(lane)
-        cutAt = Math.max(cutAt, shelf.cutAt, lane.cutAt)
+        cutAt = Math.max(cutAt, rowBuffer.cutAt, lane.cutAt)
       }
     }
     const found = latestOf(lanes, testOf(query), PAGE_ROWS_MAX + 1)

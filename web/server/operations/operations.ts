@@ -15,7 +15,7 @@ import {
 import { type Lyre, UsageError } from '../../../src/index.ts'
 import type { Invocation, OfferKey } from '../../shared/operations.ts'
 import type { Point, PointsQuery } from '../../shared/values.ts'
-import { Changes } from '../changes.ts'
+import { Changes } from '../answer-diff.ts'
 import { MAP_QUESTION, STRANDED_QUESTION, type TabMaps } from '../maps/tab-maps.ts'
 import { POINTS_QUERY } from '../scenes/scene-query.ts'
 import { readValue } from './call-texts.ts'

@@ -33,9 +33,9 @@ import { Inquiry } from '../inquiry.ts'
 import { Absences } from './absences.ts'
 import { Elections } from './elections.ts'
 import { Gaps } from './gaps.ts'
+import { groupsShown, NodeTable } from './node-table.ts'
 import { cut, isInternal, show } from './readings.ts'
 import { deviceDetails, RollCall } from './roll-call.ts'
-import { groupsShown, Roster } from './roster.ts'
 import { Statuses } from './statuses.ts'
 import { UpdateLog } from './update-log.ts'
 import { type ValueNews, ValueTable } from './value-table.ts'
@@ -85,8 +85,8 @@ export class LiveView {
   readonly #messages: SceneEvent[] = []
   readonly #values: SceneEvent[] = []
   readonly #bars = new RecentMap<number, [number, number]>(BARS)
-  readonly #table = new ValueTable(() => this.#roster.makeRoom())
-  readonly #roster: Roster
+  readonly #table = new ValueTable(() => this.#nodeTable.makeRoom())
+  readonly #nodeTable: NodeTable
   readonly #rollCall: RollCall
   readonly #inquiry: Inquiry
   readonly #gaps: Gaps
@@ -104,13 +104,13 @@ export class LiveView {
   constructor(lyre: Lyre) {
     const now = lyre.clock.uptime()
     this.#lyre = lyre
-    this.#roster = new Roster(lyre, this.#table)
-    this.#rollCall = new RollCall(lyre, (revoked) => this.#roster.dismissDevices(revoked))
+    this.#nodeTable = new NodeTable(lyre, this.#table)
+    this.#rollCall = new RollCall(lyre, (revoked) => this.#nodeTable.dismissDevices(revoked))
     this.#gaps = new Gaps(lyre, this.#table)
     this.#statuses = new Statuses(lyre)
     this.#elections = new Elections(lyre, (news) => this.#add(news))
     const noteServers = (): void => {
-      for (const { peer } of knownServers(lyre)) this.#roster.handleWork(peer.uuid, 'work', now)
+      for (const { peer } of knownServers(lyre)) this.#nodeTable.handleWork(peer.uuid, 'work', now)
     }
     this.#unwatchServers = watchServers(lyre, noteServers)
     this.#withdrawWish = lyre.want('*')
@@ -119,7 +119,7 @@ export class LiveView {
       listenToOwnValues(lyre, (own) => this.#takeOwnValue(own)),
     ]
     for (const own of lyre.ownValues()) this.#takeOwnValue(own)
-    for (const peer of lyre.peers()) this.#roster.handleEnter(peer, now)
+    for (const peer of lyre.peers()) this.#nodeTable.handleEnter(peer, now)
     for (const value of knownValues(lyre)) this.#takeValue(value)
     noteServers()
     this.#inquiry = new Inquiry(lyre)
@@ -141,7 +141,7 @@ export class LiveView {
   dismiss(id: string): void {
     this.#rollCall.dismiss(id)
     const byName = { subjects: [id.slice(0, NAME_LENGTH_MAX)], enteredAt: Number.NEGATIVE_INFINITY }
-    for (const absence of [...this.#roster.dismiss(id), byName])
+    for (const absence of [...this.#nodeTable.dismiss(id), byName])
       this.#absences.dismiss(absence, this.#lyre.clock.uptime())
   }
 
@@ -154,7 +154,7 @@ export class LiveView {
     const { uuid, clock } = this.#lyre
     const now = Math.ceil(clock.uptime())
     this.#gaps.noticeSleep(now)
-    const nodes = this.#roster.nodes(now)
+    const nodes = this.#nodeTable.nodes(now)
     const peers = nodes.filter(({ kind, condition }) => kind !== 'host' && condition !== 'gone')
     const members = new Set(membersOf(nodes, query.group).map(({ id }) => id))
     const firstBar = Math.floor(now / BAR_MS) - BARS + 1
@@ -167,7 +167,7 @@ export class LiveView {
       ...(query.table && { table: this.#table.changes(query.table) }),
       ...(query.lines && { lines: this.#table.lines(query.lines, now) }),
       statuses,
-      crashes: this.#absences.select(crashes, this.#roster.absences()),
+      crashes: this.#absences.select(crashes, this.#nodeTable.absences()),
       failedUpdates: this.#updates.failures(),
       missingDevices: answers.isEarly ? [] : this.#rollCall.missing(),
       answers,
@@ -193,7 +193,7 @@ export class LiveView {
   }
 
   #detailsOf(id: string): SceneDetails | null {
-    const last = this.#roster.detailsOf(id)
+    const last = this.#nodeTable.detailsOf(id)
     if (last === undefined) return detailsOf(this.#lyre, id)
     return { 'Last values': this.#table.rowsOf(id).map(({ key, text }) => [key, text]), ...last }
   }
@@ -203,16 +203,16 @@ export class LiveView {
     this.#gaps.noticeSleep(now)
     if (event.type === 'enter') {
       this.#gaps.handleEnter(event.peer.uuid)
-      this.#roster.handleEnter(event.peer, now)
+      this.#nodeTable.handleEnter(event.peer, now)
       this.#rollCall.handleEnter(event.peer.device)
     }
     if (event.type === 'evasive') {
       this.#gaps.handleEvasive(event.peer.uuid, now)
-      this.#roster.handleQuiet(event.peer.uuid, now - this.#lyre.timeouts.evasiveTimeoutMs)
+      this.#nodeTable.handleQuiet(event.peer.uuid, now - this.#lyre.timeouts.evasiveTimeoutMs)
     }
     if (event.type === 'exit') {
-      this.#roster.handleExit(event.peer, event.cause, now)
-      if (isLockedOut(event.peer, this.#lyre)) this.#roster.dismiss(event.peer.uuid)
+      this.#nodeTable.handleExit(event.peer, event.cause, now)
+      if (isLockedOut(event.peer, this.#lyre)) this.#nodeTable.dismiss(event.peer.uuid)
     }
     const isShown =
       event.type === 'value'
@@ -233,7 +233,7 @@ export class LiveView {
     // The node drops the values of a peer that has exited, but they are its last ones.
     if (this.#lyre.peer(uuid) === undefined) return false
     const isShown = !isInternal(news.key)
-    this.#roster.handleWork(uuid, isShown ? 'values' : 'work', now)
+    this.#nodeTable.handleWork(uuid, isShown ? 'values' : 'work', now)
     if (isShown) this.#table.set(uuid, { ...news, isStale: this.#gaps.handleValue(uuid, now) }, now)
     return isShown && isReading(news.key)
   }
@@ -254,7 +254,7 @@ export class LiveView {
     const { clock } = this.#lyre
     this.#cancelLook = clock.schedule(LOOK_MS, () => this.#look())
     this.#gaps.look(clock.uptime())
-    this.#roster.look()
+    this.#nodeTable.look()
     for (const own of this.#lyre.ownValues()) this.#handleLibraryValue(own)
   }
 

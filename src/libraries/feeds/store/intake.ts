@@ -7,7 +7,7 @@ import {
   isNext,
   splitBatch,
 } from '../../../../protocol/feeds/segment.ts'
-import type { Shelf, ShelfContext } from './shelf.ts'
+import type { LogSet, LogSetContext } from './log-set.ts'
 import type { Store } from './types.ts'
 
 /** Damage to one byte loses one record, so records are small. */
@@ -26,7 +26,8 @@ interface Copy extends Waiter<void> {
 }
 
 /** What an intake needs from its store. */
-export interface IntakeContext extends Pick<ShelfContext, 'segmentBytes' | 'drawName' | 'origins'> {
+export interface IntakeContext
+  extends Pick<LogSetContext, 'segmentBytes' | 'drawName' | 'origins'> {
   /** The name of this node, which a list of devices can change. */
   readonly writer: () => string
   readonly wall: () => number
@@ -34,7 +35,7 @@ export interface IntakeContext extends Pick<ShelfContext, 'segmentBytes' | 'draw
 
 /** The entries and copies that a store has not written yet. */
 export class Intake {
-  readonly #shelf: Shelf
+  readonly #logSet: LogSet
   readonly #context: IntakeContext
   readonly #entries: Entry[] = []
   /** One for each entry. */
@@ -44,8 +45,8 @@ export class Intake {
   /** Undefined before the first append, and after a failed one. */
   #epoch: Pick<Batch, 'epoch' | 'epochFirst' | 'parent'> | undefined
 
-  constructor(shelf: Shelf, context: IntakeContext) {
-    this.#shelf = shelf
+  constructor(logSet: LogSet, context: IntakeContext) {
+    this.#logSet = logSet
     this.#context = context
   }
 
@@ -88,14 +89,14 @@ export class Intake {
     const writer = this.#context.writer()
     const entries = this.#entries.splice(0, countFitting(this.#entries, 0, this.#stepBytes))
     const appenders = this.#appenders.splice(0, entries.length)
-    const { origin = origins?.make(drawName()) ?? drawName(), tip } = this.#shelf.own ?? {}
+    const { origin = origins?.make(drawName()) ?? drawName(), tip } = this.#logSet.own ?? {}
     const first = (tip?.last ?? 0) + 1
     this.#epoch ??= { epoch: drawName(), epochFirst: first, parent: tip?.epoch }
     const { epoch } = this.#epoch
     const writtenAt = Math.max(0, Math.floor(wall()))
     const batch = { ...this.#epoch, first, entries, writtenAt, age: { ms: 0, isExact: true } }
     try {
-      await this.#shelf.add({ origin, writer, isOwn: true }, splitBatch(batch, this.#recordBytes))
+      await this.#logSet.add({ origin, writer, isOwn: true }, splitBatch(batch, this.#recordBytes))
       for (const [index, { resolve }] of appenders.entries())
         resolve({ epoch, number: first + index })
     } catch (error) {
@@ -116,7 +117,7 @@ export class Intake {
     const taken = copies.splice(0, count)
     const batches = taken.map((copy) => copy.batch)
     try {
-      await this.#shelf.add({ origin, writer, isOwn: false }, batches)
+      await this.#logSet.add({ origin, writer, isOwn: false }, batches)
       for (const { resolve } of taken) resolve()
     } catch (error) {
       // Later batches would begin a needless log behind the hole.

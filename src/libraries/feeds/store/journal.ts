@@ -4,7 +4,7 @@ import { NO_BYTES } from '../../../../protocol/base/bytes.ts'
 import { WireError } from '../../../../protocol/base/errors.ts'
 import { decodeState, encodeState } from '../../../../protocol/feeds/records.ts'
 import { journalFileOf, witnessFileOf } from '../../../../protocol/feeds/storage.ts'
-import { Turns, UsageError } from '../../kit.ts'
+import { SerialQueue, UsageError } from '../../kit.ts'
 import type { Files } from './files.ts'
 import type { Journal, StoreProblem } from './types.ts'
 
@@ -29,7 +29,7 @@ export class FileJournal implements Journal {
   isLost = false
   readonly #name: string
   readonly #context: JournalContext
-  readonly #turns = new Turns()
+  readonly #jobs = new SerialQueue()
   /** The count of the next state. Undefined until the files are read. */
   #count: number | undefined
   #unsaved: Uint8Array | undefined
@@ -42,7 +42,7 @@ export class FileJournal implements Journal {
 
   async load(): Promise<Uint8Array | undefined> {
     this.#context.checkOpen()
-    return await this.#turns.take(async () => this.#unsaved ?? (await this.#read()))
+    return await this.#jobs.take(async () => this.#unsaved ?? (await this.#read()))
   }
 
   async save(state: Uint8Array): Promise<void> {
@@ -59,7 +59,7 @@ export class FileJournal implements Journal {
 
   /** Writes the latest state, unless it is saved. */
   flush(): Promise<void> {
-    return this.#turns.take(async () => {
+    return this.#jobs.take(async () => {
       const state = this.#unsaved
       if (state === undefined) return
       if (this.#count === undefined) await this.#read()

@@ -7,16 +7,16 @@ import { bytesToName, type Mark, NAME_BYTES } from '../../../../protocol/feeds/m
 import { rangeAt } from '../../../../protocol/feeds/ranges.ts'
 import { SEGMENTS_PER_LIMIT, segmentBytesOf } from '../../../../protocol/feeds/retention.ts'
 import { readStamp, writeStamp } from '../../../../protocol/feeds/segment.ts'
-import { Alarm, type Lyre, type NodeClock, Turns, UsageError } from '../../kit.ts'
+import { Alarm, type Lyre, type NodeClock, SerialQueue, UsageError } from '../../kit.ts'
 import { DiskFiles } from './disk-files.ts'
 import { createMemoryFiles } from './files.ts'
 import { Intake } from './intake.ts'
 import { FileJournal } from './journal.ts'
 import { Limits } from './limits.ts'
 import type { Log } from './log.ts'
+import { LogSet, type LogSetContext } from './log-set.ts'
 import { findMark, readBatches } from './reading.ts'
 import { recoverLogs } from './recovery.ts'
-import { Shelf, type ShelfContext } from './shelf.ts'
 import { Tips } from './tips.ts'
 import type { Excerpt, GivenLimits, LogSummary, Store, StoreOptions } from './types.ts'
 
@@ -39,14 +39,14 @@ class FileStore implements Store {
   readonly #name: string
   readonly #writer: () => string
   readonly #clock: NodeClock
-  readonly #context: ShelfContext
-  readonly #changes = new Turns()
+  readonly #context: LogSetContext
+  readonly #changes = new SerialQueue()
   /** One read at a time bounds the memory and the open files. */
-  readonly #reads = new Turns()
+  readonly #reads = new SerialQueue()
   readonly #journals = new Map<string, FileJournal>()
   readonly #limits: Limits
   readonly #tips: Tips
-  #shelf!: Shelf
+  #logSet!: LogSet
   #intake!: Intake
   #timeOffset = 0
   #clockSavedAt = 0
@@ -80,7 +80,7 @@ class FileStore implements Store {
       files,
       limits: this.#limits,
       syncMs: options.memory ? 0 : options.syncMs,
-      segmentBytes: () => segmentBytesOf(this.bytesMax, this.#shelf.logs.length),
+      segmentBytes: () => segmentBytesOf(this.bytesMax, this.#logSet.logs.length),
       now: () => this.#now(),
       drawName: () => bytesToName(lyre.randomBytes(NAME_BYTES)),
       // The owner does not have the store yet while it opens.
@@ -98,7 +98,7 @@ class FileStore implements Store {
   }
 
   get isPinned(): boolean {
-    return this.#shelf.isPinned
+    return this.#logSet.isPinned
   }
 
   async open(given: GivenLimits): Promise<void> {
@@ -109,9 +109,9 @@ class FileStore implements Store {
     if (saved !== undefined) stamps.push(readStamp(new Reader(saved, 'storage.md 6.1')))
     this.#timeOffset = timeOffsetOf(stamps, this.#now())
     this.#clockSavedAt = this.#now().time
-    this.#shelf = new Shelf(context, await this.#tips.check(states, this.#name))
-    this.#tipSegment = this.#shelf.own?.segments.at(-1)
-    const charge = this.#shelf.logs.reduce((sum, log) => sum + log.charge, 0)
+    this.#logSet = new LogSet(context, await this.#tips.check(states, this.#name))
+    this.#tipSegment = this.#logSet.own?.segments.at(-1)
+    const charge = this.#logSet.logs.reduce((sum, log) => sum + log.charge, 0)
     if (!(await this.#limits.load(given, charge, this.#name))) {
       const meanwhile = given.whenFull ? '' : '; until it gets whenFull, it deletes no unread entry'
       const text = `the feed ${this.#name} has lost its limits, because ${context.files.pathOf('settings-*')} are damaged or missing: give bytesMax, keepMs and whenFull (--max, --keep, --when-full) again${meanwhile}`
@@ -119,15 +119,15 @@ class FileStore implements Store {
     }
     await this.#saveLimits()
     if (this.#limits.isChosen) {
-      await this.#attempt('delete old entries', () => this.#shelf.trim(this.bytesMax))
+      await this.#attempt('delete old entries', () => this.#logSet.trim(this.bytesMax))
     }
     await this.#expire()
     const [writer, wall] = [this.#writer, () => this.#clock.wall()]
-    this.#intake = new Intake(this.#shelf, { ...context, writer, wall })
+    this.#intake = new Intake(this.#logSet, { ...context, writer, wall })
   }
 
   logs(): readonly LogSummary[] {
-    return this.#shelf.logs.map(({ summary }) => summary)
+    return this.#logSet.logs.map(({ summary }) => summary)
   }
 
   async append(entry: Entry): ReturnType<Store['append']> {
@@ -187,7 +187,7 @@ class FileStore implements Store {
       // This comes first, while the journal still takes a state.
       await this.#saveClock(EXPIRY_MS_MIN)
       await this.#sync()
-      const { own, logs } = this.#shelf
+      const { own, logs } = this.#logSet
       const copies = logs.filter(({ isOwn }) => !isOwn)
       await this.#tips.save(own, copies)
       if (this.#limits.isChanged) await this.#saveLimits()
@@ -211,7 +211,7 @@ class FileStore implements Store {
   async #look<Result>(id: string, act: (log: Log) => Promise<Result>): Promise<Result | undefined> {
     this.#checkOpen()
     return await this.#reads.take(async () => {
-      const log = this.#shelf.logs.find((each) => each.id === id)
+      const log = this.#logSet.logs.find((each) => each.id === id)
       return log && (await act(log))
     })
   }
@@ -225,7 +225,7 @@ class FileStore implements Store {
 
   async #step(): Promise<void> {
     await this.#intake.step()
-    const { own } = this.#shelf
+    const { own } = this.#logSet
     if (own?.segments.at(-1) !== this.#tipSegment && own?.unsyncedBytes === 0) {
       this.#tipSegment = own.segments.at(-1)
       void this.#tips.save(own)
@@ -233,7 +233,7 @@ class FileStore implements Store {
     if (this.#limits.isChanged) await this.#saveLimits()
     this.#isStepDue = false
     if (!this.#intake.isEmpty) this.#stepSoon()
-    if (this.#shelf.logs.some(({ unsyncedBytes }) => unsyncedBytes > 0)) this.#syncLater()
+    if (this.#logSet.logs.some(({ unsyncedBytes }) => unsyncedBytes > 0)) this.#syncLater()
   }
 
   #syncLater(ms = this.#context.syncMs): void {
@@ -249,7 +249,7 @@ class FileStore implements Store {
       // Journals come first, so that their dates reach the disk with the sizes of the segments.
       const note = (error: unknown) => errors.push(error)
       for (const journal of this.#journals.values()) await journal.flush().catch(note)
-      for (const log of this.#shelf.logs) await this.#shelf.flush(log).catch(note)
+      for (const log of this.#logSet.logs) await this.#logSet.flush(log).catch(note)
       if (this.#limits.isChanged) await this.#saveLimits()
       if (errors.length === 0) return
       this.#syncLater(Math.max(RETRY_MS, this.#context.syncMs))
@@ -265,8 +265,8 @@ class FileStore implements Store {
       this.#attempt('delete old entries', async () => {
         const errors: unknown[] = []
         // On a full disk, one log can make the room that another needs for its header.
-        for (const log of this.#shelf.logs) {
-          await this.#shelf.expire(log, keepMs).catch((error: unknown) => errors.push(error))
+        for (const log of this.#logSet.logs) {
+          await this.#logSet.expire(log, keepMs).catch((error: unknown) => errors.push(error))
         }
         if (errors.length > 0) throw errors[0]
       }),
@@ -277,7 +277,7 @@ class FileStore implements Store {
 
   /** Without new records, the time that passes would be forgotten at each boot, and `keepMs` would never be reached. */
   async #saveClock(afterMs: number): Promise<void> {
-    const { logs } = this.#shelf
+    const { logs } = this.#logSet
     if (!Number.isFinite(this.#limits.keepMs) || logs.every(({ isEmpty }) => isEmpty)) return
     const now = this.#now()
     const savedAt = Math.max(this.#clockSavedAt, ...logs.map(({ changedAt }) => changedAt))

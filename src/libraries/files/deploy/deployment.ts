@@ -15,7 +15,7 @@ import { Succession } from '../succession.ts'
 import { shortId } from '../title.ts'
 import { type Rollout, RolloutError, type RolloutMachine, type RolloutOptions } from './options.ts'
 import { Past } from './past.ts'
-import { isCalled, isOpen, Roster } from './roster.ts'
+import { isCalled, isOpen, RolloutTable } from './rollout-table.ts'
 
 const BATCH = 5
 /** The usual time limit of a trial, during which a machine shows no progress. */
@@ -50,7 +50,7 @@ export class Deployment {
   readonly #hub: FilesHub
   readonly #options: RolloutOptions
   readonly #group: string
-  readonly #roster: Roster
+  readonly #rolloutTable: RolloutTable
   readonly #fleet: FleetView
   readonly #succession: Succession
   readonly #alarm: Alarm
@@ -79,7 +79,14 @@ export class Deployment {
     const { expect = [], batch = BATCH } = options
     const isExpected = (peer: Peer): boolean => expect.some((one) => this.#isCalled(peer, one))
     const isVouched = isEnforced && expect.length > 0 ? isExpected : undefined
-    this.#roster = new Roster({ id, name, mark: value.release.mark, batch, isEnforced, isVouched })
+    this.#rolloutTable = new RolloutTable({
+      id,
+      name,
+      mark: value.release.mark,
+      batch,
+      isEnforced,
+      isVouched,
+    })
     this.#succession = new Succession(hub)
     this.#alarm = scope.alarm(() => this.#step())
     this.#fleet = new FleetView(hub, () => ({
@@ -126,7 +133,7 @@ export class Deployment {
   get #rollout(): Rollout {
     const { id, name, files, bytes } = this.#holding.value
     const { data, stage } = this.#release
-    const { machines } = this.#roster
+    const { machines } = this.#rolloutTable
     const expected = this.#options.expect ?? []
     const unheard = (this.#search?.result?.missing ?? []).filter(
       (member) =>
@@ -139,7 +146,7 @@ export class Deployment {
 
   /** The expected names of which nothing was heard. */
   get #absent(): string[] {
-    const { machines } = this.#roster
+    const { machines } = this.#rolloutTable
     return (this.#options.expect ?? []).filter(
       (one) => !machines.some(({ peer }) => this.#isCalled(peer, one)),
     )
@@ -148,7 +155,7 @@ export class Deployment {
   #step(): void {
     const now = this.#scope.lyre.clock.now()
     const records = this.#hub.machines.list().filter(({ group }) => group === this.#group)
-    this.#roster.update(records, this.#fleet.list())
+    this.#rolloutTable.update(records, this.#fleet.list())
     this.#steer(now)
     if (this.#search?.stage !== this.#release.stage) {
       this.#searchedAt = Number.POSITIVE_INFINITY
@@ -202,14 +209,14 @@ export class Deployment {
   /** Whether each member is a known machine, or has had the time to answer. */
   #knowsMachines(now: number): boolean {
     if (this.#search?.result === undefined) return false
-    const known = new Set(this.#roster.machines.map(({ peer }) => peer.uuid))
+    const known = new Set(this.#rolloutTable.machines.map(({ peer }) => peer.uuid))
     const members = this.#scope.lyre.peersInGroup(this.#group)
     return members.every(({ uuid }) => known.has(uuid)) || this.#hasWaited(now)
   }
 
   /** Whether the fleet has only machines that take no turns. None of them can pass before the last stage. */
   #isUnstaged(now: number): boolean {
-    const { machines } = this.#roster
+    const { machines } = this.#rolloutTable
     if (!machines.some(({ isHere }) => isHere) || machines.some(({ isStaged }) => isStaged))
       return false
     if (this.#absent.length > 0 || !this.#hasWaited(now)) return false
@@ -220,7 +227,7 @@ export class Deployment {
 
   /** Gives turns, and changes the stage. */
   #steer(now: number): void {
-    const roster = this.#roster
+    const rolloutTable = this.#rolloutTable
     const former = this.#holding
     const { keys } = new Past(this.#hub, this.#group, former.value.name)
     const named = this.#succession.renew(former.value, keys) ?? former.value
@@ -231,9 +238,9 @@ export class Deployment {
     this.#obstacle ??= this.#refusal()
     let release = this.#release
     // The failure of a machine that takes no turns may be from an earlier deploy of the same files.
-    const failed = roster.machines.find(
+    const failed = rolloutTable.machines.find(
       ({ peer, state, isStaged }) =>
-        state === 'failed' && (isStaged || release.stage === 'open') && roster.isHeard(peer),
+        state === 'failed' && (isStaged || release.stage === 'open') && rolloutTable.isHeard(peer),
     )
     const reason = failed && `it has failed on ${failed.peer.name}: ${failed.reason}`
     const enter = (stage: Stage, why?: string): void => {
@@ -242,11 +249,12 @@ export class Deployment {
     this.#failure = reason ?? this.#failure
     if (release.stage !== 'stopped' && reason !== undefined) enter('stopped', reason)
     const goesOn = release.stage !== 'stopped' && this.#obstacle === undefined
-    const hasAnswers = this.#hasWaited(now) || (this.#knowsMachines(now) && !roster.isAsking)
-    if (goesOn && (hasAnswers || (roster.hasPassed && !roster.isAsking))) roster.advance()
-    const isDue = goesOn && release.stage === 'staged' && roster.isThrough
-    if (isDue && (roster.hasPassed || this.#isUnstaged(now))) enter('open')
-    const value = { ...named, release, turn: goesOn ? roster.turn : [] }
+    const hasAnswers = this.#hasWaited(now) || (this.#knowsMachines(now) && !rolloutTable.isAsking)
+    if (goesOn && (hasAnswers || (rolloutTable.hasPassed && !rolloutTable.isAsking)))
+      rolloutTable.advance()
+    const isDue = goesOn && release.stage === 'staged' && rolloutTable.isThrough
+    if (isDue && (rolloutTable.hasPassed || this.#isUnstaged(now))) enter('open')
+    const value = { ...named, release, turn: goesOn ? rolloutTable.turn : [] }
     if (JSON.stringify(value) === JSON.stringify(former.value)) return
     this.#holding = { ...former, value }
     this.#hub.add(this.#holding)
@@ -269,14 +277,18 @@ export class Deployment {
     if (this.#obstacle !== undefined) return true
     if (stage === 'stopped') {
       const isTrying = machines.some(({ isHere, state }) => isHere && state === 'trying')
-      return !isTrying && this.#roster.hasStored(stage)
+      return !isTrying && this.#rolloutTable.hasStored(stage)
     }
     const { expect = [] } = this.#options
     const isAwaited = (machine: RolloutMachine): boolean =>
       isOpen(machine.state) &&
       (machine.isHere || expect.some((name) => this.#isCalled(machine.peer, name)))
     if (machines.length === 0 || this.#absent.length > 0 || machines.some(isAwaited)) return false
-    return this.#roster.isThrough && this.#roster.hasStored(stage) && this.#knowsMachines(now)
+    return (
+      this.#rolloutTable.isThrough &&
+      this.#rolloutTable.hasStored(stage) &&
+      this.#knowsMachines(now)
+    )
   }
 
   #errorOf(rollout: Rollout, isLate: boolean): RolloutError | undefined {
@@ -309,7 +321,7 @@ export class Deployment {
     const content = await reading.catch(() => undefined)
     if (
       content !== undefined ||
-      this.#roster.machines.some(({ isHere, progress }) => isHere && progress === 1)
+      this.#rolloutTable.machines.some(({ isHere, progress }) => isHere && progress === 1)
     )
       return content
     this.#obstacle ??= 'a file has changed or cannot be read, and no machine has it: deploy again'

@@ -9,7 +9,7 @@ import type { FilesHub } from '../hub.ts'
 import type { MachineRecord } from '../machines.ts'
 import { rivalsOf } from '../succession.ts'
 import { shortId } from '../title.ts'
-import { isCalled } from './roster.ts'
+import { isCalled } from './rollout-table.ts'
 
 /** One application, as the peers show it now. */
 export class Past {

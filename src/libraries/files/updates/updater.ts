@@ -1,6 +1,6 @@
 // Follows the offers of one series for one folder: takes the steps that its machine chooses, and reports them.
 
-import { UNFINISHED } from '../../../../protocol/files/changes.ts'
+import { UNFINISHED } from '../../../../protocol/files/debounce.ts'
 import {
   type Choice,
   editionOf,

@@ -21,8 +21,8 @@ import {
   type Lyre,
   onAbort,
   Scope,
+  SerialQueue,
   TimeoutError,
-  Turns,
   UsageError,
   warnOfUnknownOptions,
 } from '../../kit.ts'
@@ -66,7 +66,7 @@ export class Updates {
   readonly #group: string
   readonly #options: UpdateOptions
   /** A run begins when the one before has given up the folder. */
-  readonly #turns = new Turns()
+  readonly #jobs = new SerialQueue()
   #run: Run | undefined
 
   /** Use updates(). */
@@ -107,7 +107,7 @@ export class Updates {
    */
   async close(): Promise<void> {
     this.#scope.close()
-    await this.#turns.idle()
+    await this.#jobs.idle()
   }
 
   /** Calls close() at the end of an `await using` block. */
@@ -156,7 +156,7 @@ export class Updates {
       dormant: new Map(),
       accepted: new RecentMap(ACCEPTED_MAX),
       choices: new Map(),
-      ready: this.#turns.take(() => this.#resume(run)),
+      ready: this.#jobs.take(() => this.#resume(run)),
     }
     this.#run = run
     const { rights } = this.#hub.signatures
@@ -174,7 +174,7 @@ export class Updates {
     if (this.#run === undefined) return
     const { scope, updaters } = this.#run
     this.#run = undefined
-    void this.#turns.take(() => Promise.all([...updaters.values()].map((one) => one.close())))
+    void this.#jobs.take(() => Promise.all([...updaters.values()].map((one) => one.close())))
     scope.close(new TimeoutError('the updates have ended'))
   }
 

@@ -2,7 +2,7 @@
 
 import { SocketError } from '../../../../protocol/sockets/errors.ts'
 import type { Frames } from '../../../../protocol/sockets/pipe.ts'
-import { Pace } from './pace.ts'
+import { LoopPace } from './pace.ts'
 import type { CoreSocket } from './socket.ts'
 
 interface Direction {
@@ -17,7 +17,7 @@ export class Forwarder {
   readonly #front: CoreSocket
   readonly #directions: readonly Direction[]
   readonly #handleEnd: (error: SocketError | undefined) => void
-  readonly #pace: Pace
+  readonly #pace: LoopPace
   #isPaused = false
   #isEnded = false
   /** Whether it waits for the next turn. */
@@ -29,7 +29,7 @@ export class Forwarder {
     handleEnd: (error: SocketError | undefined) => void,
   ) {
     this.#front = front
-    this.#pace = new Pace(front.context.host)
+    this.#pace = new LoopPace(front.context.host)
     this.#handleEnd = handleEnd
     this.#directions = [{ from: front, to: back, held: undefined }].concat(
       front === back ? [] : [{ from: back, to: front, held: undefined }],

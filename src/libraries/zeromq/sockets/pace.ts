@@ -30,7 +30,7 @@ export class TurnBudget {
 }
 
 /** The pace of one loop. Each waits for a turn of its own, so that a slow loop does not throttle the others. */
-export class Pace {
+export class LoopPace {
   readonly #clock: SocketHost['clock']
   readonly #budget: TurnBudget
   #nextTurn: Promise<void> | undefined

@@ -9,7 +9,7 @@ import type { Subscription } from '../../../../protocol/zmtp/subscriptions.ts'
 import { Backlog } from './backlog.ts'
 import type { Event } from './events.ts'
 import { SOCKET_SETTINGS, type SocketSettings } from './options.ts'
-import { Pace } from './pace.ts'
+import { LoopPace } from './pace.ts'
 import { BLOCK_MS, LONG_BLOCK_MS } from './polling.ts'
 import { secure } from './security.ts'
 import { SocketEndpoints } from './socket-endpoints.ts'
@@ -46,7 +46,7 @@ export class CoreSocket {
   readonly #endpoints: SocketEndpoints
   readonly #sending: Waiting
   readonly #receiving: Waiting
-  readonly #pace: Pace
+  readonly #pace: LoopPace
   readonly #backlog: Backlog
   readonly #warnings = new Set<string>()
   #watcher: (() => void) | undefined
@@ -74,7 +74,7 @@ export class CoreSocket {
     this.#endpoints = new SocketEndpoints(context.transports)
     this.#sending = new Waiting(context.host)
     this.#receiving = new Waiting(context.host)
-    this.#pace = new Pace(context.host, context.budget)
+    this.#pace = new LoopPace(context.host, context.budget)
     this.#backlog = new Backlog(context.host, () => this.handleChange())
   }
 

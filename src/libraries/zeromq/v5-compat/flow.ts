@@ -6,7 +6,7 @@ import { SocketError, type SocketErrorCode } from '../../../../protocol/sockets/
 import { type Frames, keepFrames } from '../../../../protocol/sockets/pipe.ts'
 import { messagesOf } from '../messages.ts'
 import type { Event } from '../sockets/events.ts'
-import { Pace } from '../sockets/pace.ts'
+import { LoopPace } from '../sockets/pace.ts'
 import type { CoreSocket } from '../sockets/socket.ts'
 import { emissionOf } from './monitor.ts'
 
@@ -22,9 +22,9 @@ interface Outgoing {
 export class Flow {
   readonly core: CoreSocket
   readonly #emitter: EventEmitter
-  readonly #pace: Pace
+  readonly #pace: LoopPace
   /** For a loop that awaits the callback of each send(). */
-  readonly #callbackPace: Pace
+  readonly #callbackPace: LoopPace
   readonly #unsent = new Queue<Outgoing>()
   /** The message whose last frame has not been sent yet. */
   #partial: Outgoing | undefined
@@ -36,8 +36,8 @@ export class Flow {
   constructor(core: CoreSocket, emitter: EventEmitter) {
     this.core = core
     this.#emitter = emitter
-    this.#pace = new Pace(core.context.host)
-    this.#callbackPace = new Pace(core.context.host)
+    this.#pace = new LoopPace(core.context.host)
+    this.#callbackPace = new LoopPace(core.context.host)
     core.watch(() => this.#planTurn())
     this.keepAlive(true)
   }

@@ -3,7 +3,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { Progress, sizeOf, timeOf } from '../../../../cli/terminal/progress.ts'
+import { ProgressBar, sizeOf, timeOf } from '../../../../cli/terminal/progress-bar.ts'
 import { publish } from '../../../../src/libraries/files/index.ts'
 import { callCommand, lyre, network } from '../../../support/command.ts'
 import { startNodes } from '../../../support/simulation.ts'
@@ -86,7 +86,7 @@ t.test('sizes, times and speeds are short', async (t) => {
   ])
   t.same([0, 1, 99_000, 100_000, 7_200_000].map(timeOf), ['0 s', '1 s', '99 s', '2 min', '2 h'])
   const clock = { now: 0 }
-  const progress = new Progress(clock)
+  const progress = new ProgressBar(clock)
   const speeds = [0, 100, 300, 10_000].map((now) => {
     clock.now = now
     return progress.measure(10 * now)

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { Outbox } from '../../../../src/libraries/mqtt/outbox.ts'
+import { BrokerOutbox } from '../../../../src/libraries/mqtt/outbox.ts'
 import { SizeLimit } from '../../../../src/libraries/mqtt/size-limit.ts'
 
 function createOutbox() {
@@ -10,7 +10,7 @@ function createOutbox() {
   }
   const clock = { now: () => 0, defer: (act) => deferred.push(act) }
   const scope = { lyre: { clock }, own() {}, alarm: () => ({ by() {} }) }
-  const outbox = new Outbox(
+  const outbox = new BrokerOutbox(
     { scope, client, limits: {}, progress: { begin() {} } },
     new SizeLimit({}),
     { out: { passed: 0 } },

@@ -41,7 +41,7 @@ t.test('sockets load no node and no ciphers, and a node loads no sockets', async
   )
   t.match(node.join(), /node\/lyre\.ts/)
   t.same(
-    node.filter((source) => /\/(sockets|zeromq)\/|socket-(host|streams)/.test(source)),
+    node.filter((source) => /\/(sockets|zeromq)\/|socket-(host|listen-connect)/.test(source)),
     [],
   )
 })

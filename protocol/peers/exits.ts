@@ -10,7 +10,7 @@ import type { LinkChange } from './effects.ts'
 import type { ConnectionId, ExitCause, PeerRecord } from './peer-record.ts'
 import { ANSWER_TIMEOUT_MS } from './probes.ts'
 import { expectAnswer } from './probing.ts'
-import { measure } from './speaking.ts'
+import { measure } from './sending.ts'
 
 /** How long to wait for the last messages of a peer after a connection broke. */
 const LAST_WORDS_MS = 250

@@ -1,4 +1,4 @@
-// Runs a node. Harmony decides, and the pump carries that out: it dials and writes through the mesh, emits events to the application,
+// Runs a node. Harmony decides, and the driver carries that out: it dials and writes through the mesh, emits events to the application,
 // and calls the other parts of the node. There is no promise between the bytes of a message and its event.
 
 import { NEVER } from '../../protocol/base/time.ts'
@@ -12,7 +12,7 @@ import type { Headers } from '../../protocol/zre/zre.ts'
 import type { LyreEvent, WarningEvent } from '../base/events.ts'
 import type { NodeClock } from '../base/node-clock.ts'
 import type { ConnectionChange, PeerChange } from '../base/part.ts'
-import { Turns } from '../base/turns.ts'
+import { SerialQueue } from '../base/serial-queue.ts'
 import type { Waiters, WaitLimits } from '../base/waiters.ts'
 import { UsageError } from '../errors.ts'
 import { AddressWatcher, type Situation } from './address-watcher.ts'
@@ -47,8 +47,8 @@ export interface Linger {
   readonly signal: AbortSignal | undefined
 }
 
-/** The callbacks from a pump to its node. */
-export interface PumpHandlers {
+/** The callbacks from a driver to its node. */
+export interface DriverHandlers {
   readonly hooks: SimulationHooks | undefined
   readonly waiters: Waiters
   /** Gives an event to the application, which may call the node. */
@@ -65,7 +65,7 @@ export interface PumpHandlers {
 const BACKLOG_BYTES_MAX = 1_048_576
 
 /** Runs one node, over all its starts and stops. Call run() after each command to Harmony. */
-export class Pump {
+export class Driver {
   readonly stopHooks: StopHooks
   readonly #node: NodeContext
   readonly #hooks: SimulationHooks | undefined
@@ -81,7 +81,7 @@ export class Pump {
   /** The calls of stop() that have a start to end, and have not done so yet. */
   readonly #endings = new Set<Linger>()
   /** Calls of start() and stop(), and moves to other addresses. */
-  readonly #turns = new Turns()
+  readonly #jobs = new SerialQueue()
   /** How many calls of stop() wait for their turn. */
   #stopCount = 0
   /** Set while the node looks for its first interface. */
@@ -94,7 +94,7 @@ export class Pump {
   /** For how many more commands that time is recent enough. */
   #commandCount = 0
 
-  constructor(node: NodeContext, handlers: PumpHandlers) {
+  constructor(node: NodeContext, handlers: DriverHandlers) {
     const { hooks, waiters, emit, started, checked } = handlers
     this.#node = node
     this.#hooks = hooks
@@ -224,7 +224,7 @@ export class Pump {
   start(signal?: AbortSignal): Promise<void> {
     const call = { signal }
     this.#wish = call
-    return this.#turns.take(() => this.#open(call))
+    return this.#jobs.take(() => this.#open(call))
   }
 
   /** Says goodbye and closes everything, after earlier calls are done. An aborted `signal` ends `lingerMs` at once. */
@@ -233,7 +233,7 @@ export class Pump {
     this.#wish = undefined
     this.#stopCount++
     this.#opening?.abandon(stopped())
-    return this.#turns.take(async () => {
+    return this.#jobs.take(async () => {
       this.#stopCount--
       try {
         if (this.#session !== undefined) await this.#close(this.#session, linger, work)
@@ -571,7 +571,7 @@ export class Pump {
     const { sleptMs, isNews } = news
     if (sleptMs > 0) this.#trace({ type: 'woke', reason: `slept ${Math.round(sleptMs)} ms` })
     if (sleptMs === 0 && !isNews && !list.some((part) => part.isPartial)) return 0
-    this.#turns
+    this.#jobs
       .take(() => this.#follow(session, sleptMs))
       .catch((error: unknown) => {
         this.#node.host.surface(error)

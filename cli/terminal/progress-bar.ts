@@ -14,7 +14,7 @@ interface Amount {
 }
 
 /** Draws the progress on a terminal. */
-export class Progress {
+export class ProgressBar {
   readonly #network: { readonly now: number }
   readonly #bar = new Bar({ shown: true })
   #drawnAt = Number.NEGATIVE_INFINITY

@@ -1,7 +1,7 @@
 // Runs asynchronous jobs one after the other.
 
 /** A line of jobs. A job that fails does not stop the next one. */
-export class Turns {
+export class SerialQueue {
   #last: Promise<void> = Promise.resolve()
   #count = 0
 

@@ -1,7 +1,7 @@
 /** When changed files are offered. */
 
 import t from 'tap'
-import { Changes, RESTLESS, UNFINISHED } from '../../../protocol/files/changes.ts'
+import { Changes, RESTLESS, UNFINISHED } from '../../../protocol/files/debounce.ts'
 
 t.test('a version waits until all entries have rested (files.md 6.1)', async (t) => {
   const changes = new Changes()

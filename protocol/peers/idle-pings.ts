@@ -5,7 +5,7 @@ import { isAccepted } from './connections.ts'
 import type { Core } from './core.ts'
 import { sweepIntervalMs } from './liveness.ts'
 import type { PeerRecord } from './peer-record.ts'
-import { measure } from './speaking.ts'
+import { measure } from './sending.ts'
 
 /** Pings the watchful peer whose turn it is, and those that cannot wait. */
 export function pingInTurn(core: Core): void {

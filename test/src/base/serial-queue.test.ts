@@ -1,8 +1,8 @@
 import t from 'tap'
-import { Turns } from '../../../src/base/turns.ts'
+import { SerialQueue } from '../../../src/base/serial-queue.ts'
 
 t.test('a job begins when the one before has ended, also if that one fails', async (t) => {
-  const turns = new Turns()
+  const turns = new SerialQueue()
   const story = []
   const first = turns.take(async () => {
     await new Promise(setImmediate)

@@ -14,7 +14,7 @@ const NO_FOLDER = '0'.repeat(16)
 export const NO_ORIGIN = '0'.repeat(16)
 
 /** The readers with a disk that are expected to return. It does not follow later changes of the receipts. */
-export class Roster {
+export class ExpectedReaders {
   /** For each reader, its trails by origin. */
   readonly #readers = new Map<string, Map<string, readonly Trail[]>>()
 

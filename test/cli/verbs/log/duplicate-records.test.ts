@@ -1,5 +1,5 @@
 import t from 'tap'
-import { Repeats } from '../../../../cli/verbs/log/repeats.ts'
+import { Repeats } from '../../../../cli/verbs/log/duplicate-records.ts'
 import { gapLine, recordLine } from '../../../support/log-lines.ts'
 
 t.test('a line is a repeat the second time, and a late record is none', async (t) => {

@@ -8,7 +8,7 @@ const REPORT_MS = 1_000
 /** A stream may wait this long for its caller before it is reported, because callers ask for values in batches. */
 const UNREAD_MS = 10_000
 
-/** What Turns needs of a call. */
+/** What MethodLocks needs of a call. */
 interface TurnTaker {
   readonly uuid: Uuid
   readonly service: string
@@ -35,7 +35,7 @@ interface Blocker<Call> {
 }
 
 /** The turns of one callee. They belong to the names of a service and a method, so they outlast a service that is withdrawn. */
-export class Turns<Call extends TurnTaker> {
+export class MethodLocks<Call extends TurnTaker> {
   readonly #turns = new Map<string, Turn<Call>>()
   /** Turns that a report is due for, now or later. */
   readonly #blocked = new Set<Turn<Call>>()

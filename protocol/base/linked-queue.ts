@@ -7,7 +7,7 @@ interface Link<Item> {
 }
 
 /** First in, first out. An item stands in it at most once. */
-export class Line<Item> {
+export class LinkedQueue<Item> {
   readonly #links = new Map<Item, Link<Item>>()
   #first: Link<Item> | undefined
   #last: Link<Item> | undefined

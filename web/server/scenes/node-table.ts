@@ -44,7 +44,7 @@ interface Dead extends Pick<Life, 'marks' | 'formerMs' | 'has'> {
 }
 
 /** Keeps the table of values in step with its nodes. Times are on `clock.uptime()`. */
-export class Roster {
+export class NodeTable {
   readonly #lyre: Lyre
   readonly #table: ValueTable
   readonly #lives = new Map<string, Life>()

@@ -15,8 +15,8 @@ import type { StoreOptions } from './types.ts'
 const UNSYNCED_BYTES_MAX = 1_024 * 1_024
 const DISK_FULL: readonly unknown[] = ['ENOSPC', 'EDQUOT']
 
-/** What a shelf needs from its store. */
-export interface ShelfContext extends LogContext, Pick<StoreOptions, 'readOf' | 'origins'> {
+/** What a set of logs needs from its store. */
+export interface LogSetContext extends LogContext, Pick<StoreOptions, 'readOf' | 'origins'> {
   readonly feed: string
   readonly syncMs: number
   readonly drawName: () => string
@@ -26,11 +26,11 @@ export interface ShelfContext extends LogContext, Pick<StoreOptions, 'readOf' | 
 export type Source = Pick<LogState, 'origin' | 'writer' | 'isOwn'>
 
 /** All logs of one feed on one node. */
-export class Shelf {
-  readonly #context: ShelfContext
+export class LogSet {
+  readonly #context: LogSetContext
   #logs: readonly Log[]
 
-  constructor(context: ShelfContext, states: readonly LogState[]) {
+  constructor(context: LogSetContext, states: readonly LogState[]) {
     this.#context = context
     this.#logs = states.map((state) => new Log(context, state))
   }

@@ -18,8 +18,8 @@ import {
   type ValueEvent,
 } from '../kit.ts'
 
-/** The roster of a node. From the first call on, the node wants the values of all roles. */
-export const rosterOf = perNode((lyre) => new Roster(lyre))
+/** The member table of a node. From the first call on, the node wants the values of all roles. */
+export const memberTableOf = perNode((lyre) => new MemberTable(lyre))
 
 /** A standing, with the highest term that this node knows of. */
 type OwnStanding = Standing & { readonly term: number }
@@ -37,7 +37,7 @@ interface Said {
 }
 
 /** The members of all roles that one node sees. */
-export class Roster {
+export class MemberTable {
   readonly #lyre: Lyre
   readonly #rights: Rights
   readonly #own = new Map<string, OwnStanding>()

@@ -32,7 +32,7 @@ export function inTime(valid: unknown, { signal, ms = DELAY_MAX_MS, late }: Pati
 }
 
 /** Lines of calls, by a key. */
-export class Turns {
+export class CallQueues {
   readonly #last = new Map<string, Promise<unknown>>()
 
   /** Validates at once, and settles with the result after all earlier calls in this line. */

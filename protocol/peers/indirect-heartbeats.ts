@@ -7,7 +7,7 @@ import { quietMs, sweepIntervalMs } from './liveness.ts'
 import { FEW_PEERS } from './pace.ts'
 import type { ConnectionId, PeerRecord } from './peer-record.ts'
 import { idOf } from './rolls.ts'
-import { measure } from './speaking.ts'
+import { measure } from './sending.ts'
 
 /** One may fail without a gap. */
 const WATCHER_COUNT = 2

@@ -15,7 +15,7 @@ const MACHINES_MAX = 4_096
 const UUID_DIGITS_MIN = 6
 
 /** The release of a rollout. */
-export interface RosterSubject {
+export interface RolloutTableSubject {
   readonly id: OfferId
   readonly mark: string
   readonly name: string
@@ -44,8 +44,8 @@ interface Row extends RolloutMachine {
 }
 
 /** Who has got how far. */
-export class Roster {
-  readonly #subject: RosterSubject
+export class RolloutTable {
+  readonly #subject: RolloutTableSubject
   /** By name, address and folder, which stay when a machine restarts. */
   readonly #rows = new RecentMap<string, Row>(MACHINES_MAX)
   /** The names and addresses that those machines have had. */
@@ -54,7 +54,7 @@ export class Roster {
   #others: RolloutMachine[] = []
   #count = 0
 
-  constructor(subject: RosterSubject) {
+  constructor(subject: RolloutTableSubject) {
     this.#subject = subject
   }
 

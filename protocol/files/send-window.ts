@@ -22,7 +22,7 @@ interface SentPart {
 }
 
 /** The window for one peer. It follows the time that parts take to arrive. */
-export class Pace {
+export class SendWindow {
   readonly #sent = new Queue<SentPart>()
   #sentBytes = 0
   #window = PART_BYTES

@@ -20,7 +20,7 @@ export interface Lane {
 }
 
 /** When it is full, the node that takes the most room loses its oldest rows. */
-export class Shelf {
+export class RowBuffer {
   /** The time of the latest row of the nodes that it has forgotten. */
   cutAt: number = Number.NEGATIVE_INFINITY
   readonly #bytesMax: number

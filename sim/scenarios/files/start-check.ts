@@ -3,7 +3,7 @@
 import { describeError } from '../stacks.ts'
 
 /** Each copy has to start a node or use a socket, unless its scenario says that it has none. */
-export class Progress {
+export class StartCheck {
   #isDue: boolean
   /** Why a node did not start, if none has started since. */
   #obstacle: unknown

@@ -66,7 +66,7 @@ interface Share {
 }
 
 /** How far other nodes have fetched the own logs. A puller asks for entries only when it has finished those before. */
-export class Progress {
+export class FetchProgress {
   readonly #asked = new RecentMap<string, number>(PROGRESS_MAX)
   /** For each log: all readers together, and those of each name. */
   readonly #read = new RecentMap<string, Share>(PROGRESS_MAX)

@@ -15,7 +15,7 @@ export interface Standstill {
 const STUCK_MS = 30_000
 
 /** The progress of one kind of work. */
-export class Progress {
+export class StallDetector {
   /** Called when it closes. */
   onClose: () => void = () => {}
   readonly #clock: NodeClock

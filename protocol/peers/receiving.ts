@@ -6,7 +6,7 @@ import type { ZreMessage } from '../zre/zre.ts'
 import type { Core } from './core.ts'
 import { answerTo, candidateOf, type ElectionMessage } from './elections.ts'
 import type { PeerRecord } from './peer-record.ts'
-import { post } from './speaking.ts'
+import { post } from './sending.ts'
 import { renew } from './suspecting.ts'
 import { handleMembers } from './witnessing.ts'
 

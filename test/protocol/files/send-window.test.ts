@@ -1,7 +1,7 @@
 /** How many parts are on their way to a peer. */
 
 import t from 'tap'
-import { Pace } from '../../../protocol/files/pace.ts'
+import { SendWindow } from '../../../protocol/files/send-window.ts'
 
 const PART = 65_536
 
@@ -10,7 +10,7 @@ function send(
   bytesPerMs: number,
   latencyMs = (_: number) => 2,
 ): { readonly delayMs: number; readonly use: number } {
-  const pace = new Pace()
+  const pace = new SendWindow()
   const arrivals: { readonly at: number; readonly sentAt: number }[] = []
   let freeAt = 0
   let delayMs = 0
@@ -41,7 +41,7 @@ t.test('parts use the whole link, and delay others little (files.md 5.1)', async
   // The network became slower after a second.
   const { use } = send(1_000, (now) => (now < 1_000 ? 2 : 200))
   t.ok(use > 0.6, `with 200 ms more: ${use}`)
-  const pace = new Pace()
+  const pace = new SendWindow()
   pace.handleTaken(0)
   t.ok(pace.hasRoomFor(PART), 'an answer to nothing is ignored')
 })
