@@ -181,6 +181,7 @@ export default {
       { path: paths('examples/') },
       { path: paths(OURS), pathNot: paths('examples/'), dependencyTypesNot: ['aliased-tsconfig'] },
     ),
+    forbid('imports form no circle', { path: paths(SOURCE) }, { circular: true }),
     // No other rule would see such an import.
     forbid(
       'the import leads nowhere',

@@ -167,7 +167,6 @@ export {
   TOPICS_MAX,
 } from './log/log-publisher.ts'
 export type {
-  ContactOffer,
   Continuation,
   Effect,
   LinkChange,
@@ -177,6 +176,7 @@ export type {
 } from './peers/effects.ts'
 export { Harmony, type RunningSync } from './peers/harmony.ts'
 export type { Jam } from './peers/jams.ts'
+export type { ConnectionId } from './peers/link-state.ts'
 export type {
   KeptMessages,
   Mailbox,
@@ -193,7 +193,6 @@ export {
   type OverflowPolicy,
 } from './peers/options.ts'
 export type {
-  ConnectionId,
   ExitCause,
   LinkState,
   Peer,
@@ -201,6 +200,7 @@ export type {
   PeerState,
   Source,
 } from './peers/peer-record.ts'
+export type { ContactOffer } from './peers/resumption.ts'
 export type { SyncContacts, Synced, SyncOptions, SyncState } from './peers/sync.ts'
 export {
   type CertificateFields,

@@ -52,18 +52,16 @@ export type { SimulatedDevice, SimulatedDevices, SimulatedDevicesOptions } from 
 export type { Link, Observer, Place, Whereabouts } from './former-names.ts'
 export type { ChainRecord, Finding, Invariant } from './judge/findings.ts'
 export type { NodePlace, SimulationOptions } from './options.ts'
-export {
-  type CrashKind,
-  FAULT_KINDS,
-  type Faults,
-  type FetchFault,
-  NO_FAULTS,
-  type PartitionShape,
-  type ReaderKind,
-  readFaults,
-} from './runs/faults/faults.ts'
+export type {
+  CrashKind,
+  Faults,
+  FetchFault,
+  PartitionShape,
+  ReaderKind,
+} from './runs/faults/fault-options.ts'
+export { FAULT_KINDS, NO_FAULTS, readFaults } from './runs/faults/faults.ts'
 export type { CheckedFaults } from './runs/faults/names.ts'
-export type { Schedule, ScheduledFault, SparedFault } from './runs/faults/schedule.ts'
+export type { Schedule, ScheduledFault, SparedFault } from './runs/faults/scheduled-fault.ts'
 export {
   describePlan,
   type Plan,
@@ -87,13 +85,15 @@ export type {
   ProgramFiles,
   RunningFile,
 } from './scenarios/files/types.ts'
+export type {
+  FetchHandler,
+  ProgramContext,
+  ProgramCopy,
+  ProgramOptions,
+  Programs,
+} from './scenarios/program-types.ts'
 export {
-  type FetchHandler,
-  type ProgramContext,
-  type ProgramCopy,
-  type ProgramOptions,
   type ProgramProblem,
-  type Programs,
   type Scenario,
   type ScenarioOptions,
   type ScenarioTools,

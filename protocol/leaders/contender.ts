@@ -1,21 +1,15 @@
 // A node that wants a role: the part that is the same with voters and without.
 // Spec: leaders.md.
 
-import type { Uuid } from '../base/bytes.ts'
 import { NEVER } from '../base/time.ts'
 import { type Charter, type Claim, type LeaderMessage, PAUSE_MAX_MS, RENEWALS } from './leaders.ts'
+import type { Sender } from './members.ts'
 import type { Outlook } from './outlook.ts'
 
 /** A message for the voters, or for all nodes in the channel. Both include this node. */
 export interface ContenderEffect {
   readonly to: 'voters' | 'all'
   readonly message: LeaderMessage
-}
-
-/** Who has sent a message. */
-export interface Sender {
-  readonly uuid: Uuid
-  readonly name: string
 }
 
 /** The machine of a contender. All instants are on a clock that counts sleep. */

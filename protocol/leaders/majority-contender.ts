@@ -2,7 +2,7 @@
 // Spec: leaders.md.
 
 import { NEVER } from '../base/time.ts'
-import { Contender, type Sender } from './contender.ts'
+import { Contender } from './contender.ts'
 import {
   type Charter,
   type Claim,
@@ -14,6 +14,7 @@ import {
   majorityOf,
   TERM_MAX,
 } from './leaders.ts'
+import type { Sender } from './members.ts'
 
 /** How many leases the first ASK waits for the disks of the voters. */
 const PATIENCE_LEASES = 2

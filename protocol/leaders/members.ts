@@ -1,11 +1,17 @@
 // What the nodes of a role say about themselves in live values, and what follows from all of it.
 // Spec: leaders.md.
 
-import type { Sender } from './contender.ts'
+import type { Uuid } from '../base/bytes.ts'
 import { type Charter, isSameCharter, isTerm, majorityOf, VOTERS_MAX } from './leaders.ts'
 
 /** Voters can vouch for terms up to this one. It leaves room for a million of the largest steps. */
 const VOUCHED_TERM_MAX = 2 ** 52
+
+/** Who has sent a message. */
+export interface Sender {
+  readonly uuid: Uuid
+  readonly name: string
+}
 
 /** The live value of a node that votes or contends. */
 export interface Standing extends Charter {

@@ -2,7 +2,7 @@
 // Spec: leaders.md.
 
 import type { Uuid } from '../base/bytes.ts'
-import { Contender, type Sender } from './contender.ts'
+import { Contender } from './contender.ts'
 import {
   type Charter,
   type Claim,
@@ -12,6 +12,7 @@ import {
   type LeaderMessage,
   TERM_MAX,
 } from './leaders.ts'
+import type { Sender } from './members.ts'
 
 /** Leads while it hears no leader that outranks it. */
 export class VoterlessContender extends Contender {

@@ -9,7 +9,7 @@ import { RecentMap } from '../base/recent-map.ts'
 import type { Claim } from '../devices/device.ts'
 import type { ContactToken } from '../zmtp/contact-mechanism.ts'
 import type { Hello, ZreMessage } from '../zre/zre.ts'
-import type { ConnectionId } from './peer-record.ts'
+import type { ConnectionId } from './link-state.ts'
 
 /** An accepted connection and the identity that it claims. */
 export interface Visitor {

@@ -7,24 +7,9 @@ import type { AwakeClock } from './awake-clock.ts'
 import type { Confirmations } from './confirmations.ts'
 import type { Dials } from './dials.ts'
 import type { Effect, Up } from './effects.ts'
-import type { ConnectionId, PeerRecord } from './peer-record.ts'
+import type { ConnectionId, Link } from './link-state.ts'
+import type { PeerRecord } from './peer-record.ts'
 import type { Suspects } from './suspects.ts'
-
-/** The way from this node to a peer. `downAt`: since when there is none. */
-export type Link =
-  | { readonly state: 'down'; readonly connection?: undefined; readonly downAt: number }
-  | { readonly state: 'dialling'; readonly connection: ConnectionId; readonly downAt: number }
-  /** We dialled it. */
-  | {
-      readonly state: 'own'
-      readonly connection: ConnectionId
-      /** Whether the ZMTP of the peer answers a PING. */
-      readonly answers: boolean
-      /** This node's address on the connection, if known. */
-      readonly localAddress: string | undefined
-    }
-  /** The peer dialled it. */
-  | { readonly state: 'shared'; readonly connection: ConnectionId }
 
 /** The parts that have to know when a link changes. */
 interface Listeners {

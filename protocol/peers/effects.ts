@@ -2,32 +2,13 @@
 
 import type { Uuid } from '../base/bytes.ts'
 import type { Claim } from '../devices/device.ts'
-import type { ContactToken } from '../zmtp/contact-mechanism.ts'
 import type { JamClaim } from '../zmtp/jam-claim.ts'
 import type { Roll, RollCall } from '../zmtp/rolls.ts'
 import type { Frames } from '../zre/zre.ts'
+import type { ConnectionId } from './link-state.ts'
 import type { KeptMessages, Mark } from './mailbox.ts'
-import type { ConnectionId, ExitCause, Peer } from './peer-record.ts'
-
-/** The agreement about the contact in the handshake of a connection. Only nodes that can continue a contact have one. */
-export interface ContactOffer {
-  /** Whether this connection continues a contact. Otherwise a new one begins. */
-  readonly continues: boolean
-  /** How many messages of the peer this node had, as it said in the handshake. The peer continues after them. */
-  readonly told: number
-  /** How many messages of this node the peer had. */
-  readonly read: number
-  /** Whether the peer reports progress while it reads (zmtp.md 8.7). */
-  readonly reportsProgress?: boolean
-  /** Whether the peer answers a call for its roll (zmtp.md 9.1). */
-  readonly keepsRoll?: boolean
-  /** Whether the peer tells its status when it is asked (zmtp.md 10.1). */
-  readonly tellsStatus?: boolean
-  /** Set if the messages of the peer do not get through (zmtp.md 10.2). */
-  readonly jam?: JamClaim | undefined
-  /** For a connection that the peer dialled: proves later that another connection comes from the same peer. */
-  readonly token?: ContactToken | undefined
-}
+import type { ExitCause, Peer } from './peer-record.ts'
+import type { ContactOffer } from './resumption.ts'
 
 /** Something that happened to a connection. */
 export type LinkChange =

@@ -2,12 +2,12 @@
 // Spec: harmony.md 5.2, 5.7, 5.9 and 6.
 
 import type { Arrival } from './arrivals.ts'
-import type { Link } from './connections.ts'
 import type { Core, Ending } from './core.ts'
 import { handleDialFailure } from './dialling.ts'
 import { abandon, forget } from './disconnecting.ts'
 import type { LinkChange } from './effects.ts'
-import type { ConnectionId, ExitCause, PeerRecord } from './peer-record.ts'
+import type { ConnectionId, Link } from './link-state.ts'
+import type { ExitCause, PeerRecord } from './peer-record.ts'
 import { ANSWER_TIMEOUT_MS } from './probes.ts'
 import { expectAnswer } from './probing.ts'
 import { measure } from './sending.ts'

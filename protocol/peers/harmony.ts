@@ -21,6 +21,7 @@ import { toldEndpoint } from './greeting.ts'
 import { reconsider } from './identifying.ts'
 import { handleRollCommand } from './indirect-heartbeats.ts'
 import type { Jam } from './jams.ts'
+import type { ConnectionId } from './link-state.ts'
 import { sweepIntervalMs } from './liveness.ts'
 import type { Mailbox, MessageCounts, Withdrawal } from './mailbox.ts'
 import {
@@ -33,7 +34,6 @@ import {
 } from './meeting.ts'
 import type { HarmonyOptions } from './options.ts'
 import {
-  type ConnectionId,
   diagnose,
   type Peer,
   type PeerDiagnostics,

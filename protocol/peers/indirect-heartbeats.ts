@@ -3,9 +3,10 @@
 
 import type { Roll, RollCall } from '../zmtp/rolls.ts'
 import type { Core } from './core.ts'
+import type { ConnectionId } from './link-state.ts'
 import { quietMs, sweepIntervalMs } from './liveness.ts'
 import { FEW_PEERS } from './pace.ts'
-import type { ConnectionId, PeerRecord } from './peer-record.ts'
+import type { PeerRecord } from './peer-record.ts'
 import { idOf } from './rolls.ts'
 import { measure } from './sending.ts'
 

@@ -3,8 +3,8 @@
 
 import { NEVER } from '../base/time.ts'
 import type { JamCause, JamClaim } from '../zmtp/jam-claim.ts'
-import type { ContactOffer } from './effects.ts'
 import type { Peer, PeerRecord } from './peer-record.ts'
+import type { ContactOffer } from './resumption.ts'
 
 /** A contact whose messages do not get through in one direction. */
 export interface Jam {

@@ -8,17 +8,11 @@ import type { Claim, Device } from '../devices/device.ts'
 import { type Headers, type Hello, NO_HEADERS, type ZreMessage } from '../zre/zre.ts'
 import { AddressBook } from './address-book.ts'
 import { Backoff } from './backoff.ts'
-import type { Link } from './connections.ts'
 import { type ContactChange, type ContactEvent, type ContactState, changeOf } from './contact.ts'
+import type { ConnectionId, Link } from './link-state.ts'
 import { Liveness } from './liveness.ts'
 import type { Mailbox } from './mailbox.ts'
 import { Resumption } from './resumption.ts'
-
-/**
- * The number of a connection of this node. Dialled ones are 1, 2, 3, ..., counted by the peer machine. Accepted ones are -1, -2, -3,
- * ..., counted by the mesh. 0 means no connection.
- */
-export type ConnectionId = number
 
 /** How this node found a peer. `hello`: the peer connected first. `manual`: by requirePeer(). `list`: a peer named it. */
 export type Source = 'beacon' | 'gossip' | 'hello' | 'list' | 'manual' | 'mdns' | 'seed'

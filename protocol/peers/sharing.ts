@@ -7,8 +7,9 @@ import type { Core } from './core.ts'
 import { takeBack } from './dialling.ts'
 import { leave } from './exits.ts'
 import { greet, learn } from './greeting.ts'
+import type { ConnectionId } from './link-state.ts'
 import { isQuiet } from './liveness.ts'
-import type { ConnectionId, PeerRecord } from './peer-record.ts'
+import type { PeerRecord } from './peer-record.ts'
 import { ping, write } from './sending.ts'
 
 /** If this node cannot connect to a peer for this long, the peer's own connection is used in both directions. */

@@ -8,7 +8,7 @@ import type { LyreOptions } from '../../src/node/options.ts'
 import type { Simulation } from '../simulation.ts'
 import type { SimulatedNode } from '../world/history.ts'
 import type { Random } from '../world/random.ts'
-import type { Faults } from './faults/faults.ts'
+import type { Faults } from './faults/fault-options.ts'
 
 /** An error that a handler throws on purpose. */
 export class IntendedError extends Error {

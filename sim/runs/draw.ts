@@ -2,10 +2,11 @@
 // the others.
 
 import type { Random } from '../world/random.ts'
-import { type Faults, NO_FAULTS } from './faults/faults.ts'
+import type { Faults } from './faults/fault-options.ts'
+import { NO_FAULTS } from './faults/faults.ts'
 import { endBy, type NamedKind } from './faults/kind.ts'
 import { NAMED_KINDS } from './faults/kinds.ts'
-import type { Schedule } from './faults/schedule.ts'
+import type { Schedule } from './faults/scheduled-fault.ts'
 
 /** The machines and the time for which faults are drawn. */
 export interface Span {

@@ -15,7 +15,7 @@ import type {
 } from '../world/history.ts'
 import type { LinkSettings } from '../world/links.ts'
 import { kindOf } from './faults/kinds.ts'
-import type { ScheduledFault } from './faults/schedule.ts'
+import type { ScheduledFault } from './faults/scheduled-fault.ts'
 import { describeStep } from './faults/words.ts'
 
 type Story = Omit<Moment, 'at'>

@@ -3,8 +3,9 @@
 
 import type { Random } from '../world/random.ts'
 import { drawFaults } from './draw.ts'
-import type { Faults } from './faults/faults.ts'
-import { endOf, type Schedule } from './faults/schedule.ts'
+import type { Faults } from './faults/fault-options.ts'
+import { endOf } from './faults/schedule.ts'
+import type { Schedule } from './faults/scheduled-fault.ts'
 import { WHOLE_RUN_MS } from './faults/values.ts'
 
 /** The part of a plan that determines its rounds. */

@@ -1,7 +1,7 @@
 // The faults that are settings of links, machines and disks. Several can last at the same time, and each can end without the others.
 
 import type { Simulation } from '../simulation.ts'
-import type { FaultOf } from './faults/schedule.ts'
+import type { FaultOf } from './faults/scheduled-fault.ts'
 
 /** A fault that consists of settings. */
 export type Layer = FaultOf<'links' | 'deaf' | 'machine' | 'full' | 'readonly'>

@@ -1,7 +1,8 @@
 // Makes the schedule of a failed run smaller, while the same check fails. It knows nothing of simulations: the caller plays
 // each schedule.
 
-import { machinesMinOf, type Schedule, type ScheduledFault } from './faults/schedule.ts'
+import { machinesMinOf } from './faults/schedule.ts'
+import type { Schedule, ScheduledFault } from './faults/scheduled-fault.ts'
 import { WHOLE_RUN_MS } from './faults/values.ts'
 
 /** How a run failed. */

@@ -2,11 +2,11 @@
 
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { Simulation } from '../simulation.ts'
-import type { CrashKind } from './faults/faults.ts'
+import type { CrashKind } from './faults/fault-options.ts'
 import { kindOf } from './faults/kinds.ts'
-import type { ScheduledFault } from './faults/schedule.ts'
-import type { Comeback, Repair, Stage } from './player.ts'
+import type { ScheduledFault } from './faults/scheduled-fault.ts'
 import { machineOf, type NodeSlot, type RunNodes } from './run-nodes.ts'
+import type { Comeback, Repair, Stage } from './stage.ts'
 
 /** How long a user waits between stopping a node and starting it again. */
 const RESTART_MS = 1_500

@@ -1,7 +1,7 @@
 // Crashes that wait for disk calls. A program is between two of its calls for a few milliseconds, which a crash at a random time
 // nearly always misses. Such a crash also stays on its target while the shrinker removes other faults.
 
-import type { FaultOf, Schedule, ScheduledFault } from '../runs/faults/schedule.ts'
+import type { FaultOf, Schedule, ScheduledFault } from '../runs/faults/scheduled-fault.ts'
 import type { Simulation } from '../simulation.ts'
 import type { DiskRecord, HistoryObserver } from '../world/history.ts'
 import type { Random } from '../world/random.ts'

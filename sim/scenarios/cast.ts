@@ -3,21 +3,16 @@
 import { checkInteger } from '../../src/base/checks.ts'
 import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
-import type { SparedFault } from '../runs/faults/schedule.ts'
+import type { SparedFault } from '../runs/faults/scheduled-fault.ts'
 import { type Broken, Checks } from './checks.ts'
 import { Copy, type CopySettings, type Surroundings } from './copy.ts'
 import { FileCopy } from './files/file-copy.ts'
 import { checkRestartOn, FILE_OPTIONS, fileOf, replacedOf } from './files/options.ts'
 import type { ProgramFileOptions } from './files/types.ts'
 import { serversOf } from './internet.ts'
+import type { ProgramOptions, Programs } from './program-types.ts'
 import type { Realm } from './realm.ts'
-import type {
-  ProgramOptions,
-  ProgramProblem,
-  Programs,
-  Scenario,
-  ScenarioTools,
-} from './scenario.ts'
+import type { ProgramProblem, Scenario, ScenarioTools } from './scenario.ts'
 import { SPARED_FAULTS } from './spare.ts'
 import { describeError, userSite } from './stacks.ts'
 import type { CapacityTrial } from './verdict.ts'

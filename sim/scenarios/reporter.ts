@@ -1,6 +1,6 @@
 // Tells the watcher of a run what happens. Its callbacks run outside of all realms, so their own timers and output are real.
 
-import type { ScheduledFault } from '../runs/faults/schedule.ts'
+import type { ScheduledFault } from '../runs/faults/scheduled-fault.ts'
 import { Narrator } from '../runs/narrator.ts'
 import type { Simulation } from '../simulation.ts'
 import { outside } from './realm.ts'

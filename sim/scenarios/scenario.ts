@@ -4,14 +4,11 @@ import type { Right } from '../../protocol/devices/rights.ts'
 import type { Problem } from '../../protocol/status/status.ts'
 import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
-import type { Disk } from '../../src/host/host.ts'
-import type { Lyre } from '../../src/node/lyre.ts'
-import type { LyreOptions } from '../../src/node/options.ts'
 import type { NetworkKey } from '../../src/node/security/network-key.ts'
 import type { CheckedFaults } from '../runs/faults/names.ts'
-import type { SparedFault } from '../runs/faults/schedule.ts'
 import type { RunWifi } from '../runs/wifi.ts'
 import type { ProgramFileOptions, ProgramFiles } from './files/types.ts'
+import type { ProgramContext, ProgramOptions, Programs } from './program-types.ts'
 import type { ScenarioTime } from './time/start.ts'
 
 /** The faults of a scenario, and how long it runs. Flags of `lyre sim` and options of check() replace these. */
@@ -31,78 +28,6 @@ export interface ScenarioOptions<List extends string = string> {
    * time zone. Default: each run begins on 1 January 2026 at 00:00 UTC, in the time zone of the simulator.
    */
   readonly time?: ScenarioTime | undefined
-}
-
-/** Answers the requests of fetch() in place of a server. It belongs to the scenario, so no crash touches it. */
-export type FetchHandler = (request: Request) => Response | Promise<Response>
-
-/** What a program gets at each start. */
-export interface ProgramContext {
-  /**
-   * A new node with the name of this copy. It starts when the program has returned, so no handler misses an event. A program that
-   * needs it earlier calls `await lyre.start()`. If it does neither within a virtual second, the node starts then.
-   */
-  readonly lyre: Lyre
-  /** The disk of the machine. It outlives the process, but a power cut may take what was not synced. */
-  readonly disk: Disk
-  /** Whether the faults are over. Begin no new work then, so that `eventually` can become true. */
-  calm(): boolean
-  /** The name of this copy, of its machine and of its node: `store`, or with `count`, `till-1`, `till-2` and so on. */
-  readonly name: string
-  /** The number of this copy, from 0. */
-  readonly index: number
-  /** How often this copy ran before. 0 at its first start. */
-  readonly restarts: number
-  /** Aborted after the process has ended. Its node, disk and timers are dead by then: use it to update variables of the scenario. */
-  readonly signal: AbortSignal
-}
-
-/** The options of a program. */
-export interface ProgramOptions {
-  /** How many copies run, each on its own machine: 1 to 1,000. Default: one, whose name has no number. */
-  readonly count?: number | undefined
-  /** The options of its node, as for createLyre(), or a function that returns them for each copy. */
-  readonly node?:
-    | LyreOptions
-    | ((copy: { readonly name: string; readonly index: number }) => LyreOptions)
-    | undefined
-  /**
-   * Makes the machine of each copy a device with its name and these roles. With `owner`, it may change the list of devices. With only
-   * `key-only`, it has the network key and no device key.
-   */
-  readonly roles?: readonly string[] | undefined
-  /** The names that the list gives to its node, beside the name of the copy. */
-  readonly nodes?: readonly string[] | undefined
-  /**
-   * What its fetch() reaches: a function for each address such as `https://cloud.example/api`, or one for all addresses. Random faults
-   * hit these requests.
-   */
-  readonly fetch?: FetchHandler | Readonly<Record<string, FetchHandler>> | undefined
-  /** The faults that never hit it, or true for all. Default: none. */
-  readonly spare?: boolean | readonly SparedFault[] | undefined
-}
-
-/** One copy of a program, over all its starts. */
-export interface ProgramCopy<State> {
-  readonly name: string
-  readonly index: number
-  /** `starting`: the program has not returned yet. `down`: it has crashed, and will start again. */
-  readonly status: 'starting' | 'running' | 'paused' | 'down'
-  /** What the program returned at its present start. Undefined while it is starting or down. */
-  readonly state: State | undefined
-  /** How often it has started again. */
-  readonly restarts: number
-}
-
-/** The copies of a program. */
-export interface Programs<State> {
-  /**
-   * What the copies returned, without those that are starting, paused or down. The methods and getters of these objects see the
-   * clock of their own machine.
-   */
-  readonly running: readonly State[]
-  /** All copies, in the order of their index. */
-  readonly copies: readonly ProgramCopy<State>[]
 }
 
 /** A problem of the node of a program, as in `lyre.problems()`. */

@@ -1,7 +1,8 @@
 // Takes the machines of spared programs out of a schedule.
 
 import { kindOf } from '../runs/faults/kinds.ts'
-import { machinesMinOf, type Schedule, type SparedFault } from '../runs/faults/schedule.ts'
+import { machinesMinOf } from '../runs/faults/schedule.ts'
+import type { Schedule, SparedFault } from '../runs/faults/scheduled-fault.ts'
 
 /** All that a program can be spared from. */
 export const SPARED_FAULTS: readonly SparedFault[] = [

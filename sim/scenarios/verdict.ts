@@ -1,8 +1,8 @@
 // What goes into one run of a scenario, and what comes out. Plans and verdicts are plain JSON, so they pass between threads.
 
 import type { Moment } from '../../src/node/status/moments.ts'
-import type { FetchFault } from '../runs/faults/faults.ts'
-import type { Schedule } from '../runs/faults/schedule.ts'
+import type { FetchFault } from '../runs/faults/fault-options.ts'
+import type { Schedule } from '../runs/faults/scheduled-fault.ts'
 import type { FileLoss } from '../world/disk/losses.ts'
 import type { Airtime } from '../world/wifi/airtime.ts'
 import type { WifiSettings } from '../world/wifi/settings.ts'

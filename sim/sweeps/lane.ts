@@ -2,7 +2,7 @@
 // differ.
 
 import { UsageError } from '../../src/errors.ts'
-import type { Schedule } from '../runs/faults/schedule.ts'
+import type { Schedule } from '../runs/faults/scheduled-fault.ts'
 import { type Failure, shrink } from '../runs/shrink.ts'
 import { isAboutRealIo } from '../scenarios/real-io.ts'
 import { firstDifference } from '../scenarios/records.ts'

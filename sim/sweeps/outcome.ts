@@ -1,6 +1,6 @@
 // What became of one seed, for workloads and scenarios alike.
 
-import type { Schedule } from '../runs/faults/schedule.ts'
+import type { Schedule } from '../runs/faults/scheduled-fault.ts'
 import type { Failure } from '../runs/shrink.ts'
 import type { ScenarioVerdict } from '../scenarios/verdict.ts'
 import type { AnyProgress, AnyVerdict } from './messages.ts'

@@ -1,6 +1,7 @@
 // Describes the results of a sweep in words.
 
-import { describeFault, type Schedule } from '../runs/faults/schedule.ts'
+import { describeFault } from '../runs/faults/schedule.ts'
+import type { Schedule } from '../runs/faults/scheduled-fault.ts'
 import { describeInstant } from '../runs/faults/words.ts'
 import { isAboutRealIo } from '../scenarios/real-io.ts'
 import type { ProgramProblem } from '../scenarios/scenario.ts'

@@ -3,7 +3,7 @@
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { LinkChange, PeerEvent, Trace } from '../../protocol/peers/effects.ts'
-import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
+import type { ConnectionId } from '../../protocol/peers/link-state.ts'
 import type { Headers } from '../../protocol/zre/zre.ts'
 import type { WarningEvent } from './events.ts'
 import type { Whereabouts } from './whereabouts.ts'

@@ -1,7 +1,7 @@
 // The warning `outsider`: a node was found that cannot talk with this one because of the network key.
 
 import { NEVER } from '../../protocol/base/time.ts'
-import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
+import type { ConnectionId } from '../../protocol/peers/link-state.ts'
 import type { WarningEvent } from '../base/events.ts'
 import type { ConnectionChange, NodePart } from '../base/part.ts'
 import type { Problems } from '../base/problems.ts'

@@ -4,7 +4,7 @@ import { type OwnEndpoint, parseEndpoint } from '../../protocol/base/endpoints.t
 import { listen } from '../base/library-listeners.ts'
 import type { FollowedValue, SocketNode } from '../base/socket-node.ts'
 import { Warnings } from '../base/warnings.ts'
-import type { Lyre } from './lyre.ts'
+import type { PublicNode } from './public-node.ts'
 import type { Terms } from './security/gate.ts'
 import type { Membership } from './security/membership.ts'
 import { Rights } from './security/rights.ts'
@@ -20,7 +20,7 @@ export interface DoorParts {
   woke(): void
 }
 
-export function openSocketDoor(lyre: Lyre, parts: DoorParts): SocketNode {
+export function openSocketDoor(lyre: PublicNode, parts: DoorParts): SocketNode {
   const { membership, values, homes, woke } = parts
   const { uuid, host, isSealed, timeouts } = lyre
   const warnings = new Warnings(lyre)

@@ -44,6 +44,8 @@ const PLANTED = [
   ['protocol/base/c.ts', 'uuid', /^this folder has no PACKAGES/],
   ['src/node/g.ts', 'examples/b.ts', /^the source imports no example/],
   ['examples/a.ts', 'src/node/b.ts', /^an example imports 'lyre'/],
+  ['src/base/c.ts', 'src/base/d.ts', /^imports form no circle/],
+  ['src/base/d.ts', 'src/base/c.ts', /^imports form no circle/],
   ['src/node/h.ts', 'missing-package', /^the import leads nowhere/],
 ]
 

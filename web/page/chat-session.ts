@@ -2,9 +2,10 @@
 
 import { VISITOR_HEADER } from '../../protocol/zre/zre.ts'
 import { text } from '../../src/base/events.ts'
+import type * as client from '../client/index.ts'
 import type { BrowserLyre, Peer } from '../client/index.ts'
 import { storageKey } from '../client/server-link.ts'
-import { load } from './scripts.ts'
+import { importScript } from './import-script.ts'
 import { label, plain } from './words.ts'
 
 const STORAGE_KEY = storageKey('lyre-chat')
@@ -48,7 +49,7 @@ export class ChatSession {
     if (this.isJoining) return
     this.#change({ isJoining: true, room, error: '' })
     try {
-      const { join } = await load('lyre.js')
+      const { join } = await importScript<typeof client>('lyre.js')
       const lyre = await join({ name, groups: [room] })
       this.#follow(lyre)
       this.#change({ lyre, isJoining: false })

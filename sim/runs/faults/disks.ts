@@ -1,7 +1,7 @@
 // The faults of disks.
 
 import type { DiskSnapshot, SimulatedDisk } from '../../world/disk/controls.ts'
-import type { Repair, Scene } from '../player.ts'
+import type { Repair, Scene } from '../stage.ts'
 import type { Kind, NamedKind } from './kind.ts'
 import { addLayer, drawOne, drawPair, lasting, NO_REPAIR, PAIR, recurring } from './kind.ts'
 import { onMachines } from './processes.ts'

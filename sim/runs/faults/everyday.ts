@@ -2,7 +2,7 @@
 // faults of one theme and few others, because faults hide each other: a wrong clock does no harm on a machine that is cut off.
 
 import type { Random } from '../../world/random.ts'
-import type { Faults } from './faults.ts'
+import type { Faults } from './fault-options.ts'
 import { FETCH_FAULTS } from './internet.ts'
 import { DAY_MS } from './values.ts'
 

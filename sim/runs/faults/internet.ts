@@ -1,6 +1,6 @@
 // The faults of the servers that programs reach with fetch().
 
-import type { FetchFault } from './faults.ts'
+import type { FetchFault } from './fault-options.ts'
 import { type Kind, recurring } from './kind.ts'
 import { GAP } from './values.ts'
 

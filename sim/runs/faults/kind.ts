@@ -1,10 +1,10 @@
 // What a kind of fault consists of, and the tools that several kinds use.
 
 import type { Random } from '../../world/random.ts'
-import type { Repair, Scene } from '../player.ts'
 import type { Layer } from '../settings-layers.ts'
-import type { Faults } from './faults.ts'
-import type { FaultOf, Schedule, ScheduledFault, SparedFault } from './schedule.ts'
+import type { Repair, Scene } from '../stage.ts'
+import type { Faults } from './fault-options.ts'
+import type { FaultOf, Schedule, ScheduledFault, SparedFault } from './scheduled-fault.ts'
 import { type Check, GAP, HOUR_MS, type Limit } from './values.ts'
 import type { Phrases } from './words.ts'
 

@@ -7,7 +7,7 @@ import type { NamedKind, ScheduledKind } from './kind.ts'
 import { FAULT_NAMES } from './names.ts'
 import * as network from './network.ts'
 import * as processes from './processes.ts'
-import type { ScheduledFault } from './schedule.ts'
+import type { ScheduledFault } from './scheduled-fault.ts'
 
 const ALL = { ...network, ...processes, ...clocks, ...disks, fetch }
 

@@ -1,11 +1,11 @@
 // The faults of the network.
 
 import { resolveLink } from '../../world/links.ts'
-import type { PartitionShape } from './faults.ts'
+import type { PartitionShape } from './fault-options.ts'
 import type { Kind, KindSpan, NamedKind, ScheduledKind } from './kind.ts'
 import { addLayer, checkSettings, drawPair, NO_REPAIR, PAIR, recurring } from './kind.ts'
 import { onMachines } from './processes.ts'
-import type { Schedule } from './schedule.ts'
+import type { Schedule } from './scheduled-fault.ts'
 import { CHECKS, DAY_MS, GAP, HOUR_MS, MINUTE_MS, SECOND_MS, SHARE, USUAL_GAP } from './values.ts'
 import { describeSettings, list } from './words.ts'
 

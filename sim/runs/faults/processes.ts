@@ -1,11 +1,11 @@
 // The faults of processes, of their machines, and of the applications in them.
 
 import { type MachineSettings, resolveMachine } from '../../world/machines.ts'
-import type { Repair, Scene } from '../player.ts'
-import type { CrashKind, ReaderKind } from './faults.ts'
+import type { Repair, Scene } from '../stage.ts'
+import type { CrashKind, ReaderKind } from './fault-options.ts'
 import type { Kind, KindSpan, NamedKind, ScheduledKind } from './kind.ts'
 import { addLayer, checkSettings, lasting, recurring } from './kind.ts'
-import type { Schedule, ScheduledFault } from './schedule.ts'
+import type { Schedule, ScheduledFault } from './scheduled-fault.ts'
 import { CHECKS, GAP, HOUR_MS, MINUTE_MS, SHARE, USUAL_GAP } from './values.ts'
 import { describeLength, describeSettings, list } from './words.ts'
 

@@ -1,6 +1,6 @@
 // The words in which faults are described.
 
-import type { ScheduledFault } from './schedule.ts'
+import type { ScheduledFault } from './scheduled-fault.ts'
 import { DAY_MS, HOUR_MS, MINUTE_MS, WHOLE_RUN_MS } from './values.ts'
 
 /** The parts of a sentence about a fault. */

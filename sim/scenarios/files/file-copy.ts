@@ -2,8 +2,8 @@
 
 import { UsageError } from '../../../src/errors.ts'
 import type { Lyre } from '../../../src/node/lyre.ts'
-import type { CrashKind } from '../../runs/faults/faults.ts'
-import type { Comeback, Repair } from '../../runs/player.ts'
+import type { CrashKind } from '../../runs/faults/fault-options.ts'
+import type { Comeback, Repair } from '../../runs/stage.ts'
 import type { SimulatedDisk } from '../../world/disk/controls.ts'
 import type { Broken } from '../checks.ts'
 import type { CopySettings, Surroundings } from '../copy.ts'

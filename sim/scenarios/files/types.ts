@@ -2,7 +2,7 @@
 
 import type { Lyre } from '../../../src/node/lyre.ts'
 import type { SimulatedDisk } from '../../world/disk/controls.ts'
-import type { ProgramContext, ProgramCopy, ProgramOptions, Programs } from '../scenario.ts'
+import type { ProgramContext, ProgramCopy, ProgramOptions, Programs } from '../program-types.ts'
 
 /** What the functions among the options of a program file get. */
 export type FileContext = Omit<ProgramContext, 'lyre' | 'disk'>

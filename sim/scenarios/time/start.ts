@@ -2,7 +2,7 @@
 
 import { refuseUnknownOptions } from '../../../src/base/unknown-options.ts'
 import { UsageError } from '../../../src/errors.ts'
-import type { Schedule, ScheduledFault } from '../../runs/faults/schedule.ts'
+import type { Schedule, ScheduledFault } from '../../runs/faults/scheduled-fault.ts'
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../runs/faults/values.ts'
 import { EPOCH_MS } from '../../world/machines.ts'
 import { Random } from '../../world/random.ts'

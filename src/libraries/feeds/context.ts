@@ -1,12 +1,8 @@
 // What the parts of an open feed share.
 
-import type { NodeClock, Scope } from '../kit.ts'
-import type { Authority } from './authority.ts'
+import type { FeedBase } from './feed-base.ts'
 import type { Ledger } from './ledger.ts'
 import type { Links } from './links.ts'
-import type { FeedSettings } from './options.ts'
-import type { Reports } from './reports.ts'
-import type { Store } from './store/types.ts'
 
 /** Follows one call of a handler through its awaits. */
 export interface CallStore {
@@ -20,14 +16,7 @@ export interface CallStore {
 export type HandlerCalls = () => CallStore
 
 /** The parts of a feed on which its reader, its keeper and its holder stand. */
-export interface FeedContext {
-  readonly scope: Scope
-  readonly clock: NodeClock
-  readonly random: () => number
-  readonly settings: FeedSettings
-  readonly reports: Reports
-  readonly authority: Authority
-  readonly store: Store
+export interface FeedContext extends FeedBase {
   readonly ledger: Ledger
   readonly links: Links
 }

@@ -17,7 +17,7 @@ import {
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
 import type { Alarm, Lyre } from '../kit.ts'
 import type { Authority } from './authority.ts'
-import type { FeedContext } from './context.ts'
+import type { FeedBase } from './feed-base.ts'
 import { keyOf, type Member } from './links.ts'
 import type { FeedSettings } from './options.ts'
 import type { Reports } from './reports.ts'
@@ -66,7 +66,7 @@ export class Ledger {
   }
 
   constructor(
-    context: Pick<FeedContext, 'scope' | 'store' | 'settings' | 'reports' | 'authority'>,
+    context: Pick<FeedBase, 'scope' | 'store' | 'settings' | 'reports' | 'authority'>,
     { peers: saved, replaced }: SavedLedger,
   ) {
     const { hasDevices } = context.authority.rights

@@ -16,7 +16,7 @@ import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { ID_HEADER, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
 import type { Channel, Scope, SlowPeers } from '../kit.ts'
 import type { Authority } from './authority.ts'
-import type { FeedContext } from './context.ts'
+import type { FeedBase } from './feed-base.ts'
 import type { Reports } from './reports.ts'
 
 /** The header of a whisper, the mark of the channel and the flags of a part. */
@@ -74,7 +74,7 @@ export class Links {
 
   /** @throws UsageError if the node is in too many groups. */
   constructor(
-    { scope, reports, authority }: Pick<FeedContext, 'scope' | 'reports' | 'authority'>,
+    { scope, reports, authority }: Pick<FeedBase, 'scope' | 'reports' | 'authority'>,
     isTransient: boolean,
     handlers: LinkHandlers,
   ) {

@@ -2,9 +2,10 @@
 // Spec: leaders.md.
 
 import { NEVER } from '../../../protocol/base/time.ts'
-import type { Contender, Sender } from '../../../protocol/leaders/contender.ts'
+import type { Contender } from '../../../protocol/leaders/contender.ts'
 import { LEASE_SHARE, type LeaderMessage } from '../../../protocol/leaders/leaders.ts'
 import { MajorityContender } from '../../../protocol/leaders/majority-contender.ts'
+import type { Sender } from '../../../protocol/leaders/members.ts'
 import { VoterlessContender } from '../../../protocol/leaders/voterless-contender.ts'
 import { type Alarm, type NodeClock, onAbort, perNode, type Scope } from '../kit.ts'
 import type { Role, RoleContender } from './role.ts'

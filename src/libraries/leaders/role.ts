@@ -4,7 +4,7 @@
 
 import { NO_BYTES, type Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
-import type { ContenderEffect, Sender } from '../../../protocol/leaders/contender.ts'
+import type { ContenderEffect } from '../../../protocol/leaders/contender.ts'
 import {
   type Charter,
   decodeLeaderMessage,
@@ -14,6 +14,7 @@ import {
   type LeaderMessage,
   ROLE_PREFIX,
 } from '../../../protocol/leaders/leaders.ts'
+import type { Sender } from '../../../protocol/leaders/members.ts'
 import { type Census, takeCensus } from '../../../protocol/leaders/members.ts'
 import { canShareRole, Lookout, type Outlook } from '../../../protocol/leaders/outlook.ts'
 import {

@@ -13,6 +13,7 @@ export { CallError } from './errors.ts'
 export type { CallContext, FailedCall, ServeOptions } from './handlers.ts'
 export type {
   CalledMethods,
+  MethodOptions,
   MethodSchemas,
   OptionsOfMethod,
   ServedMethods,
@@ -25,7 +26,6 @@ export {
   type AnyService,
   defineService,
   inferService,
-  type MethodOptions,
   type Service,
   type ServiceDefinition,
   service,

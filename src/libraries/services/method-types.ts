@@ -1,7 +1,18 @@
 // How the types of validators and those of methods follow from each other. Only the compiler uses this.
 
 import type { SchemaInput, SchemaOutput, SchemaResult, StandardSchema } from '../kit.ts'
-import type { MethodOptions } from './service.ts'
+
+/** Options of one method of a service. */
+export interface MethodOptions {
+  /** Running it on two peers does no harm. If a peer does not answer, the call then goes to another one. Default: false. */
+  readonly idempotent?: boolean | undefined
+  /** A peer runs only one call of it at a time, and the others wait, also for the handler of a cancelled call. Default: false. */
+  readonly oneAtATime?: boolean | undefined
+  /** Validates the array of arguments, on both sides. */
+  readonly arguments?: StandardSchema | undefined
+  /** Validates the result, or each value of a stream, where it arrives. */
+  readonly result?: StandardSchema | undefined
+}
 
 /**
  * A type without what validators often state differently: literals, brands, `readonly`, and whether a property is optional. Deeper

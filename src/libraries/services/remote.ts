@@ -4,7 +4,8 @@ import type { CallRequest } from '../../../protocol/services/caller.ts'
 import { NAME_BYTES_MAX } from '../../../protocol/services/calls.ts'
 import { fits } from '../../../protocol/zre/zre.ts'
 import { type CallSite, captureSite, checkSignal, noteWork, UsageError } from '../kit.ts'
-import { type AnyService, checkService, type MethodOptions, optionsOf } from './service.ts'
+import type { MethodOptions } from './method-types.ts'
+import { type AnyService, checkService, optionsOf } from './service.ts'
 
 /** What to call. All calls of a method share it. */
 export interface CallTarget extends CallRequest {

@@ -15,22 +15,11 @@ import {
 import { CallError } from './errors.ts'
 import type {
   CalledMethods,
+  MethodOptions,
   OptionsOfMethod,
   ServedMethods,
   ServiceSchemas,
 } from './method-types.ts'
-
-/** Options of one method of a service. */
-export interface MethodOptions {
-  /** Running it on two peers does no harm. If a peer does not answer, the call then goes to another one. Default: false. */
-  readonly idempotent?: boolean | undefined
-  /** A peer runs only one call of it at a time, and the others wait, also for the handler of a cancelled call. Default: false. */
-  readonly oneAtATime?: boolean | undefined
-  /** Validates the array of arguments, on both sides. */
-  readonly arguments?: StandardSchema | undefined
-  /** Validates the result, or each value of a stream, where it arrives. */
-  readonly result?: StandardSchema | undefined
-}
 
 /** What both kinds of definition have. */
 interface Definition<Methods extends object> {

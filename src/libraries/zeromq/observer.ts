@@ -5,7 +5,6 @@ import { Queue } from '../../../protocol/base/queue.ts'
 import { SocketError } from '../../../protocol/sockets/errors.ts'
 import { coreOf } from './cores.ts'
 import { iterate } from './iteration.ts'
-import type { Socket } from './socket.ts'
 import type { Event } from './sockets/events.ts'
 import type { CoreSocket } from './sockets/socket.ts'
 import { Waiting } from './sockets/waiting.ts'
@@ -45,7 +44,7 @@ export class Observer implements EventSubscriber {
   #isClosed = false
   #isWaking = false
 
-  constructor(socket: Socket) {
+  constructor(socket: { readonly events: Observer }) {
     this.#core = coreOf(socket)
     this.#waiting = new Waiting(this.#core.context.host)
     if (this.#core.isClosed) this.#events.push({ type: 'end' })

@@ -4,14 +4,14 @@ import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { Claim } from '../../../protocol/devices/device.ts'
 import { SHORT_ID_DIGITS } from '../../../protocol/devices/standing.ts'
-import type { ConnectionId } from '../../../protocol/peers/peer-record.ts'
+import type { ConnectionId } from '../../../protocol/peers/link-state.ts'
 import type { ConnectionChange, NodePart, PeerChange } from '../../base/part.ts'
 import { Warnings } from '../../base/warnings.ts'
-import type { Lyre } from '../lyre.ts'
+import type { PublicNode } from '../public-node.ts'
 import { type Gate, isRefusalOfList, REFUSED_MS } from '../security/gate.ts'
 import { quoted, Rights } from '../security/rights.ts'
+import type { DeviceContext } from './context.ts'
 import { KeyOnlyNodes } from './key-only-nodes.ts'
-import type { DeviceContext } from './parts.ts'
 
 const DAY_MS = 86_400_000
 const MET_MAX = 4_096
@@ -22,7 +22,7 @@ const LOOK_MS = 10_000
 export class DeviceProblems implements NodePart {
   /** The devices with which this node has compared its list, also those that it has refused. */
   readonly met = new RecentMap<string, true>(MET_MAX)
-  readonly #lyre: Lyre
+  readonly #lyre: PublicNode
   readonly #context: DeviceContext
   readonly #gate: Gate
   readonly #warnings: Warnings
@@ -35,7 +35,7 @@ export class DeviceProblems implements NodePart {
   /** Of the last connection that the list has refused. */
   #refusedAddress: string | undefined
 
-  constructor(lyre: Lyre, context: DeviceContext) {
+  constructor(lyre: PublicNode, context: DeviceContext) {
     this.#lyre = lyre
     this.#context = context
     this.#gate = context.gate

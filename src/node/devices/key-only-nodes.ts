@@ -6,7 +6,7 @@ import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { hostOf } from '../../../protocol/peers/search.ts'
 import type { PeerChange } from '../../base/part.ts'
 import { Warnings } from '../../base/warnings.ts'
-import type { Lyre } from '../lyre.ts'
+import type { PublicNode } from '../public-node.ts'
 import type { Gate } from '../security/gate.ts'
 import { Rights } from '../security/rights.ts'
 
@@ -16,13 +16,13 @@ const NAMES_MAX = 10
 
 /** The peers without a device key that one node has met. */
 export class KeyOnlyNodes {
-  readonly #lyre: Lyre
+  readonly #lyre: PublicNode
   readonly #gate: Gate
   readonly #warnings: Warnings
   /** When each has left, by labelOf(). Undefined while it is here. */
   readonly #leftAt = new RecentMap<string, number | undefined>(NODES_MAX)
 
-  constructor(lyre: Lyre, gate: Gate) {
+  constructor(lyre: PublicNode, gate: Gate) {
     this.#lyre = lyre
     this.#gate = gate
     this.#warnings = new Warnings(lyre)

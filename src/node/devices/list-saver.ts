@@ -7,7 +7,7 @@ import type { NodePart } from '../../base/part.ts'
 import { Warnings } from '../../base/warnings.ts'
 import { UsageError } from '../../errors.ts'
 import type { Host } from '../../host/host.ts'
-import type { Lyre } from '../lyre.ts'
+import type { PublicNode } from '../public-node.ts'
 import type { Gate } from '../security/gate.ts'
 import type { ListFolder } from '../security/list-folder.ts'
 
@@ -33,7 +33,7 @@ export class ListSaver implements NodePart {
   #readAt = 0
 
   /** @param settled called when the list was saved, or that has failed. */
-  constructor(lyre: Lyre, gate: Gate, settled: () => void) {
+  constructor(lyre: PublicNode, gate: Gate, settled: () => void) {
     this.#gate = gate
     this.#host = lyre.host
     const folders = gate.via === undefined ? [gate.device.folder, gate.stateFolder] : []

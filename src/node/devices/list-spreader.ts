@@ -14,9 +14,9 @@ import {
 import type { DeviceList } from '../../../protocol/devices/list.ts'
 import { Alarm } from '../../base/alarm.ts'
 import type { NodePart, PeerChange } from '../../base/part.ts'
-import type { Lyre } from '../lyre.ts'
+import type { PublicNode } from '../public-node.ts'
+import type { DeviceContext } from './context.ts'
 import type { ListSaver } from './list-saver.ts'
-import type { DeviceContext } from './parts.ts'
 
 /** How many peers hear of a change each second. Each of them passes it on. */
 const PEERS_PER_SECOND = 10
@@ -27,7 +27,7 @@ const FORMER_HASHES_MAX = 64
 export class ListSpreader implements NodePart {
   /** Of present peers. */
   readonly reports = new Map<Uuid, ListReport>()
-  readonly #lyre: Lyre
+  readonly #lyre: PublicNode
   readonly #context: DeviceContext
   readonly #saver: ListSaver
   readonly #list: DeviceList
@@ -45,7 +45,7 @@ export class ListSpreader implements NodePart {
   #secondEndsAt = Number.NEGATIVE_INFINITY
   #isOpen = false
 
-  constructor(lyre: Lyre, context: DeviceContext, saver: ListSaver) {
+  constructor(lyre: PublicNode, context: DeviceContext, saver: ListSaver) {
     this.#lyre = lyre
     this.#context = context
     this.#saver = saver

@@ -1,31 +1,15 @@
 // The parts that a node has because its machine has a device key.
 
-import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import type { NodePart } from '../../base/part.ts'
-import type { Channel } from '../channels/channel.ts'
-import type { Lyre } from '../lyre.ts'
+import type { PublicNode } from '../public-node.ts'
 import type { Gate } from '../security/gate.ts'
 import { ListEditor } from '../security/list-editor.ts'
 import { Rights } from '../security/rights.ts'
+import type { DeviceContext } from './context.ts'
 import { DeviceProblems } from './device-problems.ts'
 import { ListSaver } from './list-saver.ts'
 import { ListSpreader } from './list-spreader.ts'
-
-/** What these parts need beside the public API of their node. */
-export interface DeviceContext {
-  readonly gate: Gate
-  /** The option `name`. */
-  readonly givenName: string
-  readonly harmony: Harmony
-  /** Opens a channel without joining its group. */
-  openChannel(name: string): Channel
-  send(to: Uuid, channel: string, message: Uint8Array): void
-  /** Applies the list to the peers. */
-  reconsider(): void
-  /** Tells a simulation that a promise may have been settled. */
-  woke(): void
-}
 
 /** What `lyre/devices` uses of a node. */
 export interface DeviceNode {
@@ -41,11 +25,11 @@ export interface DeviceNode {
 const nodes = new WeakMap<object, DeviceNode>()
 
 /** Undefined unless this is a node with a device key. */
-export function deviceNodeOf(lyre: Lyre): DeviceNode | undefined {
+export function deviceNodeOf(lyre: PublicNode): DeviceNode | undefined {
   return nodes.get(lyre?.clock)
 }
 
-export function createDeviceParts(lyre: Lyre, context: DeviceContext): readonly NodePart[] {
+export function createDeviceParts(lyre: PublicNode, context: DeviceContext): readonly NodePart[] {
   const { gate, harmony, woke } = context
   const saver = new ListSaver(lyre, gate, () => spreader.handleSaved())
   const spreader: ListSpreader = new ListSpreader(lyre, context, saver)

@@ -2,8 +2,9 @@
 // are counted here. docs/reference/observability.md lists all metrics.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
+import type { ConnectionId } from '../../../protocol/peers/link-state.ts'
 import type { MessageCounts } from '../../../protocol/peers/mailbox.ts'
-import type { ConnectionId, ExitCause, PeerState } from '../../../protocol/peers/peer-record.ts'
+import type { ExitCause, PeerState } from '../../../protocol/peers/peer-record.ts'
 import type { ConnectionChange, Delay, NodePart, PeerChange } from '../../base/part.ts'
 import type { Status } from '../log/observer.ts'
 import { COMMANDS, type Counts, createTraffic } from '../transport/traffic.ts'

@@ -5,9 +5,10 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { WireError } from '../../../protocol/base/errors.ts'
 import type { Claim } from '../../../protocol/devices/device.ts'
-import type { ContactOffer, Continuation } from '../../../protocol/peers/effects.ts'
+import type { Continuation } from '../../../protocol/peers/effects.ts'
+import type { ConnectionId } from '../../../protocol/peers/link-state.ts'
 import type { KeptMessages, Mailbox, Mark, Wire } from '../../../protocol/peers/mailbox.ts'
-import type { ConnectionId } from '../../../protocol/peers/peer-record.ts'
+import type { ContactOffer } from '../../../protocol/peers/resumption.ts'
 import type {
   Agreement,
   ContactToken,

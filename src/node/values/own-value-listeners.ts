@@ -2,18 +2,10 @@
 
 import { decodeValue } from '../../../protocol/values/values.ts'
 import { LibraryListeners } from '../../base/library-listeners.ts'
-import type { OwnValue } from './values.ts'
+import type { OwnChange, OwnValue } from './values.ts'
 
 /** The type under which a node passes an {@link OwnChange} to its library listeners. */
 export const OWN_CHANGE: unique symbol = Symbol('own value')
-
-/** A call of set(). */
-export interface OwnChange {
-  readonly key: string
-  /** Undefined if the value is deleted. */
-  readonly data: Uint8Array | undefined
-  readonly ageMs: number
-}
 
 /** The listener gets each value as peers get it. @returns a function that ends this. */
 export function listenToOwnValues(

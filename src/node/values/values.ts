@@ -22,8 +22,15 @@ import { UsageError } from '../../errors.ts'
 import type { Clock, Timer } from '../../host/host.ts'
 import type { Channel } from '../channels/channel.ts'
 import type { Actor, Rights } from '../security/rights.ts'
-import type { OwnChange } from './own-value-listeners.ts'
 import { OwnWishes, type WishesNode } from './own-wishes.ts'
+
+/** A call of set(). */
+export interface OwnChange {
+  readonly key: string
+  /** Undefined if the value is deleted. */
+  readonly data: Uint8Array | undefined
+  readonly ageMs: number
+}
 
 /** Who gets a value, and for how long. */
 export interface ValueOptions {

@@ -5,7 +5,6 @@ import type { Timer } from '../../../host/host.ts'
 import type { SocketHost } from '../../../host/socket-host.ts'
 import type { ContextSettings } from './options.ts'
 import type { Polling } from './polling.ts'
-import type { Session } from './session.ts'
 import { deadlineOf, NEVER, weakTimer } from './timers.ts'
 
 /** After this time, the person who waits for the end of the program learns why. */
@@ -13,13 +12,24 @@ const WARNING_MS = 500
 const WARNING = 'Waiting for queued ZeroMQ messages to be delivered.'
 const ADVICE = " Set 'context.blocky = false' to change this behaviour."
 
+/** What the end of a program needs of a session. */
+export interface LingeringSession {
+  /** Whether it has messages for which the program has to wait. */
+  readonly isAwaited: boolean
+  linger(): void
+  stay(): void
+  exit(): void
+  abandon(): void
+  handleProcessEnd(): void
+}
+
 export class Sessions {
   readonly #host: SocketHost
   readonly #polling: Polling
-  readonly #all = new Set<Session>()
-  readonly #byPipe = new WeakMap<Pipe, Session>()
+  readonly #all = new Set<LingeringSession>()
+  readonly #byPipe = new WeakMap<Pipe, LingeringSession>()
   /** The sessions for which the end of the program waits. */
-  readonly #awaited = new Set<Session>()
+  readonly #awaited = new Set<LingeringSession>()
   readonly #warning: Timer
   #unwatch: (() => void) | undefined
 
@@ -29,7 +39,7 @@ export class Sessions {
     this.#warning = weakTimer(host, () => host.warn(settings.blocky ? WARNING + ADVICE : WARNING))
   }
 
-  add(session: Session): void {
+  add(session: LingeringSession): void {
     this.#all.add(session)
     this.#unwatch ??= this.#host.watchProgram({
       idle: () => this.#awaitAll(),
@@ -37,7 +47,7 @@ export class Sessions {
     })
   }
 
-  link(pipe: Pipe, session: Session): void {
+  link(pipe: Pipe, session: LingeringSession): void {
     this.#byPipe.set(pipe, session)
   }
 
@@ -46,7 +56,7 @@ export class Sessions {
     this.#byPipe.get(pipe)?.linger()
   }
 
-  remove(session: Session): void {
+  remove(session: LingeringSession): void {
     this.#all.delete(session)
     this.handleProgress(session)
     if (this.#all.size > 0) return
@@ -55,7 +65,7 @@ export class Sessions {
   }
 
   /** Messages of a session have left. */
-  handleProgress(session: Session): void {
+  handleProgress(session: LingeringSession): void {
     if (!this.#awaited.has(session) || session.isAwaited) return
     this.#awaited.delete(session)
     session.stay()

@@ -1,0 +1,126 @@
+// One fault with its time and its machines, as a schedule and a repro file have it.
+
+import type { LinkSettings } from '../../world/links.ts'
+import type { MachineSettings } from '../../world/machines.ts'
+import type { CrashKind, FetchFault } from './fault-options.ts'
+
+/** One fault of a run, with its repair. */
+export type ScheduledFault = {
+  /** When it begins, in virtual milliseconds. */
+  readonly at: number
+  /** How long it lasts until it is repaired. */
+  readonly ms: number
+  /** The names of the machines that it hits. */
+  readonly machines: readonly string[]
+} & (
+  | {
+      /** The programs end without a goodbye, and start again afterwards. */
+      readonly kind: 'crash'
+      readonly by: CrashKind
+      /** Whether the new node has the port of the old one. */
+      readonly keepPort?: boolean
+      /** Whether the new node has the uuid of the old one. */
+      readonly keepUuid?: boolean
+      /** In a scenario: it waits for a disk call of its machine, and comes after so many calls. See scenarios/ambush.ts. */
+      readonly diskCalls?: number
+      /** It waits for a call that the machine has not made for so long. Default: 0. */
+      readonly restedMs?: number
+      /** For people: the disk calls that it followed. */
+      readonly after?: string
+    }
+  | {
+      /**
+       * `pause`: the processes stand still. `stutter`: the same, for processes to which it happens again and again. `sleep`: the
+       * whole machines stand still, like closed laptops.
+       */
+      readonly kind: 'pause' | 'stutter' | 'sleep'
+    }
+  | {
+      /** The machines cannot reach `others`. */
+      readonly kind: 'partition'
+      /** Default: all other machines. */
+      readonly others?: readonly string[]
+      /** Whether only data to `others` is lost. */
+      readonly oneWay?: boolean
+    }
+  | {
+      /** Data of connections between the first machine and the others waits. */
+      readonly kind: 'stall'
+      /** Whether only data from the first machine waits. */
+      readonly oneWay?: boolean
+    }
+  | {
+      /** The connections between two machines break. */
+      readonly kind: 'reset'
+      /** They break after this many more bytes, or at the end of the fault. Default: 0. */
+      readonly afterBytes?: number
+    }
+  | {
+      /** Broadcasts of the first machine do not reach the second. */
+      readonly kind: 'deaf'
+    }
+  | {
+      /** The machines get new addresses. */
+      readonly kind: 'move'
+      /** Whether both sides of their connections get an error. */
+      readonly reset?: boolean
+    }
+  | {
+      /** All links have these settings. `machines` is empty. */
+      readonly kind: 'links'
+      readonly settings: Partial<LinkSettings>
+    }
+  | {
+      /** The machines have these settings. */
+      readonly kind: 'machine'
+      readonly settings: Partial<MachineSettings>
+    }
+  | {
+      /** The wall clocks jump, and jump back afterwards. */
+      readonly kind: 'clock'
+      readonly byMs: number
+    }
+  | {
+      /** The disks refuse writes. */
+      readonly kind: 'full' | 'readonly'
+    }
+  | {
+      /** The machines are switched off, and start again with their disks as they were at `backupAt`. */
+      readonly kind: 'restore'
+      readonly backupAt: number
+    }
+  | {
+      /** The second machine is switched off, and starts again with a copy of the disk of the first. */
+      readonly kind: 'clone'
+    }
+  | {
+      /** The machines are switched off, and start again with a damaged file. */
+      readonly kind: 'corrupt'
+    }
+  | {
+      /** The requests that the machines begin with fetch() go wrong. */
+      readonly kind: 'fetch'
+      readonly how: FetchFault
+    }
+)
+
+/** The faults of a run, in the order in which they begin. */
+export type Schedule = readonly ScheduledFault[]
+
+/** A fault of some kinds. */
+export type FaultOf<Kind extends ScheduledFault['kind']> = ScheduledFault & { readonly kind: Kind }
+
+/**
+ * Faults from which a program can be spared. `crash` is `power` and `kill`; `pause` includes sleep; `disk` is a full, read-only,
+ * restored, cloned or damaged disk; `network` is all that happens to the links of its machine alone; `fetch` is all that
+ * happens to its requests.
+ */
+export type SparedFault =
+  | 'crash'
+  | 'power'
+  | 'kill'
+  | 'pause'
+  | 'clock'
+  | 'disk'
+  | 'network'
+  | 'fetch'

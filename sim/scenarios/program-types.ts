@@ -1,0 +1,78 @@
+// The programs of a scenario: their options, what each start gets, and what a check sees of them.
+
+import type { Disk } from '../../src/host/host.ts'
+import type { Lyre } from '../../src/node/lyre.ts'
+import type { LyreOptions } from '../../src/node/options.ts'
+import type { SparedFault } from '../runs/faults/scheduled-fault.ts'
+
+/** Answers the requests of fetch() in place of a server. It belongs to the scenario, so no crash touches it. */
+export type FetchHandler = (request: Request) => Response | Promise<Response>
+
+/** What a program gets at each start. */
+export interface ProgramContext {
+  /**
+   * A new node with the name of this copy. It starts when the program has returned, so no handler misses an event. A program that
+   * needs it earlier calls `await lyre.start()`. If it does neither within a virtual second, the node starts then.
+   */
+  readonly lyre: Lyre
+  /** The disk of the machine. It outlives the process, but a power cut may take what was not synced. */
+  readonly disk: Disk
+  /** Whether the faults are over. Begin no new work then, so that `eventually` can become true. */
+  calm(): boolean
+  /** The name of this copy, of its machine and of its node: `store`, or with `count`, `till-1`, `till-2` and so on. */
+  readonly name: string
+  /** The number of this copy, from 0. */
+  readonly index: number
+  /** How often this copy ran before. 0 at its first start. */
+  readonly restarts: number
+  /** Aborted after the process has ended. Its node, disk and timers are dead by then: use it to update variables of the scenario. */
+  readonly signal: AbortSignal
+}
+
+/** The options of a program. */
+export interface ProgramOptions {
+  /** How many copies run, each on its own machine: 1 to 1,000. Default: one, whose name has no number. */
+  readonly count?: number | undefined
+  /** The options of its node, as for createLyre(), or a function that returns them for each copy. */
+  readonly node?:
+    | LyreOptions
+    | ((copy: { readonly name: string; readonly index: number }) => LyreOptions)
+    | undefined
+  /**
+   * Makes the machine of each copy a device with its name and these roles. With `owner`, it may change the list of devices. With only
+   * `key-only`, it has the network key and no device key.
+   */
+  readonly roles?: readonly string[] | undefined
+  /** The names that the list gives to its node, beside the name of the copy. */
+  readonly nodes?: readonly string[] | undefined
+  /**
+   * What its fetch() reaches: a function for each address such as `https://cloud.example/api`, or one for all addresses. Random faults
+   * hit these requests.
+   */
+  readonly fetch?: FetchHandler | Readonly<Record<string, FetchHandler>> | undefined
+  /** The faults that never hit it, or true for all. Default: none. */
+  readonly spare?: boolean | readonly SparedFault[] | undefined
+}
+
+/** One copy of a program, over all its starts. */
+export interface ProgramCopy<State> {
+  readonly name: string
+  readonly index: number
+  /** `starting`: the program has not returned yet. `down`: it has crashed, and will start again. */
+  readonly status: 'starting' | 'running' | 'paused' | 'down'
+  /** What the program returned at its present start. Undefined while it is starting or down. */
+  readonly state: State | undefined
+  /** How often it has started again. */
+  readonly restarts: number
+}
+
+/** The copies of a program. */
+export interface Programs<State> {
+  /**
+   * What the copies returned, without those that are starting, paused or down. The methods and getters of these objects see the
+   * clock of their own machine.
+   */
+  readonly running: readonly State[]
+  /** All copies, in the order of their index. */
+  readonly copies: readonly ProgramCopy<State>[]
+}

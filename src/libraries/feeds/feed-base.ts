@@ -1,0 +1,17 @@
+// The parts of a feed that know nothing about other nodes.
+
+import type { NodeClock, Scope } from '../kit.ts'
+import type { Authority } from './authority.ts'
+import type { FeedSettings } from './options.ts'
+import type { Reports } from './reports.ts'
+import type { Store } from './store/types.ts'
+
+export interface FeedBase {
+  readonly scope: Scope
+  readonly clock: NodeClock
+  readonly random: () => number
+  readonly settings: FeedSettings
+  readonly reports: Reports
+  readonly authority: Authority
+  readonly store: Store
+}

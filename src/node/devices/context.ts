@@ -1,0 +1,21 @@
+// The interface between a node and the parts that it has for its device key.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import type { Harmony } from '../../../protocol/peers/harmony.ts'
+import type { Channel } from '../channels/channel.ts'
+import type { Gate } from '../security/gate.ts'
+
+/** What these parts need beside the public API of their node. */
+export interface DeviceContext {
+  readonly gate: Gate
+  /** The option `name`. */
+  readonly givenName: string
+  readonly harmony: Harmony
+  /** Opens a channel without joining its group. */
+  openChannel(name: string): Channel
+  send(to: Uuid, channel: string, message: Uint8Array): void
+  /** Applies the list to the peers. */
+  reconsider(): void
+  /** Tells a simulation that a promise may have been settled. */
+  woke(): void
+}

@@ -1,0 +1,28 @@
+// What the parts of a node use of its public class, which imports them.
+
+import type { EventEmitter } from 'eventemitter3'
+import type { Uuid } from '../../protocol/base/bytes.ts'
+import type { Device } from '../../protocol/devices/device.ts'
+import type { Peer } from '../../protocol/peers/peer-record.ts'
+import type { LyreEvents } from '../base/events.ts'
+import type { NodeClock } from '../base/node-clock.ts'
+import type { Host } from '../host/host.ts'
+import type { OwnValue } from './values/values.ts'
+
+/** Each member is described in `Lyre`. */
+export interface PublicNode extends EventEmitter<LyreEvents> {
+  readonly clock: NodeClock
+  readonly device: Device | undefined
+  readonly uuid: Uuid
+  readonly name: string
+  readonly host: Host
+  readonly isSealed: boolean
+  readonly timeouts: Readonly<
+    Record<'evasiveTimeoutMs' | 'silentTimeoutMs' | 'expiredTimeoutMs', number>
+  >
+  random(): number
+  peer(uuid: Uuid): Peer | undefined
+  peers(): Peer[]
+  set(key: string, value: unknown): void
+  ownValues(): OwnValue[]
+}
