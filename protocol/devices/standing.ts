@@ -147,7 +147,10 @@ function grantedOf(id: string, isOwner: boolean, heads: readonly Entry<Grant>[])
   const common = (field: 'roles' | 'nodes'): string[] =>
     (first?.[field] ?? []).filter((word) => others.every((other) => other[field].includes(word)))
   return {
-    ...{ id, isOwner, roles: common('roles'), nodes: common('nodes') },
+    id,
+    isOwner,
+    roles: common('roles'),
+    nodes: common('nodes'),
     name: first?.name ?? `${OWNER}-${id.slice(0, SHORT_ID_DIGITS)}`,
     invitation: first?.invitation ?? '',
     heads: heads.map((head) => head.id),

@@ -121,10 +121,16 @@ export function readMachine(value: unknown): MachineValue | undefined {
   if (typeof series !== 'string' || !SERIES.test(series) || typeof name !== 'string')
     return undefined
   return {
-    ...{ series, name, hasCheck: hasCheck === true, hasTrial: hasTrial === true },
-    ...{ current: readKept(current), previous: readKept(previous) },
-    ...{ offered: readKept(offered), data: isData(data) ? data : undefined },
-    ...{ answer: readAnswer(answer), stop: readStop(stop) },
+    series,
+    name,
+    hasCheck: hasCheck === true,
+    hasTrial: hasTrial === true,
+    current: readKept(current),
+    previous: readKept(previous),
+    offered: readKept(offered),
+    data: isData(data) ? data : undefined,
+    answer: readAnswer(answer),
+    stop: readStop(stop),
     ...(floor !== undefined && { floor: readProof(floor) }),
   }
 }
@@ -156,7 +162,9 @@ function readAnswer(value: unknown): Answer | undefined {
   const { names, count, reason: why }: Record<string, unknown> = Object(aside)
   const hasAside = Array.isArray(names) && Number.isSafeInteger(count)
   return {
-    ...{ mark, state: known, reason: readReason(reason, ANSWER_LENGTH_MAX) },
+    mark,
+    state: known,
+    reason: readReason(reason, ANSWER_LENGTH_MAX),
     stage: readStage(stage),
     aside: hasAside
       ? {

@@ -295,9 +295,20 @@ export class LogCourier {
     const siblings = [...this.#readers.values()].filter((reader) => reader.uuid === uuid)
     if (siblings.length >= READERS_MAX) return undefined
     const reader: Reader = this.#former.get(key) ?? {
-      ...{ uuid, wish, bootMs: 0, marks: new Map(), window: new LogWindow(), unsaved: [] },
-      ...{ hasMet: false, number: 0, askedAt: -NEVER, unaskedBytes: 0 },
-      ...{ pausedUntil: -NEVER, doneCount: -1, sent: 0, dropped: 0 },
+      uuid,
+      wish,
+      bootMs: 0,
+      marks: new Map(),
+      window: new LogWindow(),
+      unsaved: [],
+      hasMet: false,
+      number: 0,
+      askedAt: -NEVER,
+      unaskedBytes: 0,
+      pausedUntil: -NEVER,
+      doneCount: -1,
+      sent: 0,
+      dropped: 0,
     }
     this.#former.delete(key)
     this.#readers.set(key, reader)
@@ -385,8 +396,15 @@ function isReading({ window }: Reader, now: number): boolean {
 function parcelOf(reader: Reader, run: LogRun, { entries }: Packed, instant: LogInstant): Parcel {
   const { node, epoch, name, beganAt } = run
   const message = encodeLogMessage({
-    ...{ type: 'batch', reader: reader.wish.reader, number: reader.number },
-    ...{ sentAt: instant.at, timeMs: instant.timeMs, node, epoch, name, entries },
+    type: 'batch',
+    reader: reader.wish.reader,
+    number: reader.number,
+    sentAt: instant.at,
+    timeMs: instant.timeMs,
+    node,
+    epoch,
+    name,
+    entries,
     ageMs: presentOf(run, reader, instant) - beganAt,
   })
   return { uuid: reader.uuid, message }

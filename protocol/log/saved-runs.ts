@@ -61,7 +61,12 @@ export function saveRuns(all: readonly DatedRun[]): SavedRuns {
   const firsts = chooseLatest(order, ({ safe }) => safe, LIMITS)
   return {
     runs: runs.map(({ node, name, epoch, beganAt, bootId, dates, levelBuffers }) => ({
-      ...{ node, name, epoch, beganAt, bootId, dates },
+      node,
+      name,
+      epoch,
+      beganAt,
+      bootId,
+      dates,
       levels: [...levelBuffers].map(([level, levelBuffer]) =>
         saveLevelBuffer(level, levelBuffer, firsts.get(levelBuffer)),
       ),

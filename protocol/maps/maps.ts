@@ -195,7 +195,10 @@ function readMessage(type: MapMessage['type'], reader: Reader, entries: () => En
   if (type === 'state') {
     const flags = reader.u8()
     const state = {
-      ...{ type, isHolder: (flags & HOLDER) > 0, isOpen: (flags & OPEN) > 0, root: readHash() },
+      type,
+      isHolder: (flags & HOLDER) > 0,
+      isOpen: (flags & OPEN) > 0,
+      root: readHash(),
       ...((flags & REPLY) > 0 && { isReply: true }),
       ...((flags & CHECKS) > 0 && { canCheck: true }),
     }

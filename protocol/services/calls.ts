@@ -107,8 +107,17 @@ export interface CallHead {
 
 /** The first byte of each type. */
 const CODES = {
-  ...{ call: 1, cancel: 2, more: 3 },
-  ...{ result: 4, error: 5, refusal: 6, stream: 7, value: 8, end: 9, services: 10, catalog: 12 },
+  call: 1,
+  cancel: 2,
+  more: 3,
+  result: 4,
+  error: 5,
+  refusal: 6,
+  stream: 7,
+  value: 8,
+  end: 9,
+  services: 10,
+  catalog: 12,
 } as const satisfies Readonly<Record<CallMessage['type'], number>>
 /** A call that may be sent again. */
 const IDEMPOTENT_CALL = 11
@@ -284,8 +293,11 @@ function read(reader: Reader, content: Frames): CallMessage | undefined {
     case 'error':
     case 'refusal':
       return {
-        ...{ type, id, running: reader.u32() },
-        ...{ code: reader.text1(), text: fromUtf8(reader.rest().subarray(0, ERROR_BYTES_MAX)) },
+        type,
+        id,
+        running: reader.u32(),
+        code: reader.text1(),
+        text: fromUtf8(reader.rest().subarray(0, ERROR_BYTES_MAX)),
       }
     default:
       return undefined

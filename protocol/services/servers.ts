@@ -55,7 +55,12 @@ export class Servers {
     const known = this.#servers.get(uuid)
     if (known === undefined && names.size === 0) return
     const server = known ?? {
-      ...{ uuid, services: new Set<string>(), others: 0, open: 0, openBytes: 0, isQuiet: false },
+      uuid,
+      services: new Set<string>(),
+      others: 0,
+      open: 0,
+      openBytes: 0,
+      isQuiet: false,
       chosenAt: -distance(this.#uuid, uuid),
     }
     this.#leave(server)

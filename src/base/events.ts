@@ -216,7 +216,9 @@ export const EVENT_NAMES: Readonly<Record<keyof LyreEvents, unknown>> = {
     LyreEvent['type'],
     true
   >),
-  ...{ start: true, heard: true, problem: true },
+  start: true,
+  heard: true,
+  problem: true,
 }
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })

@@ -245,7 +245,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
 
   #createDeviceParts(gate: Gate): readonly NodePart[] {
     return createDeviceParts(this, {
-      ...{ gate, givenName: this.#name, harmony: this.#harmony },
+      gate,
+      givenName: this.#name,
+      harmony: this.#harmony,
       openChannel: (channel) => this.#openChannels().open(channel, { joins: false }),
       send: (to, channel, message) => this.#openChannels().answer(to, channel, message),
       reconsider: () => {

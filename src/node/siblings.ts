@@ -148,8 +148,17 @@ export function optionsOfSibling(
   const { interfaces, ipv6, beaconPort, beaconIntervalMs, mailboxPorts } = parent
   const { evasiveTimeoutMs, silentTimeoutMs, expiredTimeoutMs, limits } = parent
   return {
-    ...{ name, headers, want, networkKey, ipv6, beaconPort, beaconIntervalMs },
-    ...{ evasiveTimeoutMs, silentTimeoutMs, expiredTimeoutMs, limits },
+    name,
+    headers,
+    want,
+    networkKey,
+    ipv6,
+    beaconPort,
+    beaconIntervalMs,
+    evasiveTimeoutMs,
+    silentTimeoutMs,
+    expiredTimeoutMs,
+    limits,
     beacon: parent.beacon && !lightweight,
     interface: interfaces,
     // A single port is taken by the parent.

@@ -35,7 +35,12 @@ export function openSocketDoor(lyre: PublicNode, parts: DoorParts): SocketNode {
   })
   let problemCount = 0
   return {
-    ...{ uuid, host, isSealed, timeouts, woke, addresses },
+    uuid,
+    host,
+    isSealed,
+    timeouts,
+    woke,
+    addresses,
     watch: (listener) => all([listen(lyre, 'start', listener), listen(lyre, 'stop', listener)]),
     addressOf: (other) =>
       other === uuid ? addresses()?.[0] : hostOf(lyre.peer(other)?.endpoint ?? ''),

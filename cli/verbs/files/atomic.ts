@@ -51,12 +51,15 @@ export class Atomic {
     this.#visit = visit
     this.#fetches = fetches
     this.#updates = updates(visit.lyre, group, {
-      ...{ to, accept, overwrite, bytesMax: max, trialMs: NO_LIMIT_MS },
-      ...{
-        trial: running('--then', then),
-        check: running('--check', check),
-        probationMs: probation,
-      },
+      to,
+      accept,
+      overwrite,
+      bytesMax: max,
+      trialMs: NO_LIMIT_MS,
+
+      trial: running('--then', then),
+      check: running('--check', check),
+      probationMs: probation,
       packages: settings.packages && (names.length === 0 || names),
       onUpdate: (update) => this.#show(update),
       onProgress: (progress, offer) => fetches.advance(offer, progress),

@@ -120,8 +120,11 @@ function run(
     const report = new RolloutReport(visit)
     const reading = showReading(visit)
     const stages = {
-      ...{ signal, expect: settings.expect, batch: settings.batch },
-      ...{ probationMs: settings.probation, waitMs: settings.wait },
+      signal,
+      expect: settings.expect,
+      batch: settings.batch,
+      probationMs: settings.probation,
+      waitMs: settings.wait,
       onRollout: report.look.bind(report),
     }
     const cancel = network.schedule(SILENCE_MS, () => {

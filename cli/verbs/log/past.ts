@@ -100,8 +100,12 @@ export class Past {
     if (sequence === undefined) return { run, track: undefined }
     const key = `${run.uuid} ${run.epoch} ${level}`
     const track = this.#tracks.get(key) ?? {
-      ...{ level, saved: new Ranges(), taken: new Ranges(), lost: new Ranges() },
-      ...{ last: 0, lastMs: Number.NEGATIVE_INFINITY },
+      level,
+      saved: new Ranges(),
+      taken: new Ranges(),
+      lost: new Ranges(),
+      last: 0,
+      lastMs: Number.NEGATIVE_INFINITY,
     }
     this.#tracks.set(key, track)
     const isRepeat =

@@ -42,8 +42,12 @@ export class Runs {
     if (uuid === undefined || epoch === undefined) return undefined
     const key = `${uuid} ${epoch}`
     const run = this.#runs.get(key) ?? {
-      ...{ uuid, epoch, fromMs: time, toMs: Number.NEGATIVE_INFINITY },
-      ...{ isSavedRestart: false, hasBegun: false },
+      uuid,
+      epoch,
+      fromMs: time,
+      toMs: Number.NEGATIVE_INFINITY,
+      isSavedRestart: false,
+      hasBegun: false,
     }
     this.#runs.set(key, run)
     run.fromMs = Math.min(run.fromMs, time)

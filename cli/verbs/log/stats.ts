@@ -206,8 +206,18 @@ class NodeStats {
     const measured = { count, minMs, meanMs: sumMs / Math.max(1, count), maxMs }
     const shares = { records, perSecond: Math.round(100 * rate) / 100, perSecondMax: peak }
     return {
-      ...{ id, name, fromMs, toMs, ...shares, levels, events },
-      ...{ lost, restarts, flaps, exits, offsetMs },
+      id,
+      name,
+      fromMs,
+      toMs,
+      ...shares,
+      levels,
+      events,
+      lost,
+      restarts,
+      flaps,
+      exits,
+      offsetMs,
       roundTrips: count === 0 ? null : measured,
       lagMaxMs,
     }

@@ -147,14 +147,16 @@ export class CapacityRunner {
       ...indent(warnings.map((warning) => `warning: ${warning}`)),
     ]
     this.#tell(lines, {
-      ...{ verdict: 'passed', scenario: this.#scenario, program: this.#program, seed: plan.seed },
-      ...{
-        countAt50: half ?? null,
-        countAt80: most ?? null,
-        wifi: plan.wifi,
-        assumptions,
-        warnings,
-      },
+      verdict: 'passed',
+      scenario: this.#scenario,
+      program: this.#program,
+      seed: plan.seed,
+
+      countAt50: half ?? null,
+      countAt80: most ?? null,
+      wifi: plan.wifi,
+      assumptions,
+      warnings,
     })
   }
 

@@ -89,7 +89,13 @@ export class ScenarioSubject implements Subject {
     const { verdict, twin, shrunk, difference } = outcome
     const { nodes, virtualSeconds, steps, digest, sometimes, warnings, failure, airtime } = verdict
     return {
-      ...{ ...head, nodes, virtualSeconds, steps, digest, sometimes, warnings },
+      ...head,
+      nodes,
+      virtualSeconds,
+      steps,
+      digest,
+      sometimes,
+      warnings,
       ...(verdict.plan.time !== undefined && { time: verdict.plan.time }),
       ...(airtime !== undefined && { airtime }),
       ...(twin !== undefined && { digests: [digest, twin.digest] }),

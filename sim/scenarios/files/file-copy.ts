@@ -110,7 +110,11 @@ export class FileCopy implements ProgramFileCopy<unknown> {
     const last = this.#last
     const life = new Life(
       {
-        ...{ name, index, node, options, ...this.#code },
+        name,
+        index,
+        node,
+        options,
+        ...this.#code,
         restarts: ++this.restarts,
         output: this.output,
         progress: this.#progress,

@@ -49,8 +49,20 @@ export function createProcess(machine: Machine, launch: Launch, more: object): N
   const execPath = '/usr/bin/node'
   let exitCode: unknown
   const own = Object.assign(new EventEmitter(), more, {
-    ...{ version, versions, release, features, config, nextTick, hrtime, uptime },
-    ...{ pid, ppid: 1, title: 'node', platform: 'linux', arch: 'arm64', execPath },
+    version,
+    versions,
+    release,
+    features,
+    config,
+    nextTick,
+    hrtime,
+    uptime,
+    pid,
+    ppid: 1,
+    title: 'node',
+    platform: 'linux',
+    arch: 'arm64',
+    execPath,
     argv: [execPath, launch.main, ...launch.args],
     argv0: 'node',
     execArgv: [],

@@ -232,7 +232,14 @@ function statsOf(entry: Entry): DiskStats {
         ? [0o120000, new TextEncoder().encode(entry.target).length]
         : [0o040000, 4_096]
   return {
-    ...{ size, mode: type | mode, mtimeMs, ctimeMs, ino, nlink, uid: USER, gid: USER },
+    size,
+    mode: type | mode,
+    mtimeMs,
+    ctimeMs,
+    ino,
+    nlink,
+    uid: USER,
+    gid: USER,
     isFile: () => entry instanceof FileEntry,
     isDirectory: () => entry instanceof FolderEntry,
     isSymbolicLink: () => entry instanceof LinkEntry,

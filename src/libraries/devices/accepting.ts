@@ -153,7 +153,10 @@ function joiningOf(host: Host, invitation: Invitation, options: AcceptOptions): 
   const isOurs = (key: NetworkKey): boolean =>
     formerKey === undefined || key.publicKey === formerKey.publicKey || secretsOf(key).length > 1
   return {
-    ...{ keyPath, deviceKey, formerKey, name: checkText('name', options.name) },
+    keyPath,
+    deviceKey,
+    formerKey,
+    name: checkText('name', options.name),
     check(network, key) {
       if (network !== invitation.network) {
         throw new PairingError(

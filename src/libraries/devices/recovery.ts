@@ -186,7 +186,9 @@ export class Recovery {
       .filter(({ isOwner }) => isOwner)
       .map(({ id }) => id)
     return {
-      ...{ type: 'base', generation, isEnforced: list.standing.isEnforced },
+      type: 'base',
+      generation,
+      isEnforced: list.standing.isEnforced,
       owners: [...new Set([...owners.filter((id) => !lost.includes(id)), own])],
       kept: kept.map(({ id }) => id),
     }

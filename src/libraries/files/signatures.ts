@@ -103,7 +103,8 @@ export class OfferSignatures {
     return {
       ...withSignedFacts(value, signed),
       from: this.rights.nameOf(signerOf(signed), signed.from).slice(0, TITLE_LENGTH_MAX),
-      ...{ source, turn: source ? value.turn : undefined },
+      source,
+      turn: source ? value.turn : undefined,
     }
   }
 

@@ -73,12 +73,12 @@ export class MapConfirmations {
       if (isOver) return
       const names = namesOf()
       round = {
-        ...{
-          number: ++this.#number,
-          beganAt: this.#context.clock.now(),
-          names: names && new Set(names),
-        },
-        ...{ asked: new Set(), confirmed: new Set(), isSlow: false },
+        number: ++this.#number,
+        beganAt: this.#context.clock.now(),
+        names: names && new Set(names),
+        asked: new Set(),
+        confirmed: new Set(),
+        isSlow: false,
       }
       this.#rounds.add(round)
       this.ask()

@@ -231,7 +231,10 @@ export class OpenMap extends Opened<MapEvents> implements SharedMap {
     let keys = 0
     for (const entry of table.entries()) keys += Number(hasValue(entry))
     return {
-      ...{ name: this.name, keys, tombstones: table.keyCount - keys, bytes: table.valueBytes },
+      name: this.name,
+      keys,
+      tombstones: table.keyCount - keys,
+      bytes: table.valueBytes,
       stranded: table.stranded.size,
       holders: scope.isClosed ? [] : this.#confirmations.holderNames(),
       isCaughtUp: this.#replica.isCaughtUp && !this.#isAhead,

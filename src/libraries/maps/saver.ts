@@ -62,7 +62,8 @@ export class Saver {
     this.#alarm.clear()
     try {
       const saving = this.#file.save({
-        ...{ mustReplace, isIdle },
+        mustReplace,
+        isIdle,
         reading: clock.reading(),
         changed: [...[...keys].flatMap((key) => table.get(key) ?? []), ...own],
         all: () => [...table.entries(), ...own],

@@ -103,7 +103,8 @@ export function openConnection(
       const accepted = new Accepted(scope, context, { client, limits: properties, size, destroy })
       open = accepted
       keepAlive(scope, {
-        ...{ client, serverKeepAlive: properties.serverKeepAlive },
+        client,
+        serverKeepAlive: properties.serverKeepAlive,
         unconfirmedBytes: () => accepted.unconfirmedBytes,
         handleSilence(ms) {
           const error = new Error(`nothing has arrived for ${ms / 1_000} s`)

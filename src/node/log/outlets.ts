@@ -63,7 +63,9 @@ export class LogOutlets {
     this.#lastWords =
       node.file &&
       new LastWords(node.file, {
-        ...{ own, courier, clock: host.clock },
+        own,
+        courier,
+        clock: host.clock,
         instant: () => this.sender.clock.read(),
         bootId: () => node.bootId(),
         sooner: () => node.sooner(),

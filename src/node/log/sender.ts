@@ -83,8 +83,14 @@ export class LogSender {
     const { timeMs, at: beganAt } = this.clock.read()
     const { epoch = timeMs } = options
     this.#publisher = new LogPublisher({
-      ...{ node, name, level: numberOf(level), epoch, beganAt },
-      ...{ recordsMax, bytesMax, collectorsMax: COLLECTORS_MAX },
+      node,
+      name,
+      level: numberOf(level),
+      epoch,
+      beganAt,
+      recordsMax,
+      bytesMax,
+      collectorsMax: COLLECTORS_MAX,
     })
     this.#connections = new ServiceConnections(
       host,

@@ -262,7 +262,11 @@ export async function openPairingAt(
   options: PairingOptions,
 ): Promise<Pairing> {
   refuseUnknownOptions('openPairing()', options, {
-    ...{ networkKey: true, deviceKey: true, as: true, roles: true, nodes: true },
+    networkKey: true,
+    deviceKey: true,
+    as: true,
+    roles: true,
+    nodes: true,
     replace: true,
     forMs: true,
     ...NETWORK_OPTIONS,
@@ -337,7 +341,9 @@ export async function pairAt(
     from: true,
     name: true,
     formerKey: true,
-    ...{ saveTo: true, deviceKey: true, onAdmitted: true },
+    saveTo: true,
+    deviceKey: true,
+    onAdmitted: true,
     timeoutMs: true,
     ...NETWORK_OPTIONS,
     signal: true,
@@ -358,7 +364,10 @@ export async function pairAt(
   const node = await createPairingNode(place, options)
   const { ciphers, host, lyre } = node
   const newcomer = new PairingNewcomer({
-    ...{ ciphers, uuid: lyre.uuid, code, from },
+    ciphers,
+    uuid: lyre.uuid,
+    code,
+    from,
     name: name ?? lyre.name,
     until: host.clock.now() + timeoutMs,
   })

@@ -135,7 +135,10 @@ export class Gate {
     const prover = { prove: this.#host.prove, notary, list, ...own }
     const pass = new Pass(this, (claim) => this.#admits(claim) && (terms.permits?.(claim) ?? true))
     const mechanism = new DeviceMechanism({
-      ...{ inner, side, prover, isContact: terms.isContact ?? false },
+      inner,
+      side,
+      prover,
+      isContact: terms.isContact ?? false,
       judge: (claim) => {
         this.#handleMet(claim)
         if (!pass.issue(claim)) throw new Refusal(GATE_RULE, REASON, REASON)

@@ -202,9 +202,11 @@ export class Membership implements NodePart<{ readonly security: SecurityDiagnos
     const keyPair = pairs[index % pairs.length] as DatedPair
     const isValid = pairs.length > 1 ? () => this.#isValid(keyPair) : undefined
     const client = new CurveClient({
-      ...{ ciphers, allocate: this.#host.allocate },
+      ciphers,
+      allocate: this.#host.allocate,
       ...(this.gate?.guard({ inner, isValid }, 'client', terms) ?? { inner, isValid }),
-      ...{ keyPair, serverKey: keyPair.publicKey },
+      keyPair,
+      serverKey: keyPair.publicKey,
     })
     if (pairs.length > 1) {
       if (this.#attempts.size >= ATTEMPTS_MAX) this.#attempts.clear()
@@ -226,7 +228,10 @@ export class Membership implements NodePart<{ readonly security: SecurityDiagnos
     const isValid =
       keyPairs.length > 1 ? () => theirs === undefined || this.#isValid(theirs) : undefined
     return new CurveServer({
-      ...{ ciphers, allocate: this.#host.allocate, keyPairs, clients },
+      ciphers,
+      allocate: this.#host.allocate,
+      keyPairs,
+      clients,
       ...(this.gate?.guard({ inner, isValid }, 'server', terms) ?? { inner, isValid }),
     })
   }

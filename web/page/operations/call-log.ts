@@ -62,8 +62,13 @@ export class CallLog {
     const invoke: Invocation = { ...request, id, isConfirmed: this.doubtsAbout(request).length > 0 }
     const last = { json: JSON.stringify(request), at: performance.now(), doubts: [] }
     const call: LoggedCall = {
-      ...{ id, request, nodeName, at: Date.now() },
-      ...{ state: 'waiting', values: [], valueCount: 0 },
+      id,
+      request,
+      nodeName,
+      at: Date.now(),
+      state: 'waiting',
+      values: [],
+      valueCount: 0,
     }
     const forgotten = this.calls.filter((each) => !isOpen(each)).slice(ENDED_MAX - 1)
     this.calls = [call, ...this.calls.filter((each) => !forgotten.includes(each))]

@@ -85,7 +85,10 @@ export class ChangeLog {
   #entryOf(key: string, { writer, writtenAt, expiresAt }: Change): ChangedEntry {
     const value = this.map.get(key)
     return {
-      ...{ key, value, writer, writtenAt },
+      key,
+      value,
+      writer,
+      writtenAt,
       ...(value instanceof Uint8Array && { isBytes: true }),
       ...(expiresAt !== undefined && { expiresInMs: expiresAt - this.#clock.uptime() }),
     }

@@ -16,8 +16,14 @@ const LINES = field(
 /** Checks a `SceneQuery`. */
 export const SCENE_QUERY: Field = objectOf({
   optional: {
-    ...{ node: TEXT, group: TEXT, table: CURSOR, lines: LINES },
-    ...{ at: TIME, step: COUNT, move: MOVE, withMessages: BOOLEAN },
+    node: TEXT,
+    group: TEXT,
+    table: CURSOR,
+    lines: LINES,
+    at: TIME,
+    step: COUNT,
+    move: MOVE,
+    withMessages: BOOLEAN,
   },
 })
 

@@ -21,8 +21,14 @@ import { SCENE_QUERY } from '../scenes/scene-query.ts'
 
 const METHODS_MAX = 1_024
 const STEPS: Readonly<Record<CallStep['step'], true>> = {
-  ...{ call: true, taken: true, cancel: true },
-  ...{ result: true, stream: true, value: true, end: true, error: true },
+  call: true,
+  taken: true,
+  cancel: true,
+  result: true,
+  stream: true,
+  value: true,
+  end: true,
+  error: true,
 }
 
 const STEP = field(

@@ -51,7 +51,11 @@ export function descriptorFunctions(machine: Machine) {
   }
 
   return {
-    ...{ open, close, read, write, fsync },
+    open,
+    close,
+    read,
+    write,
+    fsync,
     fdatasync: fsync,
     ftruncate: (fd: number, bytes = 0) => call('ftruncate', fd - FD_BASE, Math.max(0, bytes)),
     fchown: (fd: number, uid: number, gid: number) => call('fchown', fd - FD_BASE, uid, gid),

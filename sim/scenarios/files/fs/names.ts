@@ -23,7 +23,10 @@ export function nameFunctions(machine: Machine) {
   const dater = (name: 'utimes' | 'lutimes') => (path: unknown, atime: unknown, mtime: unknown) =>
     call(name, pathOf(path), secondsOf(atime), secondsOf(mtime))
   return {
-    ...{ access, opendir, mkdir, rm },
+    access,
+    opendir,
+    mkdir,
+    rm,
     *readdir(path: unknown, options?: unknown): Steps<unknown[]> {
       const found = yield* readdir(path, options)
       if (optionsOf(options).encoding !== 'buffer') return found
@@ -107,7 +110,11 @@ function* opendir(given: unknown, options?: unknown): Steps<object> {
     return result
   }
   return {
-    ...{ path: pathOf(given), readSync, closeSync, read: later(readSync), close: later(closeSync) },
+    path: pathOf(given),
+    readSync,
+    closeSync,
+    read: later(readSync),
+    close: later(closeSync),
     async *[Symbol.asyncIterator]() {
       yield* entries.splice(0)
     },

@@ -78,17 +78,21 @@ export async function runDeploy(
       stage: 'staged',
     } as const
     const value = {
-      ...{
-        ...version,
-        name,
-        from: lyre.name.slice(0, TITLE_LENGTH_MAX),
-        at: Math.max(0, lyre.clock.wall()),
-      },
-      ...{ source: true, held: snapshot ? version.pieces : 0, full: false, release, turn: [] },
+      ...version,
+      name,
+      from: lyre.name.slice(0, TITLE_LENGTH_MAX),
+      at: Math.max(0, lyre.clock.wall()),
+      source: true,
+      held: snapshot ? version.pieces : 0,
+      full: false,
+      release,
+      turn: [],
     }
     const content = {
       key: past.keys[0] ?? offerKey(usualSeries(lyre, store.hash, name), group),
-      ...{ group, value: outdo(value, past.editions), read: snapshot?.read },
+      group,
+      value: outdo(value, past.editions),
+      read: snapshot?.read,
       manifest: snapshot?.manifest ?? new Uint8Array(),
       release: store.release,
     }

@@ -97,7 +97,10 @@ export class Deployment {
       holders: hub.progressOf(key, id),
     }))
     this.#holding = {
-      ...{ key, manifest, value, release },
+      key,
+      manifest,
+      value,
+      release,
       held: read ? PieceSet.full(value.pieces) : new PieceSet(value.pieces),
       read: async (piece) => read && this.#watchRead(read(piece)),
     }

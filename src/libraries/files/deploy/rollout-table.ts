@@ -125,8 +125,14 @@ export class RolloutTable {
       const state = answer?.state ?? (former?.state === 'failed' ? 'failed' : 'waiting')
       const isWhole = state === 'trying' || state === 'done'
       this.#rows.set(place, {
-        ...{ peer, state, isHere: true, isStaged: true, hasCheck: value.hasCheck },
-        ...{ version: value.current?.id, reason: answer?.reason, stage: answer?.stage },
+        peer,
+        state,
+        isHere: true,
+        isStaged: true,
+        hasCheck: value.hasCheck,
+        version: value.current?.id,
+        reason: answer?.reason,
+        stage: answer?.stage,
         progress: isWhole ? 1 : state === 'fetching' ? (members.get(peer.uuid)?.progress ?? 0) : 0,
         putAside: answer?.aside ?? former?.putAside,
         number: former?.number ?? ++this.#count,
@@ -236,7 +242,13 @@ function otherOf({
   isDiskFull,
 }: FleetMember): RolloutMachine {
   return {
-    ...{ peer, isHere, version, progress, isStaged: false, hasCheck: false, putAside: undefined },
+    peer,
+    isHere,
+    version,
+    progress,
+    isStaged: false,
+    hasCheck: false,
+    putAside: undefined,
     state: state === 'behind' ? 'waiting' : state,
     reason: isDiskFull ? 'its disk is full' : failure?.reason,
   }

@@ -111,7 +111,15 @@ export async function planTree(store: FileStore, succession: Succession): Promis
       !data.has(name) && !isWithin(name, taken) && !moved.includes(databaseOf(name) ?? ''),
   )
   return {
-    ...{ shipped, written, former: entries, copied, moved, same, inTheWay, before, data },
+    shipped,
+    written,
+    former: entries,
+    copied,
+    moved,
+    same,
+    inTheWay,
+    before,
+    data,
     shared: new DataPaths([...before.paths, ...paths]),
     carried: new DataPaths(carried),
   }

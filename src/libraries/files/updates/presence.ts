@@ -79,7 +79,11 @@ export class Presence {
     const facts = { name, from, at, replaces, release, signed, source: false, full: false }
     const value = { ...size, ...facts, held: content.held.size }
     const holding: Holding = {
-      ...{ key, value, manifest: content.manifest, held: content.held, isKept: true },
+      key,
+      value,
+      manifest: content.manifest,
+      held: content.held,
+      isKept: true,
       read: (piece) => content.read(piece),
       release: (piece) => content.release(piece),
     }
@@ -108,9 +112,16 @@ export class Presence {
     const stop = stopOf(state, hub.lyre.name)
     if (stop !== undefined) hub.editions.stop(stop)
     const value = readMachine({
-      ...{ series: seriesOf(state.key), name: state.name, hasCheck, hasTrial, answer, stop },
-      ...{ current: keptOf(state.current), previous: keptOf(state.previous) },
-      ...{ offered: keptOf(state.offered), data: state.data },
+      series: seriesOf(state.key),
+      name: state.name,
+      hasCheck,
+      hasTrial,
+      answer,
+      stop,
+      current: keptOf(state.current),
+      previous: keptOf(state.previous),
+      offered: keptOf(state.offered),
+      data: state.data,
       floor: hub.signatures.floorOf(state.name, 'update', state.proofs),
     })
     const said = { key: machineKey(this.#place, group), text: JSON.stringify(value) }

@@ -373,7 +373,10 @@ export class Trees {
     return planTree(this.#home.store, {
       manifest: arrival.manifest,
       left,
-      ...{ data, named: release?.data, notData: release?.notData, carried },
+      data,
+      named: release?.data,
+      notData: release?.notData,
+      carried,
       inherits: release !== undefined && carriesAll(state),
     })
   }

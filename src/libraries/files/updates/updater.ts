@@ -340,7 +340,9 @@ export class Updater {
     if (state === 'returning') offer?.close()
     if (!isIdle) {
       fleetOf(hub.lyre).say(key, {
-        ...{ state: isEnd ? state : pending ? 'trying' : 'fetching', id, has },
+        state: isEnd ? state : pending ? 'trying' : 'fetching',
+        id,
+        has,
         to: options.to,
         isFinal: failureOf(this.state, id) !== undefined,
         reason: error?.message,

@@ -345,15 +345,14 @@ export class Updates {
     const options = this.#options
     const { store } = this.#tools
     const context = {
-      ...{
-        hub: this.#hub,
-        options,
-        scope: run.scope,
-        store,
-        hasCheck: options.check !== undefined,
-        hasTrial: options.trial !== undefined,
-      },
-      ...{ path: store.join(options.to, home), status: run.status.of(home, state) },
+      hub: this.#hub,
+      options,
+      scope: run.scope,
+      store,
+      hasCheck: options.check !== undefined,
+      hasTrial: options.trial !== undefined,
+      path: store.join(options.to, home),
+      status: run.status.of(home, state),
       report: (update: Update) => this.#report(update),
     }
     const updater = new Updater(context, new Versions(this.#tools, options.to, home), state)
