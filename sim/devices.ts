@@ -1,4 +1,4 @@
-// A network with a key for each device. Its files are put on the virtual disks from outside, in place of a pairing.
+// Sets up a simulated network with a key for each device. It writes the files directly to the virtual disks, instead of pairing.
 
 import { toHex } from '../protocol/base/bytes.ts'
 import { signEntry } from '../protocol/devices/entries.ts'
@@ -32,7 +32,7 @@ export interface SimulatedDevicesOptions {
 export interface SimulatedDevice {
   /** Its roles, which may include `owner`. Default: none. */
   readonly roles?: readonly string[] | undefined
-  /** The names that its nodes may have beside that of the device. Default: none. */
+  /** The names that its nodes may use in addition to the device's name. Default: none. */
   readonly nodes?: readonly string[] | undefined
 }
 
@@ -70,7 +70,7 @@ export async function createDevices(
     prove: mix,
   })
   const home = machineOf(name)
-  // A whole host would be a process, which keeps its machine on when the last node crashes.
+  // A partial host: a real one would count as a process, and keep its machine powered on after the last node crashes.
   const host = { ...home, ciphers: async (): Promise<Ciphers> => ciphers } as Host
   const { recoveryKey } = await initDevicesAt(host, { networkKey: KEY_PATH, name, enforce })
   writeKeyFile(home.storage, KEY_PATH, networkKey)
@@ -117,7 +117,7 @@ function appoint(owner: OwnDevice, recovery: SigningPair, id: string, isOwner: b
   folder.write(list.entries.values())
 }
 
-/** Its writes are synced, and take no virtual time. */
+/** A Storage on a simulated disk. Its writes are durable at once, and take no virtual time. */
 function storageOf(disk: SimulatedDisk): Storage {
   return {
     date: () => 0,

@@ -38,7 +38,7 @@ export class NodeCreator {
   readonly #fidelity: 'wire' | 'message'
   #nodeCount = 0
 
-  /** The creator of a process. */
+  /** The NodeCreator of the simulation that a process belongs to. */
   static of({ network }: Process): NodeCreator {
     return creators.get(network) as NodeCreator
   }
@@ -66,7 +66,7 @@ export class NodeCreator {
     }
   }
 
-  /** Creates a further node in a process. Faults reach it through the first node, so it is not among `nodes`. */
+  /** Creates another node in an existing process. It is not listed in `nodes`, because faults reach it through the first node. */
   createIn(process: Process, options: LyreOptions, uuid?: Uuid): SimulatedNodeRecord {
     const record = this.#createNode(process, options, uuid)
     this.nodes.delete(record.lyre as Lyre)
@@ -111,13 +111,13 @@ export class NodeCreator {
     return record
   }
 
-  /** @param purpose gives the host random numbers of its own. */
+  /** @param purpose the label from which the host's own stream of random numbers is forked. */
   #createHost(process: Process, purpose: string): Host {
     const random = this.#random.fork(purpose)
     return withApplication(createHost(process, { random, surface: this.#loop.fail }), process)
   }
 
-  /** Creates a process. If its machine was off, connections to it may continue. */
+  /** Creates a process. If its machine was down, stalled connections are retried. */
   #createProcess(machine: SimulatedMachine): Process {
     if (this.isStopped) throw new UsageError('the simulation has stopped')
     const wasUp = machine.up

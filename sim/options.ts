@@ -24,8 +24,8 @@ export interface SimulationOptions {
   /** Whether connections, and datagrams to a single machine, can go from one subnet to another. Default: true. */
   readonly routed?: boolean
   /**
-   * Gives each subnet an access point, whose air all its machines share: `'g'`, `'n'`, or settings. Links then have no latency of
-   * their own by default. Default: cables.
+   * Gives each subnet a WiFi access point, whose airtime all its machines share: `'g'`, `'n'`, or settings. Links then have no latency of
+   * their own by default. Default: wired links.
    */
   readonly wifi?: WifiOption | undefined
   /** What the wall clocks show at the beginning, in milliseconds since 1970. Default: 1 January 2026, 00:00 UTC. */
@@ -65,7 +65,7 @@ export function checkOptions(options: SimulationOptions): void {
   checkType('routed', routed, 'boolean')
 }
 
-/** Warns of misspelt callbacks. Other fields are the object's own state, and an instance of a class may also keep functions there. */
+/** Warns of misspelt callbacks. It skips fields that are not functions, and class instances, which may have other functions too. */
 export function warnOfUnknownCallbacks<Callbacks extends object>(
   call: string,
   given: Callbacks,

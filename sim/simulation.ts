@@ -125,7 +125,7 @@ export class Simulation {
   }
 
   /**
-   * How much of the air was used since the subnet was created, or since the last reset.
+   * How much WiFi airtime was used since the subnet was created, or since the last reset.
    * @param options `subnet`: default: the one with the highest mean. `reset`: whether a new measurement begins now, on that subnet
    * or else on all.
    * @throws UsageError without the option `wifi`, or if there is no such subnet.
@@ -190,8 +190,8 @@ export class Simulation {
   }
 
   /**
-   * Draws the key of a sealed network from the seed, like createNetworkKey() of `lyre`. Use it only in simulations: everybody can
-   * compute it.
+   * Derives the key of an encrypted network from the seed, like createNetworkKey() of `lyre`. Use it only in simulations, because anyone
+   * can compute it.
    */
   async createNetworkKey(): Promise<NetworkKey> {
     return drawSimulatedKey(this.#keys)
@@ -225,9 +225,9 @@ export class Simulation {
 
   /**
    * Ends a node without a goodbye. Its pending promises never settle.
-   * @param options `by`: `power` (the default): the machine loses power, so its connections end without a sign, and its disk may
-   * lose what was not synced. If other nodes run on the machine, it stays on for them; cutPower() ends all. `kill`: only the
-   * process ends, the system closes its connections, and the disk keeps all writes.
+   * @param options `by`: `power` (the default): the machine loses power, so its connections end without FIN or RST, and its disk may lose
+   * what was not synced. If other nodes run on the machine, it stays on for them; cutPower() ends all. `kill`: only the process ends, the
+   * system closes its connections, and the disk keeps all writes.
    */
   crash(lyre: Lyre, options: { readonly by?: 'power' | 'kill' } = {}): void {
     warnOfUnknownOptions(undefined, 'crash()', options, { by: true })
@@ -350,8 +350,8 @@ export class Simulation {
   /**
    * Changes the address of a node's machine, as DHCP or another network does. The node notices it within some seconds.
    * @param address an address on one of the subnets. Default: a free one on the same subnet.
-   * @param options `from`: the address to replace, if the machine has several. Default: the first. `reset`: whether both sides of
-   * existing connections get an error. Default: false: these connections end without a sign.
+   * @param options `from`: the address to replace, if the machine has several. Default: the first. `reset`: whether both sides of existing
+   * connections get an error. Default: false: these connections just go silent.
    * @returns the new address.
    */
   moveTo(

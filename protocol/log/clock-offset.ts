@@ -6,7 +6,7 @@ import { NEVER } from '../base/time.ts'
 /** A clock that is before this time, in 2020, has never been set. */
 export const CLOCK_SET_MS_MIN = 1_577_836_800_000
 
-/** The estimate is the lowest sample within one to two of these. */
+/** The estimate is the lowest sample of the current and the previous window of this length. */
 const WINDOW_MS = 60_000
 
 /** What to add to a time of a node, to get that of the collector. */

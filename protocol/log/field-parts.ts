@@ -1,5 +1,5 @@
-// Reads any value of a program as parts that JSON can hold: literals, strings, and branches with more parts. It reads only what is
-// asked for, so a huge value costs little. It never throws, whatever the getters and proxies of the program do.
+// Converts any value of a program to a tree that JSON can hold: literals, strings, and branches with more parts. It reads lazily, so a huge
+// value costs little. It never throws, whatever the getters and proxies of the program do.
 // Spec: log.md 4.4.
 
 /** Limits for fields: bytes of JSON, number of values, and depth (log.md 4.3). */
@@ -25,11 +25,11 @@ interface Contents {
   readonly entries: readonly Entry[]
   /** The number of all entries. */
   readonly count: number
-  /** Stands for the contents where there is no room for them. */
+  /** A placeholder that replaces the contents if they do not fit. */
   readonly summary: string
 }
 
-/** The way from the fields to a value. */
+/** The ancestors of a value, to detect cycles and limit the depth. */
 interface Path {
   readonly parents: readonly object[]
   /** Each object is read once, however many others refer to it. */

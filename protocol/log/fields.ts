@@ -1,5 +1,5 @@
-// Writes the fields of a record as JSON within the limits that collectors enforce. If they are too large, they share the room
-// equally: the small ones stay whole, and the large ones are shortened and marked.
+// Writes the fields of a record as JSON within the limits that collectors enforce. Fields that are too large share the size budget equally:
+// the small ones stay whole, and the large ones are truncated and marked with an ellipsis.
 // Spec: log.md 4.3 and 4.4.
 
 import { utf8 } from '../base/bytes.ts'
@@ -15,7 +15,7 @@ import {
 /** Data that an application adds to a log text. It may also have errors, maps, sets and bytes. */
 export type LogFields = Readonly<Record<string, unknown>>
 
-/** What a part takes, or may take. */
+/** The size of a part, or its budget. */
 interface Size {
   values: number
   bytes: number
@@ -23,9 +23,9 @@ interface Size {
 
 /** The object around the fields is not one of their values. */
 const ROOM: Size = { values: FIELDS_VALUES_MAX + 1, bytes: LOG_FIELDS_BYTES_MAX }
-/** Room for any number, and for the mark of what is left out. */
+/** Enough for any number, and for a truncation marker. */
 const MARK_BYTES = 32
-/** A list rather shortens so many items than leaves them out. */
+/** A list keeps this many items by truncating them. Later items are omitted unless they fit whole. */
 const ITEMS_MIN = 8
 
 /** Converts fields to JSON. It never throws, and shortens only what is too large (log.md 4.4). */
@@ -38,7 +38,7 @@ export function jsonFor(fields: LogFields | undefined): string {
   return fit(isObject ? part : partOf({ value: fields }), ROOM)
 }
 
-/** The JSON of fields that are few, short and flat. Nearly all fields are. */
+/** The fast path for fields that are few, short and flat, as nearly all are. Undefined for other fields. */
 function plainJsonOf(fields: LogFields): string | undefined {
   try {
     if (Object.getPrototypeOf(fields) !== Object.prototype) return undefined
@@ -78,7 +78,7 @@ function write(part: Part): string {
   )
 }
 
-/** Puts the JSON of the first entries together, and marks the rest. */
+/** Joins the JSON of the first entries, and adds a marker with the count of omitted ones. */
 function join({ contents }: Branch, jsons: readonly string[]): string {
   const { isList, entries, count } = contents
   const restCount = count - jsons.length
@@ -113,13 +113,13 @@ function bytesOf(value: Exclude<Part, Branch>): number {
   return /^[ -~]*$/.test(json) ? json.length : utf8(json).length
 }
 
-/** The bytes of an entry beside its value: the key, and a comma or the closing bracket. */
+/** The overhead of an entry in addition to its value: the key, and a comma or the closing bracket. */
 function frameBytesOf({ contents }: Branch, index: number): number {
   return contents.isList ? 1 : bytesOf(contents.entries[index]?.[0] ?? '') + 2
 }
 
 function fitString(text: string, bytesMax: number): string {
-  // A slice must not end in the first half of a character.
+  // Do not cut between the halves of a surrogate pair.
   const cutAt = (length: number) => text.slice(0, length).replace(/[\ud800-\udbff]$/, '') + ELLIPSIS
   let [low, high] = [0, Math.min(text.length, bytesMax)]
   while (low < high) {
@@ -142,7 +142,7 @@ function fitBranch(branch: Branch, room: Size): string {
   )
   const fitAt = (index: number, bytes: number) =>
     fit(branch.at(index), { values: values[index] as number, bytes })
-  // Only its JSON shows how many bytes a part needs that has too many values.
+  // A part with too many values gets truncated, so its size in bytes is known only after serializing it.
   const wanted = sizes.map((size, index) =>
     values[index] === size.values ? undefined : fitAt(index, room.bytes),
   )
@@ -176,7 +176,7 @@ function chooseEntries(branch: Branch, room: Size): Size[] {
   return sizes
 }
 
-/** Divides a total equally. What a small need leaves goes to the larger ones. */
+/** Max-min fair sharing: divides a total equally, and gives what the small needs leave over to the larger ones. */
 function share(needs: readonly number[], total: number): number[] {
   const shares: number[] = []
   let rest = total

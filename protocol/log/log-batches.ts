@@ -1,4 +1,4 @@
-// The messages by which logs go over the contact of two Lyre nodes.
+// The messages that carry logs over the session (`contact`) between two Lyre nodes.
 // Spec: log.md 7.
 
 import { bytesToUuid, cut, Reader, type Uuid, uuidToBytes, Writer } from '../base/bytes.ts'
@@ -8,31 +8,31 @@ import { LOG_LEVELS } from './log.ts'
 
 /** With this header, a node says that the collector of its header X-ZRELOG also takes records in the channel. */
 export const LOG_CHANNEL_HEADER = 'lyre-collector'
-/** What a message has beside its entries, at most: its own head, the header of a WHISPER and the mark of the channel. */
+/** The maximum overhead of a message in addition to its entries: its own header, that of a WHISPER, and the channel prefix. */
 export const BATCH_HEAD_BYTES = 400
-/** What an entry has beside its record, at most. */
+/** The maximum overhead of an entry in addition to its record. */
 export const ENTRY_HEAD_BYTES = 26
 
-/** What a collector wants of a node, and what it has got. */
+/** A collector's subscription to the log of a node. It also acknowledges batches. */
 export interface LogWish {
   readonly type: 'wish'
   /** Tells apart the collectors of one node. */
   readonly reader: number
-  /** The least severe level. 0 ends the wish. */
+  /** The least severe level. 0 unsubscribes. */
   readonly level: number
-  /** Whether it saves the records. Otherwise it only looks. */
+  /** Whether the collector saves the records. False for a viewer. */
   readonly keeps: boolean
-  /** The largest message that it takes. */
+  /** The largest message that the collector accepts. */
   readonly bytesMax: number
-  /** Its clock, in milliseconds since 1970. */
+  /** The collector's wall clock, in milliseconds since 1970. */
   readonly timeMs: number
-  /** The number of a batch up to which it has received all, or 0. */
+  /** A cumulative acknowledgement: the collector has received all batches up to this number. 0 acknowledges none. */
   readonly confirmed: number
   /** The same for the batches that it has saved. */
   readonly kept: number
 }
 
-/** A record, or the place of records that the node no longer has. `ageMs` is the time from the last of them to the batch. */
+/** A record, or a gap in place of records that the node no longer has. `ageMs` is the age of the last one when the batch is sent. */
 export type BatchEntry =
   | { readonly type: 'record'; readonly ageMs: number; readonly octets: Uint8Array }
   | {
@@ -47,11 +47,11 @@ export type BatchEntry =
 export interface LogBatch {
   readonly type: 'batch'
   readonly reader: number
-  /** 0 if the node wants no confirmation of this batch. That of a later one covers it. */
+  /** 0 if the node wants no acknowledgement of this batch. Acknowledging a later batch covers this one too. */
   readonly number: number
   /** When it was sent, by the uptime of the node. */
   readonly sentAt: number
-  /** The same by its clock. */
+  /** When it was sent, by the wall clock of the node. */
   readonly timeMs: number
   readonly node: Uuid
   readonly epoch: number
@@ -61,7 +61,7 @@ export interface LogBatch {
   readonly entries: readonly BatchEntry[]
 }
 
-/** `offer`: a node has begun to log, and asks for wishes. */
+/** `offer`: a node has begun to log, and invites collectors to subscribe. */
 export type LogMessage = LogWish | LogBatch | { readonly type: 'offer' }
 
 const RULE = 'log.md 7.1'
@@ -69,7 +69,7 @@ const [WISH, BATCH, OFFER] = [1, 2, 3]
 const [RECORD, GAP] = [1, 2]
 /** The end of the year 9999. */
 const MS_MAX = 253_402_300_799_999
-/** The place of the level in a record (log.md 2.4). */
+/** The byte offset of the level in a record (log.md 2.4). */
 const LEVEL_AT = 3
 
 /** Whether an entry is an error or a warning, which a collector saves soon. */
@@ -77,7 +77,7 @@ export function isSevere(entry: BatchEntry): boolean {
   return entry.type === 'record' && Number(entry.octets[LEVEL_AT]) <= LOG_LEVELS.warning
 }
 
-/** Times are rounded, and kept within what the wire has. */
+/** Times are rounded, and clamped to the range of the wire format. */
 export function encodeLogMessage(message: LogMessage): Uint8Array {
   const writer = new Writer()
   if (message.type === 'offer') return writer.u8(OFFER).finish()
@@ -97,7 +97,7 @@ export function encodeLogMessage(message: LogMessage): Uint8Array {
   return writer.finish()
 }
 
-/** @returns undefined for a kind of a later version. @throws WireError */
+/** @returns undefined for an unknown message type, which comes from a later version. @throws WireError */
 export function decodeLogMessage(bytes: Uint8Array): LogMessage | undefined {
   const from = new Reader(bytes, RULE)
   const kind = from.u8()

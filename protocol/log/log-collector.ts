@@ -69,7 +69,7 @@ export type CollectedEvent =
       readonly count: number
       readonly epoch: number
     }
-  /** The node, or one with its stable id, counts from the beginning again. Records after its last one may be missing. */
+  /** The node, or one with its stable id, has restarted its sequence numbers. Records from the end of its previous run may be missing. */
   | {
       readonly type: 'restart'
       readonly node: LoggingNode
@@ -106,7 +106,7 @@ export interface LoggingNodeDiagnostics extends LoggingNode {
  */
 export type LogRefusal = 'malformed' | 'later' | 'doubled' | 'foreign' | 'duplicate'
 
-/** If a clock differs by more from what was expected, it was set. */
+/** A clock that is off from its expected time by more than this has been stepped. */
 const JUMP_MS = 1_000
 /** How many gaps of one level are remembered, so that late records are not taken for duplicates. */
 const GAPS_MAX = 64
@@ -121,7 +121,7 @@ const EPOCHS_MAX = 64
 const QUIET_MAX_MS = 10_000
 /** How often quiet connections are checked. If a check is this late, the process did not run. */
 const SWEEP_MS = 1_000
-/** Node and epoch of version 1, which has neither. */
+/** The epoch used for version 1 of the format, which has none. */
 const NO_EPOCH = -1
 
 interface Connection {
@@ -146,7 +146,7 @@ interface Gap {
 /** The received records of one level in one run of a node. */
 interface Track {
   last: number
-  /** The time of the last record. Records of one node are never put in another order than it made them. */
+  /** The time of the last record. Later records get at least this time, so that sorting never reorders those of one level. */
   timeMs: number
   /** The same by the clock of the node. */
   sentMs: number
@@ -174,7 +174,7 @@ interface NodeRecord {
   heardAt: number
   /** For a node that sends batches, the offset of its uptime. */
   clock: ClockOffset
-  /** For such a node, when its machine booted by its own clock. Otherwise 0. */
+  /** For a node that sends batches, the boot time of its machine by its own clock. Otherwise 0. */
   bootMs: number
   contact: number
 }
@@ -217,7 +217,7 @@ export interface LoggingPeer {
   readonly uuid: Uuid
   readonly address: string
   readonly stableId: string | undefined
-  /** Another number, from 1, each time that a peer enters. */
+  /** The number of the session. It counts from 1, and changes each time a peer enters. */
   readonly contact: number
 }
 
@@ -231,7 +231,7 @@ export class LogCollector {
   readonly #uuids: RecentMap<string, Uuid>
   /** Our wall clock minus our monotonic one. */
   #skewMs: number | undefined
-  /** How far our clock was set in all. Held events keep their order over that. */
+  /** The sum of all steps of our wall clock. It is subtracted from sort keys, so that held events keep their order across a step. */
   #jumpedMs = 0
   readonly #held = new Heap<Held>(isBefore)
   /** The same records in order of arrival. Some of them may have been returned already. */
@@ -340,7 +340,7 @@ export class LogCollector {
     return refusal
   }
 
-  /** A batch arrived over the contact with a peer (log.md 7). @internal */
+  /** A batch arrived over the session with a peer (log.md 7). @internal */
   handleBatch(peer: LoggingPeer, batch: LogBatch, instant: Instant): void {
     const { now } = instant
     const { uuid, address, stableId } = peer
@@ -352,7 +352,7 @@ export class LogCollector {
     }
     this.#followClock(instant)
     const node = this.#node(batch.node, { address, name: batch.name }, now)
-    // The machine may have booted since the last contact, which begins another uptime.
+    // The machine may have rebooted since the last session, which resets its uptime.
     if (node.contact !== peer.contact) node.clock = new ClockOffset(now)
     node.contact = peer.contact
     const isBetter = instant.timeMs < CLOCK_SET_MS_MIN && batch.timeMs > CLOCK_SET_MS_MIN
@@ -367,7 +367,7 @@ export class LogCollector {
     }
   }
 
-  /** Records that have come before are given once more if they come again. @internal */
+  /** Resets duplicate detection, so that records that are sent again are emitted again. @internal */
   forgetRecords(): void {
     for (const { lives } of this.#nodes.values()) for (const { levels } of lives) levels.clear()
   }
@@ -412,7 +412,7 @@ export class LogCollector {
     this.#effects.push({ type, connection, topic: topicOf(2, level) })
   }
 
-  /** Our own clock may be set at any time. What we know of other clocks moves with it (log.md 6.11). */
+  /** Our wall clock may be stepped at any time. The estimated offsets of other clocks shift with it (log.md 6.11). */
   #followClock({ now, timeMs }: Instant): void {
     const jumpMs = Math.round(timeMs - now - (this.#skewMs ?? timeMs - now))
     this.#skewMs = timeMs - now
@@ -474,7 +474,7 @@ export class LogCollector {
     return this.#count(to, record, undefined)
   }
 
-  /** Finds or begins a run of a node, and tells if that is a restart (log.md 6.6). */
+  /** Finds or creates a run (`Life`) of a node, and queues a `restart` event if the node has restarted (log.md 6.6). */
   #lifeOf(
     node: NodeRecord,
     {
@@ -501,7 +501,7 @@ export class LogCollector {
     return life
   }
 
-  /** @param offsetMs that of the node's clock, if the record was placed by it. */
+  /** @param offsetMs the offset of the node's wall clock, if the record's time was derived from that clock. */
   #count(
     to: Destination,
     record: LogRecordV2,
@@ -524,7 +524,7 @@ export class LogCollector {
     return undefined
   }
 
-  /** The records behind the last one are missing, up to a sequence (log.md 6.4). */
+  /** Reports a gap from the next expected sequence number up to `last` (log.md 6.4). */
   #miss({ node, life, timeMs, now }: Destination, level: number, last: number): void {
     const track = trackOf(life, level)
     const gap = { level, sequence: track.last + 1, count: last - track.last, epoch: life.epoch }
@@ -690,7 +690,7 @@ function fill({ gaps }: Track, sequence: number): boolean {
   return true
 }
 
-/** Converts the time of a record to our clock, and learns from it about the other clock (log.md 6.7). */
+/** Converts the time of a record to our clock, and uses it as a sample of the node's clock offset (log.md 6.7). */
 function place(node: NodeRecord, record: LogRecord, { now, timeMs }: Instant): number {
   const sentMs = timeMsOf(record)
   node.clock.sample(timeMs - sentMs, now)

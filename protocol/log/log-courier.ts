@@ -1,5 +1,5 @@
-// Sends the log of a node to the collectors among its peers. Each has a window of unconfirmed batches, so logs neither fill the
-// queue of a peer nor delay other messages for long. For each collector, only a sequence for each level is stored.
+// Sends the log of a node to the collectors among its peers. Each has a sliding window of unconfirmed batches, so logs neither fill a
+// peer's queue nor delay other messages for long. Each collector has only a read position (`marks`), not a copy of the records.
 // Spec: log.md 7.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -30,7 +30,7 @@ export interface Parcel {
   readonly message: Uint8Array
 }
 
-/** What a collector has got. */
+/** How many records were sent to a collector, and how many it has missed. */
 export interface ReaderDiagnostics {
   readonly uuid: Uuid
   readonly sent: number
@@ -42,47 +42,47 @@ interface Reader {
   wish: LogWish
   /** When this machine booted, by the clock of the collector. */
   bootMs: number
-  /** The marks of what it has confirmed. */
+  /** The read positions that it has confirmed. */
   marks: Marks
   readonly window: LogWindow
   /** The batches that it has confirmed but not saved. The oldest first. */
   unsaved: Sent[]
-  /** Whether it has got a batch of the present run in this contact. */
+  /** Whether it was sent a batch of the current run in this session. */
   hasMet: boolean
   /** The number of the last batch that asked for a confirmation. */
   number: number
   askedAt: number
-  /** The bytes of the batches behind that one. */
+  /** The bytes sent since that batch. */
   unaskedBytes: number
   pausedUntil: number
-  /** The count of the run when there was last nothing to send. */
+  /** The run's record count when there was last nothing to send. -1 forces another check. */
   doneCount: number
   sent: number
   dropped: number
 }
 
-/** Records wait this long after a batch, unless they are errors or fill one. */
+/** After a batch, further records are coalesced for this long, unless they are errors or the batch was full. */
 const PAUSE_MS = 50
 /**
- * A confirmation takes as much airtime as a small batch, so such a batch asks for one only after the shorter time. If no batch
- * follows, an empty one asks after the longer time.
+ * A confirmation takes as much WiFi airtime as a small batch, so a small batch asks for one only after ASK_MS. If no batch follows, an
+ * empty one asks after ASK_MS_MAX.
  */
 const [ASK_MS, ASK_MS_MAX] = [500, 750]
-/** Errors do not wait for room in the window until this much of them is on its way. */
+/** Errors bypass the window until this many bytes of such batches are in flight. */
 const RUSHED_BYTES_MAX = 114_688
-/** They take other records with them until the window is exceeded by this much. */
+/** Other pending records are sent along with an error, until the window is exceeded by this much. */
 const EXCESS_BYTES_MAX = 16_384
 const UNSAVED_MAX = 64
 /** A collector that has not confirmed a batch after this time may never read the next one. */
 const READING_MS = 1_000
-/** What a node sends when it cannot wait. A new connection takes this much without blocking. */
+/** The limits of flush(), which cannot wait. A new connection accepts this much without blocking. */
 const FLUSHED = { recordsMax: NEVER, bytesMax: 65_536 }
-/** Collectors of one peer. */
+/** The maximum number of collectors on one peer. */
 const READERS_MAX = 8
-/** A collector that comes back goes on where it was. */
+/** How many departed collectors are remembered, so that one that returns resumes at its read position. */
 const FORMER_MAX = 16
 
-/** The collectors that get the log of one node over its contacts. */
+/** Sends the log of one node to collectors over its sessions with peers. */
 export class LogCourier {
   readonly #own: OwnRun
   #earlier: readonly LogRun[] = []
@@ -90,7 +90,7 @@ export class LogCourier {
   readonly #former = new RecentMap<string, Reader>(FORMER_MAX)
   #bootMs: number | undefined
   #keptLevel: number | undefined
-  /** The count of the run at the last flush(). */
+  /** The run's record count at the last flush(). */
   #flushedCount = 0
   #isStopping = false
   #wakeAt = NEVER
@@ -99,7 +99,7 @@ export class LogCourier {
     this.#own = own
   }
 
-  /** The oldest first. */
+  /** The earlier runs and the current one, oldest first. */
   get runs(): LogRun[] {
     return [...this.#earlier, this.#own]
   }
@@ -109,7 +109,7 @@ export class LogCourier {
     return this.#bootMs
   }
 
-  /** The level that the last collector wanted that keeps records. */
+  /** The level in the latest subscription of a collector that saves records. */
   get keptLevel(): number | undefined {
     return this.#keptLevel
   }
@@ -139,8 +139,8 @@ export class LogCourier {
   }
 
   /**
-   * Whether records have reached no collector that keeps them, although the last one wanted their level. What the node logs about its
-   * own end, after flush(), does not count.
+   * Whether some records have reached no collector that saves records, although the last such collector wanted their level. Records that
+   * the node logs about its own shutdown, after flush(), do not count.
    */
   get hasStranded(): boolean {
     return [...this.#own.levelBuffers].some(([level, levelBuffer]) => {
@@ -150,7 +150,7 @@ export class LogCourier {
     })
   }
 
-  /** Whether a collector that keeps records is reading them. */
+  /** Whether a collector that saves records is connected and responsive. */
   hasKeeper(now: number): boolean {
     return [...this.#readers.values()].some((reader) => reader.wish.keeps && isReading(reader, now))
   }
@@ -171,7 +171,7 @@ export class LogCourier {
     return urgentOf(this.#own, markOf, Math.max(wanted, LOG_LEVELS.warning)).length > 0
   }
 
-  /** Sets the runs whose last records were saved. */
+  /** Sets the earlier runs, restored from the state folder, whose records are sent before those of the current run. */
   carry(earlier: readonly LogRun[]): void {
     this.#earlier = earlier
     for (const reader of this.#readers.values()) reader.doneCount = -1
@@ -238,7 +238,7 @@ export class LogCourier {
     return [...this.#readers.values()].flatMap((reader) => {
       const { flights, roomBytes } = reader.window
       const rushedBytes = bytesOf(flights.filter(({ isRushed }) => isRushed))
-      // Earlier runs come first, so that the collector tells of the restart behind them.
+      // Earlier runs must be sent first, so that the collector reports the restart after their records.
       if (!reader.hasMet || rushedBytes >= RUSHED_BYTES_MAX) return []
       const order = this.#orderOf(reader, run, instant)
       const all = roomBytes > -EXCESS_BYTES_MAX ? pack(run, order) : undefined
@@ -248,7 +248,7 @@ export class LogCourier {
     })
   }
 
-  /** The messages to send if there is no time to wait: the latest records, and gaps for the others. Nobody confirms them. */
+  /** The messages to send if there is no time to wait: the latest records, and gaps for the others. They ask for no confirmation. */
   flush(instant: LogInstant): Parcel[] {
     const parcels: Parcel[] = []
     const run = this.#own
@@ -278,7 +278,7 @@ export class LogCourier {
     return parcels
   }
 
-  /** When to call poll() again, unless something is logged or a wish comes before. */
+  /** When to call poll() again, unless something is logged or a subscription arrives first. */
   pollTimeout(): number {
     return this.#wakeAt
   }
@@ -371,12 +371,15 @@ export class LogCourier {
   }
 }
 
-/** Batches without a number are too small to fill the window alone, so a confirmation always makes room again. */
+/** Batches that ask for no confirmation never fill the window by themselves, so a full window always has a confirmation coming. */
 function hasRoom({ window }: Reader): boolean {
   return window.roomBytes >= STEP_BYTES / 2
 }
 
-/** A job that cron starts would send its saved runs to a viewer again and again. Only those with errors are worth that (log.md 8.4). */
+/**
+ * Skips records that a collector received before this start, or a cron job would resend them to a viewer at every start. Runs with unsaved
+ * errors are still resent (log.md 8.4).
+ */
 function withoutSeen(run: LogRun, marks: Marks): Marks {
   const seen = [...run.levelBuffers.values()].filter(
     (levelBuffer) => levelBuffer.seenBefore > markOf(marks, levelBuffer),
@@ -411,8 +414,8 @@ function parcelOf(reader: Reader, run: LogRun, { entries }: Packed, instant: Log
 }
 
 /**
- * The present instant, by the uptime of a run. Only a wall clock can say for how long the machine was off, but the run has surely
- * ended before this boot (log.md 7.7).
+ * The current time, on the uptime scale of a run. Only a wall clock can say how long the machine was off, but the run must have ended
+ * before this boot (log.md 7.7).
  */
 function presentOf({ boot }: LogRun, { bootMs }: Reader, { at }: LogInstant): number {
   if (boot === undefined) return at

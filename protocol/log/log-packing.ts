@@ -4,27 +4,27 @@
 import { BATCH_HEAD_BYTES, type BatchEntry, ENTRY_HEAD_BYTES } from './log-batches.ts'
 import type { KeptRecord, LevelBuffer, LogRun } from './log-run.ts'
 
-/** The last sequence of each level buffer that a collector has, or knows to be lost. */
+/** A collector's read positions: for each level buffer, the last sequence number that it has, or knows to be lost. */
 export type Marks = ReadonlyMap<LevelBuffer, number>
 
-/** What a batch may have. */
+/** The parameters for packing one batch. */
 export interface Order {
   readonly marks: Marks
   /** The least severe level. */
   readonly level: number
   /** The largest message. */
   readonly bytesMax: number
-  /** Records of this size are sent together, unless one is larger. Default: 16 KiB. */
+  /** Records are batched up to this size. A larger record is sent alone. Default: 16 KiB. */
   readonly fillBytes?: number
-  /** The present instant, by the uptime of the run. */
+  /** The current time, on the uptime scale of the run. */
   readonly at: number
   /** Gaps and the most severe records come first, because time may run out. Otherwise the oldest do. */
   readonly isHurried: boolean
-  /** If it is set, records before these are left out too, and all of level buffers that it lacks. */
+  /** If set, the first sequence number to send from each level buffer. Earlier records, and buffers that are not listed, become gaps. */
   readonly firsts?: Marks | undefined
 }
 
-/** The content of a batch, and the marks after it. */
+/** The content of a batch, and the read positions after it. */
 export interface Packed {
   readonly entries: readonly BatchEntry[]
   /** The size of the entries, at most. */
@@ -45,7 +45,7 @@ interface Choice {
 
 const FILL_BYTES = 16_384
 
-/** What is gone, and was saved by some collector, is no loss for a new one. */
+/** The read position in a buffer. A new collector gets no gap for evicted records that another collector has saved. */
 export function markOf(marks: Marks, levelBuffer: LevelBuffer): number {
   return marks.get(levelBuffer) ?? Math.min(levelBuffer.safe, levelBuffer.first - 1)
 }
@@ -78,7 +78,7 @@ export function pack(run: LogRun, order: Order): Packed {
   }
 }
 
-/** @param level buffers the most severe first. */
+/** @param levelBuffers the most severe first. */
 function choose(
   levelBuffers: readonly (readonly [number, LevelBuffer])[],
   marks: Marks,

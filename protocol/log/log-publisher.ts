@@ -1,5 +1,5 @@
-// The log of one node as a PUB has it: gives each collector the records that it has subscribed to. For each collector, only a place
-// among the records is stored. A collector that does not read loses the oldest records and costs no memory.
+// The PUB side of a node's log: gives each collector the records that it has subscribed to. Each collector has only a read position, so one
+// that does not read loses the oldest records and costs no memory.
 // Spec: log.md 4 and 5, zmtp.md 7.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -67,9 +67,9 @@ interface Subscription {
 interface Connection {
   readonly connection: number
   readonly subscriptions: Map<string, Subscription>
-  /** The last record in its other version, if the connection gets both. */
+  /** The version 1 form of the record just sent, still to be sent if the connection subscribes to both versions. */
   second: Uint8Array | undefined
-  /** Whether 'write' was returned and poll() has not been empty since. */
+  /** Whether a 'write' effect was queued and poll() has not returned undefined since. */
   told: boolean
   sent: number
   dropped: number
@@ -129,7 +129,7 @@ export class LogPublisher {
   }
 
   /**
-   * A peer, or this node itself, has a header that asks for records, and is certainly at these addresses.
+   * Adds the collector in the header X-ZRELOG of a peer, or of this node. `addresses` are the verified addresses of that node.
    * @returns whether records may be sent there (log.md 5.7).
    */
   announce(uuid: Uuid, header: string, addresses: readonly string[]): boolean {
@@ -237,7 +237,7 @@ export class LogPublisher {
     return { records: this.run.count, kept, keptBytes, connections }
   }
 
-  /** Collectors that have not read a record miss it. */
+  /** Counts an evicted record as dropped for each collector that wanted it and had not read it. */
   #handleDrop(record: OwnRecord): void {
     for (const to of this.#connections.values()) {
       const wanted = this.#wanted(to, record)

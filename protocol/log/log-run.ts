@@ -1,5 +1,5 @@
-// The records of one run of a node. Each level keeps its own latest ones, so chatter never pushes out an error. Records are encoded
-// once for all collectors, and all records of one turn together, which halves the cost of a few records among thousands of messages.
+// The records of one run of a node. Each level has its own ring buffer, so routine records never evict an error. Records are encoded once
+// for all collectors, in one batch per event loop turn, which halves the cost of a few records among thousands of messages.
 // Spec: log.md 4.1 and 5.3.
 
 import { cut, type Uuid } from '../base/bytes.ts'
@@ -35,7 +35,7 @@ export interface KeptRecord {
   readonly event: number
   /** When it was made, by the uptime of its machine. */
   readonly at: number
-  /** Counts the records of all levels, from 0. */
+  /** Its index among the records of all levels, from 0. */
   readonly place: number
 }
 
@@ -54,17 +54,17 @@ export interface LevelBufferLimits {
   readonly bytesMax: number
 }
 
-/** The latest records of one level, without a hole. */
+/** A ring buffer of the latest records of one level, with consecutive sequence numbers. */
 export class LevelBuffer<Kept extends KeptRecord = KeptRecord> {
   /** The sequence up to which a collector has saved the records. */
   safe: number
-  /** The same for records that such a collector has received. */
+  /** The sequence up to which a collector that saves records has received them. */
   given: number
-  /** The same for records that any collector has received. */
+  /** The sequence up to which any collector has received them. */
   seen: number
-  /** The same when the run was restored. */
+  /** The value of `seen` when the run was restored from the state folder. */
   readonly seenBefore: number
-  /** When the last record was made that is no longer here. */
+  /** When the most recently evicted record was made. */
   droppedAt: number
   readonly #records = new Map<number, Kept>()
   #last: number
@@ -72,7 +72,7 @@ export class LevelBuffer<Kept extends KeptRecord = KeptRecord> {
   #lastNews = 0
   #bytes = 0
 
-  /** @param before what was counted before the first record that is added. */
+  /** `count` is the sequence before the first record that will be added. A restored buffer starts from its saved counters. */
   constructor({ count = 0, safe = 0, given = 0, seen = 0, droppedAt = 0 } = {}) {
     this.#last = count
     this.safe = safe
@@ -142,7 +142,7 @@ export interface LogRun {
   readonly beganAt: number
   /** By level. */
   readonly levelBuffers: ReadonlyMap<number, LevelBuffer>
-  /** Set if the machine has booted since, so that the uptimes are those of another boot. */
+  /** Set if the machine has rebooted since this run, so that its uptimes refer to an earlier boot. */
   readonly boot?: {
     /** The last uptime that is known of that boot. */
     readonly endedAt: number
@@ -152,7 +152,7 @@ export interface LogRun {
 }
 
 /**
- * The level buffers that have an error, or a warning of the application, that is not safe.
+ * The level buffers with an error, or a warning of the application, that no collector has saved yet.
  * @param markOf the sequence up to which records count as safe.
  * @param levelMax includes less severe records of the application.
  */
@@ -169,7 +169,8 @@ export function urgentOf(
 
 /**
  * Chooses the records that matter most if only a few can stay: the most severe ones, and of these the latest of each run.
- * @param markOf the sequence behind which records are wanted. @returns the first sequence of each level buffer that has a chosen record.
+ * @param markOf the sequence after which records are wanted.
+ * @returns the first sequence of each level buffer that has a chosen record.
  */
 export function chooseLatest(
   runs: readonly LogRun[],
@@ -208,13 +209,13 @@ interface Fresh {
   readonly json: string
 }
 
-/** Memory for the next records of a level. Allocating memory for each record took longer than everything else. */
+/** A slab for the next records of a level. Allocating memory for each record would take longer than everything else. */
 interface Memory {
   readonly octets: Uint8Array
   bytes: number
 }
 
-/** Records are encoded into shared memory of this size. It is freed when the last of them is gone. */
+/** The size of a slab. The garbage collector frees a slab when all its records are gone. */
 const MEMORY_BYTES = 16_384
 const FRESH_MAX = 64
 
@@ -231,7 +232,7 @@ export class OwnRun implements LogRun {
   #fresh: Fresh[] = []
   #keptCount = 0
 
-  /** @param dropped called for each record that has to make room. */
+  /** @param dropped called for each record that is evicted. */
   constructor(
     options: Pick<LogRun, 'node' | 'name' | 'epoch' | 'beganAt'> & LevelBufferLimits,
     dropped: (record: OwnRecord) => void,
@@ -261,7 +262,7 @@ export class OwnRun implements LogRun {
     if (this.#fresh.length === FRESH_MAX) this.settle()
   }
 
-  /** The oldest record of any level that is at a place or behind it. */
+  /** The oldest record of any level whose index is at least `place`. */
   from(place: number): OwnRecord | undefined {
     let oldest: OwnRecord | undefined
     for (const levelBuffer of this.levelBuffers.values()) {
@@ -316,7 +317,7 @@ export class OwnRun implements LogRun {
   }
 }
 
-/** The oldest record of a level buffer that is at a place or behind it. */
+/** Binary search for the oldest record of a level buffer whose index is at least `place`. */
 function search(levelBuffer: LevelBuffer<OwnRecord>, place: number): OwnRecord | undefined {
   const newest = levelBuffer.get(levelBuffer.last)
   if (newest === undefined || newest.place < place) return undefined

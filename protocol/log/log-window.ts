@@ -1,5 +1,5 @@
-// The batches that a collector has not confirmed, and how many bytes they may have. The limit follows the speed of the link, because
-// other messages of the node wait behind them.
+// Flow control for one collector: a sliding window of unconfirmed batches. Its size adapts to the speed of the link, because other messages
+// of the node queue behind these batches.
 // Spec: log.md 7.3.
 
 import type { Marks } from './log-packing.ts'
@@ -8,24 +8,24 @@ import type { Marks } from './log-packing.ts'
 export interface Sent {
   /** The number whose confirmation covers it: its own, or that of the next batch that has one. */
   readonly number: number
-  /** The marks after it. */
+  /** The collector's read positions after this batch. */
   readonly marks: Marks
   readonly bytes: number
   readonly at: number
-  /** An error has sent it, without waiting for room. */
+  /** Whether an error caused it to be sent without waiting for room in the window. */
   readonly isRushed: boolean
 }
 
 const [WINDOW_BYTES_MIN, WINDOW_BYTES_MAX] = [16_384, 262_144]
-/** The least window has two batches, so that their confirmations show the speed of the link. */
+/** The smallest window holds two batches, so that their confirmations show the speed of the link. */
 export const STEP_BYTES = WINDOW_BYTES_MIN / 2
 /**
- * The window is twice what was confirmed within this time. A slow link spreads confirmations out. A sleeping station or a long way
- * only delays them, so they still arrive together, and the window doubles with each round trip.
+ * The window is twice what was confirmed within this time. A slow link spreads confirmations out. WiFi power saving or high latency only
+ * delays them, so they still arrive together, and the window doubles with each round trip.
  */
 const SAMPLE_MS = 50
 
-/** The unconfirmed batches for one collector in one contact. */
+/** The unconfirmed batches for one collector in one session. */
 export class LogWindow {
   /** The oldest first. */
   readonly flights: Sent[] = []
@@ -62,7 +62,7 @@ export function bytesOf(items: readonly { readonly bytes: number }[]): number {
   return items.reduce((sum, { bytes }) => sum + bytes, 0)
 }
 
-/** Removes the batches up to a number from a list. Numbers begin at 1 again after 2^32 - 1. */
+/** Removes the batches up to a number from a list. Numbers wrap around to 1 after 2^32 - 1. */
 export function takeUpTo(batches: Sent[], number: number): Sent[] {
   if (number === 0) return []
   return batches.splice(0, batches.findLastIndex((sent) => ((number - sent.number) | 0) >= 0) + 1)

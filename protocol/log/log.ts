@@ -1,5 +1,5 @@
-// Log records of a node and its application. Version 1 is the format of the ZeroMQ guide. Version 2 has uuids, exact times and sequences, so that
-// missing records show.
+// Log records of a node and its application. Version 1 is the format of the ZeroMQ guide. Version 2 has uuids, exact times, and sequence
+// numbers that reveal missing records.
 // Spec: log.md, after zguide chapter 8 and 20/ZRELOG.
 
 import { isAddress, withoutZone } from '../base/addresses.ts'
@@ -94,7 +94,7 @@ export interface LogRecordV2 {
 /** A log record of either version. */
 export type LogRecord = LogRecordV1 | LogRecordV2
 
-/** The node whose records a PUB has, and the time of its clock, as in its READY. */
+/** The node that a PUB socket logs for, and the time by its clock, as sent in the READY command of the ZMTP handshake. */
 export interface LogSource {
   readonly node: Uuid
   readonly name: string
@@ -198,7 +198,7 @@ function decodeV2(reader: Reader, level: number, event: number): LogRecordV2 {
   return { version: 2, level, event, epoch, sequence, timeMs, node, peer, group, text, fields }
 }
 
-/** @throws WireError if no clock can show this time. */
+/** @throws WireError if the time is after the year 9999. */
 function timeFrom(reader: Reader): number {
   const time = reader.u64()
   if (time > TIME_MAX) throw new WireError('log.md 2.5', 'a time after the year 9999')

@@ -1,4 +1,4 @@
-// The records that no collector has kept, as a node saves them for its next start.
+// The file format in which a node keeps, for its next start, the records that no collector has saved.
 // Spec: log.md 8.
 
 import { isUuid, type Uuid } from '../base/bytes.ts'
@@ -8,7 +8,7 @@ import { chooseLatest, type KeptRecord, LevelBuffer, type LogRun, urgentOf } fro
 /** A run, and the boot of its machine. */
 export interface DatedRun extends LogRun {
   readonly bootId: string
-  /** Its `boot`, also if the machine still runs. */
+  /** The same data as `boot`, but set even if the machine has not rebooted since. */
   readonly dates: NonNullable<LogRun['boot']>
 }
 
@@ -42,12 +42,12 @@ interface SavedRecord extends Pick<LogRecordV2, 'event' | 'timeMs' | 'group' | '
 
 /** The file stays small, because a program in a crash loop writes it at each start. */
 const LIMITS = { recordsMax: 512, bytesMax: 131_072 }
-/** The first crash of a loop often has another cause than the later ones. */
+/** The first runs are kept as well as the last, because the first crash of a crash loop often has a different cause. */
 const [FIRST_RUNS_MAX, LAST_RUNS_MAX] = [8, 24]
-/** Runs without errors or warnings have places of their own, so that they push out no crash. */
+/** Runs without errors or warnings have a separate quota, so that they never evict a crash. */
 const HEALTHY_RUNS_MAX = 8
 
-/** Chooses the most severe of the records that are not safe, and of these the latest of each run. @param runs the oldest first. */
+/** Chooses the most severe of the records that no collector has saved, and of these the latest of each run. @param all oldest first. */
 export function saveRuns(all: readonly DatedRun[]): SavedRuns {
   const urgent = all.filter((run) => urgentOf(run).length > 0)
   const healthy = all.filter((run) => !urgent.includes(run))
@@ -56,7 +56,7 @@ export function saveRuns(all: readonly DatedRun[]): SavedRuns {
     healthy.slice(0, -HEALTHY_RUNS_MAX),
   ]
   const runs = counted.reduce(withCountsOf, all)
-  // The last of this list is served first.
+  // chooseLatest() serves the last run first, so the first run with errors goes last to get priority.
   const order = [...runs.filter((run) => run !== urgent[0]), ...urgent.slice(0, 1)]
   const firsts = chooseLatest(order, ({ safe }) => safe, LIMITS)
   return {
@@ -85,7 +85,7 @@ function withCountsOf(all: readonly DatedRun[], some: readonly DatedRun[]): read
 function countsOf(first: DatedRun, runs: readonly DatedRun[]): DatedRun {
   const levelBuffers = new Map<number, LevelBuffer>()
   for (const [level, levelBuffer] of runs.flatMap((run) => [...run.levelBuffers])) {
-    // A collector cannot tell which of these records it has, so those that it has received do not count.
+    // Merging loses the sequence numbers by which a collector detects duplicates, so leave out records that it has received.
     const [last, safe] = [levelBuffer.last, Math.max(levelBuffer.safe, levelBuffer.given)]
     const before = levelBuffers.get(level)
     const counts = { count: (before?.last ?? safe) + last - safe, safe: before?.safe ?? safe }
@@ -110,7 +110,7 @@ function saveLevelBuffer(
   return { level, safe, given, seen, count: first - 1, droppedAt, records }
 }
 
-/** @param bootId that of this machine now. @throws an error of any kind if the content is damaged. */
+/** @param bootId the current boot id of this machine. @throws an error of any kind if the content is damaged. */
 export function restoreRuns(saved: SavedRuns, bootId: string): DatedRun[] {
   return saved.runs.map(({ levels, ...run }): DatedRun => {
     const { node, name, epoch, beganAt, dates } = run

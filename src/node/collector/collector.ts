@@ -1,5 +1,5 @@
-// A node that collects the logs of others, and emits them in the order of their times. Its peers send them over their contacts. For
-// foreign and earlier nodes, its header names an endpoint to which they connect.
+// A node that collects the logs of others, and emits them in time order. Its peers send them over their existing sessions. Other
+// implementations and older versions of Lyre connect to the endpoint in its header X-ZRELOG.
 // Spec: log.md 5.7, 6 and 7.
 
 import { EventEmitter } from 'eventemitter3'
@@ -40,10 +40,10 @@ export interface CollectorOptions {
    * Default: 200.
    */
   readonly holdMs?: number | undefined
-  /** How many such nodes can be connected at a time, 1 to 65,535. Default: 1,024. */
+  /** How many nodes can be connected to `listen` at a time, 1 to 65,535. Default: 1,024. */
   readonly connectionsMax?: number | undefined
   /**
-   * False if the program only looks at the records. Nodes then go on keeping their last words for a collector that saves them.
+   * False if the program does not save the records. Nodes then keep their unsaved records ("last words") for a collector that does.
    * Default: true.
    */
   readonly keeps?: boolean | undefined
@@ -58,8 +58,8 @@ export type CollectorEvents = {
   /** The collector's own node is about to start. A handler that you add to it here also gets the warnings of its start. */
   starting: (lyre: Lyre) => void
   /**
-   * Nodes are about to hear that all lines so far are saved, and will erase their last words. Sync your files before the handler
-   * returns, and set `keeps` to false if that fails. A handler of any event that throws sets it to false too.
+   * The collector is about to tell nodes that all lines so far are saved, so they will erase their saved copies. Fsync your files before
+   * the handler returns, and set `keeps` to false if that fails. A handler of any event that throws sets it to false too.
    */
   keep: () => void
 }
@@ -98,7 +98,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
   #keeps: boolean
   #level: LogLevel
   #session: Session | undefined
-  /** The last call of start() or stop(). The next one waits for it. */
+  /** Runs the calls of start() and stop() one after another. */
   readonly #jobs = new SerialQueue()
   /** How many calls of stop() are waiting. */
   #stopCount = 0
@@ -282,10 +282,10 @@ export class Collector extends EventEmitter<CollectorEvents> {
   #emit(line: LogLine): void {
     if (line.event === 'gap' && this.#keeps) this.#noteLoss(line)
     try {
-      // The types of emit() pair each name with its own line, which a union cannot show.
+      // TypeScript cannot tell that the event name and the line are the same member of the union.
       this.emit(line.event, line as never)
     } catch (error) {
-      // The line is not saved.
+      // The handler may have failed to save the line, so stop acknowledging records as saved.
       this.keeps = false
       this.#host.surface(error)
     }

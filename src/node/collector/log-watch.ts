@@ -51,7 +51,7 @@ export class LogWatch extends EventEmitter<LogWatchEvents> {
     this.#timer = timer
   }
 
-  /** How many nodes log, also if they have no record of this level. */
+  /** How many nodes log, including those that have no record of this level. */
   get nodeCount(): number {
     return this.#receiver.diagnostics().connections
   }
@@ -69,8 +69,8 @@ export class LogWatch extends EventEmitter<LogWatchEvents> {
 }
 
 /**
- * Gets the latest records of all nodes that log, this one too, and then each new one. It only looks: nodes still keep their last
- * words for a collector. Zyre nodes and earlier Lyres send their logs only to createCollector().
+ * Gets the latest records of all nodes that log, including this one, and then each new one. It saves nothing, so nodes still keep their
+ * unsaved records for a collector. Zyre nodes and older versions of Lyre send their logs only to createCollector().
  * @param options `level`: this level and more severe ones. Default: `info`.
  * @throws UsageError if an option is wrong, or the node is in too many groups.
  */

@@ -1,4 +1,5 @@
-// The channel `lyre/log` of one node, which its own log and its collectors share. It also passes the node's records to these.
+// The channel `lyre/log` of one node, shared by its own log and its collectors. Collectors subscribe with a `wish` message, and nodes
+// answer with batches of records. The node's own records reach its own collectors through here too.
 // Spec: log.md 7.
 
 import { NO_BYTES, Reader, type Uuid } from '../../../protocol/base/bytes.ts'
@@ -25,9 +26,9 @@ export interface ExchangeNode {
   readonly messageBytesMax: number
   self(): Sender
   random(count: number): Uint8Array
-  /** Only collectors join the group of the channel, so that nodes that log do not greet each other. */
+  /** Only collectors join the group of the channel, so that nodes that only log do not announce themselves to each other. */
   channel(options: { readonly joins: boolean }): Channel
-  /** Sends to a peer in the channel, whatever the limits for content of this node are. */
+  /** Sends to a peer in the channel, bypassing this node's limits for message content. */
   send(uuid: Uuid, message: Uint8Array): void
 }
 
@@ -45,9 +46,9 @@ export interface LogReader {
   refuse(): void
 }
 
-/** The place of a collector at the exchange. */
+/** The handle that a collector gets when it subscribes. */
 export interface Reading {
-  /** The wish has changed. */
+  /** Sends the subscription again, because it has changed. */
   renew(): void
   /** Tells a peer that its batches are saved up to this one. */
   keep(peer: LoggingPeer, number: number): void
@@ -57,11 +58,11 @@ export interface Reading {
 const NO_WISH = { level: 0, keeps: false }
 const exchangeOf = new WeakMap<object, LogExchange>()
 
-/** Passes wishes and batches. */
+/** Routes subscriptions and batches between the channel, the node's log and its collectors. */
 export class LogExchange {
   readonly #node: ExchangeNode
   readonly #readers = new Map<number, LogReader>()
-  /** The peers that have sent a batch since they entered, with the number of that contact. */
+  /** The peers that have sent a batch since they entered, each with the number of its session (`contact`). */
   readonly #contacts = new Map<Uuid, number>()
   #contactCount = 0
   #server: LogServer | undefined
@@ -82,7 +83,7 @@ export class LogExchange {
     return this.#contacts.size
   }
 
-  /** The node logs from now on. */
+  /** Registers the node's log, and invites the known collectors to subscribe. */
   serve(server: LogServer): void {
     this.#server = server
     const known = this.#members()

@@ -28,17 +28,17 @@ const NUMBERS: readonly (readonly [from: number, level: LogLevel])[] = [
   [10, 'debug'],
 ]
 
-/** Whether a key is for the name of a level. Loggers that have such a key give their numbers other meanings than pino. */
+/** Whether a key holds the name of a level. Loggers that write such a key number their levels differently from pino. */
 export function isNameKey(key: string): boolean {
   return NAME_KEY.test(key)
 }
 
-/** Whether a key may have the level of its line. */
+/** Whether a key may hold the level of its line. */
 export function isLevelKey(key: string): boolean {
   return NAME_KEY.test(key) || KEY.test(key) || SEVERITY_KEY.test(key)
 }
 
-/** Whether a key has the level only if no other key has it. */
+/** Whether a key is a variant of `severity`, which is only a fallback for the other level keys. */
 export function isSeverityKey(key: string): boolean {
   return SEVERITY_KEY.test(key)
 }

@@ -1,5 +1,5 @@
-// Reads the members of a JSON object that is too long to keep, or is broken, from the pieces of its line. It keeps the beginning of
-// each member, because a logger may write the level and the message behind a huge field.
+// A streaming parser for the members of a JSON object that is malformed, or too long to buffer. It keeps the beginning of each member,
+// because a logger may write the level and the message after a huge field.
 
 import { ELLIPSIS } from '../../../protocol/log/field-parts.ts'
 
@@ -8,7 +8,7 @@ const MEMBER_CHARS_MAX = 32_768
 /** After this many characters, only members that matter are kept, up to as many again. */
 const CHARS_MAX = 262_144
 const KEY = /^\s*("[^"]*")\s*:\s*/
-/** A cut may leave the beginning of an escape, which has up to this many characters. */
+/** Truncation may leave an incomplete escape sequence of up to this many characters. */
 const ESCAPE_CHARS_MAX = 5
 
 /** The members of one object. */
@@ -17,14 +17,14 @@ export class JsonMembers {
   readonly #members: string[] = []
   #chars = 0
   #omittedCount = 0
-  /** The beginning of the present member, with one character more than is kept. */
+  /** The beginning of the current member, up to one character over the limit, so that truncation can be detected. */
   #member = ''
   #state: 'before' | 'inside' | 'after' | 'broken' = 'before'
   #depth = 0
   #isInString = false
   #isEscaped = false
 
-  /** @param matters whether a member is kept also if there are too many. */
+  /** @param matters whether to keep a member even after CHARS_MAX is reached. */
   constructor(matters: (key: string) => boolean) {
     this.#matters = matters
   }
@@ -38,7 +38,7 @@ export class JsonMembers {
   get json(): string | undefined {
     if (this.#state !== 'after') return undefined
     const marks = this.#omittedCount > 0 ? [`"${ELLIPSIS}":"${this.#omittedCount} more"`] : []
-    // The mark stands early, because a record keeps only its first fields.
+    // The count of omitted members comes early, because a record keeps only its first fields.
     const [first, ...others] = this.#members
     return `{${[first ?? [], marks, others].flat()}}`
   }

@@ -1,4 +1,5 @@
-// Decides when a collector tells nodes that their records are saved. They erase their last words then.
+// Schedules the acknowledgements by which a collector tells nodes that their records are saved. The nodes then erase the copies in their
+// state folders (last-words.ts).
 // Spec: log.md 7.5.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -6,21 +7,21 @@ import { NEVER } from '../../../protocol/base/time.ts'
 import { isSevere, type LogBatch } from '../../../protocol/log/log-batches.ts'
 import type { LoggingPeer } from '../../../protocol/log/log-collector.ts'
 
-/** The last batch of a peer. */
+/** The latest batch of a peer, to be acknowledged as saved. */
 export interface Receipt {
   readonly peer: LoggingPeer
   readonly number: number
 }
 
-/** Each round may sync a disk. Nodes wait only for those of errors and warnings. */
+/** Each round of acknowledgements may cost an fsync. Nodes wait only for those of errors and warnings, so others can come late. */
 const [SEVERE_MS, CHATTER_MS] = [500, 30_000]
 
-/** The batches of one collector that nodes do not know to be saved. */
+/** The batches that one collector has not yet acknowledged as saved. */
 export class Keeping {
   readonly #holdMs: number
   #fresh = new Map<Uuid, Receipt>()
   #freshAt = NEVER
-  /** These have been emitted when their time has come. */
+  /** The current round. Records are held for `holdMs`, so those of these batches have all been emitted by `at`. */
   #round: { readonly receipts: readonly Receipt[]; readonly at: number } | undefined
   #beganAt = -NEVER
 
@@ -39,7 +40,7 @@ export class Keeping {
     return this.#round?.at ?? this.#freshAt
   }
 
-  /** The batches whose records have all been emitted by now. With Infinity, these are all. */
+  /** The batches whose records have all been emitted by `now`. Pass Infinity to get all batches. */
   poll(now: number): readonly Receipt[] {
     const isOver = this.#round !== undefined && now >= this.#round.at
     const due = isOver ? (this.#round?.receipts ?? []) : []

@@ -1,4 +1,5 @@
-// Saves the records that have reached no collector, so that the next start sends them. A node whose collector is there writes nothing.
+// Saves a node's "last words", the records that have reached no collector, so that its next start can send them. A node writes nothing
+// while its collector is reachable.
 // Spec: log.md 8.
 
 import { NEVER } from '../../../protocol/base/time.ts'
@@ -18,7 +19,7 @@ import type { Clock, Timer } from '../../host/host.ts'
 export interface LastWordsFile {
   /** @param as throws if the content is damaged. @returns undefined if the file is absent or damaged. */
   readLog<Content>(as: (saved: SavedRuns) => Content): Content | undefined
-  /** @returns false if the write has failed. One that can wait is tried again by the file. */
+  /** @returns false if the write failed. With `canWait`, the file retries a failed write itself. */
   saveLog(saved: SavedRuns, how: Pick<Saving, 'canWait'>): boolean
   /** Calls back while no other node uses the folder. */
   borrow(use: () => void): void
@@ -32,11 +33,11 @@ interface Saving {
   readonly canWait: boolean
 }
 
-/** A collector that is there has saved a record after this time. */
+/** A reachable collector saves a record within this time. */
 const UNCONFIRMED_MS = 2_000
-/** The pause between two writes doubles up to this time, so that a flood of records does not wear out the card. */
+/** The pause between two writes doubles up to this time, so that a flood of records does not wear out an SD card. */
 const PAUSE_MS_MAX = 600_000
-/** So many runs stay for a collector that wants more levels than the last one. */
+/** How many runs are kept only for levels that the last collector did not want, in case a later one wants them. */
 const UNWANTED_RUNS_MAX = 4
 
 /** What the last words need of their node. */
@@ -46,11 +47,11 @@ interface LastWordsNode {
   readonly clock: Pick<Clock, 'now' | 'timer'>
   instant(): LogInstant
   bootId(): string
-  /** The file has a write to begin. */
+  /** Wakes the node, because the file has a background write to start. */
   sooner(): void
 }
 
-/** The time between two writes. */
+/** Exponential backoff between writes. */
 class Pause {
   #beganAt = -NEVER
   #ms = 0
@@ -72,18 +73,18 @@ export class LastWords {
   readonly #own: LogRun
   readonly #courier: LogCourier
   readonly #node: LastWordsNode
-  /** It also runs while the node is not started. */
+  /** Schedules the next check for unsaved records. It also runs while the node is not started. */
   readonly #timer: Timer
   #earlier: DatedRun[] = []
-  /** What matters about the content of the file. Undefined after a failed write. */
+  /** A fingerprint of the file's content, from essenceOf(). Undefined after a failed write. */
   #saved: string | undefined = ''
   #lookAt = NEVER
-  /** Whether something severe was logged since the last look. */
+  /** Whether something severe was logged since the last check. */
   #hasSevere = false
   /** Whether the last write may not have ended. */
   #isPending = false
   readonly #pause = new Pause()
-  /** Only writes of severe records count here, so that chatter does not delay the first error. */
+  /** The backoff for writes of severe records only, so that routine records do not delay saving the first error. */
   readonly #severePause = new Pause()
 
   constructor(file: LastWordsFile, node: LastWordsNode) {
@@ -109,7 +110,7 @@ export class LastWords {
 
   /** Something was logged, or a collector has confirmed records. */
   handleChange({ isSevere }: { readonly isSevere: boolean }): void {
-    // The first severe record decides when to look, because an earlier look would find it not yet late.
+    // The first severe record reschedules the check, because an earlier check would find that it is not yet overdue.
     if (this.#lookAt < NEVER && (this.#hasSevere || !isSevere)) return
     this.#hasSevere = isSevere
     const pause = isSevere ? this.#severePause : this.#pause
@@ -168,7 +169,7 @@ export class LastWords {
 
   #unsafe({ at, timeMs }: LogInstant, { withOwn, isEnd }: Saving): DatedRun[] {
     const level = this.#courier.keptLevel ?? NEVER
-    // A short job never hears that chatter is saved, and would send it again after each start.
+    // A short job exits before its routine records are acknowledged as saved, and would resend them after each start.
     const markOf = ({ safe, given }: LevelBuffer) => (isEnd ? Math.max(safe, given) : safe)
     const hasUnsafe = (run: LogRun, levelMax: number) =>
       urgentOf(run).length > 0 ||
@@ -190,7 +191,7 @@ function keyOf({ node, epoch }: LogRun): string {
   return `${node} ${epoch}`
 }
 
-/** Changes with each record except the regular status, which would wear out the card, and when all of a level are safe. */
+/** A fingerprint that changes when a level is fully saved, and with each record except `status`, which would wear out an SD card. */
 function essenceOf(runs: readonly LogRun[]): string {
   const lastsOf = ({ levelBuffers }: LogRun) =>
     Array.from(levelBuffers, ([level, { last, lastNews, safe }]) => {

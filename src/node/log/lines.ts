@@ -67,7 +67,7 @@ export type LogLine =
       readonly sequence: number
       readonly count: number
     }
-  /** The node counts from the beginning again. Records after its last one may be missing. */
+  /** The node has restarted its sequence numbers. Records from the end of its previous run may be missing. */
   | {
       readonly event: 'restart'
       readonly time: number

@@ -1,12 +1,12 @@
-// The times of log records. Asking the system for its uptime takes longer than making a record.
+// Timestamps for log records. The uptime is derived from the monotonic clock, because asking the system costs more than a record.
 
 import type { LogInstant } from '../../../protocol/log/log-courier.ts'
 import type { Clock } from '../../host/host.ts'
 
-/** If the wall clock has gained or lost more, the machine may have slept. */
+/** If the wall clock jumps by more than this, the machine may have slept, so the uptime is read again. */
 const JUMP_MS = 100
 
-/** Follows the uptime by the monotonic clock. */
+/** Extrapolates the uptime from the monotonic clock. */
 export class LogClock {
   readonly #clock: Clock
   /** The wall clock and the uptime, each minus the monotonic clock. */

@@ -117,7 +117,7 @@ const TRACES: ReadonlyMap<string, readonly [LogLevel, LogEventName]> = new Map([
   ['traces-left-out', ['warning', 'trace']],
 ])
 
-/** No event says that a collector has moved. */
+/** How often to poll the collectors, because no event reports that the address of one has changed. */
 const CHECK_MS = 2_000
 const STATUS_INTERVAL_MS = 30_000
 /** After a longer delay, peers may have noticed the silence. */
@@ -159,7 +159,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
   /** The last trace, if it says why a peer is about to exit. */
   #drop: Trace | undefined
   #refusedCount = 0
-  /** The time of the next record `status`. Infinity while nobody wants it. */
+  /** When the next `status` record is due. Infinity while neither the log nor a subscriber wants it. */
   #statusAt = NEVER
   #checkedAt = -NEVER
   /** The addresses of this node. */
@@ -168,10 +168,10 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
   #asleepMs: number | undefined
   #hasCrashed = false
   #hasEnded = false
-  /** Whether an error, or a warning of the application, came after the last stop. */
+  /** Whether an error, or any record of the application, was logged since the last stop. */
   #hasNews = false
   #hasUnsent = false
-  /** The host does not keep it alive. */
+  /** A field keeps this handler alive, because the host holds it only weakly. */
   readonly #endHandler = (end: ProcessEnd): void => this.#handleEnd(end)
 
   constructor(host: Host, options: ObserverOptions, handlers: ObserverHandlers) {
@@ -217,7 +217,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
     this.#handleOwn(at)
   }
 
-  /** The node is about to say goodbye. @returns whether collectors among its peers have all records, or undefined if there are none to send. */
+  /** The node is about to leave. @returns a test of whether its collectors have all records, or undefined if there is no need to wait. */
   finish(): (() => boolean) | undefined {
     this.#pacer?.flush()
     if (this.#isWanted('info', 'stop')) this.#record('info', 'stop', {})
@@ -262,7 +262,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
     }
     this.#record(level, 'text', { text, fields })
     if (!this.#hasEnded) return
-    // A later handler of the event `exit` logs.
+    // The caller is an `exit` handler that runs after ours, so no later turn can send the record.
     this.#outlets?.rush()
     if (LOG_LEVELS[level] <= LOG_LEVELS.warning) this.#saveAtEnd()
   }
@@ -311,7 +311,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
     this.#outlets?.sender.handleWake(now)
   }
 
-  /** A sleep is also a delay. There is one record for both. */
+  /** A sleep of the machine also delays the timer, so one record covers both. */
   handleDelay({ lateMs, sleptMs }: Delay): void {
     const ms = Math.round(Math.max(lateMs, Math.min(sleptMs, this.#uptimeJumpMs(sleptMs))))
     if (ms <= LATE_MIN_MS || !this.#isWanted('warning', 'late')) return
@@ -327,7 +327,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
     if (this.#isWanted(level, event)) this.#traces.handleTrace(trace, now)
   }
 
-  /** Also finds out here whether somebody wants the record `status`, because channels do not report new subscribers. */
+  /** Also polls whether the `status` record is wanted, because diagnostics channels do not report new subscribers. */
   handleTimeout(now: number): void {
     this.#outlets?.handleTimeout(now)
     if (this.#endpoint !== undefined && now - this.#checkedAt >= CHECK_MS) {
@@ -436,7 +436,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
     if (this.#collectors.delete(uuid)) this.#outlets?.sender.forget(uuid)
   }
 
-  /** A clock that was set forward looks like a sleep, but the uptime stays. */
+  /** A wall clock that was set forward looks like a sleep, but only a real sleep makes the uptime jump. */
   #uptimeJumpMs(sleptMs: number): number {
     const { clock } = this.#host
     if (sleptMs === 0 && this.#asleepMs !== undefined) return 0
@@ -446,12 +446,12 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
     return Number.isNaN(jumpMs) ? NEVER : jumpMs
   }
 
-  /** Without a record, nobody could tell later why the program has died. */
+  /** Logs an uncaught exception or the exit of the process, so that the log shows why the program died. */
   #handleEnd(end: ProcessEnd): void {
     if (end.type === 'exception') {
       this.#pacer?.flush()
       this.#hasCrashed = true
-      // A handler of the program may let it go on.
+      // The program may have an `uncaughtException` handler and keep running.
       this.#host.clock.defer(() => {
         this.#hasCrashed = false
       })
@@ -482,7 +482,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
     this.#save()
   }
 
-  /** Saves the last words, or tells the program that they are lost. */
+  /** Saves undelivered records in the state folder, or warns the program that they are lost. */
   #save(): void {
     const isLost = !this.#outlets?.save() && this.#hasUnsent && this.#hasNews
     this.#hasNews = false

@@ -1,5 +1,5 @@
-// The ways on which the records of a node leave it: over its contacts, over a connection to each foreign or earlier collector, and
-// into the state folder.
+// The outputs of a node's log: its sessions with peers, a separate connection to each collector that is not Lyre or is an older version,
+// and the state folder.
 // Spec: log.md 5, 7 and 8.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -39,7 +39,7 @@ const [MET_MS, SOUGHT_MS] = [300, 1_500]
 /** A collector that is a peer, and has no connection after this time, is a problem. */
 const UNREACHED_MS = 15_000
 
-/** The log of one node, once it has a level. */
+/** The outputs of one node's log. Created when its level is first above `off`. */
 export class LogOutlets {
   readonly sender: LogSender
   readonly #host: Host
@@ -79,7 +79,7 @@ export class LogOutlets {
     return this.#isOff || (isDone && this.#host.clock.now() >= this.#metAt)
   }
 
-  /** Whether more records would push out none that a collector still needs. Collectors with a port of their own do not tell. */
+  /** Whether new records would evict none that a collector still needs. False if a collector has its own port: those send no acks. */
   get isSent(): boolean {
     const isSent = this.#courier.isSent && this.#host.clock.now() >= this.#metAt
     return !this.sender.hasCollector && (this.#isOff || isSent)
@@ -133,7 +133,7 @@ export class LogOutlets {
     )
   }
 
-  /** Raises a problem for each collector with a port of its own that gets nothing. */
+  /** Raises a problem for each collector that listens on its own port and gets no records from this node. */
   check(): void {
     const { problems } = this.#node
     const unreached = this.sender.unreached()
@@ -192,7 +192,7 @@ export class LogOutlets {
     return { ...all, collectors: [...peers, ...all.collectors] }
   }
 
-  /** Until when a node that has only just started waits for collectors that it has not met. Only its own records are not worth that. */
+  /** Until when a node that has just started waits to discover collectors. It waits only if it has errors or application records. */
   get #metAt(): number {
     const hasNews = this.#courier.runs.some(({ levelBuffers }) =>
       [...levelBuffers].some(([level, { lastText }]) => lastText > 0 || level === LOG_LEVELS.error),

@@ -1,5 +1,5 @@
-// Passes lines to the log of a node no faster than its collectors take them, because the node keeps only its latest records. It
-// passes one slice of lines, and waits until each collector has got as many records, or all that it wants.
+// Backpressure for log streams: passes lines to a node's log no faster than its collectors read, because the node keeps only its latest
+// records. It passes one slice of lines, and waits until each collector was sent that many records, or all that it wants.
 
 import { Queue } from '../../../protocol/base/queue.ts'
 import type { Clock } from '../../host/host.ts'
@@ -22,18 +22,18 @@ export interface PacedLine {
 
 /** A slice is a quarter of what a node keeps by default. */
 const SLICE = { lines: 1_024, chars: 262_144 }
-/** The memory of waiting lines. It has room for several chunks, because Node.js resumes the output of a child that has ended. */
+/** The memory limit for queued lines. It fits several chunks, because Node.js resumes the output of a child process that has exited. */
 const WAITING_BYTES_MAX = 33_554_432
-/** The memory of a line beside its characters, about. */
+/** The approximate memory overhead of a line, in addition to its characters. */
 const LINE_BYTES = 200
 const POLL_MS = 5
-/** How long a collector may take nothing. The time is halved whenever it runs out, because the collector may have stopped reading. */
+/** How long to wait for a collector that makes no progress. Each timeout halves it, because the collector may have stopped reading. */
 const PATIENCE_MS = 1_000
-/** The least patience with a collector that took a part of the last slice. It may not want the other lines. */
+/** The minimum timeout for a collector that took part of the last slice. It may not want the levels of the other lines. */
 const READING_PATIENCE_MS = 250
 
 interface Reader {
-  /** Its records before this slice, and at the last look. */
+  /** The collector's record count before this slice, and (`taken`) at the last poll. */
   readonly before: number
   readonly taken: number
   readonly movedAt: number
@@ -42,14 +42,14 @@ interface Reader {
 
 const pacers = new WeakMap<LogExchange, Pacer>()
 
-/** The lines of all streams of one node, because they share its collectors. */
+/** Queues the lines of all streams of one node together, because they share its collectors. */
 export class Pacer {
   readonly #log: PacedLog
   readonly #waiters: (() => void)[] = []
   readonly #lines = new Queue<PacedLine>()
   #waitingBytes = 0
   #readers = new Map<string, Reader>()
-  /** `records` is the count of the node before the slice. Undefined before the first line. */
+  /** `records` is the node's record count before the slice. Undefined before the first line. */
   #slice: { lines: number; chars: number; readonly records: number } | undefined
   #isWaiting = false
   #isClosed = false

@@ -1,4 +1,5 @@
-// Receives the logs of nodes: over the contacts of a node, and at a SUB socket to which foreign and earlier nodes connect. log-collector.ts orders the records.
+// Receives the logs of nodes: over the sessions of a node with its peers, and at a SUB socket for other implementations and older versions
+// of Lyre. log-collector.ts orders the records.
 // Spec: log.md 6 and 7.
 
 import { NO_BYTES } from '../../../protocol/base/bytes.ts'
@@ -39,7 +40,7 @@ export interface LogReceiverOptions {
 export interface LogReceiverHandlers {
   /** A record, or a note that records are missing. */
   event(event: CollectedEvent): void
-  /** Nodes are about to hear that all events so far are saved. */
+  /** Called just before the receiver tells nodes that all events so far are saved. */
   keep?(): void
   /** pollTimeout() may be sooner than before. */
   sooner(): void
@@ -158,7 +159,7 @@ export class LogReceiver {
     })
   }
 
-  /** A collector that saves again may have lost records, so it asks for all that nodes still have. */
+  /** Sets whether records are saved. When saving resumes, some may have been lost, so it asks for all that nodes still have. */
   setKeeps(keeps: boolean): void {
     if (keeps === this.#keeps || this.#exchange === undefined) return
     this.#keeps = keeps
@@ -172,7 +173,7 @@ export class LogReceiver {
     this.attach(this.#exchange, { keeps })
   }
 
-  /** Emits what it holds, and tells nodes that it is saved, because their contacts are about to end. */
+  /** Emits the held records and acknowledges them as saved, because the sessions with the nodes are about to end. */
   finish(): void {
     if (!this.#keeps) return
     this.#report(NEVER)

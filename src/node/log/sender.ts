@@ -1,5 +1,5 @@
-// Sends the log of a node to foreign and earlier collectors: a PUB socket that connects to each of them. log-publisher.ts decides which records are kept
-// and sent.
+// Sends the log of a node to collectors that are not Lyre or are an older version, through a PUB socket that connects to each of them.
+// log-publisher.ts decides which records are kept and sent.
 // Spec: log.md 5.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -18,7 +18,7 @@ import { LogClock } from './log-clock.ts'
 export interface LogSenderOptions {
   readonly uuid: Uuid
   readonly name: string
-  /** Tells this run from others with the same uuid. Default: the time. */
+  /** Distinguishes this run from others with the same uuid. Default: the current time. */
   readonly epoch?: number | undefined
   /** The least severe level that is sent. */
   readonly level: LogLevel | 'off'
@@ -55,7 +55,7 @@ export interface LogSenderDiagnostics {
 }
 
 const COLLECTORS_MAX = 4
-/** Bytes that a stream may hold. More records wait in the publisher, which holds them anyway. */
+/** The high-water mark of a stream, in bytes. Further records wait in the publisher, which stores them anyway. */
 const BACKLOG_BYTES_MAX = 262_144
 /** Bytes that are written at once. */
 const CHUNK_BYTES = 65_536
@@ -173,7 +173,7 @@ export class LogSender {
     this.#publisher.handleEndpoint(endpoint)
   }
 
-  /** Adds a record. All records of a turn are written together. */
+  /** Adds a record. All records of one turn of the event loop are written together. */
   log(entry: LogEntry): void {
     if (entry.level > this.#publisher.level) return
     const { timeMs, at } = this.clock.read()
@@ -216,7 +216,7 @@ export class LogSender {
     return this.#isStarted ? this.#connections.pollTimeout() : NEVER
   }
 
-  /** Closes everything, once what was logged has left, or `lingerMs` are over. All peers are forgotten. */
+  /** Closes all connections once the logged records are sent, or after `lingerMs`, and forgets all peers. */
   async stop(lingerMs = 0): Promise<void> {
     this.#drain()
     this.#isStarted = false

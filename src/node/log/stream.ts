@@ -33,7 +33,7 @@ export interface LogStream extends EventEmitter {
 /** Takes the text of several sources. Each has its own writer, which joins the parts of its lines. */
 interface LogSink {
   writer(): { write(chunk: string | Uint8Array): void; end(): void }
-  /** Lines wait for the collectors from now on. */
+  /** Turns on backpressure: from now on, lines are queued until the collectors catch up. */
   pace(): void
   readonly isWaiting: boolean
   afterWait(callback: () => void): void
@@ -42,13 +42,13 @@ interface LogSink {
 /** The longest part of a line that is kept whole until its end arrives, in characters. */
 const LINE_CHARS_MAX = 262_144
 
-/** The parts of JSON that tell the numbers of Python, which JSON does not have, from words in strings. */
+/** Finds Python's NaN and Infinity, which are invalid JSON. It also matches quotes and escapes, so that strings can be skipped. */
 const TOKEN = /\\.|"|NaN|-?Infinity/g
 
 /** A line, or what is kept of a long one. */
 interface Line {
   readonly text: string
-  /** Those of the whole line, if `text` is only its beginning. */
+  /** The members of the whole line, if `text` is only its beginning. */
   readonly members?: JsonMembers
 }
 
@@ -62,7 +62,7 @@ interface ForeignRecord {
 /** pino begins each line with its level. A field with the same key may follow, which would replace the level in JSON.parse(). */
 const LEADING_LEVEL = /^\{"level":(\d{1,9}|"\w{1,32}"),(?=")/
 
-/** pino writes its timestamp behind the level. Here, too, a field with the same key may follow. */
+/** pino writes its timestamp after the level. Here, too, a field with the same key may follow. */
 const LEADING_TIME = /^"time":(?:\d{10,19}|"\d{4}-\d\d-\d\dT[^"]{1,32}"),(?=")/
 /** Seconds or smaller units since 1970, or a date with a time. */
 const TIMESTAMP = /^(?:\d{10,19}(?:\.\d+)?$|\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d)/
@@ -142,7 +142,7 @@ function membersOf(text: string, messageKey: string | undefined): JsonMembers {
   return new JsonMembers((key) => keys.includes(key) || isLevelKey(key)).add(text)
 }
 
-/** A line that is no JSON object becomes a text, with the level that its readable members name. */
+/** A line that is not a JSON object is logged as plain text. Its level comes from those members that can still be parsed. */
 function recordOf(line: Line, messageKey: string | undefined): ForeignRecord {
   const { text } = line
   const whole = line.members === undefined ? recordOfJson(text, messageKey) : undefined
