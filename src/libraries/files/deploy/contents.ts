@@ -47,8 +47,8 @@ export async function listContents(
 }
 
 /**
- * The entries as a machine has them after an installation. Dates are part of the id of a version, so only those remain that arrive
- * exactly: the whole seconds of files.
+ * The entries as a machine has them after an installation. Dates are part of the version id, so only those that survive the transfer
+ * are kept: the dates of files, in whole seconds.
  * @throws as listVersion()
  */
 export async function listInstalled(

@@ -7,7 +7,7 @@ import { UsageError } from '../../kit.ts'
 import type { Past } from './past.ts'
 import type { FolderSnapshot } from './snapshot.ts'
 
-/** Paths by their name without a last `/`. */
+/** Paths, keyed by their name without the trailing `/`. */
 type Paths = Map<string, string>
 
 /**

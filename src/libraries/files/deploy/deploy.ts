@@ -105,7 +105,7 @@ function arePackagesWanted(lyre: Lyre, group: string, name: string): boolean {
   return knownValues(lyre).some(({ key, value }) => asksForPackages(key, value, { group, name }))
 }
 
-/** Waits until the group has a member, and all members have said what they have. @throws TimeoutError; the signal's reason. */
+/** Waits until the group has a member, and all members have reported their state. @throws TimeoutError; the signal's reason. */
 async function lookAround(
   { lyre, signal }: Scope,
   { group, waitMs = WAIT_MS }: DeployOrder,

@@ -55,10 +55,10 @@ export class Deployment {
   readonly #succession: Succession
   readonly #alarm: Alarm
   #holding: Holding & Pick<Content, 'value'>
-  /** What the program has seen last, and when that changed. */
+  /** The JSON of the last rollout passed to `onRollout`. #movedAt is the time of its last change. */
   #shown = ''
   #movedAt = 0
-  /** The wait until all members have got the offer in one stage. */
+  /** Tracks the wait until all members have received the offer in its current stage. */
   #search: Search | undefined
   /** When the first search of this stage ended. No machine can make progress before, so that time does not count for `waitMs`. */
   #searchedAt = Number.POSITIVE_INFINITY
@@ -147,7 +147,7 @@ export class Deployment {
     return { id, name, files, bytes, data, stage, machines, missing }
   }
 
-  /** The expected names of which nothing was heard. */
+  /** The names in `expect` that match no known machine. */
   get #absent(): string[] {
     const { machines } = this.#rolloutTable
     return (this.#options.expect ?? []).filter(
@@ -217,7 +217,7 @@ export class Deployment {
     return members.every(({ uuid }) => known.has(uuid)) || this.#hasWaited(now)
   }
 
-  /** Whether the fleet has only machines that take no turns. None of them can pass before the last stage. */
+  /** Whether no machine of the fleet supports staged rollouts. Such machines get the version only in the last stage. */
   #isUnstaged(now: number): boolean {
     const { machines } = this.#rolloutTable
     if (!machines.some(({ isHere }) => isHere) || machines.some(({ isStaged }) => isStaged))
@@ -228,7 +228,7 @@ export class Deployment {
     return isComplete
   }
 
-  /** Gives turns, and changes the stage. */
+  /** Chooses the machines that may update next, and changes the stage. */
   #steer(now: number): void {
     const rolloutTable = this.#rolloutTable
     const former = this.#holding
@@ -319,7 +319,7 @@ export class Deployment {
     return new RolloutError([start, ...parts.filter(Boolean)].join('; '), rollout)
   }
 
-  /** A file that was too large to keep may have changed. That does no harm once a machine has all of the version. */
+  /** A file that did not fit in memory may have changed. That ends the rollout, unless a machine has the whole version. */
   async #watchRead(reading: Promise<Uint8Array | undefined>): Promise<Uint8Array | undefined> {
     const content = await reading.catch(() => undefined)
     if (

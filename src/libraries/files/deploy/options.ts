@@ -1,4 +1,4 @@
-// What a program passes to deploy() and deployBack(), and what it learns.
+// The options and results of deploy() and deployBack().
 
 import type { OfferId } from '../../../../protocol/files/files.ts'
 import { TITLE_LENGTH_MAX } from '../../../../protocol/files/files.ts'
@@ -43,7 +43,7 @@ export interface DeployOptions extends RolloutOptions {
    * them. Paths that earlier deploys have named stay data.
    */
   readonly data?: readonly string[] | undefined
-  /** Paths that earlier deploys have named as data by mistake. Machines put their content aside. */
+  /** Paths that earlier deploys have named as data by mistake. Machines move their content to the backup folder `aside`. */
   readonly notData?: readonly string[] | undefined
   /**
    * Whether the version includes the packages that the project of the folder needs in production. Default: if a machine asks for them
@@ -95,7 +95,7 @@ export interface RolloutMachine {
   readonly putAside: AsideSummary | undefined
 }
 
-/** How far a deploy is. */
+/** The progress of a deploy. */
 export interface Rollout {
   readonly id: OfferId
   readonly name: string
@@ -107,7 +107,7 @@ export interface Rollout {
   readonly stage: Stage
   /** Sorted by name. */
   readonly machines: readonly RolloutMachine[]
-  /** Expected names of which nothing was heard, and the names of members of the group that do not answer. */
+  /** The names in `expect` that match no known machine, and the names of group members that do not answer. */
   readonly missing: readonly string[]
 }
 

@@ -10,7 +10,7 @@ import { namesPackages, type Package, readProject } from './project.ts'
 
 /** node-gyp leaves a link to Python in `node_gyp_bins`. */
 const NO_PART_OF_A_PACKAGE = ['/node_modules', '.git', '.npmrc', 'node_gyp_bins']
-/** Of Lyre's thousands of files, about 140 run. A Pi would write each of the others twice for each version. */
+/** Only about 140 of Lyre's thousands of files are needed at run time. A Pi would write each of the others twice per version. */
 const NO_PART_OF_LYRE = ['/*', '!/package.json', '!/LICENSE', '!/dist', '*.ts', '*.mts', '*.map']
 /** Other patterns are meant for the application: `test/` or `*.md` may break a package. */
 const PACKAGE_PATTERN = /^\/?node_modules\/[^*]/
@@ -36,7 +36,7 @@ interface PackingOptions {
 
 /**
  * The entries of an installed application. Its service runs as another user, and the same files have to be the same version from each
- * computer, so only the usual modes remain.
+ * computer, so modes are normalized to 755 and 644.
  * @param listing of `folder`.
  * @throws UsageError if a package is not installed, or there are too many files; the signal's reason.
  */
@@ -96,8 +96,8 @@ async function addPackages(
 }
 
 /**
- * Gives each package one place, so that its module exists once. That is at the top if the name is free there and means no other package on this machine, and else in the first
- * package that needs it. Others that would not find it get a link.
+ * Gives each package one path, so that its module is loaded once. It is hoisted to the top if the name is free there and not shadowed,
+ * and otherwise nested in the first package that needs it. Other dependents that would not find it get a symlink.
  */
 function layOut(project: Package, top: string): Layout {
   const places = new Map<Package, string>()
@@ -119,12 +119,12 @@ function layOut(project: Package, top: string): Layout {
     }
   }
   serve(project, top)
-  // The loop also reaches the packages that it adds, each after those that it lies in.
+  // The loop also visits the packages that it adds, each after the packages that it is nested in.
   for (const [user, place] of places) serve(user, place)
   return { places, links }
 }
 
-/** The entries of a package, by their names in it. Of one that is only linked into the project, those that npm would publish. */
+/** The entries of a package, relative to its folder. For a package that is only symlinked, those that npm would publish. */
 async function entriesOf(
   store: FileStore,
   { folder, fields: { name: title, files, main, bin } }: Package,

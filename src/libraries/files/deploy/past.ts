@@ -14,18 +14,18 @@ import { isCalled } from './rollout-table.ts'
 /** One application, as the peers show it now. */
 export class Past {
   readonly name: string
-  /** Of its offers. That which most peers follow comes first. */
+  /** The keys of its offers. The key that most peers follow comes first. */
   readonly keys: readonly string[]
   /** Whether the user has said which machines count. */
   readonly hasNamedMachines: boolean
-  /** The data paths of the machines whose word does not count. */
+  /** The data paths that untrusted machines report. */
   readonly claims: readonly { readonly machine: string; readonly paths: readonly string[] }[]
   readonly #offered: readonly OfferValue[]
   readonly #hub: FilesHub
   readonly #machines: readonly MachineRecord[]
-  /** Those whose word counts. In an enforced list none does, because the publisher would sign it. */
+  /** The machines whose reports are trusted. None if the device list is enforced, because the publisher would sign their claims. */
   readonly #believed: readonly MachineRecord[]
-  /** Those whose data paths count: also the machines that the user has named. */
+  /** The machines whose data paths are trusted. This includes those named in `expect`. */
   readonly #vouched: readonly MachineRecord[]
 
   constructor(hub: FilesHub, group: string, name: string, expect: readonly string[] = []) {
@@ -89,7 +89,7 @@ export class Past {
     ]
   }
 
-  /** The paths that the latest release has taken back. Machines that were off still have them as data. */
+  /** The paths that the latest release has declared to be no longer data. Machines that were off still have them as data. */
   get notData(): readonly string[] {
     const taken = this.#offered.filter(({ release }) => release?.stage === 'open')
     const { at = 0, release } = latestOf(taken) ?? {}
@@ -131,7 +131,7 @@ export class Past {
     )
   }
 
-  /** The versions of a machine that a device with the right has signed. */
+  /** The versions of a machine that an authorized device has signed. */
   #provenOf({ current, previous, offered }: MachineValue): MachineVersions {
     const prove = (kept: KeptVersion | undefined): KeptVersion | undefined => {
       if (kept?.proof?.id !== kept?.id || kept === undefined) return undefined

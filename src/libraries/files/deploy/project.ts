@@ -3,23 +3,23 @@
 import { isMissing, UsageError } from '../../kit.ts'
 import type { FileStore } from '../store.ts'
 
-/** As npm allows them. Any other name could lead out of `node_modules`. */
+/** Valid npm package names. Any other name could lead out of `node_modules`. */
 const PACKAGE_NAME = /^(?:@[^/\\]+\/)?[^/\\.][^/\\]*$/
 
 /** A project, or a package that is installed. */
 export interface Package {
-  /** Without links. */
+  /** Its real path, with symlinks resolved. */
   readonly folder: string
   /** The content of its package.json. */
   readonly fields: Readonly<Record<string, unknown>>
   /** By the names under which it imports them. */
   readonly dependencies: Map<string, Package>
-  /** Whether the project itself finds another package by a name of this one. */
+  /** Whether a name of this package resolves to a different package from the project's folder. */
   isShadowed?: boolean
 }
 
 /**
- * @param folder without links.
+ * @param folder a real path, with symlinks resolved.
  * @returns undefined if there is no package.json. @throws UsageError if one is damaged, or a package is not installed.
  */
 export async function readProject(store: FileStore, folder: string): Promise<Package | undefined> {
@@ -107,7 +107,7 @@ async function readPackage(store: FileStore, folder: string): Promise<Package | 
   }
 }
 
-/** A folder, and all that it is in. */
+/** A folder and all its ancestors. */
 function upFrom(store: FileStore, folder: string): string[] {
   const parent = store.disk.path.dirname(folder)
   return parent === folder ? [folder] : [folder, ...upFrom(store, parent)]

@@ -1,4 +1,4 @@
-// The machines of one rollout, also those that have left, and whose turn it is.
+// Tracks the machines of one rollout, including those that have left, and decides whose turn it is to update.
 // Spec: releases.md.
 
 import { parseEndpoint } from '../../../../protocol/base/endpoints.ts'
@@ -22,14 +22,14 @@ export interface RolloutTableSubject {
   readonly batch: number
   /** Whether the list of devices is enforced. */
   readonly isEnforced?: boolean
-  /** If it is given, the machines for which it holds go first, and no other one can hurry or stop them. */
+  /** Selects the trusted machines. They update first, and no other machine can speed up or stop their updates. */
   readonly isVouched?: ((peer: Peer) => boolean) | undefined
 }
 
 interface Row extends RolloutMachine {
   /** Counts the machines in the order in which they were found. */
   readonly number: number
-  /** Whether it has said anything about this release. */
+  /** Whether it has answered this release. */
   readonly hasAnswered: boolean
   /** The stage that it has stored. */
   readonly stage: Stage | undefined
@@ -39,18 +39,18 @@ interface Row extends RolloutMachine {
   readonly hasFiles: boolean
   /** `free`: it ran the version before, so it proves nothing. */
   turn: 'given' | 'free' | undefined
-  /** How many machines were known when it got its turn, or else when it was found. None of those can be its next run. */
+  /** How many machines were known when it got its turn, or else when it was found. None of those can be this machine restarted. */
   countAtTurn: number
 }
 
-/** Who has got how far. */
+/** The progress of each machine. */
 export class RolloutTable {
   readonly #subject: RolloutTableSubject
   /** By name, address and folder, which stay when a machine restarts. */
   readonly #rows = new RecentMap<string, Row>(MACHINES_MAX)
   /** The names and addresses that those machines have had. */
   readonly #places = new RecentMap<string, true>(MACHINES_MAX)
-  /** The machines that take no turns. */
+  /** The machines that do not support staged rollouts. */
   #others: RolloutMachine[] = []
   #count = 0
 
@@ -148,13 +148,13 @@ export class RolloutTable {
     this.#others = fleet.filter(({ peer }) => !this.#places.has(placeOf(peer))).map(otherOf)
   }
 
-  /** Begins the next batch if the last one has passed. The first has one machine. */
+  /** Begins the next batch if the last one has passed. The first batch is a single machine, the canary. */
   advance(): void {
     if (this.#busy.some(({ turn }) => turn === 'given')) return
     const waiting = this.#front.filter(
       (row) => row.isHere && row.hasAnswered && row.state === 'waiting' && !row.turn,
     )
-    // A machine that only switches proves nothing for those that test.
+    // Success on a machine with weaker tests (no trial or check) proves nothing for machines with stronger ones.
     const needed = waiting.reduce((most, { rigour }) => Math.max(most, rigour), 0)
     const isProven = this.#all.some(
       (row) => row.turn === 'given' && row.state === 'done' && row.rigour >= needed,
@@ -168,14 +168,14 @@ export class RolloutTable {
     }
   }
 
-  /** A machine may come back with another address, or under another name. Only one that had its turn can be beyond waiting. */
+  /** Merges the rows of a machine that came back with another address or name. Only one that had its turn can be past `waiting`. */
   #mergeReturned(): void {
     for (const [place, gone] of [...this.#rows]) {
       if (gone.isHere || !isOpen(gone.state)) continue
       const heir = this.#all.find(({ isHere, peer, state, turn, number }) => {
         const hasBegun =
           gone.turn === 'given' && turn !== 'given' && state !== 'waiting' && state !== 'refused'
-        // One that was on trial would go on with it, so a namesake that waits is another machine.
+        // A machine in a trial would resume it, so a waiting machine with the same name is a different one.
         const isNamesake = peer.name === gone.peer.name && gone.state !== 'trying'
         const isSameDevice = !this.#subject.isEnforced || peer.device?.id === gone.peer.device?.id
         return isHere && isSameDevice && number > gone.countAtTurn && (hasBegun || isNamesake)
@@ -221,7 +221,7 @@ export function isOpen(state: RolloutMachine['state']): boolean {
   return state === 'waiting' || state === 'fetching' || state === 'trying'
 }
 
-/** Whether a name of `expect` means this peer. A node chooses its headers, and can try uuids until one begins as it likes. */
+/** Whether a name in `expect` matches this peer. Headers and uuid prefixes can be forged, so an enforced device list ignores them. */
 export function isCalled(
   { name: own, uuid, headers, device }: Peer,
   name: string,

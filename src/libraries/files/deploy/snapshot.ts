@@ -11,14 +11,14 @@ import { listOf } from '../title.ts'
 import type { DeployOptions } from './options.ts'
 import { isAboutPackages, withPackages } from './packages.ts'
 
-/** So much stays in memory, so that a build may begin during the rollout. The rest is read again, and checked. */
+/** This much is cached in memory, so that a build may begin during the rollout. The rest is read again, and verified. */
 const KEPT_BYTES_MAX = 268_435_456
 const JOURNAL = /-(?:wal|shm|journal)$/
 
 /** A folder at one moment. */
 export interface FolderSnapshot extends Pick<Snapshot, 'manifest' | 'version' | 'read'> {
   readonly name: string
-  /** As a release names them. */
+  /** The data paths, in the form that a release uses. */
   readonly data: readonly string[]
   readonly notData: readonly string[]
   /** Patterns of `exclude` that may not do what their user meant. */
@@ -69,7 +69,7 @@ export async function takeSnapshot(
   const pathsOf = (typed: readonly string[] = []): Promise<string[]> =>
     Promise.all(typed.map((path) => dataPathOf(store, folder, path)))
   const [data, notData] = [await pathsOf(options.data), await pathsOf(options.notData)]
-  // The caller releases what it gets.
+  // Returns a copy, because the caller releases the buffer.
   const read = async (piece: number): Promise<Uint8Array | undefined> =>
     kept[piece]?.slice() ?? (await snapshot.read(piece))
   return {

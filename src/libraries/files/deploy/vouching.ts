@@ -43,7 +43,7 @@ export async function signFolder(
     await scope.started('signVersion() needs a node that runs')
     await awaitAnswers(lyre, group, signal)
     signal.throwIfAborted()
-    // It comes after all that machines have run, and before the next deploy.
+    // The signed time has to be later than all versions that the machines have run, and earlier than the next deploy.
     const ats = hub.machines
       .list()
       .flatMap(({ value: { floor } }) =>

@@ -1,4 +1,4 @@
-// Gives entries their modes and dates, as far as the disk keeps them. What it keeps is found out with a file, and only when that matters.
+// Sets the modes and dates of entries, as far as the file system supports them. A probe file tests that support, only when needed.
 
 import type { Attributes, SeriesId } from '../../../../protocol/files/files.ts'
 import { codeOf } from '../../kit.ts'
@@ -8,7 +8,7 @@ import { markOf } from './record.ts'
 /** How FAT, network drives and others refuse what they cannot store. */
 const REFUSALS: readonly unknown[] = ['EPERM', 'EACCES', 'EINVAL', 'ENOSYS', 'ENOTSUP']
 
-/** What the disk of a folder does. */
+/** What the file system of a folder supports. */
 export interface DiskTraits {
   /** The mode that a new folder gets. */
   readonly newMode: number
@@ -50,7 +50,7 @@ export class AttributeWriter {
     return (await this.traits()).newMode & (kind === 'folder' ? 0o777 : 0o666)
   }
 
-  /** The part of a wish that an entry does not fulfil. @returns undefined if it fulfils all of it. */
+  /** The wanted attributes in which the entry differs. @returns undefined if all of them match. */
   lacking(entry: StoreEntry, wish: Wish): Wish | undefined {
     const mode = this.hasModes && wish.mode !== entry.mode ? wish.mode : undefined
     const modifiedAt = wish.modifiedAt === entry.modifiedAt ? undefined : wish.modifiedAt
@@ -110,7 +110,7 @@ async function isAccepted(call: Promise<void> | undefined): Promise<boolean> {
   }
 }
 
-/** Systems cut a fraction off, and its nearest float can be just below the millisecond. */
+/** Adds a tiny offset, because systems truncate fractional seconds, and the nearest float can be just below the millisecond. */
 export function secondsOf(ms: number): number {
   return (ms % 1_000 === 0 ? ms : ms + 0.0002) / 1_000
 }

@@ -1,5 +1,5 @@
-// Which pieces of a version are here, and where. Until a file has its name, it is a draft that only its owner can read. Drafts are
-// checked when a fetch goes on, so it does not matter what happened to them meanwhile.
+// Tracks the received pieces of a version. Each file is written to a draft, a temporary file that only its owner can read, and then
+// renamed. A resumed fetch verifies the drafts, so it does not matter what happened to them meanwhile.
 
 import { isEqual } from '../../../../protocol/base/bytes.ts'
 import { parentOf } from '../../../../protocol/files/file-names.ts'
@@ -27,7 +27,7 @@ export interface DraftsOptions {
   readonly manifest: Manifest
   /** The names of all its entries. */
   readonly offered: ReadonlySet<string>
-  /** Whether a file lists the pieces. Without it, a fetch that continues reads all of each draft. */
+  /** Whether a list of the received pieces is kept on disk. Without it, a resumed fetch reads each draft in full. */
   readonly hasList: boolean
 }
 
@@ -44,9 +44,9 @@ export class Drafts {
   readonly #list: PieceListFile | undefined
   /** How many pieces each file has here. */
   readonly #counts: Uint32Array
-  /** The files that have their names. */
+  /** The files that are at their final path. */
   readonly #placed = new Set<number>()
-  /** The drafts of earlier fetches, and whether each is of use. */
+  /** The drafts of earlier fetches, and whether each has reusable pieces. */
   readonly #found = new Map<string, boolean>()
 
   constructor(store: FileStore, survey: Survey, options: DraftsOptions) {
@@ -78,7 +78,7 @@ export class Drafts {
     for (let piece = first; piece < end; piece++) this.#add(file, piece)
   }
 
-  /** A file is there under its name. */
+  /** Records that a file is at its final path. */
   handlePlaced(file: number): void {
     this.handleWritten(file)
     this.#placed.add(file)
@@ -152,11 +152,11 @@ export class Drafts {
     const { file } = this.pieces.placeOf(piece)
     const { name } = this.#fileAt(file)
     const drafted = this.#placed.has(file) ? undefined : this.#readFrom(this.pathOf(name), piece)
-    // It may get its name meanwhile.
+    // The draft may be renamed during the read.
     return (await drafted) ?? this.#readFrom(this.#survey.pathOf(name), piece)
   }
 
-  /** All files have their names. */
+  /** Call it when all files are at their final paths. */
   async end(): Promise<void> {
     await this.#list?.remove()
   }
@@ -180,7 +180,7 @@ export class Drafts {
     this.#counts[file] = (this.#counts[file] as number) + 1
   }
 
-  /** Without a list, it may be the draft of an earlier version, and each piece is tried. A file of one piece is not listed. */
+  /** Without a list, the draft may be of an earlier version, so each piece is hashed. Single-piece files are never listed. */
   async #checkDraft(
     file: number,
     listed: ReadonlySet<number> | undefined,

@@ -1,4 +1,4 @@
-// The entries that one fetch could not write. One of them stops nothing.
+// Collects the entries that one fetch could not write. A failed entry does not stop the others.
 
 import type { FailedEntry } from '../../../../protocol/files/fleet.ts'
 import { codeOf, UsageError } from '../../kit.ts'
@@ -21,10 +21,10 @@ const REASONS: ReadonlyMap<string, string> = new Map([
   ['EIO', 'the disk reports an error'],
 ])
 
-/** The reason of an entry whose name the user has taken. */
+/** The failure reason when an untracked or modified entry occupies the path. */
 export const IN_THE_WAY = 'something else is in the way'
 
-/** Repeats an act until the disk has room for it. It throws that error only when the fetch is over. */
+/** Retries an operation while the disk is full. It throws the disk-full error only when the fetch is over. */
 export type Insist = (act: () => Promise<unknown>) => Promise<void>
 
 /** Whether an error says that the disk has no room. */
@@ -106,7 +106,7 @@ function listOf(entries: readonly FailedEntry[], format: (entry: FailedEntry) =>
   return entries.slice(0, NAMES_MAX).map(format).join(', ') + more
 }
 
-/** The message of the system has a path of this machine, and reasons also go to the publisher. */
+/** Omits the system's message, because it contains a local path, and reasons are also sent to the publisher. */
 function reasonOf(error: unknown): string {
   if (error instanceof UsageError) return error.message
   const code = String(codeOf(error))

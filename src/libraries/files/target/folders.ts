@@ -12,7 +12,7 @@ interface Folder {
   readonly name: string
   /** Undefined if only earlier versions have it. */
   readonly wanted: EntryState | undefined
-  /** What it has at the end. Undefined: it stays as it is. */
+  /** Its final mode. Undefined: the mode stays as it is. */
   readonly mode: number | undefined
 }
 
@@ -27,7 +27,7 @@ export class Folders {
     this.#site = site
   }
 
-  /** Chooses the modes, and adds those to the record that the folders have meanwhile. Call it before the record has the version. */
+  /** Chooses the final modes, and records the temporary ones. Call it before the new version is added to the record. */
   async plan(offered: readonly EntryState[]): Promise<void> {
     const { survey } = this.#site
     const { record } = survey
@@ -40,7 +40,7 @@ export class Folders {
       const entry = await survey.look(name).catch(() => undefined)
       const userMode = await userModeOf(this.#site, state, entry)
       const offeredMode = wanted.get(name)?.mode ?? record.modeOf(name, 'folder')
-      // A folder of the user that was there before us keeps its protection.
+      // A folder that the user created before our first fetch keeps its permissions.
       const isForeign =
         entry?.kind === 'folder' &&
         entry.mode === userMode &&
@@ -90,7 +90,7 @@ export class Folders {
       })
     })
     await sync?.(paths)
-    // A folder comes after those inside it.
+    // Children first, because the final mode of a parent may block access to them.
     for (const folder of unlistable.sort((one, other) => other.name.length - one.name.length)) {
       const { name, mode } = folder
       await this.#attempt(folder, () => attributes.set(survey.pathOf(name), { mode }))

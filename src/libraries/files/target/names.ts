@@ -1,4 +1,5 @@
-// Which names of an offer fit this machine, and what their drafts are called. The disk itself refuses names that only it forbids.
+// Checks which names of an offer are valid on this machine, and names their drafts (temporary files). The disk itself refuses
+// names that only its file system forbids.
 
 import { utf8 } from '../../../../protocol/base/bytes.ts'
 import { parentOf } from '../../../../protocol/files/file-names.ts'
@@ -14,7 +15,7 @@ const NOT_ON_WINDOWS =
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what it looks for.
   /[\u0000-\u001f<>:"\\|?*]|[. ]$|^(con|prn|aux|nul|conin\$|conout\$|(com|lpt)[0-9¹²³]) *(\.|$)/i
 
-/** Why this system cannot have an entry, if it cannot. */
+/** Why this system cannot store an entry, or undefined if it can. */
 export function misfitOf(
   store: FileStore,
   { name, kind, content }: EntryState,
@@ -31,7 +32,7 @@ export function foldedName(name: string): string {
   return name.normalize('NFC').toUpperCase().toLowerCase()
 }
 
-/** The entries that such a disk would take for an earlier one. */
+/** The entries whose names collide with an earlier one on a case-insensitive disk. */
 export function twinsAmong(entries: readonly EntryState[]): LeftOutEntry[] {
   const firsts = new Map<string, string>()
   return entries.flatMap(({ name }) => {
@@ -60,7 +61,7 @@ export function draftNameOf(
   const own = name.slice(folder.length) + end
   const fits = 3 * own.length <= NAME_BYTES_MAX || utf8(own).length <= NAME_BYTES_MAX
   if (fits && !offered.has(name + end)) return name + end
-  // JSON keeps bytes apart that are not UTF-8.
+  // JSON escapes lone surrogates, so names that are not valid UTF-8 keep distinct hashes.
   return folder + bytesToId(store.hash(utf8(JSON.stringify(own)))).slice(0, 32) + end
 }
 

@@ -1,5 +1,5 @@
-// The file that says which pieces are in the drafts of a version: its id, and then the number of each piece. It only saves reading,
-// because each piece is checked when a fetch goes on.
+// A file that lists the pieces in the drafts (temporary files) of a version: the version's id, then the number of each piece.
+// It only saves reading, because a resumed fetch still verifies each listed piece.
 
 import { isEqual } from '../../../../protocol/base/bytes.ts'
 import { idToBytes, type OfferId } from '../../../../protocol/files/files.ts'

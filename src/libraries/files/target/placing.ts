@@ -1,5 +1,5 @@
-// Gives files and links their names. A file gets its name only when content, mode and date are on the disk. Files that become
-// complete during a sync, or soon after it, share the next one.
+// Renames drafts (temporary files) to their final paths, but only after content, mode and date are fsynced. Files that become
+// complete during an fsync, or soon after it, are batched into the next one.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import {
@@ -19,18 +19,18 @@ import type { EntryState } from './record.ts'
 import { type Site, userModeOf } from './site.ts'
 import type { Finding } from './survey.ts'
 
-/** A sync holds up other writes, and takes little longer for many files than for one. */
+/** The pause between fsync batches. An fsync delays other writes, and takes little longer for many files than for one. */
 const REST_MS = 1_000
-/** A large draft is synced each time that it has grown by so much. Little is then left for its last sync, for which the user waits. */
+/** A large draft is fsynced whenever it has grown by this much, so that the final fsync, for which the user waits, is short. */
 const UNSYNCED_BYTES_MAX = 33_554_432
-/** From so many files on, the list of their folder is faster than a look at each name. */
+/** With at least this many files, listing their folder is faster than a stat of each name. */
 const LISTED_MIN = 4
-/** From so many small files on, a bulk writer saves more time than it takes to start. */
+/** With at least this many small files, a bulk writer saves more time than it takes to start. */
 const BULK_FILES_MIN = 500
 /** A bulk writer copies the content, which costs more than it saves for larger files. */
 const BULK_BYTES_MAX = 65_536
 const READABLE = 0o400
-/** How disks without links refuse one, and Windows a user who lacks the right. */
+/** The errors of symlink() if the disk has no symlinks, or a Windows user lacks the privilege. */
 const NO_LINKS: readonly unknown[] = ['EPERM', 'ENOSYS', 'ENOTSUP']
 
 /** Calls back later. @returns a function that cancels this. */
@@ -41,23 +41,23 @@ export interface WantedFile {
   /** Its index in the manifest. */
   readonly index: number
   readonly wanted: EntryState
-  /** What had its name when the fetch began. */
+  /** What was at its path when the fetch began. */
   readonly found: Finding
 }
 
 /** The last step of each file and link. */
 export class Placing {
-  /** The paths of files that have their names without a sync by this fetch. */
+  /** The paths of kept or hard-linked files that this fetch has not fsynced yet. */
   readonly unsynced: string[] = []
   readonly #site: Site
   readonly #drafts: Drafts
   #waiting: WantedFile[] = []
   #work: Promise<void> = Promise.resolve()
   readonly #schedule: Schedule
-  /** Ends the rest after a sync. */
+  /** Ends the pause after an fsync. */
   #wake = () => {}
   #isEnding = false
-  /** What each incomplete file has got since its last sync. */
+  /** The bytes written to each incomplete file since its last fsync. */
   readonly #unsyncedBytes = new Map<number, number>()
   /** The latest sync of an incomplete file. It never rejects. */
   #earlySync: Promise<unknown> = Promise.resolve()
@@ -78,7 +78,7 @@ export class Placing {
 
   /**
    * Keeps a file that has the right content, and corrects its attributes.
-   * @returns false if that would also change it under its other names.
+   * @returns false if that would also change other hard links to the file.
    */
   async keep({ wanted }: WantedFile, entry: StoreEntry, isSettled: boolean): Promise<boolean> {
     const { survey, attributes } = this.#site
@@ -90,7 +90,7 @@ export class Placing {
     return true
   }
 
-  /** Gives the same file of the earlier version a second name. @returns false if its attributes differ, or the disk cannot. */
+  /** Hard-links the identical file of the earlier version. @returns false if its attributes differ, or the link fails. */
   async share({ wanted }: WantedFile, entry: StoreEntry, from: string): Promise<boolean> {
     const { store, survey, attributes } = this.#site
     if (attributes.lacking(entry, await this.#wishFor(wanted, undefined))) return false
@@ -103,7 +103,7 @@ export class Placing {
     return true
   }
 
-  /** An incomplete draft has grown. It may be synced in the background. This waits if the disk is still busy with the sync before. */
+  /** Counts the bytes added to a draft, and may fsync it in the background. Waits for the previous fsync, as backpressure. */
   async handleGrowth(file: WantedFile, bytes: number): Promise<void> {
     const unsynced = (this.#unsyncedBytes.get(file.index) ?? 0) + bytes
     this.#unsyncedBytes.set(file.index, unsynced % UNSYNCED_BYTES_MAX)
@@ -113,7 +113,7 @@ export class Placing {
     await before
   }
 
-  /** Prepares a complete draft. It gets its name in the background. */
+  /** Sets the attributes of a complete draft. It is fsynced and renamed in the background. */
   async add(file: WantedFile): Promise<void> {
     const { store, attributes } = this.#site
     const { wanted, found } = file
@@ -125,7 +125,7 @@ export class Placing {
     else {
       await this.#earlySync
       if (this.#site.failures.has(wanted.name)) return
-      // No later sync could open it.
+      // The mode forbids reading, so a later fsync could not open the file.
       await closeAfter(store.disk.open(draft, 'r+'), async (opened) => {
         await attributes.set(draft, { ...wish, mode })
         await opened.sync()
@@ -151,7 +151,7 @@ export class Placing {
     return true
   }
 
-  /** Resolves when all files that were added have their names, or have failed. */
+  /** Resolves when all added files have been renamed, or have failed. */
   async settled(): Promise<void> {
     this.#isEnding = true
     this.#wake()
@@ -166,7 +166,7 @@ export class Placing {
     this.#writer = undefined
   }
 
-  /** Makes a link. It replaces what has its name in one step. */
+  /** Creates a symlink, and renames it atomically over whatever is at its path. */
   async link(wanted: EntryState): Promise<void> {
     const { store, survey, attributes, overwrite } = this.#site
     const { name, content = '', modifiedAt } = wanted
@@ -230,7 +230,7 @@ export class Placing {
   async #nameWaiting(): Promise<void> {
     const files = this.#waiting
     this.#waiting = []
-    // It may be the only sync that reports the loss of one of these files.
+    // The background fsync may be the only one that reports a write error for these files.
     await this.#earlySync
     if (!(await this.#sync(files))) return
     const folders = new Map<string, WantedFile[]>()
@@ -241,7 +241,7 @@ export class Placing {
     await forEachAtOnce(folders, ([folder, inside]) => this.#nameIn(folder, inside))
   }
 
-  /** Gives files the names that were free and still are. @returns the other files. */
+  /** Renames the files whose paths were free and still are. @returns the other files. */
   async #nameInBulk(files: readonly WantedFile[]): Promise<WantedFile[]> {
     const { survey, failures } = this.#site
     const writer = await this.#writer
@@ -265,7 +265,7 @@ export class Placing {
       let isFree = file.found.verdict === 'free' && taken?.has(own) === false
       return failures.attempt(name, () => {
         const named = this.#name(file, isFree)
-        // After a wait for the disk, the list is too old.
+        // A retry after a full disk must not trust the stale folder listing.
         isFree = false
         return named
       })

@@ -1,5 +1,5 @@
-// What fetches of one offer have written into a folder. It is saved before the entries are, so that a crash never makes one of them
-// look like the user's. An entry therefore has several states until a fetch has seen it on the disk.
+// Tracks what fetches of one offer have written into a folder. It is saved first, like a write-ahead log, so that a crash never makes
+// our entries look like the user's. An entry therefore has several possible states until a fetch has confirmed one on the disk.
 // The file is JSON lines: `{"version":1}` with the `latest` version of the offer, and then one line for each state.
 
 import type { RecentMap } from '../../../../protocol/base/recent-map.ts'
@@ -14,7 +14,7 @@ const HASH_BYTES = 32
 const RECORD = /^\.lyre-([\da-f]{8})\.files$/
 const TEXT_LENGTH = 32_768
 
-/** What we have made of an entry, or are about to. Its attributes are the publisher's. Without a mode, it has that of new entries. */
+/** An entry as we wrote it, or are about to. Its attributes are the publisher's. Without a mode, it has the default mode. */
 export interface EntryState {
   readonly name: string
   readonly kind: 'file' | 'folder' | 'link'
@@ -25,7 +25,7 @@ export interface EntryState {
   readonly modifiedAt?: number | undefined
   /** Set for the mode that a folder has while a fetch writes into it. */
   readonly isTemporary?: true
-  /** The mode of the user that a temporary one stands for. */
+  /** The user's own mode, which replaces the temporary one after the fetch. */
   readonly userMode?: number
 }
 
@@ -35,10 +35,10 @@ export interface Edition {
   readonly at: number
 }
 
-/** Records that are not on the disk, by their paths. */
+/** Records that are kept in memory instead of on the disk, by path. */
 export type RecordMemory = RecentMap<string, string>
 
-/** The part of a series that is in the names of our files. */
+/** The prefix of a series id that appears in the names of Lyre's own files. */
 export function markOf(series: SeriesId): string {
   return series.slice(0, 8)
 }
@@ -88,7 +88,7 @@ export class WriteRecord {
   /** Whether it may differ from what is safely on the disk. A crash may have come before the sync of a file that was loaded. */
   #isChanged = true
   #latest: Edition | undefined
-  /** Of the offer. */
+  /** The name of the offer. */
   #name: string | undefined
   #proofs: readonly Proof[] = []
 
@@ -99,7 +99,7 @@ export class WriteRecord {
     this.#path = store.join(folder, recordName(series))
   }
 
-  /** Damaged lines are skipped, which makes their entries the user's. @throws UsageError if a later Lyre has written the file. */
+  /** Damaged lines are skipped, so their entries become untracked. @throws UsageError if a later Lyre has written the file. */
   async load(): Promise<void> {
     let text = this.#memory?.get(this.#path)
     if (this.#memory === undefined && (await this.#store.look(this.#path))?.kind === 'file') {
@@ -118,7 +118,7 @@ export class WriteRecord {
     for (const state of lines) if (isState(state)) this.expect(state)
   }
 
-  /** Without a record of its own, the offer continues those of its name in other series. Call it after load(). */
+  /** If this series has no record yet, imports the records of other series with the same offer name. Call it after load(). */
   async inherit(name: string): Promise<void> {
     if (this.#latest !== undefined) return
     for (const file of await this.#store.list(this.#folder).catch(() => [])) {
@@ -128,7 +128,7 @@ export class WriteRecord {
       // The record of another user cannot be read, and its files are then in the way.
       await other.load().catch(() => undefined)
       const files = other.names().filter((one) => other.statesOf(one, 'file').length > 0)
-      // An offer is called after its files by default.
+      // By default, an offer is named after its files.
       if ((other.#name ?? titleOf(files)) !== name) continue
       for (const one of other.names()) this.adopt(other, one)
       this.#proofs = other.#proofs.reduce(withProof, this.#proofs)
@@ -136,7 +136,7 @@ export class WriteRecord {
     }
   }
 
-  /** The highest proof of each device whose versions were written here. */
+  /** The latest proof (signed version) of each device whose versions were written here. */
   get proofs(): readonly Proof[] {
     return this.#proofs
   }
@@ -190,7 +190,7 @@ export class WriteRecord {
     return states.find(({ mode, isTemporary }) => mode !== undefined && !isTemporary)?.mode
   }
 
-  /** Whether the entry has had a mode from us, as opposed to one that it had before or got as a new entry. */
+  /** Whether we set the mode of the entry, as opposed to a mode that it had before or got by default. */
   hasModeOf(name: string, kind: string): boolean {
     const states = this.statesOf(name, kind)
     return states.length > 0 && states.every(({ mode }) => mode !== undefined)
@@ -209,14 +209,14 @@ export class WriteRecord {
     this.#isChanged = true
   }
 
-  /** An entry has this state, also after a power cut. */
+  /** Makes this the only state of an entry. The entry must already be durable in this state. */
   settle(state: EntryState): void {
     if (this.isSettled(state)) return
     this.#states.set(state.name, state)
     this.#isChanged = true
   }
 
-  /** An entry is gone, also after a power cut. */
+  /** Drops an entry. Its removal must already be durable. */
   forget(name: string): void {
     this.#states.delete(name)
     this.#isChanged = true

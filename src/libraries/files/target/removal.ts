@@ -17,7 +17,7 @@ export async function removeFormer(
   deletes: boolean,
 ): Promise<string[]> {
   const { record } = survey
-  // An earlier Lyre passes on only a part of a whole version, and does not say what it lacks.
+  // An older Lyre relays only the plain part of a version, and does not say which entries it dropped.
   const mayRemove = deletes && !(isPlain && record.hasAttributes)
   const spared = new Set(leftOut.map(({ name }) => name))
   const former = record.names().filter((name) => !offered.has(name) && !isWithin(name, spared))

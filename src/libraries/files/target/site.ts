@@ -1,4 +1,4 @@
-// What all parts of one fetch work with.
+// The context that all steps of one fetch share.
 
 import type { FileStore, StoreEntry } from '../store.ts'
 import type { AttributeWriter } from './attributes.ts'
@@ -6,7 +6,7 @@ import type { Failures } from './failures.ts'
 import type { EntryState } from './record.ts'
 import type { Survey } from './survey.ts'
 
-/** The folder of a fetch. */
+/** The target folder of a fetch, with its helpers and options. */
 export interface Site {
   readonly store: FileStore
   readonly survey: Survey
@@ -17,7 +17,7 @@ export interface Site {
   readonly overwrite: boolean
 }
 
-/** The mode that the user has chosen for an entry, here or in the earlier version. @param entry what has its name here. */
+/** The mode that the user has chosen for an entry, here or in the earlier version. @param entry what is at its path here. */
 export async function userModeOf(
   { survey, like, attributes }: Site,
   { name, kind }: Pick<EntryState, 'name' | 'kind'>,

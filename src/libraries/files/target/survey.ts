@@ -1,4 +1,4 @@
-// What is in a folder, and whose it is: ours by the record, or the user's. A survey changes nothing, and never looks through a link.
+// Inspects a folder, and tells entries that the record tracks (ours) from the user's. It changes nothing, and never follows symlinks.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import { PIECE_BYTES, piecesOf, type SeriesId } from '../../../../protocol/files/files.ts'
@@ -12,7 +12,7 @@ const HASH_BYTES = 32
 /** The folder itself and its parent. No other name has such a part. */
 const OWN_FOLDERS = ['', '.', '..']
 
-/** What has the name of an offered entry. `same`: it has the content. `replaceable`: nothing is lost if it goes. */
+/** What is at the path of an offered entry. `same`: it has the offered content. `replaceable`: nothing is lost if it is replaced. */
 export type Finding =
   | { readonly verdict: 'free'; readonly entry?: undefined }
   | { readonly verdict: 'same' | 'replaceable' | 'blocked'; readonly entry: StoreEntry }
@@ -35,9 +35,9 @@ export class Survey {
   readonly #series: SeriesId
   /** Whether a name is a folder, and so are all above it. */
   readonly #folders = new Map<string, Promise<boolean>>()
-  /** The content of large files, which are judged again before they are replaced. */
+  /** Caches the content hashes of large files, because they are compared again before they are replaced. */
   readonly #contents = new Map<string, { readonly version: string; readonly content: string }>()
-  /** The names of the record by their folded form. It is made when an entry seems to be in the way. */
+  /** The names of the record by their case-folded form. Built when an entry first seems to be in the way. */
   #spellings: Map<string, string[]> | undefined
 
   /** The folder and its record need not exist. */
@@ -67,7 +67,7 @@ export class Survey {
     return (await this.isFolder(parentOf(name))) ? this.#store.look(this.pathOf(name)) : undefined
   }
 
-  /** Whether a name is a folder that no link leads to. The answer is kept until handleChange(). */
+  /** Whether a name is a folder with no symlink in its path. The answer is cached until handleChange(). */
   isFolder(name: string): Promise<boolean> {
     const known = name === '' ? Promise.resolve(true) : this.#folders.get(name)
     if (known !== undefined) return known
@@ -91,7 +91,7 @@ export class Survey {
     return (await this.#match(name, entry, states, {})) !== undefined
   }
 
-  /** Compares an offered entry with what has its name. */
+  /** Compares an offered entry with what is at its path. */
   async judge(wanted: EntryState, options: JudgeOptions): Promise<Finding> {
     const { name, kind } = wanted
     const entry = await this.look(name)
@@ -107,7 +107,7 @@ export class Survey {
     return { verdict: isReplaceable ? 'replaceable' : 'blocked', entry }
   }
 
-  /** The mode that the user has given a file or folder. An entry that we do not know is compared with new ones. */
+  /** The mode that the user has given a file or folder, if any. An untracked entry is compared with the default modes. */
   async userModeOf(
     name: string,
     { kind, mode }: StoreEntry,
@@ -147,7 +147,7 @@ export class Survey {
     return true
   }
 
-  /** The first of some states whose content an entry of their kind has. */
+  /** The first of these states whose content matches the entry. They must be of the entry's kind. */
   async #match(
     name: string,
     entry: StoreEntry,

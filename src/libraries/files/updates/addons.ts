@@ -6,7 +6,7 @@ import type { FileStore } from '../store.ts'
 import { listOf } from '../title.ts'
 import { orAbsent } from './entries.ts'
 
-/** With the words of `process.platform` and `process.arch`. */
+/** Uses the values of `process.platform` and `process.arch`. */
 export interface Platform {
   readonly system: string
   readonly processor: string
@@ -101,7 +101,7 @@ async function isForOtherSystems(
     const isOther = (one: string): boolean => one !== own.system && !one.startsWith('!')
     return cpu === undefined && os?.length > 0 && os.every(isOther)
   } catch {
-    // A damaged package.json is no excuse.
+    // A package with a damaged package.json is not exempt.
     return false
   }
 }

@@ -7,7 +7,7 @@ import type { Update } from './options.ts'
 
 /** The answer of one folder. */
 export class Answers {
-  /** As far as the stored state does not tell. */
+  /** The part of the answer that cannot be derived from the stored state. */
   #last: Answer | undefined
 
   /** @param state as an earlier run has left it. */
@@ -16,7 +16,7 @@ export class Answers {
     if (mark !== undefined) this.handleOffer(mark)
   }
 
-  /** The publisher of a release is here. */
+  /** Call it when the publisher of a release is present. `mark` is the id of its deploy. */
   handleOffer(mark: string): void {
     if (mark !== this.#last?.mark) this.#last = { mark, state: 'waiting' }
   }

@@ -1,5 +1,5 @@
-// The place for entries that Lyre did not write, and that are no part of the visible version. Nothing there is replaced or deleted.
-// A carried entry leaves it again when a version becomes visible that does not ship its name.
+// The backup folder `aside`, for local entries that are not part of the visible version. Nothing there is overwritten or deleted.
+// A carried entry (a local file from before the first deploy) moves back when the visible version no longer ships its name.
 
 import {
   COMPANIONS,
@@ -17,7 +17,7 @@ import type { Move, Mover } from './moves.ts'
 import type { PutAside } from './options.ts'
 import type { Tree } from './tree.ts'
 
-/** The names of the carried entries that made way for shipped ones, each with its place. */
+/** The file that maps each carried entry that a shipped one displaced to its backup folder. */
 const DISPLACED = 'displaced.json'
 
 /** Why an entry is reported. */
@@ -54,7 +54,7 @@ export class Aside {
     this.#unreported.push({ name, path, reason: REASONS.stuck })
   }
 
-  /** Gives a file a second name here, so that a rename can replace it. */
+  /** Backs up a file as a hard link, so that an atomic rename can replace the original. */
   async keep(folder: string, name: string, reason: string): Promise<void> {
     const { disk } = this.#home
     const path = this.#home.at(await this.#findPlace(disk.path.basename(folder), name), name)
@@ -112,8 +112,8 @@ export class Aside {
   }
 
   /**
-   * Frees a name in a folder, and those of its companions, so that no database meets the journal of another one.
-   * @param successor the path of the entry that gets the name. Second names of its files are from an interrupted move.
+   * Moves an entry and its SQLite sidecar files here, so that no database is paired with the journal of another one.
+   * @param successor the path of the entry that will take the name. Hard links to its files are left from an interrupted move.
    */
   async clear(folder: string, name: string, reason: string, successor?: string): Promise<void> {
     const { disk } = this.#home
@@ -135,7 +135,7 @@ export class Aside {
     }
   }
 
-  /** It leaves a link, because a former tree has one that leads here. @returns false if the entry stays here. */
+  /** Leaves a symlink behind, because a former tree links to the backup. @returns false if the entry stays here. */
   async #moveBack(name: string, place: string, visible: Tree): Promise<boolean> {
     const home = this.#home
     const { disk, store } = home
@@ -166,7 +166,7 @@ export class Aside {
     await disk.sync(path)
   }
 
-  /** Makes a folder in which a name and those of its companions are free. @returns its name in the home. */
+  /** Makes a backup folder in which a name and those of its SQLite sidecar files are free. @returns its name in the home. */
   async #findPlace(label: string, name: string): Promise<string> {
     const home = this.#home
     for (let count = 1; ; count++) {
@@ -179,7 +179,7 @@ export class Aside {
     }
   }
 
-  /** They are private, because the entries lose the protection of their folders. */
+  /** Creates private parent folders, because the entries lose the protection of their original folders. */
   async #makeFolders(name: string): Promise<boolean> {
     const { disk, store } = this.#home
     for (const folder of foldersAbove(name)) {

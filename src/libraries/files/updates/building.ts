@@ -1,4 +1,4 @@
-// Makes the tree of a version: a copy of its originals that shares no file with them, with what the operator has changed.
+// Builds the tree (release folder) of a version: a copy of its originals, without hard links to them, plus the operator's changes.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import { forEachAtOnce } from '../../kit.ts'
@@ -29,13 +29,13 @@ export interface Materials {
   readonly plan: Plan
   readonly originals: string
   readonly left: Tree
-  /** What the publisher could not offer. The copies of the left tree move here with the switch. */
+  /** The entries that the publisher could not offer. The switch moves them here from the outgoing tree, `left`. */
   readonly leftOut: ReadonlySet<string>
 }
 
 /**
  * Writes a tree into a new folder, and resolves when it would survive a power cut.
- * @returns the content of the local entries that it has taken from the left tree.
+ * @returns the content hashes of the local entries that it copied from the outgoing tree.
  */
 export async function buildTree(
   home: Home,
@@ -117,8 +117,8 @@ export async function buildTree(
 }
 
 /**
- * Gives the left tree the shipped entries that it lacks. The plan is of its own version.
- * @param announce called before the first one comes back.
+ * Restores the shipped entries that are missing from the tree `left`. The plan must be for that tree's own version.
+ * @param announce called before the first entry is restored.
  */
 export async function restoreTree(
   home: Home,
@@ -128,7 +128,7 @@ export async function restoreTree(
 ): Promise<void> {
   const { store, disk } = home
   const { plan, left } = materials
-  // A database removes its companions, and must not meet them again.
+  // SQLite deletes its sidecar files itself, so they must not be restored beside an existing database.
   const missing = plan.written
     .map(({ name }) => name)
     .filter((name) => !plan.former.has(name) && !plan.former.has(databaseOf(name) ?? ''))
@@ -166,7 +166,7 @@ function modeOf(state: EntryState, former: Rights | undefined, { record }: Tree)
   const isOurs =
     states.some((one) => one.mode === mode) ||
     (!record.hasModeOf(name, kind) && mode === USUAL_MODES[kind])
-  // Other content must not run with the rights that were given to this one.
+  // Changed content must not inherit the setuid and setgid bits of the old file.
   const isSame = kind === 'folder' || states.some((one) => one.content === content)
   return (isOurs ? published : mode) | (isSame ? former.mode & SPECIAL : 0)
 }

@@ -1,4 +1,4 @@
-// Steps whose failure must not hold up an update or a rollback, such as the removal of an old version. It becomes a problem instead.
+// Best-effort steps, such as removing an old version. A failure is reported as a problem, and does not block an update or a rollback.
 
 /** The failed steps of one home. */
 export class Chores {

@@ -1,5 +1,5 @@
-// The data of the application. It exists once, in the folder `data` of the home, and each tree has links to it. SQLite follows a link
-// before it names the companions of a database, so these are beside the real file.
+// The data of the application. It exists once, in the folder `data` of the home, and each tree (release folder) has symlinks to it.
+// SQLite resolves symlinks first, so the sidecar files (companions) of a database are beside the real file.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import type { FileEntry, Manifest } from '../../../../protocol/files/files.ts'
@@ -27,10 +27,10 @@ import { CURRENT, DATA, type Home, linkTo } from './home.ts'
 import type { Move, Mover } from './moves.ts'
 import type { Tree } from './tree.ts'
 
-/** A second name of a saved file, on its way into the data. */
+/** A temporary hard link to a saved file, which is then renamed into the data. */
 const SAVE_DRAFT = 'save.draft'
 
-/** A shipped file at a data path, and the place of its copy. */
+/** Initial data: a shipped file at a data path, and the path of its temporary copy. */
 interface Seed {
   readonly file: FileEntry
   readonly draft: string
@@ -43,7 +43,7 @@ export function bareName(path: string): string {
 
 /** A set of data paths. A folder may end with `/`. */
 export class DataPaths {
-  /** Without those that others include. */
+  /** The paths, except those that another one covers. */
   readonly paths: readonly string[]
   /** The same without `/` at their ends. */
   readonly names: ReadonlySet<string>
@@ -76,7 +76,7 @@ export class SharedData {
   readonly #aside: Aside
   readonly #data: DataPaths
   readonly #folder: string
-  /** Identifies the files that came from a left tree. A later save of its program replaces them, as it would without versions. */
+  /** Stamps of the files taken from an outgoing tree. A later save by its program overwrites them, as it would without versions. */
   readonly #lateSaves = new Map<string, string>()
 
   constructor(home: Home, mover: Mover, aside: Aside, data: DataPaths) {
@@ -89,7 +89,7 @@ export class SharedData {
 
   /**
    * Moves here what a tree has at the data paths.
-   * @param isInUse false for a tree that was left. It has newer data only where its program has replaced a link.
+   * @param isInUse false for an outgoing or former tree. It has newer data only where its program has replaced a symlink by a file.
    * @returns whether there was anything.
    */
   async gather(tree: Tree, isInUse: boolean): Promise<boolean> {
@@ -110,7 +110,7 @@ export class SharedData {
         }
         merged.push(name)
       } else {
-        // If the disk refuses a second name, two renames do the same, and report their own errors.
+        // If the disk refuses a hard link, two renames do the same, and report their own errors.
         const isReplaced = await this.#replaceFile(name, from, isInUse).catch(() => false)
         if (!isReplaced) await this.#aside.clear(this.#folder, name, REASONS.earlier, from)
         if (!isInUse) this.#lateSaves.set(name, stampOf(stats))
@@ -139,7 +139,7 @@ export class SharedData {
     }
   }
 
-  /** Puts aside what is here under a name, except data, and removes its link from the visible tree. */
+  /** Moves a former data path to `aside`, except the parts that are still data, and removes its link from the visible tree. */
   async retire(name: string, visible: Tree): Promise<void> {
     const { store, disk } = this.#home
     if (this.#data.has(name)) return
@@ -155,7 +155,7 @@ export class SharedData {
     } else await this.#aside.clear(this.#folder, name, REASONS.retired)
   }
 
-  /** Lets relative links in the data reach the application: the folders above the data get links to these entries of the visible tree. */
+  /** Adds symlinks (forwards) to the visible tree in the parent folders of the data, so that relative links in the data resolve. */
   async addForwards(visible: Tree, isWanted: (name: string) => boolean): Promise<void> {
     const { store, disk } = this.#home
     await this.removeForwards((name) => !isWanted(name))
@@ -187,7 +187,7 @@ export class SharedData {
     }
   }
 
-  /** Copies the files that seed() will add, so that it needs no room for them. */
+  /** Copies the files that seed() will add, so that seed() needs no disk space for them. */
   async draftSeeds(left: Tree, originals: string, manifest: Manifest): Promise<void> {
     const { store, disk, mark } = this.#home
     const attributes = new AttributeWriter(store, this.#home.path, mark)
@@ -221,7 +221,7 @@ export class SharedData {
       const drafted: Seed[] = []
       for (const seed of seeds) if (await store.look(seed.draft)) drafted.push(seed)
       if (drafted.length === 0 || !(await isFree(name))) continue
-      // Otherwise the companions that are here are from an interrupted call.
+      // If some drafts are gone, an interrupted call has already moved their sidecar files here, and those must stay.
       if (drafted.length === seeds.length)
         await this.#aside.clear(this.#folder, name, REASONS.earlier)
       for (const { file, draft } of drafted) {
@@ -240,7 +240,7 @@ export class SharedData {
     await store.syncAll([...changed])
   }
 
-  /** Gives a tree its links, and the folders above the data the rights that they have in the tree. */
+  /** Creates the symlinks from a tree to the data, and copies owner and mode from the tree to the parent folders of the data. */
   async link(tree: Tree): Promise<void> {
     const { store, disk } = this.#home
     const changed = new Set<string>()
@@ -274,7 +274,7 @@ export class SharedData {
     if (!isRecorded) await tree.record.save()
   }
 
-  /** The files of a version at data paths, by their names. A database comes after its companions. */
+  /** The files of a version at data paths, by name. Each database is grouped with its sidecar files, and comes after them. */
   #seedsOf({ files }: Manifest): Map<string, Seed[]> {
     const all = new Map<string, Seed>()
     for (const [index, file] of files.entries()) {
@@ -290,7 +290,7 @@ export class SharedData {
     )
   }
 
-  /** Replaces a plain file in one step, so that a program that starts meanwhile finds it. @returns false for other entries. */
+  /** Replaces a regular file atomically, so that a program that starts meanwhile finds it. @returns false for other entries. */
   async #replaceFile(name: string, from: string, isInUse: boolean): Promise<boolean> {
     const { store, disk } = this.#home
     const [to, draft] = [this.#pathOf(name), this.#home.at(SAVE_DRAFT)]
@@ -308,7 +308,7 @@ export class SharedData {
     return true
   }
 
-  /** All entries of the folder have moved, and left links. */
+  /** Replaces a folder by one symlink to the data, after all its entries have moved there. */
   async #replaceByLink(tree: Tree, name: string): Promise<void> {
     const { disk } = this.#home
     const path = tree.pathOf(name)
@@ -326,7 +326,7 @@ export class SharedData {
     await disk.sync(disk.path.dirname(path))
   }
 
-  /** It belongs to the owner of its parent, who would have made it. */
+  /** The folder gets the owner of its parent, who would otherwise have created it. */
   async #makeFolder(name: string, mode?: number): Promise<void> {
     const { disk } = this.#home
     const path = this.#pathOf(name)

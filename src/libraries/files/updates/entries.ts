@@ -5,9 +5,9 @@ import { PIECE_BYTES, piecesOf } from '../../../../protocol/files/files.ts'
 import { closeAfter, codeOf, type Disk, type DiskStats, isMissing } from '../../kit.ts'
 import type { FileStore } from '../store.ts'
 
-/** The modes of entries for which nobody has chosen one. They do not depend on the umask. */
+/** The default modes of entries. They do not depend on the umask. */
 export const USUAL_MODES = { file: 0o644, folder: 0o755, link: 0o777 } as const
-/** SQLite keeps a part of a database in files with its name and these endings. */
+/** The suffixes of SQLite's sidecar files (companions), which hold a part of the database. */
 export const COMPANIONS: readonly string[] = ['-wal', '-shm', '-journal']
 export const OWNER = 0o700
 const OWNER_WRITES = 0o200
@@ -59,14 +59,14 @@ export function foldersAbove(name: string): string[] {
   return parent === '' ? [] : [...foldersAbove(parent), parent]
 }
 
-/** Whether two paths are names of one file. */
+/** Whether two paths are hard links to the same file. */
 export async function isSameFile(disk: Disk, one: string, other: string): Promise<boolean> {
   const stats = await orAbsent(disk.lstat(one))
   if (stats === undefined || !stats.isFile() || stats.nlink < 2) return false
   return stats.ino === (await orAbsent(disk.lstat(other)))?.ino
 }
 
-/** Whether a path leads through links to the entry at another one. */
+/** Whether two paths resolve to the same real path. */
 export async function leadsTo(disk: Disk, path: string, entry: string): Promise<boolean> {
   const real = await orUnreachable(disk.realpath(path))
   return real !== undefined && real === (await orUnreachable(disk.realpath(entry)))
@@ -118,7 +118,7 @@ export async function copyRights(disk: Disk, path: string, model: DiskStats): Pr
 }
 
 /**
- * Makes the folders above a name, with the rights that they have below `model`, or else with those of their parents.
+ * Creates the parent folders of a name, with the owner and mode that they have below `model`, or else with those of their parents.
  * @returns false if a file or link is in place of one. A link could lead anywhere.
  */
 export async function makeFoldersAbove(
@@ -142,7 +142,7 @@ export async function makeFoldersAbove(
   return true
 }
 
-/** Changes a folder, which keeps the mode and the date of its version. Only its owner can set them. */
+/** Runs `act`, which changes the entries of a folder, and preserves the folder's mode and date. Only its owner can set them. */
 export async function changeFolder(
   disk: Disk,
   folder: string,
@@ -159,7 +159,7 @@ export async function changeFolder(
   }
 }
 
-/** Also removes folders that may not be written. */
+/** Like `rm -rf`, but also removes read-only folders. */
 export async function removeAll(disk: Disk, path: string): Promise<void> {
   try {
     await disk.rm(path, { recursive: true, force: true })
@@ -172,7 +172,7 @@ export async function removeAll(disk: Disk, path: string): Promise<void> {
   }
 }
 
-/** Reads a note of Lyre in JSON. @returns an empty list if it is absent or damaged. */
+/** Reads one of Lyre's JSON files that holds a list. @returns an empty list if it is absent or damaged. */
 export async function readList<Item>(disk: Disk, path: string): Promise<Item[]> {
   const text = (await orUnreachable(disk.readFile(path, 'utf8'))) ?? ''
   try {

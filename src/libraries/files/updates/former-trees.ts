@@ -1,4 +1,4 @@
-// The trees that are no longer visible. Their local entries are put aside, and they stay as long as a program runs from them.
+// The trees (release folders) that are no longer active. Their local entries move to `aside`. A tree stays while a program runs from it.
 
 import { UsageError } from '../../kit.ts'
 import { type Aside, REASONS } from './aside.ts'
@@ -8,9 +8,9 @@ import { CURRENT, DATA, type Home, OWN_START } from './home.ts'
 import { leadsInto, listPrograms, type Program } from './programs.ts'
 import type { Contents, Tree } from './tree.ts'
 
-/** The tree of a version. One with a number has made way for a clean tree of the same version. */
+/** Matches the folder name of a tree. A tree with a numeric suffix was renamed to make way for a clean one of the same version. */
 const TREE = /^(?:[\da-f]{16}|found)(?:\.\d+)?$/
-/** The processes that were started while a tree was visible. */
+/** The file that lists the processes that were started while a tree was visible. */
 const USERS = `${OWN_START}users`
 /** How many removed trees have a link in their place, for programs that /proc does not show. */
 const FORWARDS_MAX = 8
@@ -30,7 +30,7 @@ export class FormerTrees {
     return (await this.#entries('folder')).map(({ name }) => name)
   }
 
-  /** Call it before a tree is left. It notes the programs that were started through the names in `TO`, which then lead elsewhere. */
+  /** Call it before a switch away from a tree. Records the programs started through the symlinks in `TO`, which then lead elsewhere. */
   async noteUsers(tree: string, tops: readonly string[]): Promise<void> {
     const home = this.#home
     const { disk } = home
@@ -57,7 +57,7 @@ export class FormerTrees {
     )
   }
 
-  /** Puts the local entries of a tree aside. With `removes`, the rest goes. An entry that cannot move stays. */
+  /** Moves the local entries of a tree to `aside`. With `removes`, deletes the rest. An entry that cannot move stays. */
   async clean(
     tree: Tree,
     visible: Tree | undefined,
@@ -84,7 +84,7 @@ export class FormerTrees {
     const stuck = [...anchored, ...unmoved]
     if (!removes) return
     if (stuck.length > 0) return await this.#removeExcept(tree, new Set(stuck), '')
-    // Half a tree without its record would look local.
+    // Rename it first: in a half-deleted tree without its record, all files would look like local ones.
     const trash = home.at(`${tree.name}.draft`)
     await removeAll(home.disk, trash)
     await home.disk.rename(tree.folder, trash)
@@ -99,7 +99,7 @@ export class FormerTrees {
   }
 
   /**
-   * Frees the name of a tree. A program that runs in it keeps its working folder and its open files.
+   * Renames a tree to free its name. A program that runs in it keeps its working folder and its open files.
    * @throws UsageError if links of the visible tree need that name.
    */
   async makeWay(former: Tree, visible: Tree, data: DataPaths): Promise<void> {

@@ -37,7 +37,7 @@ export class HandChanges {
   readonly #report: (change: HandChange | undefined) => void
   readonly #alarm: Alarm
   #ends: (() => void)[] = []
-  /** The id of the version whose last look still counts. */
+  /** The id of the version whose last scan is still valid. */
   #seen: string | undefined
   #looking: Promise<void> | undefined
 
@@ -80,7 +80,7 @@ export class HandChanges {
     this.renew()
   }
 
-  /** Each folder is watched before it is looked at, so that no change gets lost. */
+  /** Each folder is watched before it is scanned, so that no change is missed. */
   async #find(current: Version, data: DataPaths): Promise<HandChange | undefined> {
     const versions = this.#versions
     const { home } = versions
@@ -119,7 +119,7 @@ export class HandChanges {
     try {
       this.#ends.push(this.#scope.own(this.#versions.home.disk.watch(folder, handle)))
     } catch {
-      // The folder is gone, which the look finds. If the system has no more watchers, the next start looks again.
+      // The folder is gone, which the scan detects. If the system has no more watchers, the next start scans again.
     }
   }
 }

@@ -1,13 +1,14 @@
-// The names in the folder with the versions of one offer. One rename switches from one version to another:
+// The layout of the home, the install root with all versions of one offer. MARK is a prefix of the series id. The visible version is
+// the active one, and one atomic rename of `current` switches to another:
 //
 //   TO/app -> .lyre-MARK/current/app
 //   TO/.lyre-MARK/current -> ID
-//   TO/.lyre-MARK/ID/app/...            the tree from which the program runs
+//   TO/.lyre-MARK/ID/app/...            the tree: the release folder from which the program runs
 //   TO/.lyre-MARK/ID.original/app/...   the version as it was published
 //   TO/.lyre-MARK/ID.manifest
 //   TO/.lyre-MARK/data/app/...          the data of the application, to which each tree has links
-//   TO/.lyre-MARK/aside/ID/app/...      what was in the way or left over
-//   TO/.lyre-MARK/displaced.json        where the carried entries are that made way for shipped ones
+//   TO/.lyre-MARK/aside/ID/app/...      backups of local files that were in the way or left over
+//   TO/.lyre-MARK/displaced.json        the backup locations of carried local files that shipped ones displaced
 //   TO/.lyre-MARK/state.json
 //   TO/.lyre-MARK/state.copy
 
@@ -20,7 +21,7 @@ export const DATA = 'data'
 export const ASIDE = 'aside'
 /** What the names of Lyre's own files begin with. */
 export const OWN_START = '.lyre-'
-/** A link that is about to replace an entry of its folder. */
+/** A temporary symlink, which is then renamed over an entry of its folder. */
 export const LINK_DRAFT = '.lyre-link'
 
 /** The folder `TO/.lyre-MARK`. */

@@ -27,7 +27,7 @@ import { type Arrival, Trees } from './trees.ts'
 import { type TrialContext, triesVersions, tryOnce, tryVersion } from './trial.ts'
 import { isDiskFull, type Versions } from './versions.ts'
 
-/** A version that takes the machine down each time has to fail, too. */
+/** Limits interrupted trials, so that a version that crashes the machine each time fails, too. */
 const ATTEMPTS_MAX = 10
 const FULL_MS = 5_000
 /** The program of the previous version has this many seconds to exit after the probation. */
@@ -81,7 +81,7 @@ export class Installer {
     this.#state = stored ?? { key, name, from, current: await versions.linked(), failed: [] }
   }
 
-  /** Stores other facts about the versions that are here. */
+  /** Saves a partial change of the state. */
   amend(change: Partial<UpdateState>): Promise<void> {
     const state = { ...this.#state, ...change }
     // An earlier Lyre has installed the version without knowing of its release.
@@ -103,7 +103,7 @@ export class Installer {
     await this.#settle(pending.version)
   }
 
-  /** Ends an interrupted switch. If that needs a trial, the current version returns, and the other one has not failed. */
+  /** Ends an interrupted switch. If that would need a trial, it rolls back, without marking the new version as failed. */
   async resumeWithoutTrial(): Promise<void> {
     const { pending } = this.#state
     if (pending === undefined) return
@@ -114,8 +114,9 @@ export class Installer {
   }
 
   /**
-   * The version is here already. The fetch checks its originals, and missing files come back.
-   * @param confirm as in replace(). @throws if this is a new deploy, and the version does not work; or if peers offer it, and an operator has replaced it.
+   * Repairs the version that is installed already: the fetch verifies its originals, and missing files are restored.
+   * @param confirm as in replace().
+   * @throws if this is a new deploy, and the version does not work; or if peers offer it, and an operator has replaced it.
    */
   async keep(supply: Supply, confirm: Confirm): Promise<void> {
     const { key, name, from, version } = supply
@@ -200,7 +201,7 @@ export class Installer {
     await this.#insist(() => versions.checkLinks(), confirm)
     const strangers = await versions.inTheWay(topsOf(manifest))
     const found = strangers.map(({ name }) => name)
-    // Before the first update, each entry is judged as it would be without versions.
+    // Before the first update, existing entries are checked for conflicts one by one, as in a plain fetch.
     const isFirst = current === undefined || current.id === FOUND.id
     const isJudged = isFirst && strangers.every(({ isLink }) => !isLink)
     if (!isJudged && !overwrite) this.#refuse(strangers)
@@ -300,8 +301,8 @@ export class Installer {
   }
 
   /**
-   * Shows and tries versions until no switch is pending.
-   * @param before has the names that count again if the version cannot become visible. @throws in that case.
+   * Activates and tests versions until no switch is pending.
+   * @param before has the key, name and publisher to restore if the version cannot become visible. @throws in that case.
    * @param confirm absent after a restart.
    */
   async #settle(
@@ -406,7 +407,7 @@ export class Installer {
     this.#state = state
   }
 
-  /** Repeats an act until the disk has room for it. */
+  /** Retries an operation while the disk is full. */
   async #insist<Result>(act: () => Promise<Result>, confirm?: Confirm): Promise<Result> {
     for (let isFirst = true; ; isFirst = false) {
       try {

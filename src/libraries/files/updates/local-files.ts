@@ -43,7 +43,7 @@ export class LocalFiles {
     this.#carrying = carrying
   }
 
-  /** Removes the links that forward from a tree to the visible one. */
+  /** Removes the symlinks in a tree that lead to the visible tree. */
   static async removeForwards({ disk }: Home, tree: Tree): Promise<void> {
     const enters = async (name: string): Promise<boolean> =>
       (await orUnreachable(disk.readdir(tree.pathOf(name)))) !== undefined
@@ -54,7 +54,7 @@ export class LocalFiles {
     }
   }
 
-  /** Looks for them, which takes much longer than to move them. */
+  /** Finds the files to move. It is a separate step, because it takes much longer than moving them. */
   async find(): Promise<void> {
     const { from, to, kept, carried, kind } = this.#carrying
     const isSelective = LOCAL_RULES.added[kind] === 'stays'

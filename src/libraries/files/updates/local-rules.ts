@@ -1,4 +1,4 @@
-// Which local entries of a tree move to the version that becomes visible. The others are put aside with their tree, except data.
+// Which local (untracked or modified) entries move to the version that becomes active. The others, except data, end up in `aside`.
 
 import type { UpdateState } from '../../../../protocol/files/update-state.ts'
 
@@ -28,7 +28,10 @@ export const LOCAL_RULES = {
 /** A row of the rules. */
 export type EntryKind = keyof typeof LOCAL_RULES
 
-/** The column for the pending switch. After it, the files that a former program writes count as in a return to the current version. */
+/**
+ * The column of the rules for the pending switch. Files that a former program writes after the switch are treated as in a
+ * switch back to the current version.
+ */
 export function switchKindOf({ pending, current }: UpdateState): SwitchKind {
   if ((pending?.version ?? current)?.release !== undefined) return 'deploy'
   return pending?.kind === 'trial' ? 'share' : 'rollback'

@@ -1,5 +1,5 @@
-// Moves entries that a program may be using. A move keeps owners and open files, and a link at the former place forwards the program.
-// A file gets its new name before it loses the old one, so a database has its companions under each name that it has.
+// Moves entries that a program may be using. A move keeps owners and open files, and leaves a symlink at the old path.
+// A file is hard-linked before its old path is replaced, so a SQLite database has its sidecar files (companions) at both paths.
 
 import { codeOf, forEachAtOnce } from '../../kit.ts'
 import type { FileStore } from '../store.ts'
@@ -10,7 +10,7 @@ import { leadsInto, listPrograms } from './programs.ts'
 /** Waiting does not help if an entry belongs to another user, or is a mount point. */
 const REFUSALS: readonly unknown[] = ['EACCES', 'EPERM', 'EBUSY', 'EXDEV']
 
-/** Companions that stay so long belong to a connection that stays open, or to none. */
+/** Sidecar files that last this long belong to a connection that stays open, or to none. */
 const STEADY_MS = 500
 const ROUNDS_MAX = 3
 
@@ -20,7 +20,7 @@ export interface Move {
   readonly to: string
   /** The target of the link that takes the place of the entry. */
   readonly link: string
-  /** Whether the move fails if that link cannot be made. Otherwise it needs no room. */
+  /** Whether the move fails if that link cannot be made. Otherwise the move also works on a full disk. */
   readonly needsLink?: boolean
   /** If the system refuses the move, the entry stays, and `to` becomes a link with this target. */
   readonly linkBack?: string | undefined
@@ -44,7 +44,7 @@ export class Mover {
     if (moves.length === 0) return errors
     const steps = moves.map((move) => new Moving(store, move, this.#pause))
     const targets = [...new Set(moves.map(({ to }) => dirname(to)))]
-    // A disk that is full, or protects the files of other users, refuses a second name. A rename has to do then.
+    // A disk that is full, or protects the files of other users, refuses a hard link. end() then falls back to a rename.
     for (const step of steps) await step.begin().catch(() => undefined)
     await store.syncAll(targets)
     for (const step of steps)
@@ -59,7 +59,7 @@ class Moving {
   readonly move: Move
   readonly #store: FileStore
   readonly #pause: (ms: number) => Promise<void>
-  /** The endings of the companions that go along. */
+  /** The suffixes of the sidecar files that move with the file. */
   #endings: readonly string[] = []
   #hasLinked = false
 
@@ -129,7 +129,7 @@ class Moving {
     })
   }
 
-  /** The journal of a running transaction stays. Its program ends the transaction by removing that name, and a second name would undo it. */
+  /** The journal of a running transaction must not move. SQLite commits by deleting it, so a hard link would cause a rollback. */
   async #hasIdleJournal(): Promise<boolean> {
     const store = this.#store
     const path = `${this.move.from}-journal`
@@ -140,8 +140,8 @@ class Moving {
   }
 
   /**
-   * A program that opens its database for each request makes new companions each time. An outdated one at the new place would undo later
-   * transactions, so such companions stay, and the program empties them when it closes the database.
+   * A program that opens its database for each request makes new sidecar files each time. A stale one at the new path would undo later
+   * transactions, so such files do not move, and the program empties them when it closes the database.
    */
   async #awaitSteadyCompanions(): Promise<void> {
     const { disk } = this.#store

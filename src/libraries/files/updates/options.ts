@@ -1,4 +1,4 @@
-// What a program passes to updates(), and what it learns.
+// The options of updates(), and the arguments of its callbacks.
 
 import type { OfferId } from '../../../../protocol/files/files.ts'
 import type { OptionNames } from '../../kit.ts'
@@ -12,8 +12,8 @@ export interface UpdateOptions extends Pick<FetchOptions, 'to' | 'overwrite' | '
     | ((offer: Pick<Offer, 'name' | 'from'>) => boolean | PromiseLike<boolean>)
     | undefined
   /**
-   * Starts and checks the version that has become visible. If it throws, rejects or returns false, the previous version returns, and
-   * it is called for that. It needs a sealed network.
+   * Starts and checks the version that has become visible. If it throws, rejects or returns false, Lyre rolls back, and calls it
+   * again for the previous version. It needs a sealed network.
    */
   readonly trial?: ((trial: Trial) => unknown) | undefined
   /** After this time a trial has failed. Default: 60,000. */
@@ -60,7 +60,7 @@ export interface Trial {
   readonly from: string
   /** The absolute path of `to`. */
   readonly folder: string
-  /** Whether this is the previous version, which has returned after a failure. */
+  /** Whether this is the previous version, after a rollback. */
   readonly isReturn: boolean
   /** Counts from 1, and grows when a crash or a restart has interrupted the trial. */
   readonly attempt: number
@@ -71,8 +71,8 @@ export interface Trial {
 /** A step of an update. */
 export interface Update {
   /**
-   * `waiting`: for its turn, or the offer may be only a part of a version, or conflicts with another one. `full`: it waits for room on the disk.
-   * `returning`: the trial has failed, and the previous version returns. `outdated`: there is a
+   * `waiting`: for its turn, or the offer may be only a part of a version, or conflicts with another one. `full`: it waits for disk space.
+   * `returning`: the trial has failed, and Lyre rolls back to the previous version. `outdated`: there is a
    * newer version, here or on offer, or the rollout has stopped. The last step is `done`, `failed` or `outdated`.
    */
   readonly state:

@@ -1,4 +1,4 @@
-// The versions as they were published. No program runs from them, so they can share files, and peers get their pieces from them.
+// Pristine copies of the published versions. No program runs from them, so they can share hard links, and they are served to peers.
 
 import { concatenate } from '../../../../protocol/base/bytes.ts'
 import { sortOutPlain } from '../../../../protocol/files/file-names.ts'
@@ -21,7 +21,7 @@ import { type EntryState, WriteRecord } from '../target/record.ts'
 import { copyFile, hashesOf, OWNER, orAbsent, orUnreachable, USUAL_MODES } from './entries.ts'
 import { type Home, placeOf } from './home.ts'
 
-/** The part of a holding that comes from the disk. */
+/** The part of a served version (Holding) that comes from the disk. */
 export type Served = Pick<Holding, 'manifest' | 'held' | 'read' | 'release'>
 
 /** The originals and manifests in a home. A version that an earlier Lyre has installed has neither. */
@@ -75,7 +75,7 @@ export class Originals {
     if (stored !== undefined) return stored
     // A tree that was changed or removed gives no manifest, and peers have to send it.
     const rebuilt = await this.#rebuildManifest(version).catch(() => undefined)
-    // Rebuilding reads all large files.
+    // Save the result, because rebuilding reads all large files.
     if (rebuilt !== undefined) {
       await this.#home.chores.attempt(
         `write ${this.#manifestPath(version)}`,

@@ -44,7 +44,7 @@ async function outwardTargetOf(
   }
   let start = await disk.realpath(to)
   for (; steps[0] === '..'; steps.shift()) start = disk.path.dirname(start)
-  // The other steps may pass links, so they stay as they are.
+  // The remaining path segments may be symlinks, so they are not normalized.
   return [disk.path.join(start, steps.shift() ?? ''), ...steps].join('/')
 }
 

@@ -1,4 +1,4 @@
-// Decides what becomes of the local entries of the visible tree when a version comes. It changes nothing.
+// Plans what happens to the local entries of the visible tree in an update. It changes nothing. `left` is that outgoing tree.
 
 import type { Manifest } from '../../../../protocol/files/files.ts'
 import { PieceTable } from '../../../../protocol/files/piece-table.ts'
@@ -13,18 +13,18 @@ import type { LocalEntry, Rights, Tree } from './tree.ts'
 const HASH_BYTES = 32
 const SQLITE_START = 'SQLite format 3\0'
 
-/** The version that comes, and the one before it. */
+/** The incoming version, and the one that it replaces. */
 export interface Succession {
   readonly manifest: Manifest
   readonly left: Tree
   /** The data paths of the state. */
   readonly data: readonly string[]
-  /** Those of the release. */
+  /** The data paths of the release. */
   readonly named: readonly string[] | undefined
-  /** The paths that the release takes back. */
+  /** The paths that the release declares to be no longer data. */
   readonly notData: readonly string[] | undefined
   readonly carried: readonly string[]
-  /** Whether all local entries are carried from now on. */
+  /** Whether all present local entries become carried, which means that they move along to each later version. */
   readonly inherits: boolean
 }
 
@@ -34,7 +34,7 @@ export interface Plan {
   readonly shipped: readonly EntryState[]
   /** Those that the tree gets. */
   readonly written: readonly EntryState[]
-  /** The entries of the left tree, which have the owners and the modes of the operator. */
+  /** The entries of the outgoing tree, with the owners and modes that the operator gave them. */
   readonly former: ReadonlyMap<string, Rights>
   /** Changed files and links that the version leaves alone. */
   readonly copied: readonly LocalEntry[]
@@ -44,7 +44,7 @@ export interface Plan {
   readonly same: readonly string[]
   /** Local entries that the version would replace. */
   readonly inTheWay: readonly string[]
-  /** The data paths of the left tree. */
+  /** The data paths of the outgoing tree. */
   readonly before: DataPaths
   /** Those of the version. */
   readonly data: DataPaths
@@ -66,7 +66,7 @@ export async function planTree(store: FileStore, succession: Succession): Promis
   const enters = (name: string): boolean =>
     wanted.get(name)?.kind === 'folder' || listed.isAbove(name)
   const { entries, locals, links } = await left.scan({ enters })
-  // What the version brings, and the folders above that.
+  // The entries that are new or changed in this version, and their parent folders.
   const renewed = new Set<string>()
   for (const { name, kind, content } of shipped) {
     if (left.record.statesOf(name, kind).some((state) => state.content === content)) continue
@@ -85,7 +85,7 @@ export async function planTree(store: FileStore, succession: Succession): Promis
     const { name, isChanged } = local
     const state = wanted.get(name)
     if (known.has(name) || isWithin(name, leftOut)) continue
-    // A shipped entry wins over a carried one, which is put aside with the left tree.
+    // A shipped entry wins over a carried one, which moves to `aside` when the outgoing tree is cleaned.
     const yields = wasCarried.has(name) && !left.isShipped(name)
     if (state === undefined) {
       if ((await left.isCache(name)) || wanted.has(databaseOf(name) ?? '')) continue
@@ -93,7 +93,7 @@ export async function planTree(store: FileStore, succession: Succession): Promis
       if (above.some((one) => (wanted.get(one)?.kind ?? 'folder') !== 'folder')) {
         if (!yields) inTheWay.push(name)
       } else if (above.length > 0) {
-        // A link above a data path has the data behind it.
+        // The data is behind a symlink in place of a parent folder, so the symlink becomes a data path.
         if (listed.isAbove(name)) paths.push(name)
         else if (inherits) carried.push(name)
       }

@@ -41,7 +41,7 @@ export class Presence {
   readonly #context: PresenceContext
   readonly #versions: Versions
   readonly #place: number
-  /** Of the current and the previous version, by their id. */
+  /** The sizes of the current and the previous version, by id. */
   #sizes = new Map<string, Size>()
   #holding: Holding | undefined
   #said: { readonly key: string; readonly text: string } | undefined
@@ -91,7 +91,7 @@ export class Presence {
     unlessUsedUp(() => hub.add(holding))
   }
 
-  /** Says where the machine stands. */
+  /** Publishes the machine's versions and its answer as a live value. */
   say(state: UpdateState, answer: Answer | undefined): void {
     const { hub, scope, hasCheck, hasTrial } = this.#context
     if (scope.isClosed) return
@@ -159,7 +159,7 @@ function stopOf({ failed, current }: UpdateState, machine: string): Stop | undef
   return { mark: release.mark, id, at, reason: `it has failed on ${machine}: ${reason}` }
 }
 
-/** The program may have used up the live values. Its updates must not fail for that. */
+/** The program may have reached the limit on live values. Its updates must not fail because of that. */
 function unlessUsedUp(act: () => void): void {
   try {
     act()

@@ -7,14 +7,14 @@ const FIELDS = { parent: 1, start: 19 }
 
 /** Another process. */
 export interface Program {
-  /** No other process has it, also after a restart of the machine. */
+  /** Unique, even across reboots: boot id, pid and start time. */
   readonly id: string
   readonly pid: string
   /** Whether it has started this process, also through others. */
   readonly isAncestor: boolean
   /** Its command line. */
   readonly words: readonly string[]
-  /** Its working folder, its executable and its open files, without links. */
+  /** Its working folder, its executable and its open files, as real paths. */
   readonly paths: readonly string[]
   /** Its arguments as absolute paths. Node.js and Python do not keep their script open. */
   readonly arguments: readonly string[]

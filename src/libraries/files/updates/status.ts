@@ -7,9 +7,9 @@ import { shortId } from '../title.ts'
 import type { HandChange } from './hand-changes.ts'
 import type { Update } from './options.ts'
 
-/** A publisher finishes a file, or comes back, within this time. */
+/** A wait is reported only after this time, which lets a publisher finish a file or come back. */
 const WAITING_MS = 60_000
-/** Peers with another version have answered within this time. */
+/** A machine without a version reports that only after this time, which lets peers with another version answer. */
 const VOID_MS = 10_000
 const NAMES_MAX = 5
 
@@ -125,7 +125,7 @@ export class FolderStatus {
     }
   }
 
-  /** A machine that runs a release knows whether all others may take it. */
+  /** Reports a problem if this machine runs a release whose rollout has stopped or was abandoned. */
   handleRelease({ name, current }: UpdateState, hasPublisher: boolean): void {
     const { stage, reason = 'its deploy has ended before the last stage' } = current?.release ?? {}
     const isUnfinished = stage === 'stopped' || (stage === 'staged' && !hasPublisher)

@@ -9,7 +9,7 @@ import type { UpdateOptions } from './options.ts'
 /** How often a fetch asks whether its version is still wanted. */
 const CONFIRM_MS = 5_000
 
-/** Throws if a fetch or a wait for room has to end. */
+/** Throws if a fetch or a wait for disk space has to end. */
 export type Confirm = () => void
 
 /** The folder for the originals of a version. */
@@ -17,7 +17,7 @@ export interface Place {
   readonly to: string
   /** The originals of another version, which may have some of the files. */
   readonly like: string | undefined
-  /** After which Lyre's own files in both folders are named. */
+  /** The series id in the names of Lyre's own files in both folders. */
   readonly series: string
 }
 
@@ -51,7 +51,7 @@ export function supplyOf(offer: Offer, scope: Scope, options: UpdateOptions): Su
       return internals.manifest(signal)
     },
     async fill(place, confirm) {
-      // The fetch waits by itself, for room and for peers that may never come back.
+      // The fetch would wait for ever for disk space or for peers, so a timer checks whether the version is still wanted.
       const ending = new AbortController()
       const forget = onAbort(signal, () => ending.abort(signal.reason))
       const alarm = scope.alarm(() => {

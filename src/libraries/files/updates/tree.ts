@@ -1,4 +1,4 @@
-// A tree from which a program runs, and which of its entries are local: Lyre did not write them, or they have changed since.
+// A tree is the release folder from which a program runs. Its local entries are those that Lyre did not write, or that have changed.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import { type DiskStats, forEachAtOnce } from '../../kit.ts'
@@ -11,7 +11,7 @@ import { DATA, LINK_DRAFT, linkTo, OWN_START, placeOf } from './home.ts'
 
 const COPIES = `${OWN_START}copies`
 
-/** A local entry. A folder stands for all that is in it, and a database for its companions. */
+/** A local entry. A folder stands for all that is in it, and a SQLite database for its sidecar files (companions). */
 export interface LocalEntry {
   readonly name: string
   readonly stats: DiskStats
@@ -31,7 +31,7 @@ export interface Contents {
   readonly locals: readonly LocalEntry[]
   /** The links of Lyre, each with the folder of the home into which it leads. */
   readonly links: ReadonlyMap<string, string>
-  /** Companions beside such links. A program that has opened its database before the move may still use them. */
+  /** Sidecar files beside such links. A program that has opened its database before the move may still use them. */
   readonly strays: readonly string[]
 }
 
@@ -39,7 +39,7 @@ export interface Contents {
 export interface ScanOptions {
   /** Whether to list the entries of a local folder in place of the folder. */
   enters(name: string): boolean | Promise<boolean>
-  /** Whether an entry is local whoever wrote it. */
+  /** Whether to treat an entry as local even if Lyre wrote it. */
   isKept?(name: string, stats: DiskStats): boolean | Promise<boolean>
   /** Whether a file with the recorded size and date counts as unchanged, without being read. */
   readonly isQuick?: boolean
@@ -128,7 +128,7 @@ export class Tree {
     return contentOf(store, await hashesOf(store, path, entry.bytes))
   }
 
-  /** The content of local entries that another tree has, too, by their names. Nothing is lost if they go with this tree. */
+  /** The content hashes, by name, of local entries that another tree also has. They can safely be deleted with this tree. */
   async readCopies(): Promise<Map<string, unknown>> {
     const list = await readList<[string, unknown]>(this.#store.disk, this.pathOf(COPIES))
     return new Map(list.filter(Array.isArray) as [string, unknown][])
@@ -161,7 +161,7 @@ export class Tree {
         const stats = await orAbsent(disk.lstat(this.pathOf(name)))
         if (stats === undefined || isDraftName(name, this.#series)) return
         const rights = rightsOf(stats, allRights)
-        // The record has the same name in memory already.
+        // Reuse the record's string as the key, to save memory.
         entries.set(this.record.statesOf(name, rights.kind)[0]?.name ?? name, rights)
         const place = await this.placeOf(name, stats)
         if (place !== undefined) return void links.set(name, place)

@@ -1,5 +1,5 @@
-// Makes, shows and removes the trees of a home, in an order that keeps the visible version whole and its data in reach. Each method can
-// be called again after a crash or an error.
+// Builds, activates and removes the trees (release folders) of a home, in an order that keeps the visible version complete and its data
+// reachable. Each method can be called again after a crash or an error.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import { decodeManifest, type Manifest, seriesOf } from '../../../../protocol/files/files.ts'
@@ -33,9 +33,9 @@ import { findStaleProgram } from './stale-programs.ts'
 import { Tree } from './tree.ts'
 import type { Versions } from './versions.ts'
 
-/** What a version has in the home beside its tree. */
+/** Matches the link, the originals and the manifest of a version. */
 const BELONGING = /^([\da-f]{16}|found)\.(?:link|original|manifest)$/
-/** Only Lyre writes into these. */
+/** Matches temporary files and folders, which only Lyre writes into. */
 const DRAFT = /^(?:[\da-f]{16}|found|\d+)(?:\.\d+)?\.(?:draft|seed)$/
 
 type Sides = Pick<Carrying, 'from' | 'to' | 'kind'>
@@ -134,7 +134,7 @@ export class Trees {
     }
   }
 
-  /** Frees the shared place for the data paths of a plan. Call it before they are stored. */
+  /** Removes our symlinks that occupy the new data paths in the folder `data`. Call it before these paths are saved in the state. */
   async admitData({ before, shared }: Outline): Promise<void> {
     await this.#sharedData(before).removeForwards(
       (name) => shared.has(name) || shared.isAbove(name),
@@ -150,8 +150,8 @@ export class Trees {
   }
 
   /**
-   * Runs the trial of a switch. A program that it stops may save a file by a rename in the left tree, and its successor needs that
-   * file at once. If a move fails, tidy() repeats it.
+   * Runs the trial of a switch, and watches the outgoing tree. The program that the trial stops may save a file there by an atomic
+   * rename, and its successor needs that file at once. If a move fails, tidy() repeats it.
    */
   async followSaves<Result>(state: UpdateState, trial: () => Promise<Result>): Promise<Result> {
     const [left, visible] = [leftIn(state), visibleIn(state)]
@@ -172,7 +172,7 @@ export class Trees {
         isDue = false
         // Only the entries with known names are watched, as in a deploy.
         const collecting = this.#collect(state, shared, { from, to, kind: 'deploy' })
-        // It has the name of the task that repeats it.
+        // Uses the same task name as tidy(), so that a successful retry there clears the failure.
         await this.#home.chores.attempt(`clean up ${from.folder}`, collecting)
       })
       return work
@@ -228,14 +228,14 @@ export class Trees {
     return outlineOf(plan)
   }
 
-  /** Frees the room of a build that no switch follows. It never rejects. */
+  /** Removes the temporary files of a build that no switch follows. It never rejects. */
   async removeDrafts(): Promise<void> {
     const home = this.#home
     const names = await home.chores.attempt(`list ${home.path}`, home.disk.readdir(home.path))
     for (const name of names ?? []) if (DRAFT.test(name)) await this.#remove(name)
   }
 
-  /** Makes the disk show the version that the state names. Resolves when that would survive a power cut. */
+  /** Activates the version that the state names. Resolves when that would survive a power cut. */
   async show(state: UpdateState): Promise<void> {
     const versions = this.#versions
     const { chores } = this.#home
@@ -389,7 +389,7 @@ export class Trees {
     return await this.#treeOf(nameOf(current))
   }
 
-  /** Makes what is in the way of a new version a part of the version before it, or puts it aside if that has the name. */
+  /** Moves entries in `TO` that block the new version into the outgoing tree, or to `aside` if that tree already has the name. */
   async #takeOver(key: string, left: Version, names: readonly string[]): Promise<void> {
     const { disk, store, to, mark } = this.#home
     const { join, isAbsolute } = disk.path

@@ -20,7 +20,7 @@ export function triesVersions({ trial, check }: UpdateOptions): boolean {
 }
 
 /**
- * Runs the trial and the probation. A version that has returned is checked once.
+ * Runs the trial and the probation. After a rollback, the version is checked only once.
  * @param probationMs that of the release, if the version is one.
  * @returns why the version fails, if it does. @throws the reason of the signal, because an interrupted trial has not failed.
  */

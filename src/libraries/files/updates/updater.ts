@@ -1,4 +1,4 @@
-// Follows the offers of one series for one folder: takes the steps that its machine chooses, and reports them.
+// Follows the offers of one series for one folder: runs the steps that its state machine chooses, and reports them.
 
 import { UNFINISHED } from '../../../../protocol/files/debounce.ts'
 import {
@@ -47,7 +47,7 @@ interface Details extends Partial<Pick<Update, 'error' | 'putAside'>> {
 export interface UpdaterContext extends PresenceContext {
   /** `to` is absolute. */
   readonly options: UpdateOptions
-  /** Of the folder with the versions. */
+  /** The path of the folder with the versions. */
   readonly path: string
   readonly status: FolderStatus
   report(update: Update): void
@@ -172,7 +172,7 @@ export class Updater {
   async #run(): Promise<void> {
     const { scope } = this.#context
     const machine = this.#machine
-    // Events may call start(), which has to see that this runs.
+    // Yield first, so that #work is set before an event handler can call start().
     await this.#claiming
     while (machine.isDue && !scope.isClosed) {
       try {
@@ -251,7 +251,7 @@ export class Updater {
     status.handleVoid(verdict === 'held' && this.state.current === undefined ? version : undefined)
   }
 
-  /** Says why an offer is not taken. @throws UsageError if only the user can change that. */
+  /** Reports why an offer is not taken. @throws UsageError if only the user can change that. */
   #decline(offer: Offer, { verdict, rival }: Choice): void {
     const { name, from } = offer
     const say = (state: Update['state'], text?: string): void =>
@@ -350,7 +350,7 @@ export class Updater {
       })
     }
     const mark = version?.release?.mark ?? pending?.version.release?.mark
-    // That a machine waits for its turn is no reason to show.
+    // Waiting for its turn is normal, so the answer gives no reason.
     const shown = verdict === 'held' ? undefined : error
     if (mark !== undefined)
       this.#answers.handleUpdate(mark, { state, error: shown, putAside }, isIdle)

@@ -181,7 +181,7 @@ export class Updates {
   async #resume(run: Run): Promise<void> {
     const { to } = this.#options
     const states = new Map<string, UpdateState>()
-    // The first offer tries again.
+    // A warning is enough, because the first offer reads the versions again.
     const warn = (error: Error): undefined =>
       void warnOfOffer(this.#scope, `cannot read the versions in ${to}: ${error.message}`)
     for (const home of (await homesIn(this.#tools.store.disk, to).catch(warn)) ?? []) {
@@ -206,7 +206,7 @@ export class Updates {
       if (isAccepted) this.#add(run, home, state).start()
       else run.dormant.set(name, { home, state })
     }
-    // Beside an application of its own, another fetcher keeps the other folders, and what they have stored would soon be out of date here.
+    // If this call has an application, the other folders belong to another fetcher, and their status would soon be stale here.
     if (run.updaters.size === 0) {
       for (const { home, state } of run.dormant.values()) run.status.of(home, state)
     }
@@ -214,8 +214,8 @@ export class Updates {
   }
 
   /**
-   * A release whose publisher is here counts before the turn of this machine, which has to ask for one. A stopped
-   * one counts if there is no other, so that a new machine can say why it has no version.
+   * Picks the version to follow. A staged release with a live publisher is picked before this machine's turn, so that it can ask for one.
+   * A stopped release is picked if there is no other, so that a new machine can report why it has no version.
    */
   #pick(key: string): OfferValue | undefined {
     const isLive = ({ source, release }: OfferValue): boolean =>
@@ -251,14 +251,14 @@ export class Updates {
 
   /** The updater that has the folder of an offer. An application keeps its folder, and so its data, if its series changes. */
   async #updaterOf(run: Run, offer: Offer, isAccepted: boolean): Promise<Updater | undefined> {
-    // The right is for one name, so an offer never gets the folder of another one.
+    // The right to update is granted per name, so an offer never gets the folder of another one.
     if (this.#hub.signatures.isEnforced) return namesakeOf(run, offer.name)
     const { version, manifest } = internalsOf(offer)
     const mayTakeOver =
       isAccepted && (isOn(this.#options.overwrite) || version.release !== undefined)
     if (!mayTakeOver || run.updaters.size === 0 || followerOf(run, offer))
       return followerOf(run, offer)
-    // The updater of the series reports why there is no list.
+    // The updater of the series reports why the manifest is unavailable.
     const { files = [] } = (await manifest(run.scope.signal).catch(() => undefined)) ?? {}
     const homes = await this.#homesBehind([
       ...new Set(files.map(({ name }) => name.split('/', 1)[0] ?? name)),

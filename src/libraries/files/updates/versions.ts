@@ -94,7 +94,7 @@ export class Versions {
     try {
       this.#unlock = this.#tools.storage?.folder(this.home.path).claim() ?? (() => {})
     } catch (error) {
-      // No other program has the lock then, and a version that has filled the disk must be able to fail.
+      // A full disk means that no other program has the lock. Go on, so that a version that filled the disk can be rolled back.
       if (isDiskFull(error)) return
       if (!(error instanceof UsageError) || error.cause !== undefined) throw error
       const [process = 'a process'] = /process \d+/.exec(error.message) ?? []
@@ -132,7 +132,7 @@ export class Versions {
     return isTree ? { id, at: 0 } : undefined
   }
 
-  /** Stores the state. It takes room for the next one in advance, because a broken version may fill the disk. */
+  /** Stores the state, and preallocates space for the next write, because a broken version may fill the disk. */
   async save(state: UpdateState): Promise<void> {
     const disk = this.#disk
     const draft = this.#at('state.draft')
@@ -193,7 +193,7 @@ export class Versions {
     await this.#disk.rename(link, this.#disk.path.join(this.#to, name))
   }
 
-  /** The way back to this version needs no room then. */
+  /** Creates the symlink to this version in advance, so that a rollback needs no disk space. */
   prepareReturn(version: Version): Promise<void> {
     return unlessFull(this.#prepare(version))
   }
@@ -206,14 +206,14 @@ export class Versions {
 
   /** Makes a version visible, or none. */
   async switchTo(version: Version | undefined): Promise<void> {
-    // New names lead nowhere until the switch, so they appear together.
+    // The new symlinks dangle until the switch, so all new names appear together.
     await this.#addLinks(version)
     if (version === undefined) await this.#disk.rm(this.#at(CURRENT), { force: true })
     else await this.point(version)
     await this.#disk.sync(this.home.path)
   }
 
-  /** Gives `TO` the names that the visible version has after local files have moved. */
+  /** Updates the symlinks in `TO` to match the visible version, after local files have moved. */
   async finishSwitch(visible: Version | undefined, left: Version | undefined): Promise<void> {
     const disk = this.#disk
     await this.#addLinks(visible)
