@@ -1,4 +1,4 @@
-// Checks what synced() says: it ends, it leaves out no node that it could know of, and it names none without a reason. (I25)
+// Checks synced(): it settles, it omits no node that it could know of, and it reports none as missing without a reason. (I25)
 
 import type { Synced } from '../../protocol/peers/sync.ts'
 import type { Conditions } from './contacts.ts'
@@ -10,10 +10,10 @@ import type { Troubles } from './troubles.ts'
 const WAIT_MS_MAX = 70_000
 /** How long a fault can have effects. */
 const AFTERMATH_MS = 60_000
-/** A node that has run for this long before a question belongs to its answer. */
+/** A node that started at least this long before a call of synced() has to appear in the result. */
 const ESTABLISHED_MS = 5_000
 
-/** Checks the results of all waits. */
+/** Checks the results of all calls of synced(). */
 export class AnswerChecks {
   readonly #clock: { readonly now: number }
   readonly #nodes: JudgedNodes
@@ -37,7 +37,7 @@ export class AnswerChecks {
     this.#report = report
   }
 
-  /** A node has got the result of a wait that began at `begunAt`. */
+  /** Checks the result of a call of synced() that began at `begunAt`. */
   answer(node: JudgedNode, { isComplete, missing }: Synced, begunAt: number): void {
     const tookMs = Math.round(this.#clock.now - begunAt)
     if (tookMs > WAIT_MS_MAX && !this.#troubles.wasPaused([node.simulated], begunAt)) {
@@ -68,7 +68,7 @@ export class AnswerChecks {
     this.#report('I25', { node, peer, expected, seen: 'a complete result of synced() without it' })
   }
 
-  /** Whether each peer of the node has had this one as its own peer all the time, so that any witness would list it. */
+  /** Whether all peers of `node` have had `peer` as their own peer since before `since`, so that any of them would list it if asked. */
   #isKnownToAll(node: JudgedNode, peer: JudgedNode, since: number): boolean {
     const witnesses = [...node.contacts.keys()].map((uuid) => this.#nodes.withUuid(uuid))
     const knows = (witness: JudgedNode | undefined): boolean =>

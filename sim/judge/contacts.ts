@@ -20,7 +20,7 @@ const AFTERMATH_MS = 2 * EXPIRED_MS
 const NOTICED_MS = 3_000
 /** If data takes longer, healthy peers may look silent for a moment. */
 const LATE_ANSWER_MS = 1_000
-/** Nodes of a crowd are dialled one after the other, so each node beyond 30 may delay the last one by this time. */
+/** In a large network, dials have to queue, so each node beyond 30 may delay the last one by this time. */
 const DIAL_MS = 20
 
 /** Properties of a run that change what is allowed. */
@@ -36,7 +36,7 @@ export interface Conditions {
   readonly nodeCount: number
 }
 
-/** The other warnings are true only for a node without peers. */
+/** All other warnings are valid only for a node without peers. */
 const WARNINGS_WITH_PEERS: readonly string[] = ['outsider', 'contact-stuck']
 
 type EventAboutPeer = Exclude<LyreEvent, { readonly type: 'stop' | 'warning' }>
@@ -171,8 +171,8 @@ export class ContactChecks {
   }
 
   /**
-   * A contact continues over the next connection, so neither broken connections nor short interruptions explain an exit. Nodes that
-   * move find each other by their beacons.
+   * A session resumes over the next connection, so neither broken connections nor short interruptions explain an exit. Nodes that change
+   * their address find each other by their beacons.
    */
   #explainsExit(node: JudgedNode, peer: JudgedNode): boolean {
     const since = this.#clock.now - AFTERMATH_MS

@@ -11,7 +11,7 @@ import type {
 } from '../world/history.ts'
 import type { ChainRecord } from './findings.ts'
 
-/** A power of two. */
+/** The size of the ring buffer. It has to be a power of two. */
 const RECORDS_MAX = 0x8000
 const CAUSES_MAX = 24
 const CONTEXT_MAX = 40

@@ -1,5 +1,5 @@
-// Checks a run from outside, by comparing what the nodes tell their applications with the history. During faults, it checks what
-// must always be true. After the calm, it also checks that all nodes agree.
+// The checker ("judge") of a run. It compares the events that nodes emit with the history. During a storm (a period with faults), it checks
+// what must always be true. After the calm (the recovery period), it also checks that all nodes agree.
 
 import type { Synced } from '../../protocol/peers/sync.ts'
 import type { LogLine } from '../../src/node/log/lines.ts'
@@ -31,7 +31,7 @@ export interface JudgeOptions {
   readonly nodeCount: number
   /** Whether queues are so short that peers may exceed them. */
   readonly hasShortQueues: boolean
-  /** Whether nodes share the air, so that data waits for that of others. */
+  /** Whether nodes share a WiFi channel, so that their traffic delays each other. */
   readonly hasWifi?: boolean
   /** The network of each machine. */
   readonly networks?: ReadonlyMap<string, RunNetwork>
@@ -80,7 +80,7 @@ export class Judge {
     this.#answers = new AnswerChecks(run, conditions, report)
     simulation.observe(this.#journal)
     if (trace !== undefined) simulation.observe(new MessageTracer(this.#journal))
-    // Other runs save the time to look at each byte.
+    // Only runs with a sealed network need this observer, which scans every byte.
     const networks = [...(options.networks?.values() ?? [])]
     if (networks.some(({ keys }) => keys.length > 0)) simulation.observe(seals.observer())
     simulation.observe({
@@ -123,7 +123,7 @@ export class Judge {
     return this.#nodes.eventCount
   }
 
-  /** Peers that are here now, summed over all nodes. */
+  /** Current peers, summed over all nodes. */
   get pairCount(): number {
     return this.#nodes.pairCount
   }
@@ -155,7 +155,7 @@ export class Judge {
     this.#logs.line(line)
   }
 
-  /** Checks the result of a wait for all nodes. */
+  /** Checks the result of synced(). */
   handleSynced(simulated: SimulatedNode, synced: Synced, begunAt: number): void {
     const node = this.#nodes.get(simulated)
     if (node?.state === 'started') this.#answers.answer(node, synced, begunAt)

@@ -21,10 +21,10 @@ const DIALS_MAX = 40
 const COUNTERS_MAX = 128
 /** How long nodes look for a peer after its exit: `expiredTimeoutMs`, and some time to notice the exit. */
 const SOUGHT_MS = 33_000
-/** The interval of beacons in a calm network, and how many more or fewer are allowed. */
+/** The interval of beacons without faults, and by how many beacons the count may deviate. */
 const BEACON_MS = 1_000
 const BEACONS_SPARE = 2
-/** The bytes that nodes may send to each peer in a calm network: a ping and its answer, which TCP may split. */
+/** The bytes that nodes may send to each peer while idle: a ping and its answer, which TCP may split. */
 const QUIET_BYTES_PER_SECOND = 50
 const MESSAGE_BYTES = 20
 
@@ -37,7 +37,7 @@ interface DialCounts {
   readonly counts: Map<string, number>
 }
 
-/** The work of one node in the calm network. */
+/** The traffic of one node in the quiet time, which has no faults and idle applications. */
 class QuietWork {
   /** Beacons to each broadcast address. */
   readonly beacons = new Map<string, number>()
@@ -122,7 +122,7 @@ export class LimitChecks {
       message: (record) => write(record, MESSAGE_BYTES),
       connection: ({ type, node, other }) => {
         if (type !== 'opened' || other?.logPort !== undefined) return
-        // TCP may deliver the last data of a killed peer far into the calm, and the search lasts from then on (harmony.md 6.3).
+        // TCP may deliver the last data of a killed peer late in the recovery period, and the search for it starts then (harmony.md 6.3).
         const isSeeking = this.#soughtBy(this.#nodes.get(node)).includes('link')
         if (!isSeeking) this.#quietOf(node).connectionCount++
       },

@@ -6,15 +6,15 @@ import type { LogLine } from '../../src/node/log/lines.ts'
 import type { Report } from './findings.ts'
 import type { JudgedNode, JudgedNodes } from './nodes.ts'
 
-/** The field in which a workload says at which virtual time it has logged a record. */
+/** The field in which a workload stores the virtual time at which it logged a record. */
 export const LOGGED_AT = 'loggedAt'
 
-/** The first records of a contact may have waited for the end of an outage, and a collector cannot know that. */
+/** The first records of a session may have waited for the end of an outage, and a collector cannot know that. */
 const LATE_MS_MAX = 60_000
 /** Clocks drift. */
 const EARLY_MS_MAX = 5_000
 
-/** The latest run of a node that the collector has told of. */
+/** One run of a node, as far as the collector has reported it. */
 interface Run {
   readonly epoch: number
   /** The last sequence of each level. */
@@ -44,7 +44,7 @@ export class LogChecks {
     if (node.simulated.logPort !== undefined) this.#readClock()
   }
 
-  /** A record may be on hold while the clock is set. */
+  /** Also keeps the previous offset, because the collector may be holding a record back while its clock is set. */
   #readClock(): void {
     const wall = this.#collector?.simulated.lyre?.clock.wall()
     if (wall === undefined) return
@@ -93,7 +93,7 @@ export class LogChecks {
     }
   }
 
-  /** Checks that the collector has told of all that its peers had logged at the calm. */
+  /** Checks that the collector has emitted, or counted as lost, all records that its peers had logged before judgeCalm(). */
   judgeSettled(): void {
     if (this.#nodes.isHostile) return
     for (const [node, count] of this.#counts) {

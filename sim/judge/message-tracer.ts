@@ -18,9 +18,9 @@ const GREETING_BYTES = 64
 const MORE = 1
 const LONG = 2
 const COMMAND = 4
-/** Longer frames are content. */
+/** Longer frames are payload, and are not parsed. */
 const READ_BYTES_MAX = 70_000
-/** The second frame of a whisper may name a channel. A longer one is content. */
+/** The second frame of a whisper may name a channel. A longer frame is payload, and is not parsed. */
 const MARK_BYTES_MAX = 256
 
 /** One connection. Only the side that dialled sends messages. */

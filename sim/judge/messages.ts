@@ -19,28 +19,28 @@ interface SentMessage {
   /** Empty for a whisper. */
   readonly group: string
   readonly sender: JudgedNode
-  /** The sender's contact with the receiver. Undefined before `enter` or after `exit`. */
+  /** The sender's session with the receiver. Undefined before `enter` or after `exit`. */
   readonly contact: KnownPeer | undefined
 }
 
-/** Messages from nodes with one uuid to nodes with another, since the last calm. */
+/** Messages from one uuid to another since the last judgeCalm(). Several nodes may have had the same uuid. */
 class SentMessages {
   readonly messages: SentMessage[] = []
   /** The index of the first message that can still arrive. */
   next = 0
-  /** The index of an equal message of a later contact. The last message that arrived may have been that one. */
+  /** The index of an identical message sent in a later session. The last message that arrived may have been that copy. */
   twin: number | undefined
   missingCount = 0
   /** The sum of `lost` in the exits of the receiver. */
   lostCount = 0
   /** Whether the sender may have dropped messages without an exit, because the receiver was away for too long. */
   mayDrop = false
-  /** Whether the sender has stopped, which drops what waits. */
+  /** Whether the sender has stopped, which drops its queued messages. */
   hasStopped = false
   lostAt = Number.POSITIVE_INFINITY
-  /** When the receiver became evasive, if it did in this contact. */
+  /** When the receiver became evasive, if it did in this session. */
   quietAt: number | undefined
-  /** The receiver's contact in which the last message arrived. */
+  /** The receiver's session in which the last message arrived. */
   contact: KnownPeer | undefined
   /** When the last message arrived. */
   arrivedAt = Number.NEGATIVE_INFINITY
@@ -63,7 +63,7 @@ const LATE_MS = 1_000
 const AFTERMATH_MS = 60_000
 /** Messages to a lost peer are kept at least this long after its last sign of life. */
 const KEPT_MS = 20_000
-/** The beginning and the end of each frame identify a message, because contents of a run begin with a unique number. */
+/** Only this many bytes at each end of a frame are hashed. That is enough, because each payload begins with a unique number. */
 const SAMPLE_BYTES = 16
 
 type SettledCounts = { sent: number; confirmed: number; lost: number; dropped: number }
@@ -199,7 +199,7 @@ export class MessageChecks {
     }
     this.#accountOf(message.sender).arrivedCount++
     if (index === next) this.#checkDelay(node, message)
-    // Channels also repeat it in each contact. Only later messages show which of them has arrived.
+    // Channels also repeat their first message in each session. Only later messages show which copy has arrived.
     const isAmbiguous = !isSameContact || conversation.twin !== undefined
     conversation.twin = isAmbiguous ? findTwin(messages, message) : undefined
     conversation.next = index + 1
@@ -207,7 +207,7 @@ export class MessageChecks {
     conversation.arrivedAt = this.#clock.now
   }
 
-  /** Counts the messages before `end` that did not arrive. @returns those that may be a gap in a contact. */
+  /** Counts the messages before `end` that did not arrive. @returns those that may be a gap within a session. */
   #countMissing(conversation: SentMessages, end: number, receiver: JudgedNode): SentMessage[] {
     const { messages, next, twin = -1 } = conversation
     return messages
@@ -255,7 +255,7 @@ export class MessageChecks {
     this.#report('I15', { node, peer: sender, expected, seen })
   }
 
-  /** The senders and receivers between which a whisper has waited since `since`, while their contact went on and nothing arrived. */
+  /** The stalled pairs of sender and receiver: a whisper has waited since `since`, the session is still up, and nothing has arrived. */
   *standing(since: number): Iterable<readonly [JudgedNode, JudgedNode]> {
     for (const [from, conversations] of this.#conversations) {
       for (const [to, { messages, next, arrivedAt }] of conversations) {
@@ -314,7 +314,7 @@ export class MessageChecks {
     this.#report('I19', { node: sender, peer: receiver, expected, seen: `${lostCount}` })
   }
 
-  /** Checks that a problem counts the messages that no exit has counted. */
+  /** Checks that problems() reports the lost messages that no `exit` has counted. */
   #checkLoss(node: JudgedNode, peer: JudgedNode, missingCount: number): void {
     const losses = node.simulated.lyre?.problems() ?? []
     const sum = losses.reduce((total, { count }) => total + (count ?? 0), 0)
@@ -372,7 +372,7 @@ function isMessage(message: SentMessage | undefined, hash: number, group: string
   return message?.hash === hash && message.group === group
 }
 
-/** The index of the last message that equals this one, if the sender had another contact by then. */
+/** The index of the last message identical to this one, if it was sent in another session. */
 function findTwin(messages: readonly SentMessage[], message: SentMessage): number | undefined {
   const index = messages.findLastIndex((one) => isMessage(one, message.hash, message.group))
   return messages[index]?.contact === message.contact ? undefined : index

@@ -21,7 +21,7 @@ export const OPEN_NETWORK: RunNetwork = { name: 'open', keys: [] }
 const NOT_YET = Number.NEGATIVE_INFINITY
 const NO_GROUPS: ReadonlySet<string> = new Set()
 
-/** The knowledge of an application about a peer between its `enter` and its `exit`. */
+/** A session ("contact"): what an application knows about a peer between its `enter` and its `exit`. */
 export interface KnownPeer {
   readonly uuid: Uuid
   readonly at: number
@@ -71,7 +71,7 @@ export class JudgedNodes {
   /** Whether there are programs that break the protocol. */
   isHostile = false
   eventCount = 0
-  /** Peers that are here, summed over all nodes. */
+  /** Current peers, summed over all nodes. */
   pairCount = 0
   readonly #clock: { readonly now: number }
   readonly #networks: ReadonlyMap<string, RunNetwork>

@@ -1,4 +1,4 @@
-// Checks what nodes say is wrong: they report each contact that stands still, and raise no false alarm. (I22, I23)
+// Checks the problems that nodes report: each stalled session is reported, and there are no false alarms. (I22, I23)
 // Spec: docs/reference/troubleshooting.md.
 
 import type { Problem } from '../../protocol/status/status.ts'
@@ -9,11 +9,11 @@ import type { MessageChecks } from './messages.ts'
 import type { JudgedNode, JudgedNodes } from './nodes.ts'
 import type { Troubles } from './troubles.ts'
 
-/** Twice what the guide promises, because other faults delay the attempts that show it. */
+/** Twice the time that the guide promises, because other faults delay the attempts that reveal a stalled session. */
 const STUCK_MS = 60_000
 const AFTERMATH_MS = 60_000
 
-/** These are true as long as nodes of another network, or hostile programs, are around. */
+/** These problems are legitimate while nodes of another network, or hostile programs, are present. */
 const OF_STRANGERS = ['outsider', 'other-key', 'open-neighbours', 'curve-neighbours']
 
 /** Checks the problems of all nodes. */
@@ -40,7 +40,7 @@ export class ProblemChecks {
     this.#report = report
   }
 
-  /** Checks that a fault explains each contact that a node calls stuck. */
+  /** Checks that a fault explains each `contact-stuck` warning. */
   event(node: JudgedNode, event: LyreEvent): void {
     if (event.type !== 'warning' || event.code !== 'contact-stuck') return
     if (this.#conditions.isSlow || this.#nodes.isHostile) return
@@ -51,7 +51,7 @@ export class ProblemChecks {
     }
   }
 
-  /** Checks that both ends report a contact whose messages stand still. */
+  /** Checks that both ends report a session whose messages have stalled. */
   judgeStorm(messages: MessageChecks): void {
     if (this.#conditions.isSlow || this.#nodes.isHostile) return
     const since = this.#clock.now - STUCK_MS

@@ -1,4 +1,4 @@
-// Checks that the nodes of a sealed network meet only members, and that nobody else can read what they say. (I21)
+// Checks that the nodes of a sealed (encrypted) network connect only to members, and that outsiders cannot read their messages. (I21)
 
 import { utf8 } from '../../protocol/base/bytes.ts'
 import type { LyreEvent } from '../../src/base/events.ts'
@@ -8,7 +8,7 @@ import type { JudgedNode, JudgedNodes } from './nodes.ts'
 
 /** The header with the number of a node's slot. */
 export const SLOT_HEADER = 'X-SEAT'
-/** Each HELLO of a run contains this text, and each message of the workload `sealed`. */
+/** A canary: each HELLO of a run contains this string, and so does each message of the workload `sealed`. */
 const SECRET = utf8(SLOT_HEADER)
 
 /** Checks the nodes of all sealed networks. */

@@ -31,7 +31,7 @@ export interface Trouble {
   until: number
 }
 
-/** Shorter troubles interrupt a contact, but do not end it. */
+/** Shorter troubles interrupt a session, but do not end it. */
 const SHORT_MS = 10_000
 /** How long troubles are remembered. */
 const KEPT_MS = 150_000
@@ -191,7 +191,7 @@ export class Troubles {
   }
 }
 
-/** TCP retries at growing intervals, so connections may need as long to recover as they were interrupted. */
+/** TCP backs off exponentially, so connections may need as long to recover as they were interrupted. */
 function effectEndOf({ from, until }: Trouble): number {
   return until + (until - from)
 }
@@ -200,7 +200,7 @@ function pairOf(one: string, other: string): string {
   return one < other ? `${one} ${other}` : `${other} ${one}`
 }
 
-/** With one named side, all other machines are on the opposite one. With several, a machine on no side reaches all. */
+/** If a partition names one side, all other machines form the second. If it names several, an unlisted machine reaches all. */
 function isSplit({ names, sides }: PartitionTrouble, one: string, other: string): boolean {
   const [side, otherSide] = [sides.get(one), sides.get(other)]
   if (names.length > 1 && (side === undefined || otherSide === undefined)) return false

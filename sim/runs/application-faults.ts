@@ -49,7 +49,7 @@ export class ApplicationFaults {
   readonly #ends = new WeakMap<Lyre, number>()
   #overrunCount = 0
   #throws = false
-  /** Errors that were thrown and have not surfaced. */
+  /** Errors that were thrown on purpose, and that the simulation has not rethrown yet. */
   readonly #thrown = new Set<unknown>()
 
   constructor(
@@ -95,7 +95,7 @@ export class ApplicationFaults {
     return this.#thrown.delete(error)
   }
 
-  /** How many of the thrown errors have not surfaced. */
+  /** How many of the thrown errors the simulation has not rethrown yet. */
   get hiddenCount(): number {
     return this.#thrown.size
   }
@@ -125,7 +125,7 @@ export class ApplicationFaults {
   #throwAt(lyre: Lyre): void {
     const random = this.#random.fork(`throws of ${lyre.uuid}`)
     for (const type of EVENT_TYPES) {
-      // A handler would let the node exchange live values.
+      // A handler for `value` would turn on the exchange of live values.
       if (type === 'value') continue
       lyre.on(type, () => {
         if (!this.#throws || !random.chance(this.#faults.throws)) return

@@ -1,5 +1,5 @@
-// Draws a schedule from the numbers of Faults. Each kind has its own random numbers, so that removing one kind does not change
-// the others.
+// Draws a schedule from the parameters in `Faults`. Each kind has its own random numbers, so that removing one kind does not change the
+// others.
 
 import type { Random } from '../world/random.ts'
 import type { Faults } from './faults/fault-options.ts'
@@ -11,7 +11,7 @@ import type { Schedule } from './faults/scheduled-fault.ts'
 /** The machines and the time for which faults are drawn. */
 export interface Span {
   readonly machines: readonly string[]
-  /** Only forked, so it can be passed again. */
+  /** It is only forked, never advanced, so the caller can reuse it. */
   readonly random: Random
   /** Default: 0. */
   readonly from?: number
@@ -31,7 +31,7 @@ export function drawSchedule(faults: Faults, span: Span): Schedule {
   return all.map((fault) => endBy(fault, endAt))
 }
 
-/** Draws the faults of one storm, or those that nodes have to live with also in the calm: slow links and inexact clocks. */
+/** Draws the faults of one storm, or the permanent ones that also last through recovery periods: slow links and drifting clocks. */
 export function drawFaults(part: 'always' | 'storm', given: Faults, span: Span): Schedule {
   const { machines, random, from: at = 0, ms } = span
   const faults = { ...NO_FAULTS, ...given } as Required<Faults>

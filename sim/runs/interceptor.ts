@@ -1,5 +1,5 @@
-// A program without the key of a sealed network that uses what it can see. It records and repeats datagrams, and forges beacons, so
-// that members connect to it. It passes their bytes on to another member, and records, damages, repeats or withholds them.
+// A simulated man in the middle without the key of a sealed network. It records and replays datagrams, and forges beacons, so that members
+// connect to it. It relays their bytes to another member, and records, damages, replays or withholds them.
 // With fidelity `message`, connections carry no bytes, so only its datagrams and connections matter.
 
 import { type Beacon, encodeBeacon } from '../../protocol/discovery/beacon.ts'
@@ -20,7 +20,7 @@ const PIECES_MAX = 64
 /** One program that intercepts the traffic of sealed networks. */
 export class Interceptor extends HostileProgram {
   readonly #datagrams: Uint8Array[] = []
-  /** What members sent that had dialled, and what the others answered. */
+  /** Recordings of the dialling sides of connections, and of the accepting sides. */
   readonly #dialled: Recording[] = []
   readonly #accepted: Recording[] = []
   /** The member whose beacon it forged last. */
@@ -40,7 +40,7 @@ export class Interceptor extends HostileProgram {
   protected override hear(bytes: Uint8Array, beacon: Beacon, address: string): void {
     if (beacon.version === 3) keep(this.#datagrams, bytes.slice(), DATAGRAMS_MAX)
     if (beacon.port > 0) return
-    // The node has stopped, so nobody can be connected to it.
+    // The node has stopped, so it is no longer a target.
     const isGone = (target: HostileTarget) =>
       target.uuid === beacon.uuid && target.address === address
     const gone = this.targets.findIndex(isGone)
@@ -100,7 +100,7 @@ export class Interceptor extends HostileProgram {
     return { open: () => {}, receive, drain: () => {}, close: () => this.streams.delete(stream) }
   }
 
-  /** Connects to a member, and sends what another one sent over an earlier connection. */
+  /** Connects to a member, and replays the recording of an earlier connection. */
   #repeat(target: HostileTarget): void {
     if (this.#dialled.length === 0) return
     this.makeRoom()
@@ -117,7 +117,7 @@ export class Interceptor extends HostileProgram {
     })
   }
 
-  /** Passes on what a member sends that dialled this program, and what another member answers. */
+  /** Relays bytes in both directions between the member that dialled this program and `target`. */
   #relay(near: Stream, target: HostileTarget): StreamHandlers {
     const fault = this.random.pick(RELAY_FAULTS)
     let countdown = this.random.below(PIECES_MAX)

@@ -1,4 +1,4 @@
-// Tells the history of a run as moments that a person can follow. It changes nothing in the run.
+// Turns the history of a run into human-readable events (moments). It changes nothing in the run.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { channelOfGroup } from '../../protocol/channels/channels.ts'
@@ -28,7 +28,7 @@ export class Narrator implements HistoryObserver {
   readonly #nameOf: (node: SimulatedNode | undefined) => string | undefined
   readonly #byUuid = new Map<Uuid, SimulatedNode>()
   readonly #byMachine = new Map<string, SimulatedNode>()
-  /** Peers that a node takes for evasive. No event says when that ends. */
+  /** Peers that a node considers evasive. look() polls them, because no event reports their recovery. */
   readonly #quiet = new Map<string, readonly [SimulatedNode, Uuid]>()
   /** The name under which each node has met a peer, because the successor of a peer may keep its uuid. */
   readonly #met = new WeakMap<SimulatedNode, Map<Uuid, string>>()
@@ -43,7 +43,7 @@ export class Narrator implements HistoryObserver {
     this.#nameOf = (node) => node && (name ?? nameOf)(node)
   }
 
-  /** Reports the peers that are heard again. Call it regularly. */
+  /** Reports evasive peers that have recovered. Call it regularly. */
   look(at: number): void {
     for (const [key, [node, uuid]] of this.#quiet) {
       const peer = node.state === 'crashed' ? undefined : node.lyre?.peer(uuid)

@@ -10,7 +10,7 @@ import type { Scene, Stage } from './stage.ts'
 export interface PlayerOptions {
   /** Receives each fault that had an effect, when it begins. For example, a crash of a machine that is off has none. */
   readonly played?: (fault: ScheduledFault) => void
-  /** Returns the fault to cause in place of one whose time has come. */
+  /** Called when a fault is due. Returns the fault to inject instead, for example on another machine. */
   readonly aim?: (fault: ScheduledFault) => ScheduledFault
 }
 
@@ -18,7 +18,7 @@ export interface PlayerOptions {
 export class Player {
   readonly #scene: Scene
   readonly #options: PlayerOptions
-  /** The steps of each time to come. They run together, so that no node sees a state in between. */
+  /** The pending steps by time. Steps of the same time run together, so that no node sees a state in between. */
   readonly #steps = new Map<number, (() => void)[]>()
 
   constructor(stage: Stage, options: PlayerOptions = {}) {
@@ -28,7 +28,7 @@ export class Player {
     this.#options = options
   }
 
-  /** Adds faults. Those whose time has come begin before it returns. */
+  /** Adds faults. Those that are already due begin before it returns. */
   play(schedule: Schedule): void {
     for (const fault of schedule) {
       kindOf(fault).prepare?.(fault, this.#scene)
@@ -37,7 +37,7 @@ export class Player {
     this.#perform(this.#scene.simulation.now)
   }
 
-  /** Calls `step` together with the faults and repairs of a time, after those that are known so far. */
+  /** Schedules `step` to run with the faults and repairs of that time, after those already scheduled. */
   at(wantedAt: number, step: () => void): void {
     const { now } = this.#scene.simulation
     const at = Math.max(now, Math.round(wantedAt * 1_000) / 1_000)

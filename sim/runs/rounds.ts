@@ -1,5 +1,5 @@
-// The rounds of a workload: a storm with faults, then a calm. Their times depend on the seed alone, so that a smaller schedule
-// leaves each of its faults in its storm.
+// The rounds of a workload: a period with faults (storm), then a recovery period (calm). Their times depend on the seed alone, so that each
+// fault stays in its storm when a schedule is shrunk.
 
 import type { Random } from '../world/random.ts'
 import { drawFaults } from './draw.ts'

@@ -1,5 +1,5 @@
-// One run of a plan that is drawn from a seed. Rounds with faults alternate with calm ones. During faults, the judge checks only
-// what must always hold. After the calm, all nodes have to agree.
+// One run of a plan that is drawn from a seed. Periods with faults (storms) alternate with recovery periods (calms). During a storm, the
+// judge checks only what must always hold. After the calm, all nodes have to agree.
 // A plan is plain JSON, and the same plan repeats the run.
 
 import { LOG_LEVELS, type LogLevel } from '../../protocol/log/log.ts'
@@ -99,7 +99,7 @@ export interface Progress {
   readonly steps: number
   /** Events that nodes have emitted. */
   readonly events: number
-  /** Peers that are here now, summed over all nodes. */
+  /** Current peers, summed over all nodes. */
   readonly pairs: number
   /** Nodes that are started. */
   readonly nodes: number
@@ -115,7 +115,7 @@ export interface Watch {
   trace?(line: string): void
   /** Receives the events of the option `wire` of all nodes. */
   wire?(event: WireEvent): void
-  /** Receives what happens, in words for people. serveRun() of `lyre/web` shows it. */
+  /** Receives a human-readable description of each event. serveRun() of `lyre/web` shows it. */
   moment?(moment: Moment): void
   /** Receives the logs of all nodes, if the plan has `log`. */
   log?(line: LogLine): void
@@ -141,7 +141,7 @@ export interface Verdict {
   readonly records: number
   /** Two runs with the same digest were identical. */
   readonly digest: string
-  /** The use of the air, if the plan has `wifi`. */
+  /** The WiFi airtime statistics, if the plan has `wifi`. */
   readonly airtime?: Airtime
   /** The invariant that broke first. */
   readonly invariant?: string
@@ -167,7 +167,7 @@ export interface Repro {
   readonly invariant: string
   readonly digest: string
   readonly plan: Plan
-  /** The faults that happened. They are there to be read: the plan alone repeats the run. */
+  /** The faults that happened, for information only: the plan alone repeats the run. */
   readonly schedule?: Schedule
 }
 
@@ -232,7 +232,7 @@ export function planRun(options: RunOptions): Plan {
   }
 }
 
-/** A sealed network has at least one program of each kind. */
+/** The workload `sealed` needs at least two hostile programs: one Interceptor and one Hostile. */
 function hostilesOf(workload: WorkloadName, count: number): number {
   if (workload === 'sealed') return Math.max(2, Math.round(count))
   return workload === 'hostile' ? Math.max(1, Math.round(count)) : 0
@@ -486,7 +486,7 @@ class RunInProgress {
     const [node, begunAt] = [this.#simulation.node(lyre), this.#simulation.now]
     lyre.synced().then(
       (synced) => this.#judge.handleSynced(node, synced, begunAt),
-      // A stop ends the wait.
+      // synced() rejects with a TimeoutError if the node stops.
       (error: unknown) => error instanceof TimeoutError || this.#judge.handleThrown(error),
     )
   }
@@ -498,7 +498,7 @@ class RunInProgress {
       this.#workload.end()
       this.#applicationFaults.end()
       for (const hostile of this.#hostiles) hostile.end()
-      // After the repairs of this time.
+      // Scheduled again, so that it runs after the repairs that are due at the same time.
       this.#player.at(calmAt, () => {
         this.#stage.recover({ keepPort, keepUuid })
         this.#simulation.heal()
@@ -577,7 +577,7 @@ class RunInProgress {
     if (endAt === this.#untilMs) this.#isStopped = true
   }
 
-  /** Lets virtual time pass until `endAt`. Errors that handlers throw on purpose have to surface, and do not end the run. */
+  /** Lets virtual time pass until `endAt`. Errors that handlers throw on purpose must be rethrown here, but do not end the run. */
   async #slice(endAt: number): Promise<void> {
     for (let isDone = false; !isDone; ) {
       try {

@@ -6,7 +6,7 @@ import type { FaultOf } from './faults/scheduled-fault.ts'
 /** A fault that consists of settings. */
 export type Layer = FaultOf<'links' | 'deaf' | 'machine' | 'full' | 'readonly'>
 
-/** Combines the settings of all lasting faults. Later ones win. */
+/** Merges the settings of all active faults. Later ones win. */
 export class SettingsLayers {
   readonly #simulation: Simulation
   readonly #links = new Set<FaultOf<'links'>>()
@@ -42,7 +42,7 @@ export class SettingsLayers {
     if (isNewLink) simulation.setLinks(combine(this.#links))
     const deaf = changed.filter((fault) => fault.kind === 'deaf')
     for (const fault of deaf) if (!this.#deaf.has(fault)) this.#deafen(fault, false)
-    // A special link is a copy of the common one, so it has to be set again when that changes.
+    // The settings of a single link are a copy of the common ones, so they have to be set again when those change.
     if (isNewLink || deaf.length > 0) for (const fault of this.#deaf) this.#deafen(fault, true)
     for (const kind of ['machine', 'full', 'readonly'] as const) {
       const machines = changed.flatMap((fault) => (fault.kind === kind ? fault.machines : []))

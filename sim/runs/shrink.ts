@@ -41,11 +41,11 @@ export interface ShrinkOptions {
 export type PlaySchedule<Result> = (schedule: Schedule) => Promise<Result | undefined>
 
 const RUNS_MAX = 100
-/** People understand a failure with this many faults. */
+/** A schedule with this many faults is small enough to understand. */
 const FEW = 3
 /** How many runs may try small sets of faults. There are too many to try all. */
 const SUBSETS_MAX = 30
-/** By how much faults are moved to an earlier time. The steps are uneven, because timers of programs are even. */
+/** By how much faults are moved earlier. The steps are not round numbers, because the timers of programs usually are. */
 const SHIFTS_MS = [130, 290, 470, 710, 1_130, 1_870]
 /** Shorter faults are no easier to understand. */
 const SHORT_MS = 1_000
@@ -165,8 +165,8 @@ async function keepFew(search: Search): Promise<boolean> {
 }
 
 /**
- * Removes one fault, and lets the others begin a little earlier. A fault may be needed only because it moves a narrow moment of
- * the program to the time of another fault, and it would then mislead the reader.
+ * Removes one fault, and starts the others a little earlier. A fault may be needed only because it shifts a race window of the program to
+ * the time of another fault, and it would then mislead the reader.
  */
 async function removeByShift(search: Search): Promise<boolean> {
   const { schedule } = search
@@ -189,7 +189,7 @@ function* subsets(faults: Schedule, size: number): Generator<Schedule> {
   }
 }
 
-/** Lets each fault hit fewer machines, keep less of a crashed node, and end sooner. */
+/** Simplifies each fault: fewer machines, no reuse of the port or uuid after a crash, and a shorter duration. */
 async function simplify(search: Search): Promise<void> {
   for (let index = 0; index < search.schedule.length && !search.isOver; index++) {
     const current = (): ScheduledFault => search.schedule[index] as ScheduledFault

@@ -1,4 +1,4 @@
-// What a fault acts on, and how it ends.
+// The interfaces through which faults act on programs and machines, and are repaired.
 
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { Simulation } from '../simulation.ts'
@@ -28,13 +28,13 @@ export interface Stage {
   crash(machine: string, by: CrashKind, comeback: Comeback): Repair
   /** Pauses a running node. Default: `simulation.pause()` and `simulation.resume()`. */
   pause?(machine: string, by: 'stop' | 'suspend'): Repair
-  /** Called when a machine got a new address. @returns what its user does after noticing that. */
+  /** Called when a machine got a new address. @returns the later reaction of its user, such as restarting the node. */
   moved?(machine: string): Repair
-  /** Lets the requests of fetch() go wrong. Missing if programs make none. */
+  /** Injects a fault into fetch() requests. Missing if programs make none. */
   disturbRequests?(fault: FaultOf<'fetch'>): Repair
 }
 
-/** What a kind of fault acts on. */
+/** The context that a kind of fault gets to inject its faults. */
 export interface Scene {
   readonly stage: Stage
   readonly simulation: Simulation

@@ -1,4 +1,4 @@
-// The WiFi of a run: given by its options, or drawn by a swarm.
+// The WiFi of a run: given by its options, or chosen at random if its faults are `swarm`.
 
 import type { Random } from '../world/random.ts'
 import { resolveWifi, type WifiOption, type WifiSettings } from '../world/wifi/settings.ts'
@@ -7,7 +7,7 @@ import type { WorkloadName } from './workloads.ts'
 /** The WiFi of a run, or `none` for cables. */
 export type RunWifi = WifiOption | 'none'
 
-/** More nodes, like the workload `flood`, can fill the air. Peers then exit without any fault. */
+/** More nodes, or the workload `flood`, can saturate the channel. Peers then exit without any fault. */
 const SWARM_NODES_MAX = 20
 const SWARM_SHARE = 0.25
 
@@ -16,7 +16,7 @@ export function planWifi(wifi: RunWifi | undefined): { readonly wifi?: WifiSetti
   return wifi === undefined || wifi === 'none' ? {} : { wifi: resolveWifi(wifi) }
 }
 
-/** Draws whether the nodes of a swarm share an access point, and which. */
+/** Draws whether the nodes of a `swarm` run use WiFi, and its settings. */
 export function drawWifi(
   random: Random,
   { nodes, workload }: { readonly nodes: number; readonly workload: WorkloadName },

@@ -23,7 +23,7 @@ export class WorkloadStage implements Stage {
     this.#slots = new Map(runNodes.slots.map((slot) => [machineOf(slot.index), slot]))
   }
 
-  /** Passes a fault on to the next machine whose node runs. Many nodes of a workload are stopped, so it would often miss. */
+  /** Redirects a fault to the next machine whose node runs. Many nodes of a workload are stopped, so it would often have no effect. */
   aim(fault: ScheduledFault): ScheduledFault {
     const [machine = '', other] = fault.machines
     if (!kindOf(fault).needsNode || other !== undefined) return fault

@@ -58,15 +58,15 @@ export interface Workload {
   networkOf(index: number): RunNetwork
   /** Call this for each new node. */
   prepare(slot: NodeSlot): void
-  /** Starts to act. */
+  /** Starts acting. */
   begin(runNodes: RunNodes): void
-  /** Stops to act and to answer. Running nodes continue to run. */
+  /** Stops acting and answering. Running nodes continue to run. */
   end(): void
 }
 
 /** Each content begins with the number of answers that may follow, and a unique number. */
 const HEAD_BYTES = 9
-/** Sizes of further frames at which their encoding changes. */
+/** Boundary sizes for additional frames, at which their encoding changes. */
 const EDGES: readonly number[] = [0, 1, 255, 256, 246, 247, 3_000]
 const HOPS_MAX = 3
 const HOUR_MS = 3_600_000
@@ -77,7 +77,7 @@ const FLOOD_MESSAGES_MAX = 20
 const LOG_RECORDS_MAX = 40
 const GROUPS = Array.from({ length: 10 }, (_, index) => `GROUP00${index}`)
 
-/** Lets a node wait for all others, and has the result judged. */
+/** Calls synced() on a node, and passes the result to the judge. */
 export type Ask = (lyre: Lyre) => void
 
 /** Creates a workload. */
@@ -199,7 +199,7 @@ abstract class TalkingWorkload implements Workload {
     this.#calls.push(runNodes.simulation.schedule(ms, act))
   }
 
-  /** Creates a content. Most have one frame. Each sixteenth has more, of sizes at which their encoding changes. */
+  /** Creates a payload. Most have one frame. Every sixteenth has more, with boundary sizes at which their encoding changes. */
   protected content(random: Random, hops: number): Uint8Array[] {
     const bytes = new Uint8Array(HEAD_BYTES + sizeOf(random))
     const number = ++this.#contentCount
@@ -299,7 +299,7 @@ class Book extends TalkingWorkload {
 
 class Questions extends Book {
   readonly #ask: Ask
-  /** The nodes that have asked their first question. */
+  /** The nodes that have called synced() at least once. */
   readonly #asked = new WeakSet<Lyre>()
 
   constructor(random: Random, ask: Ask) {
@@ -307,7 +307,7 @@ class Questions extends Book {
     this.#ask = ask
   }
 
-  /** Half of the nodes stay, so that there are witnesses. */
+  /** Half of the nodes keep running, so that synced() has peers to ask. */
   protected override isSteady({ index }: NodeSlot): boolean {
     return index % 2 === 0
   }
@@ -344,7 +344,7 @@ class Sealed extends Book {
     super.act(runNodes)
   }
 
-  /** After a recent start, the judge allows an exit. So two members run on, and programs without the key must not part them. */
+  /** The judge excuses an exit soon after a start. So two in five nodes keep running, and programs without the key must not split them. */
   protected override isSteady({ index }: NodeSlot): boolean {
     return index % 5 < 2
   }

@@ -1,4 +1,4 @@
-// Lets the application of a process see every call from the world into it, so that it can give these calls their surroundings.
+// Routes every callback from the simulated world through the application of the process, which can then run it in its own context.
 
 import type { Host, StreamHandlers } from '../../src/host/host.ts'
 import type { Process } from './network.ts'

@@ -32,7 +32,7 @@ export function createCiphers(random: (count: number) => Uint8Array): Ciphers {
   }
 }
 
-/** Replaces a keyed hash: the same key and data give the same bytes. */
+/** A stand-in for a keyed hash: the same key and data give the same bytes. */
 export function mix(key: Uint8Array, data: Uint8Array): Uint8Array {
   const words = new Uint32Array(8).fill(0x811c9dc5)
   for (const octets of [key, data]) {
@@ -55,13 +55,13 @@ function agree({ secretKey }: KeyPair, theirs: Uint8Array): Uint8Array | undefin
   return secretKey.map((octet, index) => octet ^ (other[index] as number))
 }
 
-/** Does not depend on the order of two secret keys, like X25519. */
+/** Commutative, like X25519: two secret keys can be applied in either order. */
 function multiply({ secretKey }: KeyPair, point: Uint8Array): Uint8Array | undefined {
   if (point.every((octet) => octet === 0)) return undefined
   return secretKey.map((octet, index) => octet ^ (point[index] as number))
 }
 
-/** Replaces SHA-512 and has its size. */
+/** A stand-in for SHA-512, with the same output size. */
 function digest(data: Uint8Array): Uint8Array {
   const lanes = new Uint32Array(mix(new Uint8Array(0), data).buffer)
   // Each word of mix() depends on an eighth of the bytes only.
@@ -74,7 +74,7 @@ function digest(data: Uint8Array): Uint8Array {
   return new Uint8Array(words.buffer)
 }
 
-/** Replaces Ed25519 and has its size. */
+/** A stand-in for an Ed25519 signature, with the same size. */
 function signatureOf(publicKey: Uint8Array, message: Uint8Array): Uint8Array {
   return digest(concatenate([publicKey, message]))
 }
@@ -83,7 +83,7 @@ function inverted(key: Uint8Array): Uint8Array {
   return key.map((octet) => octet ^ 0xff)
 }
 
-/** Hides the message behind the same 32 bytes again and again, so that clear text is easy to find, and adds a hash. */
+/** XORs the message with a repeating 32-byte pad, so that any plaintext on the wire stands out, and appends an authentication tag. */
 const cipher: Cipher = {
   seal(message, nonce, key) {
     const once = mix(key, nonce)
@@ -105,7 +105,7 @@ const cipher: Cipher = {
   },
 }
 
-/** Changes the first `count` bytes. The second call restores them. */
+/** XORs the first `count` bytes with the pad `once`. A second call restores them. */
 function hide(bytes: Uint8Array, count: number, once: Uint8Array): void {
   for (let index = 0; index < count; index++) {
     bytes[index] = (bytes[index] as number) ^ (once[index % once.length] as number)

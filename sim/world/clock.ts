@@ -1,5 +1,5 @@
-// Virtual time in whole microseconds. A heap has everything that is scheduled, ordered by time, and then by the order in which it
-// was scheduled. The clock jumps from one entry to the next.
+// Virtual time in whole microseconds. A min-heap holds all scheduled entries, ordered by time and then by insertion order. The clock jumps
+// from one entry to the next.
 
 /** An entry that runs at a certain time. Afterwards it can be scheduled again. Only the clock changes its fields. */
 export interface ClockEntry {
@@ -10,7 +10,7 @@ export interface ClockEntry {
   run(): void
 }
 
-/** A function that runs at a certain time. */
+/** A resettable timer that calls a function. */
 export class Alarm implements ClockEntry {
   at = Number.POSITIVE_INFINITY
   queuedAt = Number.POSITIVE_INFINITY

@@ -24,9 +24,9 @@ import { fragmentCount, sendDatagram } from './wifi/udp.ts'
 
 /** The longest datagram of UDP over IPv4. */
 const DATAGRAM_BYTES_MAX = 65_507
-/** How many bytes Linux keeps for a socket whose process does not read. */
+/** The size of the receive buffer on Linux. It fills while the process does not read. */
 const WAITING_BYTES_MAX = 212_992
-/** How many bytes each datagram adds to its content there. */
+/** The overhead of each datagram in that buffer. */
 const WAITING_COST_BYTES = 576
 /** A multicast group of IPv4: 224.0.0.0/4. */
 const GROUP = /^2(2[4-9]|3\d)\./
@@ -244,7 +244,7 @@ class Flight implements ClockEntry {
     else this.#schedule(network.path(this.#machine, this.#receiver).delayUs())
   }
 
-  /** Sends it through the air of a WiFi, and then calls `travel` for the rest of its way. */
+  /** Sends it over WiFi, and then calls `travel` for the rest of its way. */
   #cross(air: Air, to: Packet['to'], travel: () => void): void {
     sendDatagram(this, { from: air.stationOf(this.#machine), to }, (reason) => {
       if (reason === undefined) travel()
@@ -258,7 +258,7 @@ class Flight implements ClockEntry {
     this.#schedule(this.socket.process.network.path(this.#machine, this.#machine).delayUs())
   }
 
-  /** Sends a broadcast. On WiFi, its own machine gets it without the air. */
+  /** Sends a broadcast. On WiFi, the sender's own machine gets it by loopback. */
   toAll(): void {
     const { air } = this.#subnet
     if (air === undefined) {
@@ -303,7 +303,7 @@ class Flight implements ClockEntry {
       return
     }
     if (this.#receiver !== undefined) {
-      // The socket that was bound last gets datagrams to a single machine.
+      // A unicast datagram goes only to the socket that was bound last.
       const isMulticast = address === this.socket.multicast
       const sockets = this.#receiver.sockets.get(port) ?? []
       const receivers = sockets.filter((socket) =>

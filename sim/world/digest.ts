@@ -8,7 +8,7 @@ import { createHash } from 'node:crypto'
 const BUFFER_BYTES = 65_536
 /** Words of the longest record without bytes: a time, a kind and three numbers. */
 const RECORD_WORDS = 8
-/** How many texts keep their number. Beyond this, all are forgotten and get new numbers. */
+/** How many strings are interned. Beyond this, the table is cleared and strings get new numbers. */
 const NAMES_MAX = 65_536
 
 /** Computes the digest. */
@@ -67,7 +67,7 @@ export class HistoryDigest {
   }
 
   /**
-   * The number of a text. The text itself is added to the digest when it gets its number.
+   * Interns a string and returns its number. The string itself is added to the digest only when it gets that number.
    * @param kind the first word of the text, if it has several. Looking up two words is faster than joining them.
    */
   name(rest: string, kind = ''): number {

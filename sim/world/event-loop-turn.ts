@@ -1,6 +1,5 @@
-// Waits for one turn of the real event loop, so that promises of the application can resolve. An immediate comes after all
-// promises that are ready, and all that depend on them. A turn takes 2 microseconds (measured with Node.js 20), so a run only
-// makes one if an application may be waiting.
+// Waits for one turn of the real event loop, so that promises of the application can resolve. An immediate runs only after the microtask
+// queue is empty. A turn takes 2 microseconds (measured with Node.js 20), so a run only makes one if an application may be waiting.
 
 import { scheduler } from 'node:timers/promises'
 

@@ -119,11 +119,11 @@ export interface DiskRecord {
 export interface PowerCutRecord {
   readonly at: number
   readonly machine: string
-  /** The files that it has changed, because they were not synced. */
+  /** The files that lost changes in the power cut, because they were not synced. */
   readonly losses: readonly FileLoss[]
 }
 
-/** A change that the test made: it created a node, or caused or ended a fault. */
+/** An intervention of the test: it created a node, or injected or ended a fault. */
 export type Fault =
   | { readonly type: 'crash'; readonly node: SimulatedNode }
   /** `isDeaf`: the whole machine sleeps, not only the process. */
@@ -240,7 +240,7 @@ export class HistoryRecorder {
     reason = '',
   ): void {
     const { trace } = this
-    // The receiver and the time are enough, because the bytes are as they were sent.
+    // The bytes are hashed only when they are sent. Later records of the datagram need just the receiver and the time.
     trace.add(this.#clock.nowUs, DATAGRAM[type], about.datagram, receiver?.index ?? -1)
     if (type === 'sent') trace.addBytes(about.bytes)
     if (this.#datagram.length === 0) return
@@ -367,7 +367,7 @@ export class HistoryRecorder {
     for (const observer of this.#observers) observer.disk?.(record)
   }
 
-  /** It is not in the digest, because the losses follow from the calls and the crash, which are. */
+  /** Not added to the digest, because the losses follow from the disk calls and the crash, which are in it. */
   powerCut({ name }: { readonly name: string }, losses: readonly FileLoss[]): void {
     const record = { at: this.#clock.now, machine: name, losses }
     for (const observer of this.#observers) observer.powerCut?.(record)

@@ -88,7 +88,7 @@ export function createHost(
   }
 }
 
-/** Subscribers outside of the simulation must not change it, so there are none. */
+/** Has no subscribers, because code outside the simulation must not influence it. */
 const NOBODY: Host['channels'] = { hasSubscribers: () => false, publish() {} }
 
 /** Looks up the name of a machine. */
@@ -109,7 +109,7 @@ function createClock(process: Process): Required<Clock> {
     bootId: () => bytesToUuid(machine.random.fork(`boot ${boot}`).bytes(16)),
     timer: (callback) => new VirtualTimer(process, clock, callback),
     defer,
-    // Virtual time does not pass during a turn, so there is nothing to gain from gathering.
+    // Virtual time does not pass during a turn of the event loop, so waiting for a larger batch gains nothing.
     gather: defer,
   }
 }
@@ -126,7 +126,7 @@ class VirtualTimer implements Timer {
     this.#machine = process.machine
     this.#alarm = new Alarm(() =>
       process.run(() => {
-        // An earlier call that the process had missed may have cancelled it.
+        // After a pause, an earlier queued callback may have cancelled this timer.
         if (this.#at === Number.POSITIVE_INFINITY) return
         const { stopCount } = process.machine.clock
         // The clock stands still while the machine sleeps, so the timer may be too early.

@@ -15,7 +15,7 @@ export interface LinkSettings {
   readonly jitterMs: number
   /** Bytes a second of each connection, from 1. Default: Infinity. */
   readonly bandwidthBytes: number
-  /** Most bytes of a connection that can be on their way or unread, 1 to 2^30. Default: 262,144. */
+  /** Maximum bytes of a connection in flight or unread, 1 to 2^30. Default: 262,144. */
   readonly windowBytes: number
   /** Most bytes that arrive in one piece, 1 to 2^30. With 1, every byte arrives alone. Default: 65,536. */
   readonly chunkBytes: number
@@ -90,7 +90,7 @@ const RANGES: ReadonlyMap<string, { min: number; max: number; whole?: boolean }>
   ['damage', { min: 0, max: 1 }],
 ])
 
-/** The defaults on WiFi, where the air decides how long data takes. */
+/** The defaults on WiFi, where the simulated channel determines the latency. */
 export const WIFI_LINK: LinkSettings = { ...DEFAULTS, latencyMs: 0, jitterMs: 0 }
 
 /** The path from a machine to itself. */

@@ -6,7 +6,7 @@ import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 
 /** The settings of a machine. All have defaults. */
 export interface MachineSettings {
-  /** How much too fast the clock runs, in parts per million, -100,000 to 100,000. Default: 0. */
+  /** Clock drift in parts per million, -100,000 to 100,000. A positive value makes the clock run fast. Default: 0. */
   readonly driftPpm: number
   /**
    * WiFi power saving: datagrams from other machines are held, and delivered together at this interval in milliseconds, 0 to
@@ -23,7 +23,7 @@ export interface MachineSettings {
    * `EMFILE`, and incoming ones are closed without an error. Default: Infinity.
    */
   readonly descriptorsMax: number
-  /** How much longer each sync of its disk takes, as on a worn card, in milliseconds, 0 to 3,600,000. Default: 0. */
+  /** Extra time for each fsync, as on a worn SD card, in milliseconds, 0 to 3,600,000. Default: 0. */
   readonly syncMs: number
 }
 
@@ -95,7 +95,7 @@ export class MachineClock {
     return this.ms(nowUs) + (this.#uptimeOffsetMs ?? 0)
   }
 
-  /** Changes how much too fast the monotonic clock runs. */
+  /** Changes the drift of the monotonic clock. */
   drift(ppm: number, nowUs: number): void {
     const shownMs = this.ms(nowUs)
     this.#rate = 1 + ppm / 1_000_000

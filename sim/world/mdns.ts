@@ -18,7 +18,7 @@ export class VirtualMulticastDnsSocket implements MulticastDnsSocket {
   readonly #process: Process
   readonly #address: Address
   readonly #listener: VirtualSocket
-  /** Finds the interface of the socket. Fails if it is gone. */
+  /** Bound to the address of the interface, so that it sends there, and fails if the interface is gone. */
   readonly #sender: VirtualSocket
 
   /** @throws NetworkError if the address or port is not available. */
@@ -54,7 +54,7 @@ export class VirtualMulticastDnsSocket implements MulticastDnsSocket {
   }
 }
 
-/** A packet, and whether it was sent to the group. As on Linux, packets to a single machine do not arrive here. */
+/** A packet, and whether it was sent to the multicast group. As on Linux, unicast packets do not arrive here. */
 interface Said {
   readonly packet: MdnsPacket
   readonly isForAll: boolean

@@ -23,12 +23,12 @@ import {
 } from '../../src/node/transport/link.ts'
 import type { End } from './streams.ts'
 
-/** The first data of a link, like READY in ZMTP: its uuid, and the contact that it begins or continues. */
+/** The first data of a link, like READY in ZMTP: the node's uuid, and the contact (session) that it begins or resumes. */
 interface Greeting {
   readonly type: 'greeting'
   readonly uuid: Uuid
   readonly token: ContactToken | undefined
-  /** The token of the contact that begins if the other side does not know this one. */
+  /** The token for a new session, used if the other side does not know `token`. */
   readonly newToken: ContactToken | undefined
   readonly continues: boolean
   readonly received: number
@@ -102,7 +102,7 @@ class MessageLink extends Link {
   #greeting: Greeting | undefined
   #output: Parcel[] | undefined
   #unread: Parcel[] | undefined
-  /** Messages that are not confirmed, if they are kept. */
+  /** Unconfirmed messages, kept to be sent again. Undefined until keep() is called. */
   #kept: Parcel[] | undefined
   #keptFrom = 0
   outputBytes = 0
@@ -314,7 +314,7 @@ const LATE: Parcel = {
   bytes: 0,
 }
 
-/** Each type is written out, because a spread would cost more than all other work for a small message. */
+/** Each type has its own object literal, because a spread would cost more than all other work for a small message. */
 function messageOf(command: ZreCommand, sequence: number): ZreMessage {
   switch (command.type) {
     case 'whisper':

@@ -29,7 +29,7 @@ export interface Subnet {
   /** The length of its prefix, if it is smaller than /16. */
   bits?: number
   broadcast: string
-  /** Sockets by UDP port. The lists are replaced, not changed, so a loop over one can go on. */
+  /** Sockets by UDP port. The lists are copy-on-write, so they are safe to iterate while sockets open and close. */
   readonly listeners: Map<number, readonly OpenSocket[]>
   hostCount: number
   /** Whether its switch works. Without it, nothing gets from one machine to another. */
@@ -38,7 +38,7 @@ export interface Subnet {
   readonly air: Air | undefined
 }
 
-/** How many addresses a subnet has, with that of the network and the broadcast. */
+/** How many addresses a subnet has, including the network and broadcast addresses. */
 function sizeOf({ bits = 16 }: Subnet): number {
   return 2 ** (32 - bits)
 }
@@ -171,7 +171,7 @@ export class SimulatedMachine {
 
 /** The program that runs in a process beside its node. */
 export interface Application {
-  /** Makes a call from the world into the process. */
+  /** Runs a callback from the simulated world in the context of the application. */
   enter(callback: () => void): void
   /** Gets an error that a handler threw. */
   fail(error: unknown): void
@@ -197,7 +197,7 @@ export class Process {
   /** Only scenarios set it, before the node starts. */
   application: Application | undefined
   #timersMax = TIMERS_MAX
-  /** Calls that wait until it continues, in order. */
+  /** Callbacks queued while it is paused, in order. */
   #missed: (() => void)[] = []
 
   constructor(machine: SimulatedMachine, network: SimulatedNetwork) {
@@ -213,7 +213,7 @@ export class Process {
   }
 
   /**
-   * Whether the process has as many sockets as its system allows. Connections that it has not accepted yet do not count.
+   * Whether the process has reached its descriptor limit. Connections that it has not accepted yet do not count.
    * @param besides how many open sockets to ignore.
    */
   isFull(besides = 0): boolean {
@@ -258,7 +258,7 @@ export class Process {
     this.touch()
   }
 
-  /** Ends the process without closing its connections. If its machine still runs, its system answers the other sides. */
+  /** Ends the process without closing its connections. If its machine still runs, the OS answers further data with a reset. */
   vanish(): void {
     this.state = 'crashed'
     this.machine.processes.delete(this)

@@ -5,7 +5,7 @@ import type { Cargo } from './retransmission.ts'
 /** Bytes, or a message of message-link.ts. */
 export type Load = Uint8Array | object
 
-/** The callbacks of a connection: StreamHandlers of src/host/host.ts, but for any kind of load. */
+/** The callbacks of a connection: like StreamHandlers of src/host/host.ts, except that they accept any kind of payload. */
 export interface EndHandlers {
   open(): void
   receive(load: Load, bytes: number): void
@@ -13,7 +13,7 @@ export interface EndHandlers {
   close(reason: string, nobodyListens?: boolean): void
 }
 
-/** Data or a signal on its way to the other side. All types arrive in order, except `reset`. */
+/** A chunk of data or a control signal in flight. All types arrive in order, except `reset`. */
 export interface Parcel extends Cargo {
   readonly type: 'dial' | 'accept' | 'load' | 'end' | 'reset'
   readonly load: Load | undefined

@@ -3,7 +3,7 @@
 
 /** The most bytes in one packet: the limit of Ethernet without the headers of IPv4 and TCP. */
 export const PACKET_BYTES = 1_460
-/** TCP notices a loss at once if this many packets arrive behind the lost one. */
+/** Fast retransmit: TCP notices a loss without a timeout if this many packets arrive after the lost one. */
 const PACKETS_BEHIND = 3
 /** The longest pause between two attempts. */
 export const WAIT_US_MAX = 120_000_000
@@ -64,7 +64,7 @@ export function carry(first: Cargo, againUs: number | undefined): void {
   }
 }
 
-/** Whether enough packets follow the lost one for the receiver to report the gap. TCP then does not wait for a timeout. */
+/** Whether enough packets follow the lost one to trigger a fast retransmit, so that TCP does not wait for a timeout. */
 export function isGapTold(first: Cargo): boolean {
   let bytes = 0
   for (let cargo: Cargo | undefined = first; cargo !== undefined; cargo = cargo.next) {

@@ -5,7 +5,7 @@ import type { Address, Stream } from '../../src/host/host.ts'
 import type { OpenConnection, OpenServer, Process, SimulatedMachine } from './network.ts'
 import type { EndHandlers } from './parcels.ts'
 
-/** How many connections may wait for a paused process. */
+/** The listen backlog: how many connections may wait for a paused process. */
 const BACKLOG_MAX = 1_024
 
 /** A TCP server of a process. */
@@ -70,7 +70,7 @@ export function serverAt(
   return found
 }
 
-/** Whether so many connections wait at a port that its system ignores further ones. */
+/** Whether the listen backlog of a port is full, so that the OS ignores further connection attempts. */
 export function isCrowded({ servers }: SimulatedMachine, at: number): boolean {
   for (const { port, waiting } of servers) {
     if (port === at && waiting.size >= BACKLOG_MAX) return true

@@ -1,4 +1,4 @@
-// TCP between machines, as programs see it. Data arrives in order, and the window is limited. The system works even while its process is
+// TCP between machines, as programs see it. Data arrives in order, and the window is limited. The OS keeps working while its process is
 // paused. A side may learn late or never that the other one is gone. Connections carry bytes or, for message-link.ts, whole messages.
 
 import type { Address, Stream } from '../../src/host/host.ts'
@@ -12,7 +12,7 @@ import { type Route, routeTo, stationAt } from './routes.ts'
 import { isCrowded, serverAt } from './servers.ts'
 import { Flow, SEGMENT_BYTES } from './wifi/tcp.ts'
 
-/** Stands for a missing time or number. Infinity would need memory of its own in each object. */
+/** Sentinel for a missing time or number. Infinity would be boxed, which costs memory in each object. */
 const NONE = -1
 
 /**
@@ -32,7 +32,7 @@ export class End implements ClockEntry, Stream {
   readonly #to: Address
   readonly #near: Route['near']
   readonly #far: Route['far']
-  /** Carries the data through the air first. Undefined without WiFi. */
+  /** Simulates the WiFi transmission, which comes before the delays and faults of the link. Undefined without WiFi. */
   readonly #flow: Flow | undefined
   #handlers: EndHandlers | undefined
   #other: End | undefined
@@ -52,7 +52,7 @@ export class End implements ClockEntry, Stream {
   #unreadLast: Parcel | undefined
   /** Bytes that the other side has not acknowledged. */
   #unackedBytes = 0
-  /** When the link has sent everything before, because its bandwidth is limited. */
+  /** When the link finishes sending the data queued so far, given its limited bandwidth. */
   #freeUs = 0
   /** Whether the owner waits for drain(). */
   #hasGrown = false
@@ -353,7 +353,7 @@ export class End implements ClockEntry, Stream {
         ? Math.max(last?.arrivesUs ?? 0, this.#travel(bytes))
         : Number.POSITIVE_INFINITY
     const sentUs = this.#path.link.lossy ? clock.nowUs : 0
-    // The acknowledgement of the dial has arrived, so this one cannot get lost.
+    // The loss of the SYN-ACK was already simulated with the dial, so `accept` cannot get lost.
     const missingBytes = type === 'accept' ? 0 : Math.max(1, bytes)
     const parcel: Parcel = { type, load, bytes, arrivesUs, sentUs, missingBytes, next: undefined }
     this.#flyingLast = parcel
@@ -606,7 +606,7 @@ export class End implements ClockEntry, Stream {
     return link.packetLoss === 1 || this.process.network.isBlocked(from, to)
   }
 
-  /** Whether the answer to a dial or the acknowledgement of a packet gets lost. */
+  /** Whether the SYN-ACK of a dial, or the ACK of a packet, gets lost. */
   #isAnswerLost(): boolean {
     const { network } = this.process
     const { from, to } = this.#path

@@ -1,4 +1,4 @@
-// Recognizes the whispers in which nodes exchange live values. The history reports the values in their place.
+// Recognizes the whispers in which nodes exchange live values. The history reports the values instead of these whispers.
 
 import { decodeMark } from '../../protocol/channels/channels.ts'
 import type { Frames } from '../../protocol/zre/zre.ts'

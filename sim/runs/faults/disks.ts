@@ -80,7 +80,7 @@ export const corrupt: Kind<'corrupt'> = {
   sparedBy: () => ['disk', 'crash', 'power'],
 }
 
-/** Half of the machines have a worn card. */
+/** Half of the machines sync slowly, as with a worn SD card. */
 export const slowsync: NamedKind = {
   limits: { syncMs: { min: 1, max: MINUTE_MS, usual: 3_000 } },
   storm(span) {

@@ -79,7 +79,7 @@ const FAULTS: Readonly<Record<string, EverydayFault>> = {
       return { latencyMs, jitterMs: latencyMs / 4 }
     },
   },
-  // The outside world fails more often than a machine does, so most runs of each theme have this.
+  // External servers fail more often than machines do, so most runs of each theme have this fault.
   fetch: { share: 2, draw: (_, gap) => ({ fetches: FETCH_FAULTS, fetchGapMs: gap(12) }) },
 }
 

@@ -33,13 +33,13 @@ export interface Faults {
   readonly reorderMs: number
   /** Probability that a datagram has a wrong bit or is cut short. */
   readonly damage: number
-  /** Share of pairs of nodes between which broadcasts do not get through. Each direction counts separately. */
+  /** Share of pairs of nodes between which broadcasts do not get through. Only one direction of each such pair fails. */
   readonly deaf: number
   readonly latencyMs: number
   readonly jitterMs: number
   /** Bytes a second of each connection. 0: no limit. */
   readonly bandwidthBytes: number
-  /** Most bytes of a connection that can be on their way or unread. */
+  /** Maximum bytes of a connection in flight or unread. */
   readonly windowBytes: number
   /** Most bytes that arrive in one piece. */
   readonly chunkBytes: number

@@ -1,4 +1,4 @@
-// What a kind of fault consists of, and the tools that several kinds use.
+// The interfaces of fault kinds, and helpers that several kinds share. A storm is the part of a run with faults.
 
 import type { Random } from '../../world/random.ts'
 import type { Layer } from '../settings-layers.ts'
@@ -18,7 +18,7 @@ export interface NamedKind {
    * that has `usual`, or else the first one.
    */
   readonly limits: { readonly [Key in keyof Faults]?: Limit }
-  /** The fields that the value or `swarm` have left out. */
+  /** Defaults for the fields that the value in the list, or `swarm`, did not set. */
   implies?(faults: Required<Faults>): Partial<Faults>
   /** Missing if swarms leave it out. */
   swarm?(random: Random): Partial<Faults>
@@ -37,7 +37,7 @@ export interface ScheduledKind<Name extends KindName = KindName> {
   readonly machinesMax?: number
   /** The checks of its own fields, for a schedule from a file. */
   readonly fields?: Readonly<Record<string, Check>>
-  /** Whether a workload passes it on to a machine whose node runs. */
+  /** Whether it needs a running node. A workload then redirects it to the next machine that has one. */
   readonly needsNode?: boolean
   /** Called when the fault is added to a player. */
   prepare?(fault: FaultOf<Name>, scene: Scene): void
@@ -49,7 +49,7 @@ export interface ScheduledKind<Name extends KindName = KindName> {
   ofDisks?(fault: FaultOf<Name>, nameOf: (machine: string) => string): [string, string][]
   /** The words of the option `spare` that each protect a machine from it. */
   sparedBy(fault: FaultOf<Name>): readonly SparedFault[]
-  /** The fault without the spared ones of all machines, if anything is left. Default: it hits the rest of `machines`. */
+  /** Restricts the fault to machines that are not spared. Undefined if nothing is left. Default: it hits the rest of `machines`. */
   spare?(
     fault: FaultOf<Name>,
     isHit: (machine: string) => boolean,
@@ -78,7 +78,7 @@ export const PAIR = { machinesMin: 2, machinesMax: 2 }
 export const NO_REPAIR: Repair = () => {}
 
 /**
- * Draws faults again and again. All are repaired at the end of the storm, except stalls, which end by themselves.
+ * Draws faults at random intervals. All are repaired at the end of the storm, except stalls, which end by themselves.
  * @param draw gets the rest of the storm, and random numbers of its own.
  */
 export function recurring(
@@ -131,7 +131,7 @@ export function addLayer(fault: Layer, scene: Scene): Repair[] {
   return [scene.layers.add(fault)]
 }
 
-/** Checks settings with the function of the simulation that takes them. */
+/** Validates settings with the same function that the simulation uses for them. */
 export function checkSettings(resolve: (settings: object) => unknown): Check {
   return (value) => {
     if (typeof value !== 'object' || value === null) return 'an object'

@@ -8,7 +8,7 @@ export const FAULT_NAMES = [
   'brownout', 'blackout', 'sleep', 'clock', 'full', 'readonly', 'restore', 'clone', 'corrupt', 'mtu', 'breaks', 'slowsync', 'fetch',
 ] as const
 
-/** The names in a literal list that are no faults. A name that is only known at run time passes, and so does one in quotes. */
+/** The unknown fault names in a string literal. A name that is only known at run time passes, and so does one in quotes. */
 export type UnknownFaults<List extends string> = List extends `${infer First},${infer Rest}`
   ? UnknownFaults<First> | UnknownFaults<Rest>
   : List extends `${infer Name}=${string}`
@@ -29,7 +29,7 @@ export type UnknownFaults<List extends string> = List extends `${infer First},${
             ? never
             : List
 
-/** A list of faults, or else the message for the compiler. */
+/** The list itself if it is valid. Otherwise a message, which the compiler shows in its type error. */
 export type CheckedFaults<List extends string> = [UnknownFaults<List>] extends [never]
   ? List
   : `there is no fault ${UnknownFaults<List>}`

@@ -41,7 +41,7 @@ export const links: ScheduledKind<'links'> = {
   sparedBy: () => ['network'],
 }
 
-/** Gives all links the fields of a kind as their settings. */
+/** Applies the fields of this kind of fault to all links, as link settings. */
 function onLinks({ own, at, ms }: KindSpan): Schedule {
   return [{ kind: 'links', at, ms, machines: [], settings: own }]
 }
@@ -225,7 +225,7 @@ export const partition: Kind<'partition'> = {
         ? order.filter(() => random.chance(0.5))
         : order.slice(bridge, shape === 'isolate' ? 1 : Math.ceil(order.length / 2)),
     )
-    // In their usual order, because people read them.
+    // Not in shuffled order, because these lists appear in reports.
     const machines = all.filter((name) => side.has(name))
     const others = all.filter((name) => !side.has(name) && (bridge === 0 || name !== order[0]))
     const oneWay = shape === 'oneway' || random.chance(0.2)

@@ -73,8 +73,8 @@ export const sameuuid: NamedKind = {
 }
 
 /**
- * A machine still receives, but its answers no longer get out, and then its power fails. A crash alone rarely falls between a
- * request and its answer.
+ * A machine still receives, but its answers no longer get out, and then its power fails. A crash alone rarely happens between a request and
+ * its answer.
  */
 export const brownout: NamedKind = {
   limits: { brownoutGapMs: USUAL_GAP },
@@ -84,7 +84,7 @@ export const brownout: NamedKind = {
     const machines = random.shuffle(span.machines)
     const ms = random.between(100, BROWNOUT_MS)
     return [
-      // The stall outlasts the machine, so that what it held back is lost.
+      // The stall lasts until after the power cut, so that the data it held back is lost.
       { kind: 'stall', at, ms: ms + 1, machines, oneWay: true },
       drawCrash({ ...span, at: at + ms }, machines.slice(0, 1), 'power'),
     ]

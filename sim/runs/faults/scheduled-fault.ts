@@ -21,11 +21,11 @@ export type ScheduledFault = {
       readonly keepPort?: boolean
       /** Whether the new node has the uuid of the old one. */
       readonly keepUuid?: boolean
-      /** In a scenario: it waits for a disk call of its machine, and comes after so many calls. See scenarios/ambush.ts. */
+      /** In a scenario: the crash waits for disk calls of its machine, and happens after this many. See scenarios/ambush.ts. */
       readonly diskCalls?: number
-      /** It waits for a call that the machine has not made for so long. Default: 0. */
+      /** Counting starts at a disk call that the machine has not made for at least this long. Default: 0. */
       readonly restedMs?: number
-      /** For people: the disk calls that it followed. */
+      /** For information only: the disk calls that preceded the crash. */
       readonly after?: string
     }
   | {
@@ -98,7 +98,7 @@ export type ScheduledFault = {
       readonly kind: 'corrupt'
     }
   | {
-      /** The requests that the machines begin with fetch() go wrong. */
+      /** The fetch() requests that the machines start during the fault fail or are delayed. */
       readonly kind: 'fetch'
       readonly how: FetchFault
     }
@@ -107,7 +107,7 @@ export type ScheduledFault = {
 /** The faults of a run, in the order in which they begin. */
 export type Schedule = readonly ScheduledFault[]
 
-/** A fault of some kinds. */
+/** A scheduled fault, narrowed to the given kinds. */
 export type FaultOf<Kind extends ScheduledFault['kind']> = ScheduledFault & { readonly kind: Kind }
 
 /**

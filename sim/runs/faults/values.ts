@@ -1,4 +1,4 @@
-// The values of faults: their limits, how a list such as `loss=0.1,burst=3s` gives them, and how those of a file are checked.
+// The values of faults: their limits, parsing them from a list such as `loss=0.1,burst=3s`, and validating those from a file.
 
 import { UsageError } from '../../../src/errors.ts'
 

@@ -1,4 +1,4 @@
-// The words in which faults are described.
+// Formats the descriptions of faults.
 
 import type { ScheduledFault } from './scheduled-fault.ts'
 import { DAY_MS, HOUR_MS, MINUTE_MS, WHOLE_RUN_MS } from './values.ts'
@@ -43,7 +43,7 @@ export function describeLength(ms: number): string {
   return `${(ms / unitMs).toFixed(1)} ${unit}`
 }
 
-/** Lists the phrases that apply. Settings that have none come from a file that somebody edited. */
+/** Lists the phrases that apply. If none does, the settings come from an edited file, and are printed as JSON. */
 export function describeSettings(settings: object, all: readonly (string | false)[]): string {
   const some = all.filter((phrase) => phrase !== false)
   return some.length > 0 ? list(some) : `had the settings ${JSON.stringify(settings)}`

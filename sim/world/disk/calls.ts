@@ -15,7 +15,7 @@ interface Descriptor extends ReturnType<typeof meaningOf> {
   position: number
 }
 
-/** Has the open files of a process. */
+/** The system calls of a process, and its table of file descriptors. */
 export class SimulatedCalls implements FileCalls {
   readonly #volume: Volume
   readonly #open = new Map<number, Descriptor>()

@@ -1,4 +1,4 @@
-// What a test does with the disk of a machine, from outside: it looks at it, prepares it, and causes faults.
+// Lets a test inspect the disk of a machine, prepare its files, and inject faults.
 
 import { bytesOf, isMissing } from '../../../src/base/files.ts'
 import { UsageError } from '../../../src/errors.ts'
@@ -9,7 +9,7 @@ import { FileEntry, FolderEntry, filesIn } from './entries.ts'
 import { DiskError, find, PATHS } from './paths.ts'
 import type { DiskCondition, Volume } from './volume.ts'
 
-/** All that was on a disk at one moment. Pass it to restore() of any disk, as often as you like. */
+/** The contents of a disk at one moment. Pass it to restore() of any disk, as often as you like. */
 export interface DiskSnapshot {
   /** The paths of its files. */
   readonly paths: readonly string[]
@@ -89,7 +89,7 @@ export class SimulatedDisk {
     volume.put(found, file)
   }
 
-  /** Copies the whole disk, with what is not synced. */
+  /** Copies the whole disk, including unsynced changes. */
   snapshot(): DiskSnapshot {
     const snapshot = { paths: this.paths() }
     contents.set(snapshot, this.#volume.snapshot())
@@ -97,7 +97,7 @@ export class SimulatedDisk {
   }
 
   /**
-   * Replaces all that is on this disk. A snapshot of another machine makes it a clone. Files that are open keep their old content, so
+   * Replaces the contents of this disk. A snapshot of another machine makes it a clone. Files that are open keep their old content, so
    * crash or stop the programs of the machine first.
    * @throws UsageError if it is no result of snapshot().
    */
@@ -109,7 +109,7 @@ export class SimulatedDisk {
   }
 
   /**
-   * Changes one byte of a file, as a worn card does. The seed chooses the byte. Size and dates stay.
+   * Changes one byte of a file, as a worn SD card does. The seed chooses the byte. Size and timestamps stay.
    * @param path default: any file that is not empty.
    * @returns where the byte is. Undefined if the disk has no such file.
    * @throws UsageError if the file at `path` is absent or empty.

@@ -3,7 +3,7 @@
 import { extended } from '../../../src/host/disk/steps.ts'
 import type { Random } from '../random.ts'
 
-/** A disk writes this much at once: a power cut leaves a sector old or new. */
+/** The unit of atomic writes: after a power cut, a sector is either old or new. */
 const SECTOR_BYTES = 512
 const NOTHING = new Uint8Array()
 
@@ -23,7 +23,7 @@ abstract class Inode {
   ctimeMs: number
   /** How many names it has. */
   nlink = 0
-  /** Its latest name, under which watchers hear of it. */
+  /** Its latest folder and name, which watchers receive when it changes. */
   place: Place | undefined
 
   constructor({ ino, mode, mtimeMs }: Pick<Inode, 'ino' | 'mode' | 'mtimeMs'>) {
@@ -99,7 +99,7 @@ export class FileEntry extends Inode {
     this.#resize(size)
   }
 
-  /** Call this before the mode or the date changes. */
+  /** Call this before the mode or the mtime changes. */
   touch(atUs: number): void {
     this.#remember(atUs, 0, 0, NOTHING)
   }
@@ -123,7 +123,7 @@ export class FileEntry extends Inode {
     this.#loseSectors(changes, random)
   }
 
-  /** A write that made the file longer ends at any byte. The file may have its full size, with zeros in place of the rest. */
+  /** Torn write: a write that extended the file is cut at a random byte. The file may keep its full size, with zeros for the rest. */
   #tearEnd({ offset, count, size }: Change, random: Random): void {
     const from = Math.max(offset, size)
     if (from >= offset + count) return
@@ -167,7 +167,7 @@ export class FileEntry extends Inode {
   }
 }
 
-/** A copy of an entry with all that is in it, as if everything was synced. Several names of one file stay so. */
+/** A deep copy of an entry, as if everything was synced. Hard links are preserved. */
 export function copyOf<Kind extends Entry>(entry: Kind, copies = new Map<Entry, Entry>()): Kind {
   const known = copies.get(entry)
   if (known !== undefined) return known as Kind

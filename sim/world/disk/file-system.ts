@@ -13,7 +13,7 @@ const CALL_US = [50, 500] as const
 const SYNC_US = [2_000, 20_000] as const
 
 const volumes = new WeakMap<SimulatedMachine, Volume>()
-/** How each process describes itself in a lock. */
+/** The string that identifies each process in a lock file. */
 const descriptions = new WeakMap<Process, string>()
 
 /** The disk of a machine. It is empty at first. */
@@ -39,7 +39,7 @@ export function createFileSystem(process: Process): SimulatedFileSystem {
   const draw = () => bytesToUuid(random.bytes(16)).slice(0, 12)
   const call = (name: keyof FileCalls, ...args: unknown[]): never => {
     try {
-      // Code of a process goes on until it returns, also if the test ended the process meanwhile.
+      // Synchronous code runs to its end even if the test has crashed its process meanwhile.
       if (process.state === 'crashed') throw new DiskError('EIO')
       return Reflect.apply(calls[name], calls, args) as never
     } catch (error) {
@@ -81,7 +81,7 @@ export function createFileSystem(process: Process): SimulatedFileSystem {
           })
         })
       } catch (error) {
-        // The stack gets the lines of the functions that await the call, in place of the loop of the simulation.
+        // Makes the stack trace show the functions that await the call, not the loop of the simulation.
         Error.captureStackTrace?.(error as Error)
         throw error
       }

@@ -1,5 +1,5 @@
-// The changes of folders that are not synced: new names, renames and removals. Each is whole or lost. Changes that concern one
-// folder reach the disk in their order, and those of unrelated folders in any order.
+// The unsynced changes of folders: new names, renames and removals. Each is atomic. Changes of one folder reach the disk in order, and
+// those of unrelated folders in any order.
 
 import type { Random } from '../random.ts'
 import { type Entry, FolderEntry, type Place } from './entries.ts'
@@ -14,11 +14,11 @@ interface Change {
   readonly folders: readonly FolderEntry[]
 }
 
-/** Makes changes of folders, and takes them back at a power cut. */
+/** Applies changes to folders, and undoes unsynced ones at a power cut. */
 export class Journal {
   #changes: Change[] = []
 
-  /** Changes names in one step. @param also a folder with whose changes this one keeps its order, besides those that it concerns. */
+  /** Changes names atomically. @param also an extra folder, with whose changes this one also stays in order. */
   change(namings: readonly Naming[], atUs: number, also?: FolderEntry): void {
     const undo = namings.map(
       ([place, entry]): Naming => [place, place.folder.set(place.name, entry)],
@@ -28,19 +28,19 @@ export class Journal {
     this.#changes.push({ atUs, undo, folders })
   }
 
-  /** Makes the changes of a folder up to this time survive, and all that they build on, such as the creation of the folder. */
+  /** Makes the changes of a folder up to this time durable, with all changes they depend on, such as the creation of the folder. */
   sync(folder: FolderEntry, untilUs: number): void {
     const needed = new Set([folder])
     const isLeft = (change: Change) => change.atUs > untilUs || !spread(change, needed)
     this.#changes = this.#changes.reverse().filter(isLeft).reverse()
   }
 
-  /** Makes all changes up to this time survive. */
+  /** Makes all changes up to this time durable. */
   syncAll(untilUs: number): void {
     this.#changes = this.#changes.filter(({ atUs }) => atUs > untilUs)
   }
 
-  /** Undoes some of the changes, perhaps all or none, with all that build on them. */
+  /** Undoes some of the changes, perhaps all or none, and all later ones that depend on them. */
   cutPower(random: Random): void {
     const changes = this.#changes
     this.#changes = []

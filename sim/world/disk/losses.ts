@@ -15,7 +15,7 @@ const OF_FOLDER = 'because its folder was not synced'
 
 /**
  * Call this before the power cut.
- * @param unsynced the files that can lose content, also those that have no name now.
+ * @param unsynced the files that can lose content, including unlinked ones.
  * @returns a function that lists the losses after it.
  */
 export function watchLosses(root: FolderEntry, unsynced: Iterable<FileEntry>): () => FileLoss[] {
@@ -73,7 +73,7 @@ function countBytes(count: number): string {
   return `${count} byte${count === 1 ? '' : 's'}`
 }
 
-/** The files and symbolic links below a folder. Those nearest to it come first, because Lyre keeps its own in deeper folders. */
+/** The files and symbolic links below a folder, breadth first, because Lyre keeps its own files in deeper folders. */
 function* pathsIn(root: FolderEntry): Iterable<[string, Entry]> {
   const folders: [string, FolderEntry][] = [['', root]]
   for (const [path, folder] of folders) {

@@ -51,7 +51,7 @@ export const PATHS: DiskPaths = {
   isAbsolute: (path) => path.startsWith('/'),
 }
 
-/** Where a path leads. */
+/** The result of resolving a path. */
 export interface Found extends Place {
   /** Undefined if the folder has no such name. */
   readonly entry: Entry | undefined

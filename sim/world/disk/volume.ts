@@ -1,4 +1,4 @@
-// The disk of one machine: its entries, what of them is not synced, and its faults. calls.ts has the rules of each system call.
+// The disk of one machine: its entries, their unsynced changes, and its faults. calls.ts has the rules of each system call.
 
 import type { VirtualClock } from '../clock.ts'
 import type { MachineClock } from '../machines.ts'
@@ -8,10 +8,10 @@ import { Journal, type Naming } from './journal.ts'
 import { type FileLoss, watchLosses } from './losses.ts'
 import { DiskError } from './paths.ts'
 
-/** Systems write changes back without being asked. Linux does so within 35 seconds. */
+/** The OS writes changes back to the disk even without fsync. Linux does so within 35 seconds. */
 const WRITE_BACK_US = 60_000_000
 const BLOCK_BYTES = 4_096
-/** Files are in memory. */
+/** Limited because simulated files are kept in memory. */
 const FILE_BYTES_MAX = 2 ** 30
 
 /** The faults of a disk, which controls.ts describes. */
@@ -30,7 +30,7 @@ export class Volume {
     isBroken: false,
     bytesMax: Number.POSITIVE_INFINITY,
   }
-  /** Each is called with the place of each change. */
+  /** Called with the folder and name of each changed entry. */
   readonly watchers = new Set<(place: Place) => void>()
   readonly random: Random
   root: FolderEntry
@@ -49,13 +49,13 @@ export class Volume {
     this.root.nlink = 1
   }
 
-  /** The time of day of its machine. Microseconds tell changes apart that follow each other closely. */
+  /** The wall-clock time of its machine. It includes microseconds, so that changes in quick succession get different timestamps. */
   get date(): number {
     const { nowUs } = this.#clock
     return this.#machineClock.wallMs(nowUs - (nowUs % 1_000)) + (nowUs % 1_000) / 1_000
   }
 
-  /** What a new entry begins with. */
+  /** The inode fields of a new entry. */
   inode(mode: number): { readonly ino: number; readonly mode: number; readonly mtimeMs: number } {
     return { ino: ++this.#inodeCount, mode, mtimeMs: this.date }
   }
@@ -103,14 +103,14 @@ export class Volume {
     this.#changed(file, { mtimeMs: this.date })
   }
 
-  /** Changes the mode or the date of an entry. */
+  /** Changes the mode or the mtime of an entry. */
   describe(entry: Entry, change: { readonly mode: number } | { readonly mtimeMs: number }): void {
     this.checkWritable()
     if (entry instanceof FileEntry) entry.touch(this.#clock.nowUs)
     this.#changed(entry, change)
   }
 
-  /** Changes names in one step. */
+  /** Adds, replaces or removes names in folders, atomically. */
   name(...namings: readonly Naming[]): void {
     this.checkWritable()
     if (namings.some(([{ folder }]) => (folder.mode & 0o200) === 0)) throw new DiskError('EACCES')
@@ -124,7 +124,7 @@ export class Volume {
     }
   }
 
-  /** Gives an entry a name that is synced, whatever the faults of the disk. */
+  /** Links an entry into a folder and syncs that, ignoring the faults of the disk. */
   put(place: Place, entry: Entry): void {
     this.#journal.change([[place, entry]], this.#clock.nowUs)
     this.#journal.sync(place.folder, this.#clock.nowUs)
@@ -138,7 +138,7 @@ export class Volume {
     else if (entry instanceof FileEntry) this.#syncFile(entry, untilUs)
   }
 
-  /** Loses some of what is not synced. */
+  /** Loses a random part of the unsynced changes. */
   cutPower(): FileLoss[] {
     this.#writeBack()
     const losses = watchLosses(this.root, this.#unsynced)
@@ -148,7 +148,7 @@ export class Volume {
     return losses()
   }
 
-  /** A copy of all entries, and the function that puts it on a disk in place of what that has. */
+  /** Copies all entries, and returns a function that replaces the contents of a disk with that copy. */
   snapshot(): (onto: Volume) => void {
     const [root, inodeCount] = [copyOf(this.root), this.#inodeCount]
     return (onto) => {

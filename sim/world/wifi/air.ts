@@ -1,5 +1,5 @@
-// The medium of one subnet. Its stations and its access point take turns, one frame at a time. A packet between stations crosses it
-// twice. No frame is lost in a collision: each pays the mean cost of backoff and collisions instead.
+// The shared WiFi channel ("air") of one subnet. Its stations and its access point take turns, one frame at a time. A packet between
+// stations crosses it twice. No frame is lost in a collision: each pays the mean cost of backoff and collisions instead.
 
 import type { ClockEntry, VirtualClock } from '../clock.ts'
 import type { MachineSettings } from '../machines.ts'
@@ -30,7 +30,7 @@ export interface Packet {
   readonly bytes: number
   /** `all`: a broadcast. Undefined: it ends at the access point. */
   readonly to: Station | 'all' | undefined
-  /** The name of the node that pays for its airtime. */
+  /** The name of the node to which its airtime is attributed. */
   readonly node: string
   readonly purpose: AirtimePurpose
   arrive(): void
@@ -38,7 +38,7 @@ export interface Packet {
   drop(): void
 }
 
-/** What the air needs to know of a machine. */
+/** The properties of a machine that affect its WiFi. */
 interface Radio {
   readonly settings: Pick<MachineSettings, 'wifiRateMbps'>
   readonly powerSaveUs: number
@@ -103,7 +103,7 @@ export class Air implements ClockEntry {
     return station
   }
 
-  /** Whether client isolation keeps the packets of these stations from another one. */
+  /** Whether client isolation blocks packets from the stations of this access point to `to`. */
   isolates(to: Station | 'all' | undefined): boolean {
     return this.settings.isolation && (to === 'all' || to?.air === this)
   }
@@ -145,7 +145,7 @@ export class Air implements ClockEntry {
     return false
   }
 
-  /** Schedules the next frame. Beacons of the access point go first, and are only added now, so that idle air takes no steps. */
+  /** Schedules the next frame. Beacons of the access point go first. They are accounted lazily, so an idle channel costs no steps. */
   #awaitSilence(): void {
     for (;;) {
       this.#startUs = Math.max(this.#clock.nowUs, this.#freeUs) + this.#standard.waitUs

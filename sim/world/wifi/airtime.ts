@@ -27,8 +27,8 @@ export interface Airtime extends AirtimeShare {
   /** Packets that found their queue full. */
   readonly droppedPackets: number
   /**
-   * By the name of the node that sent the data, or of its machine for createHost(). It includes what the access point repeats, and
-   * what TCP acknowledges.
+   * By the name of the node that sent the data, or of its machine for createHost(). It includes the forwarding by the access point, and the
+   * TCP ACKs.
    */
   readonly byNode: Readonly<Record<string, AirtimeShare>>
   /** The same airtime by its purpose. */

@@ -1,7 +1,7 @@
-// What it costs that senders compete for the air, as a mean for each frame that gets through. The formulas are those of Bianchi,
-// IEEE JSAC 18(3), 2000. They use no functions of Math, because engines may round these differently.
+// The mean cost of contention for the WiFi channel, per successful frame. The formulas are those of Bianchi, IEEE JSAC 18(3), 2000. They
+// use no functions of Math, because engines may round these differently.
 
-/** A sender waits for fewer slots than this before a frame. Each collision doubles it, up to six times. */
+/** The contention window: a sender backs off for fewer slots than this before a frame. Each collision doubles it, up to six times. */
 const WINDOW_SLOTS = 16
 const DOUBLINGS_MAX = 6
 const BISECTIONS = 40
@@ -22,7 +22,7 @@ export function contentionOf(senders: number): Contention {
   return known[senders]
 }
 
-/** Searches for the probability that a sender begins in a slot. It causes collisions, and they lower it. */
+/** Finds by bisection the probability that a sender begins in a slot. It is a fixed point: attempts cause collisions, which lower it. */
 function solve(senders: number): Contention {
   let [low, high] = [0, 1]
   for (let step = 0; step < BISECTIONS; step++) {

@@ -1,4 +1,4 @@
-// Tells from data what it is sent for, and by which node.
+// Classifies traffic for the airtime statistics: by its purpose, and by the node that sent it.
 
 import type { SimulatedNode } from '../history.ts'
 import type { Load } from '../parcels.ts'

@@ -1,5 +1,5 @@
-// Carries one direction of a TCP connection through the air: packets, their acknowledgements, and a congestion window. Packets that
-// find a queue full are sent again. The faults of links and machines come afterwards, in streams.ts.
+// Simulates one direction of a TCP connection over WiFi: packets, ACKs and a congestion window. Packets dropped by a full queue are
+// retransmitted. streams.ts applies the faults of links and machines afterwards.
 
 import { Alarm, type VirtualClock } from '../clock.ts'
 import type { SimulatedNode } from '../history.ts'
@@ -15,7 +15,7 @@ const HEADER_BYTES = 52
 /** The congestion window in packets: at first, as on Linux, and at most, for buffers of 64 KiB. */
 const WINDOW_FIRST = 10
 const WINDOW_MAX = 45
-/** The receiver acknowledges each second packet, or a single one after this time. */
+/** Delayed ACK: the receiver acknowledges every second packet at once, and a single one after this time. */
 const ACK_DELAY_US = 40_000
 const NEVER = Number.POSITIVE_INFINITY
 
@@ -40,7 +40,7 @@ interface Segment {
 
 /** The sender and the receiver of one direction. Each packet gets a new number, also if it repeats a segment. */
 export class Flow {
-  /** The opposite direction. Its packets carry our acknowledgements. */
+  /** The opposite direction. Our ACKs are piggybacked on its packets. */
   #back: Flow | undefined
   readonly #owner: FlowOwner
   readonly #from: Station
@@ -49,7 +49,7 @@ export class Flow {
   #unsent: Parcel | undefined
   #takenBytes = 0
   #isFlushDue = false
-  /** Segments that have not landed, in order. */
+  /** Segments not yet passed to land(), in order. */
   readonly #segments: Segment[] = []
   /** Dropped segments that were not sent again, with the numbers of their packets. */
   readonly #dropped: { readonly number: number; readonly segment: Segment }[] = []
@@ -208,7 +208,7 @@ export class Flow {
     this.#flush()
   }
 
-  /** The timer only runs after a drop, because a needless timeout is rare in a real network. */
+  /** Starts the retransmission timer. It only runs after a drop, because spurious timeouts are rare in a real network. */
   #miss(number: number): void {
     const { clock } = this.#owner
     this.#missedNumber = Math.max(this.#missedNumber, number)

@@ -1,4 +1,4 @@
-// Carries datagrams through the air, in fragments if they are long.
+// Sends datagrams over WiFi, in IP fragments if they are long.
 
 import type { SentDatagram } from '../network.ts'
 import type { Packet, Station } from './air.ts'
