@@ -1,4 +1,4 @@
-// Decides what counts of the messages of a peer in a network of devices.
+// Access control: filters the messages of a peer by the rights of its device, and verifies the names in them.
 // Spec: feeds.md.
 
 import { cut } from '../base/bytes.ts'
@@ -14,7 +14,7 @@ export interface Sender {
   /** Whether it has a listed key. */
   readonly hasDevice: boolean
   allows(right: FeedRight): boolean
-  /** The same, but a refusal is reported. */
+  /** Like allows(), but it also reports a refusal. */
   tries(right: FeedRight): boolean
   /** The name itself if the node may use it, and otherwise with the prefix of its device. */
   nameOf(name: string): string
@@ -24,7 +24,7 @@ export interface Sender {
   isVacant(name: string): boolean
 }
 
-/** @returns what counts of a message, with verified names. */
+/** @returns the part of a message that the sender is authorized to send, with verified names. */
 export function admitMessage(sender: Sender, message: FeedMessage): FeedMessage | undefined {
   if (message.type === 'done') return admitReceipt(sender, message)
   if (message.type === 'have') {
@@ -46,7 +46,7 @@ export function mayOffer(
   sender: Sender,
   { origin, isOwn, ranges }: Pick<HeldLog, 'origin' | 'isOwn' | 'ranges'>,
 ): boolean {
-  // The header of a log stays for ever, and is worth no warning.
+  // A log without entries keeps its header forever, so refusing it is not worth a warning.
   const may = (right: FeedRight): boolean =>
     ranges.length > 0 ? sender.tries(right) : sender.allows(right)
   if (!isOwn) return may('keep')
@@ -71,7 +71,7 @@ function admitReceipt(sender: Sender, done: Done): Done | undefined {
   const { node, folder } = splitReaderKey(receipt.reader)
   if ([node, receipt.name].every((name) => sender.nameOf(name) === name)) return done
   if (!sender.hasDevice) {
-    // It does not know of its prefix, and skips the entries for that name. So it must not confirm them.
+    // The reader does not know its prefixed name and skips the entries for it, so its receipt must not confirm them.
     const name = cut(`${sender.nameOf(receipt.name)} (unverified)`, TEXT_BYTES_MAX)
     const reader = readerKeyOf(sender.nameOf(node), folder)
     return { ...done, receipt: { ...receipt, reader, name } }

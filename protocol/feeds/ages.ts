@@ -1,13 +1,13 @@
-// The ages of batches, without the time of day. storage.md, section 5.
+// Measures the ages of batches by uptime, not by the wall clock. storage.md, section 5.
 
 import type { Age } from './batch.ts'
 
-/** An instant in the life of the folder of a feed. Times are whole milliseconds. */
+/** A timestamp in the folder of a feed. Times are whole milliseconds. */
 export interface Stamp {
   /** The first 16 digits of the id of the boot. */
   readonly boot: string
   readonly uptime: number
-  /** The time that is known to have passed in this folder, over all boots. */
+  /** The folder's own monotonic clock: the time that is known to have passed, summed over all boots. */
   readonly time: number
 }
 
@@ -18,11 +18,11 @@ export interface StampedAge {
 }
 
 function isSameBoot(stamp: Stamp, now: Omit<Stamp, 'time'>): boolean {
-  // A virtual machine that returns to a snapshot keeps the id of its boot.
+  // A virtual machine restored from a snapshot keeps its boot id, but its uptime jumps back.
   return stamp.boot === now.boot && stamp.uptime <= now.uptime
 }
 
-/** What to add to the uptime to get the time of a folder that has these stamps. */
+/** The offset from the uptime to the folder's clock (`Stamp.time`), given the stamps found in the folder. */
 export function timeOffsetOf(stamps: readonly Stamp[], now: Omit<Stamp, 'time'>): number {
   // The uptime before this opening does not count, because the folder may have come from a machine that ran meanwhile.
   const offsetOf = (stamp: Stamp) => stamp.time - (isSameBoot(stamp, now) ? stamp : now).uptime

@@ -1,5 +1,5 @@
-// Decides when a peer hears of logs and receipts. News between writers and readers goes at once. The rest shares one rate, and a
-// keeper does not repeat what a reader tells its peers itself.
+// Schedules HAVE (logs) and DONE (receipts) messages. Updates between writers and readers are sent at once. The rest shares one rate
+// limit, and a keeper does not relay ("carry") a receipt to the reader's audience: the peers that get it from the reader directly.
 // Spec: feeds.md.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -14,10 +14,10 @@ import {
 } from './feeds.ts'
 import { tipOf, weightOf } from './history.ts'
 
-/** The time between two turns, and more for each item that a turn has sent. */
+/** Peers are served in turns. This is the pause after a turn, and each item sent adds ITEM_MS to it. */
 export const TURN_MS = 100
 const ITEM_MS = 0.25
-/** The items of receipts in one turn, so that logs do not wait for long. */
+/** Limits the size of the receipts in one turn, so that they do not hold up log announcements. */
 const TURN_WEIGHT = 512
 
 /** What an announcer needs of its node. */
@@ -25,11 +25,11 @@ export interface AnnouncerOptions {
   readonly logs: () => readonly HeldLog[]
   /** The receipts of this node's reader. */
   readonly own: () => Iterable<Receipt>
-  /** The receipts of other readers that this node carries. */
+  /** The receipts of other readers that this node relays. */
   readonly carried: () => Iterable<Receipt>
   /** See `Puller.roleOf()`. */
   readonly roleOf: (peer: Uuid, origin: string) => 'writer' | 'holder' | undefined
-  /** Whether a message for the peer would leave soon. */
+  /** False while there is backpressure from the peer. */
   readonly isFree: (peer: Uuid) => boolean
   readonly send: (peer: Uuid, message: Have | Done) => void
 }
@@ -42,21 +42,21 @@ interface Listener {
   sent: WeakSet<Receipt>
   /** The audience of this node as the peer knows it. */
   toldAudience: readonly Uuid[]
-  /** Whether a node of `toldAudience` has left, so that the peer has to carry receipts there. */
+  /** Whether a node of `toldAudience` has left. The peer needs the new audience, or it would not relay receipts to that node. */
   isMisled: boolean
 }
 
-/** What one node has told its peers. */
+/** Tracks what each peer has been sent, and sends it the changes. */
 export class Announcer {
   readonly #options: AnnouncerOptions
   readonly #listeners = new Map<Uuid, Listener>()
-  /** The peers that may have news, in the order of their turns. */
+  /** Round-robin queue of the peers that may have updates pending. */
   readonly #line = new Set<Uuid>()
-  /** The audience that each peer has named. */
+  /** For each reader, the peers to which it says it sends its receipts directly. */
   readonly #audiences = new Map<Uuid, ReadonlySet<Uuid>>()
-  /** For a receipt that came from its reader, that peer. */
+  /** Maps a receipt to its reader, if that peer sent it directly. */
   readonly #readers = new WeakMap<Receipt, Uuid>()
-  /** Undefined after a HELLO or an exit, until it is needed. */
+  /** The cached audience of this node. A HELLO or an exit invalidates it. */
   #audience: readonly Uuid[] | undefined
   #turnAt = 0
 
@@ -100,7 +100,7 @@ export class Announcer {
     }
   }
 
-  /** Sends the news of own logs. @param peers those whose news may have changed. */
+  /** Announces changes of own logs. @param peers those that may need an update. */
   tellLogs(peers: Iterable<Uuid> = this.#listeners.keys()): void {
     let logs: readonly HeldLog[] | undefined
     for (const peer of peers) {
@@ -121,7 +121,7 @@ export class Announcer {
     this.#have(peer, listener, this.#options.logs(), isNews)
   }
 
-  /** Sends own receipts to their writers. @param isLast whether the other holders cannot wait for their turn either. */
+  /** Sends own receipts to their writers. @param isLast true to send to the other holders too, ignoring rate limit and backpressure. */
   tellReceipts(peers: Iterable<Uuid> = this.#listeners.keys(), isLast = false): void {
     for (const peer of peers) {
       const listener = this.#listeners.get(peer)
@@ -134,7 +134,7 @@ export class Announcer {
     }
   }
 
-  /** Gives the next peer with news its turn (feeds.md 6.2). A peer that is not free gets in line again by a later call. */
+  /** Serves the next peer in the queue (feeds.md 6.2). A peer under backpressure is skipped until a later call queues it again. */
   handleTimeout(now: number): void {
     for (const peer of this.#line) {
       if (now < this.#turnAt) return
@@ -177,7 +177,7 @@ export class Announcer {
     return reader !== undefined && this.#audiences.get(reader)?.has(peer) === true
   }
 
-  /** The reader may not have reached all of its audience. */
+  /** Drops a reader's audience and queues all peers, because some may have missed its receipts. */
   #endAudience(reader: Uuid): void {
     if (!this.#audiences.delete(reader)) return
     for (const peer of this.#listeners.keys()) this.#line.add(peer)
@@ -226,7 +226,7 @@ export class Announcer {
   }
 }
 
-/** Whether a log differs at most in its tip. Pullers learn that of a writer from its batches. */
+/** Whether a log is unchanged except for its tip. Pullers learn a writer's tip from its batches. */
 function isAlike(log: HeldLog, known: HeldLog | undefined): boolean {
   const shapeOf = ({ marks, ranges, deleted, lost }: HeldLog) =>
     JSON.stringify([marks.at(-1)?.epoch, ranges.map(({ first }) => first), deleted, lost])

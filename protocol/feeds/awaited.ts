@@ -1,9 +1,9 @@
-// Finds the waits that a change decides, without looking at the others.
+// Indexes pending waits by entry number, so that a change wakes only the affected ones.
 // Spec: feeds.md.
 
 import { countOf, type Range, rangeAt, subtract } from './ranges.ts'
 
-/** Waits for numbers of one log. The owner checks a wait before it adds it. */
+/** The pending waits for entries of one log. The caller must check that a wait is still undecided before it adds it. */
 export class Awaited<Wait> {
   readonly #waits = new Map<number, Set<Wait>>()
   #decided: readonly Range[] = []

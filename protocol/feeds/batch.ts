@@ -35,10 +35,10 @@ export interface Batch {
   readonly first: number
   /** At least one. */
   readonly entries: readonly Entry[]
-  /** The writer's time of day, in whole milliseconds since 1970. It decides nothing. */
+  /** The writer's wall clock, in whole milliseconds since 1970. Informational: ordering and expiry do not use it. */
   readonly writtenAt: number
   readonly age: Age
-  /** The name of the node at that moment. Undefined if the holder has not said it; then that of the log counts. */
+  /** The writer's name at that moment. Undefined if the holder did not send it; the log's `writer` then applies. */
   readonly writer?: string | undefined
 }
 

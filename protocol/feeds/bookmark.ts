@@ -1,5 +1,5 @@
-// The position of a folder, over all names that its node has had. An entry for all readers is finished once. An entry for one node
-// is finished only under that name.
+// The read position of a state folder, with one part for each name that its node has had. An entry for all readers is finished once
+// across all names. An entry addressed to one node is finished only under that name.
 // Spec: feeds.md.
 
 import type { Trail } from './history.ts'
@@ -43,7 +43,7 @@ export class Bookmark {
       : { parts: this.#parts.map(savedOf), start, isForgotten }
   }
 
-  /** Goes on under this name. A new name begins where the latest is, unless that has skipped entries for it (feeds.md 4.6). */
+  /** Switches to this name. A new name inherits the latest position, unless that skipped entries addressed to it (feeds.md 4.6). */
   use(name: string): Position {
     const [latest] = this.#parts
     const isHeir = latest?.skipped?.has(name) === false
@@ -55,7 +55,7 @@ export class Bookmark {
     return part.position
   }
 
-  /** The reader has skipped an entry for this node. */
+  /** Records that the reader skipped an entry addressed to the node `to`. */
   handleSkip(to: string): void {
     const part = this.#parts[0] as Part
     if ((part.skipped?.add(to).size ?? 0) > SKIPPED_MAX) part.skipped = undefined

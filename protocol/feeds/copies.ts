@@ -1,4 +1,4 @@
-// The position of a keeper. It follows from the logs in its store.
+// Tracks how far a keeper has fetched, derived from the logs in its store.
 // Spec: feeds.md.
 
 import { RecentMap } from '../base/recent-map.ts'
@@ -9,10 +9,10 @@ import { countOf, type Range, subtract } from './ranges.ts'
 
 const ENDED_MAX = 1_024
 
-/** A keeper has finished what its retention deleted, but not what is damaged (feeds.md 4.5). */
+/** Entries that retention deleted count as finished. Damaged ones do not, so the keeper fetches them again (feeds.md 4.5). */
 export class Copies {
   #logs: readonly StoredLog[]
-  /** Logs that have left the store as a whole. Without them, the keeper would fetch and delete their entries for ever. */
+  /** Tombstones of logs that were evicted entirely. Without them, the keeper would fetch and delete their entries forever. */
   readonly #ended = new RecentMap<string, StoredLog>(ENDED_MAX)
 
   constructor(logs: readonly StoredLog[]) {

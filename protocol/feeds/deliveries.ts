@@ -1,4 +1,4 @@
-// What a puller has fetched, until its reader or keeper has finished it.
+// Buffers fetched entries until the reader or keeper has processed them.
 // Spec: feeds.md.
 
 import { type Batch, markOf } from './batch.ts'
@@ -7,9 +7,9 @@ import { withMarks } from './history.ts'
 import type { Mark } from './marks.ts'
 import type { RemoteLog } from './remote-log.ts'
 
-/** The most memory of all that waits. */
+/** The high-water mark of the buffer. */
 export const WAITING_BYTES_MAX = 4 * 1_024 * 1_024
-/** The memory of an entry beside its value, and that of a delivery, about. */
+/** Estimated memory overhead of an entry and of a delivery. */
 const ENTRY_BYTES = 256
 const DELIVERY_BYTES = 4_096
 
@@ -18,7 +18,7 @@ export interface Delivery {
   readonly remote: RemoteLog
   readonly batches: readonly Batch[]
   readonly gap?: Gap
-  /** The instant for which the ages of the batches hold. */
+  /** When the ages of the batches were measured. */
   readonly measuredAt: number
 }
 

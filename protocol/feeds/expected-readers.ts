@@ -7,13 +7,13 @@ import type { Mark } from './marks.ts'
 import { intersect, type Range, subtract, unite } from './ranges.ts'
 import { readerKeyOf, splitReaderKey } from './reader-keys.ts'
 
-/** The folder of a receipt that its reader has taken back. */
+/** Placeholder folder id for an old receipt that is kept after its reader rewound. */
 const NO_FOLDER = '0'.repeat(16)
 
 /** The origin of a receipt by which a reader announces itself (feeds.md 7.11). */
 export const NO_ORIGIN = '0'.repeat(16)
 
-/** The readers with a disk that are expected to return. It does not follow later changes of the receipts. */
+/** The persistent readers that are expected to return. This is a snapshot: it ignores later changes of the receipts. */
 export class ExpectedReaders {
   /** For each reader, its trails by origin. */
   readonly #readers = new Map<string, Map<string, readonly Trail[]>>()
@@ -25,7 +25,7 @@ export class ExpectedReaders {
     const expected = new Set(counted.filter((it) => !it.isForgotten).map(({ reader }) => reader))
     for (const { reader } of all) {
       const { node, folder = NO_FOLDER } = splitReaderKey(reader)
-      // It is the same reader before its update, or as an earlier keeper has carried it (feeds.md 7.6).
+      // A key without a folder is the same reader, as an older Lyre version sent or relayed it (feeds.md 7.6).
       if (folder !== NO_FOLDER) expected.delete(node)
     }
     for (const { reader, origin, trails } of all) {

@@ -26,7 +26,7 @@ import type { Mark } from './marks.ts'
 import type { Range } from './ranges.ts'
 import { readerKeyOf, splitReaderKey } from './reader-keys.ts'
 
-/** The channel of a feed is this, and its name. So is the key of its live value. */
+/** This prefix plus the feed's name gives both its channel and the key of its live value. */
 export const FEED_PREFIX = 'lyre/feeds/'
 /** How many bytes of entries a WANT asks for. */
 export const CREDIT_BYTES = 256 * 1_024
@@ -53,7 +53,7 @@ export interface HeldLog {
   readonly lost: readonly Range[]
 }
 
-/** How far one reader is with one origin. */
+/** An acknowledgement: which entries of one origin a reader has finished. */
 export interface Receipt {
   /** Stays the same when the reader restarts. See readerKeyOf(). */
   readonly reader: string
@@ -69,7 +69,7 @@ export interface Receipt {
 /** What a node does with the feed. It is the first message, and comes again with each change. */
 export interface Hello {
   readonly type: 'hello'
-  /** The longest part that the node takes. */
+  /** The largest message fragment that the node accepts. */
   readonly partBytesMax: number
   readonly isReader: boolean
   readonly isKeeper: boolean
@@ -92,7 +92,7 @@ export interface Want {
   readonly log: string
   readonly from: number
   readonly credit: number
-  /** The numbers of the log that the puller has got, and as a keeper still has. Only the writer is told (feeds.md 7.9). */
+  /** The numbers that the puller has received and, if it is a keeper, still stores. Sent only to the writer (feeds.md 7.9). */
   readonly held?: readonly Range[] | undefined
 }
 
@@ -112,7 +112,7 @@ export interface Done {
   readonly type: 'done'
   readonly isCarried: boolean
   readonly receipt: Receipt
-  /** The peers to which the reader sends its receipts itself. It holds until the next one (feeds.md 6.3). */
+  /** The peers to which the reader sends its receipts directly. Valid until it sends another list (feeds.md 6.3). */
   readonly audience?: readonly Uuid[] | undefined
 }
 

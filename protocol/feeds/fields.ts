@@ -13,10 +13,10 @@ export const GRAMMAR = 'feeds.md 2.1'
 export const RANGES_MAX = 256
 /** The most trails of one origin. */
 export const TRAILS_MAX = 256
-/** Sums of a few numbers stay exact. */
+/** Well below 2^53, so that sums of a few numbers are still safe integers. */
 export const NUMBER_MAX = 2 ** 50
 
-/** Writes a number in groups of seven bits, the lowest first. */
+/** Writes a varint: groups of seven bits, the lowest first. */
 export function writeNumber(writer: Writer, value: number): void {
   let rest = Math.max(0, Math.min(NUMBER_MAX, Math.round(value)))
   for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) writer.u8(0x80 | (rest % 0x80))
@@ -45,7 +45,7 @@ export function readName(reader: Reader): string {
   return bytesToName(reader.bytes(NAME_BYTES))
 }
 
-/** Reads the name of a node. Invalid UTF-8 is refused, because its text could be too long to be written again. */
+/** Reads the name of a node. Refuses a long one with invalid UTF-8, because U+FFFD takes 3 bytes and could overflow on re-encoding. */
 export function readText(reader: Reader): string {
   const text = reader.text1()
   if (text.length > 85 && text.includes('\ufffd')) throw new WireError(GRAMMAR, 'invalid UTF-8')
@@ -73,7 +73,7 @@ export function readList<Item>(
   return items
 }
 
-/** Ascending ranges are written as distances, so that no bytes can spell a wrong order. */
+/** Ranges are delta-encoded, so the format cannot express a wrong order. */
 function rangeWriter(): (writer: Writer, range: Range) => void {
   let next = 1
   return (writer, { first, last }) => {

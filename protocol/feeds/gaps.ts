@@ -1,4 +1,4 @@
-// Finds the numbers of an origin that a reader cannot get: for good, or for now.
+// Finds the entries of an origin that a reader cannot get, either permanently (gaps) or for now (missing entries).
 // Spec: feeds.md.
 
 import { undisputedUpTo, upTo } from './history.ts'
@@ -37,7 +37,7 @@ export function missingOf(remote: RemoteLog, all: readonly RemoteLog[]): number 
   return countOf(unavailable(remote, subtract(remote.unread, remote.gone), all))
 }
 
-/** The reader goes on behind a gap, so the gap has to keep the order of its epoch. */
+/** The reader continues after a gap, so it is reported only once the entry before it is read, or if it begins an epoch. */
 function isInTurn({ marks, unread }: RemoteLog, number: number): boolean {
   return rangeAt(unread, number - 1) === undefined || rangeAt(marks, number)?.first === number
 }

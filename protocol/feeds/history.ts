@@ -1,15 +1,16 @@
-// Compares the histories of one origin. Two that have the same epoch at a number agree in everything before it.
+// Compares the histories of one origin (one writer's folder), which branch after a clone, a restore or a power cut. Two that have the same
+// epoch at a number agree in everything before it.
 // Spec: feeds.md.
 
 import type { Mark } from './marks.ts'
 import { intersect, type Range, subtract, unite } from './ranges.ts'
 
-/** The numbers that a node has finished in one history. */
+/** A read position: the entry numbers that a node has finished in one history. */
 export interface Trail {
   /** Ascending, and never empty. */
   readonly marks: readonly Mark[]
   readonly ranges: readonly Range[]
-  /** Those of `ranges` that a reader may have passed without its handler. */
+  /** The subset of `ranges` that a reader may have skipped without calling its handler. */
   readonly passed: readonly Range[]
 }
 
@@ -53,7 +54,7 @@ export function finishedIn(trails: readonly Trail[], marks: readonly Mark[]): Ra
   )
 }
 
-/** Those of finishedIn() that a handler has got for certain. */
+/** The subset of finishedIn() that certainly reached a handler. */
 export function handledIn(trails: readonly Trail[], marks: readonly Mark[]): Range[] {
   const handled = trails.map((trail) => ({
     ...trail,
@@ -62,14 +63,14 @@ export function handledIn(trails: readonly Trail[], marks: readonly Mark[]): Ran
   return finishedIn(handled, marks)
 }
 
-/** The numbers of a history that the trails have finished, unless it has branched where marks are forgotten. */
+/** Like finishedIn(), but optimistic: it assumes that the histories agree wherever their marks were thinned out. */
 export function presumedIn(trails: readonly Trail[], marks: readonly Mark[]): Range[] {
   return unite(
     trails.flatMap((trail) => intersect(trail.ranges, upTo(undisputedUpTo(trail.marks, marks)))),
   )
 }
 
-/** The marks of a history with more of them. Marks of other epochs give way where they overlap. */
+/** Merges `more` into the marks of a history. A new mark replaces those of other epochs that it overlaps. */
 export function withMarks(marks: readonly Mark[], more: Iterable<Mark>): readonly Mark[] {
   let all = marks
   for (const mark of more) {
@@ -84,7 +85,7 @@ export function withMarks(marks: readonly Mark[], more: Iterable<Mark>): readonl
   return all
 }
 
-/** How many items trails have. Limits of memory count them. */
+/** The size of trails in items, the unit of the memory limits. */
 export function weightOf(trails: readonly Trail[]): number {
   return trails.reduce(
     (sum, { marks, ranges, passed }) => sum + 4 + marks.length + ranges.length + passed.length,

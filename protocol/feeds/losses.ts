@@ -1,4 +1,5 @@
-// Decides which numbers a holder declares gone. A gap is final, so only a writer declares it, and keepers repeat its word.
+// Decides which entries a holder declares gone. A gap is final, so only the writer declares one, and keepers relay that declaration (the
+// writer's "word").
 // Spec: feeds.md.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -10,7 +11,7 @@ import { intersect, type Range, subtract, unite } from './ranges.ts'
 
 /** How long a writer waits for an absent keeper before it declares damaged entries lost. */
 export const DAMAGE_MS = 300_000
-/** How many keepers, and how many words of writers, a node remembers. */
+/** How many keepers, and how many declarations of writers, a node remembers. */
 export const REMEMBERED_MAX = 256
 
 /** A log of this node, as its store describes it. */
@@ -25,14 +26,14 @@ export class Losses {
   readonly #present = new Map<Uuid, string>()
   readonly #words = new RecentMap<string, HeldLog>(REMEMBERED_MAX)
   #copies = new WeakMap<StoredLog, HeldLog>()
-  /** The damage of own logs that is declared. It stays so when a keeper leaves. */
+  /** The damaged ranges of own logs that were declared lost. They stay declared when a keeper leaves. */
   #lost = new Map<string, readonly Range[]>()
   #isWithholding = false
   #waitEndsAt: number
   readonly #changed: () => void
 
   /**
-   * @param waitEndsAt as an earlier opening has left it.
+   * @param waitEndsAt the value saved when the feed was last open.
    * @param changed called when `waitEndsAt` has changed.
    */
   constructor(waitEndsAt = NEVER, changed: () => void = () => {}) {
@@ -69,7 +70,7 @@ export class Losses {
     this.#present.delete(peer)
   }
 
-  /** A keeper has seen a log of a peer. @returns whether it has to remember something. */
+  /** Records the gone entries in a log that a peer announced to this keeper. @returns whether there is something to save. */
   handleLog(log: HeldLog): boolean {
     if (log.deleted.length + log.lost.length === 0) return false
     const key = `${log.origin} ${log.writer}`
@@ -91,7 +92,7 @@ export class Losses {
     return this.#isWithholding ? this.#waitEndsAt : NEVER
   }
 
-  /** The damaged numbers of an own log that are not declared. Readers wait in front of them. */
+  /** The damaged numbers of an own log that are not yet declared lost. Readers block at them. */
   withheldIn({ id, damaged }: StoredLog): Range[] {
     return subtract(damaged, this.#lost.get(id) ?? [])
   }

@@ -1,4 +1,5 @@
-// Which numbers of a log belong to which epoch. A log can have any number of epochs, so it remembers only some of them.
+// A mark maps a range of entry numbers to its epoch. A writer begins an epoch each time it opens the feed, so a log can have any number of
+// them, and keeps marks for only some ("thinning").
 
 import type { Range } from './ranges.ts'
 
@@ -36,8 +37,8 @@ export function extendMarks(marks: readonly Mark[], mark: Mark): readonly Mark[]
 }
 
 /**
- * At most `countMax` of these ranges, which are in ascending order. The oldest and the 32 newest stay. Between them, the distances
- * grow with the distance from the tip.
+ * Thins ascending ranges down to `countMax`. The oldest and the 32 newest stay. Between them, the kept ones get
+ * sparser with their distance from the tip.
  * @param countMax more than 33.
  */
 export function thin<Kind extends Range>(

@@ -11,7 +11,7 @@ type Prove = (key: Uint8Array, data: Uint8Array) => Uint8Array
 const SALT_BYTES = 3
 const LABEL = 'LYRE-ORIGIN'
 
-/** The origin of a device that begins like this random name (feeds.md 9.1). @param device its id. */
+/** Derives an origin of a device, with the start of a random name as the salt (feeds.md 9.1). @param device its id. */
 export function originOfDevice(prove: Prove, device: string, name: string): string {
   const salt = name.slice(0, 2 * SALT_BYTES)
   const hash = prove(fromHex(device), concatenate([utf8(LABEL), fromHex(salt)]))

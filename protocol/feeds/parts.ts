@@ -1,4 +1,4 @@
-// Cuts messages into parts and joins them again, so that any entry passes nodes with a small limit for messages.
+// Fragments and reassembles messages, so that any entry can reach a node with a small message size limit.
 // Spec: feeds.md.
 
 import { concatenate, Writer } from '../base/bytes.ts'
@@ -6,7 +6,7 @@ import { WireError } from '../base/errors.ts'
 
 /** The most bytes of a message: the largest entry, or the longest HAVE, with room to spare. */
 export const MESSAGE_BYTES_MAX = 512 * 1_024
-/** Each node takes parts of this size. */
+/** Every node accepts parts of this size. */
 export const PART_BYTES_MIN = 256
 
 const [IS_FIRST, IS_LAST] = [1, 2]

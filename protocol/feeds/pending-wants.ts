@@ -1,4 +1,4 @@
-// The WANTs that a holder has to answer, and what they show about the progress of their senders.
+// The fetch requests (WANTs) that a holder has yet to answer, and the progress of their senders that they imply.
 // Spec: feeds.md.
 
 import type { Uuid } from '../base/bytes.ts'

@@ -1,4 +1,5 @@
-// What a reader has finished. It has a trail for each history, so it grows with accidents and not with epochs.
+// The read position of a reader. It has one trail for each branch of a history, so it grows with restores and power cuts, not with
+// restarts. "Passed" entries are finished, but never reached the handler.
 // Spec: feeds.md.
 
 import { RANGES_MAX, TRAILS_MAX } from './fields.ts'
@@ -20,23 +21,23 @@ export const POSITION_WEIGHT_MAX = 32_768
 /** So many trails of an origin keep all their marks. The others are mostly dead branches, and keep their newest few. */
 const WHOLE_TRAILS = 4
 const SHORT_MARKS = 8
-/** A mark that is no longer among so many newest ones may soon be thinned away. */
+/** Only this many newest marks count as safe from thinning. */
 const SAFE_MARKS = 16
-/** In a list of so many passed ranges, the lowest may include numbers that the handler has got (feeds.md 4.7). */
+/** From this many passed ranges on, the lowest may be merged from several, and so include handled entries (feeds.md 4.7). */
 const PASSED_MAX = 64
 /** How many passed ranges move to a trail of their own at a time, and how many such trails an origin keeps. */
 const [SLICE, SLICES_MAX] = [PASSED_MAX - 1, 16]
 
 type OpenTrail = { -readonly [Field in keyof Trail]: Trail[Field] }
 
-/** Notes that numbers are finished. @param isPassed whether the handler has not got them. */
+/** Marks numbers as finished. @param isPassed whether they were skipped without the handler. */
 export type Finish = (range: Range, isPassed: boolean) => void
 
-/** What a full position needs of its reader. */
+/** The callbacks that a full position uses to evict origins. */
 export interface PositionWatcher {
   /** Whether a present node holds entries of the origin. */
   readonly isPresent: (origin: string) => boolean
-  /** Names the device of an origin. The device with the most gives way first (feeds.md 9.6). */
+  /** Returns the device of an origin. Eviction starts with the device that takes the most space (feeds.md 9.6). */
   readonly authorOf?: ((origin: string) => string) | undefined
   /** The position has forgotten an origin whose entries may come again. */
   readonly onDrop: (origin: string) => void
@@ -45,10 +46,10 @@ export interface PositionWatcher {
 /** The trails of a reader. Forgetting one can repeat entries, and never loses one. */
 export class Position {
   watcher: PositionWatcher | undefined
-  /** Origins and their trails are in the order of their last use. */
+  /** Origins and their trails are in LRU order. */
   readonly #trails = new Map<string, OpenTrail[]>()
   readonly #weights = new Map<string, number>()
-  /** Finding an author is dear, and a full position needs all of them for each new origin. */
+  /** Caches authorOf(), which is expensive, because each eviction needs the authors of all origins. */
   readonly #authors = new Map<string, string>()
   readonly #changed = new Set<string>()
   readonly #transient: Set<string>
@@ -149,7 +150,7 @@ export class Position {
     return true
   }
 
-  /** Joins the oldest passed ranges of a trail. Another trail remembers what the handler has got between them. */
+  /** Merges the oldest passed ranges of a trail. An extra trail records which entries between them were handled. */
   #slice(origin: string, trail: OpenTrail): void {
     const passed = trail.passed.slice(1, 1 + SLICE)
     const span = { first: (trail.passed[0] as Range).last + 1, last: (passed.at(-1) as Range).last }
@@ -171,7 +172,7 @@ export class Position {
     while (this.#weight > POSITION_WEIGHT_MAX) this.#makeRoom(origin)
   }
 
-  /** Forgets the origin that is least likely to come again (feeds.md 4.10). */
+  /** Evicts the origin that is least likely to appear again (feeds.md 4.10). */
   #makeRoom(spared: string): void {
     const findAbsent = (origins: Iterable<string>): string | undefined => {
       for (const it of origins) if (it !== spared && !this.watcher?.isPresent(it)) return it
@@ -185,7 +186,7 @@ export class Position {
     if (ended === undefined) this.watcher?.onDrop(origin)
   }
 
-  /** The origins of which one has to give way, oldest first. */
+  /** The candidates for eviction, oldest first. */
   #payers(spared: string): string[] {
     const origins = [...this.#trails.keys()].filter((origin) => origin !== spared)
     const authorOf = this.watcher?.authorOf
@@ -214,7 +215,7 @@ export function isSurelyPassed({ passed }: Trail, number: number): boolean {
   return rangeAt(passed.length < PASSED_MAX ? passed : passed.slice(1), number) !== undefined
 }
 
-/** Gives a trail what others have finished of its history up to a number, so that it does not depend on them. */
+/** Copies into a trail what other trails have finished of its history up to `last`, so that it does not depend on them. */
 function inherit(
   trail: OpenTrail,
   others: readonly Trail[],

@@ -1,4 +1,4 @@
-// Decides what a reader or a keeper asks of which holder.
+// Schedules the fetches of a reader or a keeper (a "puller"): which entries to request, and from which holder.
 // Spec: feeds.md.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -21,10 +21,10 @@ export const MISSING_MS = 10_000
 /** An answer that was on its way for longer has unreliable ages. */
 const LATE_MS = 1_000
 const RETRY_MS = 1_000
-/** After so many useless answers, a holder no longer holds back a gap. */
+/** After this many useless answers in a row, a holder's claim to have entries no longer delays reporting a gap. */
 const FAILURES_MAX = 3
 const FETCHES_MAX = 8
-/** A holder that pauses for longer no longer keeps a reader busy. A dead one has expired by then. */
+/** A request unanswered for this long no longer counts in isBusy(). A dead holder has expired by then. */
 const PAUSE_MS = 60_000
 const LEFT_MAX = 256
 
@@ -43,7 +43,7 @@ export interface PullerOptions {
   readonly orderWaitMs?: number | undefined
   /** An entry that the puller has to find before it fetches anything (feeds.md 4.8). */
   readonly sought?: Sought | undefined
-  /** The reader passes older entries, and all numbers below them (feeds.md 4.9). */
+  /** The reader skips entries appended before this instant, and all numbers below them (feeds.md 4.9). */
   readonly startAt?: number
 }
 
@@ -55,7 +55,7 @@ export interface Sought {
   readonly found: (remote: RemoteLog, mark: Mark) => void
 }
 
-/** A delivery, and when it arrived. The ages of its batches hold for an instant between `measuredAt` and that. */
+/** A delivery, and when it arrived. The holder measured the ages of its batches between `measuredAt` and `arrivedAt`. */
 export interface Arrival extends Delivery {
   readonly arrivedAt: number
 }
@@ -71,13 +71,13 @@ export class Puller {
   readonly #sources = new Sources()
   readonly #deliveries = new Deliveries()
   readonly #asked = new Map<number, Source>()
-  /** Origins that need a new plan: now, when there is room, or at an instant. */
+  /** Origins to plan again: now (`#due`), when capacity frees up (`#starved`), or at a deadline (`#wakeAt`). */
   readonly #due = new Set<string>()
   readonly #starved = new Set<string>()
   readonly #wakeAt = new Map<string, number>()
   /** When to warn of the missing entries of an origin. NEVER after the warning. */
   readonly #warnAt = new Map<string, number>()
-  /** Until when an origin with missing entries keeps its order. */
+  /** For an origin with missing entries: when the reader stops waiting for them and reads out of order. */
   readonly #orderedUntil = new Map<string, number>()
   /** The present origins that have shown an entry from after `startAt`. */
   readonly #begun = new Set<string>()
@@ -121,7 +121,7 @@ export class Puller {
     for (const source of this.#sources.at(peer)) this.#remove(source, now)
   }
 
-  /** Forgets the logs of a holder that no longer count. */
+  /** Drops the logs of a holder for which `counts` returns false. */
   retain(peer: Uuid, counts: (log: HeldLog) => boolean, now: number): void {
     for (const source of this.#sources.at(peer)) {
       if (!counts(source.remote.log)) this.#remove(source, now)
@@ -206,7 +206,7 @@ export class Puller {
     })
   }
 
-  /** Warns of all entries that it knows of and has not got, with the next effects. */
+  /** Makes the next pollEffects() warn of all known entries that have not arrived, without the usual delay. */
   warnNow(now: number): void {
     for (const origin of new Set([...this.#sources.origins, ...this.#left.keys()])) {
       if (this.#warnAt.has(origin)) continue
@@ -234,7 +234,7 @@ export class Puller {
     )
   }
 
-  /** The time on the way counts as age. If it was long, as for a process that was paused, asking again is exact (feeds.md 5.4). */
+  /** Transit time counts as age. If it was long, as in a paused process, the puller asks again to get exact ages (feeds.md 5.4). */
   #accept(source: Source, question: Question, { batches, heldMs }: Answer, now: number): void {
     const measuredAt = Math.min(now, question.askedAt + heldMs)
     const isUrgent = ({ entries }: Batch) => entries.some((entry) => entry.expiresMs !== undefined)
@@ -246,14 +246,14 @@ export class Puller {
     const [{ remote }, batch] = [source, batches[0] as Batch]
     const { origin } = remote.log
     if (this.#isPassing(origin) && !isOlder(batch, now, this.#options.startAt as number)) {
-      // The numbers below may be new too, so the order holds from here on.
+      // The numbers below may be newer than `startAt` too, so the reader keeps the order from here on.
       this.#begun.add(origin)
       if (rangeAt(remote.unread, batch.first - 1)) return
     }
     this.#add({ remote, batches, measuredAt, arrivedAt: now })
   }
 
-  /** Whether the reader looks behind holes, because an old entry there shows that they do not concern it. */
+  /** Whether the reader may fetch past holes: an entry there from before `startAt` proves that it can skip the hole too. */
   #isPassing(origin: string): boolean {
     return Number.isFinite(this.#options.startAt) && !this.#begun.has(origin)
   }
@@ -408,7 +408,7 @@ export class Puller {
     this.#makeRoom(origin)
   }
 
-  /** Something of an origin has ended. Origins that waited for room come first. */
+  /** Queues an origin for planning, behind the origins that waited for capacity. */
   #makeRoom(origin: string): void {
     for (const starved of this.#starved) this.#due.add(starved)
     this.#starved.clear()

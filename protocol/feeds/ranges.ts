@@ -50,7 +50,7 @@ export function countOf(ranges: readonly Range[]): number {
   return ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0)
 }
 
-/** A set of at most `countMax` ranges, at least 1, that includes this one. The lowest ranges are joined with what lies between them. */
+/** A superset with at most `countMax` ranges (at least 1), made by merging the lowest ranges and the holes between them. */
 export function coarsen(ranges: readonly Range[], countMax: number): readonly Range[] {
   const excess = ranges.length - countMax
   if (excess <= 0) return ranges

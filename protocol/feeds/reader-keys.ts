@@ -1,4 +1,4 @@
-// What tells readers apart. Two folders can have one name, and the clones of one folder can have two.
+// The key of a reader combines its name and its folder id, because two folders can share a name, and clones of a folder can have two.
 // Spec: feeds.md.
 
 const FOLDER = /^[\da-f]{16}/
@@ -20,7 +20,7 @@ export function splitReaderKey(key: string): { node: string; folder: string | un
   return { node, folder }
 }
 
-/** Whether a person means this reader: by its name, or by at least six digits of its id. */
+/** Whether user input matches this reader: its name, or at least the first six digits of its id. */
 export function isCalled(
   { reader, name }: { reader: string; name: string },
   word: string,

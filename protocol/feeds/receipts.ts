@@ -1,4 +1,4 @@
-// How far each reader is, also one that is absent.
+// Stores the receipts (acknowledgements) that show how far each reader is, also an absent one.
 // Spec: feeds.md.
 
 import type { Receipt } from './feeds.ts'
@@ -9,7 +9,7 @@ import { countOf, intersect, type Range, rangeAt, unite } from './ranges.ts'
 
 /** The most items in the receipts of other readers. */
 export const RECEIPTS_WEIGHT_MAX = 65_536
-/** What a receipt weighs without its trails. */
+/** The size of a receipt without its trails, in items. */
 const RECEIPT_WEIGHT = 8
 
 /** The entries of a log, for backlogs. */
@@ -24,7 +24,7 @@ export class Receipts {
   readonly #receipts = new Map<string, Receipt>()
   /** By origin and name, the oldest first. */
   readonly #named = new Map<string, Set<Receipt>>()
-  /** The keys of the receipts that keep no entry from deletion, the oldest first. They give way first (feeds.md 7.1). */
+  /** The keys of the receipts that protect no entry from deletion, oldest first. They are evicted first (feeds.md 7.1). */
   readonly #spare = new Set<string>()
   readonly #dropped: ((receipt: Receipt) => void) | undefined
   readonly #ownerOf: ((receipt: Receipt) => string) | undefined
@@ -32,8 +32,8 @@ export class Receipts {
   #weight = 0
 
   /**
-   * @param dropped called when the receipt of an expected reader has to give way.
-   * @param ownerOf names the device of a receipt. The device with the most gives way first (feeds.md 9.6).
+   * @param dropped called when the receipt of an expected reader is evicted.
+   * @param ownerOf returns the device of a receipt. Eviction starts with the device that takes the most space (feeds.md 9.6).
    */
   constructor(dropped?: (receipt: Receipt) => void, ownerOf?: (receipt: Receipt) => string) {
     this.#dropped = dropped
@@ -50,7 +50,7 @@ export class Receipts {
     this.#watcher = watcher
   }
 
-  /** A receipt that a keeper has carried may be old, so it counts only if it has more (feeds.md 7.2). @returns whether it counts. */
+  /** A receipt that a keeper relayed may be stale, so it must show more progress (feeds.md 7.2). @returns whether it was stored. */
   put(receipt: Receipt, isCarried: boolean): boolean {
     const key = keyOf(receipt)
     const known = this.#receipts.get(key)
@@ -95,7 +95,7 @@ export class Receipts {
     return backlogs
   }
 
-  /** @param newest stays, because delivered() may wait for it. */
+  /** Evicts receipts until they fit the limit. @param newest is spared, because delivered() may wait for it. */
   #makeRoom(newest: string): void {
     for (const key of this.#spare) {
       if (this.#weight <= RECEIPTS_WEIGHT_MAX) return
@@ -135,8 +135,8 @@ export class Receipts {
 }
 
 /**
- * `handled` if a handler has got an entry. `passed` if all these readers have finished it without, and `unknown` if one of them no
- * longer knows how (feeds.md 7.3).
+ * `handled` if a handler got the entry. `passed` if all these readers finished it without their handlers, and `unknown` if one of them no
+ * longer knows which of the two happened (feeds.md 7.3).
  */
 export function outcomeOf(
   receipts: readonly Receipt[],

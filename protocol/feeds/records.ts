@@ -8,7 +8,7 @@ const MARKER = Uint8Array.of(0xf5, 0x4c, 0x79, 0x72)
 
 let table: Int32Array | undefined
 
-/** A record that is whole. */
+/** A record with a valid checksum. */
 export interface StoredRecord {
   /** Where it begins in its file. */
   readonly offset: number
@@ -32,7 +32,7 @@ export function crc32(bytes: Uint8Array, before = 0): number {
   return ~crc >>> 0
 }
 
-/** With its place in the checksum, a record is valid nowhere else: not in an entry, and not in a block that a file has inherited. */
+/** The checksum covers file name and offset, so a record is invalid elsewhere: inside an entry, or in a reused disk block. */
 function checksumOf(file: string, offset: number, body: Uint8Array): number {
   return crc32(body, crc32(utf8(`${file}@${offset}`)))
 }

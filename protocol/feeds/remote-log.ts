@@ -8,9 +8,9 @@ import { finishedIn, presumedIn, type Trail, tipOf, upTo, withMarks } from './hi
 import type { Mark } from './marks.ts'
 import { coarsen, intersect, type Range, rangeAt, subtract, unite } from './ranges.ts'
 
-/** How long a reader lets keepers enter before it reports a gap, or goes on beyond a hole. */
+/** The grace period: how long a reader waits for keepers to connect before it reports a gap or reads past a hole. */
 export const GRACE_MS = 3_000
-/** How long a puller lets a copy catch up that may be only behind, and may be a branch. */
+/** How long a puller waits for a copy to catch up when it cannot tell whether the copy is just behind or has branched. */
 export const DOUBT_MS = 90_000
 
 const LEARNT_MARKS_MAX = 32
@@ -22,7 +22,7 @@ export interface Step {
   readonly from: number
 }
 
-/** How long a reader lets keepers enter, and the lost numbers for which that time has begun. */
+/** The end of a grace period, and the lost numbers for which one has already been started. */
 export interface Grace {
   readonly endsAt: number
   readonly lost: readonly Range[]
@@ -53,7 +53,7 @@ export class RemoteLog {
     return this.#log
   }
 
-  /** Those of the holder's description, and those that probes found. */
+  /** The marks that the holder announced, plus those that probes found. */
   get marks(): readonly Mark[] {
     return this.#marks
   }
@@ -82,7 +82,7 @@ export class RemoteLog {
     return this.#grace
   }
 
-  /** Whether keepers may still enter that have what this log lacks. */
+  /** Whether the reader still waits for keepers that may have what this log lacks. */
   isInGrace(now: number): boolean {
     return now < this.#grace.endsAt
   }
@@ -95,7 +95,7 @@ export class RemoteLog {
   }
 
   handleHave(log: HeldLog, now: number): void {
-    // A writer finds its damage again after each start.
+    // A writer rediscovers its damage after each start, so only new losses restart the grace period.
     const lost = unite([...this.#grace.lost, ...log.lost]).slice(-RANGES_MAX)
     const isNews = subtract(subtract(log.lost, this.#log.lost), this.#grace.lost).length > 0
     if (isNews) this.#grace = { endsAt: now + GRACE_MS, lost }

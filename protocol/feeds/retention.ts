@@ -1,4 +1,4 @@
-// What a store deletes to stay within its limits. storage.md, section 7.
+// The retention policy: what a store deletes to stay within its limits. storage.md, section 7.
 
 /** A file takes at least one block. Charging it also bounds the number of files. */
 export const BLOCK_BYTES = 4_096
@@ -21,7 +21,7 @@ export interface Usage {
   readonly charge: number
   /** Whether it has no more than a header. */
   readonly isEmpty: boolean
-  /** The time of the folder at its latest record. */
+  /** The folder's clock (`Stamp.time`) at its latest record. */
   readonly changedAt: number
 }
 
@@ -29,13 +29,13 @@ export interface Usage {
 export interface Permits<Log> {
   /** Whether a log may lose its oldest segment. */
   readonly mayShrink: (log: Log) => boolean
-  /** Whether a log may end as a whole. */
+  /** Whether a log may be deleted entirely. */
   readonly mayEnd: (log: Log) => boolean
   /** Whether all its entries are read. */
   readonly isRead: (log: Log) => boolean
 }
 
-/** The limit of a store without one. A store that has more was once given more, so it keeps what it has (storage.md 8.2). */
+/** The default limit. A larger store must once have had a higher limit, so the default doubles until it fits (storage.md 8.2). */
 export function defaultBytesFor(charge: number): number {
   let bytesMax = BYTES_DEFAULT
   while (charge > bytesMax + SEGMENT_BYTES_MAX) bytesMax *= 2
@@ -47,7 +47,7 @@ export function grownSegmentBytesOf(charge: number): number {
   return Math.max(FIRST_SEGMENT_BYTES, charge / 3)
 }
 
-/** How many bytes a store keeps when its disk has refused a write of so many (storage.md 7.4). */
+/** The size to which a store shrinks after a write of `refused` bytes failed on a full disk (storage.md 7.4). */
 export function bytesOnFullDisk(charge: number, refused: number): number {
   return Math.max(FIRST_SEGMENT_BYTES, charge - Math.max(refused, charge / SEGMENTS_PER_LIMIT))
 }
@@ -58,7 +58,7 @@ export function segmentBytesOf(bytesMax: number, logCount: number): number {
   return Math.min(SEGMENT_BYTES_MAX, Math.max(BLOCK_BYTES, share))
 }
 
-/** The log that has to lose its oldest segment, or to end as a whole. Undefined if the logs are within the limits, or cannot shrink. */
+/** The log that loses its oldest segment, or is deleted entirely. Undefined if the logs are within the limits, or cannot shrink. */
 export function chooseVictim<Log extends Usage>(
   logs: readonly Log[],
   bytesMax: number,

@@ -25,7 +25,7 @@ interface Block {
 export class SavedIds {
   readonly #blockRanges: number
   readonly #blocks: Block[] = []
-  /** The keys are no strings, because a part of a string keeps the whole file in memory. */
+  /** The keys are bigints, because a sliced string would keep the text of the whole file in memory. */
   readonly #recent = new Map<bigint, SavedRange[]>()
   #recentCount = 0
   #deletedUpTo = 0

@@ -46,7 +46,7 @@ export interface SavedPart {
 export interface SavedPosition {
   /** The latest name comes first. There is at least one. */
   readonly parts: readonly SavedPart[]
-  /** The reader passes entries from before this instant. */
+  /** The reader skips entries from before this instant. */
   readonly start: { readonly boot: string; readonly uptime: number } | undefined
   readonly isForgotten: boolean
 }
@@ -56,7 +56,7 @@ export interface SavedPeers {
   readonly keepers: readonly string[]
   readonly words: readonly HeldLog[]
   readonly receipts: readonly Receipt[]
-  /** See `Losses.waitEndsAt`. It is a time of the folder. */
+  /** See `Losses.waitEndsAt`. Measured on the folder's clock (`Stamp.time`). */
   readonly waitEndsAt?: number | undefined
 }
 
@@ -105,7 +105,7 @@ function readPart(reader: Reader): SavedPart {
   return { name, skipped: hasSkipped ? undefined : [], origins }
 }
 
-/** Encodes what a node remembers. The oldest words and transient receipts are left out until those fit into `spareBytesMax` (feeds.md 8.2). */
+/** Encodes peer state. Drops the oldest `words` and transient receipts until those fit into `spareBytesMax` (feeds.md 8.2). */
 export function encodePeers(peers: SavedPeers, spareBytesMax: number): Uint8Array {
   let { words } = peers
   let transient = peers.receipts.filter(({ isTransient }) => isTransient)

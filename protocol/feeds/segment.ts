@@ -159,7 +159,7 @@ export function isNext(batch: Batch, tip: Mark): boolean {
   return batch.first === tip.last + 1 && predecessorOf(batch) === tip.epoch && isAfter(batch, tip)
 }
 
-/** The marks that a batch after this tip proves. If damage has taken the end of its parent, there are two. */
+/** The marks that a batch after this tip implies. There are two if damage destroyed the end of its parent epoch. */
 export function marksAfter(batch: Batch, tip: Mark | undefined): Mark[] {
   const { parent, epochFirst } = batch
   const last = epochFirst - 1

@@ -9,7 +9,7 @@ import { type Grace, RemoteLog, type Step } from './remote-log.ts'
 /** The most items in the logs of one holder, and of all. */
 export const HOLDER_WEIGHT_MAX = 65_536
 const WEIGHT_MAX = 4 * HOLDER_WEIGHT_MAX
-/** What a log weighs without its marks and ranges. */
+/** The size of a log without its marks and ranges, in items. */
 const LOG_WEIGHT = 32
 const GRACES_MAX = 1_024
 
@@ -19,7 +19,7 @@ export interface Question extends Step {
   readonly askedAt: number
 }
 
-/** A log of a holder, and the dialogue about it. */
+/** A log of a holder, and the state of the requests for it. */
 export interface Source {
   readonly peer: Uuid
   readonly remote: RemoteLog
@@ -43,7 +43,7 @@ interface HolderSources {
 export class Sources {
   readonly #holders = new Map<Uuid, HolderSources>()
   readonly #origins = new Map<string, Set<Source>>()
-  /** By origin, the grace that a holder cut short by leaving. It goes on, or a cron job would never stay long enough. */
+  /** By origin, a grace period during which the holder left. It is not restarted, or a short cron job would never outlast it. */
   readonly #graces = new RecentMap<string, Grace>(GRACES_MAX)
   #weight = 0
 

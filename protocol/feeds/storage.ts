@@ -2,7 +2,7 @@
 
 import { utf8 } from '../base/bytes.ts'
 
-/** The version of the format. It stands in the names of files, where a damaged byte of content cannot imitate a later one. */
+/** The format version. It is in the file names, so that a corrupt byte in a file cannot look like a later version. */
 export const STORE_VERSION = 1
 
 const SEGMENT = /^(own|copy)-([\da-f]{16})-(\d{16})\.v1$/

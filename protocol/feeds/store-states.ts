@@ -18,7 +18,7 @@ import { readerOfState } from './saved-state.ts'
 
 const VERSION = 1
 
-/** The limits that somebody has given to a feed. 0 stands for none. */
+/** The configured limits of a feed. 0 means no limit was given. */
 export interface SavedLimits {
   readonly bytesMax: number
   readonly keepMs: number
@@ -39,7 +39,7 @@ export interface OwnTip {
   readonly marks: readonly Mark[]
 }
 
-/** Numbers that were synced. */
+/** Where each log ended, counting only fsynced entries. */
 export interface SavedTips {
   readonly own: readonly OwnTip[]
   readonly copies: readonly { readonly id: string; readonly last: number }[]

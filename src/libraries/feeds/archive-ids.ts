@@ -1,4 +1,4 @@
-// Tells which entries saveFeed() has written. In a network of devices, one writer must not hide the entries of another by using their ids.
+// Deduplicates the entries that saveFeed() writes. With device keys, one writer must not suppress another's entries by reusing their ids.
 // Spec: storage.md.
 
 import { toHex, utf8 } from '../../../protocol/base/bytes.ts'
@@ -45,10 +45,10 @@ export class ArchiveIds {
     this.#ids.handleDeleted(upTo)
   }
 
-  /** A writer chooses its epochs, but finds none that gives the key of another writer. */
+  /** Hashes epoch and writer, so that a writer cannot pick an epoch that collides with the key of another writer. */
   #keyOf(epoch: string, writer: string): string {
     if (!this.#hasDevices) return epoch
-    // Both may be parts of a file's text, which they would keep in memory. JSON makes a copy.
+    // Both may be sliced strings that keep a whole file's text in memory. JSON.stringify() makes a copy.
     const text = JSON.stringify([epoch, writer])
     const key = this.#keys.get(text) ?? shorten(this.#lyre.host.prove(utf8(epoch), utf8(writer)))
     this.#keys.set(text, key)
@@ -56,7 +56,7 @@ export class ArchiveIds {
   }
 }
 
-/** It uses all bytes, because each part of the hash of a simulation depends only on a part of the input. */
+/** XOR-folds the whole hash, because each part of the simulator's hash depends on only a part of the input. */
 function shorten(hash: Uint8Array): string {
   const short = new Uint8Array(NAME_BYTES)
   for (const [index, byte] of hash.entries()) {

@@ -29,7 +29,7 @@ export class ArchiveLock {
       await this.#disk.mkdir(path, { recursive: true })
       this.#release = this.#storage.folder(path).claim()
     } catch (error) {
-      // Old files can still make room on a full disk. The next file tries again.
+      // On a full disk, go on without the lock, because deleting old files can still free space. The next file retries it.
       if (DISK_FULL.includes(codeOf((error as Error).cause ?? error))) return
       if (!(error instanceof UsageError) || error.cause !== undefined) throw error
       throw new UsageError(

@@ -27,7 +27,7 @@ const FILE_BYTES_MAX = 4 * 2 ** 20
 /** The files of gaps take at most this share of `bytesMax`. */
 const GAPS_SHARE = 1 / 16
 const GAP_VERSION = 1
-/** How often the logger looks whether files with recent lines are still there. */
+/** How often the logger checks that the files with recent lines still exist. */
 const WATCH_MS = 1_000
 
 /** The folders to which each node is saving. */
@@ -63,7 +63,7 @@ export async function saveFeedWith(
   try {
     const isRewound = from !== undefined && from !== 'now'
     await archive.load(bytesMax, isRewound || feed.readerName === undefined)
-    // A wrapper of a program may have only read().
+    // An application may pass a wrapper of the feed that has only read().
     feed.on?.('gap', handleGap)
     await feed.read(
       handlerOf((entries) => archive.save(entries)),
@@ -88,11 +88,11 @@ class Archive {
   readonly #gapLines: string[] = []
   readonly #watchAlarm: Alarm
   #bytesMax = 0
-  /** If the feed is read again: the latest `writtenAt` in the files at the start. It only decides on a warning. */
+  /** When rereading the feed: the latest `writtenAt` that was in the files at the start. Used only for a warning. */
   #savedUntil = Number.NEGATIVE_INFINITY
   /** Whether this call or an earlier one has given `bytesMax`. */
   #isChosen = false
-  /** Writes follow each other. After one has failed, the files may have a torn line, so all later ones fail too. */
+  /** Serializes writes. A failed one may leave a torn line, so all later ones fail too. */
   #writing: Promise<void> = Promise.resolve()
 
   constructor(lyre: Lyre, folder: string, lock: ArchiveLock) {

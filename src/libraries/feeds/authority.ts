@@ -1,4 +1,4 @@
-// What the list of devices allows in one feed. Without a device key, everything counts as it is.
+// Access control for one feed, by the list of devices. Without a device key, nothing is checked.
 // Spec: feeds.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -12,7 +12,7 @@ import type { OwnOrigins } from './store/types.ts'
 
 const ORIGINS_MAX = 256
 
-/** The judge of one feed. */
+/** Checks the rights of nodes in one feed. */
 export class Authority {
   /** Undefined unless the node is a listed machine. */
   readonly origins: OwnOrigins | undefined
@@ -49,7 +49,7 @@ export class Authority {
     return !this.rights.hasDevices || this.tries(this.#lyre.peer(uuid) ?? {}, 'keep')
   }
 
-  /** Whether an actor that tries something may do it. A refusal is reported. */
+  /** Whether an actor has the right for what it attempts. A refusal is reported. */
   tries(actor: Actor, right: FeedRight): boolean {
     return this.rights.refusal(actor, right, this.#reports.feed) === undefined
   }
@@ -94,23 +94,23 @@ export class Authority {
   isForeign(actor: Actor, origin: string): boolean {
     const author = this.rights.hasDevices ? this.authorOf(origin) : ''
     if (author === '' || author === machineOf(actor)) return false
-    // A new card may have the state folder of the one that it has replaced.
+    // A replacement device may have taken over the state folder of its predecessor.
     const former = this.rights.formers.get(author)
     const heir = machineOf(actor) && this.rights.deviceOf(actor)
     return !(former?.isReplaced && heir && former.name === heir.name)
   }
 
-  /** @returns what counts of a message, with verified names. */
+  /** @returns the part of a message that the peer is authorized to send, with verified names. */
   admit(peer: Actor, message: FeedMessage): FeedMessage | undefined {
     return this.rights.hasDevices ? admitMessage(this.senderOf(peer), message) : message
   }
 
-  /** This node appends an entry for one reader. */
+  /** Warns if this node appends an entry for a name that no device may use. */
   checkRecipient(to: string): void {
     if (this.#isVacant(to)) this.#warnOfVacancy(to, 'DEVICE')
   }
 
-  /** The reader of this node skips an entry for another name. That may be its own, without the prefix. */
+  /** Warns if this node's reader skips an entry addressed to its own name without the device prefix. */
   checkSkip(to: string): void {
     const lyre = this.#lyre
     if (!this.rights.isEnforced || this.rights.nameOf(lyre, to) !== lyre.name) return

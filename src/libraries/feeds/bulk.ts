@@ -1,4 +1,4 @@
-// Lets a handler of Lyre take all fetched entries at once, so that they share one sync.
+// Lets an internal handler take all fetched entries at once, so that they share one fsync.
 
 import type { FeedEntry } from './types.ts'
 

@@ -1,4 +1,4 @@
-// The waits of a writer: until its entries are fetched, and until one is delivered.
+// Implements fetched() and delivered(). An "order" is an entry for which delivered() waits.
 // Spec: feeds.md.
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
@@ -28,7 +28,7 @@ import { Lines, settleLine, type Wait, Waits } from './waits.ts'
 /** How long a receipt may be on its way after its entry has expired. */
 const RECEIPT_MS = 5_000
 const RECIPIENTS_MAX = 256
-/** For so many trails of readers, the store looks up a mark that was thinned away. */
+/** The most reader trails for which the store looks up a mark that was thinned out. */
 const LOOKUPS_MAX = 16
 
 /** An own entry, as far as the store knows it. */
@@ -46,9 +46,9 @@ export class FeedConfirmations {
   readonly #waits: Waits
   readonly #expiries: Expiries
   readonly #fetches = new Lines()
-  /** Each line has the marks that its waits have found. */
+  /** The waits of delivered(). Each group keeps the marks that its waits have looked up. */
   readonly #orders = new Lines<readonly Mark[]>()
-  /** The orders that have expired. They wait only while their reader is here. */
+  /** The waits for expired entries. They continue only while their reader is present. */
   readonly #overdue = new Lines()
   /** The values of `to` for which receipts have changed. */
   readonly #changedReaders = new Set<string | undefined>()
@@ -58,7 +58,7 @@ export class FeedConfirmations {
   readonly #fetchedUpTo = new Map<string, number>()
   /** The first number since the feed was opened. */
   #firstAppended = Number.POSITIVE_INFINITY
-  /** The entries since the last fetched() that has come to a result, and the epoch of the newest. */
+  /** The entries appended since fetched() last checked for losses, with the epoch of the newest. */
   #unjudged: Mark | undefined
 
   constructor(context: FeedContext, progress: FetchProgress, waiters: Waiters) {
@@ -139,7 +139,7 @@ export class FeedConfirmations {
     const known = this.#fetchedUpTo.get(logId) ?? 0
     const last = tipOf(log.marks)
     const addressed = to === undefined ? undefined : this.#addressed.get(to)
-    // A reader that goes on with a later epoch still lacks the entries behind damage.
+    // A reader that has moved on to a later epoch still lacks the entries that damage blocks.
     const held = to === undefined ? ledger.losses.withheldIn(log)[0]?.first : undefined
     const own = this.#isEnded(log.origin) ? last : (addressed?.first ?? this.#firstAppended)
     const first = Math.max(known + 1, Math.min(last, own, held ?? last))
@@ -150,7 +150,7 @@ export class FeedConfirmations {
     return Math.max(known, this.#progress.reachedIn(log, to, needed, receipts))
   }
 
-  /** A present reader may still fetch what a keeper has deleted. */
+  /** Warns that a keeper has deleted entries, unless a reader is present that may still fetch them. */
   #warnOfKeeper(logId: string, to: string | undefined): void {
     const { links, reports } = this.#context
     if (this.#readersOf(to).some((reader) => reader !== links.self)) return
@@ -176,7 +176,7 @@ export class FeedConfirmations {
     if (outcome !== true) throw withSite(new DeliveryError(`the entry ${text} ${outcome}`), site)
   }
 
-  /** Has a wait polled when its entry is decided, and after it has expired. @returns a function that ends this. */
+  /** Registers a wait, to be polled when its entry has an outcome or has expired. @returns a function that unregisters it. */
   #enlist(wait: Wait, { number, to }: EntryId, { logId, marks, expiresAt }: Found): () => void {
     const line = this.#orders.put(wait, { logId, to, number })
     const known = line.extra ?? []
@@ -195,7 +195,7 @@ export class FeedConfirmations {
     }
   }
 
-  /** The waits of a line judge by the same marks, so that each number that the line counts as decided is so for its wait. */
+  /** All waits of a `Line` use the same marks, so that a wait agrees when its group counts its number as decided. */
   #withLineMarks(found: Found, to: string | undefined): Found {
     return { ...found, marks: this.#orders.of(found.logId).get(to)?.extra ?? found.marks }
   }
@@ -231,7 +231,7 @@ export class FeedConfirmations {
     }
   }
 
-  /** The deleted entries that the present readers have gone past. A reader whose card was replaced never says more. */
+  /** The deleted entries that present readers have gone past. A reader whose SD card was replaced never acknowledges more. */
   #missedIn(log: LogSummary, to: string | undefined, marks: readonly Mark[]): Range[] {
     if (to === undefined) return []
     const { ledger, links } = this.#context

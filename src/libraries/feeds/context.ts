@@ -4,18 +4,18 @@ import type { FeedBase } from './feed-base.ts'
 import type { Ledger } from './ledger.ts'
 import type { Links } from './links.ts'
 
-/** Follows one call of a handler through its awaits. */
+/** Tracks one call of a handler across its awaits, like AsyncLocalStorage. */
 export interface CallStore {
   run<Result>(call: object, act: () => Result): Result
   getStore(): object | undefined
-  /** Ends the cost of following, until the next run(). */
+  /** Turns the tracking and its overhead off until the next run(). */
   disable(): void
 }
 
 /** Makes the store of one reader. */
 export type HandlerCalls = () => CallStore
 
-/** The parts of a feed on which its reader, its keeper and its holder stand. */
+/** The parts of a feed that its reader, its keeper and its holder depend on. */
 export interface FeedContext extends FeedBase {
   readonly ledger: Ledger
   readonly links: Links

@@ -13,7 +13,7 @@ import { Links, type Member } from './links.ts'
 import type { Pulling } from './pulling.ts'
 import { StatusValue } from './status.ts'
 
-/** A refusal is a problem for a minute, so a lasting one is repeated. */
+/** A reported refusal clears after a minute, so the node rechecks its own rights at this interval. */
 const RIGHTS_MS = 30_000
 
 /** All that a feed does with its peers. */
@@ -45,7 +45,7 @@ export class Exchange {
     this.holder = new FeedHolder(this.context, changed, (peer, origin) => {
       const [pulling] = this.#pullings
       if (peer === lyre.uuid || pulling === undefined) return undefined
-      // Each peer may begin to write.
+      // Any peer may become a writer, so all get the receipt by which a reader announces itself.
       return origin === NO_ORIGIN ? 'writer' : pulling.puller.roleOf(peer, origin)
     })
     this.#keeper = base.settings.keeper ? new Keeper(this.context) : undefined
@@ -96,7 +96,7 @@ export class Exchange {
     return [this.#keeper?.pulling, this.#reader].filter((pulling) => pulling !== undefined)
   }
 
-  /** Reports what peers refuse of this node. */
+  /** Reports the rights that this node lacks, for which peers would refuse its logs. */
   #checkOwnRights(): void {
     const { scope, settings, authority, store } = this.context
     if (settings.keeper) authority.tries(scope.lyre, 'keep')

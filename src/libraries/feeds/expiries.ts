@@ -1,4 +1,4 @@
-// Looks up when own entries expire. Neighbours share one read of the disk, because programs wait for many orders at once.
+// Looks up when own entries expire. Adjacent entries share one disk read, because programs often await many delivered() calls at once.
 
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { FeedContext } from './context.ts'

@@ -123,7 +123,7 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
     const entry = entryOf(this.#context.scope.lyre, value, options)
     const { scope, authority, store, settings } = this.#context
     settings.validators?.check('the entry', valueOfEntry(entry))
-    // Without the right, the entry is stored and waits for it, so that a missing rule costs no reading.
+    // Without the right, the entry is still stored until the right is granted, so that a missing rule loses no data.
     authority.tries(scope.lyre, 'append')
     if (entry.to !== undefined) authority.checkRecipient(entry.to)
     if (isUuid(entry.to) && !scope.lyre.peers().some(({ name }) => name === entry.to))
@@ -157,7 +157,7 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
     return isOpen && !signal?.aborted && this.#reading === undefined
   }
 
-  /** A position and its receipts belong to one name. @returns true if it has ended because a list of devices has changed that. */
+  /** A position and its receipts belong to one name. @returns true if reading ended because the list of devices renamed the node. */
   async #readUnderName(
     handler: (entry: FeedEntry) => unknown,
     settings: ReadSettings,

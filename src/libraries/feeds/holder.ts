@@ -13,7 +13,7 @@ import type { FeedContext } from './context.ts'
 import type { Member } from './links.ts'
 import type { Excerpt } from './store/types.ts'
 
-/** The side of a feed that gives. */
+/** The serving side of a feed. */
 export class FeedHolder {
   readonly progress = new FetchProgress()
   readonly #context: FeedContext
@@ -22,7 +22,7 @@ export class FeedHolder {
   readonly #alarm: Alarm
   /** Peers for which the store is being read. One answer at a time bounds the memory. */
   readonly #serving = new Set<Uuid>()
-  /** The last WANT for each own log, of keepers that lack the right. It counts once they have that. */
+  /** The last WANT for each own log from keepers without the right `keep`. It counts as progress once they get the right. */
   readonly #uncounted = new Map<Uuid, Map<string, Want>>()
 
   /** @param declared called when the wait for absent keepers has ended. */
@@ -109,7 +109,7 @@ export class FeedHolder {
     for (const peer of this.#wants.peers) void this.#serve(peer)
   }
 
-  /** Sends what these peers, or all, have not heard yet. @param isLast whether the feed is about to close. */
+  /** Sends pending announcements to these peers, or to all. @param isLast whether the feed is about to close. */
   tell(peers?: readonly Uuid[], isLast = false): void {
     this.#announcer.tellLogs(peers)
     this.#announcer.tellReceipts(peers, isLast)

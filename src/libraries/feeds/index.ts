@@ -51,7 +51,7 @@ export function openFeed<Value = unknown, Input = Value>(
  */
 export async function saveFeed(lyre: Lyre, feed: Feed, options: SaveFeedOptions): Promise<void> {
   checkObject('the node', lyre)
-  // A wrapper of a node may pass no host on.
+  // A wrapper of a node may not expose `host`.
   const host: Host | undefined = lyre.disk === systemHost.disk ? systemHost : lyre.host
   await saveFeedWith(host?.storage, lyre, feed, options)
 }

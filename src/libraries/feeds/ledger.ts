@@ -24,9 +24,9 @@ import type { Reports } from './reports.ts'
 import { loadState } from './store/journal.ts'
 import type { Store } from './store/types.ts'
 
-/** Peers repeat all of this when they enter, so it is saved rarely, and more rarely on a card that `syncMs` spares. */
+/** Peers resend all of this when they connect, so it is saved rarely, and even less often if `syncMs` is set to spare an SD card. */
 const [SOON_MS, SAVE_MS, SPARING_MS] = [2_000, 30_000, 300_000]
-/** The most bytes of what may be left out. Readers with a disk are always saved. */
+/** The byte budget for state that may be dropped. The receipts of persistent readers are always saved. */
 const SPARE_BYTES_MAX = 262_144
 
 /** What a ledger has saved. */
@@ -49,7 +49,7 @@ export class Ledger {
   readonly #authority: Authority
   readonly #alarm: Alarm
   readonly #lyre: Lyre
-  /** The time of the folder minus clock.now(). */
+  /** The folder's clock (`Store.time`) minus clock.now(). */
   readonly #timeOffset: number
   /** The replaced devices whose readers were retired. Later readers with their names are those of their successors. */
   readonly #replaced: Set<string>
@@ -106,7 +106,7 @@ export class Ledger {
     return this.#own.get(ownKeyOf(receipt)) === receipt
   }
 
-  /** A receipt without trails ends the one before it, unless it announces the reader. */
+  /** A receipt without trails withdraws the previous one, unless it announces the reader. */
   handleOwn(receipt: Receipt): void {
     if (receipt.trails.length === 0 && receipt.origin !== NO_ORIGIN)
       this.#own.delete(ownKeyOf(receipt))
@@ -120,7 +120,7 @@ export class Ledger {
     else if (this.losses.handleKeeper(key, uuid)) this.#saveLater(true)
   }
 
-  /** A keeper remembers what is gone. @returns whether there was something. */
+  /** Records, on a keeper, the entries that are declared gone. @returns whether there were any. */
   handleHave({ logs }: Have): boolean {
     const isNews = logs.filter((log) => this.losses.handleLog(log)).length > 0
     if (isNews) this.#saveLater(false)
@@ -132,7 +132,7 @@ export class Ledger {
     const { origin, reader, name, isForgotten } = receipt
     if (isForgotten && reader === '') return this.forget(name)
     const isBare = origin !== NO_ORIGIN && receipt.trails.length === 0
-    // Of a former name, only the word counts that it is given up (feeds.md 9.5).
+    // From a receipt for a former name, accept only that the reader is forgotten (feeds.md 9.5).
     if (isForgotten && isBare && this.#authority.rights.isEnforced) {
       return this.#retire(this.receipts.of(origin).filter((it) => it.reader === reader))
     }
@@ -140,7 +140,7 @@ export class Ledger {
     const own = this.#own.get(ownKeyOf(receipt))
     if (!isHeld || (own !== undefined && !own.isForgotten)) return false
     const known = this.receipts.of(origin, name).find((it) => it.reader === reader)
-    // A reader announces itself at each meeting, which must not wear the card.
+    // A reader announces itself on every connection. Saving that each time would wear out an SD card.
     if (origin === NO_ORIGIN && known && !known.isForgotten === !isForgotten) return false
     if (!this.#put(receipt, isCarried)) return false
     this.#saveLater(known === undefined || isForgotten === true)
@@ -216,7 +216,7 @@ export class Ledger {
     return results.includes(true)
   }
 
-  /** The receipts for copies protect no entry. */
+  /** Reports an evicted receipt only for own logs, because receipts do not protect copies from deletion. */
   #handleDrop({ name, origin }: Receipt): void {
     const isForOwn = this.#store.logs().some((log) => log.isOwn && log.origin === origin)
     if (isForOwn) this.#reports.handleDroppedReader(name)

@@ -6,7 +6,7 @@ import { closeAfter, type Disk, type DiskFile, isMissing, type Lyre } from '../k
 import { RecentLines } from './recent-lines.ts'
 
 const LINE_FEED = 0x0a
-/** In a folder without a mark, a series can have any number below this one. Each date with eight digits is above it. */
+/** Without a `.used` file, only files numbered below this can be ours. That excludes files named by an eight-digit date. */
 const UNMARKED_MAX = 1_000_000
 
 interface LineFile {
@@ -40,7 +40,7 @@ export class LineFiles {
     return this.#used
   }
 
-  /** The number of the last file that has made room. */
+  /** The number of the last file that was deleted to free space. */
   get deletedUpTo(): number {
     return this.#deletedUpTo
   }
@@ -96,7 +96,7 @@ export class LineFiles {
   }
 
   /**
-   * Resolves when the lines are on the disk, with one sync for each file. The oldest files make room.
+   * Resolves when the lines are on the disk, with one fsync for each file. Deletes the oldest files to stay within `bytesMax`.
    * @returns for each line, the number of its file.
    */
   async append(
@@ -166,7 +166,7 @@ export class LineFiles {
     return count
   }
 
-  /** @param content is in the file before that has its name, so no copy can miss it. */
+  /** Starts the next file. @param content appears with it by atomic rename, so a copy of the file cannot miss it. */
   async #begin(content?: Uint8Array): Promise<void> {
     const disk = this.#disk
     let number = this.#used + 1
@@ -185,7 +185,7 @@ export class LineFiles {
     this.#files.push({ number, bytes: content?.length ?? 0 })
   }
 
-  /** Also syncs the names in the folder. */
+  /** Records the highest number in a `.used` file, and fsyncs the folder. */
   async #mark(number: number, marked: readonly number[]): Promise<void> {
     const pathOf = (each: number) =>
       this.#disk.path.join(this.#folder, `.${this.#stemOf(each)}.used`)

@@ -19,10 +19,10 @@ import type { Authority } from './authority.ts'
 import type { FeedBase } from './feed-base.ts'
 import type { Reports } from './reports.ts'
 
-/** The header of a whisper, the mark of the channel and the flags of a part. */
+/** Room for the header of a whisper, the channel prefix and the flags of a part. */
 const HEADER_BYTES_MAX = 512
 const PART_BYTES_MAX = 65_536
-/** More parts than this do not wait here for a peer that reads slowly. The node takes them, and drops the peer at its limit. */
+/** The most parts queued here for a slow peer. The rest goes to the node's send queue, which drops the peer at its limit. */
 const WAITING_PARTS_MAX = 4_096
 
 /** A node in the feed, and what it does there. */
@@ -35,7 +35,7 @@ export interface Member extends Pick<Hello, 'isReader' | 'isKeeper'> {
   readonly isTransient: boolean
 }
 
-/** What the links tell their feed. A member has said HELLO. */
+/** The callbacks from the links to their feed. A member is a node that has sent HELLO. */
 export interface LinkHandlers {
   readonly message: (member: Member, message: FeedMessage) => void
   readonly exit: (uuid: Uuid) => void
@@ -51,7 +51,7 @@ interface Link {
 }
 
 /**
- * What names a node over its restarts: its name, unless that is only the beginning of its uuid. Then it is its stable id, behind the
+ * Identifies a node across restarts: its name, unless that is only the beginning of its uuid. Then it is its stable id, after the
  * prefix that a list of devices has given to the name.
  */
 export function keyOf({ uuid, name, headers }: Pick<Peer, 'uuid' | 'name' | 'headers'>): string {
@@ -140,7 +140,7 @@ export class Links {
     for (const { uuid, isKeeper } of this.members) if (isPuller || isKeeper) this.#greet(uuid)
   }
 
-  /** Whether a message would leave soon. Large messages wait for this. */
+  /** False while there is backpressure from the peer. Large messages wait until it is true. */
   isFree(uuid: Uuid): boolean {
     return uuid === this.#self.uuid || (this.#links.has(uuid) && !this.#slowPeers.isAwaited(uuid))
   }

@@ -11,7 +11,7 @@ import { Reports } from './reports.ts'
 import { openStore } from './store/store.ts'
 import type { Feed, FeedOptions } from './types.ts'
 
-/** Each has a scope as soon as its node is started. */
+/** The open feeds of each node, by name. A feed gets its scope once the node has started. */
 const openNamesOf = perNode(() => new Map<string, Scope | undefined>())
 
 /** See `openFeed()`. */
@@ -23,7 +23,7 @@ export async function openFeedWith<Value, Input>(
 ): Promise<Feed<Value, Input>> {
   const settings = settingsOf(lyre, name, options)
   const names = openNamesOf(lyre)
-  // A stop with little time does not wait until the store is closed.
+  // A stop() with a short deadline may have returned before the store was closed.
   const former = names.get(name)
   if (former?.isClosed) await former.undone()
   if (names.has(name)) {

@@ -27,12 +27,12 @@ import type { AppendOptions, FeedOptions, ReadOptions } from './types.ts'
 
 const NAME_BYTES_MAX = 128
 const BYTES_MIN = 65_536
-/** The least that carries the shortest part, with the headers of a whisper and a channel. */
+/** The lowest node limits that fit the smallest part, with the headers of a whisper and a channel. */
 const MESSAGE_BYTES_MIN = 1_024
 const MESSAGE_FRAMES_MIN = 3
 const ID = /^([\da-f]{16})-([1-9]\d{0,14})(?:@(.+))?$/s
 
-/** The options of a feed, with their defaults. The store has those of the limits. */
+/** The options of a feed, with their defaults. The store supplies the defaults of the limits. */
 export interface FeedSettings extends GivenLimits {
   readonly syncMs: number
   readonly keeper: boolean
@@ -128,7 +128,7 @@ export function entryOf(lyre: Lyre, given: unknown, options: AppendOptions): Ent
   if (expires) checkNumber('expiresMs', expiresMs, { min: 1 })
   let value: Uint8Array
   try {
-    // The first byte is the kind of a live value.
+    // Drop the first byte, which is the type tag of a live value.
     value = encodeValueOrThrow(given).subarray(1)
   } catch (cause) {
     const rule = 'an entry has to be a Uint8Array, or data that JSON can hold'

@@ -15,7 +15,7 @@ import type { FeedContext } from './context.ts'
 import { loadState } from './store/journal.ts'
 import type { Store } from './store/types.ts'
 
-/** How much work a power cut can repeat. */
+/** The delay before the position is saved, which bounds the work that is repeated after a power cut. */
 const SAVE_MS = 5_000
 
 /** The position of the reader of one feed, over all its calls of read(). */
@@ -64,7 +64,7 @@ export class PositionFile {
     if (this.bookmark.parts[0]?.position.isChanged) this.#alarm.within(SAVE_MS)
   }
 
-  /** Something has changed that concerns all receipts. */
+  /** Saves the position and reissues all receipts, after a change that affects all of them. */
   saveAll(): void {
     this.#isRenewed = true
     void this.save()
@@ -121,7 +121,7 @@ export class PositionFile {
     return { reader, name: key === links.self.key ? links.self.name : key }
   }
 
-  /** The receipts that have changed, or all. Former names of the folder will not return (feeds.md 7.7). */
+  /** The receipts that have changed, or all. Those of the folder's former names are marked as forgotten (feeds.md 7.7). */
   #takeReceipts(isAll: boolean): Receipt[] {
     const { bookmark } = this
     const isTransient = this.#context.settings.memory

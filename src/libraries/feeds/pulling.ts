@@ -10,7 +10,7 @@ import type { Member } from './links.ts'
 
 const IDS = 2 ** 40
 
-/** A puller at work. Its instants are those of uptime(), because entries also age while the machine sleeps. */
+/** Drives a `Puller`. It uses uptime() as its clock, because entries also age while the machine sleeps. */
 export class Pulling {
   readonly puller: Puller
   /** Called before the puller gets a HAVE. */

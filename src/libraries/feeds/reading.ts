@@ -26,7 +26,7 @@ import { Pulling } from './pulling.ts'
 import { Seeking } from './seeking.ts'
 import type { FeedEntry, FeedGap } from './types.ts'
 
-/** A handler that blocks, such as one that syncs a file, would hold up heartbeats, signals and saving for a whole backlog. */
+/** Yield to the event loop this often, or a blocking handler would starve heartbeats, signals and saving for a whole backlog. */
 const TURN_MS = 20
 /** How long holders have to find the entry `from` on their disks, once all nodes have answered. */
 const SEEK_MS = 10_000
@@ -34,7 +34,7 @@ const SEEK_MS = 10_000
 const BUSY_MS = 100
 const TRANSIENT_MAX = 1_024
 
-/** What a reading calls. What they throw ends it. */
+/** The callbacks of one read(). An error that they throw ends it. */
 export interface ReadingHandlers {
   readonly entry: (entry: FeedEntry) => unknown
   readonly gap: (gap: FeedGap) => void
@@ -63,7 +63,7 @@ export class Reading {
   #synced: Synced | undefined
   #turnEndsAt = 0
   #handledAt: number
-  /** Stands for the call of the handler that has not finished. */
+  /** A token for the handler call in progress. */
   #running: object | undefined
 
   constructor(
@@ -113,7 +113,7 @@ export class Reading {
     return this.#running !== undefined
   }
 
-  /** Whether the caller is the running handler, or something that it has begun. */
+  /** Whether the caller runs in the async context of the current handler call. */
   get isCalling(): boolean {
     return this.isHandling && this.#calls.getStore() === this.#running
   }
@@ -195,7 +195,7 @@ export class Reading {
     const { cause } = gap
     const former = finishedIn(this.#bookmark.formerTrailsOf(origin), remote.marks)
     const seenCount = countOf(intersect(intersect([gap], remote.unread), former))
-    // Nothing tells which of those entries were for the present name, so a loss counts as one.
+    // It is unknown which of those entries were addressed to the current name, so together they count as one loss.
     const count = gap.count - seenCount + Number(seenCount > 0 && this.#bookmark.hasSkippedOwn)
     if (count > 0) this.#handlers.gap({ writer, count, cause })
     await bulkOf(this.#handlers.entry)?.([])
@@ -206,14 +206,14 @@ export class Reading {
     this.#file?.saveSoon()
   }
 
-  /** @returns false if the rest no longer counts. */
+  /** @returns false if the list of devices no longer allows the rest of the delivery. */
   async #read(delivery: Arrival): Promise<boolean> {
     const { remote, measuredAt } = delivery
     const { clock, links, reports } = this.#context
     const { origin } = remote.log
     const formerTrails = this.#bookmark.formerTrailsOf(origin)
     const inBulk = await this.#passInBulk(delivery, formerTrails)
-    // uptime() asks the system each time, so only entries that can expire get it.
+    // uptime() queries the system each time, so it is called per entry only if the entry can expire.
     const offsetMs = clock.uptime() - clock.now()
     for (const { mark, marks, batches } of runsOf(delivery)) {
       const finish = this.#position.open(origin, marks, mark)
@@ -254,7 +254,7 @@ export class Reading {
         }
       }
     }
-    // The files of saveFeed() show repeats only until somebody moves them away.
+    // Save now, because saveFeed() can deduplicate against its files only until somebody moves them away.
     if (inBulk !== undefined) await this.#file?.save([...inBulk.values()].some(({ to }) => to))
     return true
   }

@@ -1,4 +1,4 @@
-// The lines that were lately appended to files. A move to another disk copies a file and then deletes it, and misses the lines between.
+// Buffers recently appended lines. Moving a file to another disk copies and then deletes it, which loses the lines appended in between.
 // Spec: storage.md.
 
 import type { DiskFile } from '../kit.ts'
@@ -38,7 +38,7 @@ export class RecentLines {
     if (this.#files.size > FILES_MAX) await this.forget(this.#files.keys().next().value as number)
   }
 
-  /** The recent lines of each file that somebody has deleted or cut since the last call. */
+  /** The recent lines of each file that was deleted or truncated since the last call. */
   async takeLost(): Promise<Uint8Array[][]> {
     const lost: Uint8Array[][] = []
     for (const [number, file] of [...this.#files]) {

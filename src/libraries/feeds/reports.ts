@@ -15,7 +15,7 @@ import type { FeedGap, FeedStatus } from './types.ts'
 const FULL_CHECK_MS = 5_000
 const DAY_MS = 86_400_000
 
-/** What a feed tells its node. */
+/** Reports the problems and metrics of a feed to its node. */
 export class Reports {
   readonly entries = { appended: 0, read: 0, kept: 0, expired: 0, missed: 0 }
   readonly feed: string
@@ -45,18 +45,18 @@ export class Reports {
     )
   }
 
-  /** The disk has refused something for which no caller waits. */
+  /** A background disk operation has failed, and there is no caller to get the error. */
   handleFailure(action: string, error: unknown): void {
     const text = `the feed ${this.feed} cannot ${action}, and will try again: ${(error as Error).message}`
     this.#scope.raise('feed-unwritten', text, { subject: this.feed, topic: action })
   }
 
-  /** The disk has done what it may have refused before. */
+  /** A disk operation has succeeded, which clears an earlier failure of it. */
   handleSuccess(action: string): void {
     this.#scope.settle('feed-unwritten', action)
   }
 
-  /** The caller of append() gets its error, but may only log it. */
+  /** Also reports a failed append() as a problem, because its caller might only log the error. */
   async watchAppend<Result>(appending: Promise<Result>): Promise<Result> {
     this.#appends.begin()
     try {

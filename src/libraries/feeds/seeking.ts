@@ -15,11 +15,11 @@ import type { ReadSettings } from './options.ts'
 export class Seeking {
   /** The entry that the puller has to find. */
   sought: Sought | undefined
-  /** The reader passes entries from before this uptime (feeds.md 4.9). */
+  /** The reader skips entries from before this uptime (feeds.md 4.9). */
   readonly startAt: number
   readonly #position: Position
   readonly #clock: NodeClock
-  /** Until this uptime, holders tell what was gone before the start. */
+  /** Until this uptime, a log that is first announced as empty counts as older than the start. */
   readonly #listensUntil: number
   /** The logs that holders have described until then. */
   readonly #seen = new Set<string>()
@@ -53,7 +53,7 @@ export class Seeking {
     this.startAt = holds ? start.uptime : Number.NEGATIVE_INFINITY
   }
 
-  /** A log without entries has no age to show. If it is empty from the start, its numbers are old (feeds.md 4.9). */
+  /** An empty log has no age to compare. If it is empty when first seen, its numbers count as older than the start (feeds.md 4.9). */
   handleHave({ logs }: Have): void {
     if (this.#listensUntil === 0 || this.#clock.uptime() > this.#listensUntil) return
     for (const { id, origin, marks, ranges } of logs) {

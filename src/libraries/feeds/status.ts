@@ -22,7 +22,7 @@ import {
 import type { FeedContext } from './context.ts'
 import type { FeedStatus, PeerFeedStatus } from './types.ts'
 
-/** Only its members get the statuses, so that they cost no traffic while no node looks. */
+/** Statuses go only to the members of this group, so they cause no traffic while no node lists feeds. */
 const GROUP = 'lyre/feeds'
 const PUBLISH_MS = 1_000
 /** How many readers a status has, and how many of them its live value has. */

@@ -44,7 +44,7 @@ export interface ReadOptions {
   /** Ends the call. */
   readonly signal?: AbortSignal | undefined
   /**
-   * Moves the position first. `start` reads all entries again. `now` passes those that were appended before the call. The id of an
+   * Moves the position first. `start` reads all entries again. `now` skips those that were appended before the call. The id of an
    * entry goes back or forward to it, and leaves the position with other writers as it is. Default: the saved position.
    */
   readonly from?: string | undefined

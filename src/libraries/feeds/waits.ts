@@ -1,4 +1,5 @@
-// The pending calls of fetched() and delivered(). A change polls only those that it decides, so that many waits cost no more each.
+// The pending calls of fetched() and delivered(). A change polls only the affected ones, so the cost per call does not grow with their
+// number.
 
 import { NEVER } from '../../../protocol/base/time.ts'
 import { Awaited } from '../../../protocol/feeds/awaited.ts'
@@ -8,7 +9,7 @@ import { Alarm, type NodeClock, Waiters } from '../kit.ts'
 /** One call. Its settle() polls it. */
 export type Wait = Waiters
 
-/** All waits of a feed. One wait among those of the feed stands for them: it sees each change, and the end of the feed. */
+/** All waits of a feed. A single proxy among the feed's own waiters notifies them of each change, and of the close. */
 export class Waits {
   readonly #clock: NodeClock
   readonly #ofFeed: Waiters
@@ -55,22 +56,22 @@ export class Waits {
   }
 }
 
-/** Where a wait stands: at a number of a log, for the reader `to` or for any. */
+/** The target of a wait: a number of a log, for the reader `to` or for any. */
 export interface Place {
   readonly logId: string
   readonly to: string | undefined
   readonly number: number
 }
 
-/** The waits for one log and one `to`. */
+/** The group of waits that share one log and one `to`. */
 export interface Line<Extra> {
   readonly to: string | undefined
   readonly awaited: Awaited<Wait>
-  /** For the owner. */
+  /** Data that the owner of the `Lines` attaches to this group. */
   extra?: Extra
 }
 
-/** Waits by their places. */
+/** Indexes waits by log, `to` and number. */
 export class Lines<Extra = never> {
   readonly #byLog = new Map<string, Map<string | undefined, Line<Extra>>>()
   readonly #places = new Map<Wait, Place>()

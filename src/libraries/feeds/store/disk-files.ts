@@ -8,7 +8,7 @@ import type { Files } from './files.ts'
 
 /** So many segments stay open for writing. */
 const OPEN_MAX = 4
-/** In a burst, a look at the file for each append would cost a tenth of the rate. */
+/** The minimum time between two stat() checks of a file. One for each append would cost a tenth of the throughput in a burst. */
 const LOOK_MS = 20
 /** The errors of a disk that has no folder for feeds, and cannot create one now. */
 const UNWRITABLE: readonly unknown[] = ['EROFS', 'ENOSPC', 'EDQUOT']
@@ -26,12 +26,12 @@ export class DiskFiles implements Files {
   #isFolderSynced = false
   /** The least recently written file comes first. */
   readonly #open = new Map<string, DiskFile>()
-  /** Files that may have the rest of a failed write, and the offset at which it begins. */
+  /** Files that may end with a partial write, and the offset at which it begins. */
   readonly #spoiled = new Map<string, number>()
-  /** Files whose names are synced. */
+  /** Files whose directory entries are fsynced. */
   readonly #named = new Set<string>()
   #seen: { name: string; at: number } | undefined
-  /** Pullers at the tip ask for these bytes next. */
+  /** Caches the last write, because pullers at the tip request these bytes next. */
   #latest: { name: string; offset: number; bytes: Uint8Array } | undefined
 
   /** @param onLoss called when somebody has moved or deleted the folder. */
@@ -84,7 +84,7 @@ export class DiskFiles implements Files {
   }
 
   async append(name: string, offset: number, bytes: Uint8Array): Promise<void> {
-    // The file of a log that could not begin would be a needless log at the next opening.
+    // Remove files whose first write failed, or the next opening would find needless logs.
     for (const [other, at] of this.#spoiled) if (at === 0 && offset === 0) await this.remove(other)
     const known = this.#open.get(name)
     const file = known ?? (await this.#openSegment(name))
@@ -107,7 +107,7 @@ export class DiskFiles implements Files {
     this.#named.add(name)
     this.#latest = { name, offset, bytes }
     if (!(await isUnlinked)) return
-    // The names of a copy may not be synced.
+    // The file may have been replaced by a copy whose directory entries are not fsynced.
     this.#isFolderSynced = false
     this.#named.clear()
     await this.#closeFile(name)
@@ -143,7 +143,7 @@ export class DiskFiles implements Files {
     for (const name of [...this.#open.keys()]) await this.#closeFile(name)
   }
 
-  /** An open file takes bytes also after somebody has deleted it, or replaced it by a copy. */
+  /** Writes to an open file still succeed after it was deleted or replaced by a copy, so this compares inodes. */
   async #isUnlinked(name: string, file: DiskFile): Promise<boolean> {
     const now = this.#lyre.clock.now()
     if (name === this.#seen?.name && now < this.#seen.at + LOOK_MS) return false
@@ -180,7 +180,7 @@ export class DiskFiles implements Files {
   async #createFolder(): Promise<void> {
     const { disk } = this.#lyre
     const folder = await this.#findFolder()
-    // With a look before mkdir(), the folder could go unnoticed between the two calls.
+    // Call mkdir() without a stat() first, or a deletion between the two calls would go unnoticed.
     const code = await disk.mkdir(folder).then(ignore, codeOf)
     if (this.#hasSeenFolder && (code === undefined || code === 'ENOENT')) this.#onLoss()
     if (code !== undefined && code !== 'EEXIST') await disk.mkdir(folder, { recursive: true })
@@ -199,7 +199,7 @@ export class DiskFiles implements Files {
 
 /**
  * Reads block by block, and leaves out the blocks that a worn card cannot read. The checksums then find them as damage.
- * @returns false if the disk fails as a whole, which may pass.
+ * @returns false if the whole disk fails, which may be temporary.
  */
 async function salvage(file: DiskFile, bytes: Uint8Array, start: number): Promise<boolean> {
   const endOf = (at: number) =>

@@ -21,7 +21,7 @@ export interface Files {
   close(): Promise<void>
 }
 
-/** Creates files that end with their object. */
+/** Creates in-memory files, which last only as long as the returned object. */
 export function createMemoryFiles(): Files {
   const files = new Map<string, Writer>()
   return {

@@ -1,4 +1,4 @@
-// Gathers the appends and copies that wait, so that they share writes and syncs, and numbers own entries.
+// Group commit: batches pending appends and copies so that they share writes and fsyncs. It also numbers own entries.
 
 import { type Batch, type Entry, markOf } from '../../../../protocol/feeds/batch.ts'
 import {
@@ -40,7 +40,7 @@ export class Intake {
   readonly #entries: Entry[] = []
   /** One for each entry. */
   readonly #appenders: Waiter<Id>[] = []
-  /** By origin, in the order of their turns. */
+  /** By origin, in round-robin order. */
   readonly #copies = new Map<string, Copy[]>()
   /** Undefined before the first append, and after a failed one. */
   #epoch: Pick<Batch, 'epoch' | 'epochFirst' | 'parent'> | undefined
@@ -100,7 +100,7 @@ export class Intake {
       for (const [index, { resolve }] of appenders.entries())
         resolve({ epoch, number: first + index })
     } catch (error) {
-      // The entries may have reached the disk, and a copy of it. So their ids are never given again.
+      // The entries may have reached the disk, or a copy of it, so a new epoch keeps their ids from being reused.
       this.#epoch = undefined
       for (const { reject } of appenders) reject(error)
     }

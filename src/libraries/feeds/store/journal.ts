@@ -1,4 +1,4 @@
-// A small state in two files that are overwritten in turns, so that one of them is always whole. storage.md, section 6.
+// A small state in two files that are overwritten alternately, so that one always survives a torn write. storage.md, section 6.
 
 import { NO_BYTES } from '../../../../protocol/base/bytes.ts'
 import { WireError } from '../../../../protocol/base/errors.ts'
@@ -8,7 +8,7 @@ import { SerialQueue, UsageError } from '../../kit.ts'
 import type { Files } from './files.ts'
 import type { Journal, StoreProblem } from './types.ts'
 
-/** The journals whose loss costs or repeats entries. */
+/** Losing these journals loses or repeats entries, so each gets a witness: an empty file that proves it had a state. */
 const WITNESSED: readonly string[] = ['settings', 'position']
 
 /** What a journal needs from its store. */
@@ -25,7 +25,7 @@ export interface JournalContext {
 export class FileJournal implements Journal {
   /** How many of its two files were damaged when they were last read. */
   damagedCount = 0
-  /** Whether it has had a state, and no file had one when they were last read. */
+  /** Whether a state was once saved, but neither file had a valid one at the last read. */
   isLost = false
   readonly #name: string
   readonly #context: JournalContext

@@ -11,7 +11,7 @@ import { type FileJournal, loadState } from './journal.ts'
 import type { GivenLimits } from './types.ts'
 
 const NONE: SavedLimits = { bytesMax: 0, keepMs: 0, keepsUnread: false, fullBytes: 0 }
-/** Lost limits may have protected unread entries. */
+/** The fallback if the saved limits are lost. It keeps unread entries, because those limits may have protected them. */
 const LOST: SavedLimits = { ...NONE, keepsUnread: true }
 
 /** What a store may hold. */

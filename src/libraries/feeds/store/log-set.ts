@@ -1,4 +1,4 @@
-// The logs of a store, and the deletions that keep them within its limits. Callers let one change end before they begin the next.
+// The logs of a store, and the deletions that keep them within its limits. Callers must serialize changes.
 
 import { ageAt } from '../../../../protocol/feeds/ages.ts'
 import type { Batch } from '../../../../protocol/feeds/batch.ts'
@@ -63,7 +63,7 @@ export class LogSet {
     await this.trim(bytesMax - Math.min(bytes, segmentBytes()), known)
     const isFull = (): boolean =>
       source.isOwn && limits.keepsUnread && this.#charge + bytes > bytesMax && this.isPinned
-    // An entry can be larger than a segment, and copies may still have to give way.
+    // An entry can be larger than a segment, and there may still be copies to evict.
     if (isFull()) await this.trim(bytesMax - bytes, known)
     if (isFull()) {
       throw new FeedFullError(
@@ -84,14 +84,14 @@ export class LogSet {
 
   /** Writes and syncs the bytes of a log that wait. */
   async flush(log: Log): Promise<void> {
-    // It may have ended to make room for another.
+    // The log may have been evicted to make room for another.
     if (this.#logs.includes(log)) await this.#withRoom(log, 0, () => log.flush())
   }
 
   /**
    * Deletes segments until the logs take at most so many bytes.
-   * @param spared a log that must not end.
-   * @param mayLose whether a log may lose entries up to a number, by ending or by shrinking.
+   * @param spared a log that must not be deleted entirely.
+   * @param mayLose whether a log may lose entries up to a number, with its oldest segment or entirely.
    */
   async trim(
     bytesMax: number,
@@ -157,7 +157,7 @@ export class LogSet {
       const restOf = (victim: Log, isWhole: boolean) =>
         this.#charge - (isWhole ? victim.charge : (victim.segments[0] as Segment).size)
       const mayLose = (victim: Log, last: number, isWhole: boolean) =>
-        // A last segment gives way only to a header, for which there is no room.
+        // Deleting a log's last segment means writing a header first, and the disk has no room for that.
         (isWhole || victim.segments.length > 1) &&
         (restOf(victim, isWhole) >= floor || this.#countUnread(victim, last) === 0)
       const bytesMax = bytesOnFullDisk(before, bytes + log.unsyncedBytes)

@@ -1,4 +1,4 @@
-// One log: its segments and marks, and the changes of its files. Callers let one change end before they begin the next.
+// One log: its segments and marks, and the changes of its files. Callers must serialize changes.
 
 import { concatenate, Writer } from '../../../../protocol/base/bytes.ts'
 import { ageAt, type Stamp, type StampedAge } from '../../../../protocol/feeds/ages.ts'
@@ -20,7 +20,7 @@ import type { LogSummary, StoreOptions } from './types.ts'
 
 /** The most holes that a log remembers. A read finds the others again. */
 const HOLES_MAX = 32
-/** Each puller goes on where its last read ended, and one at the tip goes on with a recent batch. */
+/** How many file offsets are cached. A puller resumes where its last read ended, or at a recent batch if it is at the tip. */
 const PLACES_MAX = 32
 
 /** What the logs of a store share. */
@@ -74,12 +74,12 @@ export class Log implements Usage {
   /** In the order of their discovery. */
   #holes: readonly Range[]
   #places: Place[] = []
-  /** The end of the last segment, as far as it is not in the file. */
+  /** Write buffer: the end of the last segment that is not in the file yet. */
   #unsynced = new Writer()
-  /** Bytes may wait only after a write has succeeded, so that append() rejects on a disk that is full or read-only. */
+  /** Buffering starts only after a successful write, so that append() rejects on a disk that is full or read-only. */
   #isWritable = false
   /**
-   * Whether the last segment takes no more records. Its torn end may be a bad block, or readable another time. Or a failed attempt
+   * Whether the next write must start a new segment. A torn end may be a bad block, or readable later. Or a failed attempt
    * has left the file of the next segment, which would hide later numbers in this one.
    */
   #isRolling: boolean
@@ -176,7 +176,7 @@ export class Log implements Usage {
     this.#summary = undefined
   }
 
-  /** Writes and syncs the bytes that wait. After a failure they go on waiting. */
+  /** Writes and fsyncs the buffered bytes. After a failure they stay buffered. */
   async flush(): Promise<void> {
     if (this.#unsynced.size > 0) await this.#write([], false, false)
   }
@@ -192,7 +192,7 @@ export class Log implements Usage {
     while (this.segments.length > 0) await this.#removeOldest()
   }
 
-  /** The bytes of a segment, with those that wait. There are fewer if the file was cut. */
+  /** The bytes of a segment, including buffered ones. There are fewer if the file was truncated. */
   async bytesOf(segment: Segment, start: number, end: number): Promise<Uint8Array> {
     const { files } = this.#context
     const file = this.fileOf(segment.first)
@@ -260,7 +260,7 @@ export class Log implements Usage {
       await this.#context.files.append(file, segment.size - size, all)
       this.#isWritable = true
       this.#isRolling = false
-      // Reads may still have views of the former one.
+      // Allocate a new buffer, because reads may still hold views of the old one.
       if (size > 0) this.#unsynced = new Writer()
     }
     if (isNew) this.segments.push(segment)
@@ -276,7 +276,7 @@ export class Log implements Usage {
   }
 
   async #removeOldest(): Promise<void> {
-    // A read that misses the file of a listed segment reports damage.
+    // Unlist the segment first, because a read reports damage if the file of a listed segment is missing.
     const oldest = this.segments.shift() as Segment
     this.#count(oldest.size, 0)
     try {

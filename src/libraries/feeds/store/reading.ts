@@ -28,7 +28,7 @@ interface Found {
 /** The whole records of a segment from an offset on, a piece at a time. */
 async function* piecesOf(log: Log, segment: Segment, start: number): AsyncIterable<Found[]> {
   const { size } = segment
-  // An end that seemed torn can be whole at a later time, but the next segment has its numbers.
+  // An end that seemed torn may become readable later. Ignore it, because the next segment has reused its numbers.
   const limit = log.endOf(segment)
   const file = log.fileOf(segment.first)
   for (let length = PIECE_BYTES; start < size; ) {

@@ -64,12 +64,12 @@ async function recoverLog(
     for (const hole of damaged) reportHole(context, fileOf(last), known.writer, hole)
     return { ...identity, ...known, damaged, segments, isTorn: end < last.size }
   }
-  // A disk that refuses this is asked again at the next opening.
+  // If the removal fails, the next opening tries again.
   for (const segment of segments) await files.remove(fileOf(segment)).catch(() => {})
   return undefined
 }
 
-/** What a log knows after the last of these segments, the holes in that one, and where its last record ends. @param limit the first number of the next segment. */
+/** Returns the log's state, and the holes and valid length of its last segment. @param limit the first number of the next segment. */
 async function replay(
   context: LogContext,
   identity: Identity,

@@ -22,7 +22,7 @@ import type { Excerpt, GivenLimits, LogSummary, Store, StoreOptions } from './ty
 
 /** A sync that failed is tried again after this time, or after `syncMs` if that is longer. */
 const RETRY_MS = 5_000
-/** The bounds of the time between two looks at the ages of segments. */
+/** The bounds of the interval at which segments are checked for expiry. */
 const [EXPIRY_MS_MIN, EXPIRY_MS_MAX] = [100, 300_000]
 
 /**
@@ -71,7 +71,7 @@ class FileStore implements Store {
     const files = options.memory
       ? createMemoryFiles()
       : new DiskFiles(lyre, name, () => this.#limits.handleLoss())
-    // The owners of these journals judge their damage, and their failures must not fail a sync.
+    // Limits and Tips handle damage to these journals themselves, and a failure to save them must not fail a sync.
     const quiet = { files, checkOpen() {}, syncLater() {}, onProblem() {} }
     this.#limits = new Limits(new FileJournal('settings', quiet))
     this.#context = {
@@ -216,7 +216,7 @@ class FileStore implements Store {
     })
   }
 
-  /** Callers whose appends have just resolved get the time to append again, so that they share the next sync. */
+  /** Defers the write, so that callers whose appends have just resolved can append again and share the next fsync. */
   #stepSoon(): void {
     if (this.#isStepDue) return
     this.#isStepDue = true
@@ -246,7 +246,7 @@ class FileStore implements Store {
       while (!this.#intake.isEmpty) await this.#intake.step()
       this.#syncAlarm.clear()
       const errors: unknown[] = []
-      // Journals come first, so that their dates reach the disk with the sizes of the segments.
+      // Journals come first, so that their file timestamps reach the disk together with the sizes of the segments.
       const note = (error: unknown) => errors.push(error)
       for (const journal of this.#journals.values()) await journal.flush().catch(note)
       for (const log of this.#logSet.logs) await this.#logSet.flush(log).catch(note)

@@ -33,7 +33,7 @@ export class Tips {
       const text = `${this.#context.files.pathOf('')} lacks the newest copies of ${shortened.length} writers; only other nodes can still have them`
       this.#context.onProblem({ kind: 'damage', text })
     }
-    // Retention may end a copy from now on.
+    // Clear the saved tips of copies, because retention may delete those logs from now on.
     await this.#save([])
     const [own] = saved.own
     if (own === undefined) return states

@@ -4,17 +4,17 @@ import type { Batch, Entry } from '../../../../protocol/feeds/batch.ts'
 import type { Mark } from '../../../../protocol/feeds/marks.ts'
 import type { Range } from '../../../../protocol/feeds/ranges.ts'
 
-/** Something that the store got over, and that the user should hear of. */
+/** A problem that the store survived, but that the user should know about. */
 export type StoreProblem =
   /** Bytes of a file are wrong. */
   | { readonly kind: 'damage'; readonly text: string }
   /** A call has failed for which no caller waits, such as a later sync. */
   | { readonly kind: 'disk'; readonly text: string; readonly action: string }
-  /** It has worked again. */
+  /** An action that failed before has succeeded. */
   | { readonly kind: 'mended'; readonly action: string }
   /** The disk is full, and the store has deleted entries to make room. */
   | { readonly kind: 'shrunk'; readonly bytes: number }
-  /** A log with unread entries has ended as a whole, so no reader will get a gap for them. */
+  /** A log with unread entries was deleted entirely, so no reader will get a gap for them. */
   | { readonly kind: 'dropped'; readonly writer: string; readonly count: number }
 
 /** See `FeedOptions`. A limit that is not given stays as it is saved. */
@@ -80,9 +80,9 @@ export interface Excerpt {
 export interface Journal {
   /** The latest state that is whole. Undefined if there is none. */
   load(): Promise<Uint8Array | undefined>
-  /** Resolves when this state, or a later one, is synced. Each call writes to the card. Rejects with the error of the disk. */
+  /** Resolves when this state, or a later one, is synced. Each call writes to the disk. Rejects with the error of the disk. */
   save(state: Uint8Array): Promise<void>
-  /** Saves the state within `syncMs`, together with the entries, which spares the card. A failure goes to `onProblem`. */
+  /** Saves the state within `syncMs`, together with the entries, to reduce SD card wear. A failure goes to `onProblem`. */
   saveLater(state: Uint8Array): void
 }
 
@@ -90,7 +90,7 @@ export interface Journal {
 export interface Store {
   /** The limit that holds. */
   readonly bytesMax: number
-  /** The time of the folder, which goes on over restarts. See `Stamp`. */
+  /** The folder's monotonic clock, which continues across restarts. See `Stamp`. */
   readonly time: number
   /** Whether the oldest own entries have to stay, because they are unread. */
   readonly isPinned: boolean
