@@ -9,14 +9,14 @@ import { NEVER } from '../base/time.ts'
 const OTHER_ENDPOINTS_MAX = 7
 /** If beacons come only from other endpoints for this long, the peer has probably left its endpoint. */
 const ELSEWHERE_MS = 2_500
-/** A peer whose beacons come from elsewhere is doubted, but not again within this time. */
+/** Minimum time between two probes of a peer because its beacons come from another endpoint. */
 const ELSEWHERE_REST_MS = 30_000
 /** A peer is missing after this many dials that did not find it. */
 const ABSENT_MAX = 2
 
 /**
  * What happened at the endpoint of a peer. `failed`: a dial failed. `absent`: the machine answers, but the peer does not listen there.
- * `forgotten`: the peer does not know the contact. `taken`: another peer has the endpoint. `unanswered`: our connection brought no answer.
+ * `forgotten`: the peer does not know the session. `taken`: another peer has the endpoint. `unanswered`: our connection got no answer.
  * `moved`: the peer is known to be where it was reported last.
  */
 export type Outcome = 'failed' | 'absent' | 'forgotten' | 'taken' | 'unanswered' | 'moved'
@@ -30,7 +30,7 @@ export class AddressBook {
   #reporterHolder: string
   /** When the last beacon arrived from the endpoint that we dial. */
   #hereAt: number
-  /** When the peer was last doubted because its beacons come from another endpoint. */
+  /** When beacons from another endpoint last caused a probe of the peer. */
   #doubtedAt = -NEVER
   /** Where our last successful dial reached the peer. Empty if it has moved since. */
   #reached: string | undefined = undefined
@@ -38,10 +38,10 @@ export class AddressBook {
   #absentCount = 0
   /** When the first of them failed. */
   #absentAt = -NEVER
-  /** What happened to our dials while the peer could connect to us. `refused`: a firewall may say that nobody listens. */
+  /** How our dials failed while the peer could connect to us. `refused`: the refusals may come from a firewall, not a closed port. */
   #barrier: 'none' | 'unanswered' | 'refused' = 'none'
   #hasShared = false
-  /** Where the peer probably is after a move. A report on the same host counts more. */
+  /** The guessed endpoint of a peer that moved. A reported endpoint on the same host takes precedence. */
   #guessed: string | undefined = undefined
   /** The endpoint at which a node with the uuid of the peer did not know the contact, since our last link. */
   #denied: string | undefined = undefined
@@ -63,7 +63,7 @@ export class AddressBook {
     return this.#reportedBy
   }
 
-  /** The holder of that address, which shares limits (harmony.md 7.10). */
+  /** The key under which that address is counted for per-address limits; see holderOf() (harmony.md 7.10). */
   get reporterHolder(): string {
     return this.#reporterHolder
   }
@@ -73,7 +73,7 @@ export class AddressBook {
     return this.#barrier !== 'none'
   }
 
-  /** Whether our last link was the connection of the peer. */
+  /** Whether we last sent over a connection that the peer dialled. */
   get hasShared(): boolean {
     return this.#hasShared
   }
@@ -114,7 +114,7 @@ export class AddressBook {
   /**
    * A beacon has come from another endpoint.
    * @param heardAt when data of the peer last arrived.
-   * @returns whether to doubt that the peer is still at the endpoint to which we are connected.
+   * @returns whether to probe the peer, because it may have left the endpoint to which we are connected.
    */
   handleElsewhere(heardAt: number, now: number): boolean {
     const isQuiet = now - Math.max(heardAt, this.#hereAt) >= ELSEWHERE_MS
@@ -149,7 +149,7 @@ export class AddressBook {
 
   /**
    * The endpoint did not lead to the peer. Chooses the next one.
-   * @param isPresent whether the peer has entered. Such a peer is looked for a second time where it was absent, because that may end its contact.
+   * @param isPresent whether the peer has entered. If so, an `absent` endpoint is tried twice, because absence may end the session.
    * @returns whether the peer counts as absent.
    */
   handleOutcome(outcome: Outcome, now: number, { isPresent = false } = {}): boolean {
@@ -177,12 +177,12 @@ export class AddressBook {
     this.#hasShared = true
     this.#denied = undefined
     if (this.#absentCount > 0 && this.#reached === undefined) this.#barrier = 'refused'
-    // Not after a new connection: if both nodes did this each time, they would close all their connections.
+    // Not barred after a new connection: if both nodes then shared each new connection, they would close all their connections.
     else if (this.#barrier !== 'refused') this.#barrier = isNew ? 'none' : 'unanswered'
     this.#absentCount = 0
   }
 
-  /** While we send over the connection of the peer, its endpoint is one on the host that this comes from (harmony.md 5.15). */
+  /** While we send over the peer's connection, prefers an endpoint on the host that the connection comes from (harmony.md 5.15). */
   follow(now: number): void {
     const isHome = this.isReporters(this.#endpoint)
     if (isHome && this.#endpoint !== this.#guessed) return

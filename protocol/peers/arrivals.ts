@@ -1,5 +1,5 @@
-// Accepted connections whose peer is not known yet. Anybody can open them, so their number is limited and each has to send a
-// HELLO soon. Harmony closes those that this module names.
+// Pending inbound connections ("arrivals"), whose peer is not known yet. Anybody can open them, so their number is limited and each has to
+// send a HELLO soon. This module picks the ones to close, and Harmony closes them.
 // Spec: harmony.md 2.2, 5.14 and 7.4.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -23,7 +23,7 @@ export interface Visitor {
   readonly claim?: Claim | undefined
 }
 
-/** An accepted connection without a HELLO, or one that waits until its peer has been asked. */
+/** An accepted connection without a HELLO, or one that is held while the existing peer with its uuid is probed. */
 export interface Arrival extends Visitor {
   readonly connection: ConnectionId
   readonly deadline: number
@@ -33,7 +33,7 @@ export interface Arrival extends Visitor {
   hello: Hello | undefined
 }
 
-/** The token of a connection whose HELLO has not come. The next connection of its node can continue after it. */
+/** The session token of a connection whose HELLO has not arrived. The node's next connection can resume that session. */
 interface Unheard {
   readonly token: ContactToken
   /** Infinity while the connection exists. */
@@ -43,7 +43,7 @@ interface Unheard {
 /** How many messages may arrive before the HELLO. */
 const IGNORED_MAX = 64
 
-/** The accepted connections that wait for their HELLO or for their turn. */
+/** The accepted connections that wait for their HELLO or for the result of a probe. */
 export class Arrivals {
   readonly #arrivals = new Map<ConnectionId, Arrival>()
   readonly #places: FairSlots<ConnectionId>
@@ -97,8 +97,8 @@ export class Arrivals {
   }
 
   /**
-   * A connection ended before its HELLO came. Its node may have sent more than a HELLO already, so its next connection can continue
-   * this one until an instant.
+   * A connection ended before its HELLO arrived. Its node may have sent further messages already, so its next connection can resume the
+   * session until `until`.
    */
   interrupt(arrival: Arrival, until: number): void {
     this.remove(arrival)
@@ -115,7 +115,7 @@ export class Arrivals {
     return this.#unheard.get(uuid)?.token
   }
 
-  /** The connection with this token. If another one continues it, its node has given it up. */
+  /** The connection with this token. If another connection resumes its session, the node has abandoned this one. */
   withToken(token: ContactToken | undefined): Arrival | undefined {
     if (token === undefined) return undefined
     for (const arrival of this.#arrivals.values()) if (arrival.token === token) return arrival

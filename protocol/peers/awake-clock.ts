@@ -4,9 +4,9 @@
 
 import { NEVER } from '../base/time.ts'
 
-/** A node that is later than this for its regular check has slept. */
+/** If the regular check is more than this late, the node is assumed to have slept. */
 const LATE_MS = 1_000
-/** More than the error of adding two times, and less than anybody notices. */
+/** Larger than the floating-point error of adding two times, but too small to notice. */
 const ROUNDING_MS = 0.001
 
 /** Converts between the time of the caller and the time in which this node has run. */
@@ -17,7 +17,7 @@ export class AwakeClock {
   #wokeAt = -NEVER
 
   constructor() {
-    // A field that begins as a number is copied to the heap for each call that takes it (docs/adr/0007).
+    // If the field were initialized as a number, it would be boxed on the heap for each call that takes it (docs/adr/0007).
     this.now = 0
   }
 
@@ -48,7 +48,7 @@ export class AwakeClock {
     return now - dueAt <= LATE_MS ? now : dueAt
   }
 
-  /** The time of the caller at which this clock has reached an instant. */
+  /** Converts a time on this clock to the caller's clock. */
   toCaller(at: number): number {
     const callerAt = at + this.#sleptMs
     return callerAt - this.#sleptMs < at ? callerAt + ROUNDING_MS : callerAt

@@ -1,4 +1,4 @@
-// The pauses between the dials to one peer.
+// Exponential backoff with jitter for the dials to one peer.
 // Spec: harmony.md 2.8.
 
 import { NEVER } from '../base/time.ts'
@@ -10,7 +10,7 @@ const STABLE_MS = 10_000
 
 /** When a peer was last dialled, and how often that failed. */
 export class Backoff {
-  /** Whether the last dial has waited for long in vain, and the peer has not connected or moved since. */
+  /** Whether the last dial timed out, and the peer has not connected or moved since. */
   hasTimedOut = false
   #failureCount = 0
   #failedAt = -NEVER
@@ -32,7 +32,7 @@ export class Backoff {
 
   /**
    * A dial failed, or a connection was lost.
-   * @param share from 0 to 1. Both sides lose a connection at the same time, so each pair of nodes waits a different time.
+   * @param share the jitter, from 0 to 1. Both sides lose a connection at the same time, so each pair of nodes waits a different time.
    * @returns when to dial next.
    */
   handleFailure(now: number, share: number): number {
@@ -41,12 +41,12 @@ export class Backoff {
     return now + Math.round(pauseMs * (0.5 + share / 2))
   }
 
-  /** The peer has proved that it knows its contact. */
+  /** The peer has resumed its session. */
   handleResumed(): void {
     this.#failureCount = 0
   }
 
-  /** The connection is still there. @returns whether that has just ended a row of failures. */
+  /** The connection is still up. @returns true if it has just become stable, which resets the failure count. */
   handleConnected(now: number): boolean {
     this.hasTimedOut = false
     if (this.#failureCount === 0 || now - this.#dialledAt < STABLE_MS) return false

@@ -6,7 +6,7 @@ import type { Core } from './core.ts'
 import type { PeerRecord } from './peer-record.ts'
 import { post } from './sending.ts'
 
-/** What one wait expects of one peer. */
+/** The answers that one Sync awaits from one peer. */
 interface Barrier {
   /** When the peer entered. A new contact counts its PINGs from 0. */
   readonly enteredAt: number
@@ -20,18 +20,18 @@ interface Barrier {
 /** If this node reacts to the replies of a peer, it waits for the replies to that too. Steady traffic must not prolong this. */
 const ROUNDS_MAX = 3
 
-/** The barriers of one wait. */
+/** The barriers of one Sync (sync.ts). */
 export class Barriers {
   readonly #core: Core
   readonly #open = new Map<PeerRecord, Barrier>()
-  /** When each peer entered that has passed. */
+  /** The peers that have passed their barrier, each with the time at which it entered. */
   readonly #passed = new Map<PeerRecord, number>()
 
   constructor(core: Core) {
     this.#core = core
   }
 
-  /** Whether a present peer has answered everything. A foreign node has said it all in its HELLO. */
+  /** Whether a present peer has answered everything. A non-Lyre node always passes, because its HELLO has all that is needed. */
   hasPassed(peer: PeerRecord): boolean {
     return !peer.resumable || this.#passed.get(peer) === peer.sinceAt
   }
@@ -51,7 +51,7 @@ export class Barriers {
     }
   }
 
-  /** A present peer has to pass again, because it has got a question. */
+  /** Restarts the barrier of a present peer, because it was just asked for its member list. */
   renew(peer: PeerRecord): void {
     this.#passed.delete(peer)
     this.#beginRound(peer, 1)
@@ -64,7 +64,7 @@ export class Barriers {
     this.#ping(peer, barrier)
   }
 
-  /** Only one PING is open at a time, which all waits share. Each further one would tell a slow peer that it is not heard. */
+  /** All Syncs share one outstanding PING. Further PINGs would make a slow peer conclude that its connection to us is dead. */
   #ping(peer: PeerRecord, barrier: Barrier): void {
     const { pingCount, answerCount } = peer.mailbox
     if (pingCount >= barrier.pingCount || answerCount < pingCount) return

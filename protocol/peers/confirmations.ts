@@ -9,7 +9,7 @@ import type { PeerRecord } from './peer-record.ts'
 /** The time between writing a message and asking its peer. */
 const INTERVAL_MS = 100
 
-/** A PING of ZMTP that has no answer yet, and how far data was written before it. */
+/** An unanswered ZMTP PING, and the mailbox position at which it was sent. */
 export interface Request extends Mark {
   readonly at: number
   /** When data last came back over the link, or `at`. */
@@ -43,7 +43,7 @@ export class Confirmations {
     return true
   }
 
-  /** Whether a message is so rare that it is cheaper to ask in the same packet than later. */
+  /** Whether traffic is so sparse that piggybacking the PING on this message is cheaper than sending it later. */
   isOccasional({ liveness }: PeerRecord, now: number): boolean {
     return now - liveness.answeredAt >= INTERVAL_MS
   }
@@ -60,7 +60,7 @@ export class Confirmations {
     if (mark !== undefined) peer.mailbox.confirm(mark)
   }
 
-  /** The link of one peer becomes that of another one, who will answer. */
+  /** A link moves from one peer to another, so its pending request moves too. */
   handOver(from: PeerRecord, to: PeerRecord): void {
     const request = this.#requests.get(from)
     if (request !== undefined) this.#requests.set(to, request)

@@ -99,7 +99,7 @@ export class Connections {
 
   // Inbound connections.
 
-  /** A peer has sent its HELLO over a connection. The wait for our link begins now. */
+  /** A peer has sent its HELLO over a connection. If our link is not up, its downtime counts from now. */
   accept(peer: PeerRecord, connection: ConnectionId): void {
     const { link } = peer
     if ('downAt' in link) peer.link = { ...link, downAt: this.#listeners.clock.now }
@@ -160,7 +160,7 @@ export class Connections {
     }
   }
 
-  /** Forgets what stop() has left. @returns the peers of these connections. */
+  /** Forgets the connections that stop() kept. @returns their peers. */
   finish(): PeerRecord[] {
     const peers = [...this.#peers.values()]
     this.#peers.clear()

@@ -1,5 +1,5 @@
-// The contact between this node and a peer. Each side greets the other with a HELLO. While both greetings are valid, the
-// application sees the peer. This table has all states and changes of a contact, and the diagram in harmony.md is made from it.
+// A contact is the session between this node and a peer. Each side greets the other with a HELLO. While both greetings are valid, the
+// application sees the peer. This table has all states and transitions, and the diagram in harmony.md is generated from it.
 // Spec: harmony.md 3.
 
 /**
@@ -22,7 +22,7 @@ export interface ContactChange {
 
 const STRANGE: ContactChange = { to: 'strange' }
 
-/** All changes of a contact. An event without an entry changes nothing. */
+/** All state transitions of a contact. An event without an entry changes nothing. */
 export const CONTACT_CHANGES: Readonly<
   Record<ContactState, Partial<Record<ContactEvent, ContactChange>>>
 > = {

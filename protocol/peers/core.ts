@@ -43,7 +43,7 @@ export interface Ending {
   readonly isReplaced?: boolean
 }
 
-/** A running wait for all nodes (sync.ts). */
+/** A running Sync, which waits until this node has met all nodes (sync.ts). */
 export interface SyncListener {
   handleList(witness: PeerRecord, list: MemberList): void
   handleGoodbye(uuid: Uuid): void
@@ -125,24 +125,24 @@ export class Core {
     this.#ownHosts = new Set(endpoints.map((own) => parseEndpoint(own)?.host))
   }
 
-  /** Whether a peer is on another machine. A firewall does not stop the programs of its own one. */
+  /** Whether a peer is on another machine. This matters because a firewall does not block connections within its own machine. */
   isRemote({ addressBook: { reportedBy } }: PeerRecord): boolean {
     return !this.#ownHosts.has(reportedBy) && !isLoopback(reportedBy)
   }
 
-  /** The contact with a peer is over. The first reason in an input counts. */
+  /** Schedules the end of a peer's session. If one input ends it several times, the first reason wins. */
   end(peer: PeerRecord, ending: Ending): void {
     if (!this.endings.has(peer)) this.endings.set(peer, ending)
   }
 
-  /** Changes a contact. @returns whether the application has to get an exit. An enter follows later, through `entering`. */
+  /** Applies an event to a session. @returns whether the caller has to emit `exit`. An `enter` is emitted later, through `entering`. */
   change(peer: PeerRecord, event: ContactEvent): boolean {
     const tell = peer.change(event)
     if (tell === 'enter') this.entering.add(peer)
     return tell === 'exit' && !this.entering.delete(peer)
   }
 
-  /** When something is due. Each part knows its own next deadline. */
+  /** The earliest deadline of all parts. */
   get wakeAt(): number {
     const { sweepAt, confirmations, dials, probes, suspects } = this
     const askAt = Math.min(confirmations.pollTimeout(), Math.max(suspects.pollTimeout(), this.now))

@@ -31,9 +31,9 @@ const UNANSWERED_MS = 1_000
 const ABSENT_WAIT_MS = 250
 /** The same, once the peer is missing. */
 const MISSING_WAIT_MS = 500
-/** The longest time that a missing peer stays without a sign of life, so that long timeouts do not hide a crash. */
+/** How long a missing peer is kept at most without a sign of life, so that long timeouts do not hide a crash. */
 const MISSING_MS_MAX = 3_000
-/** After this time without a report, gossip no longer believes in a node. */
+/** If gossip has not reported a node for this long, its gossip entry is assumed to have expired. */
 const UNREPORTED_MS = 3_000
 
 /** Adds a node. @returns undefined if there are too many. */
@@ -128,7 +128,7 @@ export function handleDialFailure(core: Core, peer: PeerRecord, failure: DialFai
   markUnreachable(core, peer, reason)
   core.probes.withdraw(peer)
   core.change(peer, 'lose-ours')
-  // The time for this peer ended earlier, but its dial could still have succeeded (harmony.md 6.3).
+  // An overdue peer was kept until now only because its dial could still have succeeded (harmony.md 6.3).
   const isOverdue = core.now - peer.sinceAt >= core.options.expiredTimeoutMs
   if (isOverdue || (failure.nobodyListens && isOldGossip(core, peer))) {
     forget(core, peer, reason)
@@ -138,7 +138,7 @@ export function handleDialFailure(core: Core, peer: PeerRecord, failure: DialFai
   core.dials.retry(peer)
 }
 
-/** Gossip reports a node each second until its entry ends (gossip.md 5.3). */
+/** Gossip reports a node every second until its entry expires (gossip.md 5.3). */
 function isOldGossip({ now }: Core, { source, proven, reportedAt }: PeerRecord): boolean {
   return source === 'gossip' && !proven && now - reportedAt >= UNREPORTED_MS
 }
@@ -153,15 +153,15 @@ function outcomeOf(
 }
 
 /**
- * Whether our HELLO went over the connection of the peer, and may be unread. Then its inbox cannot know the contact, but its next dial
- * continues it. If that does not come, the peer has forgotten this node (harmony.md 5.7).
+ * Whether we sent our HELLO over the peer's connection, and it may be unread. Then the peer's inbox cannot know the session, but the peer's
+ * next dial resumes it. If that dial does not come, the peer has forgotten this node (harmony.md 5.7).
  */
 function mayLackHello({ now, options }: Core, { addressBook, mailbox, link }: PeerRecord): boolean {
   const isRecent = 'downAt' in link && now - link.downAt < options.expiredTimeoutMs / 2
   return isRecent && addressBook.hasShared && mailbox.kept?.confirmed === 0
 }
 
-/** A present peer is not at its endpoint. If something else says that it is gone, its contact ends without the wait of endIfGone(). */
+/** A present peer is not at its endpoint. With other evidence that it is gone, its session ends without the delay of endIfGone(). */
 function handleAbsence(core: Core, peer: PeerRecord, failure: DialFailure): void {
   const { reason, isForgotten, nobodyListens } = failure
   const cause = core.probes.about(peer)?.cause ?? 'link'
@@ -188,7 +188,7 @@ export function endIfGone(core: Core, peer: PeerRecord): boolean {
   return true
 }
 
-/** Whether a new node has entered from the machine of a peer since that was lost. So no firewall is in the way. */
+/** Whether a new node has entered from a peer's machine since that peer was lost, which rules out a firewall as the cause. */
 function hasSuccessor({ peers }: Core, { link, liveness, addressBook }: PeerRecord): boolean {
   const lostAt = Math.max('downAt' in link ? link.downAt : NEVER, liveness.lastAt)
   for (const other of peers.values()) {
@@ -219,12 +219,12 @@ export function isUnanswered({ now, roundTrips }: Core, { link, backoff }: PeerR
   return link.state === 'dialling' && now - backoff.dialledAt >= UNANSWERED_MS + travelMs
 }
 
-/** Whether the HELLO of a peer came from the host that it names. */
+/** Whether a peer's inbound connection comes from the host in its endpoint. */
 export function isAtHome({ inbound, addressBook, endpoint }: PeerRecord): boolean {
   return inbound !== undefined && addressBook.isReporters(endpoint)
 }
 
-/** Says why a peer cannot enter. */
+/** Records why a peer cannot enter. */
 export function markUnreachable(core: Core, peer: PeerRecord, reason: string): void {
   if (peer.present || !peer.handleUnreachable(reason)) return
   const { uuid, endpoint } = peer
@@ -240,7 +240,7 @@ export function markUnreachable(core: Core, peer: PeerRecord, reason: string): v
 export function inherit(core: Core, peer: PeerRecord): boolean {
   const owner = core.connections.ownerOf(peer.endpoint)
   if (owner === undefined || !isAtHome(peer) || !isUnclaimed(owner)) return false
-  // That connection has proved nothing (device.md 4.5).
+  // That connection is not authenticated with a device key (device.md 4.5).
   if (isDeviceUuid(peer.uuid)) return false
   if (owner.mailbox.waiting.messages + peer.mailbox.waiting.messages > 0) return false
   core.connections.handOver(owner, peer)
@@ -256,9 +256,9 @@ function isUnclaimed({ contact, link, named, isSeed }: PeerRecord): boolean {
 }
 
 /**
- * Decides between two peers with the same endpoint. The owner loses it if the other peer's HELLO came from that host, and the
- * owner has not sent a HELLO or does not answer a dial. A damaged beacon can invent an owner, which never takes the endpoint of a
- * present peer (harmony.md 2.10).
+ * Decides between two peers with the same endpoint. The owner loses it if the other peer's HELLO came from that host, and the owner has not
+ * sent a HELLO or does not answer a dial. An owner may exist only because of a corrupt beacon, so an unverified owner never keeps the
+ * endpoint from a present peer (harmony.md 2.10).
  */
 function givesWay(core: Core, owner: PeerRecord, peer: PeerRecord): boolean {
   const isAbsent = owner.inbound === undefined || isUnanswered(core, owner)
@@ -270,7 +270,7 @@ function givesWay(core: Core, owner: PeerRecord, peer: PeerRecord): boolean {
   return true
 }
 
-/** A second connection to an inbox would end the first one, so first ask the peer that has the endpoint (harmony.md 2.10). */
+/** A second connection to an inbox would replace the first, so first probe the peer that owns the endpoint (harmony.md 2.10). */
 function waitForEndpoint(core: Core, peer: PeerRecord, owner: PeerRecord): void {
   core.count('endpoint-taken')
   const reason = 'another peer is at its endpoint'
@@ -281,7 +281,7 @@ function waitForEndpoint(core: Core, peer: PeerRecord, owner: PeerRecord): void 
   }
   markUnreachable(core, peer, reason)
   peer.addressBook.handleOutcome('taken', core.now)
-  // Only doubt the owner if this peer was heard after the owner got the endpoint.
+  // Probe a present owner only if this peer was heard after the owner got the endpoint.
   const isNews =
     peer.inbound !== undefined ||
     peer.liveness.beaconAt >= Math.max(owner.sinceAt, owner.liveness.heardAt)

@@ -14,7 +14,7 @@ import type { PeerRecord, Source } from './peer-record.ts'
 const CROWD_SPREAD_MS = 200
 /** How long a dial may take while other peers wait. */
 const PATIENCE_MS = 5_000
-/** Peers that wait for their first dial are not given up for this time after another one has answered. */
+/** Peers that wait for their first dial do not expire for this long after another peer has answered a dial. */
 const SLOW_MS = 15_000
 /** One address may cause a quarter of the dials in progress to nodes that never entered. */
 const REPORTER_SHARE = 4
@@ -24,7 +24,7 @@ const VAIN_DIAL_MS = 50
 const VAIN_DIALS_SHARE = 4
 /** TCP and ZMTP take one round trip each. */
 export const DIAL = { roundTripCount: 2, patienceMs: 50 }
-/** Puts a waiting peer before or behind all that have the usual place. */
+/** Offset that moves a waiting peer ahead of or behind all peers of normal priority. */
 const PLACES_APART = 2 ** 40
 /** The order of waiting peers, by what is known about them and their source. */
 const TRUSTED = 0
@@ -42,9 +42,9 @@ interface Turn extends Heaped {
 /** A dial in progress. */
 interface Dial {
   readonly beganAt: number
-  /** Whether it stays on this machine, and so needs no pace. */
+  /** Whether it goes over loopback, and so needs no pacing. */
   readonly isLocal: boolean
-  /** The holder of the address whose share it uses, if any. */
+  /** The address (see holderOf()) whose quota of dials it counts against, if any. */
   readonly reporter: string | undefined
   /** The source that it delays if it gets no answer. */
   readonly source: Source | undefined
@@ -52,9 +52,9 @@ interface Dial {
 }
 
 /**
- * Peers that share a pace. The waiting ones are in two heaps, so that a node with a thousand peers does
- * not search all of them for each dial. Searching took a quarter of the time of a simulated cold start of 500 nodes, and a larger
- * part with more nodes.
+ * A queue of peers that share one rate limiter (Pace). The waiting ones are in two heaps, so that a node with a thousand peers does not
+ * search all of them for each dial. A linear search takes a quarter of the time of a simulated cold start of 500 nodes, and more with more
+ * nodes.
  */
 interface Line {
   /** The dials in progress of its pool, the oldest first. */
@@ -70,7 +70,7 @@ interface Line {
 interface DialPool {
   readonly dials: Map<PeerRecord, Dial>
   readonly usual: Line
-  /** For peers whose last dial has timed out, so that they neither delay others nor keep a queue full. */
+  /** For peers whose last dial timed out, so that their retries neither delay other peers nor keep the network congested. */
   readonly retries: Line
 }
 
@@ -95,10 +95,10 @@ export class Dials {
   /** For all other peers. */
   readonly #strange: DialPool
   readonly #lines: readonly Line[]
-  /** Dials in progress to nodes that never entered, by the holder of the address that reported them. */
+  /** Dials in progress to nodes that never entered, by the address that reported them (see holderOf()). */
   readonly #byReporter = new Map<string, number>()
   readonly #deserted = new Map<string, Deserted>()
-  /** For each source of hearsay, until when its unanswered dials delay others. */
+  /** For each source of unverified discovery, until when its unanswered dials delay its other peers. */
   readonly #vainUntil = new Map<Source, number>()
   #wakeAt = NEVER
 
@@ -123,8 +123,8 @@ export class Dials {
   }
 
   /**
-   * Plans the first dial to a peer. All nodes of a crowd hear of each other in the same order, so without a random part they
-   * would all dial the same few at once.
+   * Plans the first dial to a peer. Nodes that start together discover each other in the same order, so without jitter they would all dial
+   * the same few at once.
    */
   waitFirst(peer: PeerRecord): void {
     const crowd = Math.min(1, (this.#waiting.size + this.count) / 100)
@@ -178,8 +178,7 @@ export class Dials {
   }
 
   /**
-   * A peer was not found at an endpoint. Other peers that were reported there wait until it has been looked for (harmony.md
-   * 2.14).
+   * A peer was not found at an endpoint. Other peers that were reported there wait until its next dial (harmony.md 2.14).
    */
   desert(endpoint: string, peer: PeerRecord): void {
     if (this.#waiting.has(peer)) this.#deserted.set(endpoint, { peer, at: this.#clock.now })
@@ -245,7 +244,7 @@ export class Dials {
     return isFull ? oldest : undefined
   }
 
-  /** A dial ended. Another peer may be waiting for its place. @param isAnswered whether the peer answered. */
+  /** A dial ended. Another peer may be waiting for its slot. @param isAnswered whether the peer answered. */
   end(peer: PeerRecord, { isAnswered }: { readonly isAnswered: boolean }): void {
     const { now } = this.#clock
     const { dials } = this.#proven.dials.has(peer) ? this.#proven : this.#strange
@@ -265,7 +264,7 @@ export class Dials {
     if (this.#waiting.size > 0) this.#wakeAt = now
   }
 
-  /** Whether a peer still waits for its first dial, or for that after a timeout, because the network is slow. */
+  /** Whether a slow network keeps a peer waiting for its first dial, or for its retry after a timeout. */
   isHeldBack(peer: PeerRecord): boolean {
     const { dialledAt, failureCount, hasTimedOut } = peer.backoff
     const isUntried = hasTimedOut || (dialledAt === -NEVER && failureCount === 0)
@@ -327,7 +326,7 @@ export class Dials {
     return Math.max(at, this.#placeAt(line))
   }
 
-  /** When another dial can begin: at the pace of the line if there is room, otherwise when the oldest dial has had its time. */
+  /** When another dial can begin: as the queue's Pace allows if a slot is free, otherwise when the oldest dial may be aborted. */
   #placeAt({ dials, pace }: Line): number {
     if (dials.size < this.#dialsMax) return pace.nextAt
     const [oldest] = dials.values()
@@ -379,8 +378,8 @@ export class Dials {
   }
 
   /**
-   * A peer that has our HELLO would soon give us up. Of two strangers, one dials first and the other one last, so that their dials
-   * rarely cross. Each node is the first for half of its peers.
+   * Priority in the queue. A peer that has our HELLO goes first, because it would soon time out. Of two nodes that have not met, one dials
+   * early and the other late, so that they rarely dial simultaneously. Each node is the early one for half of its peers.
    */
   #placeOf(peer: PeerRecord): -1 | 0 | 1 {
     if (peer.mailbox.kept !== undefined) return -1
@@ -392,7 +391,7 @@ export class Dials {
     return backoff.hasTimedOut && this.#surroundings.crowdCount > FEW_PEERS ? retries : usual
   }
 
-  /** The share of this node and a peer. */
+  /** The jitter for this node and a peer, from 0 to 1. */
   #share(peer: PeerRecord): number {
     return shareOf(this.#uuid, peer.uuid)
   }
@@ -425,7 +424,7 @@ function takeOut(turn: Turn): void {
   turn.line.ripe.remove(turn)
 }
 
-/** A number from 0 to 1 for a node or a pair of nodes, which spreads the actions of a crowd over time. */
+/** Deterministic jitter from 0 to 1 for a node or a pair of nodes, so that many nodes do not act at the same time. */
 export function shareOf(uuid: Uuid, other: Uuid = '0'): number {
   return (tail(uuid) ^ tail(other)) / 0x10000
 }

@@ -1,4 +1,4 @@
-// Gives up connections, messages and peers, for which several parts have to be told.
+// Discards connections, messages and peers. Each of these has to update several parts of the core.
 
 import type { Uuid } from '../base/bytes.ts'
 import type { Arrival } from './arrivals.ts'
@@ -13,7 +13,7 @@ export function closeArrival(core: Core, arrival: Arrival, reason: string): void
   core.connections.close(arrival.connection, reason)
 }
 
-/** The messages for a peer are lost. No event says so. */
+/** Counts a peer's waiting and unconfirmed messages as lost. Only a trace reports this, not an event. */
 export function abandon(core: Core, peer: PeerRecord): void {
   const count = peer.mailbox.plainCount
   const lost = peer.mailbox.forsake() + peer.mailbox.clear()

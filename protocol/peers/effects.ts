@@ -46,7 +46,7 @@ export type LinkChange =
   | {
       readonly type: 'measured'
       readonly roundTripMs: number
-      /** The position up to which data was written before the PING, if the caller knows it better than the machine. */
+      /** The mailbox position at which the PING was sent, if the caller knows it more exactly than the peer machine. */
       readonly mark?: Mark | undefined
     }
 
@@ -102,7 +102,7 @@ export interface Trace {
   readonly count?: number
 }
 
-/** The data that a new connection needs to continue the contact of an earlier one. */
+/** The data that a new connection needs to resume the session of an earlier one. */
 export interface Continuation {
   /** Messages that were written and may not have been read. */
   readonly kept: KeptMessages
@@ -131,7 +131,7 @@ export type Effect =
       readonly connection: ConnectionId
     }
   | { readonly type: 'close'; readonly connection: ConnectionId; readonly reason: string }
-  /** Send this command of ZMTP. It comes only for peers with `keepsRoll`. */
+  /** Send this ZMTP command for indirect heartbeats (rolls.ts). Emitted only for peers with `keepsRoll`. */
   | { readonly type: 'roll'; readonly connection: ConnectionId; readonly command: RollCall | Roll }
   | PeerEvent
   | ({ readonly type: 'seed' } & SeedOutcome)

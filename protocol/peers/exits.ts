@@ -1,4 +1,4 @@
-// Handles connections that break, and contacts that end.
+// Handles connections that break, and sessions ("contacts") that end.
 // Spec: harmony.md 5.2, 5.7, 5.9 and 6.
 
 import type { Arrival } from './arrivals.ts'
@@ -77,7 +77,7 @@ function handleInboundLoss(core: Core, peer: PeerRecord, loss: Loss): void {
   }
 }
 
-/** If a probe of the peer was open, the lost connection is its answer. */
+/** If the peer was being probed, the lost connection counts as a failed probe, so the probe's cause applies. */
 function causeOf(core: Core, peer: PeerRecord): ExitCause {
   return core.probes.about(peer)?.cause ?? 'link'
 }
@@ -102,7 +102,7 @@ export function end(core: Core, peer: PeerRecord, ending: Ending): Arrival | und
   }
   if (!keepsOutbound) core.connections.closeOutbound(peer, reason)
   core.connections.closeInbound(peer, reason)
-  // The time after which an absent peer is forgotten begins with its last message, as for a peer that expires.
+  // The timeout for forgetting an absent peer starts at its last sign of life, as it does for a peer that expires.
   peer.reset(wasPresent ? peer.liveness.lastAt : peer.sinceAt)
   if (newcomer !== undefined) return newcomer
   if (keepsOutbound) {

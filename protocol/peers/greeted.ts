@@ -1,4 +1,4 @@
-// Remembers the Lyre nodes that got our HELLO and were forgotten before they entered. They may still count that HELLO.
+// Remembers the Lyre nodes that got our HELLO and were forgotten before they entered. They may still treat that HELLO as valid.
 // Spec: harmony.md 5.19.
 
 import type { Uuid } from '../base/bytes.ts'

@@ -1,4 +1,4 @@
-// Sends our HELLO to a peer, and takes in that of the peer.
+// Sends our HELLO to a peer, and processes the peer's HELLO.
 // Spec: harmony.md 2.1, 2.11 and 2.12.
 
 import { helloEndpoint, ownEndpointFor, parseEndpoint } from '../base/endpoints.ts'
@@ -36,7 +36,7 @@ export function toldEndpoint(core: Core, { endpoint, link }: PeerRecord): string
   )
 }
 
-/** The HELLO of a peer is valid. */
+/** Stores the data of a peer's valid HELLO, and checks its identity. */
 export function learn(core: Core, peer: PeerRecord, hello: Hello): void {
   core.strangers.handleHello(peer)
   peer.handleHello(hello)

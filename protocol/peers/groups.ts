@@ -111,7 +111,7 @@ export class Groups {
     return this.#leaders.of(group)
   }
 
-  /** A message says that a peer has won an election. @returns false if that is not possible, or not new. */
+  /** Records the winner of an election. @returns false if the peer is not a present member of the group, or leads it already. */
   elect(group: string, peer: PeerRecord | undefined): boolean {
     if (!peer?.present || !peer.groups.has(group)) return false
     return this.#leaders.elect(group, peer.uuid)

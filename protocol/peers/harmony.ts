@@ -1,7 +1,7 @@
 // The peer machine: one node's view of its peers and groups. Its inputs are events of connections and the messages on them; its
 // outputs are effects. It has no clock, no randomness and no socket: the same inputs give the same effects. This file has the
-// inputs, the commands of the application and the outputs. The rules are in the files beside it: dialling, meeting, greeting,
-// sharing, hearing, speaking, watching, suspecting, calling, probing, identifying, parting, witnessing.
+// inputs, the commands of the application and the outputs. The rules are in the files beside it: dialling, meeting, greeting, sharing,
+// receiving, sending, watching, suspecting, indirect-heartbeats, probing, identifying, exits, witnessing.
 // Spec: harmony.md, after 36/ZRE and the Harmony pattern of the ZeroMQ guide, chapter 8.
 
 import { isAddress } from '../base/addresses.ts'
@@ -49,7 +49,7 @@ import { Sync, type SyncContacts, type SyncOptions, type SyncState } from './syn
 import { handleNoAnswer, handleReport, sweep } from './watching.ts'
 import { isEntering } from './witnessing.ts'
 
-/** A running wait for all nodes. Close it in any case. */
+/** A running wait until this node has met all nodes. Always close it. */
 export interface RunningSync {
   /** Sends what is due. Call it several times a second, and whenever a peer has entered or answered. */
   step(contacts: SyncContacts, now: number): SyncState
@@ -178,7 +178,7 @@ export class Harmony {
 
   /**
    * Discovery begins, or begins again in another place (members.md 2.1).
-   * @param search `ways`: how the node finds strangers. `ms`: how long these need to hear all nodes.
+   * @param search `ways`: the discovery mechanisms in use. `ms`: how long they need to find all nodes.
    */
   handleSearch(
     { ways, ms }: { readonly ways: readonly string[]; readonly ms: number },
@@ -226,7 +226,7 @@ export class Harmony {
     this.#finish()
   }
 
-  /** The option `identify` may give other answers now. */
+  /** Checks all peers again, because the option `identify` may now give other results. */
   reconsider(now: number): void {
     reconsider(this.#begin(now))
     this.#finish()
@@ -299,7 +299,7 @@ export class Harmony {
     if (connection === peer.inbound || peer.isWatchful) peer.liveness.handleData(core.now)
   }
 
-  /** A call for our roll arrived over a connection, or the roll of a peer. */
+  /** A request for our roll (the nodes that we recently heard; see rolls.ts) arrived over a connection, or the roll of a peer. */
   handleRoll(connection: ConnectionId, command: RollCall | Roll, now: number): void {
     const core = this.#begin(now)
     const peer = core.connections.peerAt(connection)
@@ -356,7 +356,7 @@ export class Harmony {
     if (core.now >= core.sweepAt) sweep(core)
     for (const peer of core.probes.due(core.now)) handleNoAnswer(core, peer)
     this.#finish()
-    // One by one, because each dial can make place for a peer that came earlier.
+    // One at a time, because each dial can unblock a peer that is ahead in the queue.
     for (let peer = core.dials.due(); peer; peer = core.dials.due()) {
       dial(core, peer)
       this.#finish()
@@ -555,12 +555,12 @@ export class Harmony {
     return this.#core.peers.get(uuid)?.claim
   }
 
-  /** Whether a peer tells its status when it is asked. */
+  /** Whether a peer answers status requests. */
   tellsStatus(uuid: Uuid): boolean {
     return this.#core.peers.get(uuid)?.resumption.tellsStatus === true
   }
 
-  /** The contacts whose messages do not get through (harmony.md 5.18). */
+  /** The stalled sessions, whose messages do not get through (harmony.md 5.18). */
   jams(): Jam[] {
     return this.#core.jams.list(this.#core.now)
   }
@@ -624,7 +624,7 @@ export class Harmony {
     return { connection: peer.outbound, sequence: peer.mailbox.readSequence }
   }
 
-  /** The token that a node has to know in order to continue its contact, and how many of its messages arrived here. */
+  /** The token that a node needs to resume its session, and how many of its messages arrived here. */
   contactWith(uuid: Uuid): KnownContact | undefined {
     const { peers, arrivals, jams, now } = this.#core
     const peer = peers.get(uuid)

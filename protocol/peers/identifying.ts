@@ -5,7 +5,7 @@ import type { Core } from './core.ts'
 import { forget } from './disconnecting.ts'
 import type { PeerRecord } from './peer-record.ts'
 
-/** Gives a peer whose HELLO is valid its device and its verified name, or ends its contact. */
+/** After a valid HELLO, sets the peer's device and verified name, or ends its session. */
 export function identifyPeer(core: Core, peer: PeerRecord): void {
   const { identify } = core.options
   if (identify === undefined) return
@@ -13,14 +13,14 @@ export function identifyPeer(core: Core, peer: PeerRecord): void {
   if (identity === undefined) {
     core.end(peer, { cause: 'refused', reason: 'the list of devices refuses it' })
   } else if (peer.present && identity.name !== peer.name) {
-    // Programs rely on a name from enter to exit.
+    // Programs rely on the name staying the same from enter to exit.
     core.end(peer, { cause: 'restart', reason: 'the list of devices gives it another name' })
   } else {
     peer.handleIdentity(identity.name, identity.device)
   }
 }
 
-/** The list has changed. */
+/** Checks all peers again after the list of devices has changed. */
 export function reconsider(core: Core): void {
   core.refusals.clear()
   for (const peer of [...core.peers.values()]) {

@@ -7,12 +7,12 @@ import { sweepIntervalMs } from './liveness.ts'
 import type { PeerRecord } from './peer-record.ts'
 import { measure } from './sending.ts'
 
-/** Pings the watchful peer whose turn it is, and those that cannot wait. */
+/** Pings one idle peer with `isWatchful` per call, round-robin. If this node seems firewalled, also pings all such remote peers. */
 export function pingInTurn(core: Core): void {
   const { now, options } = core
-  // A slow start or an outage also makes peers speak over our connection. Behind a firewall, all of them do.
+  // One peer may send over our connection just because of a slow start or an outage. Only behind a firewall do all of them.
   const isFirewalled = !isDialledFromOutside(core)
-  // Such a peer may be unable to replace a dead connection, so it counts as having waited for one more round.
+  // A peer that sends over our connection may be unable to replace it if it dies, so that peer gets a head start of one round.
   const roundMs = core.presentCount * sweepIntervalMs(options)
   let next: PeerRecord | undefined
   let longestMs = 0
@@ -37,7 +37,7 @@ function isDialledFromOutside(core: Core): boolean {
   return false
 }
 
-/** Whether a peer speaks over a connection that it has dialled. */
+/** Whether a peer sends over a connection that it has dialled. */
 function hasDialled({ inbound }: PeerRecord): boolean {
   return inbound !== undefined && isAccepted(inbound)
 }

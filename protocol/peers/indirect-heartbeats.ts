@@ -1,4 +1,4 @@
-// Chooses the watchers of this node, asks them for their rolls, and takes their word for other peers.
+// Indirect heartbeats: chooses the monitors ("watchers") of this node, and asks them which peers they recently heard (their "rolls").
 // Spec: harmony.md 10.
 
 import type { Roll, RollCall } from '../zmtp/rolls.ts'
@@ -10,9 +10,9 @@ import type { PeerRecord } from './peer-record.ts'
 import { idOf } from './rolls.ts'
 import { measure } from './sending.ts'
 
-/** One may fail without a gap. */
+/** Two, so that heartbeats continue if one watcher fails. */
 const WATCHER_COUNT = 2
-/** A watcher is asked again after this share of the time for which it lists a caller. A roll counts as this old, too. */
+/** The polling interval, as a fraction of the time for which a watcher lists a caller. Also the assumed age of a roll's entries. */
 const INTERVAL_SHARE = 2 / 3
 
 /** Asks the watchers whose turn it is, if the beacons of many peers do not arrive. */
@@ -31,7 +31,7 @@ export function callRolls(core: Core): void {
   const due = watchersAmong(core, peers)
     .filter((peer) => now - rolls.askedAt(peer) + 0.9 * stepMs > intervalMs)
     .sort((one, other) => (rolls.askedAt(one) <= rolls.askedAt(other) ? -1 : 1))
-  // If there is time, the watchers take turns, so that a late answer leaves no gap.
+  // If the interval allows it, stagger the requests to the watchers, so that one late answer leaves no gap.
   for (const peer of due.slice(0, Math.ceil((WATCHER_COUNT * stepMs) / intervalMs))) {
     const connection = peer.outbound as ConnectionId
     core.effects.push({ type: 'roll', connection, command: rolls.call(peer, now) })
@@ -43,7 +43,7 @@ function keepsRoll({ present, resumption }: PeerRecord): boolean {
   return present && resumption.keepsRoll
 }
 
-/** The first by their uuids that answer, so that all nodes choose the same. A newcomer may be a command that ends in a moment. */
+/** The responsive peers with the lowest uuids, so that all nodes choose the same. New peers come last: they may be short-lived. */
 function watchersAmong(core: Core, peers: readonly PeerRecord[]): PeerRecord[] {
   const { now, options, confirmations, roundTrips } = core
   const isLate = (peer: PeerRecord) =>
@@ -91,12 +91,12 @@ function handleRoll(core: Core, watcher: PeerRecord, roll: Roll): void {
     if (!peer.present) continue
     const id = idOf(peer.uuid)
     if (ids.has(id)) peer.liveness.handleReport(heardAt, options, now)
-    // It is asked at once, so that it can answer before it would be evasive.
+    // The peer has dropped off the roll. Ping it at once, so that it can answer before it becomes evasive.
     else if (before?.has(id)) core.suspects.add(peer)
   }
 }
 
-/** Whether a watcher still answers for a peer, so that it needs no PING. */
+/** Whether a recent roll still lists a peer, so that it needs no PING. */
 export function isListed({ rolls, roundTrips, options, now }: Core, peer: PeerRecord): boolean {
   return rolls.lists(peer, now - quietMs(options) - roundTrips.longestMs)
 }

@@ -1,4 +1,4 @@
-// Notices contacts that do not move. Each new connection succeeds, so the peer looks healthy, but the same message never arrives.
+// Detects stalled sessions ("jams"). Each new connection succeeds, so the peer looks healthy, but the same message never arrives.
 // Spec: harmony.md 5.18, zmtp.md 10.
 
 import { NEVER } from '../base/time.ts'
@@ -6,7 +6,7 @@ import type { JamCause, JamClaim } from '../zmtp/jam-claim.ts'
 import type { Peer, PeerRecord } from './peer-record.ts'
 import type { ContactOffer } from './resumption.ts'
 
-/** A contact whose messages do not get through in one direction. */
+/** A stalled session: its messages do not get through in one direction. */
 export interface Jam {
   readonly peer: Peer
   /** `out`: our messages. */
@@ -16,7 +16,7 @@ export interface Jam {
 
 /** Connections that follow each other within this time are one attempt, as after an outage. */
 const ATTEMPTS_APART_MS = 7_000
-/** The time that the last attempt gets. */
+/** How long the last attempt may take before the session counts as stalled. */
 const GRACE_MS = 3_000
 
 /** The message after the first `count` ones has not arrived. */
@@ -26,7 +26,7 @@ interface Blockage {
   cause: JamCause
   /** Whether a second connection has begun with that message. */
   isRepeated?: boolean
-  /** From when it is a jam. */
+  /** When it starts to be reported as a jam. */
   jamAt: number
 }
 
@@ -35,7 +35,7 @@ export class Jams {
   readonly #out = new Map<PeerRecord, Blockage>()
   readonly #in = new Map<PeerRecord, Blockage>()
 
-  /** What the next handshake with a peer says. */
+  /** The stall to report in the next handshake with a peer, if any. */
   claimFor(peer: PeerRecord, now: number): JamClaim | undefined {
     const blockage = this.#out.get(peer)
     if (blockage === undefined || peer.link.state === 'own') return undefined
@@ -43,7 +43,7 @@ export class Jams {
     return now - since >= ATTEMPTS_APART_MS ? { count, cause } : undefined
   }
 
-  /** A connection continues a contact. Call it before that becomes the link of the peer. */
+  /** A connection resumes a session. Call this before the connection becomes the peer's link. */
   handleContinued(peer: PeerRecord, { read, jam }: ContactOffer, now: number): void {
     if (jam?.count === peer.resumption.received && this.#in.get(peer)?.count !== jam.count) {
       this.#in.set(peer, { ...jam, since: now, jamAt: now + GRACE_MS })
@@ -77,7 +77,7 @@ export class Jams {
     this.#in.delete(peer)
   }
 
-  /** Forgets the messages that have arrived. */
+  /** Removes the blockages whose message is no longer outstanding. */
   sweep(): void {
     for (const [peer, { count }] of this.#out) {
       const { writtenCount, confirmedCount } = peer.mailbox

@@ -1,6 +1,6 @@
-// The numbers of connections, and the states of the way to a peer.
+// Connection ids, and the states of the link to a peer.
 
-/** The way from this node to a peer. `downAt`: since when there is none. */
+/** The connection over which this node sends to a peer. `downAt`: since when there has been none. */
 export type Link =
   | { readonly state: 'down'; readonly connection?: undefined; readonly downAt: number }
   | { readonly state: 'dialling'; readonly connection: ConnectionId; readonly downAt: number }

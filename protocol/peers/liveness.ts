@@ -10,16 +10,16 @@ export interface SilenceTimeouts {
   readonly expiredTimeoutMs: number
 }
 
-/** The result of a silence. `quiet`: ask the peer now, so that a healthy peer never becomes evasive. */
+/** How a silence is classified. `quiet`: ping the peer now, so that a healthy peer never becomes evasive. */
 export type Silence = 'none' | 'quiet' | 'evasive' | 'silent' | 'expired'
 
 /** The longest time between two checks. */
 const SWEEP_INTERVAL_MS = 1_000
-/** The part of the evasive timeout after which a peer is asked. */
+/** The fraction of the evasive timeout after which a peer is pinged. */
 const QUIET_SHARE = 0.6
 /** The part of the evasive timeout for which a connection may make no progress. */
 const STALL_SHARE = 0.8
-/** Within the shorter time, the system tries to connect three times. After the longer one, it hardly tries. */
+/** Within the minimum, the OS sends three SYNs. After the maximum, it retransmits only rarely. */
 const [HANDSHAKE_MS_MIN, HANDSHAKE_MS_MAX] = [5_000, 15_000]
 
 /** How often to check all peers: often enough to ask each one before it becomes evasive. */
@@ -32,17 +32,17 @@ export function handshakeMs({ evasiveTimeoutMs }: SilenceTimeouts): number {
   return Math.min(HANDSHAKE_MS_MAX, Math.max(HANDSHAKE_MS_MIN, evasiveTimeoutMs))
 }
 
-/** A new connection begins a large message again, so one that has come far gets this much more time to go on. */
+/** Extra time for a connection that has made progress on a large message, because a new one would restart that message. */
 export function graceMs(progressMs: number, { expiredTimeoutMs }: SilenceTimeouts): number {
   return Math.min(progressMs, expiredTimeoutMs / 2)
 }
 
-/** The silence after which a peer is asked. */
+/** The silence after which a peer is pinged. */
 export function quietMs({ evasiveTimeoutMs }: SilenceTimeouts): number {
   return evasiveTimeoutMs * QUIET_SHARE
 }
 
-/** Whether to ask a peer after this much silence. */
+/** Whether to ping a peer after this much silence. */
 export function isQuiet(ms: number, timeouts: SilenceTimeouts): boolean {
   return ms >= quietMs(timeouts)
 }
@@ -61,7 +61,7 @@ export class Liveness {
   #beaconAt: number
   /** When a beacon last arrived, or a watcher last heard the peer. */
   #reportedAt: number
-  /** When such signs came again after a pause. */
+  /** When beacons or reports of watchers resumed after a gap. */
   #resumedAt = -NEVER
   /** When a whole message last arrived, or when we last sent the peer a sign of life. */
   #wholeAt: number
@@ -70,7 +70,7 @@ export class Liveness {
   #answeredAt = -NEVER
   /** Until when beacons count even without data. */
   #trustedUntil = -NEVER
-  /** How often the time for an answer is doubled. Below 0, it is halved. */
+  /** Backoff exponent of the stall timeout. At -1, the timeout is halved. */
   #doublings = 0
   #state: 'entered' | 'evasive' | 'silent' = 'entered'
   #roundTripMs: number | undefined = undefined
@@ -117,7 +117,7 @@ export class Liveness {
     return this.#roundTripMs
   }
 
-  /** For how long parts of a message have arrived that is not whole yet. */
+  /** How long an incomplete message has been arriving. */
   get partMs(): number {
     return Math.max(0, this.#heardAt - this.#partAt)
   }
@@ -155,19 +155,19 @@ export class Liveness {
   /** A beacon or a roll says that the peer was running at an instant. */
   handleReport(at: number, timeouts: SilenceTimeouts, now: number): void {
     if (at <= this.#reportedAt) return
-    // The network was away, so TCP needs time. Once is enough, because beacons that come and go must not keep a dead peer.
+    // After an outage, TCP needs time to recover. Allow that only once, so that intermittent beacons cannot keep a dead peer alive.
     const wasSound = this.#resumedAt < Math.max(this.#heardAt, this.#trustedUntil)
     if (wasSound && isQuiet(at - this.lastAt, timeouts)) this.#resumedAt = now
     this.#reportedAt = at
     if (this.silenceMs(timeouts, now) < timeouts.evasiveTimeoutMs) this.#state = 'entered'
   }
 
-  /** Whether the peer is back from a pause that came after this instant, and TCP may still repeat what was lost in it. */
+  /** Whether the peer came back from an outage after `at`, so recently that TCP may still be retransmitting. */
   isBackSince(at: number, timeouts: SilenceTimeouts, now: number): boolean {
     return this.#resumedAt > at && now - this.#resumedAt < timeouts.expiredTimeoutMs / 2
   }
 
-  /** The peer is watchful and owes no answer, so its beacons count until the next check. */
+  /** The peer detects dead connections itself and has no PING outstanding, so its beacons keep it alive until the next check. */
   trustBeacons(timeouts: SilenceTimeouts, now: number): void {
     this.#trustedUntil = now + sweepIntervalMs(timeouts)
   }
@@ -182,7 +182,7 @@ export class Liveness {
     return now - Math.max(heardAt, Math.min(this.#reportedAt, countUntil))
   }
 
-  /** Whether an idle peer has not been asked for so long that it may have its turn. */
+  /** Whether the last answer of an idle peer is so old that it is eligible for a PING. */
   isUntested({ expiredTimeoutMs }: SilenceTimeouts, now: number): boolean {
     return now - this.#answeredAt >= expiredTimeoutMs / 2
   }
@@ -201,12 +201,12 @@ export class Liveness {
     this.#doublings++
   }
 
-  /** The peer has given up a connection that looked sound, so ours is probably dead as well. */
+  /** The peer has replaced a connection that looked healthy, so ours is probably dead too. Halves the stall timeout. */
   suspectStall(): void {
     if (this.#doublings === 0) this.#doublings = -1
   }
 
-  /** Goes one state further if a silence is that long. @returns the event for the application. */
+  /** Advances one state (entered, evasive, silent) if the silence is long enough. @returns the event for the application. */
   fall(silence: Silence): 'evasive' | 'silent' | undefined {
     if (this.#state === 'entered' && (silence === 'evasive' || silence === 'silent')) {
       this.#state = 'evasive'
@@ -218,7 +218,7 @@ export class Liveness {
     return this.#state
   }
 
-  /** Whether the peer has been sending one message for so long that it needs a sign of life now (harmony.md 4.11). */
+  /** Whether the peer has been sending one message for so long that we have to send it a keepalive now (harmony.md 4.11). */
   takeAssurance(timeouts: SilenceTimeouts, now: number): boolean {
     if (!isQuiet(this.#heardAt - this.#wholeAt, timeouts)) return false
     this.#wholeAt = now

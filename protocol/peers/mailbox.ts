@@ -8,19 +8,19 @@ import { COPY_BYTES_MAX } from '../zmtp/frame-writer.ts'
 import type { ZreCommand, ZreMessage } from '../zre/zre.ts'
 
 /**
- * A waiting message. The mailboxes of all members of a group share it. It is the command itself, because each further object would be
- * garbage (docs/adr/0007).
+ * A waiting message, shared by the mailboxes of all members of a group. It extends the command instead of wrapping it, to save an
+ * allocation per message (docs/adr/0007).
  */
 export type QueuedMessage = ZreCommand & {
   /** Bytes of its content; 0 for messages that are not the application's. */
   readonly bytes: number
-  /** In how many mailboxes it waits. */
+  /** Reference count: the number of mailboxes in which it waits. */
   holders: number
   /** Only for messages that can be withdrawn. */
   signal?: Withdrawal
 }
 
-/** Takes a message back as long as it waits: an AbortSignal. */
+/** Cancels a message while it is still queued. A subset of AbortSignal. */
 export interface Withdrawal {
   readonly aborted: boolean
 }
@@ -77,13 +77,13 @@ export interface Mark {
   readonly contents: number
 }
 
-/** A written PING of ZRE: its number in the epoch, and the position behind it. */
+/** A written ZRE PING: its number in the epoch, and the position just after it. */
 interface Pinged {
   readonly number: number
   readonly mark: Mark
 }
 
-/** Messages that left are removed from the list in large steps, because each removal moves all others. */
+/** Sent messages are removed from the array in batches, because each removal moves all other elements. */
 const GAPS_MAX = 1_024
 /** After this many new bytes, push() asks for another write within the same turn. They fill about one chunk. */
 const NEW_BYTES_MAX = 60_000
@@ -119,7 +119,7 @@ export function createMessageCounts(): MessageCounts {
   }
 }
 
-/** The mailbox of one peer. begin() starts a new epoch. */
+/** The mailbox of one peer. An epoch is the run of messages from one HELLO to the next, and begin() starts one. */
 export class Mailbox {
   readonly #counts: MessageCounts
   readonly #limits: MailboxLimits
@@ -206,7 +206,7 @@ export class Mailbox {
     return this.#hello === undefined && this.#writtenMessages === this.#known.messages
   }
 
-  /** Whether no more answers are queued, because the peer does not read them (harmony.md 4.8). */
+  /** Whether the limit for queued answers is reached, because the peer does not read them (harmony.md 4.8). */
   get answered(): boolean {
     return this.#waitingAnswerCount >= ANSWERS_MAX
   }
@@ -236,7 +236,7 @@ export class Mailbox {
     return this.#writtenContents + this.#contents
   }
 
-  /** Whether the sender should wait: from a quarter of its limits (at most 1 MiB) until it is empty. */
+  /** Backpressure: true from when the mailbox exceeds a quarter of its limits (at most 1 MiB) until it is empty. */
   get congested(): boolean {
     return this.#congested
   }
@@ -293,7 +293,7 @@ export class Mailbox {
     const wire = this.#wire
     const isNext = this.#waitingCount === 0 && this.#open && this.#hello === undefined
     if (isNext && wire !== undefined && wire.outputBytes < this.#wireBytesMax) {
-      // Only messages of the application have bytes, so most need no look at their content.
+      // Only application messages have `bytes` above 0, so most messages skip the check of their content.
       const isCounted = message.bytes > 0 || isContent(message)
       if (isCounted) {
         this.#counts.sent++

@@ -47,7 +47,7 @@ type HelloMessage = ZreMessage & { readonly type: 'hello' }
 
 /** How long a peer whose HELLO arrived waits for our dial. */
 const GREETED_WAIT_MS = 100
-/** How many times longer it waits if it will probably dial us again first. */
+/** Multiplies that wait if both nodes dialled at once and the peer will probably redial first. */
 const CROSSED_WAITS = 4
 
 // Connections that we dialled.
@@ -84,9 +84,9 @@ export function handleReached(
     return
   }
   const wasSilent = isLate(core, peer)
-  // Its proof of the contact is a sign of life.
+  // Resuming the session is a sign of life.
   if (isContinued) peer.liveness.handleData(core.now)
-  // New connections work where old ones do not, so the next silent peer gets one.
+  // Reconnecting helped this silent peer, so reconnect the next one too.
   if (wasSilent) reconnectSilent(core)
   core.count('continued')
   core.trace({ type: 'returned', uuid: peer.uuid, endpoint: peer.endpoint })
@@ -142,7 +142,7 @@ export function handleArrival(core: Core, connection: ConnectionId, up: Up): voi
   if (arrival !== undefined) sweepLater(core)
 }
 
-/** A peer proved its identity and continues its contact over a new connection. */
+/** A peer proved its identity and resumes its session over a new connection. */
 function handleContinued(
   core: Core,
   peer: PeerRecord,
@@ -203,7 +203,7 @@ export function handleStranger(core: Core, arrival: Arrival, message: ZreMessage
   else accept(core, arrival, message)
 }
 
-/** Another connection sends a HELLO with the uuid of a peer. It waits while we ask the peer (harmony.md 5.4). */
+/** Another connection sends a HELLO with the uuid of a peer. It is held while we probe the peer (harmony.md 5.4). */
 function handleNewcomer(core: Core, peer: PeerRecord, arrival: Arrival, hello: Hello): void {
   const { probes } = core
   const probe = probes.about(peer)
@@ -259,7 +259,7 @@ export function accept(core: Core, arrival: Arrival, hello: Hello): void {
 }
 
 /**
- * Takes over the endpoint of a HELLO, which counts more than reports of others (harmony.md 2.6).
+ * Adopts the endpoint of a HELLO, which takes precedence over reports from others (harmony.md 2.6).
  * @returns how long to wait before the next dial.
  */
 function goWhereItSays(
@@ -274,7 +274,7 @@ function goWhereItSays(
     const isElsewhere = !leadsTo(core, address, peer)
     const isDoubtful = isElsewhere || (!peer.named && peer.mailbox.waiting.messages > 0)
     if (peer.link.state !== 'down' && isDoubtful) {
-      // We are connected to a node that only hearsay gave this uuid, and anybody can use any uuid.
+      // Only unverified discovery says that the node we dialled has this uuid, and anybody can claim any uuid.
       core.count('greeted-elsewhere')
       takeBack(core, peer, 'its HELLO names another endpoint')
       // Both nodes may have dialled each other at different addresses. Only one of them must change its connection (harmony.md
@@ -283,7 +283,7 @@ function goWhereItSays(
     }
   }
   if (isUnanswered(core, peer)) {
-    // The peer was probably not there when that dial began. TCP repeats its packets less and less often, so a new dial is faster.
+    // The peer was probably not there when that dial began. TCP retransmits with exponential backoff, so a new dial is faster.
     takeBack(core, peer, 'its HELLO arrived, but the dial had no answer')
   }
   if (isNew && peer.link.state === 'down') peer.addressBook.handleOutcome('moved', core.now)
@@ -315,7 +315,7 @@ export function enter(core: Core, peer: PeerRecord): void {
   )
     startProbe(core, peer, 'link')
   limitGroups(core, peer)
-  // A program in a crash loop would be listed many times.
+  // Drop dead peers now, or a program in a crash loop would be listed many times.
   for (const other of core.peers.values()) if (other.present && !other.isUp) endIfGone(core, other)
 }
 
@@ -388,7 +388,7 @@ function seedOf(
   const { port } = parseEndpoint(endpoint) as { readonly port: number }
   for (const host of [address, '127.0.0.1', '::1']) {
     const owner = core.connections.ownerOf(formatEndpoint(host, port))
-    // A seed that is connected has not named itself, and so has not proved a marked uuid.
+    // A connected seed did not identify itself in its handshake, so it cannot have proved a device uuid.
     if (owner?.isUp && isDeviceUuid(uuid)) continue
     if (owner?.isSeed && leadsTo(core, address, owner)) return owner
   }
@@ -405,8 +405,7 @@ function leadsTo(core: Core, address: string, { endpoint }: PeerRecord): boolean
 // Nodes that restarted with another uuid.
 
 /**
- * The earlier run of a node that restarted has to go. Anybody can use any id, so the earlier peer is asked first (harmony.md
- * 9.2).
+ * Removes the previous incarnation of a node that restarted. Anybody can claim any id, so the old peer is probed first (harmony.md 9.2).
  */
 function endFormer(core: Core, successor: PeerRecord): void {
   if (successor.headers[ID_HEADER] === undefined) return
@@ -435,7 +434,7 @@ function isSuccessor(later: Headers, former: Headers): boolean {
   )
 }
 
-/** A node that cannot save its starts tells the same number each time. So does a copy of it (harmony.md 9.2). */
+/** A node that cannot persist its start counter sends the same incarnation each time. So does a clone of it (harmony.md 9.2). */
 function isSameStart(one: Headers, other: Headers): boolean {
   const count = incarnationOf(one)
   return one[ID_HEADER] === other[ID_HEADER] && count > 0 && count === incarnationOf(other)

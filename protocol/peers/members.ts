@@ -1,4 +1,4 @@
-// The two messages with which a node asks a peer whom it knows, and gets the answer.
+// The two messages with which a node asks a peer (a "witness") for the list of nodes that it knows, and gets that list.
 // Spec: members.md 1.
 
 import { bytesToUuid, cut, Reader, type Uuid, uuidToBytes, Writer } from '../base/bytes.ts'
@@ -18,7 +18,7 @@ export interface Member {
   readonly standing: Standing
   /** Empty for `outside` and `unreachable`. */
   readonly endpoint: string
-  /** Empty if the endpoint is, or if the witness has no HELLO of the node. */
+  /** Empty if `endpoint` is empty, or if the witness has no HELLO of the node. */
   readonly name: string
   /** Whether the witness has heard the node announce itself. Other nodes may want to be found only by those that they dial. */
   readonly isAnnounced: boolean
@@ -38,11 +38,11 @@ export interface MemberList {
   readonly type: 'list'
   /** The group of the question. */
   readonly group: string
-  /** The ways of discovery that the witness uses. */
+  /** The discovery mechanisms that the witness uses. */
   readonly ways: readonly string[]
-  /** Whether these have had the time to hear all nodes. */
+  /** Whether these mechanisms have had time to find all nodes. */
   readonly hasSearched: boolean
-  /** False if the members of the witness have just changed, or if it misses a machine. */
+  /** False if the peers of the witness have just changed, or if a machine that it knew has gone silent. */
   readonly isSettled: boolean
   readonly members: readonly Member[]
 }
@@ -50,14 +50,14 @@ export interface MemberList {
 /** The largest list. It has room for more than 2,000 nodes. */
 export const LIST_BYTES_MAX = 262_144
 
-/** In the order of their numbers on the wire. Of two witnesses, the one with the later standing is believed. */
+/** The index is the value on the wire. If two witnesses disagree, the standing with the higher index wins. */
 export const STANDINGS = ['unreachable', 'entering', 'evasive', 'outside', 'member'] as const
 
 const [QUESTION, LIST] = [1, 2]
 const [HAS_SEARCHED, IS_SETTLED] = [1, 2]
-/** A bit beside the standing. */
+/** A flag in the same byte as the standing. */
 const IS_ANNOUNCED = 0x80
-/** A list has this much of a name. */
+/** Names in a list are truncated to this length. */
 export const NAME_BYTES_MAX = 64
 
 /** Whether a list has the endpoint and the name of such a node, because the asker has to meet it. */

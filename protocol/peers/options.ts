@@ -17,7 +17,7 @@ export interface HarmonyLimits extends OutboxLimits {
   readonly peerGroupsMax: number
   /** Groups of all entered peers together. Each group counts once for each peer in it. */
   readonly peerGroupsTotalMax: number
-  /** Dials in progress to peers that have not sent a HELLO. The others can have the same number again. */
+  /** Dials in progress to peers that have not sent a HELLO. All other peers have a separate limit of the same size. */
   readonly dialsMax: number
   /** Accepted connections that have not sent a HELLO. */
   readonly arrivalsMax: number

@@ -25,7 +25,7 @@ export interface OutboxLimits extends MailboxLimits {
 const FRAME_COST_BYTES = 256
 /** Larger than any message. It is added to peers with several waiting messages, so that they rank above peers with one. */
 const ANY_BYTES = 2 ** 48
-/** Groups with a policy may fill half of the room, so that other messages always find some. */
+/** Groups with an overflow policy may use only half of the capacity, so that other messages always fit. */
 const POLICY_SHARE = 0.5
 
 /** Creates the mailboxes of all peers, and keeps them within their limits. */

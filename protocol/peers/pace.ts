@@ -1,50 +1,51 @@
-// How fast a node dials or pings a crowd. A hundred nodes that start together on one access point need half a minute of air to
-// connect. If each dials as fast as it can, handshakes time out in full queues and begin again, and the air never clears.
+// Congestion control for dials and PINGs. A hundred nodes that start together on one access point need half a minute of airtime to connect.
+// If each dials as fast as it can, handshakes time out in full queues and restart, and the network never recovers. The "room" is the
+// congestion window: how many attempts may be in progress.
 // Spec: harmony.md 7.12, 7.13 and 7.15.
 
 import { NEVER } from '../base/time.ts'
 import type { RoundTrips } from './round-trips.ts'
 
-/** So many peers cannot jam a network, and may be silent for reasons of their own. */
+/** Up to this many peers cannot congest a network, and may all be silent for unrelated reasons. */
 export const FEW_PEERS = 12
 /** An attempt that ends without an answer after this time has timed out. */
 export const TIMED_OUT_MS = 2_000
 
-/** How many attempts may be in progress before one is answered. */
+/** The initial window: how many attempts may be in progress before one is answered. */
 const ROOM_FIRST = 2
-/** The attempts of a whole crowd. Its nodes may all begin in a full queue, and then none of them ever measures the least delay. */
+/** Caps the windows of all nodes together. If all start on a congested network, none of them ever measures the base delay. */
 const CROWD_ROOM = 250
-/** The room grows only until attempts follow each other at this interval. */
+/** The window grows only until attempts follow each other at this interval. */
 const SPACING_MS = 25
-/** The share of the room that a late answer leaves. */
+/** Multiplicative decrease: a late answer shrinks the window by this factor. */
 const ROOM_SHARE = 0.7
-/** A round trip is late if it exceeds the least one by this time, and also the second time. */
+/** A round trip is late if it exceeds the base delay by GROWTH_MS, and is also longer than HARMLESS_MS. */
 const [GROWTH_MS, HARMLESS_MS] = [50, 125]
-/** TCP repeats its first packet after this time, so a longer round trip is never that of the way. */
+/** TCP retransmits its SYN after this time, so a longer round trip is never taken as the path's base delay. */
 const WAY_MS_MAX = 1_000
 /** An answer that takes this much longer than the last ones has lost a packet. */
 const LOSS_MS = 400
-/** After a loss, a longer round trip than this is taken for that of a full queue. */
+/** After a loss, a round trip longer than this is attributed to queueing. */
 const LOSSY_WAY_MS_MAX = 250
-/** If there is room for only one attempt, a late answer causes a pause of this multiple of its excess. */
+/** If the window is 1, a late answer causes a pause of this multiple of its excess delay. */
 const PAUSE_FACTOR = 4
 const PAUSE_MS_MAX = 4_000
-/** After so many late answers in a row without a loss, holding back has not helped, so their delay is that of the way. */
+/** After this many late answers in a row without a loss, backing off has not helped, so their delay becomes the base delay. */
 const LATE_COUNT_MAX = 6
-/** After this time without an attempt, the least delay is forgotten, because the network may be another one. */
+/** After this time without an attempt, the base delay is forgotten, because the network may have changed. */
 const MEMORY_MS = 5_000
 /** The delay that is assumed for each node of the crowd, until a first dial has been answered or has timed out. */
 const [GUESS_MS_PER_NODE, GUESS_MS_MAX] = [10, 1_000]
 
-/** What one attempt is. */
+/** Describes one kind of attempt: a dial or a PING. */
 export interface Attempt {
   /**
-   * `first`: to a stranger, whose way is unknown. `usual`: to a peer that was heard. `retry`: to a peer for which the last one has
-   * timed out.
+   * `first`: to a new node, whose path delay is unknown. `usual`: to a peer that was heard. `retry`: to a peer whose last attempt timed
+   * out.
    */
   readonly kind: 'first' | 'usual' | 'retry'
   readonly roundTripCount: number
-  /** The least time for which it keeps its place without an answer. It is short, so that dead peers cost little. */
+  /** The minimum time for which an unanswered attempt occupies the window. It is short, so that dead peers cost little. */
   readonly patienceMs: number
 }
 
@@ -55,14 +56,14 @@ export interface Surroundings {
   readonly roundTrips: RoundTrips
 }
 
-/** The pace of one kind of attempt. A delay counts as a full queue only as far as it exceeds the least one. */
+/** Paces one kind of attempt. Only the delay above the base delay (the lowest one measured) counts as queueing. */
 export class Pace {
   readonly #attempt: Attempt
   readonly #surroundings: Surroundings
   /** When each attempt in progress began, the oldest first. */
   #beganAts: number[] = []
   #room = 1
-  /** The room that timely answers have earned. It waits for older attempts, because near peers say nothing about far ones. */
+  /** Window growth from timely answers. Deferred while older attempts are open, because near peers say nothing about far ones. */
   #earnedRoom = 0
   #leastMs = NEVER
   /** The delays of the last three answers. */
@@ -120,7 +121,7 @@ export class Pace {
     this.#isMeasured = true
     const { isLate, excessMs } = this.#judge(ms)
     if (!isLate) {
-      // Room that was not used says nothing about the network.
+      // Grow only a window that was full, because unused capacity says nothing about the network.
       if (wasFull) this.#earnedRoom++
       if (!isOldest) return
       const usefulRoom = Math.floor(ms / SPACING_MS)
@@ -129,7 +130,7 @@ export class Pace {
       this.#room = 1
       this.#pausedUntil = now + Math.min(PAUSE_MS_MAX, PAUSE_FACTOR * excessMs)
     } else if (beganAt >= this.#lateAt) {
-      // Attempts that began before the room last shrank have met the same queue.
+      // Shrink only once per congestion event: attempts that began before the last decrease met the same queue.
       this.#lateAt = now
       this.#room = Math.floor(room * ROOM_SHARE)
     }
@@ -161,7 +162,7 @@ export class Pace {
     return Math.max(patienceMs, slowMs, guessMs)
   }
 
-  /** Takes in a delay. @returns `excessMs`: by how much the last answers are late. One lost packet hardly changes that. */
+  /** Records a delay. @returns `excessMs`: by how much the last answers are late. One lost packet hardly changes that. */
   #judge(ms: number): { readonly isLate: boolean; readonly excessMs: number } {
     this.#lastMs = [...this.#lastMs.slice(-2), ms]
     const sorted = this.#lastMs.toSorted((one, other) => one - other)

@@ -1,5 +1,5 @@
-// The data of one peer, and its view for the application. The record has who the peer is and how far its contact has come. Each other
-// subject has a part of its own. Everything is small, because a simulation of a thousand nodes has a million records.
+// The data of one peer, and its view for the application. The record itself holds the peer's identity and session state; other concerns
+// have their own objects. Everything is small, because a simulation of a thousand nodes has a million records.
 
 import type { Uuid } from '../base/bytes.ts'
 import { NEVER } from '../base/time.ts'
@@ -91,7 +91,7 @@ export class PeerRecord {
   epoch = 0
   /** When our last HELLO was sent. */
   greetedAt = -NEVER
-  /** Since when it has been expected. While it is present: when it entered. */
+  /** When this node began to wait for it to enter. While it is present: when it entered. */
   sinceAt: number
   /** When discovery last reported it. */
   reportedAt: number
@@ -115,7 +115,7 @@ export class PeerRecord {
   wantSequence = 0
   /** Undefined while the peer is in no group, which saves memory in a large mesh. */
   #groups: Set<string> | undefined = undefined
-  /** Whether it sent ids 8 to 10. Nodes that count modulo 65,535 never do. */
+  /** Whether it sent ELECT, LEADER or GOODBYE (ids 8 to 10). Nodes whose sequence wraps modulo 65,535 never do. */
   #isExtended = false
   #view: Peer | undefined = undefined
 
@@ -166,7 +166,7 @@ export class PeerRecord {
     return link.state === 'shared' || (link.state === 'own' && link.answers)
   }
 
-  /** Whether the contact can continue over another connection. True for Lyre nodes. */
+  /** Whether the session can be resumed over another connection. True for Lyre nodes. */
   get resumable(): boolean {
     return this.resumption.isAgreed
   }
@@ -220,7 +220,7 @@ export class PeerRecord {
     this.#view = undefined
   }
 
-  /** @returns what the application has to be told. */
+  /** @returns the event to emit to the application, if any. */
   change(event: ContactEvent): ContactChange['tell'] {
     const { to, tell } = changeOf(this.contact, event)
     this.contact = to
@@ -248,7 +248,7 @@ export class PeerRecord {
     this.reportedAt = now
   }
 
-  /** @returns whether that is news. */
+  /** @returns false if the peer was already marked unreachable. */
   handleUnreachable(reason: string): boolean {
     const isNews = this.unreachable === undefined
     this.unreachable = reason
@@ -310,7 +310,7 @@ export class PeerRecord {
     return true
   }
 
-  /** Takes over the status of a JOIN or LEAVE. @returns whether it was the expected one. */
+  /** Stores the status of a JOIN or LEAVE. @returns whether it was the expected one. */
   followStatus(status: number): boolean {
     const isNext = status === ((this.status + 1) & 0xff)
     this.status = status

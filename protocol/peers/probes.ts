@@ -39,7 +39,7 @@ export class Probes {
     return (this.#probes.get(peer)?.until ?? NEVER) !== NEVER
   }
 
-  /** No longer waits for an answer. A newcomer continues to wait. */
+  /** Cancels the deadline for an answer. The probe's `newcomer` connection, if any, stays pending. */
   withdraw(peer: PeerRecord): void {
     const probe = this.#probes.get(peer)
     if (probe?.newcomer === undefined) this.#probes.delete(peer)
@@ -59,7 +59,7 @@ export class Probes {
     return [...this.#probes].filter(([, { until }]) => now >= until).map(([peer]) => peer)
   }
 
-  /** A newcomer no longer waits. */
+  /** Removes a pending connection from the probe whose `newcomer` it is. */
   dismiss(arrival: Arrival): void {
     for (const [peer, probe] of this.#probes) {
       if (probe.newcomer !== arrival) continue

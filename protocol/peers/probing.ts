@@ -17,7 +17,7 @@ export function startProbe(
   const { probes } = core
   if (probes.isProbed(peer)) return
   if (peer.answers && (peer.resumable || (cause === 'link' && peer.named))) {
-    // Unlike a PING of ZRE, it has no sequence.
+    // Use a ZMTP PING, which takes no sequence number, unlike a ZRE PING.
     measure(core, peer)
   } else if (!ping(core, peer) && !(peer.present && peer.resumable)) {
     return
@@ -26,7 +26,7 @@ export function startProbe(
   expectAnswer(core, peer, { cause, ms: ANSWER_TIMEOUT_MS, isReplaced })
 }
 
-/** Gives a peer `ms` milliseconds to answer. A newcomer continues to wait. */
+/** Gives a peer `ms` milliseconds to answer. The `newcomer` connection of an earlier probe stays pending. */
 export function expectAnswer(
   core: Core,
   peer: PeerRecord,

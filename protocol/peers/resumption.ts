@@ -1,5 +1,5 @@
-// Counts the messages between this node and a Lyre node, so that their contact can continue over another connection without a gap
-// and without a repetition.
+// Session resumption: counts the messages between this node and a Lyre node, so that their session ("contact") can continue over another
+// connection without lost or duplicate messages.
 // Spec: harmony.md 5.7, zmtp.md 8.
 
 import type { ContactToken } from '../zmtp/contact-mechanism.ts'
@@ -7,19 +7,19 @@ import type { JamClaim } from '../zmtp/jam-claim.ts'
 import type { Visitor } from './arrivals.ts'
 import type { Mailbox } from './mailbox.ts'
 
-/** The agreement about the contact in the handshake of a connection. Only nodes that can continue a contact have one. */
+/** What the handshake of a connection negotiated about the session. Only nodes that can resume a session have this. */
 export interface ContactOffer {
   /** Whether this connection continues a contact. Otherwise a new one begins. */
   readonly continues: boolean
-  /** How many messages of the peer this node had, as it said in the handshake. The peer continues after them. */
+  /** How many of the peer's messages this node reported as received in the handshake. The peer resumes after them. */
   readonly told: number
   /** How many messages of this node the peer had. */
   readonly read: number
   /** Whether the peer reports progress while it reads (zmtp.md 8.7). */
   readonly reportsProgress?: boolean
-  /** Whether the peer answers a call for its roll (zmtp.md 9.1). */
+  /** Whether the peer can act as a monitor for indirect heartbeats (zmtp.md 9.1). */
   readonly keepsRoll?: boolean
-  /** Whether the peer tells its status when it is asked (zmtp.md 10.1). */
+  /** Whether the peer answers status requests (zmtp.md 10.1). */
   readonly tellsStatus?: boolean
   /** Set if the messages of the peer do not get through (zmtp.md 10.2). */
   readonly jam?: JamClaim | undefined
@@ -35,7 +35,7 @@ export class Resumption {
   #tellsStatus = false
   #token: ContactToken | undefined = undefined
   #received = 0
-  /** How many of the next messages arrived before. */
+  /** How many of the next messages are duplicates to skip. */
   #repeated = 0
   /** How many of its messages we reported in the handshake of our connection, if that continued the contact. */
   #told: number | undefined = undefined
@@ -47,17 +47,17 @@ export class Resumption {
     return this.#isAgreed
   }
 
-  /** Whether the peer says that our data arrives while it reads. */
+  /** Whether the peer reports progress while it reads our data. */
   get reportsProgress(): boolean {
     return this.#reportsProgress
   }
 
-  /** Whether the peer answers a call for its roll. */
+  /** Whether the peer can act as a monitor for indirect heartbeats. */
   get keepsRoll(): boolean {
     return this.#keepsRoll
   }
 
-  /** Whether the peer tells its status when it is asked. */
+  /** Whether the peer answers status requests. */
   get tellsStatus(): boolean {
     return this.#tellsStatus
   }
@@ -91,15 +91,15 @@ export class Resumption {
     this.#read = undefined
   }
 
-  /** A connection of the peer continues the contact. It repeats what arrived after our side of the handshake. */
+  /** A connection of the peer resumes the session. Messages that arrived after we sent our handshake will come again. */
   handleResumed({ told, read }: ContactOffer): void {
     this.#repeated = this.#received - told
     this.#read = read
   }
 
   /**
-   * The peer sends over our connection from now on. It repeats what arrived over its own one after our handshake, with the HELLO if we
-   * had reported no message.
+   * The peer sends over our connection from now on. It resends the messages that arrived over its own connection after our handshake,
+   * including the HELLO if we had reported none.
    * @returns whether its first message continues the contact. Otherwise that is a HELLO which begins one.
    */
   handleShared({ isHello }: { readonly isHello: boolean }): boolean {
@@ -127,15 +127,15 @@ export class Resumption {
   }
 
   /**
-   * Whether the last handshake of the peer's connection said how many messages it has since our last HELLO. If the peer has confirmed
-   * nothing since, it may not know that HELLO, and mean those since an earlier one.
+   * Whether the received count in the peer's last handshake refers to our latest HELLO. If the peer has confirmed nothing since that HELLO,
+   * it may have missed it and be counting from an earlier one.
    * @param epoch how many HELLO messages we have sent.
    * @param isNew whether that handshake has just ended.
    */
   hasSaidRead(mailbox: Mailbox, epoch: number, { isNew }: { readonly isNew: boolean }): boolean {
     const read = this.#read
     if (read === undefined) return false
-    // A peer without a token of its own has proved that it has the one of our last HELLO.
+    // A peer without a token of its own has proved that it knows the token of our last HELLO.
     const isProved = isNew && this.#token === undefined
     const isAboutLast = isProved || read === 0 || epoch <= 1 || (mailbox.kept?.confirmed ?? 0) > 0
     return isAboutLast && canHaveRead(mailbox, read)

@@ -1,5 +1,5 @@
-// Signs of life without beacons. All nodes ask the same two watchers for their roll, which lists the nodes that have just asked. So
-// idle traffic grows with the number of nodes, and not with its square.
+// Indirect heartbeats, for when beacons do not arrive. All nodes poll the same two monitors ("watchers") for their "roll": the list of
+// nodes that polled recently. So idle traffic grows with the number of nodes, and not with its square.
 // Spec: harmony.md 10, zmtp.md 9.3.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -10,7 +10,7 @@ import type { PeerRecord } from './peer-record.ts'
 /** What this node knows of the roll of one watcher. */
 interface Copy {
   askedAt: number
-  /** When the call was sent that the last answer belongs to. */
+  /** When we sent the request that was last answered. */
   validAt: number
   digest: number
   ids: ReadonlySet<number>
@@ -18,7 +18,7 @@ interface Copy {
 
 const NO_IDS: ReadonlySet<number> = new Set()
 
-/** The roll of this node, and its copies of those of its watchers. */
+/** The roll of this node, and its copies of its watchers' rolls. */
 export class Rolls {
   /** When each node has last asked, the earliest first. */
   readonly #callers = new Map<number, number>()
@@ -27,7 +27,7 @@ export class Rolls {
 
   // This node as a watcher.
 
-  /** A peer asks for our roll. @param freshMs for how long it is on it then. */
+  /** A peer asks for our roll. @param freshMs how long this request keeps the peer on the roll. */
   handleCall(uuid: Uuid, call: RollCall, freshMs: number, now: number): Roll {
     const callers = this.#callers
     const own = idOf(uuid)
@@ -57,7 +57,7 @@ export class Rolls {
     return { type: 'roll-call', digest: copy.digest }
   }
 
-  /** A watcher has answered. @returns the ids on its roll, and those before. Undefined if it was not asked. */
+  /** A watcher has answered. @returns the ids on its roll and on its previous roll. Undefined if it was not asked. */
   handleRoll(
     peer: PeerRecord,
     { digest, ids }: Roll,
@@ -93,7 +93,7 @@ export class Rolls {
   }
 }
 
-/** What stands for a node on a roll. */
+/** The id of a node on a roll: the last 32 bits of its uuid. */
 export function idOf(uuid: Uuid): number {
   return Number.parseInt(uuid.slice(-8), 16)
 }

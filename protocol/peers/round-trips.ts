@@ -1,11 +1,11 @@
-// How long answers take now. The longest time counts, because near peers answer quickly while the way to far ones is full.
+// Tracks the current round-trip time. It keeps the maximum, because near peers answer quickly even if the path to far ones is congested.
 // Spec: harmony.md 7.12.
 
 import { NEVER } from '../base/time.ts'
 
 /** How long a round trip is remembered. */
 const MEMORY_MS = 5_000
-/** A longer one has waited for the end of an outage. */
+/** Round trips are capped at this, because a longer one includes an outage. */
 const LONGEST_MS_MAX = 4_000
 /** With longer round trips, a crowd needs seconds to connect. */
 const SLOW_MS = 50

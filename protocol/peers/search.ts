@@ -14,25 +14,25 @@ import type { PeerRecord } from './peer-record.ts'
  */
 export const LISTEN_MS = 2_000
 
-/** A machine that is gone for good must not slow down all questions for ever. */
+/** How long a lost machine is remembered. One that is gone for good must not slow down every Sync for ever. */
 const MISSED_MS = 86_400_000
 const MISSED_MAX = 256
 const SEEDS_MAX = 1_024
 
-/** The search of one node for others. */
+/** The progress of one node's discovery. */
 export class Search {
-  /** The ways in which the node finds strangers, such as `beacon:5670`. */
+  /** The discovery mechanisms in use, such as `beacon:5670`. */
   ways: readonly string[] = []
-  /** When these ways have had the time to hear all nodes. */
+  /** When these mechanisms will have had time to find all nodes. */
   endAt = NEVER
   /** When a peer last expired, by its host. Undefined until one does. */
   #expiredAt: RecentMap<string, number> | undefined
   /** The endpoints that this node has dialled as seeds. Undefined until it does. */
   #seeds: RecentMap<string, true> | undefined
-  /** The nodes for which a wait has waited in vain. Undefined until one does. */
+  /** The nodes on which a Sync (sync.ts) has timed out. Undefined until that happens. */
   #givenUp: RecentMap<Uuid, true> | undefined
 
-  /** A wait has given up on a node. Its record ends soon, and the next list would make it look new. */
+  /** A Sync has given up on a node. Its record expires soon, and the next member list would otherwise make it look new. */
   handleGivenUp(uuid: Uuid): void {
     this.#givenUp ??= new RecentMap(MISSED_MAX)
     this.#givenUp.set(uuid, true)
@@ -42,7 +42,7 @@ export class Search {
     return this.#givenUp?.has(uuid) === true
   }
 
-  /** A node that a wait had given up on is a peer now. */
+  /** A node that a Sync had given up on is a peer now. */
   handleReached(uuid: Uuid): void {
     this.#givenUp?.delete(uuid)
   }

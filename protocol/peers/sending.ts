@@ -68,7 +68,7 @@ export function post(core: Core, peer: PeerRecord, message: QueuedMessage): numb
   return 1
 }
 
-/** Has the mailbox of a peer written, if there is a connection for it. */
+/** Asks the caller to write the mailbox of a peer, if there is a connection for it. */
 export function write(core: Core, { outbound: connection }: PeerRecord): void {
   if (connection !== undefined) core.effects.push({ type: 'write', connection })
 }

@@ -15,7 +15,7 @@ import { ping, write } from './sending.ts'
 /** If this node cannot connect to a peer for this long, the peer's own connection is used in both directions. */
 const SHARE_AFTER_MS = 1_000
 
-/** Whether this node and a peer may use one connection in both directions. Each way to that asks here first. */
+/** Whether this node and a peer may use one connection in both directions. Every code path that shares one checks this first. */
 function mayShare(peer: PeerRecord): boolean {
   return peer.resumable
 }
@@ -27,12 +27,12 @@ export function shareIfOneWay(core: Core, peer: PeerRecord): void {
   if (isOneWay(peer, core.now)) share(core, peer, { isNew: false })
 }
 
-/** A peer has sent its HELLO. In a crowd on a slow network, a second connection would double the time in which all meet. */
+/** A peer has sent its HELLO. With many nodes on a slow network, a second connection per pair would double the time to connect all. */
 export function shareIfCrowded(core: Core, peer: PeerRecord): void {
   if (core.isCrowded) share(core, peer, { isNew: false })
 }
 
-/** A peer has continued its contact over a new connection. Uses it if the last one was used, or if we cannot dial the peer. */
+/** A peer has resumed its session over a new connection. Shares it if the previous one was shared, or if we cannot dial the peer. */
 export function shareResumed(
   core: Core,
   peer: PeerRecord,
@@ -86,7 +86,7 @@ export function hearOverOurs(
   message: ZreMessage,
 ): boolean {
   if (core.endpoint === undefined) {
-    // A node that stops still needs the answers to its PINGs, so it holds its own connection only now (harmony.md 6.5).
+    // A stopping node still needs the answers to its PINGs, so it stops reading its own connection only now (harmony.md 6.5).
     core.effects.push({ type: 'hold', connection })
     return false
   }
@@ -104,7 +104,7 @@ export function hearOverOurs(
     return false
   }
   if (peer.heard) {
-    // It did not continue what it sent over its own connection.
+    // The peer began a new session instead of resuming the one on its own connection.
     if (core.change(peer, 'lose-theirs')) leave(core, peer, 'restart', { isRead: true })
     peer.reset()
   }

@@ -1,4 +1,4 @@
-// Chooses which peers give way to new ones. Anybody can invent a node, so nodes that never entered are the first to go.
+// Chooses which peers to evict for new ones. Anybody can invent a node, so nodes that never entered are the first to go.
 // Spec: harmony.md 7.1.
 
 import { FairSlots } from '../base/fair-slots.ts'
@@ -39,9 +39,9 @@ export class Strangers {
   }
 
   /**
-   * The peer that has to give way to a new one, if there is one.
-   * @param isDoubted whether most nodes that the source of the new one reports are not there. Only then does hearsay replace
-   * hearsay: otherwise the oldest stranger is about to be dialled.
+   * The peer to evict for a new one, if there is one.
+   * @param isDoubted whether most nodes from the newcomer's source do not answer. Only then does one unverified node replace another,
+   * because otherwise the oldest one is about to be dialled.
    */
   leastProven(newcomer: {
     readonly source: Source

@@ -9,17 +9,17 @@ import type { PeerRecord } from './peer-record.ts'
 import { measure } from './sending.ts'
 import type { Renewal } from './suspects.ts'
 
-/** If more than a few peers are silent, only so many of them are dialled at a time. */
+/** If more than FEW_PEERS peers are silent, only this many of them are dialled at a time. */
 const SCOUT_COUNT = 2
-/** After an outage, beacons and rolls get this many steps before quiet peers are pinged. */
+/** After an outage, beacons and indirect heartbeats get this many sweep intervals to arrive before all quiet peers are pinged. */
 const HOLD_STEPS = 2
 
-/** Plans the PINGs until the next check. @param quiet the watchful peers that have been quiet for a while. */
+/** Plans the PINGs until the next check. @param quiet the present peers that have been quiet for a while. */
 export function planPings(core: Core, quiet: readonly PeerRecord[]): void {
   const { now, options, suspects } = core
   const holdMs = HOLD_STEPS * sweepIntervalMs(options)
   const silenceMs = ({ liveness }: PeerRecord) => liveness.silenceMs(options, now)
-  // A peer that computes for seconds again and again says nothing about the others when it is back.
+  // Count only long silences: a peer that is often busy for seconds says nothing about the network when it comes back.
   suspects.handleAbsence(quiet, (peer) => silenceMs(peer) >= options.expiredTimeoutMs / 2, now)
   if (quiet.length === 0) {
     suspects.handleSweep([], 'works', { now, holdMs })
@@ -30,7 +30,7 @@ export function planPings(core: Core, quiet: readonly PeerRecord[]): void {
   for (const peer of waiting) if (!isRemote(peer)) measure(core, peer)
   const remote = [...core.peers.values()].filter((peer) => peer.present && isRemote(peer))
   const lastAt = Math.max(...remote.map(({ liveness }) => liveness.lastAt))
-  // Peers that expire do not bring the link back.
+  // Once we hear no peer, keep suspecting our own link even if expiry leaves only a few peers.
   const isCrowd = remote.length > (suspects.isDeaf ? 0 : FEW_PEERS)
   const deafMs = isCrowd ? now - lastAt : 0
   const link =
@@ -77,7 +77,7 @@ export function reconnectSilent(core: Core): void {
   }
 }
 
-/** Whether a large message to or from a silent peer is on its way, and TCP may still go on with it. */
+/** Whether a large message to or from a silent peer is in transit, and TCP may still complete it. */
 function hasGrace({ options, now, confirmations }: Core, peer: PeerRecord): boolean {
   const { liveness } = peer
   const { at = 0, progressAt = 0 } = confirmations.requestTo(peer) ?? {}
@@ -85,7 +85,7 @@ function hasGrace({ options, now, confirmations }: Core, peer: PeerRecord): bool
   return liveness.silenceMs(options, now) < options.silentTimeoutMs + moreMs
 }
 
-/** Plans new connections to the peers that run, and do not confirm what we write. */
+/** Plans new connections to the peers that are alive but do not confirm what we write. */
 export function renewStalled(core: Core, stalled: readonly PeerRecord[]): void {
   const { now, options, suspects } = core
   // Many connections are behind, and are catching up. New ones would wait in the same queue, and repeat their messages there.
@@ -112,7 +112,7 @@ export function renew(core: Core, peer: PeerRecord, of: Renewal['of'], reason: s
   core.dials.retrySoon(peer)
 }
 
-/** The dial to a peer that still has a connection has its turn. @returns false if it is no longer needed. */
+/** Closes the old connection of a peer when its planned redial is due. @returns false if the redial is no longer needed. */
 export function closeForRenewal(core: Core, peer: PeerRecord): boolean {
   const renewal = core.suspects.renewalOf(peer)
   core.suspects.dropRenewal(peer)

@@ -1,5 +1,5 @@
 // The quiet peers that wait to be pinged, and the connections that wait to be replaced. If many peers fall silent together, the
-// cause is in the network, and a node that pinged and dialled them all would fill that network as soon as it is back.
+// cause is in the network, and a node that pinged and dialled them all would flood that network as soon as it recovers.
 // Spec: harmony.md 4.14 to 4.16 and 5.17.
 
 import { NEVER } from '../base/time.ts'
@@ -17,12 +17,12 @@ export interface Renewal {
   readonly of: 'link' | 'stall' | 'probe' | 'both'
 }
 
-/** The peers of which a node doubts that it can reach them. */
+/** The peers that a node suspects to be unreachable. */
 export class Suspects {
   readonly #pace: Pace
   /** The last one is pinged next. */
   #waiting: PeerRecord[] = []
-  /** When each peer was pinged that has not answered. */
+  /** The peers with an unanswered PING, each with the time at which it was sent. */
   readonly #pinged = new Map<PeerRecord, number>()
   readonly #renewals = new Map<PeerRecord, Renewal>()
   /** How many may be pinged before the next check or the next answer. */
@@ -54,7 +54,7 @@ export class Suspects {
     return this.#isCutOff
   }
 
-  /** When a peer was last heard again that had fallen silent together with many others. */
+  /** When a peer last came back after it fell silent together with many others. */
   get backAt(): number {
     return this.#backAt
   }
@@ -63,7 +63,7 @@ export class Suspects {
    * The result of a check of all peers.
    * @param waiting the peers to ping, the most urgent one last.
    * @param link `deaf`: none of many peers was heard lately. `cut`: that has lasted so long that they are evasive.
-   * @param holdMs how long peers take to show themselves unasked when the link is back.
+   * @param holdMs how long beacons and indirect heartbeats take to arrive again once the link is back.
    */
   handleSweep(
     waiting: PeerRecord[],
@@ -77,7 +77,7 @@ export class Suspects {
     this.#allowance = this.#isDeaf || now < this.#holdUntil ? 1 : NEVER
   }
 
-  /** Notes which of many absent peers are back. @param isAway whether a peer has been silent for longer than a pause. */
+  /** Tracks peers that fell silent together, and when they return. @param isAway whether a silence is too long for a brief pause. */
   handleAbsence(
     quiet: readonly PeerRecord[],
     isAway: (peer: PeerRecord) => boolean,

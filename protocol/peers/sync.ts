@@ -1,4 +1,5 @@
-// One wait until this node has met all nodes that its peers know, and has their answers. It tells "not heard yet" from "not there".
+// A Sync ("wait") lasts until this node has met all nodes that its peers know, and has their answers. It distinguishes "not heard yet" from
+// "not there".
 // Spec: members.md 5.
 
 import { cut, type Uuid } from '../base/bytes.ts'
@@ -20,7 +21,7 @@ export interface Synced {
   readonly missing: readonly Peer[]
 }
 
-/** What one wait is for. */
+/** Which nodes a Sync waits for. */
 export interface SyncOptions {
   /** Only the members of this group matter. Empty: all nodes do. */
   readonly group: string
@@ -42,7 +43,7 @@ export interface SyncState extends Synced {
   readonly isFinal: boolean
 }
 
-/** A step that comes this much after the last one shows that the process stood still, and has heard nothing meanwhile. */
+/** A longer gap between two steps means that the process was suspended or blocked, and received nothing meanwhile. */
 const STANDSTILL_MS = 1_000
 
 /** One wait. Its owner calls step() several times a second, and whenever a peer has answered. */
@@ -51,7 +52,7 @@ export class Sync {
   readonly #options: SyncOptions
   readonly #barriers: Barriers
   readonly #witnesses: Witnesses
-  /** Nodes that had failed before this wait. They are named, but not awaited. */
+  /** Nodes that had failed before this wait. They are reported as missing, but not awaited. */
   readonly #failed = new Set<Uuid>()
   /** Each state that each awaited node has reached. A new one is progress. */
   readonly #reached = new Map<Uuid, Set<string>>()
@@ -60,7 +61,7 @@ export class Sync {
   #progressAt: number
   #listensUntil: number
 
-  /** @param now the time of the caller, which goes on while the process stands still. */
+  /** @param now the time on the caller's clock, which keeps running while the process is suspended. */
   constructor(core: Core, options: SyncOptions, now: number) {
     this.#core = core
     this.#options = options
@@ -99,7 +100,7 @@ export class Sync {
     if (missing.length > 0) this.#witnesses.askAgain()
     const hasListened = now >= this.#listensUntil && this.#core.now >= search.endAt
     const hasSearched = isVouched || hasListened || this.#options.listens === 'never'
-    // Listening is progress too, because a scan takes longer than the patience.
+    // Listening counts as progress too, because a scan takes longer than #patienceMs.
     if (!hasSearched && !isDeaf) this.#progressAt = now
     const isStuck = now - this.#progressAt >= this.#patienceMs
     if (isStuck) for (const { uuid } of awaited) search.handleGivenUp(uuid)
@@ -117,14 +118,14 @@ export class Sync {
     return 2 * Math.max(this.#core.options.evasiveTimeoutMs, LISTEN_MS)
   }
 
-  /** Asks witnesses, and advances the barriers of them and of all members. */
+  /** Asks witnesses for their member lists, and advances the barriers of witnesses and members. */
   #ask(): void {
     const [barriers, witnesses] = [this.#barriers, this.#witnesses]
     const present = [...this.#core.peers.values()].filter((peer) => peer.present)
     const matters = (peer: PeerRecord): boolean =>
       witnesses.has(peer) ||
       (standingOf(peer, this.#options.group) !== 'outside' && this.#mayHaveName(peer))
-    // First the answers, because a peer that has passed without a list leaves room for another witness.
+    // Handle answers first, because a peer that has passed its barrier without a list frees a slot for another witness.
     for (const peer of present) if (witnesses.has(peer)) barriers.advance(peer)
     for (const peer of present) {
       if (witnesses.consider(peer, (other) => barriers.hasPassed(other))) barriers.renew(peer)
@@ -132,7 +133,7 @@ export class Sync {
     }
   }
 
-  /** A node that has not said its name has its endpoint in its place, and a list has only the beginning of a name. */
+  /** Matches loosely, because an unknown name is replaced by the endpoint, and member lists truncate names. */
   #mayHaveName({ uuid, name, endpoint }: Pick<Peer, 'uuid' | 'name' | 'endpoint'>): boolean {
     const wanted = this.#options.name ?? name
     if (uuid === wanted) return true
@@ -169,7 +170,7 @@ export class Sync {
     return missing
   }
 
-  /** Whether a node that is the peer of no witness, and not of this node, has to enter (members.md 5.2). */
+  /** Whether to wait for a node that has entered neither here nor, as a member, at any witness (members.md 5.2). */
   #isThere(peer: PeerRecord, member: Member | undefined, isVouched: boolean): boolean {
     const { refusals, options, now } = this.#core
     if (peer.isSeed || member?.standing === 'outside') return false

@@ -1,4 +1,4 @@
-// Watches peers from outside: beacons, silence, and probes without an answer.
+// Failure detection for peers: handles beacons, silence, and unanswered probes.
 // Spec: harmony.md 4.4 to 4.6, 4.11, 4.12, 5.3 to 5.6, 5.16 and 6.3.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -88,7 +88,7 @@ function handleNewPlace(core: Core, peer: PeerRecord, endpoint: string): void {
     else follow(core, peer)
     return
   }
-  // A HELLO counts more than other reports, unless they come from the same host.
+  // A HELLO takes precedence over other reports, unless they name the same host.
   if (!peer.heard || peer.addressBook.isReporters(endpoint)) peer.addressBook.handleReport(endpoint)
   if (peer.heard) comeAfter(core, peer, endpoint)
   else startProbe(core, peer, 'expired')
@@ -158,7 +158,7 @@ function watchLink(core: Core, peer: PeerRecord): 'stalled' | undefined {
   return liveness.isStalled(request.progressAt, options, now - moreMs) ? 'stalled' : undefined
 }
 
-/** @returns `quiet` if the peer stays, and has to be asked. */
+/** @returns `quiet` if the peer has not expired, but has to be pinged. */
 function watch(core: Core, peer: PeerRecord): 'quiet' | undefined {
   const { now, options } = core
   if (!peer.isUp && endIfGone(core, peer)) return undefined
@@ -180,13 +180,13 @@ function watch(core: Core, peer: PeerRecord): 'quiet' | undefined {
   return 'quiet'
 }
 
-/** A crowd whose network has just come back needs time to be heard, but a dead peer has to go in the end (harmony.md 4.16). */
+/** After a network outage, peers get extra time before they expire, but at most twice the timeout in all (harmony.md 4.16). */
 function isSpared({ now, options, suspects }: Core, silenceMs: number): boolean {
   const { expiredTimeoutMs } = options
   return now - suspects.backAt < expiredTimeoutMs / 2 && silenceMs < 2 * expiredTimeoutMs
 }
 
-/** Whether a peer has had no chance to answer, although the own link may work (harmony.md 4.14). */
+/** Whether a peer has had no chance to answer a PING yet, while this node's own link may still work (harmony.md 4.14). */
 function isUnasked(core: Core, peer: PeerRecord): boolean {
   const { confirmations, suspects, roundTrips, options, now } = core
   if (!peer.isWatchful || suspects.isCutOff) return false

@@ -1,4 +1,4 @@
-// The peers that one wait asks whom they know, and what follows from their lists.
+// Witnesses are the peers that one Sync asks for their member lists. This file chooses them and merges their lists.
 // Spec: members.md 3.
 
 import { isAddress, isLoopback, isNear } from '../base/addresses.ts'
@@ -14,7 +14,7 @@ import { askMembers, isRumour } from './witnessing.ts'
 
 /** A node on a list. */
 export interface ListedMember extends Member {
-  /** False if this node has no way to meet it, and so only names it. */
+  /** False if this node has no way to meet it, and so reports it as missing without waiting for it. */
   readonly isAwaited: boolean
 }
 
@@ -26,9 +26,9 @@ interface Witness {
   list: MemberList | undefined
 }
 
-/** For each network. One witness may have a partial view, or hang. So may all on one machine. */
+/** Witnesses per network. They are on different machines, because one witness or one machine may have a partial view, or hang. */
 const WITNESS_COUNT = 2
-/** Newcomers and earlier versions are no witnesses, so more peers are tried. */
+/** Nodes that have just started and earlier versions cannot serve as witnesses, so more peers are tried. */
 const ASKED_MAX = 8
 const ASKED_PER_MACHINE_MAX = 3
 /** While a listed node is missing, the witnesses are asked again, because it may have left. */
@@ -83,7 +83,7 @@ export class Witnesses {
   }
 
   /**
-   * Asks a peer, if witnesses are lacking. An earlier version shows by passing its barrier that no list will come.
+   * Asks a peer if more witnesses are needed. An earlier version of Lyre passes its barrier without sending a list.
    * @param hasPassed whether another peer has passed its barrier.
    * @returns whether the peer was asked.
    */
@@ -115,7 +115,7 @@ export class Witnesses {
     }
   }
 
-  /** A list counts only as the answer to a question, and only from a peer that finds nodes in a way of this node, or is its seed. */
+  /** Accepts a list only if we asked for it, and only from a seed or a peer that shares a discovery mechanism with this node. */
   handleList(peer: PeerRecord, list: MemberList): void {
     const witness = this.#asked.get(peer)
     if (!witness?.isAsked || list.group !== this.#group) return
@@ -167,7 +167,7 @@ export class Witnesses {
       return true
     }
     if (!shared.includes('gossip')) return false
-    // A witness with another way may know nodes that no hub knows.
+    // A witness that also uses another discovery mechanism may know nodes that no hub knows.
     if (ways.length > 1) this.#hasUnexplained = true
     return ways.length === 1 && member.standing !== 'entering'
   }
@@ -189,7 +189,7 @@ export class Witnesses {
     return this.#networkOf(endpoint) !== undefined
   }
 
-  /** The first endpoint of this node on the network of another one. Undefined if that is behind a router. */
+  /** The first endpoint of this node that is on the same network as `endpoint`. Undefined if `endpoint` is behind a router. */
   #networkOf(endpoint: string): OwnEndpoint | undefined {
     const host = hostOf(endpoint)
     return this.#core.ownEndpoints.find((own) => isNear(host, hostOf(own.endpoint), own.bits))

@@ -1,4 +1,4 @@
-// Answers a peer that asks whom this node knows, and passes the lists of peers to the waits of this node.
+// Answers requests for this node's member list, and passes the lists of peers to the running Syncs (sync.ts).
 // Spec: members.md 1 and 2.
 
 import { isLoopback } from '../base/addresses.ts'
@@ -20,9 +20,9 @@ import type { PeerRecord, Source } from './peer-record.ts'
 import { hostOf, LISTEN_MS } from './search.ts'
 import { post } from './sending.ts'
 
-/** What a SHOUT has beside its content. */
+/** Upper bound for the bytes of a SHOUT other than its content. */
 const HEADER_BYTES_MAX = 64
-/** Marks a node that joins every group only to show what is said there. */
+/** Marks a node that joins every group only to display its messages. */
 const OBSERVER_HEADER = 'lyre-observer'
 /** The sources by which a node announces itself to all. */
 const ANNOUNCING: readonly Source[] = ['beacon', 'gossip', 'mdns']
@@ -55,18 +55,18 @@ export function standingOf(peer: PeerRecord, group: string): Standing {
   return peer.state === 'entered' ? 'member' : 'evasive'
 }
 
-/** Whether a peer is in a group to take part, and not only to ask or to look (members.md 2.6). */
+/** Whether a peer is an active member of a group, and has not joined only to send requests or to observe (members.md 2.6). */
 function answersIn({ groups, headers }: PeerRecord, group: string): boolean {
   const isLooking = headers[OBSERVER_HEADER] === 'yes' && channelOfGroup(group) === undefined
   return groups.has(group) && !groups.has(idleGroupOf(group)) && !isLooking
 }
 
-/** Whether this node has only the word of a hub or a witness for a node, which may be long gone. */
+/** Whether a node is known only second-hand, from a hub or a witness, and so may be long gone. */
 export function isRumour({ source, proven }: PeerRecord): boolean {
   return !proven && (source === 'gossip' || source === 'list')
 }
 
-/** Whether this node has heard another one itself, which has not entered yet. */
+/** Whether this node has discovered a node first-hand, and that node has not entered yet. */
 export function isEntering(peer: PeerRecord): boolean {
   return !peer.isSeed && !isRumour(peer) && standingOf(peer, '') === 'entering'
 }
@@ -94,11 +94,11 @@ function listFor(core: Core, asker: PeerRecord, group: string): MemberList {
     peer.present
       ? peer.state !== 'entered' || now - peer.sinceAt < LISTEN_MS
       : peer.source !== 'list' && standingOf(peer, '') === 'entering'
-  // The nodes of one machine cannot reach the same nodes, so the asker needs a witness on another one.
+  // Nodes on one machine share the same blind spots, so the asker needs a witness on another machine.
   const sharesBlindSpots =
     isOnOwnMachine(core, asker) &&
     others.some((peer) => peer.present && !isOnOwnMachine(core, peer))
-  // Passing a rumour on would keep it alive.
+  // Listing a node that is known only second-hand would keep a stale entry alive.
   const known = others.filter((peer) => !isRumour(peer) || peer.unreachable !== undefined)
   return {
     type: 'list',
