@@ -1,4 +1,4 @@
-// The list of devices of a scenario. It has one if a program has roles, or if it states a rule.
+// The device list of a scenario. A scenario has one if a program has roles, or if it calls allow() or disallow().
 
 import { KEY_ONLY, OWNER, type Right } from '../../protocol/devices/rights.ts'
 import { UsageError } from '../../src/errors.ts'
@@ -11,13 +11,13 @@ import { drawSimulatedKey } from '../world/ciphers.ts'
 
 type Change = readonly [verb: 'allow' | 'disallow', role: string, right: Right, pattern?: string]
 
-/** Gathers what the function of a scenario says about devices, and then prepares the disks. */
+/** Collects the roles and rules that a scenario declares, then writes the keys and the device list to the disks. */
 export class Admission {
   readonly #simulation: Simulation
   readonly #changes: Change[] = []
-  /** By their names: the copies that belong to the sealed network of the scenario. */
+  /** The copies in the scenario's sealed network, by name. */
   readonly #members = new Map<string, SimulatedDevice>()
-  /** By the names of the copies that are devices. */
+  /** The path of the network key file of each copy that is a device, by its name. */
   readonly #keyPaths = new Map<string, string>()
   #isWanted = false
 
@@ -30,7 +30,7 @@ export class Admission {
     return this.#isWanted
   }
 
-  /** It is equal at each call. */
+  /** Derived from the seed, so each call returns an equal key. */
   get networkKey(): NetworkKey {
     return drawSimulatedKey(this.#simulation.random.fork('network key'))
   }

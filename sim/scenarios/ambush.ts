@@ -1,5 +1,5 @@
-// Crashes that wait for disk calls. A program is between two of its calls for a few milliseconds, which a crash at a random time
-// nearly always misses. Such a crash also stays on its target while the shrinker removes other faults.
+// An ambush is a crash that a disk call triggers. A program is between two calls for a few milliseconds, which a crash at a random time
+// nearly always misses. An ambush also still hits the same call when the shrinker removes other faults.
 
 import type { FaultOf, Schedule, ScheduledFault } from '../runs/faults/scheduled-fault.ts'
 import type { Simulation } from '../simulation.ts'
@@ -8,13 +8,13 @@ import type { Random } from '../world/random.ts'
 
 type Crash = FaultOf<'crash'>
 
-/** Without a rest, frequent calls such as those for a log would hide rare ones, such as those for a snapshot. */
+/** How long a call must not have occurred to start the count. Otherwise frequent calls (a log) would hide rare ones (a snapshot). */
 const RESTS_MS = [0, 0, 2_500, 7_500]
-/** Replacing a file safely takes eight calls. */
+/** Replacing a file atomically takes eight calls. */
 const CALLS_MAX = 10
 /** The share of crashes that wait from the beginning, when programs create their files. */
 const EARLY_SHARE = 0.1
-/** The shortest time of the simulation. The crash comes after the call, and before the next one. */
+/** The resolution of virtual time. The crash comes after the call, and before the next one. */
 const STRIKE_MS = 0.001
 
 /** Adds a crash that waits for disk calls for each crash of a schedule. Programs that use no disk do not notice them. */
@@ -40,7 +40,7 @@ export function isAmbush(fault: ScheduledFault): fault is Crash {
   return fault.kind === 'crash' && fault.diskCalls !== undefined
 }
 
-/** Observes the disks of a run, and turns each waiting crash into one with a time. */
+/** Counts the disk calls of a run, and schedules each waiting crash once it has seen enough of them. */
 export class Ambushes implements HistoryObserver {
   readonly #simulation: Simulation
   readonly #strike: (crash: Crash) => void
@@ -48,7 +48,7 @@ export class Ambushes implements HistoryObserver {
   readonly #counts: Map<Crash, number>
   /** When each machine last made each call. */
   readonly #madeAt = new Map<string, number>()
-  /** Brings the crash forward that has waited for the latest call. */
+  /** Fires the crash that the latest call has triggered, without waiting for its timer. */
   #due: (() => void) | undefined
 
   constructor(simulation: Simulation, crashes: readonly Crash[], strike: (crash: Crash) => void) {
@@ -84,7 +84,7 @@ export class Ambushes implements HistoryObserver {
           strike()
         }
       }
-      // The others wait for their turn, or they would all hit the same moment.
+      // A call counts for one crash only, or all crashes would hit the same moment.
       return
     }
   }

@@ -20,7 +20,7 @@ import type { CapacityTrial } from './verdict.ts'
 /** The most copies of one program. */
 export const COUNT_MAX = 1_000
 
-/** A copy of a program that is a function or a file. */
+/** One instance of a program, whether the program is a function or a file. */
 export type AnyCopy = Copy | FileCopy
 
 /** The programs and checks of one run. */
@@ -88,7 +88,7 @@ export class Cast {
     return FileCopy.load([...this.copies.values()].filter((copy) => copy instanceof FileCopy))
   }
 
-  /** What is not yet as it should be after the calm. A check of `running` may be true only because a program is missing there. */
+  /** The first failure after the recovery period. Start failures come first: a check of `running` may pass because a copy is missing. */
   judgeEnd(): Broken | undefined {
     const broken = this.checks.judgeEnd()
     for (const copy of this.copies.values()) {

@@ -80,7 +80,7 @@ function evaluate(check: Check): Broken | undefined {
       ...(stack !== undefined && { stack }),
     }
   }
-  // `copy.state?.isDone` while the copy is down. A forgotten `return` still shows: the check is never true.
+  // Allows `copy.state?.isDone` while the copy is down. A forgotten `return` is still noticed, because the check is never true.
   if (kind === 'sometimes' && result === undefined) return undefined
   if (typeof result !== 'boolean') throw wrongResult(check, result)
   check.isMet ||= result

@@ -1,4 +1,4 @@
-// One copy of a program on its machine. Each start is a new process with a new node and a new realm.
+// One copy (instance) of a program on its machine. Each start is a new process with a new node and a new realm (see realm.ts).
 
 import { UsageError } from '../../src/errors.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
@@ -16,7 +16,7 @@ import { outside, Realm, type RealmHandlers } from './realm.ts'
 import { describeError } from './stacks.ts'
 import { viewOf } from './view.ts'
 
-/** What a scenario says about one copy. */
+/** The settings that a scenario gives to one copy. */
 export interface CopySettings {
   readonly program: string
   readonly name: string
@@ -33,9 +33,9 @@ export interface Surroundings {
   readonly admission: Admission
   readonly handlers: RealmHandlers
   calm(): boolean
-  /** A program has made a disk call that blocks. A crash that has waited for it comes now. */
+  /** Called after a program has made a blocking disk call. Fires the crash that this call has triggered, if any. */
   blocked(): void
-  /** Whether the first fault is still to come, or the calm has begun. */
+  /** True before the first fault, and again once the recovery period (the calm) has begun. */
   isUndisturbed(): boolean
 }
 
@@ -124,7 +124,7 @@ export class Copy implements ProgramCopy<unknown> {
     })
   }
 
-  /** Ends the process without a goodbye. @returns a function that starts the next one. */
+  /** Kills the process, so its node sends no goodbye. @returns a function that starts the next process. */
   crash(by: CrashKind, kept?: Comeback): Repair {
     const { simulation } = this.#surroundings
     simulation.crash(this.lyre as Lyre, { by })
@@ -133,7 +133,7 @@ export class Copy implements ProgramCopy<unknown> {
     return () => void simulation.schedule(0, () => this.start(kept))
   }
 
-  /** Makes sure that nothing more comes of the present process. */
+  /** Stops all further callbacks of the current process, and aborts its signal. */
   end(): void {
     const life = this.#life
     if (life === undefined) return
@@ -180,7 +180,7 @@ export class Copy implements ProgramCopy<unknown> {
     )
   }
 
-  /** Tries again later, as a service manager does. Before any fault, the options have to be the cause. */
+  /** Retries later, as a service manager does. At time 0 no fault has happened, so an error there means that the options are wrong. */
   #retry(error: unknown): void {
     const { simulation, handlers } = this.#surroundings
     this.obstacle = error

@@ -1,4 +1,4 @@
-// Remembers what each crash of a run has taken: the work that was under way, and what the disk had not synced.
+// Records what was lost in each crash of a run: unfinished calls, and data that was not synced to disk.
 
 import { LOCK } from '../../src/host/disk/lock.ts'
 import type { FaultRecord, HistoryObserver, PowerCutRecord } from '../world/history.ts'
@@ -13,14 +13,14 @@ export class Deaths implements HistoryObserver {
   readonly #work = new Map<string, OpenWork>()
   #deaths: ProgramDeath[] = []
 
-  /** The work of the present process of a copy. */
+  /** The unfinished calls of a copy's current process. */
   workOf(name: string): OpenWork {
     const work = this.#work.get(name) ?? new OpenWork()
     this.#work.set(name, work)
     return work
   }
 
-  /** The latest crashes that took something, in their order. */
+  /** The latest crashes that lost data or interrupted a call, oldest first. */
   get harmful(): ProgramDeath[] {
     return this.#deaths.filter(({ files, unfinished }) => files.length + unfinished.length > 0)
   }

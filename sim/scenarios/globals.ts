@@ -105,7 +105,7 @@ function replaceTimers(): void {
       ['setImmediate', 'immediate'],
     ] as const) {
       replace(owner, key, (realm, [callback, ...rest]: [Callback, ...unknown[]], real) => {
-        // Node.js has the error for this.
+        // Let Node.js throw its usual error.
         if (typeof callback !== 'function') return real()
         const ms = kind === 'immediate' ? undefined : (rest.shift() as number)
         const timer: Timeout = new Timeout(realm, kind, () => callback.apply(timer, rest), ms)
@@ -130,7 +130,7 @@ function replaceTimers(): void {
   })
 }
 
-/** util.promisify() of the timers leads to these functions too. */
+/** util.promisify() of a timer function also returns one of these. */
 function replacePromisedTimers(): void {
   type Args = [ms?: number, value?: unknown, options?: TimerOptions]
   replace(promises, 'setTimeout', (realm, [ms, value, options]: Args) =>
@@ -257,12 +257,12 @@ function replaceRandomness(): void {
   )
 }
 
-/** Holds virtual time until real work is done, and then tells the realm. */
+/** Stops virtual time until real work is done, and then schedules `done` in the realm. */
 function awaitWork(realm: Realm, work: Promise<unknown>, done: () => void): void {
   realm.handlers.hold(work, () => realm.clock.defer(done))
 }
 
-/** These functions compute in other threads, for a real time that differs from run to run. */
+/** These functions run in the thread pool, and the real time that they take differs from run to run. */
 function replaceThreadWork(): void {
   const subtle = Object.getPrototypeOf(nodeCrypto.subtle) as object
   for (const key of Object.getOwnPropertyNames(subtle)) {
@@ -273,7 +273,7 @@ function replaceThreadWork(): void {
     })
   }
   for (const owner of [zlib, nodeCrypto]) {
-    // Each has a twin that blocks, except for two that block if they get no callback.
+    // Each has a `Sync` variant, except sign() and verify(), which are synchronous without a callback.
     const isThreaded = (key: string) => `${key}Sync` in owner || key === 'sign' || key === 'verify'
     for (const key of Object.keys(owner).filter(isThreaded)) {
       if (key === 'randomFill') continue
@@ -342,8 +342,8 @@ function replaceProcess(): void {
 }
 
 /**
- * What real-io.ts cannot see. Synchronous calls create no resource, and what they write would outlive each power cut, and the run.
- * The resource of a zlib stream is also that of the synchronous functions. A connection is on its way when its resource is seen.
+ * Detects real I/O that real-io.ts misses. Synchronous calls create no async resource, and their writes would outlive power cuts and runs.
+ * A zlib stream has the same resource type as the synchronous functions. A socket is already connecting when the hook sees it.
  */
 function noticeRealWork(): void {
   for (const [owner, keys, what] of [

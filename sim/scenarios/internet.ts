@@ -1,4 +1,4 @@
-// Carries the requests of fetch() to the functions of a scenario, and their answers back. There is no HTTP on the wire.
+// Simulates fetch(): passes requests to the handlers of a scenario, and their responses back. There is no HTTP on the wire.
 
 import { inspect } from 'node:util'
 import { withSite } from '../../src/base/call-site.ts'
@@ -13,7 +13,7 @@ import type { HitRequest } from './verdict.ts'
 
 export type FetchArguments = Parameters<typeof fetch>
 
-/** The functions of one program with their addresses, the longest first. */
+/** The handlers of one program with their URL prefixes, the longest first. */
 export type Servers = readonly (readonly [address: string, handler: FetchHandler])[]
 
 /** What the Internet needs of its run. */
@@ -32,11 +32,11 @@ interface Call {
   readonly fault: FaultOf<'fetch'> | undefined
 }
 
-/** The time of each way without a fault. */
+/** The one-way latency without a fault. */
 const WAY_MS = 50
-/** The cause of a failure is nearly always among the last. */
+/** How many requests hit by a fault are kept. The cause of a failure is nearly always among the last. */
 const HITS_MAX = 5
-/** The faulty line is often not that of fetch(), but one that calls a helper. */
+/** Stack frames kept per request. The bug is often not at the fetch() itself, but in a caller of the helper around it. */
 const SITES_MAX = 3
 
 /** @returns undefined without the option. @throws UsageError if it is wrong. */
@@ -58,7 +58,7 @@ export function serversOf({ fetch: given }: Pick<ProgramOptions, 'fetch'>): Serv
     .sort(([one], [other]) => other.length - one.length)
 }
 
-/** What a program does whose request no function answers, and the way out. */
+/** The two parts of the error message for a request that no handler matches. */
 export function lacksServer([input]: FetchArguments): [what: string, advice: string] {
   const url = String(Object(input).url ?? input)
   const address = URL.canParse(url) ? new URL(url).origin : 'https://cloud.example'
@@ -113,7 +113,7 @@ export class Internet {
     }
     const fault = this.#faults.findLast(({ machines }) => machines.includes(name))
     const answer = new Promise<Response>((resolve, reject) => {
-      // The signal of a Request follows the given one only until the Request is collected.
+      // The signal of a Request follows the given one only until the Request is garbage-collected.
       const signal = args[1]?.signal ?? request.signal
       const abort = (): unknown => realm.isOver || reject(signal.reason)
       signal.addEventListener('abort', abort)
@@ -142,7 +142,7 @@ export class Internet {
     return this.#surroundings.realm.clock.now()
   }
 
-  /** The timers are those of the process, so its crash loses a request that has not arrived, and each answer. */
+  /** Uses the timers of the calling process, so a crash loses a request that is still in flight, and any response. */
   async #exchange({ realm, request, handler, fault }: Call): Promise<Response> {
     const heldMs = fault?.how === 'delay' ? fault.at + fault.ms - this.#now : 0
     const travel = (): Promise<void> =>
@@ -159,7 +159,7 @@ export class Internet {
     return fault?.how === 'lost' ? Response.error() : response
   }
 
-  /** An error of the function fails the run as one of the scenario, so the program gets no answer. */
+  /** If the handler throws, the run fails with an error of the scenario, and the program gets no response. */
   #serve(handler: FetchHandler, request: Request): Promise<Response> {
     const { realm } = this.#surroundings
     const serve = async (): Promise<Response> => {

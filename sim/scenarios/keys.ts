@@ -1,5 +1,5 @@
-// OpenSSL has random numbers of its own. The seed decides the keys that are only random bytes. All other uses are noticed, so that
-// the story of two runs that differ can name them.
+// OpenSSL has its own random generator. Keys that are only random bytes are derived from the seed. All other uses are recorded, so that
+// the report about two runs that differ can list them.
 
 import crypto, { type KeyObject } from 'node:crypto'
 import type { Random } from '../world/random.ts'
@@ -27,10 +27,10 @@ const KEY_BYTES: ReadonlyMap<unknown, number> = new Map([
 const PKCS8 = { type: 'pkcs8', format: 'der' } as const
 const { generateKeyPairSync } = crypto
 
-/** Keys have random numbers of their own, so they leave the others of their program as they are. */
+/** Keys use a separate random stream, so generating one does not change the program's other random numbers. */
 const randoms = new WeakMap<Realm, Random>()
 
-/** Call this after the functions that compute in other threads are replaced, because those run outside of the realm. */
+/** Call this after the thread-pool functions are replaced, because their wrappers call the originals outside of the realm. */
 export function replaceKeys(replace: Replace): void {
   replacePairs(replace)
   replace(crypto, 'generateKeySync', (realm, _, real) => redraw(realm, real() as KeyObject))

@@ -1,5 +1,5 @@
-// The appends and calls that one process has begun. Watching them adds no handler to their promises: that would hide rejections
-// which nothing catches, and change the order of the run.
+// Tracks the pending appends and calls of one process. It adds no handler to their promises, because that would hide unhandled
+// rejections, and change the order of the run.
 
 import { inspect } from 'node:util'
 import { type CallSite, captureSite } from '../../src/base/call-site.ts'
@@ -14,9 +14,9 @@ export interface Work {
   isAwaited: boolean
 }
 
-/** How much work may gather before the finished part is removed. */
+/** How many calls may accumulate before the finished ones are removed. */
 const GATHERED_MIN = 64
-/** Enough to get through packages such as fs-extra. Each frame costs time in each call, but only a crash makes text of them. */
+/** Enough frames to get past packages such as fs-extra. Each frame costs time in each call, but only a crash formats them. */
 const FRAMES_MAX = 12
 
 /** The work of one process that may still be under way. */
@@ -29,7 +29,7 @@ export class OpenWork {
     if (promise instanceof Promise) this.watch(promise, method, describe)
   }
 
-  /** Like add(), for a caller that wants to know more of the work later. */
+  /** Like add(), but returns the record, so that the caller can read it later. */
   watch(promise: Promise<unknown>, method: unknown, describe: () => string): Work {
     if (this.#works.length >= this.#countMax) this.#removeFinished()
     const work = { promise, caller: callerOf(method), describe, isAwaited: false }
@@ -38,7 +38,7 @@ export class OpenWork {
     return work
   }
 
-  /** What the program itself has begun, and is not finished. The work that it did not await comes first. */
+  /** The unfinished calls that the program itself has made. Those that it did not await come first. */
   unfinished(): UnfinishedWork[] {
     this.#removeFinished()
     return this.#works
@@ -69,7 +69,7 @@ function isPending(promise: Promise<unknown>): boolean {
   return /^[^{]*\{\s*<pending>/.test(text)
 }
 
-/** `await`, then() and Promise.all() read the constructor of a promise. catch() and finally() only pass the question on. */
+/** `await`, then() and Promise.all() read `constructor`, so a getter detects them. After catch() or finally(), watch the new promise. */
 function noticeAwait(promise: Promise<unknown>, work: Work): void {
   const passOn = (key: 'catch' | 'finally'): PropertyDescriptor => ({
     configurable: true,

@@ -15,7 +15,7 @@ export interface ProgramContext {
    * needs it earlier calls `await lyre.start()`. If it does neither within a virtual second, the node starts then.
    */
   readonly lyre: Lyre
-  /** The disk of the machine. It outlives the process, but a power cut may take what was not synced. */
+  /** The disk of the machine. It outlives the process, but a power cut may lose data that was not synced. */
   readonly disk: Disk
   /** Whether the faults are over. Begin no new work then, so that `eventually` can become true. */
   calm(): boolean
@@ -43,10 +43,10 @@ export interface ProgramOptions {
    * `key-only`, it has the network key and no device key.
    */
   readonly roles?: readonly string[] | undefined
-  /** The names that the list gives to its node, beside the name of the copy. */
+  /** Further names that the device list allows for its node, besides the name of the copy. */
   readonly nodes?: readonly string[] | undefined
   /**
-   * What its fetch() reaches: a function for each address such as `https://cloud.example/api`, or one for all addresses. Random faults
+   * Mock servers for its fetch(): a handler for each address such as `https://cloud.example/api`, or one for all addresses. Random faults
    * hit these requests.
    */
   readonly fetch?: FetchHandler | Readonly<Record<string, FetchHandler>> | undefined

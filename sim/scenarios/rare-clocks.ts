@@ -1,4 +1,4 @@
-// Makes the clocks virtual that Node.js reads without Date.now() or performance.now().
+// Virtualizes the APIs that read the time without Date.now() or performance.now(), such as Temporal and `Event.timeStamp`.
 
 import buffer from 'node:buffer'
 import { currentRealm, type Realm } from './realm.ts'

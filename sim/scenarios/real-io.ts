@@ -3,7 +3,7 @@
 import { createHook } from 'node:async_hooks'
 import { currentRealm } from './realm.ts'
 
-/** What the resources of Node.js are for, by their type in `node:async_hooks`. */
+/** The kind of I/O for each resource type of `node:async_hooks`. */
 const REAL_IO: ReadonlyMap<string, string> = new Map([
   ['FSREQCALLBACK', 'files'],
   ['FSREQPROMISE', 'files'],

@@ -1,4 +1,4 @@
-// The surroundings that the code of one process sees: its clock, its random numbers, and where its errors and its output go.
+// A realm is the execution context of one simulated process: its clock, its random numbers, and where its errors and its output go.
 // AsyncLocalStorage carries the realm through every `await`. The body and the checks of a scenario have a realm too.
 
 import { AsyncLocalStorage } from 'node:async_hooks'
@@ -15,10 +15,10 @@ export type RealmClock = Omit<NodeClock, 'bootId'>
 
 /** The callbacks from realms to their run. */
 export interface RealmHandlers {
-  /** The time zone with which each realm begins. Undefined for the real one, if that has no name. */
+  /** The initial time zone of each realm. Undefined means the real zone, if that has no IANA name. */
   readonly zone: TimeZone | undefined
   threw(realm: Realm, error: unknown): void
-  /** The scenario is wrong, whatever the faults are. */
+  /** Ends the run because of a mistake in the scenario that does not depend on the faults. */
   refuse(error: UsageError): void
   print(realm: Realm, text: string): void
   /** @param text what the realm did, such as `set a timer of 5 ms`. */
@@ -47,7 +47,7 @@ export interface RealmHandlers {
   ): Promise<Response> | undefined
   /** The realm began an append or a call. */
   begin(realm: Realm, ...work: Parameters<WorkWatcher>): void
-  /** Holds virtual time until real work is done. Then the run calls `done`, in the order of these calls. */
+  /** Stops virtual time until real work is done. The run then calls each `done`, in the order of the hold() calls. */
   hold(work: Promise<unknown>, done: () => void): void
 }
 
@@ -73,7 +73,7 @@ export function outside<Result>(act: () => Result): Result {
   return realms.run(undefined, act)
 }
 
-/** The surroundings of one process. */
+/** The execution context of one process. */
 export class Realm {
   readonly name: string
   readonly clock: RealmClock
@@ -89,7 +89,7 @@ export class Realm {
   /** A program file changes it by setting `TZ`. */
   zone: TimeZone | undefined
   readonly ticks = new Ticks()
-  /** Whether the ticks of a callback come before its promises, as in Node.js. */
+  /** Whether process.nextTick() callbacks run before promise callbacks, as in Node.js. */
   hasTicksFirst = false
   #spinAt = Number.NaN
   #spinShare = 0
@@ -113,7 +113,7 @@ export class Realm {
     return realms.run(this, act)
   }
 
-  /** Calls a callback in this realm, as an event loop does: nothing is above it to catch its error. */
+  /** Calls a callback in this realm, as an event loop does: an error that it throws counts as uncaught. */
   enter(callback: () => void): void {
     if (this.isOver) return
     try {

@@ -1,4 +1,4 @@
-// Puts the history of a run into words, so that two runs that should be the same can be compared.
+// Describes the history of a run as text, so that two runs that should be the same can be compared.
 
 import { createHash } from 'node:crypto'
 import type { Frames } from '../../protocol/zre/zre.ts'
@@ -41,7 +41,7 @@ export class Recorder implements HistoryObserver {
     this.#report(`${node.machine} got the event ${event.type}${about}`)
   }
 
-  /** Channels and calls send without an action. */
+  /** Records raw writes too, because channels and calls send data without an action record. */
   octets({ type, sender, receiver, bytes }: OctetsRecord): void {
     if (type !== 'written') return
     this.#report(`${sender.machine} sent ${quote([bytes])} to ${receiver?.machine ?? 'a peer'}`)

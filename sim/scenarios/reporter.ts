@@ -1,4 +1,4 @@
-// Tells the watcher of a run what happens. Its callbacks run outside of all realms, so their own timers and output are real.
+// Passes the events of a run to its `ScenarioWatch`. The callbacks run outside of all realms, so their timers and output are real.
 
 import type { ScheduledFault } from '../runs/faults/scheduled-fault.ts'
 import { Narrator } from '../runs/narrator.ts'
@@ -12,7 +12,7 @@ import type { ScenarioFailure, ScenarioWatch } from './verdict.ts'
 export class Reporter {
   readonly #simulation: Simulation
   readonly #narrator: Narrator | undefined
-  /** The beginning of a line that is not complete yet, by the name of its author. */
+  /** The unfinished last line of output, by the name of the copy that prints it. */
   readonly #openLines = new Map<string, string>()
   #watch: ScenarioWatch
 

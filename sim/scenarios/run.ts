@@ -1,4 +1,4 @@
-// One run of one scenario in this thread: its programs live through a schedule of faults and a calm, while its checks watch them.
+// One run of a scenario in this thread: a period with faults (the storm), then a recovery period (the calm). Checks watch its programs.
 
 import { checkType } from '../../src/base/checks.ts'
 import { isOptionWarning, refuseUnknownOptions } from '../../src/base/unknown-options.ts'
@@ -40,19 +40,19 @@ import type {
 
 const STORM_MS = 60_000
 const CALM_MS = 50_000
-/** How long after the calm `eventually` may become true. At any single moment, a message of a correct program may be on its way. */
+/** Grace period for `eventually` after the calm. At any single moment, even a correct program may have a message in flight. */
 const GRACE_MS = 5_000
 const SLICE_MS = 1_000
 const TIME_MS_MAX = 1e12
-/** In a trial of the capacity, each node gets this time to connect to each earlier one, so that the air stays clear. */
+/** In a capacity trial, each node gets this time to connect to each earlier one, so that the WiFi channel does not saturate. */
 const CONNECT_MS = 10
-/** It also gets a random time up to this, so that the timers of the programs do not fire together. */
+/** The most random jitter that is added to each start, so that the timers of the programs do not fire together. */
 const START_GAP_MS = 200
-/** While the air is fuller than this, the next node waits, in steps. Air that stays so full for the longest wait will not clear. */
+/** While airtime use is above this, the next node waits, in steps. After one wait of JAM_MS_MAX, later nodes no longer wait. */
 const JAMMED_SHARE = 0.9
 const JAM_STEP_MS = 200
 const JAM_MS_MAX = 10_000
-/** A trial ends early if the air stays full for this time, and for a third of its measurement. Runs on full air are the slowest. */
+/** A trial ends early if the channel stays saturated this long, and for a third of its measurement. Saturated runs are the slowest. */
 const FULL_MS_MIN = 20_000
 /** The time from the last start to the measurement. */
 const SETTLE_MS = 30_000
@@ -163,7 +163,7 @@ class ScenarioRun {
   #hint: string | undefined
   /** The last output with a stack. Schedulers and frameworks catch an error, and only print it. */
   #printed: ScenarioOutput | undefined
-  /** For how long the air of a trial has been full. */
+  /** How long the WiFi channel has been saturated in a capacity trial. */
   #fullMs = 0
 
   constructor(scenario: Scenario, plan: ScenarioPlan, watch: ScenarioWatch) {
@@ -246,7 +246,7 @@ class ScenarioRun {
     player.play(schedule.filter((fault) => !isAmbush(fault)))
   }
 
-  /** Starts one copy after the other, and measures the air when the network has settled. */
+  /** Starts one copy after the other, and measures airtime when the network has settled. */
   async #playTrial(): Promise<void> {
     let lateMs = 0
     let mayClear = true
@@ -264,7 +264,7 @@ class ScenarioRun {
     await this.#passUnlessFull(this.#calmAt)
   }
 
-  /** Lets time pass, and ends a trial of several copies whose air does not clear. */
+  /** Lets time pass, and ends a trial of several copies early if the channel stays saturated. */
   async #passUnlessFull(endAt: number): Promise<void> {
     const simulation = this.#simulation
     const { stormMs, capacity } = this.#plan
@@ -309,7 +309,7 @@ class ScenarioRun {
       const cancel = simulation.schedule(Math.min(SLICE_MS, endAt - simulation.now), () => {
         isSliceOver = true
       })
-      // The simulation asks when all that happens at one time has happened, so checks see no state in between.
+      // The simulation calls this after all events of one instant, so checks see no intermediate state.
       const isPaused = () => {
         if (this.#held.length > 0) return true
         isEnded = this.#hasRun ? this.#judge() || isDone() : this.#isOver
@@ -333,7 +333,7 @@ class ScenarioRun {
   /** @returns whether the run is over. */
   #judge(): boolean {
     this.#hasRun = false
-    // The simulation lets promises resolve only after it has called a program, and most of its steps call none.
+    // Detects whether a program ran: the simulation runs microtasks only after it has called one, and most steps call none.
     void Promise.resolve().then(() => {
       this.#hasRun = true
     })

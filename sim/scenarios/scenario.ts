@@ -63,7 +63,7 @@ export interface ScenarioTools {
   disallow(role: string, right: Right, pattern?: string): void
   /** Adds a check that has to be true each time that programs have done something. */
   always(name: string, check: () => boolean): void
-  /** Adds a check that has to be true at the end of the calm, or within five seconds after it. */
+  /** Adds a check that has to be true at the end of the recovery period (`calmMs`), or within five seconds after it. */
   eventually(name: string, check: () => boolean): void
   /** Adds a check that has to be true at some time in at least one of all runs. It shows that the runs reach a situation. */
   sometimes(name: string, check: () => boolean): void
@@ -71,7 +71,7 @@ export interface ScenarioTools {
   problems(): ProgramProblem[]
   /** The virtual milliseconds since the run began. No fault changes this clock. */
   now(): number
-  /** A key for the option `networkKey` of nodes, to seal their network. In a scenario with roles or rules, each program with it is a device. */
+  /** A key for the option `networkKey` of nodes, to seal their network. With roles or rules, each program that uses it is a device. */
   readonly networkKey: NetworkKey
 }
 

@@ -1,10 +1,10 @@
-// Takes the machines of spared programs out of a schedule.
+// Applies the option `spare`: removes the machines of a program from the faults that it is exempt from.
 
 import { kindOf } from '../runs/faults/kinds.ts'
 import { machinesMinOf } from '../runs/faults/schedule.ts'
 import type { Schedule, SparedFault } from '../runs/faults/scheduled-fault.ts'
 
-/** All that a program can be spared from. */
+/** All faults that a program can be exempt from. */
 export const SPARED_FAULTS: readonly SparedFault[] = [
   'crash',
   'power',

@@ -52,13 +52,13 @@ export function userSite(error?: unknown): string | undefined {
   return frame && placeOf(frame)
 }
 
-/** The places of a stack in the user's own files, the innermost first. */
+/** The locations in a stack that are in the user's own files, the innermost first. */
 export function ownSites({ stack }: { readonly stack?: unknown }): string[] {
   const places = framesOf(stack).filter(isOfUser).map(placeOf)
   return places.filter((place) => !place.includes('node_modules'))
 }
 
-/** The outermost of the packages that run now, below the user's own code. */
+/** The package that the user's own code has called: the outermost one on the current stack. */
 export function calledPackage(): string | undefined {
   const limit = Error.stackTraceLimit
   // Each module that loads another has two frames.

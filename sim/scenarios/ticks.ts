@@ -1,5 +1,5 @@
-// The simulation calls programs from a promise, so the real process.nextTick() would come after their promises. Node.js runs the
-// ticks of a callback first.
+// Emulates the process.nextTick() queue. Node.js runs the ticks of a callback before its promises, but the simulation calls programs
+// from a promise, so real ticks would run after them.
 
 import { AsyncResource } from 'node:async_hooks'
 
@@ -7,7 +7,7 @@ import { AsyncResource } from 'node:async_hooks'
 export class Ticks {
   #queue: (() => void)[] | undefined
 
-  /** @returns false if no callback runs, so that the real queue has the right order. */
+  /** @returns false outside of a callback, where the real queue already has the right order. */
   add(tick: () => void): boolean {
     if (this.#queue === undefined) return false
     const resource = new AsyncResource('TickObject', { requireManualDestroy: true })

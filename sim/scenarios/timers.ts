@@ -19,7 +19,7 @@ export class Timeout {
   /** Carries the program's own AsyncLocalStorage to the callback. */
   readonly #resource = new AsyncResource('Timeout', { requireManualDestroy: true })
   #cancel: (() => void) | undefined
-  /** Counts how often it was set, because a call that a paused process has missed cannot be cancelled. */
+  /** A generation counter that invalidates stale calls: one that came due while the process was paused cannot be cancelled. */
   #setCount = 0
   #number: number | undefined
   #hasRef = true

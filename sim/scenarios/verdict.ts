@@ -9,7 +9,7 @@ import type { WifiSettings } from '../world/wifi/settings.ts'
 import type { ProgramProblem } from './scenario.ts'
 import type { RunTime } from './time/start.ts'
 
-/** A run that measures the air with `count` copies of one program. It has no faults and no checks. */
+/** A run that measures WiFi airtime with `count` copies of one program. It has no faults and no checks. */
 export interface CapacityTrial {
   readonly program: string
   readonly count: number
@@ -49,7 +49,7 @@ export interface ScenarioFailure {
   readonly stack?: string
   /** The problems that nodes had at that time, if there were any. */
   readonly problems?: readonly ProgramProblem[]
-  /** The latest crashes that took something, if there were any. */
+  /** The latest crashes that lost data or interrupted a call, if there were any. */
   readonly deaths?: readonly ProgramDeath[]
   /** The latest requests of fetch() that a fault has hit, if there were any. */
   readonly requests?: readonly HitRequest[]
@@ -72,7 +72,7 @@ export interface HitRequest {
   readonly isAwaited: boolean
 }
 
-/** What a crash took from a copy of a program. */
+/** The data and the unfinished calls that a copy of a program lost in a crash. */
 export interface ProgramDeath {
   /** Virtual milliseconds. */
   readonly at: number
@@ -104,7 +104,7 @@ export interface ScenarioVerdict {
   /** Two runs with the same digest were identical. */
   readonly digest: string
   readonly failure?: ScenarioFailure
-  /** The use of the air, if the plan has `wifi`. */
+  /** The use of WiFi airtime, if the plan has `wifi`. */
   readonly airtime?: Airtime
   /** The names of all `always` and `eventually` checks. */
   readonly checks: readonly string[]
@@ -112,7 +112,7 @@ export interface ScenarioVerdict {
   readonly sometimes: Readonly<Record<string, boolean>>
   /** What the programs did that a simulation cannot repeat, such as real I/O, their misspelt options, and loops that still fail. */
   readonly warnings: readonly string[]
-  /** How the scenario could reach more of its programs. It is no warning, because nothing is wrong. */
+  /** A tip on how the scenario could cover more of its programs' code. It is not a warning, because nothing is wrong. */
   readonly hint?: string
   /** Missing if all programs are functions. */
   readonly hasFiles?: true

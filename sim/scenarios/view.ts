@@ -10,7 +10,7 @@ export function viewOf<State>(state: State, realm: Realm): State {
   if (typeof state === 'function') return inRealm(state, undefined, realm) as State
   if (typeof state !== 'object' || state === null) return state
   if (Object.prototype.toString.call(state) !== '[object Object]') return state
-  // A proxy must return the very values of a frozen target, so that gets a copy which is not.
+  // A proxy must return the exact values of a frozen target, so use an unfrozen copy as the target.
   const target = Object.isFrozen(state)
     ? Object.setPrototypeOf({ ...state }, Object.getPrototypeOf(state))
     : state
@@ -26,7 +26,7 @@ export function viewOf<State>(state: State, realm: Realm): State {
   return view
 }
 
-/** The method gets the states themselves in place of their views, because proxies have no private fields. */
+/** Unwraps `this` and the arguments before the call, because private fields cannot be read through a proxy. */
 function inRealm(method: object, state: object | undefined, realm: Realm): unknown {
   return new Proxy(method as () => unknown, {
     apply(target, _, args: object[]) {

@@ -1,4 +1,4 @@
-// WebAssembly compiles in other threads, for a real time that differs from run to run. In a realm, the blocking constructors do it.
+// WebAssembly compiles in other threads, for a time that differs from run to run. Realms use the synchronous constructors instead.
 
 import type { Replace } from './rare-clocks.ts'
 

@@ -1,4 +1,4 @@
-// Searches for the number of copies of a program at which the air reaches a given load. Large runs take long, so it interpolates,
+// Searches for the number of copies of a program at which WiFi airtime reaches a given load. Large runs take long, so it interpolates,
 // and extrapolates beyond the largest run.
 
 import { COUNT_MAX } from '../scenarios/cast.ts'
@@ -21,9 +21,9 @@ export const PLAYED_MAX = 128
 const CLOSE = 0.01
 /** A count that is within this share of the true one ends it, too. */
 const PRECISION = 0.02
-/** Above this, the air is full, and its load does not tell by how much. */
+/** Above this load the channel is saturated, so the load does not show how far demand exceeds capacity. */
 const FULL = 0.95
-/** The count grows at most by these factors, because a run on overloaded air is the slowest. */
+/** The count grows at most by these factors, because runs on a saturated channel are the slowest. */
 const GROWTH = { small: 4, large: 2 }
 const SMALL_COUNT_MAX = 16
 
@@ -58,7 +58,7 @@ export class CapacitySearch {
     }
   }
 
-  /** Continues the parabola through three runs, because load consists of a constant, a part for each node, and one for each pair. */
+  /** Extrapolates a parabola through three runs, because load consists of a constant, a part per node, and a part per pair. */
   #estimate(share: number): number | undefined {
     const halfOf = (load: Load) =>
       this.#loads.findLast(({ count }) => 2 * count <= load.count) as Load
@@ -79,7 +79,7 @@ export class CapacitySearch {
     const growth = last.count <= SMALL_COUNT_MAX ? GROWTH.small : GROWTH.large
     const countMax = Math.min(growth * last.count, PLAYED_MAX)
     if (before === undefined || before.mean >= last.mean) return countMax
-    // A line would lead far into full air if the load grows with the pairs.
+    // Linear extrapolation would overshoot far into saturation if the load grows quadratically.
     const onCurve = last.count > SMALL_COUNT_MAX ? this.#estimate(share) : undefined
     return Math.min(countMax, onCurve ?? countMax, onLine(before, last, share))
   }

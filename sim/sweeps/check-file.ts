@@ -1,4 +1,4 @@
-// A sweep of a scenario whose result is a promise.
+// Implements check(): runs a scenario with many seeds (a sweep), and rejects if the sweep fails.
 
 import { existsSync } from 'node:fs'
 import { isAbsolute, join, relative, resolve } from 'node:path'
@@ -124,7 +124,7 @@ function pathOf(file: unknown): string {
   return isAbsolute(path) ? relative('.', path) || '.' : path
 }
 
-/** A bundle has no entry beside it, and an ES module no `__dirname`. The project of the test then has the package. */
+/** A bundle has no thread.js beside it, and an ES module has no `__dirname`. In those cases, use the Lyre of the test's project. */
 function ownEntry(): string | undefined {
   const beside = typeof __dirname === 'string' ? join(__dirname, '../sim/thread.js') : ''
   return existsSync(beside) ? beside : entryNear(resolve('package.json'))

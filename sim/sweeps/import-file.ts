@@ -26,11 +26,11 @@ export function resolveFrom(from: string, name: string): string | undefined {
   }
 }
 
-/** The ways to load a file, in the order in which to try them. Undefined is Node.js by itself, which knows only a part of TypeScript. */
+/** The compilers to try for a file, in order. Undefined means plain Node.js, which supports only a part of TypeScript. */
 export function compilersFor(file: string): (Compiler | undefined)[] {
   const tsx = resolveFrom(file, 'tsx/esm/api')
   if (tsx !== undefined) {
-    // Its build for require() does not find its own hooks.
+    // The CommonJS build of tsx does not find its own hooks.
     const compiler = { name: 'tsx', path: tsx.replace(/\.cjs$/, '.mjs') } as const
     return isTypeScript(file) ? [compiler] : [undefined, compiler]
   }
@@ -100,7 +100,7 @@ async function importFile(file: string, compiler: Compiler | undefined): Promise
   return await importPath(file)
 }
 
-/** Bundlers turn each import() that they see into require(), or into a search among the bundled files. */
+/** Hides import() from bundlers, which would turn it into require() or into a lookup among the bundled files. */
 function importPath<Module = Exports>(path: string): Promise<Module> {
   return new Function('url', 'return import(url)')(pathToFileURL(path).href)
 }

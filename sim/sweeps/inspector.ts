@@ -1,4 +1,4 @@
-// Asks a thread that does not answer for its stack.
+// Gets the stack of an unresponsive worker thread.
 
 import type { Worker } from 'node:worker_threads'
 

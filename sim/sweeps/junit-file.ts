@@ -12,12 +12,12 @@ const FINISH = 'the runs come to their end'
 const REPEAT = 'the same seed gives the same run'
 const STORIES_MAX = 3
 
-/** Collects the stories of failures, and writes the file at the end. */
+/** Collects the failure reports (stories), and writes the file at the end. */
 export class JunitFile {
   readonly #path: string
   readonly #suite: string
   readonly #beganAt = performance.now()
-  /** The stories of checks, and of the two other bad endings. */
+  /** The failure reports by test name: a check, FINISH or REPEAT. */
   readonly #stories = new Map<string, string[]>()
 
   /**
@@ -30,7 +30,7 @@ export class JunitFile {
     this.#write([{ name: FINISH, problem: { type: 'error', text: 'the process was killed' } }])
   }
 
-  /** Keeps the story of a seed. */
+  /** Keeps the failure report of a seed. */
   add(outcome: Outcome, story: string): void {
     const check = outcome.type === 'ended' ? failureOf(outcome.verdict)?.check : FINISH
     const names = [check, endingOf(outcome) === 'nondeterministic' ? REPEAT : undefined]

@@ -20,7 +20,7 @@ export function formatJunit(suite: string, cases: readonly TestCase[], seconds: 
   const count = (type: string) => cases.filter(({ problem }) => problem?.type === type).length
   const totals = `tests="${cases.length}" failures="${count('failure')}" errors="${count('error')}"`
   const time = `time="${seconds.toFixed(3)}"`
-  // All checks are evaluated in the same runs. Some readers add up the times of the tests, and others require them.
+  // All checks share the same runs, so the time is split evenly. Some readers add up the times of the tests, and others require them.
   const share = `time="${(seconds / cases.length).toFixed(3)}"`
   const lines = cases.map(({ name, problem }) => {
     const head = `    <testcase classname="${attribute(suite)}" name="${attribute(name)}" ${share}`

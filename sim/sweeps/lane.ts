@@ -44,15 +44,15 @@ export interface ExamineOptions {
 }
 
 /**
- * Steps of the simulator for one search, so that a long run gets fewer attempts. A limit of time would let the speed of the machine
+ * The budget of simulator steps for shrinking one failure, so a long run gets fewer attempts. A time limit would let the machine's speed
  * decide what a repro file holds.
  */
 const SHRINK_STEPS_MAX = { scenario: 30_000_000, workload: 1_000_000 }
 
-/** A shorter run may finish when the time is over, so that also a tiny budget gives a result. */
+/** A run shorter than this may finish after the time budget is used up, so that even a tiny budget gives a result. */
 const LONG_RUN_MS = 5_000
 
-/** One of the runs that are played at the same time. */
+/** One worker slot of a sweep. It plays one run at a time, in parallel with the other lanes. */
 export class Lane {
   readonly #pool: WorkerPool
   readonly #untilMs: number

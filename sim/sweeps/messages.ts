@@ -12,7 +12,7 @@ export const PROTOCOL = 2
 
 /** The numbers in shared memory, by their index. */
 export const SHARED = {
-  /** Texts that are sent and not yet written. */
+  /** Batches of lines that the thread has sent and the main thread has not written yet, for backpressure. */
   waiting: 0,
   turns: 1,
   seconds: 2,
@@ -27,7 +27,7 @@ export interface Setup {
   readonly compiler: Compiler | undefined
 }
 
-/** What replaces the options of a scenario. */
+/** Overrides for the options of a scenario. */
 export interface ScenarioSettings {
   readonly faults?: string | undefined
   readonly stormMs?: number | undefined

@@ -1,4 +1,4 @@
-// What became of one seed, for workloads and scenarios alike.
+// The outcome of one seed, for both workloads and scenarios.
 
 import type { Schedule } from '../runs/faults/scheduled-fault.ts'
 import type { Failure } from '../runs/shrink.ts'

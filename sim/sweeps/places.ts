@@ -1,4 +1,4 @@
-// Shortens a stack from a thread to the place in the user's code.
+// Reduces a thread's stack trace to the file and line in the user's code.
 
 import { userSite } from '../scenarios/stacks.ts'
 

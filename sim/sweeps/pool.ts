@@ -29,7 +29,7 @@ export const CORES = availableParallelism()
 const MIB = 2 ** 20
 /** The share of the memory for all threads. A thousand nodes need more than the default of Node.js. */
 const MEMORY_SHARE = 0.75
-/** A program that leaks fills this in seconds, and leaves the rest of the machine alone. */
+/** The heap limit for a scenario. A program that leaks reaches it in seconds, without using up the machine's memory. */
 const SCENARIO_HEAP_MIB = 2_048
 
 /** Starts threads, and ends them. */
@@ -42,7 +42,7 @@ export class WorkerPool {
   readonly #rssBytesMax: number
   readonly #threads = new Set<RunThread>()
   readonly #timer: NodeJS.Timeout
-  /** The first one has not failed yet. */
+  /** The compilers still to try. One that cannot load the scenario is dropped from the front. */
   #compilers: readonly (Compiler | undefined)[]
   #watched = { at: performance.now(), usage: process.cpuUsage() }
   #isEnded = false
@@ -115,7 +115,7 @@ export class WorkerPool {
 
   readonly #abort = (): void => void this.end()
 
-  /** Node.js 20 reports processor time only for the whole process, and busy threads get equal shares of it. */
+  /** Node.js 20 reports processor time only for the whole process, so it is split evenly among the busy threads. */
   #watch(): void {
     const before = this.#watched
     this.#watched = { at: performance.now(), usage: process.cpuUsage() }
@@ -141,7 +141,7 @@ function pathOf(scenario: string): string {
   )
 }
 
-/** The entry for threads of the Lyre that a file imports. Nodes and libraries such as `lyre/files` have to be of one copy. */
+/** The thread entry of the Lyre that a file imports. Nodes and libraries such as `lyre/files` must come from the same copy. */
 export function entryNear(file: string): string | undefined {
   const manifest = resolveFrom(file, 'lyre/package.json')
   const entry = manifest && join(dirname(manifest), 'dist/sim/thread.js')

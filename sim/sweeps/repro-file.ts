@@ -132,7 +132,7 @@ function checkRepro(repro: ScenarioRepro): ScenarioRepro {
   return repro
 }
 
-/** A file from the artifacts of a CI job is no longer where it was written, but its user stands in the project. */
+/** Also looks in the working folder, because a repro file from the artifacts of a CI job is no longer where it was written. */
 function findScenario(file: string, scenario: string): string {
   const places = [
     resolve(realpathSync(dirname(file)), scenario),

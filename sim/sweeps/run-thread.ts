@@ -50,7 +50,7 @@ export class ScenarioRefused extends UsageError {
 /** Nearly all objects are short-lived. A larger young generation is collected less often. */
 const YOUNG_MIB = 96
 const HANG_MS = 10_000
-/** On a slow machine, a callback may take so many times as long as the start of the thread. */
+/** On a slow machine, a callback may take this many times as long as the thread took to start. */
 const HANG_STARTS = 20
 
 const HANGS: Readonly<Record<Hang, string>> = {
@@ -114,12 +114,12 @@ export class RunThread {
     return (await this.#begin()) as AnyVerdict
   }
 
-  /** Reports the time since the last call, and ends the thread if it hangs. */
+  /** Passes the time since the last call to the watchdog, and ends the thread if it hangs. */
   async watch(wallMs: number, cpuMs: number): Promise<void> {
     const [turns, seconds] = [SHARED.turns, SHARED.seconds].map((index) =>
       Atomics.load(this.#shared, index),
     ) as [number, number]
-    // A thread that waits for a slow reader of its lines is not to blame.
+    // Waiting for a slow reader of its output (backpressure) does not count as a hang.
     if (cpuMs < wallMs / 2 && Atomics.load(this.#shared, SHARED.waiting) > 0) return
     const hang = this.#watchdog?.watch({ wallMs, cpuMs, turns, seconds })
     if (hang === undefined) return
@@ -190,7 +190,7 @@ export class RunThread {
   }
 }
 
-/** All threads print the same warnings. */
+/** The warnings already shown, because all threads print the same ones. */
 const passedOn = new Set<string>()
 
 /** Shows the misspelt options that a scenario has outside of its programs. */

@@ -1,4 +1,4 @@
-// Describes the results of a sweep in words.
+// Formats the results of a sweep as text. A story is the report of one seed.
 
 import { describeFault } from '../runs/faults/schedule.ts'
 import type { Schedule } from '../runs/faults/scheduled-fault.ts'

@@ -8,7 +8,7 @@ import { endingOf, failureOf, type Outcome } from './outcome.ts'
 import type { WorkerPool } from './pool.ts'
 import type { Totals } from './totals.ts'
 
-/** What to play, and who gets the results. */
+/** The runs of a sweep, and the callbacks for their results. */
 export interface SweepOptions {
   /** How many runs are played at the same time. */
   readonly lanes: number
@@ -25,11 +25,11 @@ export interface SweepOptions {
   ended(seed: number, outcome: Outcome): Promise<void> | void
 }
 
-/** One of this many seeds is played twice. */
+/** One in this many seeds is played twice, to detect nondeterminism. */
 const TWICE_GAP = 50
 /**
  * How many failures of one check are shrunk. Several bugs can break the same check, and some seeds shrink better than others. A workload
- * has ten times the faults, so one is enough work.
+ * has ten times as many faults, so only one of its failures is shrunk.
  */
 const EXAMINED_MAX = { scenario: 3, workload: 1 }
 
@@ -89,7 +89,7 @@ class Sweep {
     }
   }
 
-  /** A sweep whose budget has ended all runs has checked nothing to its end, so it must not pass. */
+  /** Fails a sweep whose time budget ran out before any run finished, because it has checked nothing completely. */
   async end(): Promise<void> {
     const { ran, running, seeds } = this.#totals
     if (ran > 0 || this.#pool.isEnded) return

@@ -1,4 +1,4 @@
-// The file from which threads start. The command has its own, so that it also works as one bundled file.
+// The entry point of worker threads. The `lyre` command has its own, so that it also works as one bundled file.
 
 import { playTasks } from './thread.ts'
 

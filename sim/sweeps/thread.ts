@@ -23,7 +23,7 @@ import {
 
 /** Time between two reports of progress. */
 const PROGRESS_GAP_MS = 100
-/** Characters that are sent together, and how many such texts may wait to be written. */
+/** The size of a batch of lines in characters, and how many unwritten batches block the thread (backpressure). */
 const LINES_LENGTH = 100_000
 const LINES_WAITING_MAX = 4
 

@@ -1,4 +1,4 @@
-// Counts the results of many seeds. Of a seed that passed, nothing remains.
+// Counts the results of many seeds. It keeps no record for a seed that passed.
 
 import { createHash } from 'node:crypto'
 import type { AnyProgress } from './messages.ts'
@@ -40,7 +40,7 @@ export class Totals {
   steps = 0
   readonly #bad = new Map<Ending, number[]>(BAD_ENDINGS.map((ending) => [ending, []]))
   readonly #hash = createHash('sha256')
-  /** The lines of seeds that ended before an earlier one. */
+  /** The digests of seeds that finished out of order. They wait here so that the hash gets them in seed order. */
   readonly #unhashed = new Map<number, string>()
   #hashedUpTo: number
 

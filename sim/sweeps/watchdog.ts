@@ -1,5 +1,5 @@
-// Decides whether a thread hangs. It counts processor time, not real time, so a thread that gets no turn on a busy machine is not
-// blamed. It has no clock: the caller reports what has passed.
+// Decides whether a thread hangs. It counts processor time, not real time, so a thread that is starved on a busy machine is not
+// blamed. It has no clock: the caller reports the elapsed time.
 
 /** What has passed since the last report. */
 export interface Interval {
@@ -13,14 +13,14 @@ export interface Interval {
   readonly seconds: number
 }
 
-/** `loops`: one callback does not return. `crawls`: callbacks never get through a virtual second. `waits`: for something real. */
+/** `loops`: one callback does not return. `crawls`: callbacks never finish a virtual second. `waits`: it idles on something real. */
 export type Hang = 'loops' | 'crawls' | 'waits'
 
 /** Time between two reports. */
 export const WATCH_GAP_MS = 250
 /** A process with a smaller share of a processor is idle. */
 const IDLE_SHARE = 0.02
-/** A virtual second, or the loading of a file, may take so many times longer than one callback. */
+/** A virtual second, or the loading of a file, may take this many times as long as one callback. */
 const PATIENCE = 6
 
 /** Watches one piece of work of one thread. */

@@ -1,4 +1,4 @@
-// The border between a process and the replacements that its scenario gives it. Replacements outlive the process, so a process that
+// A proxy membrane between a process and the mocks (replacements) from its scenario. The mocks outlive the process, so a process that
 // has ended must not reach them from its `catch` blocks, and they must not reach the callbacks that it has left there.
 
 import { types } from 'node:util'
@@ -10,10 +10,10 @@ type AnyFunction = (...args: unknown[]) => unknown
 /** Wraps what crosses the border of one process. Plain data crosses as it is. */
 export class Border {
   readonly #machine: Machine
-  /** What the process gets for each object of the scenario, and the other way round. */
+  /** Maps each object of the scenario to its proxy in the process. `#outer` is the reverse map. */
   readonly #inner = new WeakMap<object, unknown>()
   readonly #outer = new WeakMap<object, unknown>()
-  /** What the scenario gets for each callback of the process, or object with callbacks. */
+  /** The proxy that the scenario gets for each callback of the process, or for each object with callbacks. */
   readonly #guarded = new WeakMap<object, object>()
   /** Instances of the program's subclasses of replacements. Their inherited members need the real object. */
   readonly #derived = new WeakSet<object>()
@@ -22,7 +22,7 @@ export class Border {
     this.#machine = machine
   }
 
-  /** An object of the scenario as the process gets it. */
+  /** Wraps an object of the scenario in a proxy for the process. */
   wrap(target: object): unknown {
     const known = this.#inner.get(target)
     if (known !== undefined) return known
@@ -47,7 +47,7 @@ export class Border {
     return guarded
   }
 
-  /** An object or a function of the process as the scenario gets it. */
+  /** Wraps an object or a function of the process in a proxy for the scenario. */
   #guard(object: object): object {
     const machine = this.#machine
     const apply = (callback: object, self: unknown, args: unknown[]) => {
@@ -71,7 +71,7 @@ export class Border {
   #proxyOf(object: object): object {
     const machine = this.#machine
     const out = (args: unknown[]) => args.map((arg) => this.#outward(arg))
-    // An instance of a subclass is the program's own, and its inherited members have to see it.
+    // An instance of a subclass belongs to the program and has no proxy, so its inherited members get it as `this`.
     const selfOf = (receiver: unknown) => this.#outer.get(receiver as object) ?? receiver
     return new Proxy(thawed(object), {
       get: (target, key, receiver) => {
@@ -100,7 +100,7 @@ export class Border {
   }
 }
 
-/** Functions, objects with methods, and what contains them. Node.js cannot use a proxy in place of bytes, dates and the like. */
+/** True for functions, objects with methods, and their containers. False for buffers, dates etc.: Node.js rejects proxies of those. */
 function hasBehaviour(value: unknown, seen = new Set<unknown>()): value is object {
   if (typeof value === 'function') return true
   if (typeof value !== 'object' || value === null || seen.has(value)) return false
@@ -117,7 +117,7 @@ function isPlain(object: object): boolean {
   return [Object.prototype, null].includes(Object.getPrototypeOf(object))
 }
 
-/** A proxy has to give the members of a frozen object as they are, so it gets a copy. */
+/** Returns an unfrozen copy, because a proxy must return the members of a frozen target unchanged. */
 function thawed(object: object): object {
   if (!Object.isFrozen(object)) return object
   if (Array.isArray(object)) return [...object]

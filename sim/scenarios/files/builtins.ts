@@ -1,4 +1,4 @@
-// The modules of Node.js as a program file gets them. Each function of a module that is not listed here fails the run.
+// The built-in modules of Node.js for a program file. If a module is not listed here, calling any of its functions fails the run.
 
 import { createHash } from 'node:crypto'
 import { createRequire } from 'node:module'
@@ -47,7 +47,7 @@ const REFUSED: ReadonlyMap<string, RegExp> = new Map([
 const COMPILE_CACHE_DISABLED = 3
 const GIB = 2 ** 30
 
-/** The parts of a process that its modules of Node.js hand out. */
+/** The per-process objects that built-in modules expose. */
 export interface BuiltinParts {
   readonly process: NodeJS.Process
   readonly console: Console
@@ -55,7 +55,7 @@ export interface BuiltinParts {
   requireFrom(path: string): unknown
 }
 
-/** A module of Node.js except those of files. @param name with `node:`. */
+/** Creates a built-in module, except node:fs and node:fs/promises. @param name with the prefix `node:`. */
 export function createBuiltin(name: string, machine: Machine, parts: BuiltinParts): unknown {
   if (name === 'node:process') return parts.process
   if (name === 'node:console') return parts.console
@@ -166,7 +166,7 @@ function systemOf({ host, realm }: Machine, { env, platform, arch }: NodeJS.Proc
   }
 }
 
-/** A locally administered address, which is the same in each start and each run. */
+/** A locally administered MAC address, which is the same in each start and each run. */
 function macOf(card: string): string {
   const digits = createHash('sha256').update(card).digest('hex').slice(0, 10)
   return `02${digits.replace(/../g, ':$&')}`

@@ -16,7 +16,7 @@ import { filesOf } from './options.ts'
 import { StartCheck } from './start-check.ts'
 import type { ProgramFileCopy, ProgramFileOptions, RunningFile } from './types.ts'
 
-/** What a scenario says about one copy of a program file. */
+/** The settings that a scenario gives to one copy of a program file. */
 export interface FileCopySettings extends Omit<CopySettings, 'main'>, BundleOrder {
   readonly options: ProgramFileOptions
 }
@@ -85,7 +85,7 @@ export class FileCopy implements ProgramFileCopy<unknown> {
     return life !== undefined
   }
 
-  /** What is wrong after the calm: the program has not got going, or has given up. */
+  /** The failure after the recovery period, if any: the program did not start, or has set an exit code and runs no node. */
   judgeEnd(): Broken | undefined {
     const { name, settings } = this
     const failure = { kind: 'error', program: name } as const
@@ -135,7 +135,7 @@ export class FileCopy implements ProgramFileCopy<unknown> {
     life.start()
   }
 
-  /** Ends the process without a goodbye. @returns a function that starts the next one. */
+  /** Kills the process, so its nodes send no goodbye. @returns a function that starts the next process. */
   crash(by: CrashKind, kept?: Comeback): Repair {
     const { simulation } = this.#surroundings
     simulation.crash(this.lyre as Lyre, { by })
@@ -143,14 +143,14 @@ export class FileCopy implements ProgramFileCopy<unknown> {
     return () => void simulation.schedule(0, () => this.start(kept))
   }
 
-  /** Makes sure that nothing more comes of the present process. */
+  /** Stops all further callbacks of the current process, and aborts its signal. */
   end(): void {
     const life = this.#life
     this.#life = undefined
     life?.end()
   }
 
-  /** Starts again later, as a service manager does. If a node does not start before any fault, its options have to be the cause. */
+  /** Restarts later, as a service manager does. If a node cannot start at time 0, before any fault, its options must be wrong. */
   #restart(obstacle: unknown): void {
     const { simulation, handlers } = this.#surroundings
     simulation.schedule(RESTART_MS, this.crash('kill'))

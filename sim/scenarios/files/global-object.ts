@@ -5,7 +5,7 @@ import { currentRealm, type Realm } from '../realm.ts'
 const addedBy = new WeakMap<Realm, object>()
 /** For each global object, the accessors of the variables that stand for globals in its bundle. */
 const links = new WeakMap<object, object>()
-/** The globals of Node.js that a program can replace. Reading the storages prints a warning. */
+/** The globals of Node.js that a program can replace. Reading `localStorage` and the like prints a warning, so they are left out. */
 const BUILT_IN: ReadonlySet<string> = new Set(
   Object.getOwnPropertyNames(globalThis).filter(
     (name) => !/^(undefined|NaN|Infinity|eval|require|\w+Storage)$/.test(name),
@@ -20,12 +20,12 @@ export function builtInGlobalsIn(code: string): string[] {
   return names
 }
 
-/** Makes each property of a global object and the variable of that name have one value. */
+/** Keeps each property of a global object in sync with the bundle's variable of the same name. */
 export function linkGlobals(global: object, accessors: object): void {
   links.set(global, accessors)
 }
 
-/** @param own its own properties at first. It finds all others in the real global object. */
+/** @param own its initial properties. Reads of all others fall back to the real global object. */
 export function createGlobalObject(realm: Realm, own: object): object {
   addedBy.set(realm, own)
   const linkOf = (key: string | symbol) => {
@@ -50,7 +50,7 @@ export function createGlobalObject(realm: Realm, own: object): object {
 /** The names that programs have added. */
 const shared = new Set<string | symbol>()
 
-/** Makes a name without `globalThis.` before it find the value of the process that asks. */
+/** Makes a bare `name` resolve to `globalThis.name` of the process whose code is running. */
 export function share(key: string): void {
   if (key in globalThis) return
   const ofScenario = {}

@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net'
 /** A listener, with or without options before it. */
 type ServerArguments = [listener?: RequestListener]
 
-/** What a server gets if it asks for any port. */
+/** The port of a server that asks for an ephemeral one. */
 const ANY_PORT = 49_152
 
 /** The members that replace those of the real module. */

@@ -28,12 +28,12 @@ import { unwindingError } from './unwinding.ts'
 
 /** How long the top level of a file may take before its copy counts as running. */
 const LOAD_MS = 1_000
-/** A timer that is later than this was held up by a pause. */
+/** A timer that fires more than this late was delayed by a pause. */
 const LATE_MS = 1
 /** Without a listener, these signals do not end a process of Node.js. */
 const HARMLESS = /^SIG(CHLD|CONT|PIPE|URG|USR1|WINCH)$/
 
-/** The code with which an import() rejects that esbuild has not seen. */
+/** The error code of an import() that esbuild has not seen, such as one in eval(). */
 const IMPORT_ERROR = 'ERR_VM_DYNAMIC_IMPORT_CALLBACK_MISSING'
 
 /** What a process needs of its copy. */
@@ -48,11 +48,11 @@ export interface LifeSettings {
   readonly progress: StartCheck
   /** The lines of standard output, which it adds to. */
   readonly output: string[]
-  /** A node that never starts. Faults reach the process through it, also before the program has created one. */
+  /** A placeholder node that never starts. Faults reach the process through it, even before the program has created a node. */
   readonly anchor: Lyre
-  /** What its first node keeps of that of the process before. */
+  /** The uuid and port that its first node takes over from the previous process. */
   readonly kept: { readonly uuid?: string | undefined; readonly port?: number | undefined }
-  /** The process ends by itself. @param obstacle the error with which its node did not start, if that is the cause. */
+  /** Called when the process ends by itself. @param obstacle the error with which its node failed to start, if that is the cause. */
   ended(obstacle?: unknown): void
 }
 
@@ -105,12 +105,12 @@ export class Life implements Machine {
     return this.#record.state === 'asleep'
   }
 
-  /** The error of a process that has set an exit code and has no running node. An idle process does not end here, so it would pass. */
+  /** The error of a process that has set an exit code and runs no node. A simulated process does not exit when idle, so it would pass. */
   get surrender(): Error | undefined {
     return this.nodes.some((node) => node.state === 'started') ? undefined : this.#plannedExit
   }
 
-  /** Runs the file. It begins in a step of its own, so that a crash can wait for its first disk calls. */
+  /** Runs the file. It begins in a later step of the simulation, so that even its first disk calls can trigger a crash. */
   start(): void {
     this.realm.clock.defer(() => {
       this.#awaitLoad()
@@ -125,7 +125,7 @@ export class Life implements Machine {
           this.#readExports = read
         },
       }
-      // As a method, it would give its name to the top level of the program in stacks.
+      // If `start` were called as a method, stack traces would show its name for the top level of the program.
       const { start, isCommonJs } = this.#settings.bundle
       const run = () =>
         void start(loader, modules.globals).then(
@@ -137,14 +137,14 @@ export class Life implements Machine {
     })
   }
 
-  /** Makes sure that nothing more comes of the process. */
+  /** Stops all further callbacks of the process, and aborts its signal. */
   end(): void {
     if (this.#openLine !== '') this.print('\n', true)
     this.realm.isOver = true
     this.realm.run(() => this.#aborter.abort())
   }
 
-  /** What the first node of the next process keeps. */
+  /** The uuid and port that the first node of the next process takes over. */
   keptBy({ keepUuid = false, keepPort = false }: Partial<Comeback> = {}): LifeSettings['kept'] {
     const { uuid, port } = this.#first ?? {}
     return { uuid: keepUuid ? uuid : undefined, port: keepPort ? port : undefined }
@@ -262,7 +262,7 @@ export class Life implements Machine {
     return this.#modules
   }
 
-  /** Reads options of the program. If that fails, the scenario is to blame. */
+  /** Evaluates options of the program. An error in them is reported as a mistake in the scenario. */
   ask<Result>(read: () => Result): Result {
     try {
       return this.realm.run(read)
@@ -274,7 +274,7 @@ export class Life implements Machine {
     }
   }
 
-  /** Each copy has a machine of its own, so nodes on loopback would meet no peer, and checks would pass in vain. */
+  /** Each copy has its own machine, so a node on loopback would find no peer, and checks would pass without testing anything. */
   #checkInterface(options: LyreOptions): void {
     const chosen = [options.interface ?? []].flat()
     const isLoopback = (name: unknown) => /^(127\.|localhost$|lo0?$|::1$)/.test(String(name))

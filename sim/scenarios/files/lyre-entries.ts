@@ -1,5 +1,5 @@
-// The entries of Lyre as a program file gets them: what would use the real machine uses the simulated one, or fails the run. This is
-// the only file of the simulator that imports the entries, so that programs get the same copy of Lyre as their nodes are from.
+// Lyre's entry points for a program file: functions that would use the real machine use the simulated one, or fail the run. This is
+// the only file of the simulator that imports the entry points, so that programs and their nodes use the same copy of Lyre.
 
 import { listen } from '../../../src/base/library-listeners.ts'
 import type { Disk } from '../../../src/host/host.ts'
@@ -41,7 +41,7 @@ export interface EntryParts {
   readonly disk: Disk
 }
 
-/** Imports the entries among these modules, because a program gets them without waiting. */
+/** Preloads the entry points among these modules, because a program loads them synchronously. */
 export async function loadEntries(names: Iterable<string>): Promise<void> {
   const wanted = new Set(names)
   for (const [name, load] of Object.entries(ENTRIES)) {

@@ -13,7 +13,7 @@ export interface Machine {
   readonly host: Host
   /** Fails the run because the process does something that cannot be simulated. @param what such as `uses fetch()`. */
   refuse(what: string, advice: string): never
-  /** Unwinds the code of a process that has ended. @throws Error then. */
+  /** Unwinds the stack of a process that has ended. @throws Error if it has ended. */
   checkAlive(): void
   /** Ends the process, and unwinds its code. @param readCode is called again after the listeners of `exit`. */
   exit(readCode: () => number): never
@@ -31,13 +31,13 @@ export interface Machine {
   networkKey(): NetworkKey | string
 }
 
-/** The way out for most of what cannot be simulated. */
+/** The advice in most errors about things that cannot be simulated. */
 export const REPLACE = 'Replace the module that does this with the option `modules` of program()'
 
 const HTTP_CLIENT = /^(request|get)\(\) of node:https?$/
 const USE_FETCH = `${REPLACE}. Or let it use fetch(), as axios does with adapter: 'fetch', and give program() the option \`fetch\``
 
-/** An advice that names the package which the program has imported or called, if a package runs now. */
+/** Puts the name of the package that the program has imported or called into the advice, if a package is on the stack. */
 export function namingPackage(advice: string): string {
   const name = calledPackage()
   return name === undefined
@@ -45,7 +45,7 @@ export function namingPackage(advice: string): string {
     : advice.replace('the module that does this', `the package ${name}`)
 }
 
-/** What a program does whose `eval()` or `new Function()` imports a module, and the way out. */
+/** The arguments of refuse() for an import() inside `eval()` or `new Function()`. */
 export const COMPILED_IMPORT = [
   'uses import() in code that it compiles',
   `Write the import() into the file. ${REPLACE}`,
@@ -59,7 +59,7 @@ export function refusing(machine: Machine, name: string, prototype: unknown = {}
   return Object.assign(refused, { prototype })
 }
 
-/** A copy of a module with some other members. */
+/** A copy of a module in which `members` are added or replaced. */
 export function withMembers<Module extends object>(real: Module, members: object): Module {
   const descriptors = {
     ...Object.getOwnPropertyDescriptors(real),
@@ -68,7 +68,7 @@ export function withMembers<Module extends object>(real: Module, members: object
   return Object.create(Object.getPrototypeOf(real), descriptors)
 }
 
-/** Refusing members for the functions of a module. Getters may load other modules or warn, so they are not read. */
+/** Stubs that fail the run, for the functions of a module. Getters may load other modules or warn, so they are not read. */
 export function refusingMembers(
   machine: Machine,
   name: string,

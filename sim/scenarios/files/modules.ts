@@ -118,7 +118,7 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive' | 'refuseIm
     return this.#made.get(name)
   }
 
-  /** The require() that gets the names which esbuild could not see. */
+  /** The run-time require(), for specifiers that esbuild could not resolve. */
   #requireFrom(file: string): object {
     const folder = posix.dirname(file)
     const resolve = (name: string) => this.#resolve(name, folder)

@@ -111,7 +111,7 @@ export function createProcess(machine: Machine, launch: Launch, more: object): N
   return own as unknown as NodeJS.Process
 }
 
-/** What an idle process says about itself. */
+/** Fixed memory and CPU statistics, as of an idle process. */
 function figuresOf(machine: Machine): object {
   const cpuUsage = () => ({ user: 0, system: 0 })
   return {
@@ -126,14 +126,14 @@ function figuresOf(machine: Machine): object {
     constrainedMemory: () => 0,
     getActiveResourcesInfo: () => [],
     report: {
-      // Packages look here for the kind of the C library.
+      // Packages read this to tell glibc from musl.
       getReport: () => ({ header: { glibcVersionRuntime: '2.36' }, sharedObjects: [] }),
       writeReport: refusing(machine, 'process.report.writeReport()'),
     },
   }
 }
 
-/** Node.js turns each value into a string. structuredClone() refuses a proxy, so only the prototype is one, and it sees new names. */
+/** `process.env`, which converts values to strings. structuredClone() rejects proxies, so a proxy as the prototype traps new names. */
 function variablesOf(machine: Machine, { env }: Launch): object {
   const set = (_: object, name: string | symbol, first: unknown, all: object) => {
     const convert = (value: unknown) => {

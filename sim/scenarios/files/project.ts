@@ -10,13 +10,13 @@ const ROOT_MARKS = ['.git', 'pnpm-workspace.yaml', 'lerna.json', 'rush.json']
 /** The folder with the nearest package.json above a file, or else the folder of the file. */
 export class Project {
   readonly folder: string
-  /** The folders above the project whose packages it uses. */
+  /** The folders outside of the project whose `node_modules` it uses. */
   readonly #owners = new Set<string>()
   /** The folders above the project, nearest first. `..` ends at `/`, so the program sees their files there too. */
   readonly #above: readonly string[]
-  /** How many of those belong to its workspace or repository, or have some of its code. */
+  /** How many folders of `#above` belong to the project's workspace or repository, or contain some of its code. */
   #reach: number
-  /** For its code outside of the project: the real folder that `/` stands for, by the first name in the path. */
+  /** For code outside of the project: maps the first segment of a simulated path to the real folder that `/` stands for. */
   readonly #neighbours = new Map<string, string>()
 
   constructor(file: string) {
@@ -70,7 +70,7 @@ function topOf(path: string): string {
   return path.split('/')[1] ?? ''
 }
 
-/** Without the root of the file system, whose `/etc` and `/var` are not those of a simulated machine. */
+/** Leaves out the root of the file system, so that the real `/etc` and `/var` do not appear on a simulated machine. */
 function foldersAbove(folder: string): string[] {
   const parent = dirname(folder)
   return dirname(parent) === parent ? [] : [parent, ...foldersAbove(parent)]

@@ -1,4 +1,4 @@
-// Whether a copy of a program file gets going, over all its starts. One that does not would pass each check in vain.
+// Tracks whether a copy of a program file ever starts properly. One that does not would pass each check without testing anything.
 
 import { describeError } from '../stacks.ts'
 
@@ -7,7 +7,7 @@ export class StartCheck {
   #isDue: boolean
   /** Why a node did not start, if none has started since. */
   #obstacle: unknown
-  /** The error of a start that ended the last process. Another of its nodes may have started. */
+  /** The error with which a node failed to start, if that ended the last process. Another of its nodes may have started. */
   #fatal: unknown
 
   constructor(needsNode: boolean) {
@@ -24,7 +24,7 @@ export class StartCheck {
     this.#isDue = false
   }
 
-  /** A process has no node because of this error, and no fault excuses that. */
+  /** A process could not create or start its node, and no injected fault explains the error. */
   failed(obstacle: unknown): void {
     this.#obstacle = obstacle
   }
@@ -39,7 +39,7 @@ export class StartCheck {
     this.#fatal = obstacle
   }
 
-  /** Says why the copy has not got going. Undefined if it has. */
+  /** Describes why the copy has not started properly. Undefined if it has. */
   describeLack(name: string): string | undefined {
     const obstacle = this.#fatal ?? this.#obstacle
     if (obstacle !== undefined)

@@ -19,7 +19,7 @@ export interface ProgramFileOptions extends Omit<ProgramOptions, 'node'> {
   /** The variables of its environment, beside `HOME`. A function is called at each start. */
   readonly env?: OfCopy<Readonly<Record<string, string | undefined>>> | undefined
   /**
-   * What its disk has before the first start, by paths from the folder of the project. A URL stands for the content of a real file, and
+   * The files on its disk before the first start, by paths relative to the project. A URL stands for the content of a real file, and
    * null says that the file is absent. A path that ends with `/` is a folder.
    */
   readonly files?:

@@ -1,4 +1,4 @@
-// A process that has ended is unwound by errors. A program that catches each error and tries again would never get to its next timer,
+// The simulator throws errors to unwind the stack of a dead process. A program that catches each error and retries would never yield,
 // and would keep the thread busy for ever.
 
 import type { SourceMap, SourceMapping } from 'node:module'
@@ -6,7 +6,7 @@ import { currentRealm, type Realm } from '../realm.ts'
 
 /** esbuild prints the head of each catch block on a line of its own. */
 const CATCH = /^\s*\} catch\b.*\{$/
-/** The `finally` blocks of a program that does not loop cause fewer errors. */
+/** More errors than this mean a retry loop. The `finally` blocks of a program that does not loop cause fewer. */
 const THROWS_MAX = 100
 
 const throwCounts = new WeakMap<Realm, number>()
@@ -14,7 +14,7 @@ let isCatchReplaced = false
 
 /**
  * Begins each catch block of a bundle with a statement. Lines and columns stay where they are.
- * @param map tells code from the lines of a template literal, whose braces have no entries.
+ * @param map distinguishes code from the text of a template literal, whose braces have no mappings.
  */
 export function guardCatchBlocks(code: string, map: SourceMap, statement: string): string {
   const guard = (text: string, line: number) => {

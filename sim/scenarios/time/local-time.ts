@@ -21,7 +21,7 @@ export function noteDate(): void {
   realm?.handlers.readDate(realm)
 }
 
-/** The arguments of `new Date()`, without a local time. */
+/** Converts a local time in the arguments of `new Date()` to a timestamp, using the virtual zone. */
 export function withoutLocalTime(args: unknown[]): unknown[] {
   const [first] = args
   const zone = args.length > 1 || typeof first === 'string' ? virtualZone() : undefined

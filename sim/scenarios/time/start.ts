@@ -27,18 +27,18 @@ export interface RunTime {
   readonly zone?: string
 }
 
-/** The day is one of these, from the usual start on. They include a leap year. */
+/** A random start falls within this many days after the default start. They include a leap year. */
 const DAY_COUNT = 3 * 365
-/** So many seeds in a row have each kind of moment once. Chance alone would miss a given hour in one of eight sweeps of 50 seeds. */
+/** This many consecutive seeds cover each slot of drawMoment(). Pure chance would miss a given hour in 1 of 8 sweeps of 50 seeds. */
 const CYCLE = 32
-/** It has no factor in common with the cycle, and spreads a few seeds over the day. */
+/** Coprime to CYCLE, so that each slot is reached, and even a few seeds are spread over the day. */
 const STRIDE = 13
 /** A program needs about this long to start, or to notice the moment. */
 const MARGIN_MS = 1_500
 
 /**
  * Draws the time of a run.
- * @param busyMs the moment of interest comes within this time.
+ * @param busyMs the moment of interest, such as a full hour, comes within this time after the start.
  * @throws UsageError if the option is wrong.
  */
 export function planTime(option: ScenarioTime | undefined, seed: number, busyMs: number): RunTime {
@@ -64,7 +64,7 @@ export function planTime(option: ScenarioTime | undefined, seed: number, busyMs:
 
 /**
  * Removes the faults that would make a scheduler miss the moment of a random start, which comes only once in a cycle of seeds.
- * Each second cycle keeps them, because programs also have to survive a missed job.
+ * Every other cycle keeps them, because programs also have to survive a missed job.
  */
 export function spareMoment(
   schedule: Schedule,
@@ -107,7 +107,7 @@ export function describeTime(time: RunTime): string {
   return `${local.slice(0, 19).replace('T', ' ')} in ${zone.name}`
 }
 
-/** The time from the start to the moment. */
+/** The time from the start of the run to the moment that drawMoment() picks. */
 function leadOf(seed: number, busyMs: number): number {
   return Math.round((busyMs * new Random(seed).fork('lead').between(15, 60)) / 100)
 }

@@ -13,7 +13,7 @@ const zones = new Map<string, TimeZone>()
 export class TimeZone {
   readonly name: string
   readonly #offsets: Intl.DateTimeFormat
-  /** Intl takes microseconds, and programs ask about the same time again and again. */
+  /** Caches the last lookup, because Intl takes microseconds and programs ask about the same time repeatedly. */
   #last = { quarter: Number.NaN, offsetMs: 0 }
 
   /** @returns undefined if Intl does not know the name. It knows no rules such as `CET-1CEST`. */

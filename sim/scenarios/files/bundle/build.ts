@@ -12,7 +12,7 @@ import { type BundleOrder, type Imported, programPlugin } from './plugin.ts'
 import { findWaiting } from './waiting.ts'
 import { ENTRY, type SpecialFiles } from './written.ts'
 
-/** The ways to load a module that esbuild cannot follow. JSON from the disk is none. */
+/** Matches dynamic loading, which esbuild cannot follow. A require() of a JSON file does not count. */
 const LOADS_LATE = /\b__require\d*\((?!\)|"[^"]*\.json"\))|createRequire|getBuiltinModule/
 
 /** What esbuild has made of a program. Its paths are relative to the project. */
@@ -86,7 +86,7 @@ async function buildOnce(
     target: `node${process.versions.node}`,
     // Node.js does not know the condition `module`, which esbuild has by default.
     conditions: [],
-    // An import() of a computed name becomes a require(), which the process answers.
+    // An import() of a computed name becomes a require(), which the simulated process handles.
     supported: { 'dynamic-import': false },
     // Node.js runs all code, whatever `sideEffects` or a comment says. `treeShaking: false` would change the order of imports.
     ignoreAnnotations: true,

@@ -25,7 +25,7 @@ import { awaitImportsTogether } from './waiting.ts'
 
 export type { BundleOrder }
 
-/** The globals that each process has its own of. */
+/** The globals of which each process has its own instance. */
 export const OWN_GLOBALS = [
   ...['process', 'console', 'require', 'globalThis', 'global'],
   ...['fetch', 'WebSocket', 'EventSource', 'BroadcastChannel'],
@@ -33,7 +33,7 @@ export const OWN_GLOBALS = [
 
 export type OwnGlobals = Readonly<Record<(typeof OWN_GLOBALS)[number], unknown>>
 
-/** What the bundle asks of its process. */
+/** The functions of the simulated process that the bundled code calls. */
 export interface Loader {
   /** A module of Node.js or of Lyre. */
   module(name: string): unknown
@@ -41,7 +41,7 @@ export interface Loader {
   replacement(name: string): unknown
   /** The program loads a native addon. */
   addon(path: string): never
-  /** The program calls an import() that it has compiled itself. */
+  /** Fails the run: the program calls import() in code that it has compiled at run time. */
   refuseImport(): never
   /** Called at the beginning of each catch block. @throws Error if the process has ended. */
   checkAlive(): void
@@ -52,7 +52,7 @@ export interface Loader {
 /** A program that is ready to start. */
 export interface Bundle {
   readonly project: Project
-  /** The path of its file, as it sees it. */
+  /** The simulated path of its main file. */
   readonly main: string
   /** The paths of all its files that are not part of a package. */
   readonly sources: ReadonlySet<string>
@@ -101,7 +101,7 @@ export async function bundleAll(orders: readonly BundleOrder[]): Promise<Bundle[
   }
 }
 
-/** It may be installed for the program, in the working folder, or beside Lyre. */
+/** esbuild may be installed in the program's project, in the working folder, or beside Lyre. */
 function findEsbuild(file: string): typeof Esbuild {
   const besideLyre = typeof __filename === 'string' ? [__filename] : []
   for (const from of [file, resolve('package.json'), ...besideLyre]) {
@@ -124,7 +124,7 @@ async function bundle(esbuild: typeof Esbuild, order: BundleOrder): Promise<Bund
   }
   const built = await build(esbuild, order, project).catch(refuse)
   const { text, map, inputs, imported, main, files, own } = built
-  // Code inside a strict function is strict too, so one file that is not decides for the whole bundle.
+  // Strict mode also applies to nested code, so the bundle can be strict only if all its files are.
   const isStrict = files.every(
     (path) => inputs[path]?.format === 'esm' || path.endsWith('.json') || saysStrict(text, path),
   )
@@ -188,7 +188,7 @@ function functionOf(body: string, globals: readonly string[], isStrict: boolean)
   return `${head.join(' ')}\n${body}\n}] }`
 }
 
-/** Whether the function that esbuild has made of a CommonJS file begins with the directive. */
+/** Whether esbuild's wrapper function for a CommonJS file begins with "use strict". */
 function saysStrict(bundled: string, path: string): boolean {
   const at = bundled.indexOf(`\n  ${quote(path)}(`)
   return at >= 0 && /^\n.*\n\s*"use strict"/.test(bundled.slice(at))

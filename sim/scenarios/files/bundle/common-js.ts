@@ -5,10 +5,10 @@ import type { Metafile } from 'esbuild'
 import type { Project } from '../project.ts'
 import { WRITTEN } from './written.ts'
 
-/** Where the helper of esbuild creates the object. The group is the code that gives the path of the file. */
+/** Matches where esbuild's helper creates `module`. The capture group is the expression for the file's path. */
 const NEW_MODULE = /(?<=\[(\w+\(\w+\)\[0\])\]\)\(\(\w+ = )\{ exports: \{\} \}/
 
-/** What the objects of one process offer. Paths are those of esbuild. */
+/** The `module` objects of one process. Paths are those of esbuild. */
 export interface ModuleObjects {
   /** `require.main` */
   readonly main: object | undefined
@@ -16,7 +16,7 @@ export interface ModuleObjects {
   create(path: string): object
 }
 
-/** Makes a bundle get each object from a function. @param create the code of `ModuleObjects.create`. */
+/** Rewrites a bundle so that a function creates each `module` object. @param create the code of `ModuleObjects.create`. */
 export function askForModuleObjects(code: string, create: string): string {
   return code.replace(NEW_MODULE, `${create}($1)`)
 }

@@ -97,7 +97,7 @@ function entriesOf(map: SourceMap, line: number, length: number): SourceMapping[
   return entries
 }
 
-/** A number of a source map: the sign in the lowest bit, then five bits in each digit. */
+/** Base64 VLQ, as in source maps: the sign in the lowest bit, then five bits in each digit. */
 function encodeVlq(value: number): string {
   let text = ''
   let rest = value < 0 ? 1 - 2 * value : 2 * value

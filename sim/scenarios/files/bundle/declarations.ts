@@ -1,5 +1,5 @@
-// esbuild turns each const, let and class at the top level of a module into a var, which is undefined where Node.js throws. The source
-// map tells which ones it has changed.
+// Restores the temporal dead zone. esbuild turns each top-level const, let and class into a var, which is undefined where Node.js throws.
+// The source map shows which declarations it has changed.
 
 import { readFileSync } from 'node:fs'
 import type { SourceMap, SourceMapping } from 'node:module'
@@ -8,14 +8,14 @@ import { WRITTEN } from './written.ts'
 
 const DECLARES = /^(export\s+)?(abstract\s+)?(const(?!\s+enum\b)|let|class)\b/
 const BEFORE_NAME = /\b(const|let|class)\s+$/
-/** A module that runs later is a function. It assigns to its variables, which are declared outside of it. */
+/** esbuild wraps a lazily loaded module in a function, which assigns to variables that are declared outside of it. */
 const ASSIGNS = /^ {4}([\w$]+) = /
 const DECLARED_OUTSIDE = /^var [\w$, ]+;$/gm
 
 /** The code of a bundle, with the lines and columns that it had. */
 export interface Declarations {
   readonly code: string
-  /** The variables of the program's modules that run later. A `let` cannot serve them, but `createLateScope()` does. */
+  /** The variables of the program's lazily loaded modules. `let` cannot give them a dead zone, so `createLateScope()` does. */
   readonly late: readonly string[]
 }
 
@@ -79,7 +79,7 @@ export function createLateScope(names: readonly string[]): object {
   return scope
 }
 
-/** Makes the exports that are not yet declared undefined, because a check may look at any time. */
+/** Makes uninitialized exports read as undefined instead of throwing, because a check may read them at any time. */
 export function withEarlyReads<Exports extends object>(
   read: () => Exports | undefined,
 ): () => Exports | undefined {

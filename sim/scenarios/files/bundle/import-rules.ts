@@ -34,7 +34,7 @@ export function errorOfAttribute(
   args: Esbuild.OnResolveArgs,
   found: string,
 ): LoadError | undefined {
-  // Earlier versions of esbuild do not tell the attributes.
+  // Earlier versions of esbuild do not report import attributes.
   const { type } = args.with ?? { type: 'json' }
   if (!found.endsWith('.json') || type === 'json') return undefined
   const message = `The import of '${args.path}' needs the attribute with { type: 'json' }`
@@ -49,14 +49,14 @@ function lacksEndingInPackage(path: string, found: string): boolean {
   return !existsSync(manifest) || JSON.parse(readFileSync(manifest, 'utf8')).exports === undefined
 }
 
-/** Names an import by its file and by what it says. */
+/** Identifies an import by the importing file and the specifier. */
 export function importKey({ importer, path }: Esbuild.OnResolveArgs): string {
   return quote([importer, path])
 }
 
 /**
- * Lets esbuild check the names that files import from Node.js, Lyre, JSON and replaced files. The bundle gets these modules as CommonJS, which has any name.
- * @param modules the modules whose names count.
+ * Checks named imports from Node.js, Lyre, JSON and replaced files. The bundle loads these as CommonJS, where esbuild accepts any name.
+ * @param modules the modules whose exports are checked.
  * @param replaced the real paths of the replaced files, by `importKey()`.
  * @throws Esbuild.BuildFailure if one lacks a name.
  */
@@ -83,7 +83,7 @@ export async function checkImportedNames(
       if (kind === 'entry-point') return undefined
       const names = kind === 'import-statement' ? await namesOf(args) : undefined
       if (names === undefined) return { path, external: true }
-      // Two files may be imported by the same words.
+      // The same specifier may refer to two different files.
       const suffix = `?${names.join()}`
       return { path: nameOf(path), suffix, namespace: 'names', pluginData: names }
     })

@@ -5,14 +5,14 @@ import type { OnResolveArgs } from 'esbuild'
 import { isOfPackage, type Project } from '../project.ts'
 import { IMPORT_JSON, isPath, LOADER, quote } from './names.ts'
 
-/** The path on the disk, if a real file is JSON of the project. That of a package stays in the bundle. */
+/** The simulated path, if a real file is a JSON file of the project. The JSON files of packages stay in the bundle. */
 export function diskPathOf(project: Project, real: string): string | undefined {
   if (!real.endsWith('.json')) return undefined
   const path = project.simulatedPathOf(real)
   return !isOfPackage(path) && project.realPathOf(path) === real ? path : undefined
 }
 
-/** The path on the disk, if a module that the project lacks may be JSON. */
+/** The simulated path of an import that esbuild cannot resolve, if it may be a JSON file. */
 export function absentJsonOf(
   project: Project,
   { path, kind, resolveDir }: OnResolveArgs,
@@ -23,7 +23,7 @@ export function absentJsonOf(
   return isOfPackage(onDisk) ? undefined : onDisk
 }
 
-/** The code of a module that reads a path of the disk. */
+/** The code of a module that reads a JSON file from the simulated disk. */
 export function importOfJson(path: string): string {
   return `module.exports = ${LOADER}.module(${quote(IMPORT_JSON)})(${quote(path)})`
 }

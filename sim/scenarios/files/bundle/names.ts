@@ -20,12 +20,12 @@ export function isPath(name: string): boolean {
   return name.startsWith('.') || isAbsolute(name)
 }
 
-/** Whether a file has an ending of TypeScript. */
+/** Whether a file has a TypeScript extension. */
 export function isTypeScript(path: string): boolean {
   return /\.[cm]?tsx?$/.test(path)
 }
 
-/** A value as code. */
+/** A value as a JavaScript literal. */
 export function quote(value: unknown): string {
   return JSON.stringify(value)
 }

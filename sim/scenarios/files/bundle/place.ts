@@ -1,4 +1,4 @@
-// Gives a file the place that the program sees, and takes from an ES module what only CommonJS has.
+// Puts simulated paths into `import.meta`, `__dirname` and the like, and hides the variables of CommonJS from ES modules.
 
 import { readFileSync } from 'node:fs'
 import { dirname, extname, posix } from 'node:path'
@@ -7,14 +7,14 @@ import { isOfPackage, type Project, urlOf } from '../project.ts'
 import { isTypeScript, LOADER, META_RESOLVE, quote } from './names.ts'
 
 const ASKS_PLACE = /import\.meta|__dirname|__filename|require\.(main|resolve)/
-/** esbuild follows require() only if no variable hides it. */
+/** esbuild follows require() only if no variable shadows it. */
 const OWN_REQUIRE =
   /(?<=\b(?:const|let|var) )require(?= = [\w.]*createRequire\(import\.meta\.url\))/
 
 type Esbuild = PluginBuild['esbuild']
 
 /**
- * Compiles a file that asks where it is.
+ * Compiles a file that reads its own path, or an ES module that mentions `require`.
  * @param main the real path of the program's file.
  * @returns undefined for other files, which esbuild loads itself.
  */
@@ -84,7 +84,7 @@ async function isEsModule(
   isPackaged: boolean,
 ): Promise<boolean> {
   if (extname(real) !== '.js') return extname(real) === '.mjs'
-  // Packages have too many files to ask about each.
+  // Packages have too many files to run esbuild on each.
   if (isPackaged && !/^(import|export)\b/m.test(text)) return false
   const { metafile } = await esbuild.build({
     entryPoints: [real],

@@ -14,7 +14,7 @@ import { type SpecialFiles, WRITTEN, WrittenModules } from './written.ts'
 const LYRE = /^lyre($|\/(?!yjs$|automerge$|package\.json$))/
 /** An adapter imports its errors from the main entry, by a path. */
 const ADAPTER_FILE = /[\\/]services[\\/]documents[\\/](yjs|automerge)\.mjs$/
-/** Marks the questions that the plugin itself asks of esbuild. */
+/** Marks the plugin's own calls of build.resolve(), so that it does not handle them recursively. */
 const ASKED = Symbol('asked')
 
 /** A program, and the keys of its option `modules`. */
@@ -47,7 +47,7 @@ interface Context {
   readonly keys: ReadonlyMap<string, string>
 }
 
-/** @param imported gets what the program imports. */
+/** @param imported is filled with what the program imports. */
 export function programPlugin(
   { file, replaced }: BundleOrder,
   project: Project,
@@ -136,7 +136,7 @@ function resolveAbsent(args: OnResolveArgs, context: Context): OnResolveResult {
   return error ? written.failing(path, error) : written.add('json', json, importOfJson(json))
 }
 
-/** Whether the rules of Node.js for imports apply. What compiles or runs TypeScript has its own. */
+/** Whether the import rules of Node.js apply. TypeScript compilers and runners have their own rules. */
 function isPlainImport({ kind, namespace, importer }: OnResolveArgs, { file }: Context): boolean {
   return kind !== 'require-call' && namespace === 'file' && ![file, importer].some(isTypeScript)
 }

@@ -6,7 +6,7 @@ import { resolve } from 'node:path'
 import { type CoveredScript, prepareCoverage } from './coverage.ts'
 import { WRITTEN } from './written.ts'
 
-/** Matches a place in one of the bundles. */
+/** Matches `name:line:column` in one of the bundles. */
 let places: RegExp
 
 /** By the names of their scripts. */

@@ -1,5 +1,5 @@
-// In a bundle, all later modules wait for a top-level await. In Node.js, only those wait that import its module. esbuild makes a
-// function of each module that an import() names, and these functions can run side by side.
+// In a bundle, a top-level await blocks all later modules. In Node.js, it blocks only the importers of its module. esbuild makes a
+// function of each module that an import() names, and these functions can run concurrently.
 
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'

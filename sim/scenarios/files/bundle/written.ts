@@ -1,4 +1,4 @@
-// The small modules that the plugin writes for a bundle.
+// The virtual modules that the plugin generates ("writes") for a bundle.
 
 import type { OnResolveResult } from 'esbuild'
 import type { LoadError } from './import-rules.ts'
@@ -10,13 +10,13 @@ export const ENTRY = 'lyre-program:entry'
 
 /** The files that a second build treats differently, by their real paths. */
 export interface SpecialFiles {
-  /** They have to become functions. An import() that never runs does that. */
+  /** esbuild has to wrap these in functions (see waiting.ts). An import() that never runs forces that. */
   readonly waiting: readonly string[]
   /** Their unused exports have to stay in the bundle. */
   readonly whole: readonly string[]
 }
 
-/** The written modules of one bundle. */
+/** The virtual modules of one bundle. */
 export class WrittenModules {
   /** Their code, by their paths. */
   readonly texts: Map<string, string>
@@ -44,7 +44,7 @@ export class WrittenModules {
   }
 
   add(kind: string, name: string, text: string): OnResolveResult {
-    // Without the semicolon, esbuild would take the ending of the name for the format of the module.
+    // Without the semicolon, esbuild would infer the module format from the extension in the name.
     const path = `${kind} ${name};`
     this.texts.set(path, text)
     return { path, namespace: WRITTEN }
@@ -61,7 +61,7 @@ export class WrittenModules {
     return this.add(code, path, `module.exports = {}; throw ${error}`)
   }
 
-  /** An import gets the `default` of a replacement that has one, and else the whole replacement. */
+  /** A default import gets the replacement's `default` if it has one, and otherwise the whole replacement. */
   importOf(key: string): string {
     const from = quote(this.asking('replacement', key).path)
     return `export * from ${from}; const all = require(${from}); export default 'default' in all ? all.default : all`

@@ -25,7 +25,7 @@ export interface Options {
 /** How to open a file. The simulated disk has fewer flags than Linux. */
 export interface Flags {
   readonly flags: DiskFlags
-  /** Whether `flags` would create a file that has to exist. */
+  /** Whether the file has to exist already, although `flags` would create it. */
   readonly mustExist: boolean
   /** Whether each write is synced. */
   readonly syncs: boolean
@@ -54,7 +54,7 @@ export function modeOf(given: unknown, usual: number): number {
   return typeof given === 'string' ? Number.parseInt(given, 8) : Number(given ?? usual) & 0o7777
 }
 
-/** Null stands for the position of the file. */
+/** Null means the current position in the file. */
 export function positionOf(given: unknown): number | null {
   return (typeof given === 'number' || typeof given === 'bigint') && given >= 0
     ? Number(given)

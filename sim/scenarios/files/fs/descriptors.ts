@@ -6,7 +6,7 @@ import { bytesOf, flagsOf, modeOf, type Options, pathOf, positionOf } from './ar
 import { statsOf } from './names.ts'
 import { call, type Steps } from './steps.ts'
 
-/** The descriptors of the disk begin at 1, and the lowest ones of a process are its standard streams. */
+/** Added to the disk's descriptors, which begin at 1, so that they do not collide with the standard streams. */
 const FD_BASE = 16
 
 /** The functions of one process, by their names in node:fs. */

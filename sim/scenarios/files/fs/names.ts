@@ -70,12 +70,12 @@ export function statsOf(stats: DiskStats, options: unknown): fs.Stats {
   }
   return Object.create(fs.Stats.prototype, {
     ...Object.getOwnPropertyDescriptors(members),
-    // isFile() and its relatives call this, and that of the class takes no bigint.
+    // isFile(), isDirectory() etc. call this method. The original one does not work with a bigint mode.
     _checkModeProperty: { value: (type: number) => (mode & TYPE_BITS) === type },
   })
 }
 
-/** The program owns all files, so the bits of the owner count. */
+/** The program owns all files, so only the owner's permission bits count. */
 function* access(path: unknown, wanted = 0): Steps<void> {
   const { mode } = yield* call('stat', pathOf(path))
   if (((mode >> 6) & wanted) !== wanted) throw new DiskError('EACCES')
@@ -99,7 +99,7 @@ function* readdir(given: unknown, options?: unknown): Steps<(string | fs.Dirent)
   return found
 }
 
-/** Reads all entries at once. Linux may also leave out those that come later. */
+/** Reads all entries at once. Linux too may omit entries that are created after opendir(). */
 function* opendir(given: unknown, options?: unknown): Steps<object> {
   const entries = yield* readdir(given, { ...optionsOf(options), withFileTypes: true })
   const readSync = () => entries.shift() ?? null

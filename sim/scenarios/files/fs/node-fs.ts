@@ -19,7 +19,7 @@ type Stepper = (...args: unknown[]) => Steps<unknown>
 
 /** Their callbacks also get the buffer. */
 const WITH_BUFFER = ['read', 'write', 'writev']
-/** The story of a crash names these functions if they were under way. */
+/** The failure report lists calls of these functions that a crash has interrupted. */
 const CHANGES =
   /^((write|append|copy)File|writev?|rename|unlink|rm|(mk|rm)dir|(sym)?link|f?truncate|f(data)?sync)$/
 /** The functions of the real module that use no disk. */
@@ -35,7 +35,7 @@ export function createNodeFs(machine: Machine, files: FileSystem): NodeFs {
   }
   const fs = refusingMembers(machine, 'node:fs', realFs, (key) => !HARMLESS.test(key)) as Functions
   const promises = refusingMembers(machine, 'node:fs/promises', realFs.promises, () => true)
-  /** Also the functions of descriptors, which only handles have as promises. */
+  /** Includes the functions that take a descriptor, which node:fs/promises offers only as methods of a FileHandle. */
   const promised: Record<string, (...args: unknown[]) => Promise<unknown>> = {}
   for (const [name, steps] of Object.entries(functions) as [string, Stepper][]) {
     const start = (...args: unknown[]) => {
@@ -76,7 +76,7 @@ export function createNodeFs(machine: Machine, files: FileSystem): NodeFs {
   return module
 }
 
-/** Lets the story of a crash name a change that was under way. */
+/** Tracks calls that change the disk, so that the failure report can list those that a crash has interrupted. */
 function noted(name: string, act: Functions[string]): Functions[string] {
   if (!CHANGES.test(name)) return act
   const method = (...args: unknown[]): unknown =>

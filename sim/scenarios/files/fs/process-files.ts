@@ -15,7 +15,7 @@ export class ProcessFiles {
   readonly raw: FileSystem
   #pendingCount = 0
 
-  /** @param blocked lets a crash strike that has waited for the blocking call just made. */
+  /** @param blocked is called after each blocking call, and fires the crash that the call has triggered, if any. */
   constructor(machine: Machine, process: Process, project: ProjectFiles, blocked: () => void) {
     const raw = createFileSystem(process)
     const check = (name: keyof FileCalls, args: readonly unknown[]) => {

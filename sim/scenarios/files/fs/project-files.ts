@@ -1,5 +1,5 @@
-// What the disk of a copy has of its project. A file of the project that is missing there would make the program take its defaults
-// in silence, so the scenario has to say what the file holds.
+// Decides which project files are on a copy's simulated disk. If one were missing there, the program would silently use its defaults,
+// so the scenario has to declare the file's content.
 
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { posix, relative, sep } from 'node:path'
@@ -11,9 +11,9 @@ import { type Machine, REPLACE } from '../machine.ts'
 import { isOfPackage } from '../project.ts'
 
 const DEVICES = /^\/(dev|sys|proc)(\/|$)/
-/** The calls that find out what a file holds, or whether it exists. */
+/** The calls, besides open(), that read from a path or test whether it exists. */
 const LOOKS: ReadonlySet<string> = new Set(['stat', 'lstat', 'realpath', 'readdir', 'readlink'])
-/** The calls that give a name, with the position of that argument. */
+/** The calls that can create a path, with the index of that argument. */
 const NAMES: ReadonlyMap<string, number> = new Map([
   ['open', 0],
   ['mkdir', 0],
@@ -26,7 +26,7 @@ const NAMES: ReadonlyMap<string, number> = new Map([
 export class ProjectFiles {
   readonly #bundle: Bundle
   readonly #disk: () => SimulatedDisk
-  /** The paths that `files` names, and those of the project that the program has created or got. */
+  /** Paths that need no further check: those in `files`, and project paths that the program has created or that were copied. */
   readonly #settled = new Set<string>()
 
   constructor(bundle: Bundle, disk: () => SimulatedDisk) {

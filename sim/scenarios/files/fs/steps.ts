@@ -1,4 +1,4 @@
-// The functions of node:fs are written once, as generators of system calls. These drivers make the calls blocking or in the background.
+// Each function of node:fs is written once, as a generator of system calls. These drivers run it synchronously or asynchronously.
 
 import { constants } from 'node:os'
 import { codeOf } from '../../../../src/base/files.ts'
