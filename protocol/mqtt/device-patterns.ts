@@ -14,7 +14,7 @@ export interface TopicParts {
   readonly node: readonly string[]
   /** The levels at `{key}`. */
   readonly key: readonly string[]
-  /** The levels before the name, with what they match. */
+  /** The levels before the device's name, each with the kind of pattern level that matched it. */
   readonly before: readonly { readonly kind: Level['kind']; readonly text: string }[]
   /** The later levels that are no part of the name. */
   readonly after: readonly string[]
@@ -53,7 +53,7 @@ export function countLevels(levels: readonly Level[], kind: Level['kind']): numb
   return levels.filter((level) => level.kind === kind).length
 }
 
-/** The filter that gets all topics of a pattern. */
+/** The MQTT topic filter that matches all topics of a pattern. */
 export function filterOf(levels: readonly Level[]): string {
   const texts = levels.map((level) => (level.kind === 'fixed' ? level.text : '+'))
   const many = levels.findIndex(({ isMany }) => isMany)

@@ -8,22 +8,22 @@ import { countLevels, type Level, parseLevels, partsOf } from './device-patterns
 export type DeviceRule = { readonly levels: readonly Level[] } & (
   | {
       readonly role: 'values'
-      /** Whether it is a filter of MQTT, without names in braces. */
+      /** Whether it is a plain MQTT topic filter, without `{node}` or `{key}`. */
       readonly isPlain: boolean
       /** The fields of the payload that name the device. */
       readonly fields: readonly string[]
     }
   | {
-      /** A gateway names no device, and speaks for many. */
+      /** A gateway's topic names no device: it reports the availability of all devices behind it. */
       readonly role: 'offline' | 'gateway'
-      /** In lower case. */
+      /** The payloads that mean offline, in lower case. */
       readonly words: readonly string[]
     }
   | { readonly role: 'command'; readonly method: string }
   | { readonly role: 'ignore' }
 )
 
-/** If two rules have as many fixed levels, the earlier role applies. */
+/** Breaks ties: of two rules with the same number of fixed levels, the one whose role comes first here wins. */
 const ROLES: readonly DeviceRule['role'][] = ['offline', 'values', 'command']
 const NAMING_FIELDS = /=\{([^{}/]+(?:\}\/\{[^{}/]+)*)\}$/
 const NO_NODE = 'it names no device; in a shell, put double quotes around it'
@@ -102,7 +102,7 @@ export function rulesFor(rules: readonly DeviceRule[], topic: string): DeviceRul
     .slice(0, 1)
 }
 
-/** The rules for the devices behind a gateway: those that share the most first levels with its topic (devices.md 3.3). */
+/** The rules for a gateway's devices: those that share the longest prefix of levels with its topic (devices.md 3.3). */
 export function rulesBehind(rules: readonly DeviceRule[], gateway: DeviceRule): DeviceRule[] {
   const sharedBy = ({ levels }: DeviceRule): number =>
     levels.findIndex((level, index) => {

@@ -1,4 +1,4 @@
-// What the message of a device says: its name, its values, and whether it is there. Also the payload of a command.
+// Decodes a device's message into its name, its values and its availability. Also encodes the payload of a command.
 // Spec: devices.md.
 
 import { fromUtf8, isEqual, NO_BYTES, utf8 } from '../base/bytes.ts'
@@ -8,14 +8,14 @@ import { partsOf, type TopicParts } from './device-patterns.ts'
 import type { DeviceRule } from './device-rules.ts'
 import { decodeJson, encodeJson } from './payloads.ts'
 
-/** The age of a stored value, which MQTT does not tell. It is the largest that a value can have. */
+/** The age given to a value from a retained message, because MQTT has no timestamps. It is the largest possible age. */
 export const UNKNOWN_AGE_MS = 2 ** 32 - 1
 
 /** The meaning of one message. */
 export interface DeviceReport {
   /** The name of the device. It is empty for a gateway, and if a missing payload would have named it. */
   readonly node: string
-  /** `cleared`: the payload is empty, which takes back what the topic has said. */
+  /** `cleared`: the payload is empty, which deletes the values that this topic has set. */
   readonly type: 'values' | 'online' | 'offline' | 'cleared'
   readonly values: readonly (readonly [key: string, value: unknown])[]
   /** Whether the keys are fields of the payload. */
@@ -28,12 +28,12 @@ type Meaning = Pick<DeviceReport, 'type' | 'values' | 'hasFields'>
 
 /** At these levels right below the name, `false` and `0` also mean offline. */
 const PRESENCE_LEVEL = /^\$?(online|availability|lwt)$/i
-/** A string of JSON, or a word or number between strings. */
+/** A JSON string, or a bare word or number outside of strings. */
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"?|[\w.+-]+/g
-/** What firmware prints for a number, though JSON has no such form. */
+/** Numbers that firmware prints but JSON does not allow, such as `nan` or `007`. */
 const NO_JSON_NUMBER = /^[+-]?(nan|inf|infinity|0\d[\d.]*)$/i
 
-/** The id of a tag that JSON would read as a power of ten. Firmware prints those with a sign or a point. */
+/** A hex tag id such as `12e4`, which JSON would parse as a number. Firmware prints real exponents with a sign or a point. */
 const HEXADECIMAL = /^\d+e\d+$/i
 
 /** The last level of a topic, without regard to a slash at its end. */
@@ -43,7 +43,7 @@ export function lastLevelOf(topic: string): string {
 
 /**
  * Reads a message whose topic matches `rule`.
- * @throws WireError if it names no device, or if it begins like a JSON object and is none.
+ * @throws WireError if it names no device, or if it begins like a JSON object but is not valid JSON.
  */
 export function decodeReport(rule: DeviceRule, topic: string, payload: Uint8Array): DeviceReport {
   const parts = partsOf(rule.levels, topic) as TopicParts
@@ -61,7 +61,7 @@ export function decodeReport(rule: DeviceRule, topic: string, payload: Uint8Arra
   return { node, source, ...meaningOf(rule, parts, lastLevelOf(topic), data) }
 }
 
-/** In a pattern, a `+` before the name stands for a receiver or a prefix, and all of those tell of the same device. */
+/** In a pattern, a `+` before the name matches a receiver or a prefix. It is left out, because all of them report the same device. */
 function sourceOf(rule: DeviceRule, { before, after }: TopicParts): string {
   const isPlain = rule.role === 'values' && rule.isPlain
   const isKept = (kind: string, index: number): boolean =>
@@ -80,7 +80,7 @@ function meaningOf(rule: DeviceRule, parts: TopicParts, last: string, data: unkn
   return { type: 'values', values: hasFields ? fields : [[key, data]], hasFields }
 }
 
-/** Undefined if the message does not tell whether its device is there (devices.md 1.3, 3.1, 3.2). */
+/** Undefined if the message says nothing about its device's availability (devices.md 1.3, 3.1, 3.2). */
 function presenceOf(
   rule: DeviceRule,
   { key, after }: TopicParts,
@@ -93,7 +93,7 @@ function presenceOf(
     const heard = [word, ...fields.map(([name, field]) => `${name.toLowerCase()}:${wordOf(field)}`)]
     return ['offline', ...rule.words].some((one) => heard.includes(one)) ? 'offline' : 'online'
   }
-  // A reading such as NAME/sensor/printer/state tells of something else than its device.
+  // A reading such as NAME/sensor/printer/state may be `offline` without its device being offline.
   if (key.length > 0 && after.length > 1) return undefined
   if (word === 'online' || word === 'offline') return word
   if (!PRESENCE_LEVEL.test(after.join('/'))) return undefined
@@ -109,7 +109,7 @@ function isRecord(data: unknown): data is Readonly<Record<string, unknown>> {
   return isObject(data) && !Array.isArray(data) && !isBytes(data)
 }
 
-/** The parts of a name that the payload has (devices.md 2.3). */
+/** The parts of the device's name that come from fields of the payload (devices.md 2.3). */
 function namesIn(data: unknown, fields: readonly string[]): string[] {
   const fieldOf = (outer: unknown, name: string): unknown =>
     isRecord(outer) && Object.hasOwn(outer, name) ? outer[name] : undefined

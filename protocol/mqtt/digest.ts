@@ -1,4 +1,4 @@
-// The digest of a site, by which a linked site finds out what the broker has dropped.
+// The digest of a site: checksums of its retained state, with which a linked site detects messages that the broker has dropped.
 // Spec: mqtt.md 7.
 
 import { utf8 } from '../base/bytes.ts'
@@ -37,7 +37,7 @@ function hashOfBytes(...pieces: readonly Uint8Array[]): number {
   return (hash ^ (hash >>> 16)) >>> 0
 }
 
-/** The hash of a retained message (mqtt.md 7.1). A value that was set again has another one. */
+/** The hash of a retained message (mqtt.md 7.1). It includes `sent-at`, so setting the same value again changes it. */
 export function hashOfMessage(topic: string, body: Body): number {
   return hashOfBytes(utf8(`${topic}#${propertyOf(body, 'sent-at') ?? ''}#`), body.payload)
 }
@@ -65,7 +65,7 @@ export function encodeDigest(digest: Digest): string {
   return digest.map((sum) => (sum === 0 ? '' : sum.toString(36))).join()
 }
 
-/** Undefined if the status has no digest, as that of an earlier bridge. */
+/** Undefined if the status has no digest, as with a bridge of an older version. */
 export function decodeDigest(status: Body): Digest | undefined {
   const sums = propertyOf(status, 'digest')?.split(',', PART_COUNT + 1) ?? []
   if (sums.length !== PART_COUNT || !sums.every((sum) => /^[0-9a-z]{0,7}$/.test(sum))) {
@@ -95,7 +95,7 @@ interface SentNode {
   values: number
 }
 
-/** What one connection has retained about the nodes of its site. */
+/** The hashes of the retained messages that one connection has published about the nodes of its site. */
 export class Ledger {
   readonly #nodes = new Map<string, SentNode>()
 

@@ -25,7 +25,7 @@ export interface DescribedNode extends Pick<NodeInfo, 'methods'> {
 /** The configuration of an entity, except its `unique_id`. */
 export interface Entity {
   readonly platform: Platform
-  /** The group of its value, encoded as a level. It is for later bridges; Home Assistant ignores options that it does not know. */
+  /** The group of its value, encoded as a topic level. A later bridge reads it back; Home Assistant ignores unknown options. */
   readonly lyre_group?: string
   readonly [option: string]: unknown
 }
@@ -52,7 +52,7 @@ interface Source {
 const STATE_LENGTH_MAX = 255
 const SLUG_LENGTH_MAX = 24
 
-/** An id in the characters that Home Assistant allows. Its hash, FNV-1a of 64 bits, tells names apart that look alike in them. */
+/** An id of only the characters that Home Assistant allows. A 64-bit FNV-1a hash distinguishes names that have the same slug. */
 export function idOf(...names: readonly string[]): string {
   const step = (hash: bigint, byte: number) =>
     BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n)
@@ -136,7 +136,7 @@ function hintOf(given: unknown, value: unknown, report: (cause: string) => void)
   } catch (error) {
     if (!(error instanceof WireError)) throw error
     const { platform, call } = Object(given)
-    // Without a value or a platform, it is open which fields fit.
+    // Without a value or a platform, the valid fields are not known yet, so nothing is reported.
     if ([value, platform, call].some((part) => part !== undefined))
       report(`is ignored: ${error.message}`)
     return readHint(undefined, usual)
@@ -201,7 +201,7 @@ function entityOf(
 
 type StateType = 'boolean' | 'number' | 'string'
 
-/** The type that an entity needs. Reports a value that Home Assistant does not take. */
+/** The state type that an entity needs. Reports a value that Home Assistant would reject. */
 function stateTypeOf(
   { platform, options, isNumeric }: Hint,
   value: unknown,
@@ -233,14 +233,14 @@ function findMethod(
     .find(({ service, method }) => `${service}.${method}` === call)
 }
 
-/** Any other payload gives `None`, which is the state unknown (home-assistant.md 2.3). */
+/** The Jinja template for a state. A payload of another type gives `None`, the state "unknown" (home-assistant.md 2.3). */
 function templateOf(type: StateType | 'timestamp', field: string | undefined): string {
   const v = field === undefined ? 'value_json' : 'v'
   const state = {
     boolean: `${v} | lower if ${v} is boolean`,
     number: `${v} if ${v} is number and ${v} is not boolean`,
     string: `(${v} | string)[:${STATE_LENGTH_MAX}] if ${v} is string or ${v} is number`,
-    // No time in seconds is that large, and none in milliseconds that small.
+    // A timestamp above 10^11 is in milliseconds, and a smaller one is in seconds.
     timestamp: `${v}[:${STATE_LENGTH_MAX}] if ${v} is string else (${v} / 1000 if ${v} > 100000000000 else ${v}) | timestamp_utc if ${v} is number and ${v} is not boolean`,
   }[type]
   const template = `{{ ${state} else none }}`

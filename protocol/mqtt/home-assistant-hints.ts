@@ -12,11 +12,11 @@ export type Platform = (typeof PLATFORMS)[number]
 
 /** A checked hint. */
 export interface Hint {
-  /** Undefined if neither the hint nor the value says it. */
+  /** Undefined if neither the hint nor the type of the value determines it. */
   readonly platform: Platform | undefined
   /** The method of a switch, a button or a number, as `SERVICE.METHOD`. */
   readonly call: string | undefined
-  /** The options that Home Assistant gets as they are. */
+  /** The options that are passed to Home Assistant unchanged. */
   readonly options: Readonly<Record<string, unknown>>
   /** Whether Home Assistant takes only numbers as states. */
   readonly isNumeric: boolean
@@ -104,7 +104,7 @@ export function isControl(platform: unknown): boolean {
   return platform === 'switch' || platform === 'button' || platform === 'number'
 }
 
-/** The states that Home Assistant takes for a number with these options. */
+/** The range that Home Assistant accepts for a number entity with these options. */
 export function rangeOf({ min = 0, max = 100 }: Hint['options']): [min: number, max: number] {
   return [min as number, max as number]
 }

@@ -1,4 +1,4 @@
-// Spreads the entities of a node over messages that the broker takes. Home Assistant ties an entity to the topic of its message, so
+// Splits a node's entities into parts: discovery messages within the broker's size limit. Home Assistant ties an entity to its topic, so
 // an entity stays in its part as long as it can.
 // Spec: home-assistant.md 1.3, 4.
 
@@ -30,7 +30,7 @@ export interface PartOptions {
 export interface Arrangement {
   /** Pass it to the next call. */
   readonly announced: Announced
-  /** The messages to retain by part, each list in its order. Empty if Home Assistant is up to date. */
+  /** The retained messages to publish for each part, in order. Empty if Home Assistant is up to date. */
   readonly messages: ReadonlyMap<number, readonly Body[]>
   /** Whether the messages change an entity. */
   readonly isChanged: boolean
@@ -107,7 +107,7 @@ function partsOf(node: Names, former: Announced, announced: Announced): Part[] {
   return parts
 }
 
-/** An entity that fits nowhere would be lost on the way. */
+/** Whether each entity of a part fits into a message by itself. One that does not would be lost in the move. */
 function canMove(node: Names, former: Announced, index: number, room: number): boolean {
   return [...former].every(
     ([id, { entity, part }]) => part !== index || bytesOf(componentOf(node, id, entity)) <= room,
@@ -124,7 +124,7 @@ function unload(former: Announced, indexes: readonly number[]): Arrangement {
   return { announced, messages, isChanged: true, isUnfinished: true }
 }
 
-/** Puts each entity without a part into the first one that has room. They are sorted, so that all bridges choose alike. */
+/** Places the entities that have no part by first fit. They are sorted, so that all bridges get the same result. */
 function placeRest(
   node: Names,
   announced: Map<string, AnnouncedEntity>,

@@ -14,16 +14,16 @@ import { type DescribedNode, describe } from './home-assistant-entities.ts'
 import { type Arrangement, arrange, isSame, type PartOptions } from './home-assistant-parts.ts'
 import { decodeLevel, parseTopic } from './topics.ts'
 
-/** How long an entity outlives its value. A removal loses what its user has set, and a node that restarts measures only later. */
+/** How long an entity outlives its value. Removal loses the user's settings, and a restarted node needs time for its first reading. */
 export const GRACE_MS = 600_000
-/** Of one node. No node has more parts than this. */
+/** The most entities of one node, and therefore also the most parts. */
 export const ENTITIES_MAX = 1_024
 
 /** The options of planDiscovery(). */
 export interface PlanOptions extends PartOptions {
   readonly now: number
   readonly prefix: string
-  /** False while only the kept values of the node are here; then no entity is due for removal. */
+  /** False while the node is gone and only its `keepMs` values remain; then no entity is due for removal. */
   readonly isHere: boolean
   /** False if the bridge has never met the node; then no entity changes, but new ones are added. */
   readonly hasHints: boolean
@@ -70,7 +70,7 @@ export function planDiscovery(
   return { ...arrange(node, former, wanted, options), dueAt, problems }
 }
 
-/** Takes back each change of an entity that fits into no message (home-assistant.md 1.4). @returns the problem, if there is one. */
+/** Reverts each new or changed entity that fits into no message (home-assistant.md 1.4). @returns the problem, if there is one. */
 function dropTooLarge(
   node: DescribedNode,
   former: Announced,

@@ -17,11 +17,11 @@ export interface AnnouncedEntity {
   readonly entity: Entity
   /** The index of the message that has it. Undefined while it moves to another one. */
   readonly part?: number | undefined
-  /** Since when the node is here without it. */
+  /** When the node was first seen without this entity. The grace period before its removal starts then. */
   readonly missedAt?: number
 }
 
-/** The names that tell a node from all others. */
+/** The site and the name, which together identify a node. */
 export type Names = Pick<DescribedNode, 'site' | 'name'>
 
 /** An entity in a message, with its key. */
@@ -35,12 +35,12 @@ export function configTopic(site: string, name: string, prefix = HOME_ASSISTANT,
   return `${prefix}/device/${deviceIdOf({ site, name })}${part === 0 ? '' : `_${part + 1}`}/config`
 }
 
-/** Where Home Assistant says `online` when it has connected. That is a setting of its own, which does not follow the prefix. */
+/** The topics of Home Assistant's birth message, `online`. It is configured separately, so it need not follow the discovery prefix. */
 export function birthTopics(prefix: string): string[] {
   return [...new Set([HOME_ASSISTANT, prefix])].map((root) => `${root}/status`)
 }
 
-/** The entities in the messages that the broker has kept, by part. Anything that no bridge has written is left out. */
+/** The entities in the retained discovery messages, which are given by part. Anything that no bridge has written is left out. */
 export function readAnnounced(bodies: ReadonlyMap<number, Body>): Announced {
   const announced = new Map<string, AnnouncedEntity>()
   for (const [part, body] of bodies) {
@@ -65,7 +65,7 @@ function componentsIn(body: Body): object {
   }
 }
 
-/** The key has the platform, so that one message can remove a binary sensor and add a switch in its place. */
+/** The key includes the platform, so that one message can remove a binary sensor and add a switch in its place. */
 export function componentOf(node: Names, id: string, entity: Entity): Component {
   return [`${id}-${entity.platform}`, { ...entity, unique_id: `${deviceIdOf(node)}_${id}` }]
 }

@@ -1,4 +1,4 @@
-// Decides what crosses from a site to its broker.
+// Decides what a site exports to its broker. A site is one Lyre network; "listed" means allowed by the options of its bridge.
 // Spec: mqtt.md.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -15,15 +15,15 @@ export function clientIdOf(site: string): string {
   return `${ROOT}-${encodeLevel(site)}`
 }
 
-/** A client id for a short visit, which disturbs no bridge. ACL patterns of mosquitto deny each id with `+`, `#` or `/`. */
+/** The client id of a short extra connection, which evicts no bridge. mosquitto's ACL patterns deny ids with `+`, `#` or `/`. */
 export function visitorIdOf(site: string, random: Uuid): string {
   return `${clientIdOf(site)}-${random.slice(0, 12)}`
 }
 
 /**
- * Which of the nodes with one name crosses, so that a restarted node is back at once, and a visitor displaces none (mqtt.md 2.5).
+ * Picks which of several nodes with one name is exported: a restarted node wins at once, an idle one displaces none (mqtt.md 2.5).
  * @param nodes oldest first.
- * @param isIdle whether a node has nothing that is listed.
+ * @param isIdle whether a node has no listed value or method.
  */
 export function ownerAmong<Node>(
   nodes: readonly Node[],
@@ -42,9 +42,9 @@ export function isNodeOnline(
   return presence === 'answering' || [...values].some(({ keepMs }) => keepMs > 0)
 }
 
-/** Whether Lyre or Zyre has made up the name of a node (mqtt.md 2.4). */
+/** Whether a node has only the default name that Lyre or Zyre derives from its uuid (mqtt.md 2.4). */
 export function isUnnamed({ name, uuid }: { readonly name: string; readonly uuid: Uuid }): boolean {
-  // A list of devices puts `DEVICE/` before such a name.
+  // In a network with a device list, such a name has the prefix `DEVICE/`.
   const own = name.slice(name.lastIndexOf('/') + 1)
   return name === '' || own.toLowerCase() === uuid.slice(0, 6)
 }
@@ -67,7 +67,7 @@ export function isListedCall(calls: readonly string[], service: string, method: 
   return methodsOf(calls, service).some((listed) => listed === '*' || listed === method)
 }
 
-/** The listed methods of a node by service. A node of an earlier Lyre does not name its methods. */
+/** The listed methods of a node by service. Older versions of Lyre do not announce their methods; then `calls` names them. */
 export function listedMethods(
   calls: readonly string[],
   services: readonly string[],

@@ -8,18 +8,18 @@ import { isObject, mapFields, toPlainData } from '../base/plain-data.ts'
 import type { Frames } from '../zre/zre.ts'
 import { decodeLevel, encodeLevel } from './topics.ts'
 
-/** The largest payload that crosses, in either direction. */
+/** The largest payload that a bridge forwards, in either direction. */
 export const PAYLOAD_BYTES_MAX = 262_144
-/** How long the `online` of a site is true unless its bridge repeats it. */
+/** The TTL of a site's `online` status, unless its bridge refreshes it. */
 export const ONLINE_MS = 60_000
-/** How often a bridge repeats it. */
+/** How often a bridge refreshes that status. */
 export const ONLINE_REPEAT_MS = ONLINE_MS / 3
-/** How long a call may take if it does not say so, and at most. */
+/** The default and the maximum timeout of a call. */
 export const CALL_MS = { usual: 30_000, max: 3_600_000 }
 
 const JSON_TYPE = 'application/json'
 const BYTES_TYPE = 'application/octet-stream'
-/** The most frames of a shout, because a property is a text of at most 65,535 bytes. */
+/** The most frames of a shout. Their lengths are listed in a user property, which holds at most 65,535 bytes. */
 export const FRAMES_MAX = 8_192
 const LITERALS_MAX = FRAMES_MAX
 
@@ -39,7 +39,7 @@ export interface Body {
   readonly properties?: Properties | undefined
 }
 
-/** Retained, it deletes what the broker keeps of a topic. */
+/** Published with the retain flag, it deletes the retained message of a topic. */
 export const EMPTY: Body = { payload: NO_BYTES }
 
 /** Deletes the status of a node for good (mqtt.md 2.9). */
@@ -62,7 +62,7 @@ function base64Of(bytes: Uint8Array): Base64 {
   return { base64: btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join('')) }
 }
 
-/** Like encodeJson(), and a property tells which objects only look like bytes (mqtt.md 5.5). */
+/** Like encodeJson(), but the property `literal` marks real `{"base64":...}` objects, so they do not decode as bytes (mqtt.md 5.5). */
 export function encodeExactly(data: unknown, userProperties: Record<string, string> = {}): Body {
   const real = new Set<Base64>()
   const plain = toPlainData(data, (bytes) => {
@@ -79,12 +79,12 @@ export function encodeExactly(data: unknown, userProperties: Record<string, stri
   return Object.keys(all).length > 0 ? withProperties(jsonOf(plain), all) : jsonOf(plain)
 }
 
-/** Parses foreign JSON within limits. */
+/** Parses untrusted JSON within limits. */
 export function decodeJson({ payload }: Body): unknown {
   try {
     return parseForeignJson(fromUtf8(payload), 16 * PAYLOAD_BYTES_MAX)
   } catch (error) {
-    // The message of a SyntaxError repeats the content.
+    // The message of a SyntaxError quotes the payload, so it is not passed on.
     throw new WireError(
       'mqtt.md 6.1',
       error instanceof RangeError ? error.message : 'it is no JSON',
@@ -143,7 +143,7 @@ export function withProperties(body: Body, userProperties: Record<string, string
   return { payload: body.payload, properties: { ...body.properties, userProperties } }
 }
 
-/** A message that is sent later than it was made, with the ages that it has then. @param now as for encodeValue(). */
+/** Updates the timestamp and the ages of a message that is sent later than it was encoded. @param now as for encodeValue(). */
 export function restamp(body: Body, now: number): Body {
   const sentAt = countOf(body, 'sent-at')
   const ages = ['age-ms', 'gone-ms'].filter((name) => countOf(body, name) !== undefined)
@@ -167,7 +167,7 @@ export function encodeSiteOnline(bridge: Uuid, now: number, digest: string): Bod
   )
 }
 
-/** The bridge that has said the `online` of a site. */
+/** The bridge that has published a site's `online`. */
 export function bridgeOf(status: Body): Uuid | undefined {
   return propertyOf(status, 'bridge')
 }
@@ -203,7 +203,7 @@ export function decodeInfo(body: Body): NodeInfo | undefined {
   throw new WireError('mqtt.md 2.3', 'it needs the fields uuid, groups and methods')
 }
 
-/** A live value that crosses. */
+/** A live value that a bridge forwards. */
 export interface BridgedValue {
   readonly value: unknown
   readonly group: string | undefined
@@ -230,7 +230,7 @@ export function encodeValue({ value, group, keepMs, ageMs }: BridgedValue, now: 
 
 /**
  * Undefined if the value is gone.
- * @param now the time by the clock of the sender, if the broker had stored the message, which has then aged there.
+ * @param now the current time on the sender's clock. Pass it for a stored message, to add the time that it has spent at the broker.
  */
 export function decodeValue(body: Body, now?: number): BridgedValue | undefined {
   if (body.payload.length === 0 || propertyOf(body, 'gone') === 'true') return undefined

@@ -16,7 +16,7 @@ export const PROBLEM_HINTS: readonly (readonly [string, object])[] = [
   [`${PROBLEMS_KEY}/text`, { name: 'Problems', entity_category: 'diagnostic' }],
 ]
 
-/** What the broker gets. It has no ages, so that it changes only with the problems. */
+/** The published value. It has no ages, so that it changes only when the problems do. */
 export interface ProblemsValue {
   readonly isFailing: boolean
   readonly text: string

@@ -6,14 +6,14 @@ import { type Body, bridgeOf, decodeInfo, isOnline, type NodeInfo, ONLINE_MS } f
 
 /** The memory for the statuses and infos of one site. It is enough for some thousand nodes. */
 export const ROSTER_BYTES_MAX = 2_097_152
-/** What each node takes beside its name and its info, about. */
+/** The approximate memory overhead of a node, excluding its name and its info. */
 const NODE_BYTES = 512
 
-/** What the `online` of a site tells. */
+/** The decoded `online` status of a site. */
 export interface SiteStatus {
-  /** How long it stays true. */
+  /** The time until it expires. */
   readonly leftMs: number
-  /** The time on the clock of its bridge now, if it says so. */
+  /** The current time on its bridge's clock, if the status has a timestamp. */
   readonly time: number | undefined
   readonly digest: Digest | undefined
   /** False if the properties were lost on the way, as between brokers that speak MQTT 3.1.1 with each other. */

@@ -1,4 +1,4 @@
-// The status of a node whose values outlive it, and how a later bridge goes on with those values.
+// The status of a sleeper, a node that has exited but whose `keepMs` values remain, and how a later bridge takes those values over.
 // Spec: mqtt.md 2.7, 2.8.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -15,7 +15,7 @@ import {
   withProperties,
 } from './payloads.ts'
 
-/** Five years. A broker counts the expiry down, which tells how long it has kept the message. */
+/** A message expiry of five years, used as a stopwatch: the broker counts it down, which shows how long it has stored the message. */
 const STOPWATCH_SECONDS = 157_680_000
 
 /** What is known of a node that sleeps. */
@@ -26,7 +26,7 @@ export interface Sleeper {
   readonly values: ReadonlyMap<string, BridgedValue>
 }
 
-/** The last sign of a bridge. Only the time after it is measured by the clock of the broker. @param now as for encodeValue(). */
+/** A bridge's retained heartbeat. Only the time since the last one is measured by the broker's clock. @param now as for encodeValue(). */
 export function encodeClock(bridge: Uuid, now: number): Body {
   const { payload } = encodeJson(Math.round(now))
   const properties = { messageExpiryInterval: STOPWATCH_SECONDS }
@@ -62,7 +62,7 @@ export function decodeSleeper(
   const storedMs = 1_000 * Math.max(0, STOPWATCH_SECONDS - leftSeconds)
   const now = tickAt === undefined ? saidAt : Math.max(saidAt, tickAt + storedMs)
   const saidMs = countOf(status, 'gone-ms')
-  // A node that was here may have stayed until its bridge missed a tick.
+  // A node that was still present may have stayed until its bridge missed the next heartbeat.
   const goneAt = saidMs === undefined ? (tickAt ?? saidAt) + ONLINE_REPEAT_MS : saidAt - saidMs
   const values = new Map<string, BridgedValue>()
   for (const [key, body] of stored) {

@@ -5,7 +5,7 @@
 export const ROOT = 'lyre'
 /** The first level of the topics of Home Assistant, and of the keys of its hints. */
 export const HOME_ASSISTANT = 'homeassistant'
-/** The header of a node that stands for something on the broker. A bridge never exports such a node. */
+/** The header that marks a node of a bridge, such as a proxy for something on the broker. A bridge never exports such a node. */
 export const BRIDGED_HEADER = 'lyre-bridged'
 
 /** What a topic below `lyre/` is about. All names are decoded. */
@@ -24,7 +24,7 @@ export type Topic = { readonly site: string } & (
     }
 )
 
-/** In place of a name, it makes topicOf() return a filter for all names. No name is like it, because it is no UTF-8. */
+/** A wildcard: in place of a name, it makes topicOf() write `+`. Its lone surrogate is invalid in UTF-8, so no real name equals it. */
 export const ANY = '\ud800+'
 
 /** Brokers close the connection of a client that sends these. */
@@ -48,7 +48,7 @@ export function decodeLevel(level: string): string | undefined {
   }
 }
 
-/** The text of a topic, or of a filter if a name is ANY. */
+/** The topic as a string, or a topic filter if a name is ANY. */
 export function topicOf(topic: Topic): string {
   const levels = [topic.site, ...levelsOf(topic)]
   return `${ROOT}/${levels.map((name) => (name === ANY ? '+' : encodeLevel(name))).join('/')}`

@@ -1,4 +1,4 @@
-// The time in which a bridge has the turn: it connects, runs a session, and connects again.
+// The loop of a site's active bridge, the one that "has the turn": it connects, runs a session, and reconnects.
 // Spec: mqtt.md.
 
 import { encodeDigest } from '../../../protocol/mqtt/digest.ts'
@@ -19,19 +19,19 @@ import type { Connection } from './session.ts'
 import type { SizeLimit } from './size-limit.ts'
 
 const RETRY_MS = { first: 250, max: 4_000 }
-/** After this long without a connection, a standby may have more luck. A connection that lasts as long has proven itself. */
+/** After this long without a connection, a standby gets to try. A connection that lasts this long counts as stable. */
 const PATIENCE_MS = 10_000
-/** How long a bridge that has evicted this one may need to say `online`. */
+/** How long a bridge that has taken over our client id may need to publish `online`. */
 const TAKEOVER_MS = 1_000
 const EVICTED_MS = 30_000
-/** How often an evicted bridge looks whether the other one is still there. */
+/** How often an evicted bridge checks whether the other one is still connected. */
 const LOOK_MS = 3_000
-/** By then, linked sites have read the values of a node that has entered. */
+/** The delay of the early digest after hurry(). By then, linked sites have read the values of a node that has entered. */
 const HURRY_MS = 2_000
 
 /** What a turn needs of its bridge. */
 export interface TurnHandlers {
-  /** Starts the parts of a session. Resolves when they have said what is true now. @param hurry see Session.hurry(). */
+  /** Starts the parts of a session. Resolves when they have published the current state. @param hurry see Session.hurry(). */
   begin(scope: Scope, connection: Connection, hurry: () => void): Promise<void>
   handleOnline(): void
   handleFailure(failure: Failure): void
@@ -55,7 +55,7 @@ export async function takeTurn(
     const openedAt = clock.now()
     const ending = 'kind' in opened ? opened : await runSession(context, handlers, opened, signal)
     if (signal.aborted) return
-    // A broker may allow one connection for each user. The trials then end before the next connection, which needs none.
+    // A broker may allow only one connection per user, so a size probe can end ours. Then finish probing before reconnecting.
     size = 'kind' in opened || !opened.size.isMeasuring ? undefined : opened.size
     const failure = size === undefined ? ending : lossInTrial(context.broker)
     const hasLasted = clock.now() - openedAt >= PATIENCE_MS && !('kind' in opened)
@@ -72,7 +72,7 @@ export async function takeTurn(
       retryMs = RETRY_MS.first
     }
     if (clock.now() - workedAt >= PATIENCE_MS && handlers.hasStandby()) return
-    // Many sites lose their broker at the same moment.
+    // Add jitter, because many sites lose their broker at the same moment.
     await pause(clock, retryMs * (1 - lyre.random() / 2), signal)
     retryMs = Math.min(2 * retryMs, RETRY_MS.max)
   }
@@ -146,7 +146,7 @@ async function isTakenOver(context: Context, signal: AbortSignal): Promise<boole
   return !signal.aborted && (await lookAtSite(context, signal)) === 'taken'
 }
 
-/** Two bridges that cannot see each other take turns slowly. */
+/** Backs off after an eviction, so that two bridges that cannot see each other do not evict each other in a tight loop. */
 async function giveWay(context: Context, signal: AbortSignal): Promise<void> {
   const { clock } = context.lyre
   const endsAt = clock.now() + EVICTED_MS
@@ -154,7 +154,7 @@ async function giveWay(context: Context, signal: AbortSignal): Promise<void> {
   while (!signal.aborted && clock.now() < endsAt && (await lookAtSite(context, signal)) !== 'free')
 }
 
-/** Asks the broker whether another bridge of the site is connected, and disturbs none. */
+/** Asks the broker whether another bridge of the site is connected. It uses its own client id, so it evicts no bridge. */
 export async function lookAtSite(
   context: Context,
   signal: AbortSignal,

@@ -22,9 +22,9 @@ import { CallError, defineService, methodOf, use } from '../services/index.ts'
 import { excessOf } from './connection.ts'
 import type { Message, Session } from './session.ts'
 
-/** The payloads of all running calls. Each counts at least a thousandth of it. */
+/** The byte budget for the payloads of all running calls. Each call counts as at least 1/1024 of it. */
 const RUNNING_BYTES_MAX = 4_194_304
-/** A node that has just entered needs a moment to name its services. */
+/** A node that has just entered needs a moment to announce its services. */
 const FIND_MS = 1_000
 
 type CallTopic = Extract<Topic, { kind: 'call' }>
@@ -81,7 +81,7 @@ class RunningCalls {
     unlisten()
     if (id !== undefined && this.#cancels.get(id) === cancel) this.#cancels.delete(id)
     if (cancel.signal.aborted) return
-    // It ends a stream, because streams do not cross.
+    // If the method has returned a stream, this ends it, because streams are not bridged.
     cancel.abort()
     const { responseTopic, correlationData } = message.properties ?? {}
     if (responseTopic !== undefined) {
@@ -139,7 +139,7 @@ class RunningCalls {
   }
 }
 
-/** What tells a call from all others. */
+/** The id by which a caller can cancel its call. Undefined without correlation data. */
 function idOf({ topic, properties }: Message): string | undefined {
   const { responseTopic, correlationData } = properties ?? {}
   return correlationData && `${topic}#${responseTopic}#${correlationData.join()}`

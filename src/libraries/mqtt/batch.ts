@@ -1,4 +1,4 @@
-// Writes small messages without properties, such as most shouts, in one piece for each turn. mqtt.js makes six writes of each
+// Coalesces small messages without properties, such as most shouts, into one write per event loop turn. mqtt.js makes six writes per
 // message, which take most of a bridge's time and several times the message's memory while they wait.
 
 import type { NodeClock } from '../kit.ts'
@@ -13,7 +13,7 @@ const PUBLISH = 0x30
 /** The type, the length of the packet, that of the topic, and that of the properties. */
 const HEADER_BYTES_MAX = 6
 
-/** PUBLISH packets of MQTT 5 on their way to a socket. mqtt.js writes whole packets, so those of both can alternate. */
+/** A buffer of MQTT 5 PUBLISH packets. It can share the socket with mqtt.js, because both write only whole packets. */
 export class Batch {
   readonly #bytes = new Uint8Array(BATCH_BYTES)
   readonly #clock: Pick<NodeClock, 'defer'>
@@ -44,7 +44,7 @@ export class Batch {
     this.#length = at + payload.length
   }
 
-  /** Writes what it has. Call it before each other message, to keep their order. */
+  /** Writes the buffered packets. Call it before sending any other message, to keep the order. */
   flush(): void {
     if (this.#length === 0) return
     const packets = this.#bytes.slice(0, this.#length)

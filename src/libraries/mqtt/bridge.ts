@@ -76,7 +76,7 @@ class Bridge implements MqttBridge {
   readonly #scope: Scope
   readonly #context: Context
   readonly #settings: Crossing
-  /** A node of its own, so that the values, shouts and services of the program's node cross like those of any other. */
+  /** A separate node, so that the values, shouts and services of the program's node are exported like those of any peer. */
   readonly #listener: Lyre
   readonly #nodes: SiteNodes
   readonly #published = new Published()
@@ -97,7 +97,7 @@ class Bridge implements MqttBridge {
       headers: { [BRIDGED_HEADER]: site },
       want,
       lightweight: true,
-      // It makes the calls of the broker's clients.
+      // The listener makes calls on behalf of the broker's clients.
       via: 'bridge',
     })
     const nodes = new SiteNodes(scope, listener, settings, reports)
@@ -148,7 +148,7 @@ class Bridge implements MqttBridge {
     }
     try {
       await this.#listener.start()
-      // A standby also has to learn now that its password is wrong, and not when it is needed.
+      // Even a standby connects once, so that a wrong password shows now and not at failover.
       const seen = await lookAtSite(context, signal)
       if (typeof seen === 'object' && !signal.aborted) this.#handleFailure(seen)
       const candidate = {
@@ -221,7 +221,7 @@ class Bridge implements MqttBridge {
     if (state === 'standby') this.#context.reports.handleStandby()
     // If the start fails, the caller gets its error and no bridge.
     const isUnstarted = state === 'stopped' && this.#start !== undefined
-    // scope.defer() would leave out `stopped` if the node has not waited for the bridge.
+    // scope.defer() would drop the `stopped` callback if the node has stopped without waiting for the bridge.
     if (!isUnstarted) this.#scope.lyre.clock.defer(() => this.#onState?.(state))
     if (state !== 'connecting') this.#settleStart()
   }

@@ -1,5 +1,5 @@
-// Sensors that wake, set a value with `keepMs`, and stop as soon as they have one peer. That peer is the node of the bridge,
-// because the listener dials only the nodes that its parent has met.
+// Catches sensors that wake, set a value with `keepMs`, and stop as soon as they have one peer. That peer is the program's node,
+// because the bridge's listener node connects only to the nodes that the program's node has met.
 // Spec: mqtt.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -13,7 +13,7 @@ import type { SiteNodes } from './site-nodes.ts'
 const SETTLE_MS = 200
 const WISHES_MAX = 8
 
-/** Passes on the kept values that only the node of the bridge has got, when their sensor has exited. */
+/** When a sensor exits, passes on the `keepMs` values that only the program's node has received. */
 export function catchBriefVisits(scope: Scope, wishes: readonly string[], nodes: SiteNodes): void {
   const { lyre } = scope
   const visits = new Map<Uuid, Map<string, ValueChange & { readonly at: number }>>()
@@ -27,7 +27,7 @@ export function catchBriefVisits(scope: Scope, wishes: readonly string[], nodes:
     const changes = visits.get(peer.uuid) ?? new Map()
     visits.set(peer.uuid, changes.set(key, { ...change, at: lyre.clock.now() }))
   }
-  // The wishes of a node are limited, and the program and other libraries need theirs.
+  // A node has a limited number of subscriptions, and the program and other libraries need some too.
   scope.own(wantUnseen(lyre, wishes.length > WISHES_MAX ? ['*'] : wishes, handleChange))
   scope.on(lyre, 'exit', ({ peer }) => {
     const changes = [...(visits.get(peer.uuid)?.values() ?? [])]

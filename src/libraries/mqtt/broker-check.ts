@@ -1,4 +1,4 @@
-// Finds out whether a broker sends the messages that it keeps. It grants the subscription also if it will not.
+// Checks that a broker delivers retained messages. A broker may grant a subscription and still send none.
 
 import { ROOT, topicOf } from '../../../protocol/mqtt/topics.ts'
 import { pause, type Scope } from '../kit.ts'
@@ -7,10 +7,10 @@ import type { Connection } from './session.ts'
 
 /** Some brokers store a message a moment after they have confirmed it. */
 const STORE_MS = 2_000
-/** How often a bridge looks whether the access rules were repaired. */
+/** How often a bridge checks whether the broker's access rules were fixed. */
 const LOOK_MS = 60_000
 
-/** Raises a problem while the `online` of this bridge does not come back, at most until `scope` closes. */
+/** Raises a problem while this bridge cannot read back its own retained `online`, at most until `scope` closes. */
 export async function checkStored(
   scope: Scope,
   connection: Connection,

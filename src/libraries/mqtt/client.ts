@@ -1,4 +1,4 @@
-// The place where a bridge meets mqtt.js: loading it, the options of a connection, and the causes of its failures.
+// The adapter for mqtt.js: it loads the package, builds the connection options, and explains connection failures.
 
 import { utf8 } from '../../../protocol/base/bytes.ts'
 import type { Body, Properties } from '../../../protocol/mqtt/payloads.ts'
@@ -8,11 +8,11 @@ import type { MqttConnect } from './types.ts'
 
 /** The broker sends the will after one and a half times this. */
 export const KEEPALIVE_SECONDS = 10
-/** The broker drops larger packets without a word. Smaller ones that are too large for a bridge get a warning. */
+/** The broker silently drops larger packets. The bridge warns of smaller ones that still exceed its payload limit. */
 const PACKET_BYTES_MAX = 16_777_216
 const SESSION_TAKEN_OVER = 142
 
-/** What a broker says about itself when it accepts a connection. */
+/** The limits that a broker announces in its CONNACK. */
 export interface BrokerLimits {
   readonly receiveMaximum?: number
   readonly serverKeepAlive?: number
@@ -70,7 +70,7 @@ export async function loadConnect(): Promise<MqttConnect> {
   }
 }
 
-/** With DEBUG=*, mqtt.js prints each packet, and its encoder each string. */
+/** Keeps the password out of debug logs: with DEBUG=*, mqtt.js prints each packet, and its encoder prints each string. */
 function withoutLeaks(connect: MqttConnect): MqttConnect {
   return (url, options) => {
     const { password } = options as { readonly password?: string }
@@ -79,7 +79,7 @@ function withoutLeaks(connect: MqttConnect): MqttConnect {
   }
 }
 
-/** Begins one connection. The client never reconnects and queues nothing. @param will the topic that then says `offline`. */
+/** Starts one connection. The client never reconnects and queues nothing. @param will the topic of the last will, `offline`. */
 export function createClient(broker: Broker, clientId: string, will?: string): Client {
   const { url, username, password, ca, cert, key, serverName: servername } = broker
   const pem = (given?: string | Uint8Array) => (typeof given === 'object' ? asBuffer(given) : given)
@@ -102,7 +102,7 @@ export function createClient(broker: Broker, clientId: string, will?: string): C
     will: will && { topic: will, payload: 'offline', qos: 1, retain: true },
   }
   const client = broker.connect(url, options) as unknown as Client
-  // Its CONNECT is written. keepalive.ts sends the pings.
+  // The CONNECT already has the keepalive. Turn off the pings of mqtt.js, because keepalive.ts sends them.
   if (client.options && client.stream?.write && client.stream.on) client.options.keepalive = 0
   return client
 }
@@ -144,7 +144,7 @@ export function failureOf(broker: Broker, error: unknown, wasConnected: boolean)
   // Unavailable, busy, or above a quota.
   if ([3, 136, 137, 151, 159].includes(code)) return lost(`${name} is not ready: ${said}`)
   if (typeof code === 'number') return refused(`refuses this client: ${said}`)
-  // A machine without a clock of its own begins in the past, until NTP arrives.
+  // A machine without a real-time clock boots with an old date until NTP sets it, so retrying can help.
   if (code === 'CERT_NOT_YET_VALID') {
     return lost(`the certificate of ${name} is not yet valid: check the clock of this machine`)
   }
@@ -185,7 +185,7 @@ export function evictionOf({ url, site }: Broker): Failure {
   }
 }
 
-/** The connection has ended while a visitor tried a size. */
+/** The failure if the bridge's connection ends while a second connection probes the broker's size limit. */
 export function lossInTrial({ url }: Broker): Failure {
   const advice =
     'if that happens again, let its user connect twice (use_username_as_clientid false)'
@@ -204,7 +204,7 @@ const REASONS: Readonly<Record<number, string>> = {
   151: 'a quota is exceeded',
 }
 
-/** What to hide in a foreign error. Hiding a very short password would only show which letters it has. */
+/** The strings to redact from an error of mqtt.js. Redacting a very short password would only reveal its letters. */
 export function secretsOf({ password = '' }: Broker): string[] {
   return password.length < 4 ? [] : [password]
 }

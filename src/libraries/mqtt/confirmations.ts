@@ -1,4 +1,4 @@
-// The messages of QoS 1 that a broker has yet to confirm. A confirmation that it drops must not keep its place for ever.
+// Tracks in-flight QoS 1 messages until their PUBACK. If the broker drops a PUBACK, the message must not hold its slot forever.
 
 import type { Body } from '../../../protocol/mqtt/payloads.ts'
 import { type Alarm, pause, type Scope, type StallDetector } from '../kit.ts'
@@ -6,7 +6,7 @@ import { asBuffer, type BrokerLimits, type Client, propertiesOf } from './client
 import type { RoundTrips } from './round-trips.ts'
 
 const UNCONFIRMED_MAX = 64
-/** What is written can no longer be replaced or overtaken, and a slow link takes seconds for this much. */
+/** Kept small, because written bytes can no longer be replaced or overtaken, and a slow link takes seconds for this much. */
 const UNCONFIRMED_BYTES_MAX = 32_768
 /** A confirmation counts as dropped if it is still missing this long after the answer to a later request. */
 const PATIENCE_MS = 1_000
@@ -27,13 +27,13 @@ export interface Wire {
   readonly client: Client
   readonly limits: BrokerLimits
   readonly roundTrips: RoundTrips
-  /** Shows a broker that answers nothing. */
+  /** Reports a broker that has stopped answering. */
   readonly progress: StallDetector
 }
 
 /** The unconfirmed messages of one connection. */
 export class BrokerConfirmations {
-  /** Of their payloads. */
+  /** The total size of their payloads. */
   bytes = 0
   readonly #wire: Wire
   readonly #countMax: number
@@ -50,7 +50,7 @@ export class BrokerConfirmations {
     })
   }
 
-  /** Whether the broker takes another message of QoS 1 now. mqtt.js does not keep to that limit. */
+  /** Whether another QoS 1 message may be sent now. mqtt.js does not respect the broker's Receive Maximum. */
   get hasRoom(): boolean {
     return this.#pending.size < this.#countMax && this.bytes < UNCONFIRMED_BYTES_MAX
   }

@@ -43,17 +43,17 @@ export interface OpenConnection extends Connection {
   /** Why it has ended. */
   readonly ended: Promise<Failure>
   readonly size: SizeLimit
-  /** Retains a small message before all state that waits. */
+  /** Publishes a small retained message ahead of all queued state. */
   retainNow(topic: string, body: Body): void
-  /** Sends what waits, but not for long, and disconnects. */
+  /** Flushes the queued state, with a short timeout, and disconnects. */
   close(): Promise<void>
 }
 
 /**
  * Connects to the broker.
- * @param role `bridge` has the one client id of the site and its will (mqtt.md 2.1). A `visitor` disturbs no bridge.
- * @param signal ends the attempt and trials of sizes, but not the open connection.
- * @param measured the limit of the broker, if it was just measured.
+ * @param role `bridge` has the site's client id and last will (mqtt.md 2.1). A `visitor` has a random id, so it evicts no bridge.
+ * @param signal aborts the attempt and any size probes, but not the open connection.
+ * @param measured the broker's size limit, if it was just measured.
  */
 export function openConnection(
   context: Context,
@@ -117,10 +117,10 @@ export function openConnection(
   })
 }
 
-/** Sends trial messages as a visitor, which connects again after each that the broker has refused. */
+/** Sends size probes on a visitor connection, and reconnects whenever the broker has closed it because of a probe. */
 function openTrials({ lyre, broker }: Context, signal: AbortSignal | undefined): Trials {
   const scope = Scope.overRestarts(lyre, signal)
-  // Trials are not counted with the messages of the site.
+  // Probes are not counted with the messages of the site.
   const context = { lyre, broker, reports: new Reports(scope, broker.site) }
   const topic = topicOf({ kind: 'reply', site: broker.site, id: 'size' })
   let visitor: OpenConnection | undefined
@@ -131,7 +131,7 @@ function openTrials({ lyre, broker }: Context, signal: AbortSignal | undefined):
       if (!('kind' in opened)) scope.own(() => void opened.close())
     }
     await visitor?.deliver(topic, body).catch(() => {})
-    // Without a visitor or its answer, the bridge has to try the size itself.
+    // If the visitor cannot connect or gets no answer, the size counts as accepted, and the bridge's own message tests it.
     return scope.isClosed || !visitor?.signal.aborted || (await visitor.ended).isSilence === true
   }
   return { topic, send, close: () => scope.close() }
@@ -174,7 +174,7 @@ class Accepted implements OpenConnection {
     this.#mirrors = new Mirrors(scope, this.#subscriptions, roundTrips, reports)
     this.ledger = this.#outbox.ledger
     this.ended = new Promise((resolve) => scope.own(() => resolve(scope.signal.reason)))
-    // An undo would come after the end of the session, whose parts would still use the client.
+    // A cleanup in scope.own() would run too late: the parts of the session would still use the client while they close.
     onAbort(scope.signal, () => {
       this.#outbox.close()
       this.#subscriptions.close()
@@ -253,7 +253,7 @@ class Accepted implements OpenConnection {
     return subscription
   }
 
-  /** Resolves when the broker has handled the state that waits now. */
+  /** Resolves when the broker has handled the state that is queued now. */
   async #written(): Promise<void> {
     await new Promise<void>((resolve) => this.#outbox.afterState(this.#scope.own(resolve)))
     await this.#roundTrips.make()
@@ -272,7 +272,7 @@ export async function excessOf(
   return length > limit ? describeExcess(length, limit) : undefined
 }
 
-/** The messages that the broker keeps for some filters, by topic. */
+/** Reads the retained messages of some filters, by topic. */
 export async function readStored(
   connection: Connection,
   filters: readonly string[],

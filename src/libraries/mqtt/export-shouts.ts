@@ -22,7 +22,7 @@ export interface ShoutContext {
   outlet(): Connection | 'standby' | undefined
 }
 
-/** Lasts as long as the listener, so that shouts are also counted while the broker is away. */
+/** Runs as long as the listener, so that shouts are counted as dropped while the bridge is disconnected. */
 export function exportShouts({ listener, settings, nodes, reports, outlet }: ShoutContext): void {
   const { site, groups } = settings
   const topicsOf = new Map(

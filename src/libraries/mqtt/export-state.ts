@@ -16,7 +16,7 @@ import { encodeKeptStatus } from '../../../protocol/mqtt/sleepers.ts'
 import { topicOf } from '../../../protocol/mqtt/topics.ts'
 import type { ExportedNode, Session } from './session.ts'
 
-/** For so long, an `offline` or a deletion is published again with the rest of the state. A subscriber may have missed it. */
+/** For this long, an `offline` or a deletion is published again with the rest of the state, in case a subscriber missed it. */
 const DEPARTURE_MS = 600_000
 const DEPARTURES_MAX = 1_024
 const PRUNE_MS = 60_000
@@ -81,7 +81,7 @@ export class StateExport {
     this.#repeat([...this.#session.nodes.names(), ...nodes.keys(), ...goneNodes.keys()], parts)
   }
 
-  /** Publishes `offline` for a node that the broker has as online, unless this bridge knows it. */
+  /** Publishes `offline` for a node with a stale retained `online`, unless this bridge knows the node. */
   dismissNode(node: string): void {
     const { nodes, goneNodes } = this.#published
     if (!nodes.has(node) && !goneNodes.has(node)) this.#sayGone(node)
@@ -94,7 +94,7 @@ export class StateExport {
     return true
   }
 
-  /** Somebody has deleted the status of a node, so it must not come back. */
+  /** Another client has deleted the status of a node, so the bridge must not publish it again. */
   handleForgotten(node: string): void {
     const { nodes, goneNodes } = this.#published
     const said = nodes.get(node)
@@ -125,7 +125,7 @@ export class StateExport {
     this.#session.hurry()
   }
 
-  /** @param again what is published also if it has not changed. */
+  /** @param again what to publish even if it has not changed. */
   #update(node: string, again = { hasRoster: false, hasValues: false }): void {
     const { nodes, goneNodes } = this.#published
     const now = this.#session.nodes.get(node)
@@ -183,7 +183,7 @@ export class StateExport {
     }
   }
 
-  /** Problems are most needed when they are many, so they are cut to fit. */
+  /** A list of problems that is too large is truncated instead of dropped, because that is when it matters most. */
   async #sayProblems(topic: string, said: Said, problems: BridgedValue): Promise<void> {
     const session = this.#session
     const encode = (value: unknown) =>

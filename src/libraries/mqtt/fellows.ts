@@ -1,4 +1,4 @@
-// What the bridges of one site tell each other in their network.
+// The messages between "fellows", the bridges of one site. They go over the Lyre network, not through the broker.
 // Spec: mqtt.md.
 
 import { fromUtf8 } from '../../../protocol/base/bytes.ts'
@@ -8,7 +8,7 @@ import { Rights, type Scope } from '../kit.ts'
 import type { Crossing } from './options.ts'
 import { roleOf } from './standby.ts'
 
-/** The flags that decide what crosses, by the names of their settings. */
+/** The command-line flags that decide what is bridged, by the names of their settings. */
 const FLAGS = {
   values: '--value',
   groups: '--group',
@@ -21,11 +21,11 @@ const FLAGS = {
 
 /** The other bridges of the site. */
 export interface Fellows {
-  /** Lets a standby drop its copy of the kept values of a node. */
+  /** Makes each standby drop its copy of the `keepMs` values of a node. */
   tellForgotten(name: string): void
 }
 
-/** Warns while another bridge has other flags, because a takeover would then change what crosses. */
+/** Warns while another bridge has different flags, because a failover would then change what is bridged. */
 export function meetFellows(
   scope: Scope,
   settings: Crossing,

@@ -1,4 +1,4 @@
-// Deletes what the broker keeps of a node that will not come back.
+// Deletes the retained messages of a node that will not come back.
 // Spec: mqtt.md.
 
 import { EMPTY, FORGOTTEN, isOnline } from '../../../protocol/mqtt/payloads.ts'
@@ -25,7 +25,7 @@ import type { MqttBrokerOptions } from './types.ts'
 
 /**
  * Deletes the status, the info and the values of a node from the broker, and its device from Home Assistant. A running bridge is not
- * disturbed. `lyre` only lends its clock, and need not be started.
+ * disconnected. `lyre` only provides the clock, and need not be started.
  * @returns the number of deleted topics; 0 if the broker knows no such node.
  * @throws UsageError if an argument is wrong or the node is online; NetworkError if the broker is unreachable or refuses.
  */

@@ -1,5 +1,5 @@
-// Publishes states again for Home Assistant, and no faster than it can read. It subscribes at QoS 0, and mosquitto drops such
-// messages while 1,000 wait for one client.
+// Republishes states for Home Assistant at a rate that it can read. It subscribes at QoS 0, and mosquitto drops such
+// messages once 1,000 are queued for one client.
 // Spec: home-assistant.md 5.
 
 import { pause } from '../kit.ts'
@@ -10,7 +10,7 @@ export const DIGEST_MS = 1_000
 const BURST_MAX = 500
 const MESSAGE_MS = 1
 
-/** The pace of one session. */
+/** The rate limiter of one session. */
 export class HomeAssistantPace {
   readonly #session: Session
   /** When the state of a node is due, earliest first. Undefined stands for all nodes. */
@@ -23,7 +23,7 @@ export class HomeAssistantPace {
     this.#session = session
   }
 
-  /** Resolves when so many more messages may be published. */
+  /** Resolves when `count` more messages may be published. */
   async admit(count: number): Promise<void> {
     this.#readAt = Math.max(this.#readAt, this.#session.lyre.clock.now()) + count * MESSAGE_MS
     await this.#until(this.#readAt - BURST_MAX * MESSAGE_MS)
@@ -41,7 +41,7 @@ export class HomeAssistantPace {
     this.#isRepeating = true
     for (const [node, dueAt] of this.#dueAt) {
       await this.#until(dueAt)
-      // It was asked for again, so it has a later turn.
+      // repeat() was called again meanwhile, which moved the node to the end of the queue.
       if (this.#dueAt.get(node) !== dueAt) continue
       this.#dueAt.delete(node)
       const names = node === undefined ? session.nodes.names() : [node]
@@ -58,7 +58,7 @@ export class HomeAssistantPace {
     this.#isRepeating = false
   }
 
-  /** Its status, its info and its values. */
+  /** The number of messages for a node: its status, its info and its values. */
   #countOf(name: string): number {
     return 2 + (this.#session.nodes.get(name)?.values.size ?? 0)
   }

@@ -1,4 +1,4 @@
-// Finds the discovery messages that the broker keeps of a node.
+// Finds the retained discovery messages of a node.
 // Spec: home-assistant.md 4.3.
 
 import { configTopic, type Names } from '../../../protocol/mqtt/home-assistant.ts'
@@ -6,10 +6,10 @@ import { ENTITIES_MAX } from '../../../protocol/mqtt/home-assistant-plan.ts'
 import { readStored } from './connection.ts'
 import type { Connection, Message } from './session.ts'
 
-/** How far to look behind the last part. Home Assistant deletes a part when its user deletes one of the entities in it. */
+/** How far to search past the last part found. Gaps occur: Home Assistant deletes a part when the user deletes an entity in it. */
 const GAP = { min: 2, max: 16 }
 
-/** The stored messages by part, in their order. A wildcard would bring all devices, and RabbitMQ would send nothing for it. */
+/** The retained messages by part, in order. Topics are read by name: a wildcard would return all devices, or on RabbitMQ none. */
 export async function readParts(
   connection: Connection,
   { site, name }: Names,

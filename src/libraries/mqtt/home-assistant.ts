@@ -24,7 +24,7 @@ import { DIGEST_MS, HomeAssistantPace } from './home-assistant-pace.ts'
 import { readParts } from './home-assistant-stored.ts'
 import type { ExportedNode, ExportedNodes, Session } from './session.ts'
 
-/** Changes wait this long for others: Home Assistant skips the rest of a message while it still works on the last one. */
+/** Changes are batched for this long: Home Assistant skips the rest of a message while it still works on the previous one. */
 const GATHER_MS = 500
 
 /** What the last session of each bridge has announced, by node. Home Assistant still has it when the broker has lost it. */
@@ -68,11 +68,11 @@ export async function startHomeAssistant(session: Session): Promise<void> {
   await Promise.all(Array.from(devices.values(), (device) => device.publish()))
 }
 
-/** One node as a device of Home Assistant. It has one change on its way at most, so that none replaces a removal. */
+/** One node as a Home Assistant device. At most one update is in flight, so that a later one cannot replace a queued removal. */
 class Device {
   /** The entities whose messages the broker has last confirmed. */
   confirmed: Announced | undefined
-  /** What the topics of all its parts begin with. */
+  /** The common prefix of the topics of its parts. */
   readonly topicStart: string
   readonly #session: Session
   readonly #pace: HomeAssistantPace
@@ -170,7 +170,7 @@ class Device {
     await this.#pace.admit(messages.size)
     for (const [part, bodies] of messages) this.#session.retain(this.#topicOf(part), ...bodies)
     await this.#session.settled()
-    // Home Assistant has read the state before it had this entity, or with its former template.
+    // Publish the state again: Home Assistant read it before it had this entity, or with the old template.
     if (isChanged && !isUnfinished) this.#pace.repeat(this.#node.name)
   }
 
@@ -196,7 +196,7 @@ class Device {
   }
 }
 
-/** Whether what a node lacks now is really missing. */
+/** Whether the node itself is present, and no idle namesake, so that a value that it lacks is really gone. */
 function isBack({ isHere, isVisitor }: ExportedNode): boolean {
   return isHere && !isVisitor
 }

@@ -1,12 +1,12 @@
-// Notices a broker that no longer answers. mqtt.js would also end a connection whose PINGRESP only waits behind other bytes, and
-// a slow link would then never get further.
+// Detects a broker that has stopped answering. The keepalive of mqtt.js also fires if the PINGRESP is only queued behind other bytes,
+// so a slow link would never make progress.
 
 import type { Scope } from '../kit.ts'
 import { type Client, KEEPALIVE_SECONDS } from './client.ts'
 
 const PINGREQ = Uint8Array.of(0xc0, 0)
 const TICK_MS = 1_000
-/** The system does not tell how far it has got with sending. So unconfirmed bytes get the time that the slowest links need. */
+/** The OS does not report how much it has sent, so each unconfirmed byte extends the timeout by what the slowest links need. */
 const MS_PER_BYTE = 1
 
 /** What the keepalive needs of its connection. */

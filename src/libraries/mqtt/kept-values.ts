@@ -9,7 +9,7 @@ import { type Actor, type Alarm, Rights, type Scope } from '../kit.ts'
 import type { Reports } from './reports.ts'
 
 const BYTES_MAX = 16_777_216
-/** What each value takes beside its key and its payload, about. */
+/** The approximate memory overhead of a value, excluding its key and its payload. */
 const VALUE_BYTES = 512
 
 /** The kept values of one name. */
@@ -27,7 +27,7 @@ export interface Kept {
 export interface Setter {
   readonly uuid: Uuid
   readonly name: string
-  /** Its device, for the rights. Missing if the value was read from the broker, which knows no devices. */
+  /** Its device, for permission checks. Missing if the value was read from the broker, which does not record it. */
   readonly actor?: Actor
 }
 
@@ -79,7 +79,7 @@ export class KeptValues {
     return { uuid, hints, values, goneAt: goneAtOf(holder) }
   }
 
-  /** Replaces the value of a key. One without `keepMs` only ends the former one. */
+  /** Replaces the value of a key. A value without `keepMs` only deletes the old one. */
   set(
     { uuid, name, actor }: Setter,
     key: string,
@@ -102,7 +102,7 @@ export class KeptValues {
   }
 
   /**
-   * Sets a value that has come by another way than from its node, unless a later one is here.
+   * Sets a value that has arrived indirectly, such as from the broker, unless a newer one is known.
    * @param doubtMs by how much its age may be too low.
    */
   offer(setter: Setter, key: string, value: BridgedValue, goneAt: number, doubtMs: number): void {
@@ -112,7 +112,7 @@ export class KeptValues {
     if (goneAt + value.keepMs > this.#scope.lyre.clock.now()) this.set(setter, key, value, goneAt)
   }
 
-  /** The time of the values of this node begins to run. It has taken its hints with it, so they stay here. */
+  /** Starts the `keepMs` countdown of this node's values. Its hints disappear when it exits, so a copy is kept here. */
   handleExit({ uuid, name }: Setter, hints: ReadonlyMap<string, unknown>): void {
     const holder = this.#holders.get(name)
     if (holder === undefined) return

@@ -1,4 +1,4 @@
-// Follows retained state, and repairs it: a mirror reads the stored messages again, and passes on what it had missed.
+// A mirror tracks the retained messages of a filter. To repair losses, it reads them again and passes on those that it had missed.
 // Spec: mqtt.md.
 
 import { NO_BYTES } from '../../../protocol/base/bytes.ts'
@@ -7,7 +7,7 @@ import type { Reader } from './reader.ts'
 import type { Following, Message, Repair } from './session.ts'
 import type { Subscription, Subscriptions } from './subscriptions.ts'
 
-/** What each remembered topic takes beside its characters, about. */
+/** The approximate memory overhead of a remembered topic, excluding its characters. */
 const TOPIC_BYTES = 80
 
 /** What the mirrors of one connection share. */
@@ -31,7 +31,7 @@ export class Mirror implements Following {
   readonly #filter: string
   readonly #handler: (message: Message) => void
   readonly #subscription: Subscription
-  /** What the handler last got of each retained topic. */
+  /** The hash of the last retained message that the handler got on each topic. */
   readonly #hashes = new Map<string, number>()
   /** During a read: the topics that have not come again. */
   #unseen: Set<string> | undefined
@@ -106,7 +106,7 @@ export class Mirror implements Following {
     return isClean ? 'unchanged' : 'incomplete'
   }
 
-  /** A topic that has not come may be deleted, or the broker has left it out. Only a read of that one topic tells. */
+  /** A topic that is missing from a read was either deleted or dropped by the broker. Only reading it alone shows which. */
   async #readAlone(topic: string, unseen: ReadonlySet<string>): Promise<boolean> {
     const { reader, subscriptions } = this.#place
     const handle = (message: Message) => {

@@ -1,4 +1,4 @@
-// The mirrors of one connection, and when those are read again that no digest covers. A broker drops messages only while its queue
+// The mirrors of one connection. Schedules the repair of those that no digest covers. A broker drops messages only while its queue
 // is full, so they are read after each burst.
 
 import type { Scope } from '../kit.ts'
@@ -14,7 +14,7 @@ const TICK_MS = 5_000
 /** The time between two reads while a burst lasts, and without any. */
 const READ_MS = { busy: 60_000, idle: 600_000 }
 
-/** All that one connection follows. */
+/** All mirrors of one connection. */
 export class Mirrors {
   readonly #place: MirrorPlace
   readonly #mirrors = new Set<Mirror>()

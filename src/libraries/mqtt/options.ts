@@ -15,7 +15,7 @@ import {
 import { checkDevices } from './device-options.ts'
 import type { MqttBridgeOptions, MqttBrokerOptions, MqttConnect } from './types.ts'
 
-/** It leaves room in the names of roles, proxies and services. */
+/** Short enough to fit into the names of roles, proxies and services. */
 const SITE_BYTES_MAX = 64
 
 /** The options of forgetMqttNode(). */
@@ -60,7 +60,7 @@ export interface Broker extends Omit<MqttBrokerOptions, 'signal'> {
   readonly connect: MqttConnect
 }
 
-/** The checked options that say what crosses. */
+/** The checked options that say what is bridged. */
 export interface Crossing {
   readonly site: string
   readonly values: readonly string[]
@@ -81,7 +81,7 @@ export function checkBroker(options: MqttBrokerOptions): Omit<Broker, 'connect'>
   const url = parseUrl(options?.url)
   const isTls = url.protocol === 'mqtts:' || url.protocol === 'wss:'
   checkSite('site', site)
-  // checkType() would repeat the value.
+  // Not checkType(), because its error message would show the value.
   for (const name of ['username', 'password'] as const) {
     if (options[name] !== undefined && typeof options[name] !== 'string') {
       throw new UsageError(`${name} has to be a string`)

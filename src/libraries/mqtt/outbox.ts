@@ -1,4 +1,4 @@
-// What a connection sends. A slow broker makes nothing grow: state waits once for each topic, and other messages are dropped.
+// The send queue. It stays bounded if the broker is slow: retained state is coalesced per topic, and other messages are dropped.
 // Spec: mqtt.md.
 
 import { utf8 } from '../../../protocol/base/bytes.ts'
@@ -14,9 +14,9 @@ import type { Reports } from './reports.ts'
 import { Retries } from './retries.ts'
 import { describeExcess, type SizeLimit } from './size-limit.ts'
 
-/** A burst may wait. A lasting backlog may not: on a slow uplink, the keepalive behind it would come too late. */
+/** A short burst may queue up, but not a lasting backlog: on a slow uplink, the keepalive behind it would come too late. */
 const BACKLOG = { bytesMin: 65_536, bytesMax: 8_388_608, msMax: 3_000 }
-/** What a message takes beside its payload while it is held, about. */
+/** The approximate memory overhead of a held message. */
 const HELD_OVERHEAD_BYTES = 256
 const TRIED_TOPICS_MAX = 4_096
 /** How many messages of deliver() wait at most. */
@@ -24,7 +24,7 @@ const DELIVERIES_MAX = 1_024
 /** How often state is sent in a row if the broker does not confirm it. */
 const ATTEMPTS_MAX = 3
 
-/** The messages of one topic that wait for room. */
+/** The retained messages of one topic that wait for an in-flight slot. */
 interface Waiting {
   readonly topic: string
   /** Those that are not written yet. */
@@ -40,7 +40,7 @@ interface Delivery {
   done(outcome: Outcome): void
 }
 
-/** The messages of publish() while a size is tried. They wait together, so that they keep their order. */
+/** The messages of publish() during a size probe. They all wait, so that they keep their order. */
 interface Held {
   readonly messages: [topic: string, body: Body][]
   bytes: number
@@ -55,19 +55,19 @@ export class BrokerOutbox {
   readonly #size: SizeLimit
   readonly #confirmations: BrokerConfirmations
   readonly #retries: Retries
-  /** State by topic, and between it the callbacks of afterState(). */
+  /** The queue of retained messages by topic, interleaved with the callbacks of afterState(). */
   readonly #waiting = new Map<string | object, Waiting | (() => void)>()
-  /** The same for state whose size is tried. Other state overtakes it. */
+  /** The same for state that waits for a size probe. Other state overtakes it. */
   readonly #unmeasured = new Map<string | object, Waiting | (() => void)>()
   readonly #deliveries = new Set<Delivery>()
   /** The latest state of each topic, until it is confirmed. */
   readonly #unconfirmed = new Map<string, Body>()
-  /** With their UTF-8. */
+  /** The topics that publish() has already tested with QoS 1, each with its UTF-8 encoding. */
   readonly #triedTopics = new RecentMap<string, Uint8Array>(TRIED_TOPICS_MAX)
   /** Undefined if the client has no socket. */
   readonly #batch: Batch | undefined
   #held: Held | undefined
-  /** Set while the size of state or of a delivery is tried. */
+  /** Set during a size probe for state or for a delivery. */
   #measuring: Promise<void> | undefined
   #backlogAt: number | undefined
   #isClosed = false
@@ -108,14 +108,14 @@ export class BrokerOutbox {
     const { payload, properties } = body
     const held = this.#held ?? this.#holdFor(topic, body)
     if (held !== undefined) {
-      // A view would keep all that was read with it in memory.
+      // Copy the payload, because a view would keep the whole receive buffer in memory.
       held.messages.push([topic, { payload: new Uint8Array(payload), properties }])
       held.bytes += payload.length + HELD_OVERHEAD_BYTES
       return true
     }
     const tried = this.#triedTopics.get(topic)
     if (tried === undefined && this.#confirmations.hasRoom) {
-      // Only QoS 1 tells of a refusal. A clean session never repeats a message.
+      // Test a new topic with QoS 1, because only a PUBACK reports a refusal. A clean session never sends duplicates.
       this.#triedTopics.set(topic, utf8(topic))
       this.#sendConfirmed(topic, body, false, (outcome) => this.#warnOfRefusal(topic, outcome))
     } else if (
@@ -162,7 +162,7 @@ export class BrokerOutbox {
     return isFitting
   }
 
-  /** Retains a small message before all state that waits. */
+  /** Publishes a small retained message ahead of all queued state. */
   retainNow(topic: string, body: Body): void {
     if (this.#isClosed) return
     this.#waiting.delete(topic)
@@ -177,20 +177,20 @@ export class BrokerOutbox {
     }
   }
 
-  /** Calls back when the state that waits now is written. */
+  /** Calls back when the state that is queued now has been written. */
   afterState(callback: () => void): void {
     this.#waiting.set(callback, callback)
     this.#sendWaiting()
   }
 
-  /** Forgets what waits. */
+  /** Discards all queued messages. */
   close(): void {
     this.#isClosed = true
     for (const { done } of this.#deliveries) done('closed')
     for (const waiting of [this.#deliveries, this.#waiting, this.#unmeasured]) waiting.clear()
   }
 
-  /** Holds all messages back if the broker may not take this one, until that is known. */
+  /** If this message may exceed the broker's size limit, holds back all of publish() until a probe has settled that. */
   #holdFor(topic: string, body: Body): Held | undefined {
     if (this.#size.isKnown(topic, body)) return undefined
     const held: Held = { messages: [], bytes: 0 }
@@ -242,7 +242,7 @@ export class BrokerOutbox {
     }
   }
 
-  /** A command must not wait behind state where its caller can no longer take it back. @returns false if further state has to wait. */
+  /** A command is written only when no state is in flight, so that it can be cancelled while it waits. @returns false to pause state. */
   #sendDeliveries(): boolean {
     for (const delivery of this.#deliveries) {
       const { topic, body, done } = delivery
@@ -255,7 +255,7 @@ export class BrokerOutbox {
     return true
   }
 
-  /** It leaves the bodies from the first one on whose size is tried. @returns false if there is no room. */
+  /** Sends the bodies in order, and stops at one that needs a size probe. @returns false if no in-flight slot is free. */
   #sendAll(waiting: Waiting): boolean {
     const { topic, bodies } = waiting
     for (let body = bodies[0]; body !== undefined; body = bodies[0]) {
@@ -328,7 +328,7 @@ export class BrokerOutbox {
   }
 }
 
-/** What the broker gets in place of state that is too large. An earlier value would pass for the present one. */
+/** What to publish in place of state that is too large. A value is deleted, because the old one would look current. */
 function substituteFor(topic: string): Body[] {
   return parseTopic(topic)?.kind === 'value' ? [VALUE_GONE, EMPTY] : []
 }

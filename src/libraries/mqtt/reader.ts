@@ -1,21 +1,21 @@
-// Asks for the stored messages of a few filters at a time. A broker sends all messages of a filter at once, and drops those that
+// Reads the retained messages of a few filters at a time. A broker sends all messages of a filter at once, and drops those that
 // do not fit into its queue.
 
 import type { Scope } from '../kit.ts'
 import type { RoundTrips } from './round-trips.ts'
 import { isAllRetained, type Subscription, type Subscriptions } from './subscriptions.ts'
 
-/** A batch aims at as many messages as one node can have values. */
+/** The target size of a batch, in messages: as many as one node can have values. */
 const BATCH_MESSAGES = 256
 const BATCH_FILTERS_MAX = 32
 const ATTEMPTS_MAX = 3
-/** A device that retains ever new topics would prolong a read for ever. */
+/** Bounds a read, which would never end if a device kept retaining messages on new topics. */
 const ROUND_TRIPS_MAX = 8
 
 /** The queue of a broker begins to fill only when the buffers of the socket are full, and those hold more than this. */
 export const BURST_BYTES = 16_384
 
-/** `crowded`: so much came meanwhile that the broker may have dropped something. `dropped`: it has dropped an answer. */
+/** `crowded`: enough traffic arrived during the read that the broker may have dropped some. `dropped`: it has dropped an answer. */
 export type Reading = 'whole' | 'crowded' | 'dropped'
 
 interface Job {
@@ -70,7 +70,7 @@ export class Reader {
     const { signal } = this.#scope
     const subscriptions = this.#subscriptions
     this.#isRunning = true
-    // The reads of one turn make one batch.
+    // Yield once, so that reads that are requested together form one batch.
     await undefined
     while (this.#jobs.size > 0 && !signal.aborted) {
       const batch = this.#takeBatch()
@@ -105,12 +105,12 @@ export class Reader {
     for (const filter of filters)
       subscriptions.request(filter, 'stored', () => answered.add(filter))
     let isClean = await this.#roundTrips.make()
-    // MQTT has no mark for the last stored message, and some brokers send them beside their answers.
+    // MQTT does not mark the last retained message, and some brokers send them out of order with their answers. Repeat until none come.
     for (let trip = 1; count !== subscriptions.storedCount && trip < ROUND_TRIPS_MAX; trip++) {
       count = subscriptions.storedCount
       isClean = (await this.#roundTrips.make()) && isClean
     }
-    // mqtt.js reports the answer to a subscription a moment after that to a later request.
+    // mqtt.js can report a SUBACK just after the answer to a later request, so wait one event loop turn.
     await new Promise<void>((resolve) => this.#scope.lyre.clock.defer(resolve))
     return isClean ? answered : new Set()
   }

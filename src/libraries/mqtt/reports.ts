@@ -6,7 +6,7 @@ import type { MqttWarning } from './session.ts'
 
 /** The limit is for each code, so that a flood of one kind does not hide the others. */
 const THROTTLE = { quietMs: 600_000, perMinuteMax: 20 }
-/** A broker that is started again is back after this time. */
+/** The time that a broker gets to restart before the outage counts as a problem. */
 const RECONNECT_MS = 10_000
 const TEXT_BYTES_MAX = 600
 
@@ -31,7 +31,7 @@ export class Reports {
       this.#scope.tell(code, short, options)
       this.#scope.note(code, short, { subject: this.#site, afterMs: RECONNECT_MS })
     } else if (code === 'mqtt-skipped' || code === 'mqtt-limit') {
-      // It stays outside until somebody changes it, and the next connection looks again.
+      // The cause lasts until the user fixes it, so this is a standing problem. The next connection checks again.
       this.#scope.raise(code, short, { ...options, severity: 'warning' })
     } else this.#scope.warn(code, short, options)
   }
@@ -42,7 +42,7 @@ export class Reports {
     return this.#scope.progress({ code: 'mqtt-stuck', subject: this.#site, text })
   }
 
-  /** Resolves when the program has got the warnings and states so far, which come in later turns. */
+  /** Resolves when the program has received the warnings and state changes so far, which are emitted asynchronously. */
   delivered(): Promise<void> {
     return new Promise((resolve) => this.#scope.lyre.clock.defer(resolve))
   }

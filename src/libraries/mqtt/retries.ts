@@ -1,4 +1,4 @@
-// State that the broker has refused or has not confirmed. MQTT does not tell when access rules change, so it is tried again.
+// Retries state that the broker has refused or not confirmed, with backoff, because MQTT does not report changes of access rules.
 // Spec: mqtt.md.
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
@@ -6,7 +6,7 @@ import { type Body, restamp } from '../../../protocol/mqtt/payloads.ts'
 import type { Alarm, Scope } from '../kit.ts'
 
 const PAUSE_MS = { first: 5_000, max: 60_000 }
-/** How many topics are tried after each pause. They take turns. */
+/** How many topics are tried after each pause, round-robin. */
 const PROBES_MAX = 16
 /** By then, the broker has answered the other probes. */
 const GATHER_MS = 500
@@ -29,7 +29,7 @@ export class Retries {
     this.#alarm = scope.alarm(() => this.#retry())
   }
 
-  /** @param bodies none if the topic is repeated anyway. */
+  /** @param bodies empty if the topic is published periodically anyway. */
   handleFailure(topic: string, bodies: readonly Body[]): void {
     this.#failed.set(topic, bodies)
     this.#alarm.within(this.#pauseMs)

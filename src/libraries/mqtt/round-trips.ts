@@ -1,5 +1,5 @@
-// Finds out when a broker has handled all earlier packets. MQTT has no request for that, but a broker answers in order, also to
-// a request that changes nothing. While its queue for a client is full, mosquitto drops answers too, so the request is repeated.
+// A barrier: detects when a broker has handled all earlier packets. MQTT has no request for that, but a broker answers in order, even
+// a no-op UNSUBSCRIBE. While its queue for a client is full, mosquitto drops answers too, so the request is repeated.
 
 import type { Alarm, Scope, StallDetector } from '../kit.ts'
 import type { Client } from './client.ts'

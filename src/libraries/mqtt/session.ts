@@ -1,17 +1,17 @@
 // What the parts of a bridge get: one connection to the broker, and the nodes that the site exports. Each part is started for
-// each session and ends with its scope, so nothing waits while the bridge is disconnected.
+// each session and ends with its scope, so nothing is queued while the bridge is disconnected.
 
 import type { Ledger } from '../../../protocol/mqtt/digest.ts'
 import type { Body, BridgedValue, NodeInfo } from '../../../protocol/mqtt/payloads.ts'
 import type { Lyre, Scope, WarningCode } from '../kit.ts'
 import type { Crossing } from './options.ts'
 
-/** A message from the broker. Its payload is a view of what was read, of at most PAYLOAD_BYTES_MAX. */
+/** A message from the broker. Its payload is a view of the receive buffer, of at most PAYLOAD_BYTES_MAX. */
 export interface Message extends Body {
   readonly topic: string
-  /** Whether the broker had stored it before the subscription, so that it may be old. */
+  /** Whether it is a retained message from before the subscription ("stored"), so that it may be old. */
   readonly isStored: boolean
-  /** In follow(): whether the broker keeps it, so that a later stored message of its topic is not older. */
+  /** In follow(): whether the broker retains it, so that a later stored message of its topic is not older. */
   readonly isRetained?: boolean
 }
 
@@ -24,14 +24,14 @@ export interface SubscribeOptions {
 /** What a read has found. `incomplete`: nothing new, but the broker may have dropped packets meanwhile. */
 export type Repair = 'repaired' | 'unchanged' | 'incomplete'
 
-/** The retained state of one filter. */
+/** A subscription that tracks the retained messages of one filter. */
 export interface Following {
   /** Resolves when the stored messages have arrived. */
   readonly ready: Promise<unknown>
   readonly isReady: boolean
   /** The sum of the hashes of its retained messages. */
   readonly sum: number
-  /** Set it while you find out by yourself when to call repair(). Otherwise that happens after each burst of messages. */
+  /** Set it while you detect losses and call repair() yourself. Otherwise repair() runs after each burst of messages. */
   isCompared: boolean
   /** Reads the stored messages again. The handler gets those that it has missed, and an empty one for each that is deleted. */
   repair(): Promise<Repair>
@@ -61,7 +61,7 @@ export interface ExportedNode extends NodeInfo {
 export interface ExportedNodes {
   names(): string[]
   get(name: string): ExportedNode | undefined
-  /** Calls back with the name of a node that came, changed or went, at most once a turn. @returns a function that ends this. */
+  /** Calls back with the name of a node that came, changed or went, batched per event loop turn. @returns an unsubscribe function. */
   watch(listener: (name: string) => void): () => void
 }
 
@@ -71,17 +71,17 @@ export interface Connection {
   /** Sends a shout, a call or an answer, at most once. @returns false if it was dropped and counted. */
   publish(topic: string, body: Body): boolean
   /**
-   * The same, but it waits for the confirmation. It is written when no state is ahead of it on the link, unless `signal` is aborted before.
+   * Like publish(), but waits for the PUBACK. The message is written once no state is in flight, unless `signal` is aborted first.
    * @throws Error that says why, if the broker refuses it or does not confirm it.
    */
   deliver(topic: string, body: Body, signal?: AbortSignal): Promise<void>
   /**
-   * Sends state, which the broker keeps; EMPTY deletes it. Several bodies are sent in their order. While the broker is slow, a later
+   * Publishes retained messages ("state"); EMPTY deletes one. Several bodies are sent in order. While the broker is slow, a later
    * call for the topic replaces them.
-   * @returns false, after a warning, if one is too large. Then none is sent. The broker keeps what it has, unless that is a value.
+   * @returns false, after a warning, if one is too large. Then none is sent: an old value is deleted, and other old state stays.
    */
   retain(topic: string, ...bodies: readonly Body[]): boolean
-  /** The largest payload that the broker takes in place of that of `body`. */
+  /** The largest payload that the broker accepts with this topic and the properties of `body`. */
   payloadBytesMax(topic: string, body: Body): number
   /** Resolves when payloadBytesMax() and retain() know whether the broker takes this message. Not all brokers announce their limit. */
   measure(topic: string, body: Body): Promise<void>
@@ -105,7 +105,7 @@ export interface Connection {
   settled(): Promise<void>
 }
 
-/** One connection while this bridge has the turn. */
+/** One connection while this bridge is the active one of its site. */
 export interface Session extends Connection {
   /** Owns what the parts have started. `signal` is its signal. */
   readonly scope: Scope
@@ -114,7 +114,7 @@ export interface Session extends Connection {
   readonly nodes: ExportedNodes
   /** Publishes the status, the info and the values of a node again, or those of all nodes, also of those that have gone. */
   repeat(node?: string): void
-  /** Lets linked sites compare their state soon, and not only with the next `online`. */
+  /** Publishes the site's `online` and digest early, so that linked sites compare their state soon. */
   hurry(): void
   /** Emits a warning. It is left out if the same `subject` (default: the text) had one in the last ten minutes, or in a flood. */
   warn(code: MqttWarning, text: string, subject?: string): void

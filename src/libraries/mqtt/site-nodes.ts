@@ -28,7 +28,7 @@ import type { ExportedNode, ExportedNodes } from './session.ts'
 
 /** A sensor that wakes has this time to set its kept values again. Subscribers would otherwise see `null` at each reading. */
 const WAKING_MS = 10_000
-/** A broker counts in whole seconds. */
+/** The uncertainty of an age that is read from the broker, which counts in whole seconds. */
 const STORED_DOUBT_MS = 1_000
 
 /** A node that is here. */
@@ -36,11 +36,11 @@ interface Member extends Setter {
   readonly values: Map<string, BridgedValue>
   readonly hints: Map<string, unknown>
   methods: NodeInfo['methods']
-  /** Undefined until it has told them. */
+  /** Undefined until the node has reported them. */
   problems?: BridgedValue
-  /** Ends the timer of its waking. Undefined while it only visits: it has had no listed value or method, and no hint. */
+  /** Cancels its WAKING_MS timer. Undefined while it is a visitor: it has had no listed value or method, and no hint. */
   cancel?: () => void
-  /** Whether that time is over. */
+  /** Whether WAKING_MS has passed. */
   isAwake?: boolean
   /** Whether it was forgotten while it was silent, and has not been heard since. */
   isForgotten?: boolean
@@ -48,7 +48,7 @@ interface Member extends Setter {
 
 type State = Pick<ExportedNode, 'values' | 'hints'>
 
-/** Follows the peers of the node by which a bridge listens. */
+/** Tracks the peers of the bridge's listener node. */
 export class SiteNodes implements ExportedNodes {
   readonly #scope: Scope
   readonly #listener: Lyre
@@ -139,7 +139,7 @@ export class SiteNodes implements ExportedNodes {
     if (!this.isAwake(setter.name)) this.#offer(setter, sleeper, STORED_DOUBT_MS)
   }
 
-  /** Whether a node is back for good, so that its own values are all that it has. */
+  /** Whether a node answers and is past WAKING_MS, so that kept values from its earlier runs no longer count. */
   isAwake(name: string): boolean {
     const owner = this.#ownerOf(name)
     return owner?.isAwake === true && this.#presenceOf(owner) === 'answering'
@@ -158,7 +158,7 @@ export class SiteNodes implements ExportedNodes {
     this.#reports.warn('mqtt-skipped', text)
   }
 
-  /** Whether the shouts of a peer cross; those of namesakes do. Watchers first learn of all changes, so that a node is announced before it shouts. */
+  /** Whether a peer's shouts are exported, even under a shared name. Notifies watchers first, so a node is announced before it shouts. */
   admitsShout(peer: Peer): boolean {
     if (this.#changed.size > 0) this.#tell()
     if (this.#byUuid.has(peer.uuid)) return true
@@ -201,7 +201,7 @@ export class SiteNodes implements ExportedNodes {
     if (namesakes.length > 0) this.#checkLater(name)
   }
 
-  /** Commands such as `lyre chat` may have the name of a sensor, so only a node that has shown something can end kept values. */
+  /** `lyre chat` and the like may share a sensor's name, so only a node with a listed value, method or hint can end kept values. */
   #handleChange(member: Member): void {
     const { name } = member
     this.#touch(member)
@@ -238,7 +238,7 @@ export class SiteNodes implements ExportedNodes {
     this.#touch(member)
   }
 
-  /** By then, a node that has lost power no longer counts as entered. */
+  /** Warns of a duplicate name, but only after the silent timeout, when a node that has lost power no longer counts as entered. */
   #checkLater(name: string): void {
     const listener = this.#listener
     const check = () => {
@@ -274,7 +274,7 @@ export class SiteNodes implements ExportedNodes {
     else hints.set(key.slice(HINT_PREFIX.length), value)
   }
 
-  /** A copy whose age goes on. */
+  /** A copy whose `ageMs` keeps growing with the clock. */
   #ageing({ ageMs, ...rest }: BridgedValue): BridgedValue {
     const { clock } = this.#listener
     const setAt = clock.now() - ageMs

@@ -1,5 +1,5 @@
-// How large a message the broker takes. Many brokers do not announce their limit, and end the connection of a client that exceeds
-// it. So a size that is new is first tried on a connection of its own.
+// Finds the broker's message size limit. Many brokers do not announce it, and end the connection of a client that exceeds
+// it. So a larger size than before is first probed with a "trial" message on a separate connection.
 
 import { utf8 } from '../../../protocol/base/bytes.ts'
 import { type Body, PAYLOAD_BYTES_MAX, type Properties } from '../../../protocol/mqtt/payloads.ts'
@@ -28,7 +28,7 @@ export class SizeLimit {
   readonly #openTrials: (() => Trials) | undefined
   #packetBytesMax: number
   #payloadBytesMax = PAYLOAD_BYTES_MAX
-  /** Whether the two limits are all that there is to know. */
+  /** Whether the two limits are final, so that no more trials are needed. */
   #isMeasured: boolean
   /** The largest packet that the broker has taken. */
   #takenBytes = 0
@@ -111,13 +111,13 @@ async function largestTaken(trials: Trials, bytes: number): Promise<number> {
       if (await trials.send(trialOf(middle))) taken = middle
       else refused = middle
     }
-    // A connection can also end by chance.
+    // Confirm the limit, because a connection can also end for an unrelated reason.
     if (taken >= bytes || !(await trials.send(trialOf(taken + 1)))) return taken
     taken++
   }
 }
 
-/** It is JSON, for the sake of subscribers that get all topics. */
+/** The payload is valid JSON, `0` and spaces, for the sake of clients that subscribe to all topics. */
 function trialOf(bytes: number): Body {
   return { payload: new Uint8Array(bytes).fill(0x20).fill(0x30, 0, 1) }
 }
@@ -140,7 +140,7 @@ function propertyBytesOf(properties: Properties): number {
   return bytes
 }
 
-/** Each shout asks this, so it encodes only a text that needs it. */
+/** The UTF-8 length. It is called for each shout, so it skips the encoding for ASCII. */
 function bytesOf(text: string): number {
   return NOT_ASCII.test(text) ? utf8(text).length : text.length
 }

@@ -1,4 +1,4 @@
-// Decides which of the bridges of a site has the turn.
+// Elects the active bridge of a site, which "has the turn". The others stand by.
 // Spec: mqtt.md.
 
 import { awaitAnswers, type Lyre, listsOf, onAbort, Scope } from '../kit.ts'
@@ -10,7 +10,7 @@ export interface Candidate {
   readonly isSiteOffline: boolean
   /** Resolves when `signal` is aborted, or to let a standby try. */
   takeTurn(signal: AbortSignal): Promise<void>
-  /** Another bridge leads, and this one has no turn. */
+  /** Another bridge is the leader, and this one is not active. */
   handleStandby(): void
 }
 
@@ -62,7 +62,7 @@ export async function contend(
   })
   scope.own(unwatch)
   scope.own(() => turn?.ending.abort())
-  // The first election takes a whole lease, and a lone bridge need not wait for it. It meets the nodes of its site first.
+  // The first election takes a whole lease, so a lone bridge starts without it, once it has synced with the nodes of its site.
   void awaitAnswers(lyre, undefined, scope.signal).then((synced) => {
     const isAlone = synced !== undefined && !hasStandby(lyre, site)
     if (candidate.isSiteOffline && isAlone) begin()

@@ -1,4 +1,4 @@
-// Keeps what the broker stores about this site true: it corrects what earlier bridges have left and what other clients retain,
+// Keeps this site's retained messages correct: it repairs what earlier bridges have left and what other clients retain,
 // and publishes again what a linked site asks for.
 // Spec: mqtt.md.
 
@@ -21,7 +21,7 @@ import type { StateExport } from './export-state.ts'
 import type { Message, Session } from './session.ts'
 import type { SiteNodes } from './site-nodes.ts'
 
-/** The least time between two repetitions, so that no client can keep a bridge busy. */
+/** The minimum time between two repairs, so that no client can keep a bridge busy. */
 const REPEAT_MS = 2_000
 const DOUBTED_MAX = 4_096
 
@@ -64,7 +64,7 @@ class StoredState {
     this.#state.start()
     const online = new Set([...session.nodes.names(), ...onlineAmong(statuses)])
     await this.#sweep([...online], statuses)
-    // Former nodes can be thousands, and nobody takes their values for present ones.
+    // Not awaited: there can be thousands of former nodes, and clients do not mistake their values for current ones.
     const former = [...statuses.keys()].filter((name) => !online.has(name))
     void this.#sweep(former, statuses)
     this.#isRepairing = false
@@ -76,7 +76,7 @@ class StoredState {
     if (topic === undefined || !('node' in topic)) return
     const { node, kind } = topic
     const known = this.#nodes.get(node)
-    // A client that deletes all topics does not mean this node.
+    // A known node is forgotten only on explicit request, not when a client clears all retained messages.
     const isMeant = known === undefined || isForgotten(message)
     const isAnswering = known?.isHere && known.isOnline
     if (kind === 'status' && message.payload.length === 0 && isMeant && !isAnswering) {
@@ -118,7 +118,7 @@ class StoredState {
     return this.#read(topicOf({ kind: 'status', site, node: ANY }))
   }
 
-  /** Reads the values of each node by itself, because a broker drops most of a large site. */
+  /** Deletes stale values. Reads one node at a time, because a broker would drop most messages of a large site in a single read. */
   async #sweep(names: readonly string[], statuses: ReadonlyMap<string, Body>): Promise<void> {
     await forEachAtOnce(names, (node) => this.#sweepNode(node, statuses.get(node) ?? EMPTY))
   }
@@ -128,7 +128,7 @@ class StoredState {
     const filter = topicOf({ kind: 'value', site: session.settings.site, node, key: ANY })
     if (isOnline(status) && !session.signal.aborted) this.#state.dismissNode(node)
     const deleted = new Set<string>()
-    // A read that the broker has cut short can look whole. The rest comes when the first ones are deleted.
+    // A read that the broker has truncated can look complete, so read again until nothing more is deleted.
     for (let count = -1; count < deleted.size && !session.signal.aborted; ) {
       if (deleted.size > 0) await session.settled()
       count = deleted.size
@@ -138,7 +138,7 @@ class StoredState {
     }
   }
 
-  /** Goes on with the kept values that other bridges have published. */
+  /** Takes over the `keepMs` values that other bridges have published. */
   async #adoptAll(statuses: ReadonlyMap<string, Body>): Promise<void> {
     const { lyre, settings } = this.#session
     const foreign = [...statuses].filter(
@@ -169,7 +169,7 @@ class StoredState {
       const topic = parseTopic(text)
       if (topic === undefined || !('node' in topic)) return
       const name = topic.kind === 'value' ? topic.key : topic.node
-      // A view would keep all that was read with it in memory.
+      // Copy the payload, because a view would keep the whole receive buffer in memory.
       if (payload.length > 0) stored.set(name, { payload: new Uint8Array(payload), properties })
       else stored.delete(name)
     })

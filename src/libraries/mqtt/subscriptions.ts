@@ -11,17 +11,17 @@ import type { Reports } from './reports.ts'
 import type { Message } from './session.ts'
 import { describeExcess } from './size-limit.ts'
 
-/** Both have No Local. They have QoS 0, because a broker drops messages of QoS 1 too, and then waits for their confirmations. */
+/** Both set No Local. They use QoS 0, because a broker drops QoS 1 messages too, and then waits for their acknowledgements. */
 const MODES = {
   /** Stored messages come first. */
   stored: { qos: 0, nl: true, rh: 0 },
-  /** Stored messages stay with the broker. */
+  /** The broker sends no stored messages. */
   live: { qos: 0, nl: true, rh: 2 },
 }
 const READ_TOPICS_MAX = 65_536
 const ID_MAX = 134_217_727
 
-/** @param isRetained whether the broker keeps the message. */
+/** @param isRetained whether the broker retains the message. */
 export type Handler = (message: Message, isRetained: boolean) => void
 
 /** One use of a filter. */
@@ -34,17 +34,17 @@ interface Filter {
   readonly id: number
   readonly text: string
   readonly handlers: Set<Handler>
-  /** Whether its messages are state, so that one that is too large takes back the former one. */
+  /** Whether its messages are retained state, so that an oversized one counts as a deletion of the previous one. */
   readonly isState: boolean
   /** Undefined until it is requested. */
   mode?: keyof typeof MODES
-  /** During a read of foreign topics: those that have come. */
+  /** During a read of topics outside `lyre/`: the topics that have arrived. */
   read?: Set<string> | undefined
 }
 
 /**
- * Lyre retains all its state. Other clients may publish with and without the flag, also on one topic, so their new messages have to
- * keep it. During a read, only the first such message of each topic counts as stored.
+ * Lyre retains all its state. Other clients may publish with and without the retain flag, even on one topic, so their filters use
+ * Retain As Published. During a read, only the first message with that flag on each topic counts as stored.
  */
 export function isAllRetained(filter: string): boolean {
   return filter.startsWith(`${ROOT}/`)
@@ -58,7 +58,7 @@ export class Subscriptions {
   storedBytes = 0
   /** The same for all messages. */
   bytes = 0
-  /** If filters overlap, a broker may send a copy for each. Identifiers tell the copies apart, and the modes of a filter. */
+  /** If filters overlap, a broker may send a copy for each. A subscription identifier shows the filter and the mode of a copy. */
   readonly #hasIds: boolean
   readonly #client: Client
   readonly #reports: Reports
@@ -122,7 +122,7 @@ export class Subscriptions {
     this.#byText.clear()
   }
 
-  /** Subscribes at the broker for all uses of a filter, or changes its mode. Calls back when the broker has answered, or at once if it has no use. */
+  /** Subscribes for all handlers of a filter, or changes its mode. Calls back on the SUBACK, or at once if the filter has no handlers. */
   request(text: string, mode: keyof typeof MODES, done?: () => void): void {
     const filter = this.#byText.get(text)
     if (filter === undefined || this.#isClosed) {
@@ -131,7 +131,7 @@ export class Subscriptions {
     }
     const subscriptionIdentifier = 2 * filter.id + Number(mode === 'live')
     const properties = this.#hasIds && { properties: { subscriptionIdentifier } }
-    // mosquitto keeps this option from the first request of a filter.
+    // Retain As Published. mosquitto keeps this option from the first SUBSCRIBE of a filter.
     const rap = mode === 'live' || !isAllRetained(text)
     filter.mode = mode
     if (mode === 'stored' && !isAllRetained(text)) filter.read = new Set()
@@ -148,7 +148,7 @@ export class Subscriptions {
   #receive(topic: string, payload: Uint8Array, packet: Packet): void {
     const given = packet.properties?.subscriptionIdentifier
     const ids = typeof given === 'number' ? [given] : (given ?? this.#idsOf(topic))
-    // The answer to the read of one filter is as old for all others that it matches.
+    // A stored message that answers one filter's read also counts as stored for all other filters that it matches.
     const isStored =
       packet.retain &&
       ids.some((id) => !isLive(id) && isFirst(topic, this.#byId.get(id >> 1)?.read))

@@ -26,11 +26,11 @@ export interface MqttBrokerOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/** The options of bridgeMqtt(). Only what they list crosses. */
+/** The options of bridgeMqtt(). Only what they list is bridged. */
 export interface MqttBridgeOptions extends MqttBrokerOptions {
   /** The keys of the values that leave the site. A key may end with `*`. `*` alone leaves out Lyre's own keys below `lyre/`. */
   readonly values?: readonly string[] | undefined
-  /** The groups whose shouts cross in both directions. Values for a group also need it here. */
+  /** The groups whose shouts are bridged in both directions. A value that is set for a group is exported only if that group is here. */
   readonly groups?: readonly string[] | undefined
   /** The methods that clients of the broker may call: `lamp.set`, or `lamp.*`. */
   readonly calls?: readonly string[] | undefined
@@ -52,18 +52,18 @@ export interface MqttBridgeOptions extends MqttBrokerOptions {
   readonly proxiesMax?: number | undefined
   /** Lets a sealed network use a broker on another machine without TLS. Default: false. */
   readonly inTheClear?: boolean | undefined
-  /** Is called with each new state of the bridge, in a turn of its own. */
+  /** Called asynchronously with each new state of the bridge. */
   readonly onState?: ((state: MqttBridgeState) => void) | undefined
 }
 
-/** `connecting`: the site has no connection yet. `standby`: another bridge of the site has the turn. */
+/** `connecting`: the site has no connection yet. `standby`: another bridge of the site is the active one. */
 export type MqttBridgeState = 'connecting' | 'connected' | 'standby' | 'stopped'
 
 /** A running bridge. It also stops with its node. */
 export interface MqttBridge extends AsyncDisposable {
   readonly site: string
   readonly state: MqttBridgeState
-  /** Says `offline`, disconnects, and lets a standby take over. */
+  /** Publishes `offline`, disconnects, and lets a standby take over. */
   close(): Promise<void>
   /** The same as close(). */
   stop(): Promise<void>

@@ -26,7 +26,7 @@ export function serveCommands(session: Session, proxy: ProxyNode, node: string):
   }
   if (methods.length === 0) return
   const handlers = Object.fromEntries(methods)
-  // The caller gets each error.
+  // Errors go to the caller, so they are not reported here too.
   serve(proxy.lyre, defineService<typeof handlers>(proxy.name), handlers, { onError() {} })
 }
 

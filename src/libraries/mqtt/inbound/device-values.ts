@@ -21,10 +21,10 @@ export interface Origin extends Pick<DeviceReport, 'source' | 'hasFields'> {
   readonly isRetained: boolean
 }
 
-/** What a key has told so far. */
+/** Which topics have set a key so far. */
 interface Use {
   latest: Origin
-  /** `short`: it has its own name. `long`: each of its topics has a long key in place of it. `both`: beside it. */
+  /** `short`: only the plain key is set. `long`: each topic sets its own key from longKeyOf() instead. `both`: both are set. */
   form: 'short' | 'both' | 'long'
   /** The keys of the proxy that hold its values, with their origins. */
   readonly holders: Map<string, Origin>
@@ -47,7 +47,7 @@ export class DeviceValues {
     return this.#uses.size === 0
   }
 
-  /** @param mayBeOutdated whether values that were not stored are newer than these. */
+  /** @param mayBeOutdated true if these values may be stale, so that they must not replace those from live messages. */
   update(values: DeviceReport['values'], origin: Origin, mayBeOutdated: boolean): void {
     this.#checkIdentity(new Map(values), origin)
     let refusedCount = 0
@@ -67,7 +67,7 @@ export class DeviceValues {
     }
   }
 
-  /** Takes back the values of a topic. */
+  /** Deletes the values that a topic has set. */
   clear(topic: string): void {
     for (const [key, { holders }] of this.#uses) {
       for (const [holder, origin] of holders) {
@@ -106,7 +106,7 @@ export class DeviceValues {
     this.#set(use, longKeyOf(key, latest), { value: former.value, ageMs: former.ageMs }, latest)
   }
 
-  /** A receiver may publish all that it hears at one topic, with the sender in the payload. */
+  /** Warns if several senders share a topic: a receiver may publish everything on one topic, with the sender in the payload. */
   #checkIdentity(fields: ReadonlyMap<string, unknown>, { topic }: Origin): void {
     if (!fields.has('model') || !fields.has('id')) return
     const former = this.#identity
@@ -130,7 +130,7 @@ function longKeyOf(key: string, { source, hasFields }: Origin): string {
   return hasFields ? `${source}/${key}` : source
 }
 
-/** Without digits, because `switch:0` and `switch:1` are two of a kind. */
+/** The last level of the topic without digits, so that `switch:0` and `switch:1` compare as equal. */
 function endOf({ topic }: Origin): string {
   return lastLevelOf(topic).replace(/\d+/g, '')
 }

@@ -15,13 +15,13 @@ import type { ProxyNode } from './proxy-node.ts'
 export const BROKER_NAME = 'mqtt'
 /** How many names of absent devices are kept, and of refused ones. */
 const ABSENT_MAX = 4_096
-/** A name is a slice of its topic, and keeps all of it in memory. */
+/** The longest topic whose name is remembered. A name is a substring of its topic, and keeps the whole topic in memory. */
 const ABSENT_TOPIC_MAX = 1_024
 
 interface Device {
   readonly proxy: ProxyNode
   readonly values: DeviceValues
-  /** The rules by which it was heard. */
+  /** The rules that its messages have matched. */
   readonly rules: Set<DeviceRule>
   readonly timeout: Alarm
 }
@@ -36,7 +36,7 @@ export class Devices {
   readonly #absent = new Set<string>()
   /** The same for gateways, with the rules of their devices. */
   readonly #absentGateways = new Map<DeviceRule, DeviceRule[]>()
-  /** The devices for which there was no room. */
+  /** The devices that were refused because of `proxiesMax`. */
   readonly #refused = new Set<string>()
   /** Whether the first stored messages have arrived. Those come in any order. */
   #isSettled = false
@@ -106,7 +106,7 @@ export class Devices {
     remember(this.#absent, node, topic)
   }
 
-  /** A device that has only retained messages would never ask for room again. */
+  /** Retries the refused devices. One that has only retained messages would otherwise never get another chance. */
   async #admitNext(): Promise<void> {
     for (const node of [...this.#refused]) {
       if (!this.#proxies.hasRoom || this.#session.signal.aborted) return

@@ -1,4 +1,4 @@
-// Shouts that wait for their proxy to meet its peers.
+// Buffers shouts until their proxy has connected to its peers.
 // Spec: sites.md.
 
 import type { Frames } from '../../../../protocol/zre/zre.ts'
@@ -8,9 +8,9 @@ import type { Session } from '../session.ts'
 export const HOLD_MS = 2_000
 /** The memory for all shouts that wait. */
 const HELD_BYTES_MAX = 8_388_608
-/** What each shout and each frame takes beside its content, about. */
+/** The approximate memory overhead of each shout and each frame. */
 const OVERHEAD_BYTES = 128
-/** What each name takes beside its characters: its list and its timer. */
+/** The memory overhead of each name: its queue and its timer. */
 const NAME_BYTES = 1_024
 
 /** A shout from the broker. */
@@ -55,7 +55,7 @@ export class HeldShouts {
       return
     }
     const line = this.#lines.get(name) ?? this.#open(name)
-    // A view would keep all that was read with it in memory.
+    // Copy the frames, because a view would keep the whole receive buffer in memory.
     line.shouts.push({ group, content: content.map((frame) => new Uint8Array(frame)) })
     const bytes = content.reduce((sum, { length }) => sum + length + OVERHEAD_BYTES, OVERHEAD_BYTES)
     this.#weigh(line, bytes)

@@ -1,4 +1,4 @@
-// Whether a linked site is online, and the problems of the way to it.
+// Tracks whether a linked site is online, and reports problems of the link to it.
 // Spec: sites.md.
 
 import type { Digest } from '../../../../protocol/mqtt/digest.ts'
@@ -13,7 +13,7 @@ const OVERDUE_MS = 3_000
 /** How long a site may be missing before that is reported. Its bridge may be starting at the same time. */
 const MISSING_MS = { neverSeen: 10_000, offline: 60_000 }
 
-/** What a status tells its linked site. */
+/** The callbacks from a LinkStatus to its LinkedSite. */
 export interface StatusHandlers {
   /** The site has gone online or offline. */
   handleChange(): void
@@ -33,7 +33,7 @@ export class LinkStatus {
   readonly #overdue: Alarm
   readonly #missing: Alarm
   #wasSeen = false
-  /** From our uptime to that of the other bridge. */
+  /** The uptime of the other bridge minus ours. */
   #clockOffsetMs: number | undefined
 
   constructor(session: Session, site: string, handlers: StatusHandlers) {
@@ -44,7 +44,7 @@ export class LinkStatus {
     this.#session = session
     this.#site = site
     this.#handlers = handlers
-    // `online` ends by itself, because a broker that has crashed sends no will (sites.md 1.1).
+    // `online` expires, because a broker that has crashed sends no last will (sites.md 1.1).
     this.#expiry = scope.alarm(() => this.#setOnline(false))
     this.#overdue = scope.alarm(() => {
       this.#overdue.within(OVERDUE_MS)

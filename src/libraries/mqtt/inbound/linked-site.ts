@@ -33,7 +33,7 @@ export class LinkedSite {
   readonly #present = new Map<string, RemoteNode>()
   /** The nodes that are in the local network, or have a proxy of another site there. */
   readonly #local = new Set<string>()
-  /** The nodes that may be local, each with the function that ends its timer. */
+  /** The nodes whose proxies are delayed because they may turn out to be local, each with the function that cancels its timer. */
   readonly #doubtful = new Map<string, () => void>()
   /** The shouts of those nodes, by the names of their proxies. Local nodes may have got them directly. */
   readonly #undecided: HeldShouts
@@ -138,7 +138,7 @@ export class LinkedSite {
     } else this.#local.delete(node)
   }
 
-  /** Lets the proxy of a node enter, change or exit. */
+  /** Starts, updates or stops the proxy of a node to match the node's current state. */
   #review(node: string, { isCertain = false } = {}): void {
     const hasNeighbours = this.#local.size > 0
     this.#classify(node)

@@ -11,7 +11,7 @@ import { roleOf } from '../standby.ts'
 
 const RECENT_MAX = 1_024
 
-/** Whether a peer has this name, apart from the prefix that a list of devices gives it. */
+/** Whether a peer has this name, ignoring the prefix that the network's device list adds. */
 export function isCalled(lyre: Lyre, peer: Peer, name: string): boolean {
   return peer.name === Rights.of(lyre).nameOf(peer, name)
 }
@@ -31,7 +31,7 @@ export function sitesShowing(lyre: Lyre, name: string): string[] {
 export class Neighbours {
   readonly #session: Session
   readonly #listeners: ((peer: Peer) => void)[] = []
-  /** The peers that have last entered or exited. */
+  /** The peers that have most recently entered or exited. */
   readonly #recent = new RecentMap<Uuid, true>(RECENT_MAX)
   /** For each node that shouts, the proxy that passes on each group. */
   readonly #speakers = new Map<Uuid, Map<string, string>>()
@@ -64,13 +64,13 @@ export class Neighbours {
     return this.#recent.has(uuid)
   }
 
-  /** Whether the bridge of another site has a proxy with this name here, and goes first. */
+  /** Whether the bridge of another site has a proxy with this name here, and wins because its site name sorts first. */
   isProxied(name: string): boolean {
     const { lyre, settings } = this.#session
     return sitesShowing(lyre, name).some((site) => site < settings.site)
   }
 
-  /** Whether the proxy `name` passes on this shout. Two linked sites on one network both export it. */
+  /** Whether the proxy `name` forwards this shout. Only one proxy may, because two linked sites on one network both export it. */
   speaksFor(name: string, uuid: Uuid, group: string): boolean {
     const speakers = this.#speakers.get(uuid) ?? new Map<string, string>()
     if (!speakers.has(group)) this.#speakers.set(uuid, speakers.set(group, name))

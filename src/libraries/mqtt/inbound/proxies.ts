@@ -1,4 +1,4 @@
-// The proxies of one session: their names, their limit, and the way of a shout to its proxy.
+// The proxy nodes of one session: their names, their limit, and the routing of shouts to them.
 // Spec: sites.md.
 
 import { fits, TEXT_BYTES_MAX } from '../../../../protocol/zre/zre.ts'
@@ -12,7 +12,7 @@ export class Proxies {
   readonly #held: HeldShouts
   /** The latest proxy of each name, until it has stopped. */
   readonly #byName = new Map<string, ProxyNode>()
-  /** The proxy of each name that runs. The latest one waits for it to stop. */
+  /** The running proxy of each name. A newer one with that name waits for it to stop. */
   readonly #occupants = new Map<string, ProxyNode>()
   readonly #place: ProxyPlace
   /** The names that count for `proxiesMax`. */

@@ -22,14 +22,14 @@ export interface ProxyPlace {
 
 /** One proxy, from its creation to its exit. Its values, groups and services can be set before it starts. */
 export class ProxyNode {
-  /** The name that the bridge gives it. A list of devices puts `DEVICE/bridge/` before the name of its node. */
+  /** The name that the bridge gives it. In a network with a device list, its node's name also has the prefix `DEVICE/bridge/`. */
   readonly name: string
   readonly lyre: Lyre
   readonly #session: Session
   readonly #place: ProxyPlace
   /** The wait for its peers, or the pause after a failed start. It may outlast the session. */
   readonly #wait: Scope
-  /** `waiting`: for the former proxy with its name to stop. `meeting`: it runs, and its shouts wait. */
+  /** `waiting`: the previous proxy with its name still runs. `meeting`: it is connecting to its peers, and its shouts are buffered. */
   #state: 'new' | 'waiting' | 'starting' | 'meeting' | 'ready' | 'failed' | 'stopped' = 'new'
   #isLeaving = false
 
@@ -45,7 +45,7 @@ export class ProxyNode {
       lightweight: true,
       via: 'bridge',
     })
-    // The program cannot listen to a proxy.
+    // Forward these warnings, because the program has no access to the proxy's node.
     this.lyre.on('warning', ({ code, text }) => {
       if (code === 'forbidden' || code === 'would-refuse') session.scope.tell(code, text)
     })
@@ -63,13 +63,13 @@ export class ProxyNode {
     return this.#state === 'stopped'
   }
 
-  /** Lets it enter, as soon as the former proxy with its name has stopped. */
+  /** Starts its node as soon as the previous proxy with its name has stopped. */
   start(): void {
     if (this.#state === 'new') this.#state = 'waiting'
     this.proceed()
   }
 
-  /** Enters if it waits, and its name is free. */
+  /** Starts its node if start() was called and its name is free. */
   proceed(): void {
     if (this.#state !== 'waiting' || !this.#place.occupy(this)) return
     this.#state = 'starting'
@@ -80,7 +80,7 @@ export class ProxyNode {
   }
 
   /**
-   * Sets a value, or takes it back.
+   * Sets or deletes a value.
    * @param options `isTentative`: the caller will try again, so a limit is no reason for a warning yet.
    * @returns false, after a warning, if the value is left out.
    */
@@ -90,7 +90,7 @@ export class ProxyNode {
     { isTentative = false } = {},
   ): boolean {
     const { name } = this
-    // With them, a proxy would contend for roles, and offer files and feeds that it does not have.
+    // With Lyre's own keys, a proxy would run for leader, and offer files and feeds that it does not have.
     if (key.startsWith(`${ROOT}/`)) {
       const text = `${name} lacks the value ${key.slice(0, 255)}: Lyre's own values below ${ROOT}/ hold only in their own network`
       this.#session.warn('mqtt-skipped', text, `values of ${name}`)
@@ -103,13 +103,13 @@ export class ProxyNode {
       if (!(error instanceof UsageError)) throw error
       const text = `${name} lacks the value ${key.slice(0, 255)}: ${error.message.replace(/: take one back.*/, '')}`
       if (!isTentative) this.#session.warn('mqtt-limit', text, `values of ${name}`)
-      // The former value would pass for the present one.
+      // Delete the old value, which would otherwise look current.
       if (this.lyre.ownValues().some((own) => own.key === key)) this.lyre.set(key, undefined)
       return false
     }
   }
 
-  /** Takes back the values that would outlive its exit. */
+  /** Deletes its `keepMs` values, which would outlive its exit. */
   takeBackKept(): void {
     for (const { key, keepMs } of this.lyre.ownValues())
       if (keepMs > 0) this.lyre.set(key, undefined)
@@ -121,7 +121,7 @@ export class ProxyNode {
     else this.#place.held.add(this.name, shout)
   }
 
-  /** Sends the shouts that wait to the peers that it has now. @returns false if it has not started. */
+  /** Flushes the buffered shouts to the peers that are connected now. @returns false if it has not started. */
   release(): boolean {
     if (this.#state !== 'meeting') return false
     this.#state = 'ready'
@@ -138,7 +138,7 @@ export class ProxyNode {
     return true
   }
 
-  /** Lets it exit, after the shouts that wait. */
+  /** Stops the proxy after its buffered shouts are sent. */
   leave(): void {
     this.#isLeaving = true
     if (this.#state === 'starting' || this.#state === 'failed') return

@@ -36,7 +36,7 @@ export class RemoteCalls {
     const address = { responseTopic: this.#responseTopic, correlationData: utf8(id) }
     const { payload, properties } = encodeArguments(args)
     const call = { payload, properties: { ...properties, ...address } }
-    // It is published before its size is tried, so that a later call cannot overtake it.
+    // Publish before awaiting the size probe, so that a later call cannot overtake this one.
     const isSent =
       payload.length <= session.payloadBytesMax(topic, call) && session.publish(topic, call)
     const excess = await excessOf(session, topic, call)
@@ -60,7 +60,7 @@ export class RemoteCalls {
 }
 
 function encodeArguments(args: readonly unknown[]): Body {
-  // An earlier bridge would turn an argument that the caller left out into null.
+  // Drop trailing undefined arguments, because a bridge of an older version would turn them into null.
   const given = args.slice(0, args.findLastIndex((argument) => argument !== undefined) + 1)
   try {
     return encodeCall({ args: given, timeoutMs: CALL_MS.max })

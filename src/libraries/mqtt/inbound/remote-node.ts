@@ -75,7 +75,7 @@ export class RemoteNode {
     this.proxy.leave()
   }
 
-  /** The name of the site comes first, so that a call of a local service never goes to another site. */
+  /** The service name is prefixed with the site, so that a call of a local service never goes to another site. */
   #serve(service: string, names: readonly string[]): void {
     const { site, node } = this.origin
     const { lyre } = this.proxy

@@ -1,4 +1,4 @@
-// The values of one node of a linked site. They fit into a node together, but they arrive in any order, so a value may come before
+// The values of one node of a linked site. Together they are within a node's limits, but they arrive in any order, so one may come before
 // the change that makes room for it.
 // Spec: sites.md.
 
@@ -11,17 +11,17 @@ import type { ProxyNode } from './proxy-node.ts'
 const RETRY_MS = 500
 /** Several times what a node can have. */
 const WAITING_BYTES_MAX = 524_288
-/** What each waiting value takes beside its topic and its payload, about. */
+/** The approximate memory overhead of a waiting value, excluding its topic and its payload. */
 const OVERHEAD_BYTES = 512
 
-/** A value that has found no room. */
+/** A value that the proxy has refused, and that waits for a retry. */
 interface Waiting {
   readonly value: BridgedValue
   readonly arrivedAt: number
   readonly bytes: number
 }
 
-/** Sets the values of a proxy, and tries again those that found no room. */
+/** Sets the values of a proxy, and retries those that exceeded its limits. */
 export class RemoteValues {
   readonly #proxy: ProxyNode
   readonly #waiting = new Map<string, Waiting>()

@@ -14,7 +14,7 @@ import type { SiteRoster } from '../../../../protocol/mqtt/sites.ts'
 import { topicOf } from '../../../../protocol/mqtt/topics.ts'
 import type { Following, Repair, Session } from '../session.ts'
 
-/** After so many requests in vain, a part is a problem, and is asked for only after a pause. */
+/** After this many resend requests without effect, a digest part is reported as a problem and requested only after a pause. */
 const REQUESTS_MAX = 3
 const PAUSE_MS = 600_000
 
@@ -32,7 +32,7 @@ export class SiteCheck {
   readonly #session: Session
   readonly #site: string
   readonly #holdings: Holdings
-  /** The parts that were asked for, and have not been right since. */
+  /** The digest parts for which a resend was requested, and that have not matched since. */
   readonly #requests = new Map<number, { readonly count: number; readonly at: number }>()
   /** The parts that are being read. */
   readonly #busy = new Set<number>()
