@@ -1,4 +1,4 @@
-// Several messages about small pieces as one. A message for each would cost more than the content does.
+// Batches several messages about small pieces into one, because the overhead of a message each would exceed the content.
 // Spec: files.md.
 
 import { Reader, Writer } from '../base/bytes.ts'

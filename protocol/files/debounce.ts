@@ -1,15 +1,16 @@
-// Decides when changed files have rested long enough to be offered, and which of them never rest.
+// Debounces file changes. A file has "rested" when it has stayed unchanged long enough to be offered, and is "restless" if it
+// keeps changing.
 // Spec: files.md.
 
 /** How long entries have to stay as they are. */
 export const REST_MS = 2_000
-/** An entry that changes for so long without a rest holds up the others no longer. */
+/** An entry that keeps changing for this long is restless, and no longer delays the others. */
 const RESTLESS_MS = 8_000
 /** A version is offered after this time, also if other entries change all the time. */
 const WAIT_MS_MAX = 60_000
-/** A file that grows so fast is taken for a copy in progress. A log would have 1.4 GB after a day. */
+/** A file that grows faster counts as a copy in progress. At this rate, a log would have 1.4 GB after a day. */
 const COPY_BYTES_PER_MS = 16
-/** A recording looks like a copy that never ends. */
+/** How long files can count as copies in progress, because a recording looks like a copy that never ends. */
 const COPY_MS_MAX = 1_800_000
 
 /** The reason for leaving out a file that has no version to offer, such as a log. */
@@ -18,7 +19,7 @@ export const RESTLESS = 'it changes all the time'
 export const UNFINISHED = 'it is still being written'
 
 interface Change {
-  /** What the disk said about the entry. */
+  /** The entry's fingerprint from stat, which differs after each change. */
   version: string
   /** When it began to change. */
   readonly since: number
@@ -34,19 +35,19 @@ export class Changes {
   readonly #changes = new Map<string, Change>()
   /** Since when a change waits to be offered. */
   #waitingSince: number | undefined
-  /** Since when each version has lacked unfinished entries. */
+  /** Since when every new version has left out files that are still being written. */
   #copyingSince: number | undefined
 
   get isEmpty(): boolean {
     return this.#changes.size === 0
   }
 
-  /** What the disk said about an entry at its last change, unless it has rested since. */
+  /** The fingerprint of an entry at its last change, unless it has rested since. */
   versionOf(name: string): string | undefined {
     return this.#changes.get(name)?.version
   }
 
-  /** An entry is not what it was. A version that is known already is no further change. */
+  /** Records a change of an entry. The same `version` again does not restart its debounce time. */
   handleChange(name: string, version: string, now: number): void {
     const change = this.#changes.get(name) ?? { version, since: now, at: now, isRestless: false }
     this.#changes.set(name, change)
@@ -81,7 +82,7 @@ export class Changes {
     )
   }
 
-  /** Whether a look at all entries could lead to a new version. */
+  /** Whether a full scan could lead to a new version. */
   isDue(now: number): boolean {
     if (this.isOverdue(now)) return true
     let isDue = this.#waitingSince !== undefined
@@ -98,7 +99,7 @@ export class Changes {
   }
 
   /**
-   * A look at all entries has ended, and its changes were handled.
+   * A full scan has ended, and its changes were handled.
    * @returns whether they can be offered, except the restless ones.
    */
   handleLook(begunAt: number): boolean {
@@ -111,7 +112,7 @@ export class Changes {
     return isCalm
   }
 
-  /** The result of the last look is on offer, or cannot be offered. */
+  /** The result of the last scan is on offer, or cannot be offered. */
   handleOffered(): void {
     this.#waitingSince = undefined
   }

@@ -1,4 +1,4 @@
-// What a node has learnt about versions from all their holders. Lineage and stage only grow, so the order of the news is irrelevant.
+// Merges the version metadata ("editions") that holders announce. Lineage and stage only grow, so the order of arrival is irrelevant.
 // Spec: releases.md.
 
 import { RecentMap } from '../base/recent-map.ts'
@@ -10,7 +10,7 @@ import { laterSigned, type SignedFacts } from './signatures.ts'
 
 const KNOWN_MAX = 1_024
 
-/** An edition, with the facts of its deploy if it has one. */
+/** The metadata of a version, with its release and its signature if it has them. */
 export interface ReleasedEdition extends Edition {
   readonly release?: Release | undefined
   readonly signed?: SignedFacts | undefined
@@ -21,7 +21,7 @@ type Facts = Omit<ReleasedEdition, 'id' | 'plain'>
 /** The versions that one node has heard of. Keys are those of the offers. */
 export class Editions {
   readonly #facts = new RecentMap<string, Facts>(KNOWN_MAX)
-  /** By their mark. */
+  /** The stopped releases, by their deploy id (`mark`). */
   readonly #stops = new RecentMap<string, Stop>(KNOWN_MAX)
   readonly #isEnforced: () => boolean
 
@@ -36,7 +36,7 @@ export class Editions {
     this.#facts.set(this.#nameOf(key, edition), { at, replaces, release, signed })
   }
 
-  /** A machine has said that a release has failed there (releases.md 3.4). */
+  /** A machine has reported that a release has failed there (releases.md 3.4). */
   stop(stop: Stop): void {
     this.#stops.set(stop.mark, stop)
   }
@@ -56,7 +56,7 @@ export class Editions {
     })
   }
 
-  /** Completes what peers say. It leaves out what an earlier Lyre passes on, if that is known better (releases.md 3.5). */
+  /** Adds known metadata to peers' offers. Drops a copy relayed by an earlier Lyre if a better description is known (releases.md 3.5). */
   versionsIn(key: string, said: readonly OfferValue[]): OfferValue[] {
     const all = said.map((value) => this.complete(key, value))
     if (all.every(({ replaces }) => replaces !== undefined)) return all
@@ -83,7 +83,7 @@ export class Editions {
   }
 }
 
-/** A version with the facts that its publisher has signed, whatever its holder says. */
+/** A version with the metadata that its publisher has signed, whatever its holder claims. */
 export function withSignedFacts<Given extends ReleasedEdition>(
   given: Given,
   signed: SignedFacts,

@@ -28,13 +28,13 @@ export function isFileName(name: string): boolean {
   })
 }
 
-/** Whether a text has at most so many bytes of UTF-8. */
+/** Whether a string has at most `bytesMax` bytes in UTF-8. */
 export function fits(text: string, bytesMax: number): boolean {
   return text.length * 3 <= bytesMax || utf8(text).length <= bytesMax
 }
 
 /**
- * Separates the files that a plain manifest can have from the others. Of two that need the same place on a disk that ignores case, it
+ * Separates the files that a plain manifest can have from the others. If two paths collide on a case-insensitive disk, it
  * takes the first (files.md 2.4).
  */
 export function sortOutPlain<File extends { readonly name: string }>(

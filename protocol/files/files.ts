@@ -1,4 +1,5 @@
-// What nodes say about files for a group: manifests, offers and messages.
+// The wire formats of file sharing: manifests, offers and messages. A "whole" manifest contains a "plain" one, which lists only
+// the files that every system can write, and is the only kind that earlier versions of Lyre read.
 // Spec: files.md.
 
 import { bytesToUuid, concatenate, cut, Reader, uuidToBytes, Writer } from '../base/bytes.ts'
@@ -14,7 +15,7 @@ import { readSigned, type SignedFacts } from './signatures.ts'
 export const FILES_CHANNEL = 'lyre/files'
 /** The size of a piece, except the last one of each file. */
 export const PIECE_BYTES = 1_048_576
-/** The most content of one message. */
+/** The largest payload of one message. */
 export const PART_BYTES = 65_536
 /** The number that stands for the manifest in place of a piece. */
 export const MANIFEST_PIECE = 0xffffffff
@@ -39,11 +40,11 @@ const PERMISSIONS = 0o777
 /** The latest date of JavaScript. */
 const DATE_MAX = 8.64e15
 const KEY_START = 'lyre/files/'
-/** The wish for the live values of all offers. */
+/** The subscription pattern for the live values of all offers. */
 export const OFFERS_WISH = `${KEY_START}*`
 const ID = /^[0-9a-f]{64}$/
 const KEY = /^lyre\/files\/([0-9a-f]{32})\/(.+)$/s
-/** Live values have a limit together, and offers of peers are copied into own values. */
+/** The longest `name` or `from`. A node's live values share a size limit, and it copies the offers of peers into its own. */
 export const TITLE_LENGTH_MAX = 100
 
 const TYPES = ['ask', 'pieces', 'request', 'part', 'refusal', 'cancel', 'taken', 'problem'] as const
@@ -55,7 +56,7 @@ export type FilesProblem = (typeof PROBLEMS)[number]
 /** The SHA-256 of a manifest: 64 lower-case hexadecimal digits. */
 export type OfferId = string
 
-/** All versions of one offer: 32 lower-case hexadecimal digits. */
+/** The id that all versions of one offer share: 32 lower-case hexadecimal digits. */
 export type SeriesId = string
 
 /** What an entry has besides its name and content. Earlier versions of Lyre publish neither field. */
@@ -117,7 +118,7 @@ export interface PlainVersion {
   readonly pieces: number
 }
 
-/** What a node says about an offer in its live value. */
+/** What a node announces about an offer in its live value. */
 export interface OfferValue {
   readonly id: OfferId
   /** Above that of each version that this one replaces, and at least the time of publishing in milliseconds since 1970. */
@@ -141,7 +142,7 @@ export interface OfferValue {
   readonly replaces?: Lineage | undefined
   /** Present if `deploy` has published the version. */
   readonly release?: Release | undefined
-  /** The uuids of the machines that may take a release now. Only its publisher says this. */
+  /** The uuids of the machines that may take a release now. Only its publisher sets this. */
   readonly turn?: readonly string[] | undefined
   /** Present if the publisher has a device key. Reading an offer does not verify it. */
   readonly signed?: SignedFacts | undefined
@@ -162,7 +163,7 @@ export type FilesMessage =
       readonly id: OfferId
       readonly piece: number
       readonly offset: number
-      /** Of the whole piece. */
+      /** The size of the whole piece. */
       readonly size: number
       readonly content: Uint8Array
     }
@@ -174,7 +175,7 @@ export function piecesOf(bytes: number): number {
 
 /**
  * Encodes a manifest. The caller has checked the names.
- * @param plainCount so many files at the beginning form the plain manifest: see sortOutPlain().
+ * @param plainCount how many of the first files form the plain manifest: see sortOutPlain().
  */
 export function encodeManifest(manifest: Manifest, plainCount = 0): Uint8Array {
   const { files, hashes, folders, links, leftOut } = manifest
@@ -236,7 +237,7 @@ function decodePlainManifest(bytes: Uint8Array): Manifest {
     throw new WireError('files.md 2.4', 'two files need the same place')
   }
   const folders = foldersOf(names).map((name) => ({ name }))
-  // The view could keep a larger buffer in memory.
+  // Copy the hashes, because a view could keep a larger buffer in memory.
   return { files, hashes: new Uint8Array(hashes), folders, links: [], leftOut: [], isPlain: true }
 }
 
@@ -332,7 +333,7 @@ export function offerKey(series: SeriesId, group: string): string {
   return `${KEY_START}${series}/${group}`
 }
 
-/** The group in such a key, or undefined if it is another one. */
+/** The group in the key of an offer, or undefined for any other key. */
 export function groupOfOffer(key: string): string | undefined {
   return KEY.exec(key)?.[2]
 }
@@ -342,14 +343,14 @@ export function seriesOf(key: string): SeriesId {
   return KEY.exec(key)?.[1] ?? ''
 }
 
-/** Reads the live value of an offer. @returns undefined if it is none (files.md 2.5). */
+/** Reads the live value of an offer. @returns undefined if it is not a valid offer (files.md 2.5). */
 export function readOffer(said: unknown): OfferValue | undefined {
   const value: unknown = Object(said).hidden ?? said
   const offer = readOpenOffer(value)
   if (offer === undefined) return undefined
   const given: Partial<Record<'replaces' | 'release' | 'turn' | 'signed', unknown>> = Object(value)
   const [replaces, release] = [readLineage(given.replaces), readRelease(given.release)]
-  // It may be in a stage that a later Lyre knows.
+  // Ignore a hidden offer without a valid release: it may be in a stage that only a later Lyre knows.
   if (release === undefined && value !== said) return undefined
   const isTurn = offer.source && release !== undefined && Array.isArray(given.turn)
   const turn = isTurn && (given.turn as unknown[]).filter(isTitle).slice(0, TURN_MAX)
@@ -463,7 +464,7 @@ export function decodeFilesMessage([head, content, ...others]: Frames): FilesMes
   return message
 }
 
-/** The text of a hash. */
+/** A hash as a hexadecimal string. */
 export function bytesToId(bytes: Uint8Array): OfferId {
   return bytesToUuid(bytes.subarray(0, 16)) + bytesToUuid(bytes.subarray(16))
 }

@@ -1,11 +1,11 @@
-// What a node tells the publisher of an offer about its own copy.
+// The status that a node reports to the publisher of an offer about its own copy.
 // Spec: fleet.md.
 
 import { utf8 } from '../base/bytes.ts'
 import { groupOfOffer, type OfferId, seriesOf } from './files.ts'
 
 const KEY_START = 'lyre/fleet/'
-/** The wish for the statuses of all offers. */
+/** The subscription pattern for the statuses of all offers. */
 export const FLEET_WISH = `${KEY_START}*`
 const STATES: readonly FleetState[] = ['fetching', 'trying', 'done', 'failed']
 const ID = /^[0-9a-f]{64}$/
@@ -23,14 +23,14 @@ export interface FailedEntry {
   readonly reason: string
 }
 
-/** What a node says about one offer. */
+/** The status of a node for one offer. */
 export interface FleetStatus {
   readonly state: FleetState
   /** The version that the state is about. */
   readonly id: OfferId
   /** The whole version that the node has. */
   readonly has?: OfferId | undefined
-  /** A number for the folder into which the node writes. It is the same after a restart. */
+  /** A hash of the path of the folder into which the node writes. It is the same after a restart. */
   readonly place?: number | undefined
   /** Whether the node will not try the failed version again. */
   readonly isFinal?: boolean | undefined
@@ -47,12 +47,12 @@ export function statusKey(offerKey: string): string {
   return `${KEY_START}${seriesOf(offerKey)}/${groupOfOffer(offerKey)}`
 }
 
-/** The number for a folder: FNV-1a of its path. The path itself is no business of the publisher. */
+/** Identifies a folder by the FNV-1a hash of its path, so that the publisher does not get the path itself. */
 export function placeOf(folder: string): number {
   return utf8(folder).reduce((hash, byte) => Math.imul(hash ^ byte, 0x01000193) >>> 0, 0x811c9dc5)
 }
 
-/** Reads a status, and shortens it to the limits (fleet.md 2.2). @returns undefined if it is none (fleet.md 2.1). */
+/** Reads a status, and shortens it to the limits (fleet.md 2.2). @returns undefined if it is invalid (fleet.md 2.1). */
 export function readStatus(value: unknown): FleetStatus | undefined {
   const { state, id, has, place, isFinal, reason, entries, more }: Record<string, unknown> =
     Object(value)

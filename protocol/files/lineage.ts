@@ -1,4 +1,4 @@
-// Which version of an offer replaces which. No clock decides: a version names those that it replaces.
+// Which version of an offer replaces which. No clock decides: each version lists ("names") its ancestors in its lineage.
 // Spec: releases.md.
 
 const DIGITS = 8
@@ -6,12 +6,12 @@ const NAMED_MAX = 8
 const START = /^(?:[\da-f]{8})?$/
 
 /**
- * The versions that one replaces: by the start of their plain id, those up to this `at`. The empty start stands for versions that
- * no longer fit into the list.
+ * The ancestors of a version. Each key is the prefix of a plain id, and covers the versions with that id up to the given `at`.
+ * The empty key covers the versions that no longer fit into the list.
  */
 export type Lineage = Readonly<Record<string, number>>
 
-/** What decides the order of versions. */
+/** The metadata of a version that decides its order among the others. */
 export interface Edition {
   readonly id: string
   readonly plain?: { readonly id: string } | undefined
@@ -20,7 +20,7 @@ export interface Edition {
   readonly replaces?: Lineage | undefined
 }
 
-/** @returns undefined if the value is no lineage (releases.md 2.1). */
+/** @returns undefined if the value is not a valid lineage (releases.md 2.1). */
 export function readLineage(value: unknown): Lineage | undefined {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return undefined
   const entries = Object.entries(value)
@@ -28,7 +28,7 @@ export function readLineage(value: unknown): Lineage | undefined {
   return isRight ? joinLineages([value as Lineage]) : undefined
 }
 
-/** The `at` up to which a version names another one, if it does. */
+/** The `at` up to which the lineage of a version covers `other`, if it lists its id. */
 export function namedAt({ replaces }: Edition, other: Edition): number | undefined {
   return replaces?.[startOf(other)]
 }
@@ -41,7 +41,7 @@ export function replaces(one: Edition, other: Edition): boolean {
   return other.at <= Math.max(namedAt(one, other) ?? -1, one.replaces[''] ?? -1)
 }
 
-/** A version that also replaces these, and all that they replace (releases.md 2.4). */
+/** Raises `at` and extends the lineage of `own`, so that it also replaces `others` and all their ancestors (releases.md 2.4). */
 export function outdo<Own extends Edition>(own: Own, others: readonly Edition[]): Own {
   const named = others.flatMap((other) => [other.replaces ?? {}, { [startOf(other)]: other.at }])
   const at = others.reduce((latest, other) => Math.max(latest, other.at + 1), own.at)
@@ -52,7 +52,7 @@ export function outdo<Own extends Edition>(own: Own, others: readonly Edition[])
   }
 }
 
-/** All that any of them names. */
+/** The union of lineages. Beyond NAMED_MAX ids, the oldest are merged into the empty key. */
 export function joinLineages(lineages: readonly Lineage[]): Lineage {
   const joined = new Map<string, number>()
   for (const [start, at] of lineages.flatMap((lineage) => Object.entries(lineage))) {

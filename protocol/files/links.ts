@@ -4,7 +4,7 @@
 import { parentOf } from './file-names.ts'
 import type { LeftOutEntry, LinkEntry, Manifest } from './files.ts'
 
-/** Linux follows so many links in one path. */
+/** The most symlinks that Linux follows in one path. */
 const HOPS_MAX = 40
 /** Limits the work that a manifest can cause. */
 const STEPS_MAX = 256

@@ -1,11 +1,11 @@
-// What a machine that updates all or nothing says about one of its folders.
+// The live value in which a machine (a node that updates atomically) announces the state of one of its folders.
 // Spec: releases.md.
 
 import { type OfferId, type OfferValue, readOffer, type SeriesId } from './files.ts'
 import { isData, isMark, readReason, readStage, type Stage } from './releases.ts'
 import { type Proof, readProof } from './signatures.ts'
 
-/** It begins like the key of an offer, so all nodes with files get the value. Earlier ones ignore it. */
+/** It has the prefix of offer keys, so all nodes that use files get the value. Earlier versions of Lyre ignore it. */
 const KEY = /^lyre\/files\/machine-[\da-f]{8}\/(.+)$/s
 const PACKAGES_KEY = /^lyre\/files\/packages-[\da-f]{8}\/(.+)$/s
 const SERIES = /^[\da-f]{32}$/
@@ -39,16 +39,16 @@ export interface Stop {
   readonly reason: string
 }
 
-/** What an update has put aside on a machine. */
+/** The entries that an update has moved to a backup on a machine. */
 export interface AsideSummary {
-  /** Of the first entries. */
+  /** The names of the first entries. */
   readonly names: readonly string[]
   readonly count: number
   /** Why the first one was put aside. */
   readonly reason: string
 }
 
-/** What a machine says about the last release that it was offered. */
+/** The status of a machine for the last release that it was offered. */
 export interface Answer {
   readonly mark: string
   readonly state: MachineState
@@ -61,7 +61,7 @@ export interface Answer {
 /** The live value of a machine. */
 export interface MachineValue {
   readonly series: SeriesId
-  /** Of the offer. */
+  /** The name of the offer. */
   readonly name: string
   /** Whether it has a check for the probation. */
   readonly hasCheck: boolean
@@ -74,7 +74,7 @@ export interface MachineValue {
   readonly data?: readonly string[] | undefined
   readonly answer?: Answer | undefined
   readonly stop?: Stop | undefined
-  /** What a new version has to exceed. */
+  /** The proof whose `at` a new version has to exceed. */
   readonly floor?: Proof | undefined
 }
 
@@ -83,7 +83,7 @@ export function machineKey(place: number, group: string): string {
   return `lyre/files/machine-${place.toString(16).padStart(8, '0')}/${group}`
 }
 
-/** The group in such a key, or undefined if it is another one. */
+/** The group in the key of a machine, or undefined for any other key. */
 export function groupOfMachine(key: string): string | undefined {
   return KEY.exec(key)?.[1]
 }
@@ -103,7 +103,7 @@ export function asksForPackages(
   return value === true || (Array.isArray(value) && value.includes(name))
 }
 
-/** Reads the live value, and cuts it to its limits. @returns undefined if it is none (releases.md 4.1). */
+/** Reads the live value, and cuts it to its limits. @returns undefined if it is invalid (releases.md 4.1). */
 export function readMachine(value: unknown): MachineValue | undefined {
   const {
     series,

@@ -14,19 +14,19 @@ const HOLDER_BYTES_MAX = 2_097_152
 const OPEN_BYTES_MAX = 16_777_216
 /** Small pieces are limited by their number, because each request costs memory at the holder. */
 const HOLDER_REQUESTS_MAX = 64
-/** Each piece that is written takes an open file. */
+/** The most pieces that are requested or being written, because each write needs an open file. */
 const OPEN_MAX = 256
 const STALL_MS = 15_000
 const REST_MIN_MS = 1_000
 const REST_MAX_MS = 300_000
-/** How long a piece takes from a holder that has not sent one yet. */
+/** The assumed time per piece for a holder that has not sent one yet. */
 const PIECE_MS = 5_000
 /** A holder is slow if a piece takes this much longer than from another one. */
 const SLOW_FACTOR = 4
 const SLOW_MS = 1_000
 /** How many pieces are compared to find a rare one. */
 const SAMPLES = 8
-/** A run of neighbouring pieces ends at each multiple of this, so that nodes that have met in one run part again. */
+/** A run of consecutive pieces ends at each multiple of this, so that nodes that fetch the same run diverge again. */
 const RUN_PIECES = 256
 
 /** What the caller has to do. */
@@ -53,7 +53,7 @@ export interface PieceFetcherOptions {
 export interface ReceivedPart {
   readonly piece: number
   readonly offset: number
-  /** Of the whole piece. */
+  /** The size of the whole piece. */
   readonly size: number
   readonly content: Uint8Array
 }
@@ -66,23 +66,23 @@ interface OpenRequest {
 }
 
 interface SlowRequest {
-  /** The holder that should have it. */
+  /** The idle holder that should take over the request. */
   readonly holder: PieceSource
-  /** The one that has it. */
+  /** The holder that has the request now. */
   readonly other: PieceSource
   readonly piece: number
   readonly request: OpenRequest
-  /** From when on it is late. */
+  /** When the request becomes overdue. */
   readonly lateAt: number
 }
 
 interface PieceSource {
   readonly uuid: Uuid
-  /** How many pieces it says that it has. */
+  /** How many pieces it has announced. */
   said: number
   /** What `said` was when we asked for its pieces. */
   askedAt: number
-  /** Undefined: not known yet, unless it has all. */
+  /** Its pieces. Undefined until it answers an `ask`, which is not needed if it has all. */
   has: PieceSet | undefined
   readonly requests: Map<number, OpenRequest>
   requestedBytes: number
@@ -93,7 +93,7 @@ interface PieceSource {
   /** How long its last piece took. */
   pieceMs: number
   failureCount: number
-  /** Until when it gets no requests. 0: it gets some. */
+  /** The end of its backoff, during which it gets no requests. 0: no backoff. */
   restsUntil: number
   /** Whether it has nothing that is wanted. */
   isExhausted: boolean
@@ -107,10 +107,10 @@ export class PieceFetcher {
   readonly #wanted: WantedPieces
   readonly #holders = new Map<Uuid, PieceSource>()
   readonly #effects = new Queue<FetchEffect>()
-  /** Of pieces that were requested, or wait for the disk. */
+  /** The total size of the pieces that were requested, or wait for the disk. */
   #openBytes = 0
   #openCount = 0
-  /** What is being written, and memory that can be used again. New memory for each piece would wait for the garbage collector. */
+  /** The buffers being written, and a pool of free ones. A new buffer for each piece would pile up until garbage collection. */
   readonly #writing = new Map<number, Uint8Array>()
   readonly #spare: Uint8Array[] = []
 
@@ -122,7 +122,7 @@ export class PieceFetcher {
     for (let piece = 0; piece < pieces.count; piece++) if (!held.has(piece)) this.#wanted.add(piece)
   }
 
-  /** A peer says how many pieces it has. */
+  /** A peer announces how many pieces it has. */
   handleHolder(uuid: Uuid, said: number, now: number): void {
     let holder = this.#holders.get(uuid)
     if (holder === undefined) {
@@ -191,7 +191,7 @@ export class PieceFetcher {
     this.#fill(now)
   }
 
-  /** The bytes of a `write` are on the disk. They are changed from now on. */
+  /** The bytes of a `write` are on the disk. Their buffer may be reused from now on. */
   handleWritten(piece: number, now: number): void {
     const bytes = this.#writing.get(piece)
     this.#writing.delete(piece)
@@ -257,7 +257,7 @@ export class PieceFetcher {
     const slowest = this.#slowest()
     if (slowest === undefined || slowest.lateAt > now) return
     const { holder, other, piece, request } = slowest
-    // Otherwise it would take the piece back.
+    // Record the holder as slow, or it would take the piece back.
     other.pieceMs = Math.max(other.pieceMs, now - request.at)
     this.#release(other, piece)
     this.#effects.push({ type: 'cancel', uuid: other.uuid, piece })
@@ -276,7 +276,7 @@ export class PieceFetcher {
     this.#effects.push({ type: 'request', uuid: holder.uuid, piece })
   }
 
-  /** At the end, the oldest request that a holder without requests would fulfil sooner (files.md 4.7). */
+  /** Endgame: once all pieces are requested, the oldest request that an idle holder would fulfil sooner (files.md 4.7). */
   #slowest(): SlowRequest | undefined {
     if (this.#wanted.size > 0) return undefined
     let slowest: SlowRequest | undefined
@@ -307,7 +307,7 @@ export class PieceFetcher {
   }
 
   /**
-   * The piece after the last one, because disks are faster with neighbours: small files share a folder, and large pieces lie in a row.
+   * The piece after the last one, because sequential disk access is faster: small files share a folder, and large pieces are contiguous.
    * Among several holders, it matters more that a large piece is rare.
    */
   #nextInRun(holder: PieceSource): number | undefined {
@@ -321,7 +321,7 @@ export class PieceFetcher {
     return this.#holdersOf(piece) <= this.#holdersOf(lastPiece) ? piece : undefined
   }
 
-  /** A wanted piece of this holder, and among some of them the one that fewest others have. */
+  /** Rarest first: of a random sample of wanted pieces, the one that this holder has and the fewest others do. */
   #choose(holder: PieceSource): number | undefined {
     let rarest: number | undefined
     let fewest = NEVER
@@ -370,7 +370,7 @@ export class PieceFetcher {
   }
 
   #rest(holder: PieceSource, now: number): void {
-    // All open requests may fail for the same reason.
+    // Back off only once, because all open requests may fail for the same reason.
     if (holder.restsUntil > now) return
     const ms = Math.min(REST_MAX_MS, REST_MIN_MS * 2 ** holder.failureCount++)
     holder.restsUntil = now + ms

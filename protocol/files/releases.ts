@@ -1,4 +1,4 @@
-// What a version has in addition if `deploy` has published it.
+// The extra metadata of a release, which is a version that `deploy` has published.
 // Spec: releases.md.
 
 import { isSafeName } from './file-names.ts'
@@ -21,11 +21,11 @@ export type Stage = 'staged' | 'open' | 'stopped'
 
 /** One deploy of a version. */
 export interface Release {
-  /** Tells deploys of the same files apart. */
+  /** The id of the deploy, which distinguishes deploys of the same files. */
   readonly mark: string
-  /** The data of the application, as names of the manifest, which need not list them. A folder ends with `/`. */
+  /** The application's data paths, in the form of manifest names. The manifest need not list them. A folder ends with `/`. */
   readonly data: readonly string[]
-  /** Paths that were data by mistake. A machine keeps all others that it has, also if `data` lacks them. */
+  /** Paths that were declared as data by mistake. A machine keeps all its other data paths, even if `data` lacks them. */
   readonly notData?: readonly string[] | undefined
   /** How long the check has to succeed after the trial. */
   readonly probationMs: number
@@ -34,7 +34,7 @@ export interface Release {
   readonly reason?: string | undefined
 }
 
-/** Whether a value can be the mark of a release. */
+/** Whether a value is a valid deploy id (`mark`). */
 export function isMark(value: unknown): value is string {
   return typeof value === 'string' && MARK.test(value)
 }
@@ -44,7 +44,7 @@ export function readReason(value: unknown, lengthMax = REASON_LENGTH_MAX): strin
   return typeof value === 'string' ? value.slice(0, lengthMax) : undefined
 }
 
-/** @returns undefined if the value is no stage. */
+/** @returns undefined if the value is not a stage. */
 export function readStage(value: unknown): Stage | undefined {
   return STAGES.find((one) => one === value)
 }
@@ -54,7 +54,7 @@ export function isLaterStage(one: Stage, other: Stage): boolean {
   return STAGES.indexOf(one) > STAGES.indexOf(other)
 }
 
-/** @returns undefined if the value is no release (releases.md 3.1). */
+/** @returns undefined if the value is not a valid release (releases.md 3.1). */
 export function readRelease(value: unknown): Release | undefined {
   const { mark, data, notData, probationMs, stage, reason }: Record<string, unknown> = Object(value)
   const known = readStage(stage)

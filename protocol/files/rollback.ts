@@ -4,12 +4,12 @@
 import type { OfferValue } from './files.ts'
 import type { KeptVersion, MachineValue } from './machines.ts'
 
-/** What a machine says about its versions. */
+/** The versions that a machine announces. */
 export type MachineVersions = Pick<MachineValue, 'current' | 'previous' | 'offered' | 'stop'>
 
 /**
  * The last version that the fleet ran before the latest one, which may have reached no machine (releases.md 4.3).
- * @param offers have the stages that machines with an earlier Lyre do not name.
+ * @param offers supply the stages that machines with an earlier Lyre do not report.
  * @returns undefined if no machine can serve it.
  */
 export function rollbackOf(
@@ -40,7 +40,7 @@ export function rollbackOf(
   return kept.find(({ id, files }) => id === chosen?.id && files > 0)
 }
 
-/** That with the highest `at`. */
+/** The item with the highest `at`. */
 export function latestOf<One extends { readonly at: number }>(
   all: readonly One[],
 ): One | undefined {

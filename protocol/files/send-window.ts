@@ -1,19 +1,19 @@
-// Decides how many bytes of files may be on their way to one peer, so that they hardly delay other messages.
+// Delay-based congestion control: limits the file bytes in flight to one peer, so that they hardly delay other messages.
 // Spec: files.md.
 
 import { Queue } from '../base/queue.ts'
 import { PART_BYTES } from './files.ts'
 
-/** Above this, the limits for requests count. */
+/** The largest window. Beyond it, the receiver's limits on open requests are the bottleneck. */
 const BYTES_MAX = 4_194_304
-/** If fewer bytes than the first wait on the way, the window grows. If more than the second do, it shrinks. */
+/** The window grows while fewer than WAITING_MIN bytes are queued on the path, and shrinks while more than WAITING_MAX are. */
 const WAITING_MIN = 0.6 * PART_BYTES
 const WAITING_MAX = 1.25 * PART_BYTES
-/** Times vary this much without any queue, because both sides also hash pieces. */
+/** Round-trip times vary this much without any queue, because both sides also hash pieces. */
 const NOISE_MS = 1.4
-/** How much of a part the window changes with each answer. */
+/** The fraction of a part by which each acknowledgement changes the window. */
 const STEP = 1 / 2
-/** How long the shortest time counts. A peer that moves to a slower network has a longer one. */
+/** How often the minimum round-trip time is measured again, because a peer may move to a slower network. */
 const MEMORY_MS = 4_000
 
 interface SentPart {
@@ -21,12 +21,12 @@ interface SentPart {
   readonly at: number
 }
 
-/** The window for one peer. It follows the time that parts take to arrive. */
+/** The send window for one peer. It adapts to the round-trip time of parts. */
 export class SendWindow {
   readonly #sent = new Queue<SentPart>()
   #sentBytes = 0
   #window = PART_BYTES
-  /** How long a part takes when nothing else is on its way: measured since `#measuredAt`, and in the time before. */
+  /** The minimum round-trip time of a part: since `#measuredAt`, and in the period before. */
   #shortestMs = Number.POSITIVE_INFINITY
   #formerMs = Number.POSITIVE_INFINITY
   #measuredAt = Number.NEGATIVE_INFINITY
@@ -41,7 +41,7 @@ export class SendWindow {
     this.#sentBytes += bytes
   }
 
-  /** The peer has read the oldest part. */
+  /** The peer has acknowledged the oldest part. */
   handleTaken(now: number): void {
     const part = this.#sent.shift()
     if (part === undefined) return
@@ -50,7 +50,7 @@ export class SendWindow {
     if (now - this.#measuredAt > MEMORY_MS) this.#measureAgain(now)
     this.#shortestMs = Math.min(this.#shortestMs, now - at)
     const shortestMs = Math.min(this.#shortestMs, this.#formerMs)
-    // The rest of the window is what the network can carry at once.
+    // Estimates the queued bytes. The rest of the window is the bandwidth-delay product.
     const waitingBytes = this.#window * (1 - (shortestMs + NOISE_MS) / (now - at || 1))
     if (waitingBytes < WAITING_MIN) this.#window = Math.min(BYTES_MAX, this.#window + bytes * STEP)
     else if (waitingBytes > WAITING_MAX) {
@@ -58,7 +58,7 @@ export class SendWindow {
     }
   }
 
-  /** Our own parts lengthen the times, so only one is on its way at first. */
+  /** Restarts with a window of one part, because our own queued parts inflate the round-trip time. */
   #measureAgain(now: number): void {
     this.#formerMs = this.#shortestMs
     this.#shortestMs = Number.POSITIVE_INFINITY

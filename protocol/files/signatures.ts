@@ -13,7 +13,7 @@ export const DIGEST_DIGITS = 32
 export const INSTALLED_TERMS: string = '0'.repeat(DIGEST_DIGITS)
 const SIGNERS_MAX = 64
 const FROM_LENGTH_MAX = 100
-/** Half of all numbers stay free above this one. */
+/** Leaves half of the safe integers as headroom for `at`: see isWithinReach(). */
 const AT_FREE = 2 ** 52
 
 /** Shows that a device has signed a version of an offer with a certain name. */
@@ -21,7 +21,7 @@ export interface Proof {
   /** The id of the device. */
   readonly signer: string
   readonly signature: string
-  /** Of the version. */
+  /** The id of the version. */
   readonly id: string
   readonly at: number
   /** The digest of contentOf(). */
@@ -30,7 +30,7 @@ export interface Proof {
   readonly terms: string
 }
 
-/** A proof with the facts that change while a version is offered, as they were signed. */
+/** A proof with the signed values of the metadata that can change while a version is offered. */
 export interface SignedFacts extends Proof {
   readonly from: string
   readonly replaces: Lineage
@@ -50,7 +50,7 @@ export interface Content extends Size {
   readonly plain?: Size | undefined
 }
 
-/** @returns undefined if the value is no proof (signatures.md 2.1). */
+/** @returns undefined if the value is not a well-formed proof (signatures.md 2.1). */
 export function readProof(value: unknown): Proof | undefined {
   const { signer, signature, id, at, content, terms }: Record<string, unknown> = Object(value)
   const isRight =
@@ -65,7 +65,7 @@ export function readProof(value: unknown): Proof | undefined {
   return isRight ? { signer, signature, id, at, content, terms } : undefined
 }
 
-/** @returns undefined if the value is no field `signed` (signatures.md 2.1). */
+/** @returns undefined if the value is not a well-formed `signed` field (signatures.md 2.1). */
 export function readSigned(value: unknown): SignedFacts | undefined {
   const given: Partial<Record<keyof SignedFacts, unknown>> = Object(value)
   const [proof, replaces, { from }] = [readProof(value), readLineage(given.replaces), given]
@@ -94,7 +94,7 @@ export function contentOf(version: Content): Uint8Array {
   return utf8(JSON.stringify([listOf(version), version.plain ? listOf(version.plain) : null]))
 }
 
-/** The bytes that say where and when a version is installed. */
+/** The bytes that describe the terms of an offer: its group, publisher, lineage and release. */
 export function termsOf(
   group: string,
   { from, replaces, stage, reason }: Omit<SignedFacts, keyof Proof>,
@@ -128,7 +128,7 @@ export function withProof(proofs: readonly Proof[], taken: Proof | undefined): r
   return [...proofs.filter(({ signer }) => signer !== proof.signer), proof].slice(-SIGNERS_MAX)
 }
 
-/** The proof that a new version has to exceed (signatures.md 3.1). */
+/** The proof whose `at` a new version has to exceed (signatures.md 3.1). */
 export function floorOf(
   proofs: readonly Proof[],
   isAllowed: (proof: Proof) => boolean,
@@ -137,8 +137,9 @@ export function floorOf(
 }
 
 /**
- * Whether a publisher may go above the `at` of another device. A thief could otherwise lead it to the last number, which nobody can
- * exceed after the revocation. The limit grows, so that two publishers can take turns above it (signatures.md 3.2).
+ * Whether a publisher may exceed the `at` of another device. Without a limit, a stolen device could drive `at` to the largest safe
+ * integer, which no version could exceed after the revocation. The limit grows with the clock, so that two publishers can still
+ * replace each other's versions above AT_FREE (signatures.md 3.2).
  */
 export function isWithinReach(at: number, wallMs: number): boolean {
   return at <= AT_FREE + Math.max(0, wallMs)

@@ -65,7 +65,7 @@ export function editionOf(
   return known.editions.complete(key, { ...version, plain: id === undefined ? undefined : { id } })
 }
 
-/** Whether a stored version is unsigned in an enforced list, or its signer has lost the right. It then orders no other version. */
+/** Whether a stored version is unsigned under an enforced device list, or its signer has lost the right. Ordering then ignores it. */
 export function hasLapsed(
   known: Knowledge,
   { key, name, from }: UpdateState,
@@ -77,7 +77,7 @@ export function hasLapsed(
   )
 }
 
-/** The `at` that a new version has to exceed in an enforced list. Undefined in other networks. */
+/** The `at` that a new version has to exceed if the device list is enforced. Undefined in other networks. */
 export function floorAt(
   { signatures }: Knowledge,
   { name, proofs }: UpdateState,
@@ -129,7 +129,7 @@ export function choose(
   const isNamed = current !== undefined && value.at <= (namedAt(current, value) ?? -1)
   if (valid !== current && isNamed && !hasPublisher) return { verdict: 'outdated' }
   const others: Edition[] = [
-    // No publisher has to name a version that only this machine has.
+    // A locally installed version need not be in the lineage, because only this machine has it.
     ...(valid && !valid.isLocal ? [valid] : []),
     ...known.admitted(key).filter(({ at }) => at > floor),
   ]
@@ -137,7 +137,7 @@ export function choose(
   return rival === undefined ? { verdict: 'take' } : { verdict: 'conflict', rival }
 }
 
-/** While its publisher is here, a release comes in turns, also in the last stage. */
+/** While its publisher is connected, a machine waits for its turn, even if the release is `open`. */
 function hasTurn(known: Knowledge, key: string, said: OfferValue): boolean {
   const { release } = known.editions.complete(key, said)
   if (release === undefined) return true
@@ -149,8 +149,8 @@ function hasTurn(known: Knowledge, key: string, said: OfferValue): boolean {
 }
 
 /**
- * An earlier Lyre cannot name what it replaces, so its presence has to do. If it has only answered our version with the next `at`,
- * its user has forgotten to end it, and does not want to go back.
+ * A publisher with an earlier Lyre sends no lineage, so it is trusted for being connected. But if it has only answered our version
+ * with the next `at`, its user has left it running by mistake, and does not want a rollback.
  */
 function isTrusted(value: OfferValue, current: Edition | undefined): boolean {
   if (value.replaces !== undefined) return false

@@ -11,7 +11,7 @@ const FAILED_MAX = 64
 
 /** A version of an offer. */
 export interface Version {
-  /** That of the offer, or `found`. */
+  /** The id of the offer, or `found` (see FOUND). */
   readonly id: string
   /** The id under which earlier versions of Lyre pass on the plain files of this version. */
   readonly plainId?: string | undefined
@@ -36,7 +36,7 @@ export function localVersionOf(
   { current, failed }: UpdateState,
   { id, plain }: Pick<OfferValue, 'id' | 'plain'>,
 ): Version {
-  // Local versions do not name each other, so that any number of them leaves room for the next deploy.
+  // Local versions stay out of each other's lineage, so that any number of them leaves room for the next deploy.
   const start = current?.isLocal ? current : { at: 0, replaces: {} }
   const had = [...(current ? [current] : []), ...failed]
     .filter((one) => !one.isLocal && idOf(one) !== undefined)
@@ -50,7 +50,7 @@ export function idOf({ id }: Version): OfferId | undefined {
   return id.length === 64 ? id : undefined
 }
 
-/** The name of the tree of a version. */
+/** The name of the release folder of a version. */
 export function nameOf({ id }: Version): string {
   return id.slice(0, 16)
 }
@@ -65,18 +65,18 @@ export const FOUND: Version = { id: 'found', at: 0 }
 
 /** A switch of versions that is not over. */
 export interface Pending {
-  /** `trial`: the version is visible. `return`: it has failed, and the current one is visible again. */
+  /** `trial`: the version is visible. `return`: a rollback, because it has failed. The current one is visible again. */
   readonly kind: 'trial' | 'return'
   readonly version: Version
   /** How often the trial has begun. */
   readonly attempts: number
   /** What moves along with the switch: our copies of what the publisher could not offer, and shipped databases that are in use. */
   readonly leftOut: readonly string[]
-  /** The data paths of the version, if its release takes some back. */
+  /** The data paths of the version, if its release withdraws some (`notData`). */
   readonly data?: readonly string[] | undefined
   /** The options with which the switch began. Only an updater that has them may end it. */
   readonly needs?: readonly ('trial' | 'check')[] | undefined
-  /** Set for a return from a version that could not become visible. It has not failed. */
+  /** Set for a rollback from a version that could not become visible. It does not count as failed. */
   readonly isUntried?: true | undefined
 }
 
@@ -94,13 +94,13 @@ export interface UpdateState {
   readonly offered?: Version | undefined
   /** The paths that releases have named as data, and that all versions share. A folder may end with `/`. */
   readonly data?: readonly string[] | undefined
-  /** Paths that are no longer data, until their content has been put aside. */
+  /** Paths that are no longer data, until their content has been moved to a backup. */
   readonly retired?: readonly string[] | undefined
   /** The local entries from before the first release. They move to each version that becomes visible and does not ship them. */
   readonly carried?: readonly string[] | undefined
-  /** Set if peers have named the release of the current version, until its local entries are listed in `carried`. */
+  /** Set if the node has learnt the current version's release from peers, until its local entries are listed in `carried`. */
   readonly inherits?: true | undefined
-  /** Set from before missing files come back until the version has been started and checked with them. */
+  /** Set before missing files are restored, and cleared when the version has been started and checked with them. */
   readonly needsStart?: true | undefined
   /** The highest proof of each device whose versions have run here. */
   readonly proofs?: readonly Proof[] | undefined

@@ -14,7 +14,7 @@ import {
 import { idOf, type Pending, type UpdateState, type Version, versionOf } from './update-state.ts'
 
 const WAIT_MS = 500
-/** A publisher that has just met this machine names its version within this time. If it takes longer, the update follows later. */
+/** How long to wait for a new publisher to add this machine's version to its lineage. If it takes longer, the update follows later. */
 const NAMING_MS = 10_000
 const RETRY_MS_MIN = 30_000
 const RETRY_MS_MAX = 3_600_000
@@ -38,7 +38,7 @@ export type Step<Offer> =
 
 type Steps<Offer, Result = void> = Generator<Step<Offer>, Result, void>
 
-/** What the machine asks its caller, and tells it. No call waits. */
+/** The queries and callbacks of the state machine. All are synchronous. */
 export interface UpdateContext<Offer> {
   readonly known: Knowledge
   /** Whether the user lets other publishers replace the folder. */
@@ -50,7 +50,7 @@ export interface UpdateContext<Offer> {
   hasPeers(offer: Offer): boolean
   /** Whether its manifest names files that are still being written. */
   isUnfinished(offer: Offer): boolean
-  /** A deploy expects an answer to the release with this mark. */
+  /** A deploy expects an answer to the release with this id (`mark`). */
   onRelease(mark: string): void
   /** There may be steps to take. */
   onDue(): void
@@ -61,7 +61,7 @@ export class UpdateMachine<Offer> {
   readonly #context: UpdateContext<Offer>
   /** The latest offer, until it is done or has failed its trial. */
   #wanted: Offer | undefined
-  /** Why that is not taken for now. News of peers can change this. */
+  /** Why `#wanted` is not taken for now. Updates from peers can change this. */
   #doubt: Verdict | undefined
   /** The highest `at` of the offers that were installed or have failed since the start. */
   #handledAt = -1
@@ -92,7 +92,7 @@ export class UpdateMachine<Offer> {
     return this.#isDue
   }
 
-  /** The program has accepted an offer. Without one, the machine looks at its state and at the last offer again. */
+  /** The program has accepted an offer. Without an argument, the machine checks its state and the last offer again. */
   handleOffer(offer: Offer | undefined = this.#wanted): void {
     if (offer !== undefined && this.#prefersWanted(offer)) return
     this.#wanted = offer
@@ -102,7 +102,7 @@ export class UpdateMachine<Offer> {
     this.#wake()
   }
 
-  /** Whether news about the offers with this key concern the folder. */
+  /** Whether changes of the offers with this key concern the folder. */
   follows(key: string): boolean {
     const { state, describe } = this.#context
     return key === state().key || key === (this.#wanted && describe(this.#wanted).key)
@@ -115,13 +115,13 @@ export class UpdateMachine<Offer> {
       if (!this.#context.hasPeers(wanted) && !this.#hasPublisher(wanted)) return
       if (this.choose(wanted).verdict !== this.#doubt) this.handleOffer()
     }
-    // A retry has its own time.
+    // During a backoff, leave the next round to the retry timer.
     if (this.#retryMs === RETRY_MS_MIN && this.#news() !== undefined) this.#wake()
   }
 
   /** The list of devices has changed. */
   handleList(): void {
-    // A version whose signer has lost its right says nothing about later ones.
+    // Reset it, because a version whose signer has lost its right must not block later ones.
     this.#handledAt = -1
     this.handleHolders()
     this.#wake()
@@ -170,7 +170,7 @@ export class UpdateMachine<Offer> {
     const { state } = this.#context
     const offer = this.#doubt === undefined ? this.#wanted : undefined
     if (state().pending === undefined) yield { kind: 'show' }
-    // A machine that only serves its version may have an SD card that cannot be written.
+    // Skip `open` if there is nothing to write: a machine that only serves its version may have a read-only SD card.
     if ((offer ?? state().pending ?? this.#news()) !== undefined) {
       yield { kind: 'open', offer }
       const { pending } = state()
@@ -188,7 +188,7 @@ export class UpdateMachine<Offer> {
     if (this.#taken !== this.#wanted) return
     this.#doubt = doubt
     if (doubt === undefined) this.#wanted = undefined
-    // News may have come during the round.
+    // The holders may have changed during the round.
     else this.handleHolders()
   }
 
@@ -214,7 +214,7 @@ export class UpdateMachine<Offer> {
     return undefined
   }
 
-  /** A publisher that is here soon gives this machine its turn, or names its version (updater.md 2.2). */
+  /** Waits for a connected publisher to give this machine its turn, or to add the machine's version to its lineage (updater.md 2.2). */
   *#awaitPublisher(offer: Offer): Steps<Offer, Choice> {
     for (let waitedMs = 0; ; waitedMs += WAIT_MS) {
       const choice = this.choose(offer)
@@ -252,13 +252,13 @@ export class UpdateMachine<Offer> {
     const { state, describe, isUnfinished } = this.#context
     if (isUnfinished(offer)) return 'unfinished'
     const { current } = state()
-    // Peers cannot pass on less than a publisher with an earlier Lyre offers.
+    // If the current version is plain itself, its publisher runs an earlier Lyre, so a plain offer from peers lacks nothing.
     const hasPlain = current !== undefined && idOf(current) !== undefined && !current.plainId
     const isWhole = hasPlain || describe(offer).value.plain !== undefined
     return isWhole || this.#hasPublisher(offer) ? undefined : 'plain'
   }
 
-  /** What peers have said, and the state lacks. A folder without a version has nothing to remember. */
+  /** The metadata from peers that the stored state lacks. A folder without a version has nothing to store. */
   #news(): Pick<UpdateState, 'current' | 'offered'> | undefined {
     const { key, current, offered: stored } = this.#context.state()
     if (current === undefined) return undefined
@@ -298,7 +298,7 @@ export class UpdateMachine<Offer> {
     this.#context.onDue()
   }
 
-  /** With all that peers have said about it since it was offered. */
+  /** The offer, with all metadata that peers have announced since it was made. */
   #valueOf(offer: Offer): Candidate['value'] {
     const { key, value } = this.#context.describe(offer)
     return this.#context.known.editions.complete(key, value)

@@ -1,6 +1,6 @@
-// The pieces that a node still has to request. Adding, removing and drawing one take the same time for any number of pieces.
+// The pieces that a node still has to request. Adding, removing and picking a random one take constant time.
 
-/** Pieces from 0 on, in an order that changes. */
+/** An unordered set of piece numbers, with access by index. */
 export class WantedPieces {
   readonly #pieces: Uint32Array
   /** Where each piece is in #pieces, plus 1. 0: it is not wanted. */
@@ -19,7 +19,7 @@ export class WantedPieces {
     return this.#size
   }
 
-  /** The piece at a place from 0 to size - 1. */
+  /** The piece at an index from 0 to size - 1. */
   at(place: number): number {
     return this.#pieces[place] as number
   }
@@ -41,7 +41,7 @@ export class WantedPieces {
     this.#places[piece] = 0
   }
 
-  /** A place from 0 to size - 1, by xorshift. */
+  /** A random index from 0 to size - 1, by xorshift. */
   draw(): number {
     this.#random ^= this.#random << 13
     this.#random ^= this.#random >>> 17

@@ -1,4 +1,4 @@
-// The folder into which a version is fetched, and the order of the steps: look, record, write, name, delete, sync. The parts in
+// The folder into which a version is fetched, and the order of the steps: scan, record, write, rename, delete, fsync. The parts in
 // target/ do them.
 
 import type { Manifest, OfferId, SeriesId } from '../../../protocol/files/files.ts'
@@ -36,10 +36,10 @@ export interface DestinationOptions {
   readonly id: OfferId
   /** When the version was published. */
   readonly at: number
-  /** Of the offer. A node with a device key records it, and the proof of the version. */
+  /** The name of the offer. A node with a device key records it together with the proof of the version. */
   readonly name?: string | undefined
   readonly proof?: Proof | undefined
-  /** Whether it continues what offers of that name have written in other series. */
+  /** Whether this fetch takes over the entries that offers of that name have written in other series. */
   readonly inherits?: boolean | undefined
   /** Throws unless this version may replace the one that the folder has. */
   readonly checkOrder: (record: WriteRecord) => void
@@ -48,9 +48,9 @@ export interface DestinationOptions {
   readonly overwrite: boolean
   /** Whether entries of earlier versions are removed. */
   readonly delete: boolean
-  /** With it, the folder gets neither a record nor a list of pieces. */
+  /** Keeps the write record in memory, so the folder gets neither a record file nor a list of pieces. */
   readonly memory?: RecordMemory | undefined
-  /** The series after which drafts are named. Default: `series`. */
+  /** The series in the names of the temporary files (drafts). Default: `series`. */
   readonly draftSeries?: SeriesId
   readonly signal: AbortSignal
   readonly insist: Insist
@@ -72,7 +72,7 @@ export class Destination {
   readonly #offered: ReadonlySet<string>
   /** The files as in the manifest, then folders and links. Empty before check() and after close(). */
   #wanted: EntryState[] = []
-  /** What has the names of the version here, and in the earlier version. Free names are absent. */
+  /** The entries that already exist under the version's names, in this folder and in the earlier version. Unused names are absent. */
   readonly #here = new Map<string, Finding>()
   readonly #earlier = new Map<string, Finding>()
   #foundBytes = 0
@@ -153,7 +153,7 @@ export class Destination {
       }
       survey.record.expect(wanted)
     }
-    // Our copies of what is left out move here with the switch, and a later version has to be able to replace them.
+    // Our copies of entries that the publisher left out move here with the switch, and a later version must be able to replace them.
     const leftOut = new Set(manifest.leftOut.map(({ name }) => name))
     for (const name of like?.record.names() ?? []) {
       if (like !== undefined && isWithin(name, leftOut)) survey.record.adopt(like.record, name)
@@ -260,7 +260,7 @@ export class Destination {
     return this.#wanted.filter((one) => (kind ?? one.kind) === one.kind && !failures.has(one.name))
   }
 
-  /** Whether neither this folder nor the earlier version has the content of a file. */
+  /** Whether a file has to be fetched, because neither this folder nor the earlier version has its content. */
   #isNeeded(name: string): boolean {
     return this.#here.get(name)?.verdict !== 'same' && this.#earlier.get(name)?.verdict !== 'same'
   }
@@ -286,7 +286,7 @@ export class Destination {
         this.#handleFound(bytes)
       }
       const found = await survey.judge(wanted, { overwrite, onRead }).catch((error: unknown) => {
-        // The entry fails when it is written, unless its folder can be opened until then.
+        // Treat the name as unused: writing the entry will fail, unless its folder has become accessible by then.
         if (signal.aborted || !concernsEntry(error)) throw error
         return FREE
       })
@@ -307,7 +307,7 @@ export class Destination {
     for (const { name, reason } of twins) this.#site.failures.add(name, reason)
   }
 
-  /** Takes as much of a file as is on this disk. */
+  /** Reuses as much of a file as is already on this disk. */
   async #prepare(file: WantedFile, isSettled: boolean): Promise<void> {
     const { survey, like } = this.#site
     const { index, wanted, found } = file

@@ -1,4 +1,4 @@
-// The errors that only files have.
+// The error classes of `lyre/files`.
 
 import type { FailedEntry } from '../../../protocol/files/fleet.ts'
 import { LyreError, UsageError } from '../kit.ts'

@@ -3,7 +3,7 @@
 import type { FileStore } from './store.ts'
 
 const NEGATION = /^!/
-/** What a shell or a list would have taken away. */
+/** Matches a leading quote or space, or an unescaped comma: probably shell or list syntax that has ended up in the pattern. */
 const LITERAL = /^[\s'"]|(?<!\\),/
 
 /** Why a pattern may not match what its user meant. */
@@ -53,7 +53,7 @@ export async function relativeTo(
   return `${negation}/${rest || name}${body.endsWith('/') ? '/' : ''}`
 }
 
-/** The first steps of a pattern, if they lead to a folder by another way, such as through a link. */
+/** The leading path segments of a pattern, if they resolve to `folder` by another route, such as a symlink. */
 async function stepsTo(
   store: FileStore,
   folder: string,

@@ -1,4 +1,4 @@
-// A fetch into a folder. It is also a holding from its beginning, so that others get the pieces that are here.
+// A fetch into a folder. It is a Holding from the start, so that peers can download the pieces that have already arrived.
 
 import { isNewer, type OfferId, type OfferValue } from '../../../protocol/files/files.ts'
 import type { PieceSet } from '../../../protocol/files/piece-set.ts'
@@ -12,7 +12,7 @@ import { isFull } from './target/failures.ts'
 
 /** How long to wait before a full disk is tried again. */
 const FULL_MS = 5_000
-/** How often a node says at most how many pieces it has. */
+/** The shortest interval at which a node announces how many pieces it has. */
 const SAY_MS = 1_000
 
 /** How far a fetch is. */
@@ -44,7 +44,7 @@ export class Fetch implements Holding {
   readonly held: PieceSet
   /** Check it before run(). */
   readonly destination: Destination
-  /** Its end also ends all waiting for the disk. */
+  /** Ending this scope also aborts all waits for disk space. */
   readonly #scope: Scope
   readonly #disk: FileStore
   readonly #hub: FilesHub
@@ -76,7 +76,7 @@ export class Fetch implements Holding {
 
   get value(): OfferValue {
     const { size, total: pieces } = this.held
-    // Publishers may leave when a node has all pieces.
+    // Report one piece less until everything is on the disk, because a publisher may leave when a node has all pieces.
     const held = this.#isOnDisk ? size : Math.min(size, Math.max(0, pieces - 1))
     return { ...this.#version, source: false, pieces, held, full: this.#stuckCount > 0 }
   }
@@ -100,7 +100,7 @@ export class Fetch implements Holding {
       await this.#scope.run(() => this.#fill(signal, onProgress))
     } catch (error) {
       this.#hub.remove(this)
-      // A wait for the disk that is given up ends with the error of the disk.
+      // An aborted wait for disk space throws the disk's error, so report the cause of the abort instead.
       if (!isFull(error)) throw error
       throw signal.aborted ? signal.reason : (this.#ending() ?? error)
     } finally {
@@ -115,7 +115,7 @@ export class Fetch implements Holding {
     const scope = this.#scope
     const { pieces } = this.destination
     const saying = scope.alarm(() => this.#hub.say(this))
-    // Each piece is reported, so they are counted only when they change.
+    // Progress is reported for each piece, so the holders are counted again only when they change.
     let holders = 0
     const countHolders = () => {
       holders = this.#hub.holders(this.key, this.id).length
@@ -154,12 +154,12 @@ export class Fetch implements Holding {
     await this.#hub.fetch(this.key, version, { ...what, hash: this.#disk.hash, write, cancel })
     await this.destination.end()
     this.#isOnDisk = true
-    // The program may stop its node now, and the publisher wants to know.
+    // Announce completion at once, because the program may stop its node now.
     this.#hub.say(this)
     this.#hub.trim()
   }
 
-  /** Repeats an act until the disk has room for it. */
+  /** Retries `act` while the disk is full. */
   async #insist(act: () => Promise<unknown>): Promise<void> {
     for (;;) {
       try {

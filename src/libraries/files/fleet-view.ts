@@ -54,7 +54,7 @@ export interface FleetFailure {
 
 /** The version that a publisher offers now. */
 export interface Published {
-  /** Of the live value. */
+  /** The key of the offer's live value. */
   readonly key: string
   readonly id: OfferId
   readonly name: string
@@ -68,9 +68,9 @@ type Transferred = Pick<FleetMember, 'progress' | 'isDiskFull' | 'lacks'>
 interface MemberRecord {
   readonly peer: Peer
   status: FleetStatus
-  /** Whether the peer has said the status itself. That of an earlier Lyre is derived from its offer and its messages. */
+  /** Whether the peer has sent the status itself. For an earlier Lyre, it is derived from the peer's offer and messages. */
   isOwnStatus: boolean
-  /** Of the version in `status`. */
+  /** The transfer progress of the version in `status`. */
   transferred: Transferred
 }
 
@@ -80,7 +80,7 @@ const NOTHING: Transferred = { progress: 0, isDiskFull: false, lacks: [] }
 export class FleetView {
   readonly #hub: FilesHub
   readonly #published: () => Published | undefined
-  /** By uuid, the peer that has changed last at the end. */
+  /** By uuid, with the most recently changed peer last. */
   readonly #records = new RecentMap<Uuid, MemberRecord>(MEMBERS_MAX)
   /** The key and the id that the records were last compared with. */
   #seen: Pick<Published, 'key' | 'id'> | undefined
@@ -124,7 +124,7 @@ export class FleetView {
     )
   }
 
-  /** Reads all values again if there is another version. @returns that which is offered now. */
+  /** Reads all live values again if the published version has changed. @returns the version that is offered now. */
   #follow(): Published | undefined {
     const published = this.#published()
     if (published === undefined) return undefined
@@ -140,7 +140,7 @@ export class FleetView {
     }
     const speakers = new Set(knownValues(lyre, statusKey(key)).map(({ peer }) => peer.uuid))
     for (const { peer, value } of knownValues(lyre, key)) {
-      // The node before a restart has a status and no record.
+      // A peer with a status but no record is the old node of a restarted machine, so it must not be added again.
       if (speakers.has(peer.uuid) && !this.#records.has(peer.uuid)) continue
       this.#handleOffer(peer, value, published)
     }

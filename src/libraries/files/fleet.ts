@@ -1,4 +1,4 @@
-// Tells publishers how far this node is with their offers.
+// Reports this node's fetch status to the publishers of offers.
 // Spec: fleet.md.
 
 import { utf8 } from '../../../protocol/base/bytes.ts'
@@ -7,7 +7,7 @@ import { type FleetStatus, placeOf, readStatus, statusKey } from '../../../proto
 import { type Lyre, perNode, UsageError } from '../kit.ts'
 import { samplesOf } from './metrics.ts'
 
-/** Statuses are live values, and leave most of their limits to offers and to the program. */
+/** Statuses are live values. These caps leave most of a node's quota of live values to offers and to the program. */
 const STATUSES_MAX = 64
 const BYTES_MAX = 16_384
 
@@ -19,7 +19,7 @@ export interface OwnStatus extends Omit<FleetStatus, 'place'> {
 /** The statuses of a node. They are created at the first use. */
 export const fleetOf = perNode((lyre) => new OwnStatuses(lyre))
 
-/** What one node says about the offers that it fetches. */
+/** The statuses that one node publishes for the offers that it fetches. */
 export class OwnStatuses {
   readonly #lyre: Lyre
   /** By the key of the offer, the oldest first. */
@@ -38,10 +38,11 @@ export class OwnStatuses {
   }
 
   /**
-   * Says a status, also to publishers that start later. It never throws, and shortens long texts and lists.
-   * Say `fetching` before the first piece is offered: a node with all pieces and no status counts as done.
+   * Publishes a status, also to publishers that start later. It never throws, and shortens long texts and lists.
+   * Publish `fetching` before the first piece is offered: a node with all pieces and no status counts as done.
    * @param key of the offer.
-   * @param given without `has`, the node has `id` if it is done, and else what it had. `to` also stays. Undefined takes the status back.
+   * @param given `has` defaults to `id` if the state is `done`, and else to its last value. `to` defaults to its last value.
+   * Undefined withdraws the status.
    */
   say(key: string, given: OwnStatus | undefined): void {
     const former = this.#said.get(key)?.status
@@ -65,7 +66,7 @@ export class OwnStatuses {
     }
   }
 
-  /** A fetch begins to write over the version that the node has. Unless it is the same one, the folder then has a mixture. */
+  /** A fetch begins to overwrite the node's version. Clears `has` unless it is the same one, because the folder then has a mixture. */
   handleWriting(key: string): void {
     const said = this.#said.get(key)
     if (said?.status.has === undefined || said.status.has === said.status.id) return

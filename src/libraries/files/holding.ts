@@ -6,18 +6,18 @@ import type { Peer } from '../../../protocol/peers/peer-record.ts'
 
 /** A version of an offer that this node has pieces of. */
 export interface Holding {
-  /** Of the live value. */
+  /** The key of the offer's live value. */
   readonly key: string
-  /** As it is sent. Empty if the node publishes a version that only its peers have. */
+  /** The encoded manifest. Empty if the node publishes a version that only its peers have. */
   readonly manifest: Uint8Array
   readonly held: PieceSet
-  /** What the node says about it now. */
+  /** The offer as the node announces it now. */
   readonly value: OfferValue
-  /** Set if it comes from the disk, so that no handler has been called for it. */
+  /** Set if the version was already on the disk, so that no handler has been called for it. */
   readonly isKept?: boolean
-  /** Reads a piece that is held. @returns undefined if it is not what it was. */
+  /** Reads a piece that is held. @returns undefined if its content has changed. */
   read(piece: number): Promise<Uint8Array | undefined>
-  /** Takes back a result of read() that the peer has received. */
+  /** Frees a result of read() for reuse, after the peer has received it. */
   release(content: Uint8Array): void
 }
 

@@ -79,12 +79,12 @@ export class FilesHub {
   readonly #metrics: FileMetrics
   readonly #uploads: Uploads
   readonly #holdings = new Map<string, Holding>()
-  /** The lineage and the stage with which each holding was last offered. */
+  /** The lineage and the stage that were last announced for each holding. */
   readonly #saidFacts = new WeakMap<Holding, string>()
   readonly #holders = new Map<string, Map<Uuid, HolderRecord>>()
-  /** The offers that do not count, because their signer lacks a right or is unknown. */
+  /** The offers that are refused, because their signer lacks a right or is unknown. */
   readonly #refused = new Map<string, Map<Uuid, HolderRecord>>()
-  /** Each says whether this node installs an offer as an update. */
+  /** Predicates for whether this node installs an offer as an update. */
   readonly #installers = new Set<(group: string, name: string) => boolean>()
   /** The version that each transfer fetches. */
   readonly #transfers = new Map<Transfer, { readonly key: string; readonly version: OfferValue }>()
@@ -124,7 +124,7 @@ export class FilesHub {
     scope.on(lyre, 'start', () => this.reconsider())
   }
 
-  /** Says which offers need the right `update` here. Call reconsider() when that changes. @returns a function that ends this. */
+  /** Declares which offers need the right `update` here. Call reconsider() when that changes. @returns a function that undoes this. */
   addInstaller(installs: (group: string, name: string) => boolean): () => void {
     this.#installers.add(installs)
     return () => {
@@ -145,21 +145,21 @@ export class FilesHub {
     return this.signatures.refusal(key, value, this.rightFor(key, value))
   }
 
-  /** The error for a version that no longer counts. */
+  /** The error for a version that this node no longer accepts. */
   #errorOfRefusal(key: string, value: OfferValue): Error {
-    // The publisher offers it again with the key that it has in an enforced list.
+    // Once the device list is enforced, the publisher offers it again under another key.
     const hasMoved = this.signatures.presentKey(key, value.name) !== key
     if (hasMoved)
       return new OfferEndedError(`${value.name} was offered before lyre devices enforce`)
     return new UsageError(`${this.refusal(key, value)}`)
   }
 
-  /** @throws UsageError or OfferEndedError unless a version counts. */
+  /** @throws UsageError or OfferEndedError if the version is refused. */
   checkRight(key: string, value: OfferValue): void {
     if (!this.#counts(key, value)) throw this.#errorOfRefusal(key, value)
   }
 
-  /** Judges all offers again, also those of this node. */
+  /** Checks the rights for all offers again, also for those of this node. */
   reconsider(): void {
     if (!this.signatures.rights.hasDevices) return
     if (this.signatures.isEnforced) this.signatures.forgetUnsigned()
@@ -172,12 +172,12 @@ export class FilesHub {
       this.#handleNews(key)
   }
 
-  /** The offers of peers with a key that do not count. */
+  /** The refused offers of peers under this key. */
   refused(key: string): HolderRecord[] {
     return [...(this.#refused.get(key)?.values() ?? [])]
   }
 
-  /** The keys of such offers. */
+  /** The keys of all refused offers. */
   refusedKeys(): string[] {
     return [...this.#refused.keys()]
   }
@@ -206,12 +206,12 @@ export class FilesHub {
     const { key } = holding
     this.editions.learn(key, this.#signedOf(holding))
     this.#set(holding)
-    // The order of the map says which holding is the oldest.
+    // Insert it at the end, because trim() takes the order of the map as the age of the holdings.
     this.#holdings.delete(key)
     this.#holdings.set(key, holding)
   }
 
-  /** Ends serving the oldest fetched offers if there are too many. */
+  /** Stops serving the oldest fetched offers if there are too many. */
   trim(): void {
     const fetched = [...this.#holdings.values()].filter(
       ({ held, value, isKept }) => held.isComplete && !value.source && !isKept,
@@ -220,13 +220,13 @@ export class FilesHub {
     for (const holding of fetched.slice(0, -countMax)) this.remove(holding)
   }
 
-  /** Tells peers what a holding has. */
+  /** Announces the state of a holding to peers, in its live value. */
   say(holding: Holding): void {
     if (!this.has(holding)) return
     try {
       this.#set(holding)
     } catch (error) {
-      // All live values together have a limit, and this one has grown by a digit. The peers keep the last number.
+      // This value has grown by a digit and exceeds the total size limit of live values. Peers keep the last piece count.
       if (!(error instanceof UsageError)) throw error
     }
   }
@@ -288,7 +288,7 @@ export class FilesHub {
     return newestOf([this.newest(key) ?? [], this.own(key) ?? []].flat())
   }
 
-  /** The peers that have a version, or a part of it. Earlier versions of Lyre have the id of its plain version. */
+  /** The peers that have a version, or a part of it. Peers with an earlier Lyre announce the id of its plain version. */
   holders(key: string, id: OfferId): HolderRecord[] {
     const all = [...(this.#holders.get(key)?.values() ?? [])]
     const own = this.own(key)
@@ -313,7 +313,7 @@ export class FilesHub {
     return [...this.#holders.keys()]
   }
 
-  /** Calls back when the holders of an offer change. @returns a function that ends this. */
+  /** Calls back when the holders of an offer change. @returns a function that unsubscribes. */
   watch(callback: (key: string) => void): () => void {
     this.#watchers.add(callback)
     return () => this.#watchers.delete(callback)
@@ -407,7 +407,7 @@ export class FilesHub {
 
   #handleValue(peer: Peer, key: string, value: unknown): void {
     const machine = this.machines.handleValue(peer, key, value)
-    // Any member can claim a failure, so in an enforced list only the publisher stops a release.
+    // Any member can claim a failure, so with an enforced device list only the publisher stops a release.
     const stop = this.signatures.isEnforced ? undefined : machine?.value.stop
     if (stop !== undefined) this.editions.stop(stop)
     if (machine !== undefined) this.#handleNews(machine.offerKey)
@@ -443,13 +443,13 @@ export class FilesHub {
     return signed === undefined ? value : { ...value, signed }
   }
 
-  /** What this node says about a holding. Undefined if the version may not spread. */
+  /** The offer that this node announces for a holding. Undefined if the version is refused, and so must not be passed on. */
   #offerOf(holding: Holding): OfferValue | undefined {
     const value = this.editions.complete(holding.key, this.#signedOf(holding))
     return this.#counts(holding.key, value) ? value : undefined
   }
 
-  /** Repeats what peers have said about the version that this node has, so that it outlives them. */
+  /** Announces the metadata that peers have added to this node's version, so that it survives their exit. Then notifies watchers. */
   #handleNews(key: string): void {
     const holding = this.#holdings.get(key)
     if (holding !== undefined && this.#factsOf(holding) !== this.#saidFacts.get(holding))
@@ -469,7 +469,7 @@ export class FilesHub {
     return JSON.stringify([at, replaces, release, signed?.signature])
   }
 
-  /** The former version ends, also if somebody still has it: the user wants the latest. */
+  /** Fails a transfer whose version is refused or superseded, even if a peer still has it: the user wants the latest. */
   #checkVersion(transfer: Transfer): void {
     const wanted = this.#transfers.get(transfer)
     if (wanted !== undefined && !this.#counts(wanted.key, wanted.version)) {
@@ -495,7 +495,7 @@ export class FilesHub {
     transfer.handleHolder(uuid, hasIt ? value.held : undefined)
   }
 
-  /** What a peer calls the version of a transfer. A holder of the plain version has the first pieces, but another manifest. */
+  /** The id under which a peer has the version of a transfer. A holder of the plain version has the first pieces, but another manifest. */
   #idAt(transfer: Transfer, uuid: Uuid): OfferId {
     const wanted = this.#transfers.get(transfer)
     if (wanted === undefined || transfer.isManifest) return transfer.id
@@ -526,7 +526,7 @@ export class FilesHub {
       if (holding !== undefined) this.problems.handleProblem(uuid, holding, message.problem)
     } else if (message.type === 'ask') {
       const bits = this.#find(uuid, id)?.held.bits
-      // It changes while more pieces arrive, and the message may have to wait.
+      // Copy the bitfield, because it changes as pieces arrive, and the message may wait in a queue.
       if (bits !== undefined) this.#outbox.send(uuid, { type: 'pieces', id, bits: bits.slice() })
     } else {
       if (message.type === 'part') {
@@ -541,7 +541,7 @@ export class FilesHub {
     }
   }
 
-  /** The holding with this id that a peer may have, because it is in the group. */
+  /** The holding with this id, if the peer is in its group and so may fetch it. */
   #find(uuid: Uuid, id: OfferId): Holding | undefined {
     const peer = this.lyre.peer(uuid)
     for (const [key, holding] of this.#holdings) {
@@ -553,7 +553,7 @@ export class FilesHub {
     return undefined
   }
 
-  /** Sends the largest message to nobody, which checks the limits of the node. */
+  /** Checks the node's message size limit with a dummy send of the largest message, which reaches no peer. */
   #check(): void {
     const content = new Uint8Array(PART_BYTES)
     const place = { id: '0'.repeat(64), piece: 0, offset: 0, size: 0 }

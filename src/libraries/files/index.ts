@@ -237,14 +237,14 @@ export async function signVersion(
   return await signFolder(storeOf(lyre), lyre, order)
 }
 
-/** A node on a host without a disk, and a wrapper of a node that passes none on, use the disk of this machine. */
+/** Falls back to this machine's disk if the node's host has none, or if a wrapper of the node does not forward `disk`. */
 function storeOf(lyre: Lyre): FileStore {
   const host = hostOf(lyre)
   const disk: Disk | undefined = host && host.disk === undefined ? undefined : lyre.disk
   return createStore(disk ?? systemHost.disk, sha256)
 }
 
-/** Undefined for a wrapper of a node that does not pass it on. */
+/** Undefined for a wrapper of a node that does not forward `host`. */
 function hostOf(lyre: Lyre): Host | undefined {
   return lyre.host
 }

@@ -1,4 +1,4 @@
-// What peers that update all or nothing say about their folders.
+// Tracks the folder states that machines announce. A machine is a peer that updates a folder atomically, with updates().
 // Spec: releases.md.
 
 import { offerKey } from '../../../protocol/files/files.ts'
@@ -13,9 +13,9 @@ import type { Peer } from '../../../protocol/peers/peer-record.ts'
 /** One folder of a peer. */
 export interface MachineRecord {
   readonly peer: Peer
-  /** Of its live value. It is the same after a restart. */
+  /** The key of its live value. It is the same after a restart. */
   readonly key: string
-  /** Of the offer that it follows. */
+  /** The key of the offer that it follows. */
   readonly offerKey: string
   readonly group: string
   readonly value: MachineValue
@@ -25,7 +25,7 @@ export interface MachineRecord {
 export class Machines {
   readonly #records = new Map<string, MachineRecord>()
 
-  /** @returns the record that the value has made or removed, if it is that of a machine. */
+  /** @returns the record that was set or removed, or undefined if the live value is not that of a machine. */
   handleValue(peer: Peer, key: string, said: unknown): MachineRecord | undefined {
     const group = groupOfMachine(key)
     if (group === undefined) return undefined

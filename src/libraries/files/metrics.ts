@@ -5,7 +5,7 @@ import type { Holding } from './holding.ts'
 
 /** The counts of one node. */
 export class FileMetrics {
-  /** Of pieces and manifests. */
+  /** The bytes of pieces and manifests that were received and sent. */
   readonly bytes = { in: 0, out: 0 }
   damagedCount = 0
 

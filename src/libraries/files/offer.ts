@@ -46,12 +46,12 @@ const BYTES_MAX = 17_179_869_184
 export interface FetchOptions {
   /** The folder for the files. It is created if needed. */
   readonly to: string
-  /** Gives up. What is there stays, and the next fetch into the same folder goes on from it. */
+  /** Aborts the fetch. Fetched data stays, and the next fetch into the same folder resumes from it. */
   readonly signal?: AbortSignal | undefined
   readonly onProgress?: ((progress: FetchProgress) => void) | undefined
   /** Whether files with the same name and other content are replaced. Default: false. */
   readonly overwrite?: boolean | undefined
-  /** The most that the offer may take, checked before anything is written. Default: 16 GiB. */
+  /** The largest allowed size of the offer, checked before anything is written. Default: 16 GiB. */
   readonly bytesMax?: number | undefined
   /** Whether entries of earlier versions are removed if this one lacks them and the user has not changed them. Default: false. */
   readonly delete?: boolean | undefined
@@ -72,7 +72,7 @@ const FETCH_OPTIONS: OptionNames<FetchOptions> = {
   memory: true,
 }
 
-/** Anything that sizes can be compared with passes, such as Infinity or the digits of a variable. @throws UsageError */
+/** Accepts anything that compares as a number from 0, such as Infinity or a numeric string. @throws UsageError */
 export function checkBytesMax(bytesMax = BYTES_MAX): void {
   if (bytesMax >= 0) return
   throw new UsageError(`bytesMax has to be a number from 0, not ${shown(bytesMax, 'number')}`)
@@ -87,7 +87,7 @@ export interface ReadFileOptions {
 
 /** Where and how to fetch a version that gets a folder of its own. */
 export interface VersionOptions extends FetchOptions {
-  /** A folder with an earlier version, which is not changed. Content and the modes of the user come from there. */
+  /** A folder with an earlier version, which is not changed. Its content is reused, and so are the file modes that the user has set. */
   readonly like?: string | undefined
   /** The series after which Lyre's own files in both folders are named. Default: that of the offer. */
   readonly series?: string | undefined
@@ -97,12 +97,12 @@ export interface VersionOptions extends FetchOptions {
 export interface OfferInternals {
   readonly key: string
   readonly version: OfferValue
-  /** Adds to `version` what peers have said about it since it was offered. */
+  /** Adds to `version` the metadata that peers have announced since it was offered. */
   renew(): OfferInternals
   manifest(signal: AbortSignal | undefined): Promise<Manifest>
-  /** The same as it is sent. */
+  /** The manifest in its wire encoding. */
   encodedManifest(signal: AbortSignal | undefined): Promise<Uint8Array>
-  /** Gives it the manifest from the disk, so that no peer has to send it. */
+  /** Supplies the manifest from the disk, so that no peer has to send it. */
   setManifest(encoded: Uint8Array): void
   /** Like fetch() of the offer, but the fleet is not told that this node is done. */
   fetch(options: VersionOptions): Promise<FetchedFile[]>
@@ -296,7 +296,7 @@ export class Offer {
     })
   }
 
-  /** Ends serving what fetch() has written. */
+  /** Stops serving the files that fetch() has written. */
   close(): void {
     if (this.#fetched !== undefined) this.#hub.remove(this.#fetched)
   }
@@ -326,7 +326,7 @@ export class Offer {
       folder,
       like: options.like,
       series: options.series ?? seriesOf(this.#key),
-      // It numbers the pieces alike, and earlier versions of Lyre know only that id.
+      // Prefer the plain id: both versions number their pieces alike, and earlier versions of Lyre know only that id.
       id: this.#version.plain?.id ?? this.id,
       at: this.#version.at,
       ...(isInPlace && rights.hasDevices && { name: this.name, proof: this.#version.signed }),
@@ -367,7 +367,7 @@ export class Offer {
     return decoded.files.map(({ bytes }, index) => ({ path: paths[index] ?? '', bytes }))
   }
 
-  /** A peer that was switched off may come back with an old version. */
+  /** Prevents an accidental downgrade: a peer that was switched off may come back with an old version. */
   #checkOrder({ to, overwrite }: FetchOptions, { latest, proofs }: WriteRecord): void {
     const { signatures } = this.#hub
     const { isEnforced } = signatures
@@ -420,7 +420,7 @@ export class Offer {
     const { lyre } = this.#hub
     if (lyre.state === 'stopped') throw new TimeoutError('this node is not started')
     checkSignal(signal)?.throwIfAborted()
-    // It goes on during the hooks of beforeStop(), and stop() does not wait for it.
+    // The operation continues during the beforeStop() hooks, and stop() does not wait for it.
     const scope = Scope.overRestarts(lyre, signal)
     scope.on(lyre, 'stop', () => {
       scope.end(new TimeoutError('this node stopped before all files were here'))

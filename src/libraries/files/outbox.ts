@@ -23,7 +23,7 @@ export class FileOutbox {
     this.#channel.send(uuid, encodeFilesMessage(message))
   }
 
-  /** Sends soon, with the messages that follow. The peer has to know bundles. */
+  /** Defers the message, to batch it with those that follow. The peer has to support bundles. */
   bundle(uuid: Uuid, message: BundledMessage): void {
     if (this.#bundles.get(uuid)?.add(message)) return
     this.#flush(uuid)

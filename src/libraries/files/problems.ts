@@ -1,4 +1,4 @@
-// Tells the users of both sides why files do not arrive.
+// Classifies and explains fetch errors, for the publisher and for the receiver.
 // Spec: files.md.
 
 import { WireError } from '../../../protocol/base/errors.ts'
@@ -6,7 +6,7 @@ import type { FilesProblem } from '../../../protocol/files/files.ts'
 import { UsageError } from '../kit.ts'
 import { IncompleteFetchError, TooLargeError } from './errors.ts'
 
-/** Why a fetch failed, for the publisher. Paths of the receiver stay with the receiver. */
+/** Why a fetch failed, as a code for the publisher. It reveals no paths of the receiver. */
 export function problemOf(error: unknown): FilesProblem {
   if (error instanceof TooLargeError) return 'too-large'
   if (error instanceof IncompleteFetchError && error.cause) return problemOf(error.cause)

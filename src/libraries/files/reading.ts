@@ -9,7 +9,7 @@ import { OfferEndedError } from './errors.ts'
 import type { FilesHub } from './hub.ts'
 import type { FileStore } from './store.ts'
 
-/** The pieces of one transfer arrive in any order. So a reading holds twice as many: those that it gives out, and the next ones. */
+/** Pieces arrive in any order, so they are fetched in batches. A reader buffers two: the one that it yields, and the next. */
 const BATCH_PIECES = 4
 
 /** The offer whose files are read. */
@@ -42,8 +42,8 @@ interface Batch {
 }
 
 /**
- * Reads the files of one version. Holders drop a version when the next one appears, so it takes each piece from the latest version,
- * and checks it against its own. The node does not become a holder, so publishers do not count it.
+ * Reads the files of one version. Holders drop a version when the next one appears, so each piece comes from the latest version and
+ * is verified against the hash in the requested one. The node does not become a holder, so publishers do not count it.
  */
 export class FileReader {
   readonly #subject: ReadSubject
@@ -108,7 +108,7 @@ export class FileReader {
     const first = place.first + from
     const write = async (piece: number, bytes: Uint8Array): Promise<void> => {
       const ownPiece = own.first + from + piece - first
-      // A file that has grown still begins as it did. The copy is needed because a transfer uses its memory again.
+      // If the file has grown, only its original bytes count. Copy them, because the transfer reuses its buffer.
       const content = bytes.slice(0, own.pieces.bytesOf(ownPiece))
       const ownHash = own.pieces.hashOf(ownPiece)
       const isSame = isEqual(pieces.hashOf(piece), ownHash) || isEqual(hash(content), ownHash)
@@ -137,7 +137,7 @@ export class FileReader {
     )
   }
 
-  /** Gives `act` a signal that also ends when no node has the version any more. */
+  /** Gives `act` a signal that also aborts when no node has the version any more. */
   async #whileHeld<Result>(
     { value: { id, name } }: Version,
     signal: AbortSignal,

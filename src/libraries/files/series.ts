@@ -1,4 +1,5 @@
-// Chooses the series of an own offer, and another one if a clone of this node has the same.
+// Chooses the series (the id that all versions of an offer share) for an offer of this node. It picks another one if a clone, which
+// is a peer with the same stable id, uses the same.
 // Spec: fleet.md.
 
 import { utf8 } from '../../../protocol/base/bytes.ts'
@@ -16,9 +17,9 @@ import { type Alarm, knownValues, type Lyre, type Scope } from '../kit.ts'
 import type { Holding } from './holding.ts'
 import { type FilesHub, filesOf } from './hub.ts'
 
-/** Of two clones, the one with the later version takes another series. An earlier Lyre does not, so the other one only waits this long. */
+/** Of two clones, the one with the later version changes its series. An earlier Lyre never does, so the other waits only this long. */
 const PATIENCE_MS = 3_000
-/** In the state folder. */
+/** The subfolder of the state folder in which a changed series is saved. */
 const FOLDER = 'lyre-files'
 const SERIES = /^[0-9a-f]{32}$/
 
@@ -66,7 +67,7 @@ export class OwnSeries {
     this.#chosen = { usual, series: saved !== undefined && SERIES.test(saved) ? saved : usual }
   }
 
-  /** The key for a version that is offered now, in the same turn. */
+  /** The key for a new version. Offer the version in the same turn of the event loop. */
   key(group: string, name: string, id: string): string {
     const enforced = this.#hub.signatures.keyOf(group, name)
     if (enforced !== undefined) return enforced
@@ -79,7 +80,7 @@ export class OwnSeries {
     this.#scope.own(this.#hub.watch(() => this.#look()))
   }
 
-  /** @param isLate the clone has had its time. */
+  /** @param isLate whether the wait for the clone to change its series has timed out. */
   #look(isLate = false): void {
     const own = this.#offer.holding()
     if (own === undefined || !this.#hub.has(own) || this.#hub.signatures.isEnforced) return
@@ -101,7 +102,7 @@ export class OwnSeries {
     }
   }
 
-  /** What a peer with our stable id publishes under a key. If it is the same version, it hides nothing. */
+  /** The offer that a clone (a peer with our stable id) publishes under a key. One of the same version is no conflict. */
   #cloneAt(key: string, id: string): OfferValue | undefined {
     const { lyre } = this.#hub
     if (lyre.stableId === undefined) return undefined
@@ -124,7 +125,7 @@ export class OwnSeries {
     return offerKey(series, group)
   }
 
-  /** Uses the file of a series in the state folder. If that fails, the clones part again after the next start. */
+  /** Reads or writes the saved series. Errors are ignored, because the clones then resolve their conflict again after the next start. */
   async #atState<Result>(
     usual: SeriesId,
     act: (path: string) => Promise<Result>,
@@ -139,7 +140,7 @@ export class OwnSeries {
   }
 }
 
-/** The series that a string stands for. */
+/** Derives a series id from the hash of a string. */
 export function seriesFor(hash: Hash, text: string): SeriesId {
   return bytesToId(hash(utf8(text))).slice(0, 32)
 }

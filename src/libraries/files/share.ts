@@ -80,7 +80,7 @@ export class Share {
   #holding: Holding | undefined
   #succession: Succession | undefined
   #snapshot: Snapshot | undefined
-  /** The earlier nodes that the user was warned of, for this version. */
+  /** The peers with an earlier Lyre that the user was already warned about, for this version. */
   #warned = new Set<string>()
 
   /** Use publish(). */
@@ -169,7 +169,7 @@ export class Share {
     return this.#fleet.list()
   }
 
-  /** A peer of the same name that has offered other files under the same name since. Members only see those. */
+  /** A peer with this node's name that has since published other files under the same offer name. Members see only those. */
   get rival(): Peer | undefined {
     const newer = this.#newer
     if (newer === undefined || this.#holding === undefined) return undefined
@@ -197,7 +197,7 @@ export class Share {
       })
       this.#name = this.#options.name ?? this.#versions.title
       const refusal = this.#checkRight()
-      // A node that has not started may have missed the rule, and learns of it from its first peer.
+      // A node that has not started may have an outdated device list, which its first peer will update.
       if (refusal !== undefined && this.#hub.lyre.state === 'started') throw new UsageError(refusal)
       for (const doubt of this.#tree.doubts()) tellOfOffer(this.#scope, `${this.#name}: ${doubt}`)
       await this.#series.load(this.#name)
@@ -213,7 +213,7 @@ export class Share {
     else this.#versions.follow()
   }
 
-  /** @returns why this node may not offer the files. That is a problem until the list of devices changes. */
+  /** @returns why this node may not offer the files. It is listed as a problem until the device list changes. */
   #checkRight(): string | undefined {
     const refusal = this.#hub.signatures.ownRefusal('share', this.#name)
     const text = refusal && `${this.#name} cannot be offered: ${refusal}`
@@ -222,7 +222,7 @@ export class Share {
     return text
   }
 
-  /** Once the list is enforced, the offer has another key. */
+  /** Handles a change of the device list. Once the list is enforced, the offer moves to another key. */
   #handleList(): void {
     const own = this.#holding
     this.#checkRight()
@@ -232,7 +232,7 @@ export class Share {
     this.#outdo()
   }
 
-  /** What this node says. Undefined also if it has published again under the same name. */
+  /** The offer as this node announces it. Also undefined if the node has published again under the same name. */
   get #value(): OfferValue | undefined {
     return this.#holding && this.#hub.has(this.#holding) ? this.#holding.value : undefined
   }
@@ -333,7 +333,7 @@ export class Share {
     const value = succession.renew(own.value, [own.key])
     if (value !== undefined) this.#replace({ ...own, value })
     const { successor } = succession
-    // The command names a rival that is here.
+    // A rival publisher that is connected needs no warning here, because the command line reports it.
     if (isKnown || successor === undefined || successor.source) return
     const later = `version ${shortId(successor.id)} of ${successor.from}`
     this.#warn(`${later} has replaced these files: change one of them, or share them again`)

@@ -1,4 +1,4 @@
-// Signs the offers of a node with a device key, and decides which offers of peers count.
+// Signs the offers of a node with a device key, and decides which offers of peers are accepted.
 // Spec: signatures.md.
 
 import { toHex, utf8 } from '../../../protocol/base/bytes.ts'
@@ -29,13 +29,13 @@ import { type Actor, type Lyre, Rights, type Scope, UsageError } from '../kit.ts
 import { warnOfOffer } from './warnings.ts'
 
 const KNOWN_MAX = 1_024
-/** As long as the other problems of this code, so that `lyre devices enforce` can list it. */
+/** How long the problem `would-refuse` lasts: as long as others with that code, so that `lyre devices enforce` can list it. */
 const DAY_MS = 86_400_000
 
 /** The rights of publishers. */
 export type OfferRight = 'share' | 'update'
 
-/** What decides whether an offer counts. */
+/** The fields that decide whether an offer is accepted. */
 type Judged = Pick<OfferValue, 'name' | 'from' | 'signed'>
 
 /** The signatures of the offers that one node sees. Without a device key, it signs nothing and allows everything. */
@@ -43,7 +43,7 @@ export class OfferSignatures {
   readonly rights: Rights
   readonly #scope: Scope
   readonly #lyre: Lyre
-  /** Each holder repeats a signature once a second while it fetches. */
+  /** Caches verification results, because each holder announces the signature again every second while it fetches. */
   readonly #verified = new RecentMap<string, boolean>(KNOWN_MAX)
   readonly #own = new WeakMap<OfferValue, SignedFacts>()
 
@@ -53,18 +53,18 @@ export class OfferSignatures {
     this.rights = Rights.of(scope.lyre)
   }
 
-  /** Whether only signed offers count. */
+  /** Whether the device list is enforced, so that only signed offers are accepted. */
   get isEnforced(): boolean {
     return this.rights.isEnforced
   }
 
-  /** The only key that an offer can have in an enforced list. Undefined in other networks. */
+  /** The only key that an offer can have once the device list is enforced. Undefined in other networks. */
   keyOf(group: string, name: string): string | undefined {
     if (!this.isEnforced) return undefined
     return offerKey(this.#digest('series', utf8(JSON.stringify(name))), group)
   }
 
-  /** The key that an offer has now, if it had this one before. */
+  /** The current key of an offer that had `key` before. Enforcing the device list changes it. */
   presentKey(key: string, name: string): string {
     return this.keyOf(groupOfOffer(key) ?? '', name) ?? key
   }
@@ -84,7 +84,7 @@ export class OfferSignatures {
     return this.#own.get(value)
   }
 
-  /** A proof that fits no offer, so that only a rollback can spread its version. */
+  /** Signs a locally installed version. The proof matches no offer, so only a rollback can distribute that version. */
   signInstalled(name: string, version: Content, at: number): Proof | undefined {
     const content = this.#digest('content', contentOf(version))
     const proof = { id: version.id, at, content, terms: INSTALLED_TERMS }
@@ -92,7 +92,7 @@ export class OfferSignatures {
     return signature && { ...signature, ...proof }
   }
 
-  /** What can be believed of the offer of a peer. It has `signed` only if that is genuine. */
+  /** The trustworthy fields of a peer's offer. The result has `signed` only if the signature is valid. */
   verify(peer: Peer, key: string, { signed, ...value }: OfferValue): OfferValue {
     if (signed === undefined || !this.rights.hasDevices) return value
     const { content, terms } = this.#digestsOf(key, value, signed)
@@ -108,13 +108,13 @@ export class OfferSignatures {
     }
   }
 
-  /** Whether an offer counts, whose signature was verified before. It never warns. */
+  /** Whether an offer is accepted. Its signature has to be verified before. It never warns. */
   allows(key: string, { name, signed }: Judged, right: OfferRight): boolean {
     if (signed === undefined) return !this.isEnforced
     return this.presentKey(key, name) === key && this.rights.allows(signerOf(signed), right, name)
   }
 
-  /** The same for an offer that this node would take. It warns as Rights.refusal() does. @returns why it does not count. */
+  /** Like allows(), for an offer that this node would take. It warns as Rights.refusal() does. @returns why it is refused. */
   refusal(key: string, { name, from, signed }: Judged, right: OfferRight): string | undefined {
     if (!this.rights.hasDevices) return undefined
     if (signed !== undefined) {
@@ -136,7 +136,7 @@ export class OfferSignatures {
     return undefined
   }
 
-  /** Ends the warning that an offer has no signature. Without a name: that of each offer. */
+  /** Clears the problem that an offer has no signature. Without a name, it does so for all offers. */
   forgetUnsigned(name?: string): void {
     if (this.rights.hasDevices) this.#scope.clear('would-refuse', name && `unsigned ${name}`)
   }
@@ -148,7 +148,7 @@ export class OfferSignatures {
     return this.rights.refusal(this.#lyre, right, name)
   }
 
-  /** Whether a proof that a peer shows is genuine, and its signer may update. @param content the files that it has to be about. */
+  /** Whether a peer's proof is valid, and its signer has the right `update`. @param content the files that it has to cover. */
   isProof(name: string, proof: Proof | undefined, content?: Content): proof is Proof {
     if (proof === undefined || !this.rights.allows(signerOf(proof), 'update', name)) return false
     if (content && this.#digest('content', contentOf(content)) !== proof.content) return false
@@ -160,7 +160,7 @@ export class OfferSignatures {
     return floorOf(proofs, (proof) => this.rights.allows(signerOf(proof), right, name))
   }
 
-  /** Whether this node may publish above a proof. It warns if not. */
+  /** Whether this node may publish a version with a higher `at` than a proof has. It warns if not. */
   mayExceed(name: string, proof: Proof): boolean {
     const lyre = this.#lyre
     if (proof.signer === lyre.device?.id || isWithinReach(proof.at, lyre.clock.wall())) return true
@@ -191,7 +191,7 @@ export class OfferSignatures {
     return isGenuine
   }
 
-  /** It folds the hash, because half of a simulated one depends on half of the data only. */
+  /** XORs the two halves of the hash, because in the simulator each half depends on only half of the data. */
   #digest(purpose: string, data: Uint8Array): string {
     const hash = this.#lyre.host.prove(utf8(`lyre/files ${purpose}`), data)
     const half = DIGEST_DIGITS / 2

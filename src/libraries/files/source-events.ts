@@ -1,41 +1,41 @@
-// Collects the entries of shared folders for which the system reports a change.
+// Collects the entries of shared folders for which the file watcher reports a change.
 
 import { parentOf } from '../../../protocol/files/file-names.ts'
 import { codeOf, isMissing } from '../kit.ts'
 import type { LookHooks, Place, SourceTree } from './source-tree.ts'
 import type { FileStore } from './store.ts'
 
-/** Above this, the entries are not worth a call each: a look finds them. Systems also drop reports in a flood. */
+/** Above this many events, one scan replaces a stat for each entry. Operating systems also drop events in a flood. */
 const TOUCHED_MAX = 1_024
 
-/** Watches the folders that the last look has passed. */
+/** Watches the folders that the last scan has visited. */
 export class SourceEvents {
   readonly #store: FileStore
   readonly #tree: SourceTree
   readonly #onTouch: () => void
-  /** Each function ends the watching of one folder. The key has its version, because a new folder can have the path and inode of an old one. */
+  /** Each function closes one folder's watcher. The key includes the folder's version, because a new folder can reuse a path and inode. */
   #watchers = new Map<string, () => void>()
   /** The names in the offer of the paths that the user gave, by their absolute paths. */
   readonly #tops = new Map<string, string>()
   #touched = new Map<string, Place>()
   #noisy = new Set<string>()
   #failure: Error | undefined
-  /** Since the last look began. */
+  /** The number of watch events since the last scan began. */
   #reportCount = 0
 
-  /** @param onTouch called for each report. */
+  /** @param onTouch called for each watch event. */
   constructor(store: FileStore, tree: SourceTree, onTouch: () => void) {
     this.#store = store
     this.#tree = tree
     this.#onTouch = onTouch
   }
 
-  /** Why a folder of the last look is not watched. */
+  /** Why a folder of the last scan is not watched. */
   get failure(): Error | undefined {
     return this.#failure
   }
 
-  /** Whether each change since the last look should have been reported. */
+  /** Whether the watchers should have reported every change since the last scan. */
   get isComplete(): boolean {
     return this.#failure === undefined && this.#reportCount < TOUCHED_MAX
   }
@@ -52,7 +52,7 @@ export class SourceEvents {
     return places
   }
 
-  /** Runs a look, and watches each folder before it is listed, so that no change falls in between. */
+  /** Runs a scan, and watches each folder before it is listed, so that no change is missed in between. */
   async during<Result>(look: (hooks: LookHooks) => Promise<Result>): Promise<Result> {
     const { dirname, resolve } = this.#store.disk.path
     const former = this.#watchers
@@ -93,7 +93,7 @@ export class SourceEvents {
     }
   }
 
-  /** Ends watching until the next look. */
+  /** Stops watching until the next scan. */
   close(): void {
     for (const end of this.#watchers.values()) end()
     this.#watchers.clear()
@@ -104,7 +104,7 @@ export class SourceEvents {
     try {
       return this.#store.disk.watch(path, callback)
     } catch (error) {
-      // The look leaves such a folder out, and the folder around it reports when that changes.
+      // The scan skips a missing or unreadable folder, and the watcher of its parent reports when that changes.
       if (!isMissing(error) && codeOf(error) !== 'EACCES') this.#failure = error as Error
       return undefined
     }

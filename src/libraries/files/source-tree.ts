@@ -7,7 +7,7 @@ import { codeOf, forEachAtOnce, isMissing, UsageError } from '../kit.ts'
 import { anchored, doubtAbout, relativeTo, type Top } from './exclusions.ts'
 import type { FileStore, StoreEntry } from './store.ts'
 
-/** The disk gives each byte that is not UTF-8 as half of a pair. */
+/** In names from the disk, each byte that is not valid UTF-8 appears as a lone surrogate. */
 const NOT_UTF8 = /\p{Surrogate}/u
 
 /** An entry, with its name in the offer. */
@@ -20,7 +20,7 @@ export interface Place {
 export interface SourceEntry
   extends Place,
     Pick<StoreEntry, 'kind' | 'bytes' | 'mode' | 'modifiedAt' | 'version'> {
-  /** Whether a file has other names, too. */
+  /** Whether a file has other hard links. */
   readonly isLinked?: boolean
   /** Of a link. */
   readonly target?: string
@@ -31,19 +31,19 @@ export interface SourceEntry
 /** All entries at one moment, by name. */
 export type Listing = ReadonlyMap<string, SourceEntry>
 
-/** What a look reports on its way. */
+/** The callbacks of look(), which scans all shared paths. */
 export interface LookHooks {
   readonly signal?: AbortSignal | undefined
-  /** The entry of an earlier look, if it is certain that it has not changed. */
+  /** The entry from an earlier scan, if it is certain that it has not changed. */
   readonly known?: ((name: string, folder: SourceEntry) => SourceEntry | undefined) | undefined
   /** Called before a folder is listed. */
   onFolder(folder: SourceEntry): void
-  /** Called before a path of the user is looked at, and for the path without its links. */
+  /** Called before a shared path is scanned, and again for its real path if that differs. */
   onTop(place: Place): Promise<void>
   onExcluded(name: string): void
 }
 
-/** An entry as one that is left out. */
+/** Creates the entry for something that cannot be offered. */
 export function leaveOut({ name, path }: Place, reason: string, version = ''): SourceEntry {
   return { name, path, kind: 'other', bytes: 0, mode: 0, modifiedAt: 0, version, reason }
 }
@@ -60,16 +60,16 @@ export class SourceTree {
   readonly #store: FileStore
   readonly #paths: readonly string[]
   readonly #patterns: readonly string[]
-  /** The patterns as each shared path reads them, by its name. They are settled once, so that no new entry ends an exclusion. */
+  /** The patterns relative to each shared path, by its name. They are computed once, so that a new entry cannot undo an exclusion. */
   readonly #relative = new Map<string, (string | undefined)[]>()
   readonly #settled = new Set<string>()
-  /** The entries that looks have excluded, as the rules read them, until doubts() is called. */
+  /** The paths that scans have excluded, in the form that the rules match. Collected until doubts() is called. */
   #excluded: Set<string> | undefined = new Set()
   #rules: Ignore | undefined
-  /** Replace `#rules` for the shared paths that a pattern begins with. */
+  /** Used instead of `#rules` for each shared path that a pattern begins with. */
   #rulesByTop = new Map<string, Ignore>()
 
-  /** @throws UsageError if `exclude` is no list of texts. */
+  /** @throws UsageError if `exclude` is not an array of strings. */
   constructor(store: FileStore, paths: readonly string[], exclude: readonly string[] = []) {
     if (!Array.isArray(exclude) || exclude.some((pattern) => typeof pattern !== 'string')) {
       throw new UsageError("exclude is a list of patterns, such as ['*.log', '.git/']")
@@ -99,7 +99,7 @@ export class SourceTree {
           const kind = entry.kind === 'other' ? 'unreadable file' : entry.kind
           throw new UsageError(`an offer has at most ${FILES_MAX} ${kind}s`)
         }
-        // Two folders with the same name become one, and each look has to choose the same.
+        // Two folders with the same name are merged, and each scan has to pick the same one.
         if (other === undefined || entry.path < other.path) listing.set(entry.name, entry)
       })
       places = inner
@@ -112,7 +112,7 @@ export class SourceTree {
     return this.look({ signal, onFolder() {}, async onTop() {}, onExcluded() {} })
   }
 
-  /** Patterns begin at each shared folder, like a .gitignore in it. They also choose among several paths, as in `share *`. */
+  /** Patterns are relative to each shared folder, like a .gitignore in it. They also filter several shared paths, as in `share *`. */
   isExcluded(name: string, isFolder: boolean): boolean {
     if (this.#rules === undefined) return false
     if (parentOf(name) === '' && this.#paths.length === 1) return false
@@ -125,7 +125,7 @@ export class SourceTree {
   }
 
   /**
-   * The patterns that may not do what their user meant, with the reason. Call it once, after the first look.
+   * Warnings about patterns that may not do what their user meant. Call it once, after the first scan.
    * @param mayMiss whether a pattern is also meant for other entries than these.
    */
   doubts(mayMiss: (pattern: string) => boolean = () => false): string[] {
@@ -145,7 +145,7 @@ export class SourceTree {
     })
   }
 
-  /** The library remembers each name that it has tested, so each look has new rules. */
+  /** The package `ignore` caches each path that it has tested, so each scan gets new rules. */
   #renewRules(): void {
     if (this.#patterns.length === 0) return
     const create = (relative: readonly (string | undefined)[]): Ignore =>

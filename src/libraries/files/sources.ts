@@ -24,7 +24,7 @@ import { type Listing, leaveOut, reasonOf, type SourceEntry } from './source-tre
 import type { FileStore } from './store.ts'
 import { listOf } from './title.ts'
 
-/** These errors can end while the file stays as it is. */
+/** Transient errors: a retry can succeed although the file has not changed. */
 const PASSING: readonly unknown[] = ['EBUSY', 'EMFILE', 'ENFILE', 'ENOMEM', 'EAGAIN', 'ETIMEDOUT']
 /**
  * Opening a small file takes longer than sending it, and each receiver would cause that again. So an offer with many files keeps the
@@ -36,7 +36,7 @@ const EMPTY: Read = { hashes: new Uint8Array(), content: undefined }
 
 /** A file that was read. */
 interface Read {
-  /** Of all its pieces. */
+  /** The hashes of all its pieces. */
   readonly hashes: Uint8Array
   /** Set if it is kept in memory. */
   readonly content: Uint8Array | undefined
@@ -54,13 +54,13 @@ export interface ReadOptions {
   readonly onProgress?: ((progress: ReadProgress) => void) | undefined
 }
 
-/** What reading has found out about the files of a listing. */
+/** The result of reading and hashing the files of a listing. */
 export interface Reading {
   /** Files that could not be read are left out. */
   readonly entries: readonly SourceEntry[]
   /** The files that changed meanwhile. */
   readonly changed: readonly SourceEntry[]
-  /** Whether another attempt may read more, also if nothing changes. */
+  /** Whether a read had a transient error, so that a retry may succeed even if no file changes. */
   readonly isProvisional: boolean
 }
 
@@ -83,7 +83,7 @@ export class EmptyShareError extends UsageError {}
 /** The content of shared files. */
 export class Sources {
   readonly #store: FileStore
-  /** The files of the last reading, by keyOf(). */
+  /** The results of the last read(), by keyOf(). */
   #reads = new Map<string, Read>()
 
   constructor(store: FileStore) {
@@ -132,8 +132,8 @@ export class Sources {
   }
 
   /**
-   * Describes the last reading.
-   * @param hasModes by default not on Windows, which has no permissions of this kind, and makes some up.
+   * Builds the manifest from the result of the last read().
+   * @param hasModes whether to publish file modes. Off by default on Windows, which has no POSIX permissions and reports made-up ones.
    * @throws UsageError if there is nothing to offer, or too much.
    */
   describe({ entries }: Reading, hasModes: boolean = this.#store.disk.path.sep === '/'): Snapshot {
@@ -222,7 +222,7 @@ function readerOf(
   return async (piece) => {
     const { file, offset, bytes } = pieces.placeOf(piece)
     const kept = reads[file]?.content
-    // The caller releases what it gets.
+    // Return a copy, because the caller releases the buffer.
     if (kept !== undefined) return kept.slice()
     const { path, version } = files[file] as SourceEntry
     const content = await store.read(path, offset, bytes).catch((error: unknown) => {

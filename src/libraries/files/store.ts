@@ -27,7 +27,7 @@ export interface FileStore {
   list(folder: string): Promise<readonly string[]>
   /** Reads up to this many bytes, fewer only at the end of the file. */
   read(path: string, offset: number, bytes: number): Promise<Uint8Array>
-  /** Takes back a result of read() that is not needed any more. Its bytes change from now on. */
+  /** Frees the buffer of a result of read() for reuse. The caller must not use it afterwards. */
   release(content: Uint8Array): void
   /** Writes into a file. The file and its folders are created if needed. Only its owner can read a new file. */
   write(path: string, offset: number, content: Uint8Array): Promise<void>
@@ -51,13 +51,13 @@ export interface StoreEntry {
   readonly mode: number
   /** In whole milliseconds since 1970. */
   readonly modifiedAt: number
-  /** Whether a file has other names, too. */
+  /** Whether a file has other hard links. */
   readonly isLinked: boolean
   /** Differs after each change. */
   readonly version: string
 }
 
-/** Reads of this size use released memory. New memory for each would pile up until the garbage collector runs. */
+/** Reads of this size reuse released buffers. A new buffer for each would pile up until the garbage collector runs. */
 const SPARE_BYTES = 1_048_576
 const spare: WeakRef<ArrayBufferLike>[] = []
 

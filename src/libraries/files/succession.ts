@@ -25,7 +25,7 @@ export function rivalsOf(hub: FilesHub, key: string, isRelease: boolean): OfferV
   })
 }
 
-/** The place of one own version among those of its series. */
+/** Orders one version of this publisher among the other versions of its series. */
 export class Succession {
   readonly #hub: FilesHub
   /** Each `at` that this publisher has given the version. The same files may have been published before, with another one. */
@@ -45,7 +45,7 @@ export class Succession {
   /**
    * Compares the version with what peers have.
    * @param keys of the series whose versions it replaces.
-   * @returns the version that names them all, or undefined if it need not change.
+   * @returns the version with a lineage that covers them all, or undefined if it need not change.
    */
   renew<Own extends OfferValue>(own: Own, keys: readonly string[]): Own | undefined {
     this.#ats.add(own.at)
@@ -55,16 +55,16 @@ export class Succession {
     const others = offered.filter((one) => !isOwn(one) && !this.#isPassedOn(one, own))
     this.#wasTaken ||= offered.some((one) => isOwn(one) && !one.source && this.#ats.has(one.at))
     this.#successor ??= others.find((one) => this.#isSuccessor(one, own))
-    // The other publisher names this version in a moment.
+    // Wait for a rival with a newer version, which is about to add this one to its lineage.
     const hasRival = others.some((one) => one.source && isNewer(one, own))
     if (this.#successor !== undefined || hasRival) return undefined
     const { isEnforced } = this.#hub.signatures
     const raised = isEnforced ? this.#raise(own, keys, offered.filter(isOwn)) : own
-    // A machine cannot prove each version that it has, so its word does not raise `at`.
+    // A machine has no proof for some of its versions, so with an enforced device list its claim alone must not raise `at`.
     const kept = keys
       .flatMap((key) => this.#hub.machines.currentOf(key))
       .filter(({ at }) => !isEnforced || at < raised.at)
-    // A peer that does not say the lineage of its version may still have one.
+    // A version may have a lineage even if its peer announces none.
     const unnamed = [...others, ...kept.filter((one) => !this.#isPassedOn(one, own))].filter(
       (one: Edition) => !replaces(raised, { ...one, replaces: {} }),
     )
@@ -73,7 +73,7 @@ export class Succession {
   }
 
   /**
-   * Raises `at` above what machines have proved (signatures.md 3.2).
+   * Raises `at` above the proofs that machines have announced (signatures.md 3.2).
    * @param copies what peers offer of the same version, which may have been signed before.
    */
   #raise<Own extends OfferValue>(
@@ -101,13 +101,13 @@ export class Succession {
     }
   }
 
-  /** Whether a peer has this very version, and does not say where it came from. */
+  /** Whether a peer has this same version, but announces it without a lineage. */
   #isPassedOn(one: Edition, own: OfferValue): boolean {
     const isOwn = own.release === undefined || this.#ats.has(one.at)
     return one.replaces === undefined && isSameContent(one, own) && isOwn
   }
 
-  /** A version that only names earlier publications of the same files is none: the user goes back to those. */
+  /** A version that only replaces earlier publications of the same files is no successor: the user is rolling back to those files. */
   #isSuccessor(other: OfferValue, own: OfferValue): boolean {
     if (other.replaces === undefined || !replaces(other, own)) return false
     return other.source || this.#wasTaken || this.#ats.has(namedAt(other, own) ?? -1)

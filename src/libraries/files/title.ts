@@ -21,7 +21,7 @@ export function listOf(entries: readonly LeftOutEntry[]): string {
   return named.join(', ') + more
 }
 
-/** So many digits of its id name a version for people. */
+/** The abbreviated id of a version, for messages. */
 export function shortId(id: string): string {
   return id.slice(0, 8)
 }

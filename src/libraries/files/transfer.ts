@@ -1,4 +1,4 @@
-// Fetches a manifest or the pieces of an offer: connects the machine that decides to the channel, the clock and the disk.
+// Fetches a manifest or the pieces of an offer: connects the state machine PieceFetcher to the channel, the clock and the disk.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { type FilesMessage, MANIFEST_PIECE, type OfferId } from '../../../protocol/files/files.ts'
@@ -16,7 +16,7 @@ export interface TransferOptions {
   readonly hash: (bytes: Uint8Array) => Uint8Array
   /** Stores a correct piece. If it fails, so does the transfer. */
   readonly write: (piece: number, bytes: Uint8Array) => Promise<void>
-  /** Makes writes that wait fail, because the transfer has failed. */
+  /** Called when the transfer fails, to abort pending writes. */
   readonly cancel?: () => void
 }
 
@@ -42,7 +42,7 @@ export class Transfer {
   #resolve = () => {}
   #reject: (reason: unknown) => void = () => {}
   #isOver = false
-  /** Pieces that the disk does not have yet. */
+  /** The writes in progress. */
   readonly #writes = new Set<Promise<void>>()
   /** The holder of each piece that was requested and has not arrived. */
   readonly #awaited = new Map<number, Uuid>()

@@ -17,7 +17,7 @@ import type { FileOutbox } from './outbox.ts'
 /** A peer that fetches four offers at once has this many requests open. */
 const REQUESTS_MAX = 256
 
-/** So many pieces are read from the disk while others are sent. Peers request only 2 MiB at once, so most of them are small. */
+/** How many pieces are read ahead while others are sent. A peer requests only 2 MiB at once, so most of them are small. */
 const AHEAD_MAX = 16
 
 interface Request {
@@ -30,12 +30,12 @@ interface OpenRequest extends Request {
   content: Promise<Uint8Array | undefined> | undefined
 }
 
-/** What is on its way to one peer. */
+/** The parts in flight to one peer. */
 interface Traffic {
   readonly pace: SendWindow
-  /** What to do when each part on its way is taken. Until then the node may have to send it again. */
+  /** A callback for each part in flight, run on its acknowledgement (`taken`). Until then the node may have to send it again. */
   readonly untaken: (() => void)[]
-  /** Lets the next part go, if one waits. */
+  /** Wakes the sender if it waits for room in the send window. */
   wake: () => void
 }
 
@@ -67,7 +67,7 @@ export class Uploads {
     if (open !== undefined) {
       if (open.size >= REQUESTS_MAX) this.#refuse(uuid, request)
       else {
-        // The loop has passed an earlier request for the same piece.
+        // Move it to the end of the map, because #serve() may have passed an earlier request for the same piece.
         open.delete(keyOf(request))
         open.set(keyOf(request), request)
       }
@@ -83,7 +83,7 @@ export class Uploads {
     this.#traffic.get(uuid)?.wake()
   }
 
-  /** The peer has read a part. */
+  /** The peer has acknowledged a part. */
   handleTaken(uuid: Uuid): void {
     const traffic = this.#traffic.get(uuid)
     traffic?.pace.handleTaken(this.#lyre.clock.now())
@@ -125,7 +125,7 @@ export class Uploads {
     if (holding !== undefined && piece === MANIFEST_PIECE) {
       return id === holding.value.id ? holding.manifest : plainManifestIn(holding.manifest)
     }
-    // If the disk fails, the peer asks somebody else.
+    // A read error becomes a refusal, so the peer asks another holder.
     return holding?.held.has(piece) ? holding.read(piece).catch(() => undefined) : undefined
   }
 
@@ -140,7 +140,7 @@ export class Uploads {
     for (let offset = 0; offset < content.length; offset += PART_BYTES) {
       // Other messages to this peer come first.
       if (this.#lyre.congested({ peer: uuid })) await this.#lyre.drained({ peer: uuid })
-      // Nothing would remove the traffic of a peer that has exited.
+      // Do not create state for a peer that has exited, because nothing would remove it.
       if (!isWanted()) return
       const traffic = this.#trafficWith(uuid)
       const part = content.subarray(offset, offset + PART_BYTES)

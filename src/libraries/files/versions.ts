@@ -1,4 +1,4 @@
-// Makes a version of shared files, and another one whenever they have changed and rested.
+// Makes a version of shared files, and another one whenever they have changed and then stayed unchanged for a while (debounce).
 // Spec: files.md.
 
 import { NEVER } from '../../../protocol/base/time.ts'
@@ -17,22 +17,22 @@ import { type Reading, type ReadOptions, type Snapshot, Sources } from './source
 import type { FileStore } from './store.ts'
 import { titleOf } from './title.ts'
 
-/** How long reports of the system are collected. */
+/** How long file watcher events are collected before they are handled. */
 const STEP_MS = 250
 /** How often files are read for the first version if one changes meanwhile, and how long to wait in between. */
 const ATTEMPTS_MAX = 3
 const ATTEMPT_MS = 1_000
-/** How often to look at all entries without a report, at most. Systems miss changes, as on network drives. */
+/** The shortest interval of periodic full scans. They are needed because file watchers miss changes, as on network drives. */
 const LOOK_MS = 2_000
-/** Such looks take at most this part of the time, and the second one if a folder cannot be watched. */
+/** The largest fraction of the time that periodic scans may take. The second limit applies if a folder cannot be watched. */
 const LOOK_SHARE = 0.002
 const UNWATCHED_SHARE = 0.05
-/** The same for looks at new folders, while a program creates many. */
+/** The same limit for the scans that new folders trigger, while a program creates many. */
 const SOON_SHARE = 0.5
 /** The version of an entry that does not exist. */
 const GONE = 'gone'
 
-/** Who gets the later versions. */
+/** The callbacks for the versions after the first. */
 export interface VersionHandlers {
   onVersion(snapshot: Snapshot): void
   /** The former version stays on offer. */
@@ -50,19 +50,19 @@ export class Versions {
   readonly #events: SourceEvents
   readonly #handlers: VersionHandlers
   readonly #changes = new Changes()
-  /** The result of the last look. */
+  /** The result of the last scan. */
   #seen: Listing = new Map()
   /** What the last version was made from. Undefined: it has to be made again. */
   #offered: Listing | undefined
-  /** When to look next if there is a reason. */
+  /** The earliest time for a scan that an event triggers. */
   #soonAt = 0
-  /** When to look without a reason. */
+  /** When the next full scan is due. */
   #lookAt = 0
   /** Aborted while nothing is watched. */
   #running = new AbortController()
   #isBusy = false
   #isTouched = false
-  /** Whether the last look found a file changed for which there was no report. */
+  /** Whether the last scan found a change that the watchers had not reported. */
   #isSurprised = false
 
   constructor(scope: Scope, store: FileStore, tree: SourceTree, handlers: VersionHandlers) {
@@ -81,7 +81,7 @@ export class Versions {
     scope.own(() => this.stop())
   }
 
-  /** The files and folders of the last look, for people. */
+  /** The files and folders of the last scan, for people. */
   get title(): string {
     const entries = [...this.#seen.values()]
     const files = entries.filter(({ kind }) => kind === 'file')
@@ -113,7 +113,7 @@ export class Versions {
     if (scope.lyre.state === 'started') this.#start()
   }
 
-  /** A file is not what was offered. The system may not have reported that. */
+  /** A file differs from what was offered. Schedules a scan, because the watchers may have missed the change. */
   handleStale(): void {
     this.#lookSoon()
     this.#plan()
@@ -124,8 +124,7 @@ export class Versions {
     this.#plan()
   }
 
-  /** Without timers, a program can end when its node has stopped. */
-  /** Ends watching the files. */
+  /** Stops watching the files and clears the timer, so that a program can exit when its node has stopped. */
   stop(): void {
     this.#running.abort()
     this.#alarm.clear()
@@ -161,7 +160,7 @@ export class Versions {
     }
   }
 
-  /** Systems also report entries that have not changed, for example when they are read. */
+  /** Stats each reported entry, because watchers also report unchanged ones, for example when they are read. */
   async #checkReports(): Promise<void> {
     this.#isTouched = false
     await forEachAtOnce(this.#events.take(), async ({ name, path }) => {
@@ -170,18 +169,18 @@ export class Versions {
       const version = entry?.version ?? GONE
       const isFolder = entry?.kind === 'folder'
       if (version === (this.#changes.versionOf(name) ?? seen?.version ?? GONE)) return
-      // The entries of a new folder begin their rest when a look finds them.
+      // Scan soon, because the debounce time of a new folder's entries starts only when a scan finds them.
       if (isFolder && seen === undefined && !this.#tree.isExcluded(name, true)) this.#lookSoon()
       this.#changes.handleChange(name, version, this.#clock.now())
       this.#changes.handleSizes(name, seen?.bytes ?? 0, entry?.bytes ?? 0)
     })
   }
 
-  /** Looks at all entries, and makes a version if they have changed and rested. */
+  /** Scans all entries, and makes a version if they have changed and their debounce time has passed. */
   async #renew(signal: AbortSignal): Promise<void> {
     const begunAt = this.#clock.now()
     let failure: unknown
-    // Programs remove a file for a moment when they save it, so this is a change like any other.
+    // A failed scan counts as a change like any other, because programs remove a file for a moment when they save it.
     const isQuick = begunAt < this.#lookAt && this.#events.isComplete && !this.#isSurprised
     const listing = await this.#look(signal, isQuick).catch((error: unknown): Listing => {
       signal.throwIfAborted()
@@ -215,7 +214,7 @@ export class Versions {
     this.#handlers.onVersion(this.#conclude(reading))
   }
 
-  /** Makes the version of a reading, without the files that have changed during it. */
+  /** Makes a version from the files that were read, except those that changed while they were read. */
   #conclude(reading: Reading): Snapshot {
     const changed = new Set(reading.changed.map(({ name }) => name))
     for (const name of changed) this.#changes.handleRestless(name, this.#clock.now())
@@ -227,7 +226,7 @@ export class Versions {
     return this.#sources.describe({ ...reading, entries })
   }
 
-  /** @param isQuick whether files without a report are taken as they were. */
+  /** @param isQuick whether to skip the stat of files that had no watch event. */
   async #look(signal: AbortSignal | undefined, isQuick = false): Promise<Listing> {
     const known = isQuick ? this.#known.bind(this) : undefined
     const begunAt = this.#clock.now()
@@ -242,7 +241,7 @@ export class Versions {
     }
   }
 
-  /** A folder that was replaced has no reports, and neither has a file that is written under another of its names. */
+  /** The cached entry of an unchanged file. Watchers miss changes in a replaced folder, and writes through another hard link. */
   #known(name: string, folder: SourceEntry): SourceEntry | undefined {
     const [entry, former] = [this.#seen.get(name), this.#seen.get(folder.name)]
     if (former?.version !== folder.version || former.path !== folder.path) return undefined
@@ -250,7 +249,7 @@ export class Versions {
     return isKnown && this.#changes.versionOf(name) === undefined ? entry : undefined
   }
 
-  /** The last look, without the files and links that change all the time. */
+  /** The last scan, without the files and links that change all the time. */
   #rested(): Listing {
     const restless = this.#changes.judgeRestless(this.#clock.now())
     if (restless.size === 0) return this.#seen

@@ -31,7 +31,7 @@ export function warnOfOffer(scope: Scope, text: string, options?: WarningOptions
   })
 }
 
-/** The same for a failure that has a problem of its own. */
+/** Emits only the warning, for a failure that should not also be listed as the problem `offer-failed`. */
 export function tellOfOffer(scope: Scope, text: string): void {
   scope.tell('offer-failed', text, { perMinuteMax: PER_MINUTE_MAX })
 }
@@ -45,7 +45,7 @@ export class PeerProblems {
     this.#scope = scope
   }
 
-  /** Calls back before the warning about a failed fetch of a peer. @returns a function that ends this. */
+  /** Calls back before the warning about a failed fetch of a peer. @returns a function that unsubscribes. */
   watchFailures(listener: FailureListener): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)

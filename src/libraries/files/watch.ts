@@ -48,7 +48,7 @@ export function watchOffers(
   /** The keys of the offers that are refused, and why. */
   const refusals = new Map<string, string>()
   let stopCount = 0
-  /** Each deploy of the same files counts as a version, and in an enforced list each signer. */
+  /** Each deploy of the same files counts as a new version. With an enforced device list, so does each signer. */
   const nameOf = ({ id, release, signed }: OfferValue): string =>
     id + (release?.mark ?? '') + (hub.signatures.isEnforced ? signed?.signer : '')
   const showRefusal = (key: string): void => {
@@ -69,7 +69,7 @@ export function watchOffers(
     }
     refusals.set(key, text)
     scope.note('forbidden', text, { subject: value.name, topic: key })
-    // A publisher without a device key does not know the list.
+    // Report the refusal to the publisher, which does not know the device list if it has no device key.
     if (hub.signatures.presentKey(key, value.name) === key || !value.source) return
     fleetOf(lyre).say(key, { state: 'failed', id: value.id, reason: text, isFinal: true })
   }
@@ -107,7 +107,7 @@ export function watchOffers(
     void handle(key, newest)
   }
   scope.own(hub.watch(look))
-  // The caller has the result of offers() or start() before its handler is called.
+  // Deferred, so that offers() or start() returns before the handler is called.
   const lookAtAll = () =>
     scope.defer(() => {
       for (const key of new Set([...hub.keys(), ...hub.refusedKeys()])) look(key)
