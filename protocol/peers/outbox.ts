@@ -1,4 +1,4 @@
-// The limits of all mailboxes together. Before harmony.ts queues a message, it asks the outbox whether a peer reads too slowly, and
+// The limits of all mailboxes together. Before sending.ts queues a message, it asks the outbox whether a peer reads too slowly, and
 // drops that peer.
 // Spec: harmony.md 7.6 to 7.8.
 
