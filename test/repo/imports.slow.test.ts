@@ -45,7 +45,6 @@ const PLANTED = [
   ['src/node/g.ts', 'examples/b.ts', /^the source imports no example/],
   ['examples/a.ts', 'src/node/b.ts', /^an example imports 'lyre'/],
   ['src/base/c.ts', 'src/base/d.ts', /^imports form no circle/],
-  ['src/base/d.ts', 'src/base/c.ts', /^imports form no circle/],
   ['src/node/h.ts', 'missing-package', /^the import leads nowhere/],
 ]
 
@@ -63,6 +62,8 @@ t.test('each kind of forbidden import is found, also if it imports only a type',
     if (isFile) write(to, '')
     write(from, `import type { A } from '${isFile ? `./${relative(dirname(from), to)}` : to}'\n`)
   }
+  // The way back of the circle, which is reported once.
+  write('src/base/d.ts', "import type { A } from './c.ts'\n")
   const command = resolve('node_modules/.bin/depcruise')
   const folders = new Set(PLANTED.map(([from]) => from.split('/')[0]))
   const flags = ['--config', resolve('.dependency-cruiser.mjs'), '--output-type', 'json']
