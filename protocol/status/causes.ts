@@ -26,7 +26,7 @@ const ABOUT_OTHERS: ReadonlyMap<string, boolean> = new Map([
 const NAMES_MAX = 5
 
 /** Whether a problem is about something else than the node that reports it. */
-export function isShared({ code, subject }: Report): boolean {
+export function isShared({ code, subject }: Pick<Problem, 'code' | 'subject'>): boolean {
   return subject !== '' && ABOUT_OTHERS.has(code)
 }
 

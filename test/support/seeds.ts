@@ -8,7 +8,7 @@ import { inspect } from 'node:util'
 import type { Test } from 'tap'
 
 /** @param sampleSize without `LYRE_SEEDS`, the seeds go from 1 to this number. */
-export function chooseSeeds(sampleSize: number, given = process.env.LYRE_SEEDS): number[] {
+export function chooseSeeds(sampleSize: number, given = process.env['LYRE_SEEDS']): number[] {
   const [, from, to = from] = /^(\d+)(?:\.\.(\d+))?$/.exec(given || `1..${sampleSize}`) ?? []
   const [first, last] = [Number(from), Number(to)]
   if (!Number.isSafeInteger(last) || first > last) {
