@@ -31,6 +31,8 @@ export class Flow {
   #isPaused = false
   #isTurnPlanned = false
   #isHolding = false
+  /** It outlasts close(), whose events are emitted a turn later. */
+  #isMonitored = false
   #isClosed = false
 
   constructor(core: CoreSocket, emitter: EventEmitter) {
@@ -85,6 +87,7 @@ export class Flow {
   }
 
   monitor(isWanted: boolean): void {
+    this.#isMonitored = isWanted
     if (isWanted) this.core.monitors.add(this.#handleEvent)
     else this.core.monitors.delete(this.#handleEvent)
   }
@@ -122,7 +125,7 @@ export class Flow {
     const emission = emissionOf(event)
     if (emission === undefined) return
     this.core.context.host.clock.defer(() => {
-      if (this.core.monitors.has(this.#handleEvent)) this.#emitter.emit(...emission)
+      if (this.#isMonitored) this.#emitter.emit(...emission)
     })
   }
 

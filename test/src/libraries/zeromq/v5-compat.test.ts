@@ -157,6 +157,13 @@ t.test('sockets with keys of curveKeypair() talk, and a monitor reports that', a
   t.same(await events, Array(3).fill([0, pull.last_endpoint]))
 })
 
+t.test('a monitor reports that close() has released the address', async (t) => {
+  const pull = open(t, 'pull').monitor()
+  await once(pull.bind(ANY_PORT), 'bind')
+  const address = pull.last_endpoint
+  t.same(await once(pull.close(), 'close'), [0, address])
+})
+
 t.test('a program inherits from Socket with call(), and with a class', async (t) => {
   function Old(this: zmq.Socket): void {
     zmq.Socket.call(this, 'pair')
