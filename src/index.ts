@@ -71,7 +71,7 @@ export {
 export type { Problem } from '../protocol/status/status.ts'
 export type { PeerValue } from '../protocol/values/peer-values.ts'
 export type { Headers, ZreCommand, ZreMessage } from '../protocol/zre/zre.ts'
-export type { Closable } from './base/closable.ts'
+export type { Closable, Subscription } from './base/closable.ts'
 export type { Content } from './base/content.ts'
 export {
   type EventOf,

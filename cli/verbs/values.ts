@@ -40,7 +40,7 @@ const HEADS = ['NAME', 'KEY', 'VALUE', 'AGE']
 /** Adds the flags of `lyre values`, and what it does. */
 export function declare(verb: Verb): void {
   verb
-    .argument('[key]', 'show only the values of this key', parseText)
+    .argument('[key]', 'show only the values of this key or pattern: "room/*"', parseText)
     .option('--watch', 'show each change instead, until Ctrl-C')
   withLook(withPeerFilter(verb, 'values of'))
   withNetwork(withJson(withGroups(withName(verb)))).addHelpText(
@@ -64,8 +64,7 @@ function showValues(
   surroundings: Surroundings,
   key: string | undefined,
 ): Promise<number> {
-  // A key may contain *, and a wish only ends with it.
-  const want = key?.replace(/\*.*/s, '*') ?? '*'
+  const want = key ?? '*'
   return visit({ ...settings, options: { want } }, surroundings, async (visit) => {
     const { lyre, say, tell } = visit
     if (settings.watch) return watchValues(visit, settings, key)
@@ -93,8 +92,7 @@ async function watchValues(
   const events = lyre.events({ signal })
   await lyre.start({ signal })
   for await (const event of events) {
-    if (event.type !== 'value' || (key !== undefined && event.key !== key)) continue
-    if (!isChosen(event.peer, settings)) continue
+    if (event.type !== 'value' || !isChosen(event.peer, settings)) continue
     if (isShown(event.key, key)) {
       say(`${clean(event.peer.name)}  ${clean(event.key)}  ${showValue(event.value)}`)
     }
@@ -105,7 +103,7 @@ async function watchValues(
 }
 
 function isShown(key: string, named: string | undefined): boolean {
-  return key === named || !isInternal(key)
+  return !isInternal(key) || (named !== undefined && isInternal(named))
 }
 
 function cellsOf({ peer, key, value, ageMs, isOld }: PeerValue): string[] {

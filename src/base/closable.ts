@@ -6,6 +6,13 @@ export interface Closable extends AsyncDisposable {
   close(): void
 }
 
+/** A subscription that is open. Calling it is the same as close(). */
+export type Subscription = Closable & (() => void)
+
+export function subscription(close: () => void): Subscription {
+  return Object.assign(() => close(), closable(close))
+}
+
 export function closable(close: () => void): Closable {
   return { close, [Symbol.asyncDispose]: async () => close() }
 }

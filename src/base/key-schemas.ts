@@ -1,5 +1,6 @@
 // The option `keys` of maps and typed values: a validator for each key, and the types that follow from it.
 
+import { matches } from '../../protocol/base/patterns.ts'
 import { UsageError } from '../errors.ts'
 import { checkObject, shown } from './checks.ts'
 import {
@@ -11,14 +12,14 @@ import {
 } from './standard-schema.ts'
 
 /**
- * Synchronous validators by key or pattern: `{ limit: z.number(), 'card/*': z.string() }`. A `*` can only stand at the end. The
- * validator of a key is that of the key itself, or else that of the longest pattern that matches it.
+ * Synchronous validators by key or pattern: `{ limit: z.number(), 'card/*': z.string() }`. The validator of a key is that of the
+ * key itself, or else that of the longest pattern that matches it, not counting its stars.
  */
 export type KeySchemas = { readonly [pattern: string]: StandardSchema }
 
 /** The keys that a key or a pattern stands for. */
-export type KeysMatching<Pattern> = Pattern extends `${infer Start}*`
-  ? `${Start}${string}`
+export type KeysMatching<Pattern> = Pattern extends `${infer Start}*${infer Rest}`
+  ? `${Start}${string}${KeysMatching<Rest>}`
   : Pattern
 
 /** The validators by the texts of their names, because the name in `{ 17: z.string() }` has the type of a number. */
@@ -36,7 +37,7 @@ export type SchemaNamed<Keys, Name> = SchemasByText<Keys>[Name & keyof SchemasBy
 export type KeyOf<Keys> = KeysMatching<NamesOf<Keys>>
 
 /** A key that has a validator, or a pattern. */
-export type PatternOf<Keys> = KeyOf<Keys> | `${string}*`
+export type PatternOf<Keys> = KeyOf<Keys> | `${string}*${string}`
 
 /** Those of the patterns that match a key. */
 export type PatternsAround<Pattern, Key> = Pattern extends unknown
@@ -107,7 +108,7 @@ export class KeyValidators {
   readonly patterns: readonly string[]
   readonly #ofKeys = new Map<string, StandardSchema>()
   /** The longest comes first. */
-  readonly #ofStarts: { readonly start: string; readonly schema: StandardSchema }[] = []
+  readonly #ofPatterns: { readonly pattern: string; readonly schema: StandardSchema }[] = []
 
   /** @throws UsageError if a pattern or a validator is wrong. */
   constructor(keys: KeySchemas) {
@@ -120,27 +121,24 @@ export class KeyValidators {
     if (this.patterns.length === 0) throw new UsageError(`keys names no key: write ${EXAMPLE}`)
     for (const pattern of this.patterns) {
       const schema = keys[pattern]
-      if (pattern === '' || pattern.slice(0, -1).includes('*')) {
-        throw new UsageError(
-          `"${pattern}" in keys has to be a key, or the beginning of keys and one * at the end`,
-        )
-      }
+      if (pattern === '') throw new UsageError('"" in keys has to be a key or a pattern')
       if (!isSchema(schema)) {
         const found = typeof schema === 'function' ? 'a function' : shown(schema)
         throw new UsageError(
           `"${pattern}" in keys needs a validator with Standard Schema, such as z.number(), not ${found}`,
         )
       }
-      if (pattern.endsWith('*')) this.#ofStarts.push({ start: pattern.slice(0, -1), schema })
+      if (pattern.includes('*')) this.#ofPatterns.push({ pattern, schema })
       else this.#ofKeys.set(pattern, schema)
     }
-    this.#ofStarts.sort((a, b) => b.start.length - a.start.length)
+    const lengthOf = (pattern: string): number => pattern.replaceAll('*', '').length
+    this.#ofPatterns.sort((a, b) => lengthOf(b.pattern) - lengthOf(a.pattern))
   }
 
   /** Undefined if `keys` does not name the key. */
   schemaOf(key: string): StandardSchema | undefined {
     const ofKey = this.#ofKeys.get(key)
-    return ofKey ?? this.#ofStarts.find(({ start }) => key.startsWith(start))?.schema
+    return ofKey ?? this.#ofPatterns.find(({ pattern }) => matches(pattern, key))?.schema
   }
 
   /** Never throws, because the value may come from a peer. A key without a validator is a failure. */

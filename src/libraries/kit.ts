@@ -17,7 +17,7 @@ export {
   checkType,
   shown,
 } from '../base/checks.ts'
-export { type Closable, closable } from '../base/closable.ts'
+export { type Closable, closable, type Subscription, subscription } from '../base/closable.ts'
 export { copyOptions } from '../base/copy-options.ts'
 export { text, type ValueEvent, type WarningEvent } from '../base/events.ts'
 export { closeAfter, codeOf, forEachAtOnce, isMissing } from '../base/files.ts'

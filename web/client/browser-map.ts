@@ -2,6 +2,7 @@
 
 import { matches } from '../../protocol/base/patterns.ts'
 import { isBytes } from '../../protocol/base/plain-data.ts'
+import { type Subscription, subscription } from '../../src/base/closable.ts'
 import { type KeySchemas, KeyValidators } from '../../src/base/key-schemas.ts'
 import { SerialQueue } from '../../src/base/serial-queue.ts'
 import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
@@ -99,13 +100,13 @@ class TabMap implements BrowserMap {
     return keys.flatMap((key) => this.#visibleOf(this.#copy.get(key)) ?? [])
   }
 
-  watch(pattern: string, listener: (entry: MapEntry) => void): () => void {
+  watch(pattern: string, listener: (entry: MapEntry) => void): Subscription {
     this.#check(pattern)
     if (typeof listener !== 'function') throw new UsageError('watch() needs a function')
     const watcher = { pattern, listener, shown: new Set<string>() }
     this.#watchers.add(watcher)
     for (const key of this.#copy.keys()) this.#show(watcher, this.#copy.get(key))
-    return () => void this.#watchers.delete(watcher)
+    return subscription(() => this.#watchers.delete(watcher))
   }
 
   async set(key: string, value: unknown, options: MapSetOptions = {}): Promise<void> {

@@ -116,6 +116,10 @@ function showStatus(settings: StatusSettings, surroundings: Surroundings): Promi
     const known = survey.devices?.flatMap(({ name, roles }) => [name, ...roles]) ?? []
     for (const word of optional.filter((one) => !known.includes(one)))
       visit.warn(`--optional names ${clean(word)}, but no device has that name or role`)
+    if (survey.nodes.some(({ name, uuid }) => uuid === null && name.includes('*')))
+      visit.warn(
+        '--expect takes no pattern, because that cannot say who is missing: list the names',
+      )
     show(visit, survey)
     if (settings.acknowledge) {
       if (!(await acknowledge(visit, watch, wait))) return 1

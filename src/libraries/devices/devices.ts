@@ -3,6 +3,7 @@
 import type { Right } from '../../../protocol/devices/rights.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { checkInteger, checkSignal } from '../../base/checks.ts'
+import { type Subscription, subscription } from '../../base/closable.ts'
 import { refuseUnknownOptions, warnOfMqttPattern } from '../../base/unknown-options.ts'
 import { TimeoutError, UsageError } from '../../errors.ts'
 import { type DeviceNode, deviceNodeOf } from '../../node/devices/parts.ts'
@@ -60,9 +61,9 @@ export class Devices {
     return Rights.of(this.#lyre).allows(peer ?? this.#lyre, right, name)
   }
 
-  /** Calls back after each change of the list. @returns a function that ends this. */
-  onChange(listener: () => void): () => void {
-    return this.#node.gate.watch(listener)
+  /** Calls back after each change of the list. */
+  onChange(listener: () => void): Subscription {
+    return subscription(this.#node.gate.watch(listener))
   }
 
   /** Asks the present devices whether they have saved the list. It never waits for absent ones. */

@@ -5,8 +5,10 @@ import { NEVER } from '../../../protocol/base/time.ts'
 import { isInReach } from '../../../protocol/leaders/leaders.ts'
 import { commonCharter, leaderAmong, vouchedTerm } from '../../../protocol/leaders/members.ts'
 import {
+  type Closable,
   checkNode,
   checkObject,
+  closable,
   type Lyre,
   LyreError,
   perNode,
@@ -61,13 +63,16 @@ export async function fence(
 
 /**
  * Publishes the saved term of a fence at each start of the node, so that voters that have lost their terms learn it before they elect a
- * leader. Without this call, the first fence() publishes it, and may refuse that leader's command.
+ * leader. Without this call, the first fence() publishes it, and may refuse that leader's command. After close(), later starts
+ * publish nothing, unless fence() was called.
  * @throws UsageError if the role is wrong, or the node has no `state`.
  */
-export function openFence(lyre: Lyre, role: string): void {
+export function openFence(lyre: Lyre, role: string): Closable {
   checkNode(lyre, 'openFence()')
   checkRole(role)
-  fenceOf(lyre, role).open()
+  const found = fenceOf(lyre, role)
+  found.open()
+  return closable(found.openAtEachStart())
 }
 
 function fenceOf(lyre: Lyre, role: string): Fence {
@@ -92,12 +97,18 @@ class Fence {
   #accepted = 0
   /** Whether no file was whole when they were last read. */
   #isLost = false
+  /** Whether fence() was called. */
+  #isUsed = false
 
   constructor(lyre: Lyre, role: string) {
     this.#lyre = lyre
     this.#scope = Scope.overRestarts(lyre)
     this.#role = role
-    this.#scope.on(lyre, 'start', () => this.open())
+  }
+
+  /** @returns a function that ends this. */
+  openAtEachStart(): () => void {
+    return this.#scope.on(this.#lyre, 'start', () => this.open())
   }
 
   /** Reads and publishes the saved term, if the node runs. */
@@ -108,6 +119,8 @@ class Fence {
   }
 
   async pass(term: number, mayWarn: boolean): Promise<void> {
+    if (!this.#isUsed) this.openAtEachStart()
+    this.#isUsed = true
     this.#checkStarted()
     const store = this.#currentStore()
     if (!store.isRead) await this.#save(store, 0, mayWarn)

@@ -17,16 +17,13 @@ export class RoleWarnings {
   /** By their text. */
   #found = new Map<string, { readonly code: WarningCode; readonly isReported: boolean }>()
   #hasIgnored = false
-  /** The voters that have not been there since this node takes part. */
-  #unseen: readonly string[]
-  readonly #lateAt: number
+  /** Since when each missing voter is missing. */
+  #missingAts = new Map<string, number>()
 
   constructor(scope: Scope, role: string, charter: Charter) {
     this.#scope = scope
     this.#role = role
     this.#charter = charter
-    this.#unseen = charter.voters
-    this.#lateAt = scope.lyre.clock.now() + BOOT_MS
     if (charter.voters.length !== 2) return
     const text = `${role} has two voters and needs both, so it has no leader when one fails: add a third voter`
     scope.raise('no-failover', text, { subject: role, severity: 'warning' })
@@ -39,7 +36,7 @@ export class RoleWarnings {
    */
   check(census: Census, isStarting: boolean, ignored: NamedTerm | undefined): void {
     this.#checkTerm(ignored)
-    this.#checkUnseen(census)
+    this.#checkAbsent(census)
     const before = this.#found
     this.#found = new Map()
     const subject = this.#role
@@ -52,24 +49,29 @@ export class RoleWarnings {
     for (const [text, { code }] of before) if (!this.#found.has(text)) this.#scope.clear(code, text)
   }
 
-  /** Peers report a voter that was there and has crashed, and `no-majority` covers several that are missing. */
-  #checkUnseen({ missing }: Census): void {
+  /** `peer-missing` covers a voter that has crashed, and `no-majority` covers several that are missing. */
+  #checkAbsent({ missing }: Census): void {
     const { lyre } = this.#scope
-    const unseen = this.#unseen.filter((name) => missing.includes(name))
-    this.#unseen = unseen
+    const now = lyre.clock.now()
+    this.#missingAts = new Map(missing.map((name) => [name, this.#missingAts.get(name) ?? now]))
+    const hasCrashed = (name: string): boolean =>
+      lyre.problems().some(({ code, subject }) => code === 'peer-missing' && subject === name)
+    const absent = [...this.#missingAts].flatMap(([name, at]) =>
+      now - at < BOOT_MS || hasCrashed(name) ? [] : name,
+    )
     const hasMajority = this.#charter.voters.length - missing.length >= majorityOf(this.#charter)
-    if (unseen.length === 0 || !hasMajority || lyre.clock.now() < this.#lateAt) {
+    if (absent.length === 0 || !hasMajority) {
       this.#scope.clear('voter-absent')
       return
     }
-    const lower = unseen.map((name) => name.toLowerCase())
+    const lower = absent.map((name) => name.toLowerCase())
     const like = [lyre, ...lyre.peers()].find(
-      ({ name }) => lower.includes(name.toLowerCase()) && !unseen.includes(name),
+      ({ name }) => lower.includes(name.toLowerCase()) && !absent.includes(name),
     )
     const advice = like
       ? `a node is called ${like.name}, so correct the name`
       : 'start its program, or correct the name in voters'
-    const text = `the voter ${unseen.join(', ')} of ${this.#role} has never taken part, so the role survives fewer failures: ${advice}`
+    const text = `the voter ${absent.join(', ')} of ${this.#role} does not take part, so the role survives fewer failures: ${advice}`
     this.#scope.raise('voter-absent', text, {
       subject: this.#role,
       severity: 'warning',

@@ -16,6 +16,8 @@ import {
   type Lyre,
   listsOf,
   Scope,
+  type Subscription,
+  subscription,
   UsageError,
   VALUES_CHANNEL,
 } from '../kit.ts'
@@ -26,14 +28,13 @@ import type { Leader, RoleStatus } from './types.ts'
 /**
  * Calls back with the leader of a role, if it has one, and then with each change. The news may be some seconds old: only the
  * leader's own isLeader() is exact. This also works before start().
- * @returns a function that ends this.
  * @throws UsageError if an argument is wrong.
  */
 export function watchLeader(
   lyre: Lyre,
   role: string,
   listener: (leader: Leader | undefined) => void,
-): () => void {
+): Subscription {
   checkNode(lyre, 'watchLeader()')
   checkRole(role)
   if (typeof listener !== 'function') throw new UsageError('watchLeader() takes a function')
@@ -53,7 +54,7 @@ export function watchLeader(
   }
   scope.own(memberTable.watch(role, () => scope.defer(look)))
   scope.defer(look)
-  return () => scope.close()
+  return subscription(() => scope.close())
 }
 
 /** All roles that this node or a peer votes or contends for, sorted by name. The roles of peers arrive a moment after the first call.

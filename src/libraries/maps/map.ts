@@ -13,6 +13,8 @@ import {
   Opened,
   onAbort,
   refuseUnknownOptions,
+  type Subscription,
+  subscription,
   UsageError,
   Waiters,
   warnOfMqttPattern,
@@ -154,11 +156,11 @@ export class OpenMap extends Opened<MapEvents> implements SharedMap {
     return this.#view.entries(this.#checkPattern(pattern))
   }
 
-  watch(pattern: string, listener: (entry: MapEntry) => void): () => void {
+  watch(pattern: string, listener: (entry: MapEntry) => void): Subscription {
     this.#checkPattern(pattern)
     if (typeof listener !== 'function')
       throw new UsageError('watch() takes a pattern and a function')
-    return this.#view.watch(pattern, listener)
+    return subscription(this.#view.watch(pattern, listener))
   }
 
   set(key: string, value: unknown, options: MapSetOptions = {}): Promise<void> {

@@ -12,6 +12,7 @@ import type {
   PatternOf,
   PatternsAt,
   StandardSchema,
+  Subscription,
 } from '../kit.ts'
 
 /** Options of openMap(). */
@@ -155,12 +156,11 @@ export interface SharedMap<Keys extends KeySchemas = KeySchemas>
   /**
    * Calls back soon for each present entry that matches a pattern, and then for each change. The value of a key that is deleted, has
    * expired or has become invalid is undefined.
-   * @returns a function that ends this.
    */
   watch<Pattern extends PatternOf<Keys>>(
     pattern: Pattern,
     listener: (entry: TypedMapEntry<Keys, Pattern, undefined>) => void,
-  ): () => void
+  ): Subscription
   /**
    * Writes a key. It resolves when the value is on the disk of this node, and get() shows it from then on. With `memory`, it resolves
    * when a holder has stored it.

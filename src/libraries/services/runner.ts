@@ -165,7 +165,7 @@ export class Runner {
 
   #stripped({ call, served }: Run, value: unknown): unknown {
     const { result } = optionsOf(served.service, call.method)
-    return result === undefined ? value : withoutStripped(result, value)
+    return result === undefined ? value : withoutStripped(result, value, call.isExact)
   }
 
   async #stream(run: Run, values: AsyncIterable<unknown>): Promise<Outcome> {

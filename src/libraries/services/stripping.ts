@@ -1,17 +1,22 @@
 // Leaves out of a result what its validator strips, so that it never leaves the server. The output of the validator cannot be sent in its
 // place, because the caller validates the result too, and would transform it twice.
 
-import { isPromise, type SchemaResult, type StandardSchema } from '../kit.ts'
+import { decodeCallMessage, encodeCallMessage } from '../../../protocol/services/calls.ts'
+import { formatIssues, isPromise, type SchemaResult, type StandardSchema } from '../kit.ts'
+import { CallError } from './errors.ts'
 
 /** The keys that lead to a field. All items of an array have the same path. */
 type Path = readonly string[]
 /** It yields values to validate, and gets the results. */
 type Search = Generator<unknown, unknown, SchemaResult<unknown>>
 
-/** The result without the fields that make no difference to its validator. An invalid one stays as it is, for the caller to refuse. */
-export function withoutStripped(schema: StandardSchema, value: unknown): unknown {
+/**
+ * The result without the fields that make no difference to its validator.
+ * @throws CallError if it is invalid, because the validator then does not say which fields it strips.
+ */
+export function withoutStripped(schema: StandardSchema, value: unknown, isExact: boolean): unknown {
   if (typeof value !== 'object' || value === null) return value
-  const search = searchIn(value)
+  const search = searchIn(value, isExact)
   const go = (result?: SchemaResult<unknown>): unknown => {
     const step = search.next(result as SchemaResult<unknown>)
     if (step.done) return step.value
@@ -21,10 +26,12 @@ export function withoutStripped(schema: StandardSchema, value: unknown): unknown
   return go()
 }
 
-function* searchIn(value: object): Search {
+function* searchIn(given: object, isExact: boolean): Search {
   // Some validators delete fields in place, or fill in defaults.
-  const first = yield without(value, [])
-  if (first.issues) return value
+  const asGiven = yield without(given, [])
+  const value = asGiven.issues ? asReceived(given, isExact) : given
+  const first = asGiven.issues ? yield without(value, []) : asGiven
+  if (first.issues) throw new CallError('result', formatIssues(first.issues, 'result'))
   const paths = new Map(missingPaths(value, first.value, []).map((path) => [textOf(path), path]))
   if (paths.size === 0) return value
   const isSame = (other: SchemaResult<unknown>): boolean =>
@@ -35,6 +42,17 @@ function* searchIn(value: object): Search {
   const needless: Path[] = []
   for (const path of all) if (isSame(yield without(value, [...needless, path]))) needless.push(path)
   return without(value, needless)
+}
+
+/** The caller validates what the encoding has made of a result, such as the result of `toJSON()`. */
+function asReceived(value: object, isExact: boolean): unknown {
+  try {
+    const message = decodeCallMessage(encodeCallMessage({ type: 'value', id: 0, value, isExact }))
+    return message?.type === 'value' ? message.value : value
+  } catch {
+    // It cannot be sent either.
+    return value
+  }
 }
 
 /** The fields that the output lacks, each before the fields inside it. */

@@ -12,6 +12,8 @@ import {
   type Lyre,
   listsOf,
   Scope,
+  type Subscription,
+  subscription,
   UsageError,
   warnOfUnknownOptions,
 } from '../kit.ts'
@@ -144,8 +146,8 @@ function serverList(lyre: Lyre): List<Server> {
   }
 }
 
-/** Calls back with servers() whenever a peer begins or ceases to serve something. @returns a function that ends this. */
-export function watchServers(lyre: Lyre, callback: (servers: Server[]) => void): () => void {
+/** Calls back with servers() whenever a peer begins or ceases to serve something. */
+export function watchServers(lyre: Lyre, callback: (servers: Server[]) => void): Subscription {
   checkNode(lyre, 'watchServers()')
   if (typeof callback !== 'function') throw new UsageError('watchServers() needs a function')
   const hub = callerHubOf(lyre)
@@ -161,5 +163,5 @@ export function watchServers(lyre: Lyre, callback: (servers: Server[]) => void):
     })
   }
   scope.own(hub.watch(tellSoon))
-  return () => scope.close()
+  return subscription(() => scope.close())
 }

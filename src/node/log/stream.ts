@@ -74,11 +74,12 @@ export function logSink(
   lyre: { log(level: LogLevel, text: string, fields?: LogFields): void },
   options: { readonly messageKey?: string; readonly level?: LogLevel },
 ): LogSink {
+  if (typeof lyre?.log !== 'function') throw new UsageError('logStream() takes a node')
   warnOfUnknownOptions(isNode(lyre) ? lyre : undefined, 'logStream()', options, {
     messageKey: true,
     level: true,
   })
-  const { messageKey, level: fallback } = options
+  const { messageKey, level: fallback } = options ?? {}
   if (fallback !== undefined && !Object.hasOwn(LOG_LEVELS, fallback)) {
     const levels = Object.keys(LOG_LEVELS).join(', ')
     throw new UsageError(`level has to be one of ${levels}, not ${String(fallback)}`)

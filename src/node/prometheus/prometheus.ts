@@ -1,6 +1,7 @@
 // Metrics of nodes in a registry of the package `prom-client`. The application passes the registry, so Lyre does not depend on
 // that package. Values are read when the registry asks for them.
 
+import { checkNode, checkObject } from '../../base/checks.ts'
 import { warnOfUnknownOptions } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
 import type { Lyre } from '../lyre.ts'
@@ -113,8 +114,12 @@ export function registerMetrics(
   registry: PrometheusRegistry,
   options: { readonly labels?: MetricLabels } = {},
 ): () => void {
+  checkNode(lyre, 'registerMetrics()')
+  if (typeof registry?.registerMetric !== 'function') {
+    throw new UsageError('registerMetrics() takes the node and a registry of prom-client')
+  }
   warnOfUnknownOptions(lyre, 'registerMetrics()', options, { labels: true })
-  const { labels = {} } = options
+  const labels = checkObject('labels', options?.labels ?? {})
   const registration = registrationOf(registry) ?? register(registry)
   const { nodes, collectors } = registration
   if (nodes.has(lyre)) throw new UsageError('this registry already has the metrics of this node')

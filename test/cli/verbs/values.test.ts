@@ -44,7 +44,7 @@ t.test('values shows the keys of the libraries only if one is named, or with --j
 
 t.test('set keeps its value there until it ends, and values --watch shows both', async (t) => {
   const network = ['--interface', '127.0.0.1', '--port', String(await freePort())]
-  const watch = callCommand(t, ['values', '--watch', ...network])
+  const watch = callCommand(t, ['values', 'l*l', '--watch', ...network])
   const set = callCommand(t, ['set', 'level', '-', '--name', 'ada', ...network])
   set.process.stdin?.write('7\n')
   await watch.next('ada  level  7')

@@ -3,7 +3,13 @@
 import t from 'tap'
 import { Doc } from 'yjs'
 import { z } from 'zod'
-import { LyreError, UsageError } from '../../../src/index.ts'
+import {
+  LyreError,
+  logStream,
+  registerMetrics,
+  typedValues,
+  UsageError,
+} from '../../../src/index.ts'
 import { shareYjs } from '../../../src/libraries/documents/yjs.ts'
 import * as feeds from '../../../src/libraries/feeds/index.ts'
 import * as files from '../../../src/libraries/files/index.ts'
@@ -13,7 +19,18 @@ import * as mqtt from '../../../src/libraries/mqtt/index.ts'
 import * as services from '../../../src/libraries/services/index.ts'
 import { startNodes } from '../../support/simulation.ts'
 
-const EXPORTS = { ...services, ...feeds, ...files, ...leaders, ...maps, ...mqtt, shareYjs }
+const EXPORTS = {
+  ...services,
+  ...feeds,
+  ...files,
+  ...leaders,
+  ...maps,
+  ...mqtt,
+  shareYjs,
+  logStream,
+  registerMetrics,
+  typedValues,
+}
 const lamp = services.defineService('lamp')
 const nothing = () => {}
 
@@ -22,6 +39,9 @@ const OPENS = {
   serve: [lamp, { set() {} }],
   openFeed: ['readings'],
   openMap: ['settings'],
+  openFence: ['pump'],
+  watchLeader: ['pump', nothing],
+  watchServers: [nothing],
   offers: ['G', nothing],
   privateOffers: [nothing],
   publish: ['G', ['/photos']],
@@ -31,12 +51,11 @@ const OPENS = {
     { url: 'mqtt://127.0.0.1:1', site: 'a', connect: () => ({ on: nothing, end: nothing }) },
   ],
 }
-/** These return a result, or end with a signal or a function that they return. */
+/** These return a result, or run until their signal is aborted. */
 const OTHERS =
-  `all use servers findServers watchServers findFeeds listFeeds saveFeed deploy deployBack findOffers listOffers signVersion
-  fence openFence findRoles listRoles vote watchLeader whileLeader findMaps listMaps readHeldMap forgetMqttNode`.split(
-    /\s+/,
-  )
+  `all use servers findServers findFeeds listFeeds saveFeed deploy deployBack findOffers listOffers signVersion
+  fence findRoles listRoles vote whileLeader findMaps listMaps readHeldMap forgetMqttNode
+  logStream registerMetrics typedValues`.split(/\s+/)
 const WITHOUT_NODE =
   'callContext defineService inferService methodOf service installVersion listVersion'.split(' ')
 
@@ -126,6 +145,9 @@ t.test('a star stands for any text in each pattern, and those of MQTT get a warn
       ['room/1/temp'],
     )
   }
+  const typed = typedValues(nodes[0], { '*/temp': z.string(), 'room/*/temp': z.number() })
+  t.throws(() => typed.set('hall/temp', 1), UsageError)
+  t.doesNotThrow(() => typed.set('room/2/temp', 1), 'the longest pattern counts')
   reader.want('a/#')
   map.entries('+/b')
   await simulation.run(1)
@@ -217,13 +239,23 @@ t.test(
     const typed = services.inferService('cards', {
       one: { result: plain },
       other: { result: renaming },
+      wrong: { result: plain },
+      link: { result: z.object({ url: z.string() }) },
     })
-    services.serve(nodes[1], typed, { one: () => row, other: () => row })
+    services.serve(nodes[1], typed, {
+      one: () => row,
+      other: () => row,
+      wrong: () => ({ ...row, first: 5 }),
+      link: () => ({ url: { toJSON: () => 'http://pi/' }, pin: '4711' }),
+    })
+    nodes[1].on('warning', nothing)
     const [checked, raw] = [typed, services.defineService('cards')].map((one) =>
       services.use(nodes[0], one),
     )
     t.strictSame(await until(raw.one()), { first: 'Ada', litres: 2, cards: [{ id: 1 }] })
     t.strictSame(await until(raw.other()), { first: 'Ada' })
+    t.strictSame(await until(raw.link()), { url: 'http://pi/' })
+    await t.rejects(until(raw.wrong()), { code: 'result', message: /first/ })
     t.same(
       [(await until(checked.one())).litres, await until(checked.other())],
       [4, { name: 'Ada' }],

@@ -2,6 +2,7 @@
 
 import { describeNoticers, isShared, sharedCausesOf } from '../../../protocol/status/causes.ts'
 import { wholeTextOf } from '../../../protocol/status/status.ts'
+import type { RoleStatus } from '../../../src/libraries/leaders/types.ts'
 import type { Overview } from '../../shared/operations.ts'
 import type { Scene, SceneNode, SceneProblem } from '../../shared/scene.ts'
 import { troubleOfFeed } from '../operations/feeds.tsx'
@@ -144,10 +145,16 @@ function lineOf({
   return { kind, beganAt, text: wholeTextOf({ subject, text }), isPast: count !== null }
 }
 
-/** What the server sees of leader roles and feeds. Nodes with an earlier Lyre do not report it themselves. */
+/** What the server sees of leader roles and feeds. It only counts beside nodes with an earlier Lyre, which cannot report it themselves. */
 function seenTroubles({ nodes, statuses = [] }: Scene, overview: Overview | undefined): Trouble[] {
   if (overview?.isEarly !== false) return []
   const problems = statuses.flatMap(({ problems }) => problems)
+  const mute = new Set(statuses.flatMap(({ node, state }) => (state === 'unknown' ? node : [])))
+  const hasMuteMember = ({ voters, contenders }: RoleStatus): boolean =>
+    nodes.some(
+      ({ id, name }) =>
+        mute.has(id) && (contenders.includes(name) || (voters !== 'none' && voters.includes(name))),
+    )
   const isReported = (name: string, kind: Trouble['kind']): boolean =>
     problems.some(
       ({ subject, severity }) => subject === name && (severity === 'problem' || kind === 'warn'),
@@ -156,7 +163,7 @@ function seenTroubles({ nodes, statuses = [] }: Scene, overview: Overview | unde
   for (const row of rowsOf(overview.roles)) {
     const { role: who, leader, missing } = row
     const kind = troubleOfRole(row)
-    if (kind === undefined || isReported(who, kind)) continue
+    if (kind === undefined || !hasMuteMember(row) || isReported(who, kind)) continue
     const weakness =
       missing.length > 0
         ? `lacks the vote of ${missing.join(', ')}`
@@ -169,7 +176,7 @@ function seenTroubles({ nodes, statuses = [] }: Scene, overview: Overview | unde
     })
   }
   for (const row of rowsOf(overview.feeds)) {
-    if (troubleOfFeed(row) !== 'bad' || isReported(row.name, 'bad')) continue
+    if (troubleOfFeed(row) !== 'bad' || !mute.has(row.uuid) || isReported(row.name, 'bad')) continue
     const node = nodes.find(({ id }) => id === row.uuid)
     const text = `will soon delete unread entries of the feed ${row.name}, which is nearly full`
     troubles.push({ kind: 'bad', who: row.node, node, text, topic: 'feeds' })

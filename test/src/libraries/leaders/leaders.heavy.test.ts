@@ -404,6 +404,21 @@ t.test('two voters elect a leader, and warn that they have no failover', async (
   t.equal(textsOf('no-failover').length, 2)
 })
 
+for (const [fate, end, codes] of [
+  ['has stopped', (_, lyre) => void lyre.stop(), ['voter-absent']],
+  ['has crashed', (simulation, lyre) => simulation.crash(lyre), ['peer-missing']],
+]) {
+  t.test(`a voter that ${fate} is one problem after two minutes`, async (t) => {
+    const { simulation, leader, others } = await createRunning()
+    end(simulation, others[0])
+    await simulation.run(180_000)
+    t.same(
+      leader.problems().map(({ code }) => code),
+      codes,
+    )
+  })
+}
+
 t.test('a latecomer learns of the leader, its successor, and the end of both', async (t) => {
   const { simulation, create, leader, terms, nextTerm } = await createRunning()
   const [watcher, seen] = [create('w', { want: [] }), []]

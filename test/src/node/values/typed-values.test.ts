@@ -71,7 +71,7 @@ t.test('mistakes of the program are errors that name them', async (t) => {
     [() => typedValues(keys), 'takes the node'],
     [() => typedValues(lyre, keys.limit), 'not one validator'],
     [() => typedValues(lyre, {}), 'keys names no key'],
-    [() => typedValues(lyre, { 'a/*/b': keys.limit }), 'one * at the end'],
+    [() => typedValues(lyre, { '': keys.limit }), 'a key or a pattern'],
     [() => typedValues(lyre, { limit: Number }), 'needs a validator with Standard Schema'],
   ]
   for (const [act, message] of mistakes) t.throws(act, { name: 'UsageError', message })
