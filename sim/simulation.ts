@@ -2,7 +2,6 @@
 // as on a real network, but time passes only in run() and runUntil().
 
 import { checkInteger } from '../src/base/checks.ts'
-import type { LyreEvent } from '../src/base/events.ts'
 import { isOn } from '../src/base/switches.ts'
 import { refuseUnknownOptions, warnOfUnknownOptions } from '../src/base/unknown-options.ts'
 import { TimeoutError, UsageError } from '../src/errors.ts'
@@ -10,6 +9,7 @@ import type { CompleteHost } from '../src/host/host.ts'
 import type { Collector, CollectorOptions } from '../src/node/collector/collector.ts'
 import type { Lyre } from '../src/node/lyre.ts'
 import type { LyreOptions } from '../src/node/options.ts'
+import type { LyreEvent } from '../src/node/reporting/events.ts'
 import type { NetworkKey } from '../src/node/security/network-key.ts'
 import { copyNodeOptions } from '../src/node/settings.ts'
 import { createDevices, type SimulatedDevices, type SimulatedDevicesOptions } from './devices.ts'

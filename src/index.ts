@@ -1,7 +1,6 @@
 // The exports of the package `lyre`, on the network of this machine.
 
 import type { LogFields, LogLevel } from '../protocol/log/log.ts'
-import { listen } from './base/library-listeners.ts'
 import { warnOfUnknownOptions } from './base/unknown-options.ts'
 import { UsageError } from './errors.ts'
 import type { Disk } from './host/host.ts'
@@ -20,6 +19,7 @@ import {
   type PairWithOptions,
   pairAt,
 } from './node/pairing/pairing.ts'
+import { listen } from './node/reporting/library-listeners.ts'
 import { findKey, placeOf, readKeyFile, writeKeyFile } from './node/security/key-file.ts'
 import {
   copyOfKey,
@@ -73,32 +73,9 @@ export type { PeerValue } from '../protocol/values/peer-values.ts'
 export type { Headers, ZreCommand, ZreMessage } from '../protocol/zre/zre.ts'
 export type { Closable, Subscription } from './base/closable.ts'
 export type { Content } from './base/content.ts'
-export {
-  type EventOf,
-  type HandlerEvent,
-  type HeardEvent,
-  type LyreEvent,
-  type LyreEvents,
-  type OverrunEvent,
-  type StartEvent,
-  text,
-  type ValueEvent,
-  type WarningEvent,
-} from './base/events.ts'
-export type {
-  InputAt,
-  KeyOf,
-  KeySchemas,
-  KeysMatching,
-  OutputAt,
-  PatternOf,
-} from './base/key-schemas.ts'
 export type { NodeClock } from './base/node-clock.ts'
-export type { ProblemEvent } from './base/problems.ts'
-export { loadFile, saveFile } from './base/save-file.ts'
 export { hideSecrets } from './base/secrets.ts'
 export type { SchemaInput, SchemaOutput } from './base/standard-schema.ts'
-export type { ChosenInterface } from './base/whereabouts.ts'
 export {
   LyreError,
   NetworkError,
@@ -118,6 +95,7 @@ export type {
   DiskStats,
   DiskWriteOptions,
 } from './host/host.ts'
+export { loadFile, saveFile } from './host/saving/save-file.ts'
 export type { Variables } from './host/system/user.ts'
 export { userKeyFile } from './host/system/user.ts'
 export type {
@@ -143,6 +121,8 @@ export type {
 export type { InterfaceChoice, SkipCode, SkippedInterface } from './node/discovery/interfaces.ts'
 export type { MdnsDiagnostics } from './node/discovery/mdns.ts'
 export type { ScanDiagnostics } from './node/discovery/scan.ts'
+export type { StopHook } from './node/lifecycle/shutdown.ts'
+export type { ChosenInterface } from './node/lifecycle/whereabouts.ts'
 export type { LogLine, LogLineNode, LogLineRecord } from './node/log/lines.ts'
 export type { LogDiagnostics, Observation } from './node/log/observer.ts'
 export type { LogReceiverDiagnostics } from './node/log/receiver.ts'
@@ -159,6 +139,19 @@ export type {
   PairWithOptions,
 } from './node/pairing/pairing.ts'
 export { type PrometheusRegistry, registerMetrics } from './node/prometheus/prometheus.ts'
+export {
+  type EventOf,
+  type HandlerEvent,
+  type HeardEvent,
+  type LyreEvent,
+  type LyreEvents,
+  type OverrunEvent,
+  type StartEvent,
+  text,
+  type ValueEvent,
+  type WarningEvent,
+} from './node/reporting/events.ts'
+export type { ProblemEvent } from './node/reporting/problems.ts'
 export type { Round } from './node/rounds.ts'
 export { looksLikeKey } from './node/security/key-text.ts'
 export type { SecurityDiagnostics } from './node/security/membership.ts'
@@ -196,13 +189,20 @@ export type {
   WireMessage,
   WireMoment,
 } from './node/status/wire.ts'
-export type { StopHook } from './node/stop-hooks.ts'
 export {
   type TypedValue,
   type TypedValueEvent,
   type TypedValues,
   typedValues,
 } from './node/typed-values.ts'
+export type {
+  InputAt,
+  KeyOf,
+  KeySchemas,
+  KeysMatching,
+  OutputAt,
+  PatternOf,
+} from './node/values/key-schemas.ts'
 export type { OwnValue, ValueOptions } from './node/values/values.ts'
 export type { Collector, Lyre }
 

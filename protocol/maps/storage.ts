@@ -2,8 +2,8 @@
 // Spec: maps.md 9.
 
 import { fromHex, Reader, toHex, Writer } from '../base/bytes.ts'
+import { recordsIn, type StoredRecord, writeRecord } from '../base/checksummed-records.ts'
 import { WireError } from '../base/errors.ts'
-import { recordsIn, type StoredRecord, writeRecord } from '../feeds/records.ts'
 import { folderNameOf } from '../feeds/storage.ts'
 import { type Entry, type Hash, readEntry, writeEntry } from './entry.ts'
 

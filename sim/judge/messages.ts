@@ -5,7 +5,7 @@
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { isOfLog } from '../../protocol/channels/channels.ts'
 import type { Frames } from '../../protocol/zre/zre.ts'
-import type { LyreEvent } from '../../src/base/events.ts'
+import type { LyreEvent } from '../../src/node/reporting/events.ts'
 import type { Action } from '../../src/node/simulation-hooks.ts'
 import type { Conditions } from './contacts.ts'
 import type { Report } from './findings.ts'

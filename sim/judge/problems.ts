@@ -2,7 +2,7 @@
 // Spec: docs/reference/troubleshooting.md.
 
 import type { Problem } from '../../protocol/status/status.ts'
-import type { LyreEvent } from '../../src/base/events.ts'
+import type { LyreEvent } from '../../src/node/reporting/events.ts'
 import type { Conditions } from './contacts.ts'
 import type { Report } from './findings.ts'
 import type { MessageChecks } from './messages.ts'

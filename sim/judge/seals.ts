@@ -1,7 +1,7 @@
 // Checks that the nodes of a sealed (encrypted) network connect only to members, and that outsiders cannot read their messages. (I21)
 
 import { utf8 } from '../../protocol/base/bytes.ts'
-import type { LyreEvent } from '../../src/base/events.ts'
+import type { LyreEvent } from '../../src/node/reporting/events.ts'
 import type { HistoryObserver, MessageRecord, OctetsRecord } from '../world/history.ts'
 import type { Report } from './findings.ts'
 import type { JudgedNode, JudgedNodes } from './nodes.ts'

@@ -2,9 +2,9 @@
 // thrown on purpose are remembered, so that a run can distinguish them from real ones.
 
 import { channelOfGroup, hasChannelPrefix } from '../../protocol/channels/channels.ts'
-import { EVENT_TYPES, type LyreEvent, type OverrunEvent } from '../../src/base/events.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options.ts'
+import { EVENT_TYPES, type LyreEvent, type OverrunEvent } from '../../src/node/reporting/events.ts'
 import type { Simulation } from '../simulation.ts'
 import type { SimulatedNode } from '../world/history.ts'
 import type { Random } from '../world/random.ts'

@@ -2,9 +2,9 @@
 // sends messages. Each content is unique, so that the judge can distinguish messages.
 
 import { utf8 } from '../../protocol/base/bytes.ts'
-import type { LyreEvent } from '../../src/base/events.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options.ts'
+import type { LyreEvent } from '../../src/node/reporting/events.ts'
 import { LOGGED_AT } from '../judge/logs.ts'
 import { OPEN_NETWORK, type RunNetwork } from '../judge/nodes.ts'
 import { SLOT_HEADER } from '../judge/seals.ts'

@@ -3,9 +3,9 @@
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { ZreMessage } from '../../protocol/zre/zre.ts'
-import type { LyreEvent } from '../../src/base/events.ts'
 import type { Address } from '../../src/host/host.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
+import type { LyreEvent } from '../../src/node/reporting/events.ts'
 import type { Action } from '../../src/node/simulation-hooks.ts'
 import { HistoryDigest } from './digest.ts'
 import type { FileLoss } from './disk/losses.ts'

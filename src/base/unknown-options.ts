@@ -2,10 +2,10 @@
 
 import { RecentMap } from '../../protocol/base/recent-map.ts'
 import { UsageError } from '../errors.ts'
+import type { WarningNode } from '../node/reporting/warnings.ts'
 import { checkObject, shown } from './checks.ts'
 import { suggestName } from './nearest-name.ts'
 import { hideSecrets } from './secrets.ts'
-import type { WarningNode } from './warnings.ts'
 
 /** An object with a key for each option of a type. The compiler notices if one is missing. */
 export type OptionNames<Options> = Readonly<Record<keyof NonNullable<Options>, unknown>>

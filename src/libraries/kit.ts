@@ -19,29 +19,12 @@ export {
 } from '../base/checks.ts'
 export { type Closable, closable, type Subscription, subscription } from '../base/closable.ts'
 export { copyOptions } from '../base/copy-options.ts'
-export { text, type ValueEvent, type WarningEvent } from '../base/events.ts'
 export { closeAfter, codeOf, forEachAtOnce, isMissing } from '../base/files.ts'
-export {
-  type InputAt,
-  type KeyedValue,
-  type KeyOf,
-  type KeySchemas,
-  type KeysMatching,
-  KeyValidators,
-  type OutputAt,
-  type PatternOf,
-  type PatternsAt,
-  validatorsOf,
-} from '../base/key-schemas.ts'
-export { listen } from '../base/library-listeners.ts'
 export type { NodeClock } from '../base/node-clock.ts'
 export { describeAbsence, nameOfNode } from '../base/peer-names.ts'
-export { saveFile } from '../base/save-file.ts'
 export { hideSecrets } from '../base/secrets.ts'
 export { SerialQueue } from '../base/serial-queue.ts'
 export { onAbort, pause } from '../base/signals.ts'
-export type { SlowPeers } from '../base/slow-peers.ts'
-export type { StallDetector } from '../base/stall-detector.ts'
 export {
   formatIssues,
   isPromise,
@@ -59,20 +42,37 @@ export {
   warnOfUnknownOptions,
 } from '../base/unknown-options.ts'
 export { Waiters, type WaitLimits } from '../base/waiters.ts'
-export type { WarningCode, WarningOptions } from '../base/warnings.ts'
 export { LyreError, NetworkError, TimeoutError, UsageError } from '../errors.ts'
 export type { Disk, DiskFile, DiskFlags, DiskStats, Host, Storage } from '../host/host.ts'
+export { saveFile } from '../host/saving/save-file.ts'
 export type { Channel, ChannelMessage } from '../node/channels/channel.ts'
 export { peerChannelsOf } from '../node/channels/peer-channels.ts'
+export type { SlowPeers } from '../node/channels/slow-peers.ts'
+export { type Actor, quoted, Rights, type Signed } from '../node/devices/rights.ts'
 export { type FindOptions, type Found, type List, listsOf } from '../node/lists.ts'
-export { type Actor, quoted, Rights, type Signed } from '../node/security/rights.ts'
+export { text, type ValueEvent, type WarningEvent } from '../node/reporting/events.ts'
+export { listen } from '../node/reporting/library-listeners.ts'
+export type { WarningCode, WarningOptions } from '../node/reporting/warnings.ts'
 export type { MetricSource } from '../node/status/library-metrics.ts'
 export { Histogram, type MetricSample, type Metrics } from '../node/status/metrics.ts'
+export {
+  type InputAt,
+  type KeyedValue,
+  type KeyOf,
+  type KeySchemas,
+  type KeysMatching,
+  KeyValidators,
+  type OutputAt,
+  type PatternOf,
+  type PatternsAt,
+  validatorsOf,
+} from '../node/values/key-schemas.ts'
 export { wantUnseen } from '../node/values/unseen-wishes.ts'
 export { VALUES_CHANNEL } from '../node/values/values.ts'
 export { awaitAnswers, doubtOf } from './answers.ts'
 export { Opened } from './opened.ts'
 export { Scope } from './scope.ts'
+export type { StallDetector } from './stall-detector.ts'
 export type { Lyre }
 
 /** State of which each node has its own. @returns a function that gives that of a node, and creates it at the first call. */

@@ -9,8 +9,6 @@ import {
   parseEndpoint,
   publicEndpoint,
 } from '../../protocol/base/endpoints.ts'
-import type { WarningEvent } from '../base/events.ts'
-import type { Place, Whereabouts } from '../base/whereabouts.ts'
 import { NetworkError, UsageError } from '../errors.ts'
 import type { Host, NetworkInterface } from '../host/host.ts'
 import { failureCodeOf } from './discovery/failure-codes.ts'
@@ -23,6 +21,8 @@ import {
   prefixOf,
   type SkippedInterface,
 } from './discovery/interfaces.ts'
+import type { Place, Whereabouts } from './lifecycle/whereabouts.ts'
+import type { WarningEvent } from './reporting/events.ts'
 import type { PortRange } from './transport/inbox-ports.ts'
 
 /** The addresses that a node uses. */

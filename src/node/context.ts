@@ -2,9 +2,9 @@
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { Harmony } from '../../protocol/peers/harmony.ts'
-import type { NodePart } from '../base/part.ts'
-import type { Problems } from '../base/problems.ts'
 import type { Host } from '../host/host.ts'
+import type { NodePart } from './lifecycle/part.ts'
+import type { Problems } from './reporting/problems.ts'
 import type { Membership } from './security/membership.ts'
 import type { Settings } from './settings.ts'
 import type { State } from './state.ts'

@@ -5,8 +5,8 @@ import { groupOfChannel, idleGroupOf } from '../../protocol/channels/channels.ts
 import type { Synced, SyncOptions } from '../../protocol/peers/sync.ts'
 import { type CallSite, captureSite } from '../base/call-site.ts'
 import { checkObject } from '../base/checks.ts'
-import type { WarningEvent } from '../base/events.ts'
 import type { Clock } from '../host/host.ts'
+import type { WarningEvent } from './reporting/events.ts'
 
 /** When to give up waiting for other nodes. */
 export interface FindOptions {

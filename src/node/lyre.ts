@@ -35,22 +35,9 @@ import {
 import { captureSite } from '../base/call-site.ts'
 import { checkObject, checkSignal, checkType } from '../base/checks.ts'
 import { type Content, type ContentLimits, framesOf } from '../base/content.ts'
-import type { LyreEvents } from '../base/events.ts'
-import {
-  EVENT_NAMES,
-  EventStream,
-  type HandlerEvent,
-  type LyreEvent,
-  type OverrunEvent,
-  type WarningEvent,
-} from '../base/events.ts'
 import { codeOf } from '../base/files.ts'
-import { LibraryListeners } from '../base/library-listeners.ts'
 import { clockOf, lendClock, type NodeClock } from '../base/node-clock.ts'
-import type { NodePart } from '../base/part.ts'
 import { peerNamed } from '../base/peer-names.ts'
-import { Problems } from '../base/problems.ts'
-import { finishWork } from '../base/running-work.ts'
 import { offerToSockets } from '../base/socket-node.ts'
 import {
   warnOfMqttPattern,
@@ -63,16 +50,29 @@ import type { Disk, Host } from '../host/host.ts'
 import type { Channel, Withdrawal } from './channels/channel.ts'
 import { Channels } from './channels/channels.ts'
 import { offerPeerGroups } from './channels/peer-channels.ts'
+import type { Gate } from './devices/device-gate.ts'
 import { createDeviceParts } from './devices/parts.ts'
+import { Rights } from './devices/rights.ts'
 import { Driver, LINGER_MS, WORK_MS } from './driver.ts'
+import type { NodePart } from './lifecycle/part.ts'
+import { finishWork } from './lifecycle/running-work.ts'
+import type { StopHook } from './lifecycle/shutdown.ts'
 import { type FindOptions, type Found, type List, Lists, offerLists } from './lists.ts'
 import { LogExchange } from './log/exchange.ts'
 import type { LyreLimits, LyreOptions } from './options.ts'
-import { QuietPeers } from './quiet-peers.ts'
+import type { LyreEvents } from './reporting/events.ts'
+import {
+  EVENT_NAMES,
+  EventStream,
+  type HandlerEvent,
+  type LyreEvent,
+  type OverrunEvent,
+  type WarningEvent,
+} from './reporting/events.ts'
+import { LibraryListeners } from './reporting/library-listeners.ts'
+import { Problems } from './reporting/problems.ts'
 import { type Round, repeat } from './rounds.ts'
-import type { Gate } from './security/gate.ts'
 import { Membership } from './security/membership.ts'
-import { Rights } from './security/rights.ts'
 import { checkLogLevel, resolveOptions, type Settings } from './settings.ts'
 import {
   hooksOfSibling,
@@ -83,16 +83,16 @@ import {
   stableIdOf,
 } from './siblings.ts'
 import type { SimulationHooks } from './simulation-hooks.ts'
-import { openSocketDoor } from './socket-door.ts'
+import { openSocketDoor } from './socket-node.ts'
 import { State } from './state.ts'
 import type { Diagnostics } from './status/diagnostics.ts'
 import { type MetricSource, withSources } from './status/library-metrics.ts'
 import type { Metrics } from './status/metrics.ts'
 import { type ReportOptions, reportOwn } from './status/own-problems.ts'
+import { QuietPeers } from './status/quiet-peers.ts'
 import { StatusTeller } from './status/status-teller.ts'
 import { type StatusWatch, StatusWatches } from './status/status-watch.ts'
 import { VolatileFolders } from './status/volatile-folders.ts'
-import type { StopHook } from './stop-hooks.ts'
 import { awaitSync } from './syncing.ts'
 import { OWN_CHANGE } from './values/own-value-listeners.ts'
 import { checkWishes } from './values/own-wishes.ts'

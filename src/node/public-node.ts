@@ -4,9 +4,9 @@ import type { EventEmitter } from 'eventemitter3'
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { Device } from '../../protocol/devices/device.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
-import type { LyreEvents } from '../base/events.ts'
 import type { NodeClock } from '../base/node-clock.ts'
 import type { Host } from '../host/host.ts'
+import type { LyreEvents } from './reporting/events.ts'
 import type { OwnValue } from './values/values.ts'
 
 /** Each member is described in `Lyre`. */

@@ -3,12 +3,12 @@
 import { Alarm } from '../base/alarm.ts'
 import { checkSignal, checkType } from '../base/checks.ts'
 import type { NodeClock } from '../base/node-clock.ts'
-import { type RunningNode, watchRunEnd } from '../base/run-end.ts'
 import { hideSecrets } from '../base/secrets.ts'
 import { onAbort, pause } from '../base/signals.ts'
-import { type WarningNode, Warnings } from '../base/warnings.ts'
 import { UsageError } from '../errors.ts'
-import type { StopHooks } from './stop-hooks.ts'
+import { type RunningNode, watchRunEnd } from './lifecycle/run-end.ts'
+import type { StopHooks } from './lifecycle/shutdown.ts'
+import { type WarningNode, Warnings } from './reporting/warnings.ts'
 
 /** One round of every(). `signal` is aborted when the loop ends. */
 export type Round = (context: { readonly signal: AbortSignal }) => unknown

@@ -2,7 +2,7 @@
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { Frames } from '../../protocol/zre/zre.ts'
-import type { LyreEvent } from '../base/events.ts'
+import type { LyreEvent } from './reporting/events.ts'
 import type { Mesh, MeshHandlers, MeshOptions } from './transport/mesh.ts'
 
 /** The public members of a mesh. A simulation can have its own, which passes messages on without encoding them. */

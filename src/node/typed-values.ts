@@ -4,7 +4,13 @@ import type { PeerValue } from '../../protocol/values/peer-values.ts'
 import { decodeValue, encodeValueOrThrow } from '../../protocol/values/values.ts'
 import { isWanted } from '../../protocol/values/wishes.ts'
 import { shown } from '../base/checks.ts'
-import type { ValueEvent } from '../base/events.ts'
+import { warnOfMqttPattern } from '../base/unknown-options.ts'
+import { UsageError } from '../errors.ts'
+import type { FindOptions, Found } from './lists.ts'
+import type { Lyre } from './lyre.ts'
+import type { ValueEvent } from './reporting/events.ts'
+import { listen } from './reporting/library-listeners.ts'
+import { Warnings } from './reporting/warnings.ts'
 import {
   type InputAt,
   type KeyedValue,
@@ -16,13 +22,7 @@ import {
   type OutputAt,
   type PatternOf,
   type PatternsAt,
-} from '../base/key-schemas.ts'
-import { listen } from '../base/library-listeners.ts'
-import { warnOfMqttPattern } from '../base/unknown-options.ts'
-import { Warnings } from '../base/warnings.ts'
-import { UsageError } from '../errors.ts'
-import type { FindOptions, Found } from './lists.ts'
-import type { Lyre } from './lyre.ts'
+} from './values/key-schemas.ts'
 import type { ValueOptions } from './values/values.ts'
 
 /** A valid value of a peer. A comparison of `key` narrows the type of `value`. */

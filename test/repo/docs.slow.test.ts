@@ -13,7 +13,7 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import t, { type Test } from 'tap'
 import ts from 'typescript'
-import { EVENT_TYPES } from '../../src/base/events.ts'
+import { EVENT_TYPES } from '../../src/node/reporting/events.ts'
 import { MANUAL } from '../support/manual.ts'
 import { freePort } from '../support/nodes.ts'
 
@@ -200,9 +200,11 @@ t.test('the page about the API has each method, option, event and error', async 
 
 t.test('the page about troubleshooting has each code', async (t) => {
   const page = read('docs/reference/troubleshooting.md')
-  const [, union = ''] = /type FindingCode =(.*?)\n\n/s.exec(read('src/base/finding.ts')) ?? []
+  const [, union = ''] =
+    /type FindingCode =(.*?)\n\n/s.exec(read('src/node/reporting/finding.ts')) ?? []
   const lines = read('cli/verbs/doctor/examination.ts').match(/\bcode: .*'/g) ?? []
-  const [, warnings = ''] = /readonly code:(.*?)\/\*\*/s.exec(read('src/base/events.ts')) ?? []
+  const [, warnings = ''] =
+    /readonly code:(.*?)\/\*\*/s.exec(read('src/node/reporting/events.ts')) ?? []
   const raised = readdirSync(`${ROOT}/src`, { recursive: true, encoding: 'utf8' })
     .filter((path) => path.endsWith('.ts'))
     .flatMap(

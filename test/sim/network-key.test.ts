@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { type Lyre, type NetworkKey, Simulation, type Stream } from '../../sim/index.ts'
-import { text } from '../../src/base/events.ts'
+import { text } from '../../src/node/reporting/events.ts'
 
 t.test('a run with a drawn key can be repeated, and each call draws another key', async (t) => {
   const play = async (seed: number) => {

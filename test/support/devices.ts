@@ -7,11 +7,11 @@ import type { Host } from '../../src/host/host.ts'
 import { systemHost } from '../../src/host/system/index.ts'
 import { createLyre, type Lyre, type LyreOptions } from '../../src/index.ts'
 import { initDevicesAt } from '../../src/libraries/devices/founding.ts'
-import { devicePathOf, signingPairOf, writeDeviceKey } from '../../src/node/security/device-key.ts'
+import { devicePathOf, signingPairOf, writeDeviceKey } from '../../src/node/devices/device-key.ts'
+import { ListEditor } from '../../src/node/devices/list-editor.ts'
+import { OwnDevice } from '../../src/node/devices/own-device.ts'
 import { findKey, writeKeyFile } from '../../src/node/security/key-file.ts'
-import { ListEditor } from '../../src/node/security/list-editor.ts'
 import { copyOfKey } from '../../src/node/security/network-key.ts'
-import { OwnDevice } from '../../src/node/security/own-device.ts'
 
 interface Machines {
   hostOf(machine: string): Host

@@ -5,7 +5,6 @@ import { once } from 'node:events'
 import { createServer, type Server } from 'node:net'
 import type { Test } from 'tap'
 import { encodeBeacon } from '../../protocol/discovery/beacon.ts'
-import { EVENT_TYPES } from '../../src/base/events.ts'
 import {
   createLyre,
   type Lyre,
@@ -13,6 +12,7 @@ import {
   type LyreOptions,
   type Peer,
 } from '../../src/index.ts'
+import { EVENT_TYPES } from '../../src/node/reporting/events.ts'
 import { Heard } from './heard.ts'
 import { LOOPBACK_BEACONS } from './platform.ts'
 

@@ -15,7 +15,6 @@ import { resolveLink } from '../../sim/world/links.ts'
 import { Process, SimulatedNetwork } from '../../sim/world/network.ts'
 import { Random } from '../../sim/world/random.ts'
 import { SimulatedNodeRecord } from '../../sim/world/simulated-node.ts'
-import type { Whereabouts } from '../../src/base/whereabouts.ts'
 import type {
   Address,
   DatagramHandlers,
@@ -28,6 +27,7 @@ import type {
   Timer,
 } from '../../src/host/host.ts'
 import { chooseInterfaces } from '../../src/node/discovery/interfaces.ts'
+import type { Whereabouts } from '../../src/node/lifecycle/whereabouts.ts'
 import { testCiphers } from './ciphers.ts'
 import { WatchedStream } from './watched-stream.ts'
 

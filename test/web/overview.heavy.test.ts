@@ -2,10 +2,10 @@
 
 import t from 'tap'
 import { statusKey } from '../../protocol/files/fleet.ts'
-import { Problems } from '../../src/base/problems.ts'
 import { devices } from '../../src/libraries/devices/index.ts'
 import { publish } from '../../src/libraries/files/index.ts'
 import { whileLeader } from '../../src/libraries/leaders/index.ts'
+import { Problems } from '../../src/node/reporting/problems.ts'
 import { troublesOf } from '../../web/page/overview/troubles.ts'
 import { LiveView } from '../../web/server/scenes/live-view.ts'
 import { simulatedDevices } from '../support/devices.ts'

@@ -23,8 +23,8 @@ const ON_DEMAND = {
     'src/node/discovery/seeds.ts',
   ],
   devices: [
-    'src/node/security/own-device.ts',
-    'src/node/security/list-editor.ts',
+    'src/node/devices/own-device.ts',
+    'src/node/devices/list-editor.ts',
     'src/node/devices/device-problems.ts',
     'src/node/devices/list-saver.ts',
     'src/node/devices/list-spreader.ts',

@@ -16,7 +16,7 @@ import { decodeCommand, NullMechanism } from '../../protocol/zmtp/mechanism.ts'
 import { createCiphers } from '../../sim/world/ciphers.ts'
 import { UsageError } from '../../src/errors.ts'
 import { formatRecoveryKey, parseRecoveryKey } from '../../src/libraries/devices/recovery-key.ts'
-import { signaturesOf, signingPairOf } from '../../src/node/security/device-key.ts'
+import { signaturesOf, signingPairOf } from '../../src/node/devices/device-key.ts'
 import { attempt, inputOf, statelessTarget } from './decoders.ts'
 import { expect, type Target } from './trial.ts'
 

@@ -1,6 +1,12 @@
 /** Feeds: a reader and a keeper among holders that say anything, and the files of a feed. */
 
 import { Writer } from '../../protocol/base/bytes.ts'
+import {
+  decodeState,
+  encodeState,
+  recordsIn,
+  writeRecord,
+} from '../../protocol/base/checksummed-records.ts'
 import { type Batch, markOf } from '../../protocol/feeds/batch.ts'
 import { runsOf } from '../../protocol/feeds/deliveries.ts'
 import {
@@ -18,7 +24,6 @@ import { Position } from '../../protocol/feeds/position.ts'
 import { Puller } from '../../protocol/feeds/puller.ts'
 import { type Range, unite } from '../../protocol/feeds/ranges.ts'
 import { Receipts } from '../../protocol/feeds/receipts.ts'
-import { decodeState, encodeState, recordsIn, writeRecord } from '../../protocol/feeds/records.ts'
 import {
   decodePeers,
   decodePosition,

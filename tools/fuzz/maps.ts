@@ -1,7 +1,7 @@
 /** Maps: a node among peers that say anything, and the file of a map. */
 
 import { concatenate, Writer } from '../../protocol/base/bytes.ts'
-import { recordsIn, writeRecord } from '../../protocol/feeds/records.ts'
+import { recordsIn, writeRecord } from '../../protocol/base/checksummed-records.ts'
 import { Drafts } from '../../protocol/maps/drafts.ts'
 import {
   createEntry,

@@ -5,17 +5,17 @@ import { isBytes, toPlainData } from '../../protocol/base/plain-data.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
 import type { Content } from '../../src/base/content.ts'
+import { type NamesFor, warnOfUnknownOptions } from '../../src/base/unknown-options.ts'
+import { NetworkError, UsageError } from '../../src/errors.ts'
+import { CallError } from '../../src/libraries/services/errors.ts'
 import {
   EventStream,
   type HeardEvent,
   type LyreEvent,
   type LyreEvents,
   type OverrunEvent,
-} from '../../src/base/events.ts'
-import { type NamesFor, warnOfUnknownOptions } from '../../src/base/unknown-options.ts'
-import type { WarningNode } from '../../src/base/warnings.ts'
-import { NetworkError, UsageError } from '../../src/errors.ts'
-import { CallError } from '../../src/libraries/services/errors.ts'
+} from '../../src/node/reporting/events.ts'
+import type { WarningNode } from '../../src/node/reporting/warnings.ts'
 import type { ValueOptions } from '../../src/node/values/values.ts'
 import type { CallStep } from '../shared/call-bridge.ts'
 import { toBase64 } from '../shared/data.ts'

@@ -3,7 +3,6 @@
 import { matches } from '../../protocol/base/patterns.ts'
 import { isBytes } from '../../protocol/base/plain-data.ts'
 import { type Subscription, subscription } from '../../src/base/closable.ts'
-import { type KeySchemas, KeyValidators } from '../../src/base/key-schemas.ts'
 import { SerialQueue } from '../../src/base/serial-queue.ts'
 import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
@@ -16,6 +15,7 @@ import type {
   MapSyncOptions,
   SharedMap,
 } from '../../src/libraries/maps/types.ts'
+import { type KeySchemas, KeyValidators } from '../../src/node/values/key-schemas.ts'
 import { READ_ONLY } from '../shared/exchange.ts'
 import { type BrowserLyre, requestsOf, valueToJson } from './browser-lyre.ts'
 import { HAS_LEFT } from './connection.ts'

@@ -25,12 +25,12 @@ import { callsOf } from './tab-calls.ts'
 
 export type { Peer } from '../../protocol/peers/peer-record.ts'
 export type { PeerValue } from '../../protocol/values/peer-values.ts'
-export { type LyreEvent, text } from '../../src/base/events.ts'
 export { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
 export { MapError, MapTimeoutError } from '../../src/libraries/maps/errors.ts'
 export { CallError } from '../../src/libraries/services/errors.ts'
 export { methodOf } from '../../src/libraries/services/remote.ts'
 export { defineService, inferService, service } from '../../src/libraries/services/service.ts'
+export { type LyreEvent, text } from '../../src/node/reporting/events.ts'
 export type { BrowserEvents, BrowserLyre, JoinOptions } from './browser-lyre.ts'
 export { type BrowserMap, openMap } from './browser-map.ts'
 

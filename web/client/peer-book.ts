@@ -2,7 +2,7 @@
 
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
-import type { HeardEvent, LyreEvent } from '../../src/base/events.ts'
+import type { HeardEvent, LyreEvent } from '../../src/node/reporting/events.ts'
 import { bytesIn } from '../shared/data.ts'
 import type { TabLine } from '../shared/exchange.ts'
 

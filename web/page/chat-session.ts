@@ -1,7 +1,7 @@
 // The chat of this tab: its node, whom it writes to, and what was said.
 
 import { VISITOR_HEADER } from '../../protocol/zre/zre.ts'
-import { text } from '../../src/base/events.ts'
+import { text } from '../../src/node/reporting/events.ts'
 import type * as client from '../client/index.ts'
 import type { BrowserLyre, Peer } from '../client/index.ts'
 import { storageKey } from '../client/server-link.ts'

@@ -1,8 +1,8 @@
 // Exports of 'lyre/web': a page that shows a network or a simulated run, and browsers as peers.
 
-import { listen } from '../../src/base/library-listeners.ts'
 import { UsageError } from '../../src/errors.ts'
 import { Lyre } from '../../src/node/lyre.ts'
+import { listen } from '../../src/node/reporting/library-listeners.ts'
 import type { Moment } from '../../src/node/status/moments.ts'
 import type { RunResult } from '../shared/scene.ts'
 import type { ListenOptions, WebOptions, WebServer } from './options.ts'

@@ -1,7 +1,7 @@
 // Finds out for the page whether all nodes have answered, so that it never shows "not heard yet" as "not there".
 
-import { listen } from '../../src/base/library-listeners.ts'
 import type { Lyre } from '../../src/index.ts'
+import { listen } from '../../src/node/reporting/library-listeners.ts'
 import type { Answers } from '../shared/scene.ts'
 
 /** While a tab looks, a result is renewed after this time. A node that only the server cannot reach causes no event. */

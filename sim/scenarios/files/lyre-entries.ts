@@ -1,10 +1,10 @@
 // Lyre's entry points for a program file: functions that would use the real machine use the simulated one, or fail the run. This is
 // the only file of the simulator that imports the entry points, so that programs and their nodes use the same copy of Lyre.
 
-import { listen } from '../../../src/base/library-listeners.ts'
 import type { Disk } from '../../../src/host/host.ts'
 import { startAsProgram } from '../../../src/host/system/program.ts'
 import type * as Main from '../../../src/index.ts'
+import { listen } from '../../../src/node/reporting/library-listeners.ts'
 import { findKey, placeOf, readKeyFile, writeKeyFile } from '../../../src/node/security/key-file.ts'
 import { drawNetworkKey } from '../../../src/node/security/network-key.ts'
 import { readVariable } from '../../../src/node/text-options.ts'

@@ -2,8 +2,8 @@
 // versions of Lyre know only the file.
 
 import { codeOf } from '../../base/files.ts'
-import { draftName } from '../../base/replacing.ts'
 import { UsageError } from '../../errors.ts'
+import { draftName } from '../saving/replacing.ts'
 import type { FileSystem, Occupation } from './file-system.ts'
 import {
   exists,

@@ -1,14 +1,14 @@
 // Replaces a small file with calls that block, by the steps of saveFile().
 
 import { codeOf } from '../../base/files.ts'
+import type { WriteOptions } from '../host.ts'
 import {
   awaitSteps,
   type Replacement,
   replace,
   type StepDisk,
   type StepFile,
-} from '../../base/replacing.ts'
-import type { WriteOptions } from '../host.ts'
+} from '../saving/replacing.ts'
 import { type FileSystem, UNSYNCABLE } from './file-system.ts'
 import { exists, makeFolder, readUpTo, syncFolder, writeAll } from './steps.ts'
 

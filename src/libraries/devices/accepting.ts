@@ -7,6 +7,8 @@ import { checkInteger, checkSignal, checkText, checkType } from '../../base/chec
 import { refuseUnknownOptions } from '../../base/unknown-options.ts'
 import { PairingError, TimeoutError, UsageError } from '../../errors.ts'
 import type { Host } from '../../host/host.ts'
+import { findDevicePath, readDeviceKey } from '../../node/devices/device-key.ts'
+import { OwnDevice } from '../../node/devices/own-device.ts'
 import type { Admitted } from '../../node/pairing/admitting.ts'
 import { Conversation, type PairingSide } from '../../node/pairing/conversation.ts'
 import { type Joining, joinAsDevice } from '../../node/pairing/joining.ts'
@@ -16,10 +18,8 @@ import {
   type PairingNetwork,
   type PairingPlace,
 } from '../../node/pairing/pairing.ts'
-import { findDevicePath, readDeviceKey } from '../../node/security/device-key.ts'
 import { placeOf, readKeyFile } from '../../node/security/key-file.ts'
 import { type NetworkKey, secretsOf } from '../../node/security/network-key.ts'
-import { OwnDevice } from '../../node/security/own-device.ts'
 import { Scope } from '../kit.ts'
 import type { KeyFiles } from './founding.ts'
 import { type Invitation, readInvitation } from './invitation-file.ts'

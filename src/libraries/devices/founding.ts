@@ -12,11 +12,11 @@ import {
   readDeviceKey,
   signingPairOf,
   writeDeviceKey,
-} from '../../node/security/device-key.ts'
+} from '../../node/devices/device-key.ts'
+import { checkDeviceName } from '../../node/devices/list-editor.ts'
+import { OwnDevice } from '../../node/devices/own-device.ts'
 import { readKeyFile, writeKeyFile } from '../../node/security/key-file.ts'
-import { checkDeviceName } from '../../node/security/list-editor.ts'
 import { copyOfKey, drawNetworkKey, needsDeviceKey } from '../../node/security/network-key.ts'
-import { OwnDevice } from '../../node/security/own-device.ts'
 import { formatRecoveryKey } from './recovery-key.ts'
 
 /** Where a machine has its keys. */

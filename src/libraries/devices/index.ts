@@ -13,7 +13,7 @@ import { type AdmitOptions, admitInvitedAt, type Places } from './inviting.ts'
 import { openRecoveryAt, type Recovery, type RecoveryOptions } from './recovery.ts'
 
 export { RIGHTS, type Right, type Rule } from '../../../protocol/devices/rights.ts'
-export type { Some } from '../../node/security/list-editor.ts'
+export type { Some } from '../../node/devices/list-editor.ts'
 export type { DeviceChanges } from './devices.ts'
 export type { Founded, InitOptions, KeyFiles } from './founding.ts'
 export type { DeviceListing, ListedDevice, ListedRole } from './listing.ts'

@@ -6,10 +6,10 @@ import { checkInteger } from '../../base/checks.ts'
 import { refuseUnknownOptions } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
 import type { Host } from '../../host/host.ts'
+import { fieldsOfJson } from '../../node/devices/device-key.ts'
+import { checkDeviceName, checkNodes, checkRoles } from '../../node/devices/list-editor.ts'
 import { Admitter, type OwnerKeys } from '../../node/pairing/admitting.ts'
-import { fieldsOfJson } from '../../node/security/device-key.ts'
 import { placeOf } from '../../node/security/key-file.ts'
-import { checkDeviceName, checkNodes, checkRoles } from '../../node/security/list-editor.ts'
 
 /** What the machines of an invitation become. */
 export interface InvitationTerms {

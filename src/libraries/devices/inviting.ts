@@ -7,6 +7,7 @@ import { PairingExchange, RANDOM_BYTES } from '../../../protocol/security/pairin
 import { checkInteger, checkSignal, checkType } from '../../base/checks.ts'
 import { refuseUnknownOptions } from '../../base/unknown-options.ts'
 import { PairingError, TimeoutError, UsageError } from '../../errors.ts'
+import { type Description, deviceNameFrom } from '../../node/devices/list-editor.ts'
 import { type Admitted, Admitter, type OwnerKeys } from '../../node/pairing/admitting.ts'
 import { Conversation, type PairingSide } from '../../node/pairing/conversation.ts'
 import {
@@ -15,7 +16,6 @@ import {
   type PairingNetwork,
   type PairingPlace,
 } from '../../node/pairing/pairing.ts'
-import { type Description, deviceNameFrom } from '../../node/security/list-editor.ts'
 import { Scope } from '../kit.ts'
 import { type Invitation, idOfInvitation, readInvitation } from './invitation-file.ts'
 

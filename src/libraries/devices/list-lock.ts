@@ -2,8 +2,8 @@
 
 import { pause } from '../../base/signals.ts'
 import { UsageError } from '../../errors.ts'
+import type { OwnDevice } from '../../node/devices/own-device.ts'
 import type { Lyre } from '../../node/lyre.ts'
-import type { OwnDevice } from '../../node/security/own-device.ts'
 import type { SpreadOptions } from './spread.ts'
 
 /** A change holds the lock for two syncs. */

@@ -5,8 +5,8 @@ import type { DeviceList } from '../../../protocol/devices/list.ts'
 import type { Rule } from '../../../protocol/devices/rights.ts'
 import { type Granted, SHORT_ID_DIGITS } from '../../../protocol/devices/standing.ts'
 import { UsageError } from '../../errors.ts'
-import { findDevice, isCalled } from '../../node/security/list-editor.ts'
-import { quoted } from '../../node/security/rights.ts'
+import { findDevice, isCalled } from '../../node/devices/list-editor.ts'
+import { quoted } from '../../node/devices/rights.ts'
 import { byName } from './listing.ts'
 
 /** A change of the list that a lost owner has signed. */

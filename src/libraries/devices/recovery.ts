@@ -15,20 +15,20 @@ import { type Granted, SHORT_ID_DIGITS } from '../../../protocol/devices/standin
 import { checkInteger, checkSignal } from '../../base/checks.ts'
 import { refuseUnknownOptions } from '../../base/unknown-options.ts'
 import { TimeoutError, UsageError } from '../../errors.ts'
-import { type DeviceNode, deviceNodeOf } from '../../node/devices/parts.ts'
-import type { Lyre } from '../../node/lyre.ts'
-import type { LyreOptions } from '../../node/options.ts'
-import type { PairingPlace } from '../../node/pairing/pairing.ts'
 import {
   findDevicePath,
   readDeviceKey,
   signingPairOf,
   writeDeviceKey,
-} from '../../node/security/device-key.ts'
+} from '../../node/devices/device-key.ts'
+import { checkDeviceName } from '../../node/devices/list-editor.ts'
+import { OwnDevice } from '../../node/devices/own-device.ts'
+import { type DeviceNode, deviceNodeOf } from '../../node/devices/parts.ts'
+import type { Lyre } from '../../node/lyre.ts'
+import type { LyreOptions } from '../../node/options.ts'
+import type { PairingPlace } from '../../node/pairing/pairing.ts'
 import { readKeyFile } from '../../node/security/key-file.ts'
-import { checkDeviceName } from '../../node/security/list-editor.ts'
 import { keyOfDevice } from '../../node/security/membership.ts'
-import { OwnDevice } from '../../node/security/own-device.ts'
 import { checkSpreadOptions, confirm } from './devices.ts'
 import type { KeyFiles } from './founding.ts'
 import { byName, type DeviceListing, listingOf } from './listing.ts'

@@ -7,22 +7,22 @@ import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import type { PieceTable } from '../../../protocol/files/piece-table.ts'
 import type { Proof } from '../../../protocol/files/signatures.ts'
 import { forEachAtOnce, UsageError } from '../kit.ts'
-import type { FileStore } from './store.ts'
-import { AttributeWriter } from './target/attributes.ts'
-import { Drafts } from './target/drafts.ts'
-import { concernsEntry, Failures, type Insist, inTheWay } from './target/failures.ts'
-import { Folders } from './target/folders.ts'
-import { isWithin, misfitOf, twinsAmong } from './target/names.ts'
-import { Placing, type Schedule, type WantedFile } from './target/placing.ts'
+import { AttributeWriter } from './receiving/attributes.ts'
+import { Drafts } from './receiving/drafts.ts'
+import { concernsEntry, Failures, type Insist, inTheWay } from './receiving/failures.ts'
+import { Folders } from './receiving/folders.ts'
+import { isWithin, misfitOf, twinsAmong } from './receiving/names.ts'
+import { Placing, type Schedule, type WantedFile } from './receiving/placing.ts'
 import {
   type EntryState,
   fileStateOf,
   type RecordMemory,
   type WriteRecord,
-} from './target/record.ts'
-import { removeFormer } from './target/removal.ts'
-import type { Site } from './target/site.ts'
-import { type Finding, Survey } from './target/survey.ts'
+} from './receiving/record.ts'
+import { removeFormer } from './receiving/removal.ts'
+import type { Site } from './receiving/site.ts'
+import { type Finding, Survey } from './receiving/survey.ts'
+import type { FileStore } from './store.ts'
 
 const HASH_BYTES = 32
 const FREE: Finding = { verdict: 'free' }

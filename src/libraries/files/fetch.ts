@@ -7,8 +7,8 @@ import { Destination, type DestinationOptions } from './destination.ts'
 import { OfferEndedError } from './errors.ts'
 import type { Holding } from './holding.ts'
 import type { FilesHub } from './hub.ts'
+import { isFull } from './receiving/failures.ts'
 import type { FileStore } from './store.ts'
-import { isFull } from './target/failures.ts'
 
 /** How long to wait before a full disk is tried again. */
 const FULL_MS = 5_000

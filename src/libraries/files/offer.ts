@@ -35,9 +35,9 @@ import { type FleetMember, FleetView } from './fleet-view.ts'
 import type { FilesHub } from './hub.ts'
 import { explain, problemOf } from './problems.ts'
 import { FileReader } from './reading.ts'
+import type { WriteRecord } from './receiving/record.ts'
 import { seriesFor } from './series.ts'
 import type { FileStore } from './store.ts'
-import type { WriteRecord } from './target/record.ts'
 
 /** 16 GiB. */
 const BYTES_MAX = 17_179_869_184

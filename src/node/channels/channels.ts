@@ -12,8 +12,8 @@ import {
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { Frames } from '../../../protocol/zre/zre.ts'
 import type { Content } from '../../base/content.ts'
-import type { LyreEvent } from '../../base/events.ts'
 import { UsageError } from '../../errors.ts'
+import type { LyreEvent } from '../reporting/events.ts'
 import { Channel, type Withdrawal } from './channel.ts'
 
 /** What the channels need of their node. */

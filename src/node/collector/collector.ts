@@ -8,7 +8,6 @@ import { NEVER } from '../../../protocol/base/time.ts'
 import { LOG_HEADER, LOG_LEVELS, type LogLevel } from '../../../protocol/log/log.ts'
 import { LOG_CHANNEL_HEADER } from '../../../protocol/log/log-batches.ts'
 import { checkInteger, checkSignal, checkType } from '../../base/checks.ts'
-import { Problems } from '../../base/problems.ts'
 import { SerialQueue } from '../../base/serial-queue.ts'
 import {
   type OptionNames,
@@ -23,6 +22,7 @@ import { type LogLine, lineOf } from '../log/lines.ts'
 import { LogReceiver, type LogReceiverDiagnostics } from '../log/receiver.ts'
 import type { Lyre } from '../lyre.ts'
 import type { LyreOptions } from '../options.ts'
+import { Problems } from '../reporting/problems.ts'
 import { Membership } from '../security/membership.ts'
 import { bindOf, copyNodeOptions, resolveOptions } from '../settings.ts'
 

@@ -3,7 +3,7 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import type { Channel } from '../channels/channel.ts'
-import type { Gate } from '../security/gate.ts'
+import type { Gate } from './device-gate.ts'
 
 /** What these parts need beside the public API of their node. */
 export interface DeviceContext {

@@ -5,13 +5,13 @@ import { NEVER } from '../../../protocol/base/time.ts'
 import type { Claim } from '../../../protocol/devices/device.ts'
 import { SHORT_ID_DIGITS } from '../../../protocol/devices/standing.ts'
 import type { ConnectionId } from '../../../protocol/peers/link-state.ts'
-import type { ConnectionChange, NodePart, PeerChange } from '../../base/part.ts'
-import { Warnings } from '../../base/warnings.ts'
+import type { ConnectionChange, NodePart, PeerChange } from '../lifecycle/part.ts'
 import type { PublicNode } from '../public-node.ts'
-import { type Gate, isRefusalOfList, REFUSED_MS } from '../security/gate.ts'
-import { quoted, Rights } from '../security/rights.ts'
+import { Warnings } from '../reporting/warnings.ts'
 import type { DeviceContext } from './context.ts'
+import { type Gate, isRefusalOfList, REFUSED_MS } from './device-gate.ts'
 import { KeyOnlyNodes } from './key-only-nodes.ts'
+import { quoted, Rights } from './rights.ts'
 
 const DAY_MS = 86_400_000
 const MET_MAX = 4_096

@@ -4,11 +4,11 @@ import { isLoopback } from '../../../protocol/base/addresses.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { hostOf } from '../../../protocol/peers/search.ts'
-import type { PeerChange } from '../../base/part.ts'
-import { Warnings } from '../../base/warnings.ts'
+import type { PeerChange } from '../lifecycle/part.ts'
 import type { PublicNode } from '../public-node.ts'
-import type { Gate } from '../security/gate.ts'
-import { Rights } from '../security/rights.ts'
+import { Warnings } from '../reporting/warnings.ts'
+import type { Gate } from './device-gate.ts'
+import { Rights } from './rights.ts'
 
 const DAY_MS = 86_400_000
 const NODES_MAX = 1_024

@@ -3,13 +3,13 @@
 
 import { NEVER } from '../../../protocol/base/time.ts'
 import { Alarm } from '../../base/alarm.ts'
-import type { NodePart } from '../../base/part.ts'
-import { Warnings } from '../../base/warnings.ts'
 import { UsageError } from '../../errors.ts'
 import type { Host } from '../../host/host.ts'
+import type { NodePart } from '../lifecycle/part.ts'
 import type { PublicNode } from '../public-node.ts'
-import type { Gate } from '../security/gate.ts'
-import type { ListFolder } from '../security/list-folder.ts'
+import { Warnings } from '../reporting/warnings.ts'
+import type { Gate } from './device-gate.ts'
+import type { ListFolder } from './list-folder.ts'
 
 const RETRY_MS = 30_000
 /** A watch of a folder can miss changes. */

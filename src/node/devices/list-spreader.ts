@@ -13,7 +13,7 @@ import {
 } from '../../../protocol/devices/exchange.ts'
 import type { DeviceList } from '../../../protocol/devices/list.ts'
 import { Alarm } from '../../base/alarm.ts'
-import type { NodePart, PeerChange } from '../../base/part.ts'
+import type { NodePart, PeerChange } from '../lifecycle/part.ts'
 import type { PublicNode } from '../public-node.ts'
 import type { DeviceContext } from './context.ts'
 import type { ListSaver } from './list-saver.ts'

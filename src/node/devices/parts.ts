@@ -1,15 +1,15 @@
 // The parts that a node has because its machine has a device key.
 
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
-import type { NodePart } from '../../base/part.ts'
+import type { NodePart } from '../lifecycle/part.ts'
 import type { PublicNode } from '../public-node.ts'
-import type { Gate } from '../security/gate.ts'
-import { ListEditor } from '../security/list-editor.ts'
-import { Rights } from '../security/rights.ts'
 import type { DeviceContext } from './context.ts'
+import type { Gate } from './device-gate.ts'
 import { DeviceProblems } from './device-problems.ts'
+import { ListEditor } from './list-editor.ts'
 import { ListSaver } from './list-saver.ts'
 import { ListSpreader } from './list-spreader.ts'
+import { Rights } from './rights.ts'
 
 /** What `lyre/devices` uses of a node. */
 export interface DeviceNode {

@@ -14,7 +14,6 @@ import {
 } from '../../../protocol/discovery/beacon.ts'
 import { PortSharers } from '../../../protocol/discovery/port-sharers.ts'
 import { isScanPort } from '../../../protocol/discovery/scan.ts'
-import type { ChosenInterface, Place, Whereabouts } from '../../base/whereabouts.ts'
 import { NetworkError } from '../../errors.ts'
 import type {
   Address,
@@ -23,6 +22,7 @@ import type {
   Host,
   NetworkInterface,
 } from '../../host/host.ts'
+import type { ChosenInterface, Place, Whereabouts } from '../lifecycle/whereabouts.ts'
 import type { Membership, OutsiderKind } from '../security/membership.ts'
 import type {
   BeaconCounts,

@@ -10,9 +10,9 @@ import {
   withoutZone,
 } from '../../../protocol/base/addresses.ts'
 import { BEACON_MULTICAST, BEACON_MULTICAST_IPV6 } from '../../../protocol/discovery/beacon.ts'
-import type { ChosenInterface } from '../../base/whereabouts.ts'
 import { NetworkError, UsageError } from '../../errors.ts'
 import type { Host, NetworkInterface } from '../../host/host.ts'
+import type { ChosenInterface } from '../lifecycle/whereabouts.ts'
 import type { SendFailure } from './beacon-diagnostics.ts'
 
 /**

@@ -11,7 +11,6 @@ import {
   type MdnsTableDiagnostics,
 } from '../../../protocol/discovery/mdns-table.ts'
 import type { ExitCause } from '../../../protocol/peers/peer-record.ts'
-import type { Place, Whereabouts } from '../../base/whereabouts.ts'
 import type {
   Address,
   Host,
@@ -19,6 +18,7 @@ import type {
   MulticastDnsSocket,
   NetworkInterface,
 } from '../../host/host.ts'
+import type { Place, Whereabouts } from '../lifecycle/whereabouts.ts'
 import type { Membership } from '../security/membership.ts'
 import type { Discovery, DiscoveryHandlers } from './discovery.ts'
 import { hasAddress, isSame, onNetwork, prefixOf } from './interfaces.ts'

@@ -10,10 +10,10 @@ import {
   Scan,
   type ScanProgress,
 } from '../../../protocol/discovery/scan.ts'
-import type { PeerChange } from '../../base/part.ts'
-import type { ChosenInterface, Place, Whereabouts } from '../../base/whereabouts.ts'
 import { NetworkError, UsageError } from '../../errors.ts'
 import type { Address, DatagramSocket, Host } from '../../host/host.ts'
+import type { PeerChange } from '../lifecycle/part.ts'
+import type { ChosenInterface, Place, Whereabouts } from '../lifecycle/whereabouts.ts'
 import type { Discovery } from './discovery.ts'
 import { isMakeshift, isSame, networkOf, prefixOf } from './interfaces.ts'
 

@@ -14,16 +14,16 @@ import {
 } from '../../../protocol/log/log.ts'
 import { LOG_CHANNEL_HEADER } from '../../../protocol/log/log-batches.ts'
 import type { PeerEvent, Trace } from '../../../protocol/peers/effects.ts'
-import type { WarningEvent } from '../../base/events.ts'
-import type { AddressChange, Delay, NodePart, PeerChange } from '../../base/part.ts'
-import { Traces } from '../../base/traces.ts'
-import type { Whereabouts } from '../../base/whereabouts.ts'
 import { UsageError } from '../../errors.ts'
 import type { Host, ProcessEnd } from '../../host/host.ts'
+import type { AddressChange, Delay, NodePart, PeerChange } from '../lifecycle/part.ts'
+import type { Whereabouts } from '../lifecycle/whereabouts.ts'
+import type { WarningEvent } from '../reporting/events.ts'
 import type { Membership } from '../security/membership.ts'
 import { LogOutlets, type OutletsNode } from './outlets.ts'
 import { Pacer } from './pacer.ts'
 import type { LogSenderDiagnostics } from './sender.ts'
+import { Traces } from './traces.ts'
 
 /** The node and the settings of its log. */
 export interface ObserverOptions {

@@ -5,10 +5,10 @@ import { packEntries } from '../../../protocol/devices/entries.ts'
 import type { Granted } from '../../../protocol/devices/standing.ts'
 import { PairingError, UsageError } from '../../errors.ts'
 import type { Host } from '../../host/host.ts'
+import { type Description, ListEditor } from '../devices/list-editor.ts'
+import { OwnDevice } from '../devices/own-device.ts'
 import { asOfNow, findKey } from '../security/key-file.ts'
-import { type Description, ListEditor } from '../security/list-editor.ts'
 import { formatForNewcomer, NetworkKey } from '../security/network-key.ts'
-import { OwnDevice } from '../security/own-device.ts'
 import type { Conversation } from './conversation.ts'
 
 /** The keys of a machine that admits others. */

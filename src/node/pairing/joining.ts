@@ -13,10 +13,10 @@ import {
   readDeviceKey,
   signingPairOf,
   writeDeviceKey,
-} from '../security/device-key.ts'
+} from '../devices/device-key.ts'
+import { OwnDevice } from '../devices/own-device.ts'
 import { placeOf, readKeyFile, writeKeyFile } from '../security/key-file.ts'
 import { copyOfKey, type NetworkKey, parseAsNewcomer } from '../security/network-key.ts'
-import { OwnDevice } from '../security/own-device.ts'
 import type { Admitted } from './admitting.ts'
 import type { Conversation } from './conversation.ts'
 

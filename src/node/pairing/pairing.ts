@@ -19,11 +19,11 @@ import { checkInteger, checkSignal, checkType } from '../../base/checks.ts'
 import { type OptionNames, refuseUnknownOptions } from '../../base/unknown-options.ts'
 import { PairingError, TimeoutError, UsageError } from '../../errors.ts'
 import type { Host } from '../../host/host.ts'
+import { findDevicePath, readDeviceKey } from '../devices/device-key.ts'
+import { checkDeviceName, checkNodes, checkRoles } from '../devices/list-editor.ts'
 import type { Lyre } from '../lyre.ts'
 import type { LyreOptions } from '../options.ts'
-import { findDevicePath, readDeviceKey } from '../security/device-key.ts'
 import { readKeyFile, writeKeyFile } from '../security/key-file.ts'
-import { checkDeviceName, checkNodes, checkRoles } from '../security/list-editor.ts'
 import {
   copyOfKey,
   formatForNewcomer,

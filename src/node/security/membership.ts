@@ -9,10 +9,11 @@ import type { Ciphers, KeyPair } from '../../../protocol/security/ciphers.ts'
 import { CurveClient, CurveServer } from '../../../protocol/security/curve.ts'
 import type { Mechanism } from '../../../protocol/zmtp/zmtp.ts'
 import { type Headers, PUBLIC_KEY_HEADER } from '../../../protocol/zre/zre.ts'
-import type { NodePart } from '../../base/part.ts'
 import { UsageError } from '../../errors.ts'
 import type { Host } from '../../host/host.ts'
-import { Gate, type Terms } from './gate.ts'
+import { Gate, type Terms } from '../devices/device-gate.ts'
+import { OwnDevice } from '../devices/own-device.ts'
+import type { NodePart } from '../lifecycle/part.ts'
 import { findKey, saveEnd } from './key-file.ts'
 import {
   copyOfKey,
@@ -21,7 +22,6 @@ import {
   type NetworkKey,
   secretsOf,
 } from './network-key.ts'
-import { OwnDevice } from './own-device.ts'
 
 /** The security of a node. */
 export interface SecurityDiagnostics {

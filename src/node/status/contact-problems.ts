@@ -4,9 +4,9 @@ import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import type { Trace } from '../../../protocol/peers/effects.ts'
 import type { Jam } from '../../../protocol/peers/jams.ts'
-import type { WarningEvent } from '../../base/events.ts'
-import type { NodePart, PeerChange } from '../../base/part.ts'
-import type { Problems } from '../../base/problems.ts'
+import type { NodePart, PeerChange } from '../lifecycle/part.ts'
+import type { WarningEvent } from '../reporting/events.ts'
+import type { Problems } from '../reporting/problems.ts'
 
 const NAMES_MAX = 1_024
 

@@ -1,8 +1,8 @@
 // Finds out from the diagnostics of a node why it has no peers. The functions are pure, so that the event `warning`, `lyre doctor`
 // and tests get the same findings. Those about interfaces, beacons and peers are in findings/.
 
-import type { Finding, Severity } from '../../base/finding.ts'
 import type { MdnsDiagnostics } from '../discovery/mdns.ts'
+import type { Finding, Severity } from '../reporting/finding.ts'
 import { ofBeacons, ofNoBeacons } from './findings/beacons.ts'
 import { ofClones } from './findings/clones.ts'
 import { withCodes } from './findings/codes.ts'
@@ -14,7 +14,7 @@ import { isLocalAddress, isLocalEndpoint, reachOf } from './findings/reach.ts'
 import { ofScan } from './findings/scan.ts'
 import { countOf, fine, listOf } from './findings/words.ts'
 
-export type { Finding, FindingCode, Severity } from '../../base/finding.ts'
+export type { Finding, FindingCode, Severity } from '../reporting/finding.ts'
 export type { Evidence, SeedEvidence } from './findings/evidence.ts'
 
 /** All severities, the worst first. */

@@ -7,8 +7,8 @@ import { type SilenceTimeouts, sweepIntervalMs } from '../../../protocol/peers/l
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { taggedName } from '../../../protocol/status/status.ts'
 import { BROWSER_HEADER, ID_HEADER, VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
-import type { NodePart, PeerChange } from '../../base/part.ts'
-import { KIND_ENTRIES_MAX, LOSS_MS, type Problems } from '../../base/problems.ts'
+import type { NodePart, PeerChange } from '../lifecycle/part.ts'
+import { KIND_ENTRIES_MAX, LOSS_MS, type Problems } from '../reporting/problems.ts'
 import { CrashLoops } from './crash-loops.ts'
 import { isNameless, ownedId } from './recognition.ts'
 

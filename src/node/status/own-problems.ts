@@ -2,9 +2,9 @@
 
 import type { Problem } from '../../../protocol/status/status.ts'
 import { checkNumber, checkType, shown } from '../../base/checks.ts'
-import type { Problems } from '../../base/problems.ts'
 import { refuseUnknownOptions } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
+import type { Problems } from '../reporting/problems.ts'
 
 /** The options of `lyre.report()`. */
 export interface ReportOptions {

@@ -11,9 +11,9 @@ import {
   STATUS_CHANNEL,
 } from '../../../protocol/status/status.ts'
 import { Alarm } from '../../base/alarm.ts'
-import type { LyreEvent } from '../../base/events.ts'
 import type { NodeClock } from '../../base/node-clock.ts'
-import { type Queues, SlowPeers } from '../../base/slow-peers.ts'
+import { type Queues, SlowPeers } from '../channels/slow-peers.ts'
+import type { LyreEvent } from '../reporting/events.ts'
 
 /** What the teller needs of its node. */
 export interface TellerNode extends Queues {

@@ -12,8 +12,8 @@ import {
   type Problem,
   STATUS_CHANNEL,
 } from '../../../protocol/status/status.ts'
-import type { LyreEvent } from '../../base/events.ts'
 import type { Channel, ChannelMessage } from '../channels/channel.ts'
+import type { LyreEvent } from '../reporting/events.ts'
 import { clockProblems } from './far-clocks.ts'
 
 /** What a peer has said about itself. */

@@ -1,8 +1,8 @@
 // The problem `disk-volatile`: a node saves in a folder that a reboot empties.
 
-import type { NodePart } from '../../base/part.ts'
-import { type WarningNode, Warnings } from '../../base/warnings.ts'
 import type { Disk, Host } from '../../host/host.ts'
+import type { NodePart } from '../lifecycle/part.ts'
+import { type WarningNode, Warnings } from '../reporting/warnings.ts'
 
 const CODE = 'disk-volatile'
 const REMEDY =

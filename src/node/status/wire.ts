@@ -5,8 +5,8 @@ import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import type { ConnectionId } from '../../../protocol/peers/link-state.ts'
 import type { ZreMessage } from '../../../protocol/zre/zre.ts'
-import type { ConnectionChange, NodePart } from '../../base/part.ts'
 import type { Clock } from '../../host/host.ts'
+import type { ConnectionChange, NodePart } from '../lifecycle/part.ts'
 import type { Passage } from '../transport/traffic.ts'
 
 /** The fields that all events of the option `wire` have. */

@@ -5,8 +5,8 @@ import { VALUE_KEY_BYTES_MAX } from '../../../protocol/values/values.ts'
 import { EVERY_KEY, groupOfWish, NO_KEY, WISHES_MAX } from '../../../protocol/values/wishes.ts'
 import { fits } from '../../../protocol/zre/zre.ts'
 import { warnOfMqttPattern } from '../../base/unknown-options.ts'
-import type { WarningNode } from '../../base/warnings.ts'
 import { UsageError } from '../../errors.ts'
+import type { WarningNode } from '../reporting/warnings.ts'
 
 /** What the wishes need of their node. */
 export interface WishesNode {

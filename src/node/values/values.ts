@@ -16,12 +16,12 @@ import {
 } from '../../../protocol/values/values.ts'
 import { isWanted, mayBeWanted, PeerWishes, wishOfGroup } from '../../../protocol/values/wishes.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
-import type { LyreEvent, ValueEvent, WarningEvent } from '../../base/events.ts'
-import { type Queues, SlowPeers } from '../../base/slow-peers.ts'
 import { UsageError } from '../../errors.ts'
 import type { Clock, Timer } from '../../host/host.ts'
 import type { Channel } from '../channels/channel.ts'
-import type { Actor, Rights } from '../security/rights.ts'
+import { type Queues, SlowPeers } from '../channels/slow-peers.ts'
+import type { Actor, Rights } from '../devices/rights.ts'
+import type { LyreEvent, ValueEvent, WarningEvent } from '../reporting/events.ts'
 import { OwnWishes, type WishesNode } from './own-wishes.ts'
 
 /** A call of set(). */

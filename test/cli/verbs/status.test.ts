@@ -2,8 +2,8 @@
 
 import t from 'tap'
 import { surveyOf } from '../../../cli/verbs/status/survey.ts'
-import { Problems } from '../../../src/base/problems.ts'
 import { vote } from '../../../src/libraries/leaders/index.ts'
+import { Problems } from '../../../src/node/reporting/problems.ts'
 import { callCommand, lyre } from '../../support/command.ts'
 import { startNodes } from '../../support/simulation.ts'
 

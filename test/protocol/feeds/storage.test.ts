@@ -2,6 +2,13 @@
 
 import t from 'tap'
 import { utf8, Writer } from '../../../protocol/base/bytes.ts'
+import {
+  crc32,
+  decodeState,
+  encodeState,
+  recordsIn,
+  writeRecord,
+} from '../../../protocol/base/checksummed-records.ts'
 import { ageAt, timeOffsetOf } from '../../../protocol/feeds/ages.ts'
 import { batchFrom, markOf } from '../../../protocol/feeds/batch.ts'
 import { extendMarks, MARKS_MAX } from '../../../protocol/feeds/marks.ts'
@@ -13,13 +20,6 @@ import {
   subtract,
   unite,
 } from '../../../protocol/feeds/ranges.ts'
-import {
-  crc32,
-  decodeState,
-  encodeState,
-  recordsIn,
-  writeRecord,
-} from '../../../protocol/feeds/records.ts'
 import { chooseVictim, LOGS_MAX, segmentBytesOf } from '../../../protocol/feeds/retention.ts'
 import {
   bytesOfBatch,

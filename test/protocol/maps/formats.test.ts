@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { Reader, Writer } from '../../../protocol/base/bytes.ts'
-import { writeRecord } from '../../../protocol/feeds/records.ts'
+import { writeRecord } from '../../../protocol/base/checksummed-records.ts'
 import {
   decodedOf,
   expiredFormOf,

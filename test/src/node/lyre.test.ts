@@ -1,11 +1,11 @@
 import { runInNewContext } from 'node:vm'
 import t, { type Test } from 'tap'
 import { encodeBeacon, Harmony, type Peer } from '../../../protocol/index.ts'
-import { text } from '../../../src/base/events.ts'
 import { NetworkError } from '../../../src/errors.ts'
 import type { Host, Stream } from '../../../src/host/host.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../src/node/options.ts'
+import { text } from '../../../src/node/reporting/events.ts'
 import { World } from '../../support/world.ts'
 
 const NOBODY = '0'.repeat(32)

@@ -2,8 +2,8 @@
 
 import t from 'tap'
 import { Simulation } from '../../../sim/index.ts'
-import { LibraryListeners } from '../../../src/base/library-listeners.ts'
 import { openFeed } from '../../../src/libraries/feeds/index.ts'
+import { LibraryListeners } from '../../../src/node/reporting/library-listeners.ts'
 
 async function startNode() {
   const simulation = new Simulation({ seed: 1 })

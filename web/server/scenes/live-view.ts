@@ -3,7 +3,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { HINT_PREFIX } from '../../../protocol/mqtt/mqtt.ts'
-import { listen } from '../../../src/base/library-listeners.ts'
 import {
   type ExitCause,
   type Lyre,
@@ -15,7 +14,8 @@ import {
 import { knownValues, listsOf } from '../../../src/libraries/kit.ts'
 import { hubOf } from '../../../src/libraries/services/hub.ts'
 import { type Server, servers, watchServers } from '../../../src/libraries/services/index.ts'
-import { Rights } from '../../../src/node/security/rights.ts'
+import { Rights } from '../../../src/node/devices/rights.ts'
+import { listen } from '../../../src/node/reporting/library-listeners.ts'
 import { listenToOwnValues } from '../../../src/node/values/own-value-listeners.ts'
 import {
   BARS,

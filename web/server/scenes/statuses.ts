@@ -1,7 +1,5 @@
 // What the nodes report as wrong. The server asks its peers only while a page is open.
 
-import { listen } from '../../../src/base/library-listeners.ts'
-import { Problems } from '../../../src/base/problems.ts'
 import {
   type Lyre,
   type PeerStatus,
@@ -9,6 +7,8 @@ import {
   type StatusWatch,
   UsageError,
 } from '../../../src/index.ts'
+import { listen } from '../../../src/node/reporting/library-listeners.ts'
+import { Problems } from '../../../src/node/reporting/problems.ts'
 import type { NodeStatus, SceneProblem } from '../../shared/scene.ts'
 import { MISSING } from './absences.ts'
 

@@ -7,7 +7,6 @@ import { bytesOfContent, eventToJson, identityOf } from '../../../json/json.ts'
 import { longText } from '../../../json/json-writer.ts'
 import type { Command } from '../../../json/shapes.ts'
 import { BROWSER_HEADER } from '../../../protocol/zre/zre.ts'
-import { EVENT_TYPES } from '../../../src/base/events.ts'
 import {
   type HeardEvent,
   type Lyre,
@@ -15,6 +14,7 @@ import {
   type LyreOptions,
   UsageError,
 } from '../../../src/index.ts'
+import { EVENT_TYPES } from '../../../src/node/reporting/events.ts'
 import type { CallStep } from '../../shared/call-bridge.ts'
 import { READ_ONLY, type TabLine } from '../../shared/exchange.ts'
 import { GuestCalls } from './guest-calls.ts'

@@ -1,8 +1,8 @@
 // A small state in two files that are overwritten alternately, so that one always survives a torn write. storage.md, section 6.
 
 import { NO_BYTES } from '../../../../protocol/base/bytes.ts'
+import { decodeState, encodeState } from '../../../../protocol/base/checksummed-records.ts'
 import { WireError } from '../../../../protocol/base/errors.ts'
-import { decodeState, encodeState } from '../../../../protocol/feeds/records.ts'
 import { journalFileOf, witnessFileOf } from '../../../../protocol/feeds/storage.ts'
 import { SerialQueue, UsageError } from '../../kit.ts'
 import type { Files } from './files.ts'

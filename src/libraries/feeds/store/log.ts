@@ -1,11 +1,11 @@
 // One log: its segments and marks, and the changes of its files. Callers must serialize changes.
 
 import { concatenate, Writer } from '../../../../protocol/base/bytes.ts'
+import { FRAME_BYTES, writeRecord } from '../../../../protocol/base/checksummed-records.ts'
 import { ageAt, type Stamp, type StampedAge } from '../../../../protocol/feeds/ages.ts'
 import { type Batch, markOf } from '../../../../protocol/feeds/batch.ts'
 import { extendMarks, type Mark } from '../../../../protocol/feeds/marks.ts'
 import { intersect, type Range, subtract, unite } from '../../../../protocol/feeds/ranges.ts'
-import { FRAME_BYTES, writeRecord } from '../../../../protocol/feeds/records.ts'
 import {
   BLOCK_BYTES,
   grownSegmentBytesOf,

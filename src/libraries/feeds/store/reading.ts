@@ -1,10 +1,10 @@
 // Reads the segments of a log, and finds their damage on the way.
 
+import { recordsIn } from '../../../../protocol/base/checksummed-records.ts'
 import { ageAt, type Stamp, type StampedAge } from '../../../../protocol/feeds/ages.ts'
 import { type Batch, batchFrom } from '../../../../protocol/feeds/batch.ts'
 import type { Mark } from '../../../../protocol/feeds/marks.ts'
 import { rangeAt } from '../../../../protocol/feeds/ranges.ts'
-import { recordsIn } from '../../../../protocol/feeds/records.ts'
 import {
   BATCH_OVERHEAD_BYTES,
   bytesOfBatch,

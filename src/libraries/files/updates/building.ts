@@ -2,9 +2,9 @@
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import { forEachAtOnce } from '../../kit.ts'
-import { AttributeWriter } from '../target/attributes.ts'
-import { isWithin } from '../target/names.ts'
-import type { EntryState } from '../target/record.ts'
+import { AttributeWriter } from '../receiving/attributes.ts'
+import { isWithin } from '../receiving/names.ts'
+import type { EntryState } from '../receiving/record.ts'
 import { type Aside, REASONS } from './aside.ts'
 import {
   changeFolder,

@@ -4,8 +4,8 @@
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import type { FileEntry, Manifest } from '../../../../protocol/files/files.ts'
 import type { DiskStats } from '../../kit.ts'
-import { AttributeWriter } from '../target/attributes.ts'
-import { isWithin } from '../target/names.ts'
+import { AttributeWriter } from '../receiving/attributes.ts'
+import { isWithin } from '../receiving/names.ts'
 import { type Aside, REASONS } from './aside.ts'
 import {
   COMPANIONS,

@@ -1,7 +1,7 @@
 // Moves local files to the version that becomes visible, by the table of local-rules.ts.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
-import { isWithin } from '../target/names.ts'
+import { isWithin } from '../receiving/names.ts'
 import { type Aside, REASONS } from './aside.ts'
 import type { DataPaths } from './data.ts'
 import {

@@ -17,7 +17,7 @@ import { PieceTable } from '../../../../protocol/files/piece-table.ts'
 import { nameOf, type Version } from '../../../../protocol/files/update-state.ts'
 import { forEachAtOnce } from '../../kit.ts'
 import type { Holding } from '../holding.ts'
-import { type EntryState, WriteRecord } from '../target/record.ts'
+import { type EntryState, WriteRecord } from '../receiving/record.ts'
 import { copyFile, hashesOf, OWNER, orAbsent, orUnreachable, USUAL_MODES } from './entries.ts'
 import { type Home, placeOf } from './home.ts'
 

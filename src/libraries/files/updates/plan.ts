@@ -2,9 +2,9 @@
 
 import type { Manifest } from '../../../../protocol/files/files.ts'
 import { PieceTable } from '../../../../protocol/files/piece-table.ts'
+import { isWithin } from '../receiving/names.ts'
+import { type EntryState, fileStateOf } from '../receiving/record.ts'
 import type { FileStore } from '../store.ts'
-import { isWithin } from '../target/names.ts'
-import { type EntryState, fileStateOf } from '../target/record.ts'
 import { bareName, DataPaths } from './data.ts'
 import { databaseOf, foldersAbove, orUnreachable } from './entries.ts'
 import { DATA } from './home.ts'

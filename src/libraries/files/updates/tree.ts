@@ -2,10 +2,10 @@
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import { type DiskStats, forEachAtOnce } from '../../kit.ts'
+import { isDraftName } from '../receiving/names.ts'
+import { contentOf, type WriteRecord } from '../receiving/record.ts'
+import { Survey } from '../receiving/survey.ts'
 import type { FileStore } from '../store.ts'
-import { isDraftName } from '../target/names.ts'
-import { contentOf, type WriteRecord } from '../target/record.ts'
-import { Survey } from '../target/survey.ts'
 import { databaseOf, foldersAbove, hashesOf, orAbsent, orUnreachable, readList } from './entries.ts'
 import { DATA, LINK_DRAFT, linkTo, OWN_START, placeOf } from './home.ts'
 

@@ -14,8 +14,8 @@ import {
   visibleIn,
 } from '../../../../protocol/files/update-state.ts'
 import { codeOf, UsageError } from '../../kit.ts'
-import { inTheWay } from '../target/failures.ts'
-import { recordName } from '../target/record.ts'
+import { inTheWay } from '../receiving/failures.ts'
+import { recordName } from '../receiving/record.ts'
 import { Aside, REASONS } from './aside.ts'
 import { buildTree, restoreTree } from './building.ts'
 import { DataPaths, SharedData } from './data.ts'

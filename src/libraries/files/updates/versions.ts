@@ -9,9 +9,9 @@ import {
   type Version,
 } from '../../../../protocol/files/update-state.ts'
 import { closeAfter, codeOf, type Disk, type Storage, UsageError } from '../../kit.ts'
+import { isFull } from '../receiving/failures.ts'
+import { markOf } from '../receiving/record.ts'
 import type { FileStore } from '../store.ts'
-import { isFull } from '../target/failures.ts'
-import { markOf } from '../target/record.ts'
 import type { Platform } from './addons.ts'
 import { ifAllowed, leadsTo, OWNER, orAbsent, USUAL_MODES } from './entries.ts'
 import { CURRENT, Home, OWN_START } from './home.ts'

@@ -1,7 +1,5 @@
 // Findings about the beacons that a node sends and hears.
 
-import type { Finding, Severity } from '../../../base/finding.ts'
-import type { ChosenInterface } from '../../../base/whereabouts.ts'
 import type {
   BeaconDiagnostics,
   BeaconKind,
@@ -9,6 +7,8 @@ import type {
 } from '../../discovery/beacon-diagnostics.ts'
 import type { FailureCode } from '../../discovery/failure-codes.ts'
 import { networkOf } from '../../discovery/interfaces.ts'
+import type { ChosenInterface } from '../../lifecycle/whereabouts.ts'
+import type { Finding, Severity } from '../../reporting/finding.ts'
 import type { Evidence } from './evidence.ts'
 import { hasNoNeighbours } from './interfaces.ts'
 import { ofOutsider } from './outsiders.ts'

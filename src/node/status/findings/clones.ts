@@ -1,7 +1,7 @@
 // Findings about nodes that run with copies of one state folder.
 
 import { ID_HEADER } from '../../../../protocol/zre/zre.ts'
-import type { Finding } from '../../../base/finding.ts'
+import type { Finding } from '../../reporting/finding.ts'
 import type { Evidence } from './evidence.ts'
 import { listOf, peerName } from './words.ts'
 

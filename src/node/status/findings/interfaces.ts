@@ -1,14 +1,14 @@
 // Findings about the interfaces that a node uses, and those that it does not use.
 
 import { isLinkLocal } from '../../../../protocol/base/addresses.ts'
-import type { Finding } from '../../../base/finding.ts'
-import type { ChosenInterface } from '../../../base/whereabouts.ts'
 import {
   type InterfaceChoice,
   kindOf,
   prefixOf,
   type SkippedInterface,
 } from '../../discovery/interfaces.ts'
+import type { ChosenInterface } from '../../lifecycle/whereabouts.ts'
+import type { Finding } from '../../reporting/finding.ts'
 import type { Evidence } from './evidence.ts'
 import { isCutOff } from './reach.ts'
 import { fine, listOf, nameOf, secondsOf } from './words.ts'

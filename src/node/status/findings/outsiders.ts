@@ -1,6 +1,6 @@
 // Findings about nodes that cannot talk with this one because only one of them encrypts, or because they have different keys.
 
-import type { Finding, Severity } from '../../../base/finding.ts'
+import type { Finding, Severity } from '../../reporting/finding.ts'
 import type { OutsiderKind } from '../../security/membership.ts'
 import type { Evidence } from './evidence.ts'
 

@@ -1,8 +1,8 @@
 // Findings about the option `scan`.
 
-import type { Finding } from '../../../base/finding.ts'
-import type { ChosenInterface } from '../../../base/whereabouts.ts'
 import { isTooLarge, SCAN_REMEDY } from '../../discovery/scan.ts'
+import type { ChosenInterface } from '../../lifecycle/whereabouts.ts'
+import type { Finding } from '../../reporting/finding.ts'
 import type { Evidence } from './evidence.ts'
 import { hasNoNeighbours } from './interfaces.ts'
 import { isCutOff } from './reach.ts'

@@ -1,7 +1,7 @@
 // Helpers for the texts of findings.
 
 import type { Peer, PeerDiagnostics } from '../../../../protocol/peers/peer-record.ts'
-import type { Finding, FindingCode } from '../../../base/finding.ts'
+import type { Finding, FindingCode } from '../../reporting/finding.ts'
 
 /** How many of a list are named. */
 const NAMED_MAX = 5

@@ -5,7 +5,7 @@ import { Simulation } from '../../../../sim/index.ts'
 import type { Lyre } from '../../../../src/index.ts'
 import { devices } from '../../../../src/libraries/devices/index.ts'
 import { openRecoveryAt } from '../../../../src/libraries/devices/recovery.ts'
-import { Rights } from '../../../../src/node/security/rights.ts'
+import { Rights } from '../../../../src/node/devices/rights.ts'
 import { simulatedDevices } from '../../../support/devices.ts'
 import { FIDELITIES } from '../../../support/simulation.ts'
 

@@ -10,9 +10,9 @@ import { createLyre } from '../../../../src/index.ts'
 import { devices } from '../../../../src/libraries/devices/index.ts'
 import { readInvitation } from '../../../../src/libraries/devices/invitation-file.ts'
 import { parseRecoveryKey } from '../../../../src/libraries/devices/recovery-key.ts'
-import { signingPairOf } from '../../../../src/node/security/device-key.ts'
+import { signingPairOf } from '../../../../src/node/devices/device-key.ts'
+import { OwnDevice } from '../../../../src/node/devices/own-device.ts'
 import { findKey } from '../../../../src/node/security/key-file.ts'
-import { OwnDevice } from '../../../../src/node/security/own-device.ts'
 import { newFolder } from '../../../support/folders.ts'
 
 t.test('a device key, its list, an invitation and a recovery key of version 1 open', async (t) => {

@@ -2,12 +2,12 @@
 
 import { getEventListeners } from 'node:events'
 import t, { type Test } from 'tap'
-import { LibraryListeners } from '../../../../src/base/library-listeners.ts'
 import { TimeoutError } from '../../../../src/errors.ts'
 import type { Offer } from '../../../../src/libraries/files/offer.ts'
 import { Share } from '../../../../src/libraries/files/share.ts'
 import { watchOffers } from '../../../../src/libraries/files/watch.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
+import { LibraryListeners } from '../../../../src/node/reporting/library-listeners.ts'
 import { failure } from '../../../support/files.ts'
 import { startNodes } from '../../../support/simulation.ts'
 import { World } from '../../../support/world.ts'

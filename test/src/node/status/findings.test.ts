@@ -3,7 +3,6 @@
 import t from 'tap'
 import type { PeerDiagnostics } from '../../../../protocol/index.ts'
 import { Simulation } from '../../../../sim/index.ts'
-import type { WarningEvent } from '../../../../src/base/events.ts'
 import type { NetworkInterface } from '../../../../src/host/host.ts'
 import type {
   BeaconDiagnostics,
@@ -13,6 +12,7 @@ import type {
 import type { GossipDiagnostics } from '../../../../src/node/discovery/gossip.ts'
 import { chooseInterfaces } from '../../../../src/node/discovery/interfaces.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
+import type { WarningEvent } from '../../../../src/node/reporting/events.ts'
 import { causesOf, type Evidence, findingsOf } from '../../../../src/node/status/findings.ts'
 import { World } from '../../../support/world.ts'
 

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { Simulation } from '../../../../sim/index.ts'
-import { Problems } from '../../../../src/base/problems.ts'
+import { Problems } from '../../../../src/node/reporting/problems.ts'
 import { FIDELITIES, startNodes } from '../../../support/simulation.ts'
 
 const codesOf = (lyre) => lyre.problems().map(({ code, subject }) => `${code} ${subject}`.trim())

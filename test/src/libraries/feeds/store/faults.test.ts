@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { utf8 } from '../../../../../protocol/base/bytes.ts'
-import { recordsIn } from '../../../../../protocol/feeds/records.ts'
+import { recordsIn } from '../../../../../protocol/base/checksummed-records.ts'
 import { batchOf, entryOf, Machine, nameOf } from './machine.ts'
 
 const failure = () => Object.assign(new Error('EIO: i/o error'), { code: 'EIO' })

@@ -1,8 +1,8 @@
 /** Sites in a simulation, each on a subnet with its name, around a broker in memory. */
 
 import { Simulation } from '../../../../../sim/index.ts'
-import { text } from '../../../../../src/base/events.ts'
 import { bridgeMqtt } from '../../../../../src/libraries/mqtt/index.ts'
+import { text } from '../../../../../src/node/reporting/events.ts'
 import { Broker } from '../../../../support/broker.ts'
 
 export class Region {

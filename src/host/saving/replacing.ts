@@ -1,0 +1,251 @@
+// Replaces a file as a whole, so that a power failure leaves the old or the new content. Normally a draft is renamed. If a new file
+// cannot take the place of the old one, as with a file that is mounted into a container, the old one is rewritten.
+// The steps are generators, because saveFile() awaits each call, and the state of a node and its keys cannot wait.
+
+import { codeOf, isMissing } from '../../base/files.ts'
+import type { DiskPaths, DiskStats } from '../host.ts'
+
+type Soon<Result> = Result | Promise<Result>
+
+/** Yields the result of each call, and gets it back once it is there. */
+export type Steps<Result = void> = Generator<unknown, Result, unknown>
+
+/** A part of `Disk`, whose calls may also block. */
+export interface StepDisk {
+  readonly path: DiskPaths
+  stat(path: string): Soon<DiskStats>
+  lstat(path: string): Soon<DiskStats>
+  realpath(path: string): Soon<string>
+  readlink(path: string): Soon<string>
+  readdir(path: string): Soon<string[]>
+  open(path: string, flags: 'wx' | 'r+', mode?: number): Soon<StepFile>
+  rename(from: string, to: string): Soon<void>
+  unlink(path: string): Soon<void>
+  sync(folder: string): Soon<void>
+}
+
+/** A part of `DiskFile`. */
+export interface StepFile {
+  stat(): Soon<DiskStats>
+  readFile(): Soon<Uint8Array>
+  write(bytes: Uint8Array, offset: 0, length: number, position: 0): Soon<unknown>
+  truncate(bytes: number): Soon<void>
+  chmod(mode: number): Soon<void>
+  chown?(uid: number, gid: number): Soon<void>
+  sync(): Soon<void>
+  close(): Soon<void>
+}
+
+/** What is written. */
+export interface Replacement {
+  readonly bytes: Uint8Array
+  /** The permissions of a new file, before the umask. */
+  readonly mode: number
+  /** Whether an existing file loses the permissions of everybody. */
+  readonly isSecret: boolean
+  /** Whether a new file gets `mode` whatever the umask is. */
+  readonly isPublic?: boolean
+  /** As in `WriteOptions`. */
+  readonly like?: string | undefined
+  /** 12 hexadecimal digits for the name of a draft. They differ at each call. */
+  draw(): string
+  /** By folder: when it was last searched for old drafts. Without it, each replacement lists its folder. */
+  readonly sweptAt?: {
+    get(folder: string): number | undefined
+    set(folder: string, at: number): unknown
+  }
+}
+
+const DRAFT = /^\.lyre-[\da-f]{12}\.draft$/
+/** Writing a draft never takes this long. */
+const DRAFT_MS = 60_000
+/** A disk overwrites so many bytes in one step. */
+const SECTOR_BYTES = 512
+/** The permissions of users other than the owner and the group. */
+const EVERYBODY = 0o007
+/** The folder, the owner or a mount does not allow a new file. */
+const IRREPLACEABLE: readonly unknown[] = ['EACCES', 'EPERM', 'EROFS', 'EBUSY', 'EXDEV', 'EINVAL']
+
+/** The name of a draft. It is short, because the name of the target may already have the greatest length. */
+export function draftName(digits: string): string {
+  return `.lyre-${digits}.draft`
+}
+
+/**
+ * Replaces or creates a file, and ends when it is on the disk. Links, owner and mode stay.
+ * @throws the error of the system. The file has its old content then.
+ */
+export function* replace(disk: StepDisk, path: string, content: Replacement): Steps {
+  // This also refuses a circle of links.
+  const old = yield* unlessMissing(() => disk.stat(path))
+  if (old?.isFile() === false) {
+    throw Object.assign(new Error('it is not a file'), { code: 'EISDIR', path })
+  }
+  const target = yield* follow(disk, path)
+  // After a rename, other names of the file have the old content. That is better than a mixture of both.
+  const isShared =
+    old !== undefined && old.nlink > 1 && Math.max(old.size, content.bytes.length) <= SECTOR_BYTES
+  try {
+    if (!isShared) return yield* renameDraft(disk, target, content, old)
+  } catch (error) {
+    if (old === undefined) throw error
+    if (!IRREPLACEABLE.includes(codeOf(error)) && !(yield* isMounted(disk, target, old)))
+      throw error
+  }
+  yield* withFile(yield* call(disk.open(target, 'r+')), (file) => rewrite(file, content))
+}
+
+/** The end of a chain of links, which need not exist. @throws the error of the system if its folder does not. */
+export function* follow(disk: StepDisk, path: string): Steps<string> {
+  const { dirname, basename, join, isAbsolute, sep } = disk.path
+  const folder = yield* call(disk.realpath(dirname(path)))
+  const stats = yield* unlessMissing(() => disk.lstat(path))
+  if (!stats?.isSymbolicLink()) return join(folder, basename(path))
+  const next = yield* call(disk.readlink(path))
+  // Behind a link, `..` leads somewhere else than join() would say.
+  return yield* follow(disk, isAbsolute(next) ? next : folder + sep + next)
+}
+
+/** Runs steps whose calls may return promises. */
+export async function awaitSteps(steps: Steps<unknown>): Promise<void> {
+  for (let next = steps.next(); !next.done; ) {
+    const { value } = next
+    const isPending = typeof Object(value).then === 'function'
+    next = isPending
+      ? await Promise.resolve(value).then(
+          (result) => steps.next(result),
+          (error: unknown) => steps.throw(error),
+        )
+      : steps.next(value)
+  }
+}
+
+/** A file on another device than its folder does not depend on that folder, which may be full. Only real disks name devices. */
+function* isMounted(disk: StepDisk, target: string, stats: DiskStats): Steps<boolean> {
+  const folder = yield* attempt(() => disk.stat(disk.path.dirname(target)))
+  return folder !== undefined && Reflect.get(folder, 'dev') !== Reflect.get(stats, 'dev')
+}
+
+function* renameDraft(
+  disk: StepDisk,
+  target: string,
+  content: Replacement,
+  old: DiskStats | undefined,
+  isRetry = false,
+): Steps {
+  const { bytes, mode, isSecret, like } = content
+  const folder = disk.path.dirname(target)
+  const draft = disk.path.join(folder, draftName(content.draw()))
+  let opened: StepFile
+  try {
+    opened = yield* call(disk.open(draft, 'wx', old ? 0o600 : mode))
+  } catch (error) {
+    if (codeOf(error) !== 'EEXIST') throw error
+    return yield* renameDraft(disk, target, content, old, isRetry)
+  }
+  try {
+    yield* withFile(opened, function* (file) {
+      const stats = yield* call(file.stat())
+      yield* removeOldDrafts(disk, folder, stats.mtimeMs, content)
+      if (old !== undefined) yield* inherit(file, stats, old, isSecret)
+      else if (content.isPublic) yield* attempt(() => file.chmod(mode))
+      else if (like !== undefined) yield* imitate(disk, file, like, isSecret)
+      yield file.write(bytes, 0, bytes.length, 0)
+      yield file.sync()
+    })
+    yield disk.rename(draft, target)
+  } catch (error) {
+    // After a jump of the clock, another writer takes the draft for an old one.
+    if (isMissing(error) && !isRetry) return yield* renameDraft(disk, target, content, old, true)
+    yield* attempt(() => disk.unlink(draft))
+    throw error
+  }
+  yield disk.sync(folder)
+}
+
+/** FAT refuses to change owners and modes, but there they are the same for all files. */
+function* inherit(file: StepFile, stats: DiskStats, old: DiskStats, isSecret: boolean): Steps {
+  if (stats.uid !== old.uid || stats.gid !== old.gid) yield file.chown?.(old.uid, old.gid)
+  try {
+    yield file.chmod(old.mode & 0o7777 & ~(isSecret ? EVERYBODY : 0))
+  } catch (error) {
+    if (stats.mode !== old.mode) throw error
+  }
+}
+
+/** The file keeps its own mode if it cannot get the owner and group of the model, because that mode would open it to others. */
+function* imitate(disk: StepDisk, file: StepFile, path: string, isSecret: boolean): Steps {
+  try {
+    yield* inherit(file, yield* call(file.stat()), yield* call(disk.stat(path)), isSecret)
+  } catch (error) {
+    if (!isMissing(error) && !IRREPLACEABLE.includes(codeOf(error))) throw error
+  }
+}
+
+/** A power failure leaves its draft behind, which may have a key. */
+function* removeOldDrafts(
+  disk: StepDisk,
+  folder: string,
+  nowMs: number,
+  { sweptAt }: Replacement,
+): Steps {
+  const lastMs = sweptAt?.get(folder)
+  if (lastMs !== undefined && Math.abs(nowMs - lastMs) <= DRAFT_MS) return
+  sweptAt?.set(folder, nowMs)
+  const names = (yield* attempt(() => disk.readdir(folder))) ?? []
+  for (const name of names.filter((one) => DRAFT.test(one))) {
+    const path = disk.path.join(folder, name)
+    const { mtimeMs = nowMs } = (yield* attempt(() => disk.lstat(path))) ?? {}
+    if (Math.abs(nowMs - mtimeMs) > DRAFT_MS) yield* attempt(() => disk.unlink(path))
+  }
+}
+
+function* rewrite(file: StepFile, { bytes, isSecret }: Replacement): Steps {
+  const { mode } = yield* call(file.stat())
+  if (isSecret && (mode & EVERYBODY) !== 0) yield file.chmod(mode & 0o777 & ~EVERYBODY)
+  const before = yield* call(file.readFile())
+  // Empty lines give both contents the same length, so that the size never changes together with the content.
+  const size = Math.max(bytes.length, before.length)
+  try {
+    for (const content of before.length < size ? [before, bytes] : [bytes]) {
+      const padded = new Uint8Array(size).fill(0x0a)
+      padded.set(content)
+      yield file.write(padded, 0, size, 0)
+      yield file.sync()
+    }
+  } catch (error) {
+    yield file.truncate(before.length)
+    yield file.write(before, 0, before.length, 0)
+    throw error
+  }
+  yield file.truncate(bytes.length)
+  yield file.sync()
+}
+
+function* withFile(file: StepFile, act: (file: StepFile) => Steps): Steps {
+  try {
+    yield* act(file)
+  } finally {
+    yield file.close()
+  }
+}
+
+function* call<Result>(result: Soon<Result>): Steps<Result> {
+  return (yield result) as Result
+}
+
+function* unlessMissing<Result>(act: () => Soon<Result>): Steps<Result | undefined> {
+  return yield* attempt(act, isMissing)
+}
+
+function* attempt<Result>(
+  act: () => Soon<Result>,
+  isHarmless: (error: unknown) => boolean = () => true,
+): Steps<Result | undefined> {
+  try {
+    return yield* call(act())
+  } catch (error) {
+    if (isHarmless(error)) return undefined
+    throw error
+  }
+}

@@ -1,0 +1,77 @@
+// Notices work that waits while none of it finishes. Slow progress is no problem.
+
+import { Alarm } from '../base/alarm.ts'
+import type { NodeClock } from '../base/node-clock.ts'
+import type { Warnings } from '../node/reporting/warnings.ts'
+
+/** The problem that work has while it stands still. */
+export interface Standstill {
+  readonly code: string
+  readonly subject: string
+  readonly text: string
+}
+
+/** A worn card needs seconds for one sync, and an access point pauses for seconds. */
+const STUCK_MS = 30_000
+
+/** The progress of one kind of work. */
+export class StallDetector {
+  /** Called when it closes. */
+  onClose: () => void = () => {}
+  readonly #clock: NodeClock
+  readonly #warnings: Warnings
+  readonly #standstill: Standstill
+  readonly #alarm: Alarm
+  #waitingCount = 0
+  #movedAt = 0
+  #isStuck = false
+
+  constructor(clock: NodeClock, warnings: Warnings, standstill: Standstill) {
+    this.#clock = clock
+    this.#warnings = warnings
+    this.#standstill = standstill
+    this.#alarm = new Alarm(clock, () => this.#check())
+  }
+
+  /** Watches a piece of work until its promise settles. */
+  async watch<Result>(work: Promise<Result>): Promise<Result> {
+    this.begin()
+    try {
+      return await work
+    } finally {
+      this.end()
+    }
+  }
+
+  begin(): void {
+    if (this.#waitingCount++ === 0) this.advance()
+  }
+
+  /** A part of the work is done. It is cheap enough for each message. */
+  advance(): void {
+    this.#movedAt = this.#clock.now()
+    if (this.#isStuck) this.#warnings.end(this.#standstill.code, this.#standstill.subject)
+    this.#isStuck = false
+    if (this.#waitingCount > 0) this.#alarm.by(this.#movedAt + STUCK_MS)
+  }
+
+  end(): void {
+    if (--this.#waitingCount === 0) this.#alarm.clear()
+    this.advance()
+  }
+
+  /** The work that waits no longer matters. */
+  close(): void {
+    this.#alarm.close()
+    this.advance()
+    this.onClose()
+  }
+
+  #check(): void {
+    const stuckAt = this.#movedAt + STUCK_MS
+    const { code, text, subject } = this.#standstill
+    this.#isStuck = this.#clock.now() >= stuckAt
+    if (this.#isStuck) this.#warnings.note(code, text, { subject })
+    else this.#alarm.set(stuckAt)
+  }
+}

@@ -1,0 +1,256 @@
+// The rights of peers and of the node itself, for everything that checks them. Without a device key, everything is allowed.
+// Spec: device.md 7.
+
+import { fromHex, toHex } from '../../../protocol/base/bytes.ts'
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import type { Device } from '../../../protocol/devices/device.ts'
+import { KEY_ONLY, type Right } from '../../../protocol/devices/rights.ts'
+import {
+  type Former,
+  type Granted,
+  type KeyHolder,
+  SHORT_ID_DIGITS,
+  type Standing,
+} from '../../../protocol/devices/standing.ts'
+import { LOSS_MS } from '../reporting/problems.ts'
+import { type WarningNode, Warnings } from '../reporting/warnings.ts'
+import type { Gate } from './device-gate.ts'
+
+/** A peer, the node itself, or a signer. Only `id` and `via` of the device count, so an old snapshot gets the present rights. */
+export interface Actor {
+  readonly device?: KeyHolder
+  /** Of a machine that may not join, and so has no name. */
+  readonly address?: string | undefined
+}
+
+/** A signature of a device, as hexadecimal digits. */
+export interface Signed {
+  /** The id of the device. */
+  readonly signer: string
+  readonly signature: string
+}
+
+/** Something that was refused, or would be. */
+interface Complaint {
+  readonly holder: KeyHolder
+  readonly right: Right
+  readonly name: string
+  readonly code: 'forbidden' | 'would-refuse'
+  readonly text: string
+  /** Until then, repetitions cost no warning. */
+  readonly quietUntil: number
+}
+
+const COMPLAINTS_MAX = 256
+const QUIET_MS = 10_000
+/** For how long a refusal is a problem. What would be refused stays for a day, so that `lyre devices enforce` can list it. */
+const LASTS_MS = { forbidden: 60_000, 'would-refuse': LOSS_MS }
+
+/** By the clock of each node, which a wrapper or a proxy of the node passes on. */
+const rightsOf = new WeakMap<object, Rights>()
+
+/** The rights in the network of one node. */
+export class Rights {
+  /** Whether the node has a device key. */
+  readonly hasDevices: boolean
+  readonly #node: WarningNode
+  readonly #gate: Gate | undefined
+  readonly #woke: () => void
+  #warnings: Warnings | undefined
+  #complaints: RecentMap<string, Complaint> | undefined
+
+  /** An object that is no node, such as a mock, has all rights. */
+  static of(node: WarningNode): Rights {
+    return rightsOf.get(node.clock) ?? new Rights(node, undefined, () => {})
+  }
+
+  /** @param woke tells a simulation that a promise may have been settled. */
+  constructor(node: WarningNode, gate: Gate | undefined, woke: () => void) {
+    this.hasDevices = gate !== undefined
+    this.#node = node
+    this.#gate = gate
+    this.#woke = woke
+    if (gate !== undefined) rightsOf.set(node.clock, this)
+  }
+
+  /** Whether missing rights are refused, and names are verified. Once it is true, it stays so. */
+  get isEnforced(): boolean {
+    return this.#gate?.standing.isEnforced ?? false
+  }
+
+  /** The key of this node, listed or not. Undefined without a device key. */
+  get holder(): KeyHolder {
+    return this.#gate?.holder
+  }
+
+  /** Tells this list of devices from that of another network. Undefined without a device key. */
+  get network(): string | undefined {
+    return this.#gate?.device.list.network
+  }
+
+  /** The ids of the listed devices, and of the revoked ones. */
+  get deviceIds(): string[] {
+    const standing = this.#gate?.standing
+    return standing === undefined ? [] : [...standing.devices.keys(), ...standing.revoked.keys()]
+  }
+
+  /** The revoked devices that were listed, by their ids. */
+  get formers(): ReadonlyMap<string, Former> {
+    return this.#gate?.standing.formers ?? new Map()
+  }
+
+  /** Whether a node with this name was on a revoked device. The device that has taken over its name does not count, but others that share it do. */
+  wasOf(former: Former, name: string): boolean {
+    const isOf = (device: Pick<Former, 'name' | 'nodes'>): boolean =>
+      name.split('/', 1)[0] === device.name || device.nodes.includes(name)
+    const listed = [...(this.#gate?.standing.devices.values() ?? [])]
+    const isSuccessor = (device: Granted): boolean =>
+      former.isReplaced && device.name === former.name
+    return isOf(former) && listed.every((device) => !isOf(device) || isSuccessor(device))
+  }
+
+  /** Whether an actor may do something. Until the list is enforced, all may that are not revoked. It never warns. */
+  allows({ device }: Actor, right: Right, name: string): boolean {
+    const standing = this.#gate?.standing
+    if (standing === undefined) return true
+    return standing.isEnforced ? standing.allows(device, right, name) : !standing.isRevoked(device)
+  }
+
+  /** Whether an actor will be allowed something once the list is enforced. */
+  hasRule({ device }: Actor, right: Right, name: string): boolean {
+    return this.#gate?.standing.allows(device, right, name) ?? true
+  }
+
+  /**
+   * Like allows(), for something that an actor tries. A missing right is the warning and the problem `forbidden`, or `would-refuse` until
+   * the list is enforced.
+   * @returns undefined if it may; otherwise a text that names the missing rule, and the command that adds it.
+   */
+  refusal(actor: Actor, right: Right, name: string): string | undefined {
+    const standing = this.#gate?.standing
+    const own = this.#gate?.holder
+    // A revoked node has no device, and no peers.
+    const holder = actor.device ?? (standing?.isRevoked(own) ? own : undefined)
+    if (standing === undefined || standing.allows(holder, right, name)) return undefined
+    const code = this.allows({ device: holder }, right, name) ? 'would-refuse' : 'forbidden'
+    const topic = `${holder?.id.slice(0, SHORT_ID_DIGITS)} ${holder?.via} ${right} ${actor.address ?? name}`
+    const now = this.#node.clock.now()
+    this.#complaints ??= new RecentMap(COMPLAINTS_MAX)
+    let complaint = this.#complaints.get(topic)
+    if (complaint?.code !== code || now >= complaint.quietUntil) {
+      const text = explain(standing, { device: holder, address: actor.address }, right, name)
+      complaint = { holder, right, name, code, text, quietUntil: now + QUIET_MS }
+      this.#complaints.set(topic, complaint)
+      this.#complain(topic, complaint)
+    }
+    return code === 'forbidden' ? complaint.text : undefined
+  }
+
+  /** The present entry of an actor in the list. Undefined if it has no listed key. */
+  deviceOf({ device }: Actor): Device | undefined {
+    return this.#gate?.standing.deviceOf(device)
+  }
+
+  /** The name that the list gives to a node of an actor that calls itself `name`. It is `name` if the actor may use that. */
+  nameOf({ device }: Actor, name: string): string {
+    const standing = this.#gate?.standing
+    return standing?.isEnforced ? standing.nameOf(device, name) : name
+  }
+
+  /** Calls back soon after each change of the list. @returns a function that ends this. */
+  watch(listener: () => void): () => void {
+    const unwatch = this.#gate?.watch(() => {
+      listener()
+      this.#woke()
+    })
+    return unwatch ?? (() => {})
+  }
+
+  /**
+   * Signs with the key of this machine, for this network. The node has to be started.
+   * @param label upper-case letters that name the purpose.
+   * @returns undefined without a device key, and for a tab or a proxy.
+   */
+  sign(label: string, data: Uint8Array): Signed | undefined {
+    return this.#gate?.via === undefined ? this.signAsHolder(label, data) : undefined
+  }
+
+  /** Also signs for a tab or a proxy. So `data` has to cover the `via` of `holder`, and receivers have to check the rights with it. */
+  signAsHolder(label: string, data: Uint8Array): Signed | undefined {
+    if (this.#gate === undefined) return undefined
+    const { device } = this.#gate
+    return { signer: device.id, signature: toHex(device.notary.sign(device.pair(), label, data)) }
+  }
+
+  /** Checks the result of sign(), which may come from anybody. @returns the signer, whatever its rights are; undefined if it is wrong. */
+  signerOf(label: string, data: Uint8Array, { signer, signature }: Signed): Actor | undefined {
+    const isWellFormed = /^[\da-f]{64}$/.test(signer) && /^[\da-f]{128}$/.test(signature)
+    const isGenuine =
+      isWellFormed && this.#gate?.device.notary.verify(signer, label, data, fromHex(signature))
+    return isGenuine ? { device: { id: signer, via: undefined } } : undefined
+  }
+
+  /** The list has changed: ends the problems that it has solved. */
+  reconsider(): void {
+    const standing = this.#gate?.standing
+    for (const [topic, { holder, right, name, code }] of this.#complaints ?? []) {
+      const isOutdated = code === 'would-refuse' && standing?.isEnforced
+      if (!isOutdated && !standing?.isRevoked(holder) && !standing?.allows(holder, right, name))
+        continue
+      this.#forget(topic, code)
+    }
+  }
+
+  /** All nodes that had no device key have one now, so nothing of such nodes would be refused. */
+  forgetKeyOnly(): void {
+    for (const [topic, { holder, code }] of this.#complaints ?? []) {
+      if (code === 'would-refuse' && this.#gate?.standing.deviceOf(holder) === undefined)
+        this.#forget(topic, code)
+    }
+  }
+
+  #forget(topic: string, code: Complaint['code']): void {
+    this.#complaints?.delete(topic)
+    this.#warnings?.clear(code, topic)
+  }
+
+  #complain(topic: string, { holder, code, text }: Complaint): void {
+    const subject = this.#gate?.standing.deviceOf(holder)?.name ?? KEY_ONLY
+    const severity = code === 'forbidden' ? 'problem' : 'warning'
+    const said = code === 'forbidden' ? text : `after lyre devices enforce, ${text}`
+    this.#warnings ??= new Warnings(this.#node)
+    this.#warnings.note(code, said, { subject, topic, severity, lastsMs: LASTS_MS[code] })
+    this.#warnings.tell(code, said, { topic, quietMs: LASTS_MS[code] })
+  }
+}
+
+function explain(standing: Standing, actor: Actor, right: Right, name: string): string {
+  const { device: holder, address } = actor
+  const granted = holder && standing.devices.get(holder.id)
+  const act = right === 'join' ? right : `${right} ${quoted(name)}`
+  const allow = (role: string): string => `lyre allow ${quoted(role)} ${act}`
+  if (standing.isRevoked(holder)) {
+    return `${standing.revoked.get(holder?.id ?? '')} may not ${act}, because it is revoked`
+  }
+  if (granted === undefined && right === 'join') {
+    const who = address === undefined ? 'a node' : `the machine at ${address}`
+    return `${who} without a listed device key may not join. If it belongs to you, an owner admits it with: lyre pair --as NAME`
+  }
+  if (granted === undefined) {
+    return `a node without a listed device key may not ${act}. An owner pairs its machine, or allows it for all such nodes with: ${allow(KEY_ONLY)}`
+  }
+  const via = holder?.via
+  if (via !== undefined && !standing.has(via, right, name)) {
+    return `a ${via} of ${granted.name} may not ${act}: the role ${via} lacks that rule. An owner adds it with: ${allow(via)}`
+  }
+  const [role] = granted.roles
+  if (role === undefined) {
+    return `${granted.name} may not ${act}: it has no role. An owner adds both with: lyre devices set ${quoted(granted.name)} --role ROLE, and ${allow('ROLE')}`
+  }
+  return `${granted.name} may not ${act}: none of its roles (${granted.roles.join(', ')}) has that rule. An owner adds it with: ${allow(role)}`
+}
+
+/** A word as a shell needs it. */
+export function quoted(word: string): string {
+  return /^[\w.@/:-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
+}

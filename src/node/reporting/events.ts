@@ -1,0 +1,417 @@
+// The events of a node, and the queue behind `for await (const event of lyre.events())`. The queue is bounded so that a slow
+// reader cannot fill the memory.
+
+import type { PeerEvent } from '../../../protocol/peers/effects.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import { UsageError } from '../../errors.ts'
+import type { Finding } from './finding.ts'
+import type { ProblemEvent } from './problems.ts'
+
+/** A problem that the node cannot solve by itself. Later versions may add codes. */
+export interface WarningEvent {
+  readonly type: 'warning'
+  /**
+   * `nobody-heard`: the node has had no peer for `lonelyAfterMs`. It is emitted again only after a peer has entered.
+   * `interface-awaited`: start() waits for an interface (option `awaitInterface`), or a hub for the address of `gossipBind`.
+   * `outsider`: a node was found that cannot talk
+   * with this one because of the network key; it is emitted once for each address, for at most 16. `offer-failed`: this node or a peer has
+   * a problem with an offer of `lyre/files`. `no-interface`: the machine has no usable interface; the node joins when one comes.
+   * `state-unwritten`: the folder of the option `state` cannot be written. `stop-hook-failed`: a hook of beforeStop() threw or ran
+   * out of time. `document-refused`: a message of a peer about a shared document exceeds a limit. `handler-failed`: a handler of a
+   * service, or of onRenew(), has thrown; it is emitted at most once a minute for each method. `scan-refused`: the node is on a subnet that is too
+   * large for the option `scan`. `state-copied`: a peer runs with a copy of the state folder; it is emitted once after each start.
+   * `round-failed`: a round of every() has thrown; it is emitted at most once a minute for each loop. `value-unwanted`: values() was
+   * called with a key that the node does not want; it is emitted once. `option-unknown`: a function has ignored an option that it
+   * does not have; it is emitted once for each mistake. `method-blocked`: calls of a method with `oneAtATime` wait for the handler
+   * of a cancelled call, or for a stream that its caller does not read.
+   * `not-dialled`: multicast DNS or gossip reports a node that is not safe to dial, and that has not entered.
+   * `round-stuck`: a round of every() does not end. `contact-stuck`: messages to or from a peer do not get through.
+   * `value-invalid`: typedValues() hides a value of a peer, because it fails its validator.
+   * `disk-volatile`: the node saves in a folder that is only in memory (option `allowVolatile`).
+   *
+   * Of a network with a key for each device: `forbidden`: a node lacks a right. `would-refuse`: it would, if the list were enforced.
+   * `device-refused`: this machine or another one is revoked or not listed. `device-copied`: two machines have the same device key.
+   * `device-renamed`: peers know this node by another name than at its start. `devices-unsaved`: the list cannot be saved.
+   *
+   * Of `lyre/feeds`: `feed-waiting`: a reader waits for entries that no present node has. `feed-damaged`: entries or a position on
+   * this node's disk are damaged. `feed-unwritten`: the disk refuses a copy, a position or a sync. `feed-refused`: a peer sent
+   * something unreadable or too large for a limit. `feed-gap`: a reader will never get some entries. `feed-invalid`: it skips entries
+   * that its `schema` refuses.
+   * `feed-withheld`: a reader skips the entries of a revoked device. `feed-full`: a feed refuses
+   * entries, because it is full of unread ones. `feed-shrunk`: a full disk has made a feed delete entries. `feed-dropped`: a keeper
+   * has deleted all entries of a writer, and some were unread.
+   *
+   * Of `lyre/maps`: `map-conflict`: two nodes changed a key without knowing of each other. `map-full`: a map has reached a limit.
+   * `map-waiting`: `synced()` has waited a minute. `map-overwritten`: `set()` has removed an expiry or a hidden field. `map-foreign`: a map comes from another network.
+   * `map-unwritten`: the disk refuses a map. `map-damaged`: its file was damaged. `map-invalid`: a value fails its validator, a peer sent
+   * something unreadable, or the signers of entries lack the right. `map-behind`: no present holder has what a node with `memory` shows,
+   * or a map has opened without the answer of a holder.
+   *
+   * Of `lyre/leaders`: `no-majority`: too many voters of a role are missing. `no-failover`: a role has two voters, and needs both.
+   * `voters-differ`: nodes have different voters or leases for a role, or two voters have one name. `vote-unsaved`: the disk of a
+   * voter fails. `work-failed`: the work of a leader threw after its signal was aborted, or outlasts its term. `no-leader`: a role has
+   * contenders and enough voters, but no leader.
+   *
+   * Of `lyre/mqtt`: `mqtt-disconnected`: the bridge has no connection to its broker. `mqtt-evicted`: another bridge has taken over
+   * the site. `mqtt-refused`: the broker refuses a topic. `mqtt-dropped`: a message is too large, broken or a retained command, or the
+   * broker is too slow. `mqtt-skipped`: a node, a device or a hint cannot cross. `mqtt-limit`: there are too many proxies or values.
+   * `mqtt-differs`: another bridge of the site has other flags.
+   * `mqtt-broker`: the broker lacks something that a bridge needs. `mqtt-unlinked`: a linked site is missing. `mqtt-incomplete`: a part of
+   * a linked site does not arrive.
+   *
+   * Of `lyre/zeromq`: `socket-unbound`: no socket has bound a name. `socket-unreachable`: a socket cannot listen, or cannot reach one that has.
+   */
+  readonly code:
+    | 'nobody-heard'
+    | 'interface-awaited'
+    | 'outsider'
+    | 'offer-failed'
+    | 'update-put-aside'
+    | 'no-interface'
+    | 'state-unwritten'
+    | 'disk-volatile'
+    | 'stop-hook-failed'
+    | 'document-refused'
+    | 'handler-failed'
+    | 'method-blocked'
+    | 'scan-refused'
+    | 'not-dialled'
+    | 'state-copied'
+    | 'round-failed'
+    | 'round-stuck'
+    | 'contact-stuck'
+    | 'log-unsent'
+    | 'list-incomplete'
+    | 'value-unwanted'
+    | 'value-invalid'
+    | 'option-unknown'
+    | 'forbidden'
+    | 'would-refuse'
+    | 'device-refused'
+    | 'device-copied'
+    | 'device-renamed'
+    | 'devices-unsaved'
+    | 'feed-waiting'
+    | 'feed-damaged'
+    | 'feed-gap'
+    | 'feed-invalid'
+    | 'feed-withheld'
+    | 'feed-full'
+    | 'feed-shrunk'
+    | 'feed-dropped'
+    | 'feed-unwritten'
+    | 'feed-refused'
+    | 'map-conflict'
+    | 'map-full'
+    | 'map-behind'
+    | 'map-unwritten'
+    | 'map-damaged'
+    | 'map-invalid'
+    | 'map-waiting'
+    | 'map-overwritten'
+    | 'map-foreign'
+    | 'no-majority'
+    | 'no-leader'
+    | 'no-failover'
+    | 'voter-absent'
+    | 'voters-differ'
+    | 'vote-unsaved'
+    | 'work-failed'
+    | 'mqtt-disconnected'
+    | 'mqtt-evicted'
+    | 'mqtt-refused'
+    | 'mqtt-dropped'
+    | 'mqtt-skipped'
+    | 'mqtt-limit'
+    | 'mqtt-differs'
+    | 'mqtt-broker'
+    | 'mqtt-unlinked'
+    | 'mqtt-incomplete'
+    | 'socket-unreachable'
+    | 'socket-unbound'
+  /** The problem in a sentence. */
+  readonly text: string
+  /** Possible causes, the likeliest first. Empty if the node sees none. */
+  readonly causes: readonly Finding[]
+  /** Set if the last peer said goodbye: then probably nothing is wrong. */
+  readonly afterGoodbye?: true
+  /** With `round-failed`: what the round threw. */
+  readonly error?: unknown
+}
+
+/** A live value of a peer changed. */
+export interface ValueEvent {
+  readonly type: 'value'
+  /** Its owner, which may have exited already. */
+  readonly peer: Peer
+  readonly key: string
+  /** Undefined if the value was taken back, or if its owner is gone. */
+  readonly value: unknown
+  /** Undefined if the value is new. */
+  readonly previous: unknown
+  /** How long ago the owner set the value. 0 if it is gone. */
+  readonly ageMs: number
+  /** The group for which the owner set the value. Missing if it is for all peers, or if an earlier Lyre has sent it. */
+  readonly group?: string
+  /** How long the value stays after its owner is gone. */
+  readonly keepMs: number
+}
+
+/** An evasive or silent peer has given a sign of life. Only handlers get this event: it is no {@link LyreEvent} of events(). */
+export interface HeardEvent {
+  readonly type: 'heard'
+  readonly peer: Peer
+}
+
+/** The node has started, and start() is about to resolve. Only handlers get this event: it is no {@link LyreEvent} of events(). */
+export interface StartEvent {
+  readonly type: 'start'
+}
+
+/** The events that stay out of events(). */
+export type HandlerEvent = HeardEvent | StartEvent | ProblemEvent
+
+/** Any event in the stream of a node: about a peer, a live value, a warning, or `stop`, after which the node is stopped. */
+export type LyreEvent = PeerEvent | ValueEvent | WarningEvent | { readonly type: 'stop' }
+
+/** The types of all events in the stream. */
+export const EVENT_TYPES = [
+  'enter',
+  'join',
+  'leave',
+  'leader',
+  'whisper',
+  'shout',
+  'evasive',
+  'silent',
+  'exit',
+  'value',
+  'warning',
+  'stop',
+] as const satisfies readonly LyreEvent['type'][]
+
+/** In the stream of `lyre.events()`: the loop read too slowly, so `count` events are missing here. */
+export interface OverrunEvent {
+  readonly type: 'overrun'
+  readonly count: number
+}
+
+/** The handler of each event, for `lyre.on(type, handler)`. */
+export type LyreEvents = {
+  [Type in (LyreEvent | HandlerEvent)['type']]: (event: EventOf<Type>) => void
+}
+
+/** The event of one type: `EventOf<'shout'>`. */
+export type EventOf<Type, Event = LyreEvent | HandlerEvent> = Event extends {
+  readonly type: infer Types
+}
+  ? Type extends Types
+    ? Event
+    : never
+  : never
+
+/** The types of all events of `lyre.on()`. */
+export const EVENT_NAMES: Readonly<Record<keyof LyreEvents, unknown>> = {
+  ...(Object.fromEntries(EVENT_TYPES.map((type) => [type, true])) as Record<
+    LyreEvent['type'],
+    true
+  >),
+  start: true,
+  heard: true,
+  problem: true,
+}
+
+const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
+
+/** Decodes content as UTF-8. Several frames are joined by line feeds. Invalid bytes become U+FFFD. */
+export function text(content: Uint8Array | readonly Uint8Array[]): string {
+  if (ArrayBuffer.isView(content)) return decoder.decode(content)
+  if (!Array.isArray(content)) throw new UsageError('text() takes the content of a message')
+  return content.map((frame) => decoder.decode(frame)).join('\n')
+}
+
+/**
+ * Bytes that each queued object takes in addition to its data, measured with Node.js 20 and rounded up, so that
+ * `eventBytesMax` limits all of it. `memory` is an ArrayBuffer that one frame owns, `shared` an object that several events
+ * hold, `item` an element of an array. Each character of a text counts as two more bytes.
+ */
+const COSTS = { event: 96, frame: 112, memory: 120, shared: 320, item: 8, header: 64, text: 24 }
+
+/** An object that several queued events hold. */
+interface Shared {
+  readonly bytes: number
+  eventCount: number
+}
+
+/** The events for one loop. It ends after `stop`, when its signal is aborted, or when the program leaves the loop. */
+export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEvent> {
+  readonly #limits: { readonly eventsMax: number; readonly eventBytesMax: number }
+  readonly #ended: (stream: EventStream) => void
+  #events: LyreEvent[] = []
+  #eventIndex = 0
+  /** Memory that the queued events take, about. */
+  #bytes = 0
+  /** Snapshots of peers and receive buffers. Many events hold the same one, so each is counted once. */
+  readonly #shared = new Map<Peer | ArrayBufferLike, Shared>()
+  #overrunCount = 0
+  #done = false
+  #waiting: ((result: IteratorResult<LyreEvent | OverrunEvent>) => void)[] = []
+
+  constructor(
+    limits: { readonly eventsMax: number; readonly eventBytesMax: number },
+    ended: (stream: EventStream) => void,
+  ) {
+    this.#limits = limits
+    this.#ended = ended
+  }
+
+  /** Queues an event, or counts it as missed if the queue is full. */
+  push(event: LyreEvent): void {
+    // While the reader waits, the queue is empty: it gets the event directly.
+    const resolve = this.#waiting.shift()
+    if (resolve !== undefined) resolve({ done: false, value: event })
+    else if (this.#overrunCount > 0 || !this.#queue(event)) this.#overrunCount++
+  }
+
+  /** Ends the stream. The reader still gets the queued events. */
+  end(): void {
+    if (this.#done) return
+    this.#done = true
+    this.#ended(this)
+    this.#settle()
+  }
+
+  next(): Promise<IteratorResult<LyreEvent | OverrunEvent>> {
+    return new Promise((resolve) => {
+      this.#waiting.push(resolve)
+      this.#settle()
+    })
+  }
+
+  return(): Promise<IteratorResult<LyreEvent | OverrunEvent>> {
+    this.#clear()
+    this.#overrunCount = 0
+    this.end()
+    return Promise.resolve({ done: true, value: undefined })
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this
+  }
+
+  #settle(): void {
+    while (this.#waiting.length > 0) {
+      const event = this.#shift()
+      if (event === undefined && !this.#done) return
+      const resolve = this.#waiting.shift()
+      resolve?.(
+        event === undefined ? { done: true, value: undefined } : { done: false, value: event },
+      )
+    }
+  }
+
+  /** @returns false if the queue is full. An empty queue takes an event of any size. */
+  #queue(event: LyreEvent): boolean {
+    const count = this.#events.length - this.#eventIndex
+    if (count >= this.#limits.eventsMax) return false
+    this.#weigh(event, 1)
+    if (count > 0 && this.#bytes > this.#limits.eventBytesMax) {
+      this.#weigh(event, -1)
+      return false
+    }
+    this.#events.push(event)
+    return true
+  }
+
+  /** Also corrects the sum: an event weighs less after the application has transferred its content. */
+  #clear(): void {
+    this.#events = []
+    this.#eventIndex = 0
+    this.#bytes = 0
+    this.#shared.clear()
+  }
+
+  /** Adds the memory of an event when it is queued, and subtracts it when it is read. */
+  #weigh(event: LyreEvent, step: 1 | -1): void {
+    let bytes = COSTS.event
+    if ('peer' in event) this.#share(event.peer, step)
+    if ('group' in event) bytes += bytesOfText(event.group ?? '')
+    if ('value' in event) bytes += bytesOfData(event.value) + bytesOfData(event.previous)
+    if ('causes' in event) bytes += bytesOfWarning(event)
+    if ('content' in event) {
+      bytes += COSTS.frame * event.content.length
+      for (const frame of event.content) {
+        // A frame at offset 0 owns its buffer. Any other is a view, which keeps the whole receive buffer in memory.
+        if (frame.byteOffset === 0) bytes += COSTS.memory + frame.length
+        else this.#share(frame.buffer, step)
+      }
+    }
+    this.#bytes += step * bytes
+  }
+
+  #share(held: Peer | ArrayBufferLike, step: 1 | -1): void {
+    let shared = this.#shared.get(held)
+    if (shared === undefined) {
+      const bytes = 'uuid' in held ? bytesOfPeer(held) : held.byteLength
+      shared = { bytes: COSTS.shared + bytes, eventCount: 0 }
+      this.#shared.set(held, shared)
+      this.#bytes += shared.bytes
+    }
+    shared.eventCount += step
+    if (shared.eventCount > 0) return
+    this.#shared.delete(held)
+    this.#bytes -= shared.bytes
+  }
+
+  #shift(): LyreEvent | OverrunEvent | undefined {
+    const first = this.#events[this.#eventIndex]
+    if (first !== undefined) {
+      this.#weigh(first, -1)
+      // Removing each event as it is read would move all the others each time.
+      if (++this.#eventIndex === this.#events.length) this.#clear()
+      else if (this.#eventIndex >= 1_024) {
+        this.#events.splice(0, this.#eventIndex)
+        this.#eventIndex = 0
+      }
+      return first
+    }
+    if (this.#overrunCount === 0) return undefined
+    const count = this.#overrunCount
+    this.#overrunCount = 0
+    return { type: 'overrun', count }
+  }
+}
+
+/** Counts each text again for each snapshot that holds it, because any of them may be the last. */
+function bytesOfPeer({ name, endpoint, headers, groups }: Peer): number {
+  let bytes = bytesOfText(name) + bytesOfText(endpoint)
+  for (const group of groups) bytes += COSTS.item + bytesOfText(group)
+  for (const [key, value] of Object.entries(headers)) {
+    bytes += COSTS.header + bytesOfText(key) + bytesOfText(value)
+  }
+  return bytes
+}
+
+function bytesOfWarning({ text, causes }: WarningEvent): number {
+  let bytes = bytesOfText(text)
+  for (const { seen, why, remedy } of causes) {
+    bytes += COSTS.event + bytesOfText(seen) + bytesOfText(why) + bytesOfText(remedy)
+  }
+  return bytes
+}
+
+/** The memory of a live value. Its depth is limited (values.md 3.1). */
+function bytesOfData(data: unknown): number {
+  if (typeof data === 'string') return bytesOfText(data)
+  if (typeof data !== 'object' || data === null) return COSTS.item
+  if (data instanceof Uint8Array) return COSTS.memory + data.length
+  let bytes = COSTS.header
+  for (const [key, value] of Object.entries(data)) {
+    bytes += COSTS.item + bytesOfText(key) + bytesOfData(value)
+  }
+  return bytes
+}
+
+function bytesOfText(text: string): number {
+  return COSTS.text + 2 * text.length
+}

@@ -1,0 +1,287 @@
+// What is wrong with a node right now. The owner of a state raises and clears its problem; a loss stays for a day.
+
+import { cut } from '../../../protocol/base/bytes.ts'
+import { NEVER } from '../../../protocol/base/time.ts'
+import {
+  PROBLEM_TEXT_BYTES_MAX,
+  PROBLEM_WORD_BYTES_MAX,
+  type Problem,
+} from '../../../protocol/status/status.ts'
+import { hideSecrets } from '../../base/secrets.ts'
+
+/** A problem of this node has begun, changed or ended. Only handlers get this event: it is no `LyreEvent` of events(). */
+export interface ProblemEvent {
+  readonly type: 'problem'
+  readonly problem: Problem
+  readonly isOver: boolean
+}
+
+/** What an owner says about a problem, beside its code and its text. */
+export interface ProblemOptions {
+  readonly subject?: string | undefined
+  /** Tells apart several problems of one owner with the same code. Default: the subject. */
+  readonly topic?: string | undefined
+  /** Default: `problem`. */
+  readonly severity?: Problem['severity'] | undefined
+  /** It shows only after this time, because it usually ends by itself. */
+  readonly afterMs?: number | undefined
+  /** It ends after this time unless it is raised again, because its owner cannot see its end. */
+  readonly lastsMs?: number | undefined
+  /** For how long it has lasted already. */
+  readonly ageMs?: number | undefined
+}
+
+/** A loss, as the state folder keeps it. */
+export interface Loss extends Problem {
+  readonly topic: string
+}
+
+/** For how long a loss is a problem. */
+export const LOSS_MS = 86_400_000
+/** Of one owner and code. Peers can cause problems at will. */
+export const KIND_ENTRIES_MAX = 1_024
+const ENTRIES_MAX = 8_192
+/** The problem that stands for all that have found no room. */
+const OMITTED = 'problems-omitted'
+/** In a list, the others of a kind come last, so that they do not push other kinds out of a status. */
+const PROMINENT_MAX = 16
+
+interface Entry {
+  readonly topic: string
+  shownAt: number
+  beganAt: number
+  endsAt: number
+  fields: Omit<Problem, 'ageMs'>
+}
+
+/** The entries of one owner and code, by their topic. */
+type Kind = Map<string, Entry>
+
+const problemsOf = new WeakMap<object, Problems>()
+
+/** The problems of one node, over all its starts and stops. */
+export class Problems {
+  /** Called after each change. It must not call back at once. */
+  onChange: () => void = () => {}
+  readonly #now: () => number
+  /** Losses belong to this object. */
+  readonly #owners = new Map<object, Map<string, Kind>>()
+  #entryCount = 0
+  readonly #versions = new Map<object, string>()
+  /** What takeEvents() has last said about each entry. */
+  #told = new Map<Entry, Entry['fields']>()
+
+  /** Undefined unless `node` is a node. */
+  static of(node: object): Problems | undefined {
+    return problemsOf.get(node)
+  }
+
+  constructor(node: object, now: () => number) {
+    this.#now = now
+    problemsOf.set(node, this)
+  }
+
+  /** Begins a problem, or changes its text. @returns a function that ends it, but no later one with the same topic. */
+  raise(owner: object, code: string, text: string, options: ProblemOptions = {}): () => void {
+    const entry = this.#put(owner, { code, text, count: null }, options)
+    return () => {
+      const isThere = entry && this.#owners.get(owner)?.get(code)?.get(entry.topic) === entry
+      if (isThere) this.clear(owner, code, entry.topic)
+    }
+  }
+
+  /** Ends the problems of an owner: all, those with a code, or the one with a topic. */
+  clear(owner: object, code?: string, topic?: string): void {
+    const key = topic === undefined ? undefined : keyOf(topic)
+    this.#remove((entry) => key === undefined || entry.topic === key, owner, code)
+  }
+
+  /** Ends the problems of an owner with a code, except those with these topics. */
+  keep(owner: object, code: string, topics: readonly string[]): void {
+    const keys = topics.map(keyOf)
+    this.#remove((entry) => !keys.includes(entry.topic), owner, code)
+  }
+
+  /** Adds to the count of a loss. @param textOf gets the sum. */
+  lose(
+    code: string,
+    count: number,
+    textOf: (sum: number) => string,
+    options: Pick<ProblemOptions, 'subject' | 'topic' | 'severity'>,
+  ): void {
+    const now = this.#now()
+    const topic = keyOf(options.topic ?? options.subject ?? '')
+    const before = this.#owners.get(this)?.get(code)?.get(topic)
+    const sum =
+      count + (before !== undefined && now < before.endsAt ? (before.fields.count ?? 0) : 0)
+    const entry = this.#put(
+      this,
+      { code, text: textOf(sum), count: sum },
+      { ...options, lastsMs: LOSS_MS },
+    )
+    if (entry !== undefined) entry.beganAt = now
+  }
+
+  /** An operator has seen the losses. */
+  endLosses(): void {
+    this.#remove(({ fields }) => fields.count !== null, this)
+  }
+
+  /** Takes over a loss of an earlier process. */
+  restore({ code, text, count, ...options }: Loss): void {
+    this.#put(this, { code, text, count }, { ...options, lastsMs: LOSS_MS - options.ageMs })
+  }
+
+  /** The worst first, and of equal ones the oldest. */
+  list(): Problem[] {
+    const now = this.#now()
+    const ranked = [...this.#kinds()].flatMap((kind) =>
+      shownOf(kind, now)
+        .map((entry) => problemOf(entry, now))
+        .sort((one, other) => mildnessOf(one) - mildnessOf(other) || other.ageMs - one.ageMs)
+        .map((problem, index) => ({
+          problem,
+          rank: 2 * mildnessOf(problem) + Number(index >= PROMINENT_MAX),
+        })),
+    )
+    return ranked
+      .sort((one, other) => one.rank - other.rank || other.problem.ageMs - one.problem.ageMs)
+      .map(({ problem }) => problem)
+  }
+
+  losses(): Loss[] {
+    const now = this.#now()
+    return this.#shown(now)
+      .filter(({ fields }) => fields.count !== null)
+      .map((entry) => ({ ...problemOf(entry, now), topic: entry.topic }))
+  }
+
+  /** The versions that updates keep, which a status shows beside the problems. */
+  get version(): string | null {
+    const versions = [...this.#versions.values()].join(', ')
+    return versions === '' ? null : cut(versions, PROBLEM_WORD_BYTES_MAX)
+  }
+
+  setVersion(owner: object, version: string | undefined): void {
+    if (version === this.#versions.get(owner)) return
+    if (version === undefined) this.#versions.delete(owner)
+    else this.#versions.set(owner, version)
+    this.onChange()
+  }
+
+  /** The changes since the last call. */
+  takeEvents(): ProblemEvent[] {
+    const now = this.#now()
+    for (const owner of this.#owners.keys()) this.#remove(({ endsAt }) => now >= endsAt, owner)
+    const before = this.#told
+    this.#told = new Map(this.#shown(now).map((entry) => [entry, entry.fields]))
+    const eventOf = (entry: Entry): ProblemEvent => {
+      return { type: 'problem', problem: problemOf(entry, now), isOver: !this.#told.has(entry) }
+    }
+    return [...new Set([...before.keys(), ...this.#told.keys()])]
+      .filter((entry) => before.get(entry) !== this.#told.get(entry))
+      .map(eventOf)
+  }
+
+  /** When time alone changes the list. */
+  pollTimeout(): number {
+    let at = NEVER
+    for (const kind of this.#kinds()) {
+      for (const entry of kind.values()) {
+        at = Math.min(at, this.#told.has(entry) ? NEVER : entry.shownAt, entry.endsAt)
+      }
+    }
+    return at
+  }
+
+  #put(
+    owner: object,
+    { code, text, count }: Pick<Problem, 'code' | 'text' | 'count'>,
+    {
+      subject = '',
+      topic = subject,
+      severity = 'problem',
+      afterMs = 0,
+      lastsMs = NEVER,
+      ageMs = 0,
+    }: ProblemOptions,
+  ): Entry | undefined {
+    const now = this.#now()
+    const kinds = this.#owners.get(owner) ?? new Map<string, Kind>()
+    const kind: Kind = kinds.get(code) ?? new Map()
+    const key = keyOf(topic)
+    const known = kind.get(key)
+    const isFull = this.#entryCount >= ENTRIES_MAX || kind.size >= KIND_ENTRIES_MAX
+    if (known === undefined && isFull && !(owner === this && code === OMITTED)) {
+      const text = `there were too many problems, and some are not listed, such as one with the code ${code}: mend the others`
+      this.#put(
+        this,
+        { code: OMITTED, text, count: null },
+        { severity, topic: severity, lastsMs: LOSS_MS },
+      )
+      return undefined
+    }
+    this.#owners.set(owner, kinds.set(code, kind))
+    const shown = {
+      subject: cut(hideSecrets(subject), PROBLEM_WORD_BYTES_MAX),
+      text: cut(hideSecrets(text), PROBLEM_TEXT_BYTES_MAX),
+    }
+    const fields = { code, ...shown, severity, count }
+    const shownAt = now + afterMs
+    const entry = known ?? { topic: key, beganAt: now - ageMs, shownAt, endsAt: now, fields }
+    const isNews = known === undefined || shownAt < known.shownAt || !isSame(known.fields, fields)
+    entry.shownAt = Math.min(entry.shownAt, shownAt)
+    entry.endsAt = now + lastsMs
+    if (!isNews) return entry
+    if (known === undefined) this.#entryCount++
+    entry.fields = fields
+    kind.set(key, entry)
+    this.onChange()
+    return entry
+  }
+
+  #remove(isMeant: (entry: Entry) => boolean, owner: object, code?: string): void {
+    const kinds = this.#owners.get(owner)
+    if (kinds === undefined) return
+    const before = this.#entryCount
+    for (const [name, kind] of kinds) {
+      if (code !== undefined && name !== code) continue
+      for (const entry of kind.values()) {
+        if (!isMeant(entry)) continue
+        kind.delete(entry.topic)
+        this.#entryCount--
+      }
+      if (kind.size === 0) kinds.delete(name)
+    }
+    if (kinds.size === 0) this.#owners.delete(owner)
+    if (this.#entryCount < before) this.onChange()
+  }
+
+  #shown(now: number): Entry[] {
+    return [...this.#kinds()].flatMap((kind) => shownOf(kind, now))
+  }
+
+  *#kinds(): Iterable<Kind> {
+    for (const kinds of this.#owners.values()) yield* kinds.values()
+  }
+}
+
+function shownOf(kind: Kind, now: number): Entry[] {
+  return [...kind.values()].filter(({ shownAt, endsAt }) => now >= shownAt && now < endsAt)
+}
+
+function mildnessOf({ severity }: Problem): number {
+  return Number(severity === 'warning')
+}
+
+function keyOf(topic: string): string {
+  return cut(topic, PROBLEM_TEXT_BYTES_MAX)
+}
+
+function problemOf({ fields, beganAt }: Entry, now: number): Problem {
+  return { ...fields, ageMs: Math.max(0, Math.round(now - beganAt)) }
+}
+
+function isSame(one: Entry['fields'], other: Entry['fields']): boolean {
+  return one.text === other.text && one.severity === other.severity && one.count === other.count
+}

@@ -1,0 +1,114 @@
+// Raises the problems of one owner, and emits warnings without filling a log. A sensor may stay broken for a year, and peers can cause many warnings at will.
+
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import { NEVER } from '../../../protocol/base/time.ts'
+import type { NodeClock } from '../../base/node-clock.ts'
+import type { WarningEvent } from './events.ts'
+import { type ProblemOptions, Problems } from './problems.ts'
+
+export type WarningCode = WarningEvent['code']
+
+/** What warnings need of a node. */
+export interface WarningNode {
+  readonly clock: Pick<NodeClock, 'now' | 'defer'>
+  emit(type: 'warning', warning: WarningEvent): boolean
+}
+
+/** When a warning counts as a repetition, and what else it carries. */
+export interface WarningOptions extends Omit<ProblemOptions, 'topic' | 'lastsMs'> {
+  /** What it is about, such as a peer or a file. Default: its text, and for a lasting problem its subject. */
+  readonly topic?: string | undefined
+  /** For this time, further warnings with this code and topic are left out. Default: a minute. */
+  readonly quietMs?: number | undefined
+  /** How many warnings with this code may come in a minute, so that one kind does not hide the others. Default: 64. */
+  readonly perMinuteMax?: number | undefined
+  /** The field `error` of the event. */
+  readonly error?: unknown
+}
+
+const MINUTE_MS = 60_000
+/** An event that may repeat is a problem for this time after its last occurrence. */
+const PASSING_MS = 50_000
+const TOPICS_MAX = 256
+const TOPIC_LENGTH_MAX = 600
+
+/** The recent warnings of one code. */
+interface Recent {
+  readonly quietUntil: RecentMap<string, number>
+  /** The instants of those of the last minute, oldest first. */
+  readonly ats: number[]
+}
+
+/** The warnings and problems of one part of a node, or of one thing that a library has opened. */
+export class Warnings {
+  readonly #node: WarningNode
+  readonly #problems: Problems | undefined
+  readonly #codes = new Map<string, Recent>()
+  #isClosed = false
+
+  constructor(node: WarningNode, problems = Problems.of(node)) {
+    this.#node = node
+    this.#problems = problems
+  }
+
+  /** Something has failed, and may fail again. It is a problem until it has not for a while. */
+  warn(code: WarningCode, text: string, options: WarningOptions = {}): void {
+    const passing = { ...options, topic: `passing ${options.subject}`, lastsMs: PASSING_MS }
+    this.note(code, text, passing)
+    this.tell(code, text, options)
+  }
+
+  /** A state has begun, or goes on. It is a problem until clear() or close(). */
+  raise(code: WarningCode, text: string, options: WarningOptions = {}): void {
+    this.note(code, text, options)
+    this.tell(code, text, options)
+  }
+
+  /** The same without a warning. */
+  note(code: string, text: string, options?: ProblemOptions): void {
+    if (!this.#isClosed) this.#problems?.raise(this, code, text, options)
+  }
+
+  /** Ends a problem that may come and go. Its warnings still count as repetitions. */
+  end(code: string, topic?: string): void {
+    this.#problems?.clear(this, code, topic)
+  }
+
+  /** The cause is gone: the problem about this topic, or each with this code, ends, and the next warning is no repetition. */
+  clear(code: string, topic?: string): void {
+    this.end(code, topic)
+    if (topic === undefined) this.#codes.delete(code)
+    else this.#codes.get(code)?.quietUntil.delete(topic.slice(0, TOPIC_LENGTH_MAX))
+  }
+
+  /** Ends all problems. Warnings are still emitted, because the last work may fail. */
+  close(): void {
+    this.#isClosed = true
+    this.#problems?.clear(this)
+  }
+
+  /** Only emits a warning. That happens in a turn of its own, so that a handler that throws cannot break off the work of the caller. */
+  tell(code: WarningCode, text: string, options: WarningOptions = {}): void {
+    if (!this.#admit(code, options.topic ?? text, options)) return
+    const error = 'error' in options ? { error: options.error } : undefined
+    const warning: WarningEvent = { type: 'warning', code, text, causes: [], ...error }
+    this.#node.clock.defer(() => this.#node.emit('warning', warning))
+  }
+
+  #admit(
+    code: WarningCode,
+    topic: string,
+    { quietMs = MINUTE_MS, perMinuteMax = 64 }: WarningOptions,
+  ): boolean {
+    const now = this.#node.clock.now()
+    const recent = this.#codes.get(code) ?? { quietUntil: new RecentMap(TOPICS_MAX), ats: [] }
+    const { quietUntil, ats }: Recent = recent
+    const key = topic.slice(0, TOPIC_LENGTH_MAX)
+    this.#codes.set(code, recent)
+    while (now - (ats[0] ?? NEVER) >= MINUTE_MS) ats.shift()
+    if (now < (quietUntil.get(key) ?? now) || ats.length >= perMinuteMax) return false
+    quietUntil.set(key, now + quietMs)
+    ats.push(now)
+    return true
+  }
+}

@@ -1,0 +1,55 @@
+// The warning `state-copied`: a peer has the stable id of this node.
+
+import { NEVER } from '../../../protocol/base/time.ts'
+import { ID_HEADER } from '../../../protocol/zre/zre.ts'
+import type { NodePart, PeerChange } from '../lifecycle/part.ts'
+import type { WarningEvent } from '../reporting/events.ts'
+import type { State } from '../state.ts'
+import { ofCopiedState } from './findings/clones.ts'
+import { peerName } from './findings/words.ts'
+
+interface CloneHandlers {
+  readonly sooner: () => void
+  readonly warn: (warning: WarningEvent) => void
+}
+
+/** Warns once after each start. */
+export class CloneWarning implements NodePart {
+  readonly #state: State
+  readonly #handlers: CloneHandlers
+  #hasWarned = false
+  /** The clones for the next report(). */
+  #clones: string[] = []
+
+  constructor(state: State, handlers: CloneHandlers) {
+    this.#state = state
+    this.#handlers = handlers
+  }
+
+  prepare(): void {
+    this.#hasWarned = false
+    this.#clones = []
+  }
+
+  handlePeer({ type, peer }: PeerChange): void {
+    if (type !== 'enter' || this.#hasWarned || peer.headers[ID_HEADER] !== this.#state.id) return
+    this.#clones.push(peerName(peer))
+    this.#handlers.sooner()
+  }
+
+  pollTimeout(): number {
+    return this.#clones.length > 0 ? 0 : NEVER
+  }
+
+  report(): void {
+    if (this.#clones.length === 0) return
+    const cause = ofCopiedState(this.#clones.splice(0), this.#state.diagnostics().identity.folder)
+    this.#hasWarned = true
+    this.#handlers.warn({
+      type: 'warning',
+      code: 'state-copied',
+      text: cause.seen,
+      causes: [cause],
+    })
+  }
+}

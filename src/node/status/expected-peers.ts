@@ -1,0 +1,106 @@
+// Keeps in the state folder which installed nodes this one expects. Otherwise nobody would miss a node that does not come up
+// after a power cut.
+
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import { NEVER } from '../../../protocol/base/time.ts'
+import { ID_HEADER } from '../../../protocol/zre/zre.ts'
+import { msSince, type NodeClock, stampOf } from '../../base/node-clock.ts'
+import type { NodePart, PeerChange } from '../lifecycle/part.ts'
+import { KIND_ENTRIES_MAX, LOSS_MS } from '../reporting/problems.ts'
+import type { State } from '../state.ts'
+import type { Expected, MissingPeers } from './missing-peers.ts'
+
+/** Commands have left after this time. */
+const SETTLED_MS = 10_000
+/** The pause between two writes grows with the uptime, up to this time, so that peers that come and go do not wear out the card. */
+const PAUSE_MS_MAX = 600_000
+
+/** The expected peers of one node that has a state folder. */
+export class ExpectedPeers implements NodePart {
+  readonly #state: State
+  readonly #missing: MissingPeers
+  readonly #clock: NodeClock
+  /** Undefined unless the state folder is ours. */
+  #startedAt: number | undefined
+  /** The nodes in the file, without their times. */
+  #saved = ''
+  /** The nodes at the goodbye. They are written after it, because a card can be slow. */
+  #last: readonly Expected[] | undefined
+  readonly #met = new RecentMap<string, true>(KIND_ENTRIES_MAX)
+  #saveAt = NEVER
+  #pausedUntil = -NEVER
+
+  constructor(state: State, missing: MissingPeers, clock: NodeClock) {
+    this.#state = state
+    this.#missing = missing
+    this.#clock = clock
+  }
+
+  prepare(): void {
+    const now = this.#clock.now()
+    this.#startedAt = now
+    const saved = this.#state.expected
+    this.#saved = essenceOf(saved?.nodes ?? [])
+    if (saved === undefined || saved.nodes.length === 0) return
+    const ms = msSince(saved, this.#clock)
+    const nodes = saved.nodes.map((node) =>
+      node.missingMs === null ? node : { ...node, missingMs: node.missingMs + ms },
+    )
+    this.#missing.restore(
+      nodes.filter(({ missingMs }) => (missingMs ?? 0) < LOSS_MS),
+      now,
+    )
+    this.#saveAt = now + PAUSE_MS_MAX
+  }
+
+  /** A peer may have died a moment ago, or not come back from a common reboot. */
+  leave(): void {
+    if (this.#startedAt !== undefined) this.#last = this.#missing.expected(this.#clock.now())
+  }
+
+  stop(): void {
+    const nodes = this.#last
+    const hasTimes = nodes?.some(({ missingMs }) => missingMs !== null)
+    if (nodes !== undefined && (hasTimes || essenceOf(nodes) !== this.#saved)) this.#save(nodes)
+    this.#last = undefined
+    this.#startedAt = undefined
+    this.#saveAt = NEVER
+    this.#pausedUntil = -NEVER
+  }
+
+  handlePeer({ type, peer }: PeerChange, now: number): void {
+    if (type !== 'enter' && type !== 'exit') return
+    const id = peer.headers[ID_HEADER]
+    if (id === undefined) return
+    // A node that was installed a moment ago does not wait for the pause.
+    if (!this.#met.has(id)) this.#pausedUntil = -NEVER
+    this.#met.set(id, true)
+    this.#saveAt = Math.min(this.#saveAt, Math.max(now + SETTLED_MS, this.#pausedUntil))
+  }
+
+  pollTimeout(): number {
+    return this.#saveAt
+  }
+
+  report(now: number): void {
+    if (now < this.#saveAt || this.#startedAt === undefined) return
+    const nodes = this.#missing.expected(now)
+    // No event says that an absence is over.
+    this.#saveAt = nodes.some(({ missingMs }) => missingMs !== null) ? now + PAUSE_MS_MAX : NEVER
+    if (essenceOf(nodes) === this.#saved) return
+    this.#pausedUntil = now + Math.min(PAUSE_MS_MAX, now - this.#startedAt)
+    this.#save(nodes)
+  }
+
+  #save(nodes: readonly Expected[]): void {
+    this.#saved = essenceOf(nodes)
+    this.#state.saveExpected({ ...stampOf(this.#clock), nodes })
+  }
+}
+
+function essenceOf(nodes: readonly Expected[]): string {
+  return nodes
+    .map(({ id, name, missingMs }) => `${id} ${name} ${missingMs === null}`)
+    .sort()
+    .join('\n')
+}

@@ -1,0 +1,36 @@
+// The event `heard`. The peer machine ends a silence without an effect, because it would have to check that for each read.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { HeardEvent, LyreEvent } from '../reporting/events.ts'
+
+/** The peers that the application takes for evasive or silent. */
+export class QuietPeers {
+  readonly #uuids = new Set<Uuid>()
+  readonly #peerOf: (uuid: Uuid) => Peer | undefined
+  readonly #emit: (event: HeardEvent) => void
+
+  constructor(peerOf: (uuid: Uuid) => Peer | undefined, emit: (event: HeardEvent) => void) {
+    this.#peerOf = peerOf
+    this.#emit = emit
+  }
+
+  /** Call it before the application gets the event, so that `heard` comes before the messages of the peer. */
+  handleEvent(event: LyreEvent): void {
+    if (event.type === 'evasive') this.#uuids.add(event.peer.uuid)
+    else if (this.#uuids.size === 0 || !('peer' in event)) return
+    else if (event.type === 'exit') this.#uuids.delete(event.peer.uuid)
+    else this.#check(event.peer)
+  }
+
+  /** Finds the peers that have sent only beacons or answers. Call it whenever the node checks its timeouts. */
+  look(): void {
+    for (const uuid of this.#uuids) this.#check(this.#peerOf(uuid))
+  }
+
+  #check(peer: Peer | undefined): void {
+    if (peer?.state === 'entered' && this.#uuids.delete(peer.uuid)) {
+      this.#emit({ type: 'heard', peer })
+    }
+  }
+}

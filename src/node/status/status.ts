@@ -1,0 +1,133 @@
+// Makes events, metrics and a status of the problems of a node, and keeps its losses in the state folder.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { NEVER } from '../../../protocol/base/time.ts'
+import type { NodeStatus } from '../../../protocol/status/status.ts'
+import { msSince, type NodeClock, stampOf } from '../../base/node-clock.ts'
+import type { NodeContext } from '../context.ts'
+import type { NodePart } from '../lifecycle/part.ts'
+import type { Loss, ProblemEvent } from '../reporting/problems.ts'
+import type { MetricSource } from './library-metrics.ts'
+
+/** A flood of losses must not wear out the card. */
+const SAVE_INTERVAL_MS = 60_000
+/** Commands and other visitors have left after this time. */
+const SETTLED_MS = 10_000
+
+/** The callbacks of the status. */
+export interface StatusHandlers {
+  readonly sooner: () => void
+  /** Problems have begun, changed or ended, or the version has changed. */
+  readonly changed: (events: readonly ProblemEvent[]) => void
+}
+
+/** Follows the problems of one node. */
+export class Status implements NodePart {
+  readonly #node: NodeContext
+  readonly #clock: NodeClock
+  readonly #handlers: StatusHandlers
+  #startedAt = 0
+  #version: string | null = null
+  #isDeferred = false
+  #changeAt = NEVER
+  #hasRestored = false
+  /** Whether the state folder is ours. */
+  #isPrepared = false
+  #saveAt = NEVER
+  #savedAt = -NEVER
+
+  constructor(node: NodeContext, clock: NodeClock, handlers: StatusHandlers) {
+    this.#node = node
+    this.#clock = clock
+    this.#handlers = handlers
+    node.problems.onChange = () => this.#handleChange()
+  }
+
+  /** What this node tells a peer. */
+  of(asker: Uuid): NodeStatus {
+    const { problems, harmony } = this.#node
+    const now = this.#clock.now()
+    return {
+      uptimeMs: Math.round(now - this.#startedAt),
+      version: problems.version,
+      peerCount: harmony.settledPeers(SETTLED_MS, now).filter((uuid) => uuid !== asker).length,
+      wallMs: this.#clock.wall(),
+      problems: problems.list(),
+      omittedCount: 0,
+    }
+  }
+
+  readonly samples: MetricSource = () => {
+    const samples = new Map<string, { labels: Record<string, string>; value: number }>()
+    for (const { code, subject, severity } of this.#node.problems.list()) {
+      const key = `${severity} ${code} ${subject}`
+      const value = (samples.get(key)?.value ?? 0) + 1
+      samples.set(key, { labels: { code, subject, severity }, value })
+    }
+    return { lyre_problems: [...samples.values()] }
+  }
+
+  prepare(): void {
+    this.#isPrepared = true
+    if (this.#hasRestored) return
+    this.#hasRestored = true
+    const { identity, problems } = this.#node
+    const saved = identity?.losses
+    if (saved === undefined) return
+    const ms = msSince(saved, this.#clock)
+    for (const loss of saved.losses) problems.restore({ ...loss, ageMs: loss.ageMs + ms })
+    this.#saveAt = this.#clock.now() + SAVE_INTERVAL_MS
+  }
+
+  start(): void {
+    this.#startedAt = this.#clock.now()
+  }
+
+  stop(): void {
+    const losses = this.#node.problems.losses()
+    if (this.#isPrepared && (losses.length > 0 || this.#saveAt !== NEVER)) this.#save(losses)
+    this.#isPrepared = false
+  }
+
+  pollTimeout(): number {
+    return Math.min(this.#changeAt, this.#saveAt)
+  }
+
+  report(now: number): void {
+    if (now >= this.#changeAt) this.#flush()
+    if (now >= this.#saveAt) this.#save(this.#node.problems.losses())
+  }
+
+  /** Handlers run in a turn of their own, so that they cannot break off the work of an owner. */
+  #handleChange(): void {
+    if (this.#isDeferred) return
+    this.#isDeferred = true
+    this.#clock.defer(() => {
+      this.#isDeferred = false
+      this.#flush()
+      this.#handlers.sooner()
+    })
+  }
+
+  #flush(): void {
+    const { problems } = this.#node
+    const events = problems.takeEvents()
+    this.#changeAt = problems.pollTimeout()
+    if (events.some(({ problem }) => problem.count !== null)) {
+      this.#saveAt = Math.min(
+        this.#saveAt,
+        Math.max(this.#clock.now(), this.#savedAt + SAVE_INTERVAL_MS),
+      )
+    }
+    const isNews = events.length > 0 || problems.version !== this.#version
+    this.#version = problems.version
+    if (isNews) this.#handlers.changed(events)
+  }
+
+  #save(losses: readonly Loss[]): void {
+    const clock = this.#clock
+    this.#saveAt = NEVER
+    this.#savedAt = clock.now()
+    this.#node.identity?.saveLosses({ ...stampOf(clock), losses })
+  }
+}

@@ -1,0 +1,207 @@
+// The option `keys` of maps and typed values: a validator for each key, and the types that follow from it.
+
+import { matches } from '../../../protocol/base/patterns.ts'
+import { checkObject, shown } from '../../base/checks.ts'
+import {
+  formatIssues,
+  isPromise,
+  type SchemaInput,
+  type SchemaOutput,
+  type StandardSchema,
+} from '../../base/standard-schema.ts'
+import { UsageError } from '../../errors.ts'
+
+/**
+ * Synchronous validators by key or pattern: `{ limit: z.number(), 'card/*': z.string() }`. The validator of a key is that of the
+ * key itself, or else that of the longest pattern that matches it, not counting its stars.
+ */
+export type KeySchemas = { readonly [pattern: string]: StandardSchema }
+
+/** The keys that a key or a pattern stands for. */
+export type KeysMatching<Pattern> = Pattern extends `${infer Start}*${infer Rest}`
+  ? `${Start}${string}${KeysMatching<Rest>}`
+  : Pattern
+
+/** The validators by the texts of their names, because the name in `{ 17: z.string() }` has the type of a number. */
+export type SchemasByText<Keys> = {
+  [Name in keyof Keys as `${Name & (string | number)}`]: Keys[Name]
+}
+
+/** The keys and patterns that `keys` names. */
+export type NamesOf<Keys> = `${keyof Keys & (string | number)}`
+
+/** The validator of one of these names. */
+export type SchemaNamed<Keys, Name> = SchemasByText<Keys>[Name & keyof SchemasByText<Keys>]
+
+/** The keys that have a validator. */
+export type KeyOf<Keys> = KeysMatching<NamesOf<Keys>>
+
+/** A key that has a validator, or a pattern. */
+export type PatternOf<Keys> = KeyOf<Keys> | `${string}*${string}`
+
+/** Those of the patterns that match a key. */
+export type PatternsAround<Pattern, Key> = Pattern extends unknown
+  ? Key extends KeysMatching<Pattern>
+    ? Pattern
+    : never
+  : never
+
+/** Those of the patterns whose keys are all among the given keys. */
+export type PatternsWithin<Pattern, Key> = Pattern extends unknown
+  ? KeysMatching<Pattern> extends Key
+    ? Pattern
+    : never
+  : never
+
+/** Those of the patterns that contain no other one. */
+export type NarrowestPattern<Pattern, All = Pattern> = Pattern extends unknown
+  ? [PatternsWithin<Exclude<All, Pattern>, KeysMatching<Pattern>>] extends [never]
+    ? Pattern
+    : never
+  : never
+
+/** The pattern whose validator applies to a key. */
+export type PatternAt<Keys, Key> = Key extends unknown
+  ? NarrowestPattern<PatternsAround<NamesOf<Keys>, Key>>
+  : never
+
+/** The patterns whose validators may apply to the keys of a key or a pattern. */
+export type PatternsAt<Keys, Pattern> =
+  | PatternAt<Keys, KeysMatching<Pattern>>
+  | PatternsWithin<NamesOf<Keys>, KeysMatching<Pattern>>
+
+/** The type that a program writes to a key. For a union of keys, it has to fit each of them. */
+export type InputAt<Keys, Key> = (
+  Key extends unknown
+    ? (value: SchemaInput<SchemaNamed<Keys, PatternAt<Keys, Key>>>) => void
+    : never
+) extends (value: infer Input) => void
+  ? Input
+  : never
+
+/** The type that a program reads from a key, or from the keys of a pattern. */
+export type OutputAt<Keys, Pattern> = SchemaOutput<SchemaNamed<Keys, PatternsAt<Keys, Pattern>>>
+
+/** For each of these names, an object with its keys and the type of their values. A comparison of `key` narrows `value`. */
+export type KeyedValue<Keys, Name, Missing = never> = Name extends unknown
+  ? {
+      readonly key: KeysMatching<Name>
+      readonly value: SchemaOutput<SchemaNamed<Keys, Name>> | Missing
+    }
+  : never
+
+/** The value that a validator returned, or why there is none. */
+export type Validated =
+  | { readonly value: unknown; readonly failure?: undefined }
+  | {
+      readonly failure: string
+      /** The validator has failed, so the value may be valid. */
+      readonly isUndecided?: true
+    }
+
+/**
+ * The validators of the option `keys`. Writers validate a value and send it as it was given. Readers validate it again and show the
+ * result, so a validator may transform it.
+ */
+export class KeyValidators {
+  /** The keys and patterns, as they were given. */
+  readonly patterns: readonly string[]
+  readonly #ofKeys = new Map<string, StandardSchema>()
+  /** The longest comes first. */
+  readonly #ofPatterns: { readonly pattern: string; readonly schema: StandardSchema }[] = []
+
+  /** @throws UsageError if a pattern or a validator is wrong. */
+  constructor(keys: KeySchemas) {
+    if (isSchema(keys)) {
+      throw new UsageError(
+        `keys has to be an object such as ${EXAMPLE}, not one validator: that is the option schema`,
+      )
+    }
+    this.patterns = namesOf(checkObject('keys', keys))
+    if (this.patterns.length === 0) throw new UsageError(`keys names no key: write ${EXAMPLE}`)
+    for (const pattern of this.patterns) {
+      const schema = keys[pattern]
+      if (pattern === '') throw new UsageError('"" in keys has to be a key or a pattern')
+      if (!isSchema(schema)) {
+        const found = typeof schema === 'function' ? 'a function' : shown(schema)
+        throw new UsageError(
+          `"${pattern}" in keys needs a validator with Standard Schema, such as z.number(), not ${found}`,
+        )
+      }
+      if (pattern.includes('*')) this.#ofPatterns.push({ pattern, schema })
+      else this.#ofKeys.set(pattern, schema)
+    }
+    const lengthOf = (pattern: string): number => pattern.replaceAll('*', '').length
+    this.#ofPatterns.sort((a, b) => lengthOf(b.pattern) - lengthOf(a.pattern))
+  }
+
+  /** Undefined if `keys` does not name the key. */
+  schemaOf(key: string): StandardSchema | undefined {
+    const ofKey = this.#ofKeys.get(key)
+    return ofKey ?? this.#ofPatterns.find(({ pattern }) => matches(pattern, key))?.schema
+  }
+
+  /** Never throws, because the value may come from a peer. A key without a validator is a failure. */
+  validate(key: string, value: unknown): Validated {
+    const schema = this.schemaOf(key)
+    if (schema === undefined) return { failure: this.#unnamed(key) }
+    try {
+      const result = schema['~standard'].validate(value)
+      if (isPromise(result)) {
+        result.then(undefined, () => {})
+        // Zod also returns a promise if a refinement throws.
+        const failure = `the validator of ${key} has to be synchronous, and must not throw`
+        return { failure, isUndecided: true }
+      }
+      if (!result.issues) return { value: result.value }
+      return { failure: `the value of ${key} is invalid: ${formatIssues(result.issues, 'value')}` }
+    } catch (error) {
+      const reason = error instanceof Error ? error.message : shown(error)
+      return { failure: `the validator of ${key} has thrown: ${reason}`, isUndecided: true }
+    }
+  }
+
+  /** Checks a key that the program uses. @throws UsageError if it has no validator. */
+  checkKey(key: string): void {
+    if (typeof key === 'string' && this.schemaOf(key) !== undefined) return
+    throw new UsageError(this.#unnamed(key))
+  }
+
+  /** Checks a value that the program writes. @throws UsageError if its key has no validator, or if the validator refuses it. */
+  check(key: string, value: unknown): void {
+    this.checkKey(key)
+    const { failure } = this.validate(key, value)
+    if (failure !== undefined) throw new UsageError(failure)
+  }
+
+  #unnamed(key: unknown): string {
+    return `there is no key ${shown(key)} in keys, which has ${this.patterns.join(', ')}`
+  }
+}
+
+/** The option `schema`, as the validator of all keys. @throws UsageError if it is none. */
+export function validatorsOf(schema: StandardSchema | undefined): KeyValidators | undefined {
+  if (schema === undefined) return undefined
+  if (isSchema(schema)) return new KeyValidators({ '*': schema })
+  throw new UsageError(
+    `schema has to be a validator with Standard Schema, such as z.number(), not ${shown(schema)}`,
+  )
+}
+
+const EXAMPLE = "{ limit: z.number(), 'card/*': z.string() }"
+
+/** The validators of ArkType are functions. */
+function isSchema(value: unknown): value is StandardSchema {
+  return typeof (value as StandardSchema | undefined)?.['~standard']?.validate === 'function'
+}
+
+/** Also the names of getters, because the object may be an instance of a class. */
+function namesOf(keys: KeySchemas): string[] {
+  const names = new Set(Object.keys(keys))
+  for (let at = Object.getPrototypeOf(keys); at !== null; at = Object.getPrototypeOf(at)) {
+    for (const name of Object.getOwnPropertyNames(at)) {
+      if (!(name in Object.prototype) && isSchema(keys[name])) names.add(name)
+    }
+  }
+  return [...names]
+}

@@ -1,0 +1,82 @@
+/** Libraries send what they have queued before a node says goodbye. */
+
+import t from 'tap'
+import { Simulation } from '../../../../sim/index.ts'
+import { text } from '../../../../src/node/reporting/events.ts'
+
+async function meet(t) {
+  const simulation = new Simulation({ seed: 1 })
+  t.teardown(() => simulation.stop())
+  const [ada, bob] = ['ada', 'bob'].map((name) => simulation.createLyre({ name }))
+  const heard = []
+  const warnings = []
+  bob.on('whisper', ({ content }) => heard.push(text(content[0])))
+  bob.on('exit', ({ cause }) => heard.push(cause))
+  ada.on('warning', ({ code, text }) => warnings.push(`${code}: ${text}`))
+  const start = async () => {
+    await Promise.all([ada.start(), bob.start()])
+    await simulation.run(2_000)
+  }
+  /** @returns how long it took. */
+  const stop = async (options) => {
+    const beganAt = ada.clock.now()
+    const stopping = ada.stop(options).then(() => ada.clock.now() - beganAt)
+    await simulation.run(10_000)
+    return stopping
+  }
+  await start()
+  return { ada, bob, heard, warnings, start, stop }
+}
+
+const forever = () => new Promise(() => {})
+
+t.test('each stop() waits for a hook before the goodbye, until the hook is removed', async (t) => {
+  const { ada, bob, heard, warnings, start, stop } = await meet(t)
+  const remove = ada.beforeStop(async () => {
+    await new Promise((resolve) => ada.clock.schedule(300, resolve))
+    ada.whisper(bob.uuid, 'last words')
+  })
+  t.ok((await stop()) < 400)
+  await stop()
+  await start()
+  await stop()
+  remove()
+  await start()
+  await stop()
+  t.same(heard, ['last words', 'goodbye', 'last words', 'goodbye', 'goodbye'])
+  t.same(warnings, [])
+})
+
+t.test('hooks that throw or hang cause warnings, and hold up no other hook', async (t) => {
+  const { ada, bob, heard, warnings, stop } = await meet(t)
+  ada.beforeStop(() => {
+    throw new Error('at once')
+  })
+  ada.beforeStop(() => Promise.reject(new Error('later')))
+  ada.beforeStop(forever)
+  ada.beforeStop(() => ada.stop())
+  ada.beforeStop(() => ada.whisper(bob.uuid, 'last words'))
+  t.ok((await stop({ lingerMs: 500 })) <= 500)
+  t.same(heard, ['last words', 'goodbye'])
+  t.match(warnings, [/^stop-hook-failed: .*at once$/, /later$/, /longer lingerMs$/])
+})
+
+t.test('the signal of stop() ends the wait, and hooks learn that', async (t) => {
+  const { ada, heard, warnings, stop } = await meet(t)
+  const patience = new AbortController()
+  let waiting: unknown
+  ada.beforeStop(({ signal }) => {
+    waiting = ada.waitForPeers(2, { signal })
+    return waiting
+  })
+  ada.clock.schedule(100, () => patience.abort(new Error('no more time')))
+  t.ok((await stop({ lingerMs: 5_000, signal: patience.signal })) < 200)
+  await t.rejects(waiting, /no more time/)
+  t.equal(heard.length, 1, 'the peer sees the exit')
+  t.same(warnings, [])
+})
+
+t.test('a hook has to be a function', async (t) => {
+  const { ada } = await meet(t)
+  t.throws(() => ada.beforeStop('flush'), { name: 'UsageError', message: /takes a function/ })
+})
