@@ -9,9 +9,9 @@ const ORDER = {
   'protocol/':
     'base < zre < zmtp, channels, feeds, files, leaders, log, services, status < devices < mqtt, security, peers, sockets < discovery, values < maps < former-names.ts < index.ts',
   'src/': 'errors.ts + base + host < node < libraries < index.ts',
-  'src/host/': 'host.ts + socket-host.ts < disk < system',
+  'src/host/': 'host.ts + socket-host.ts < saving < disk < system',
   'src/node/':
-    'security < transport < discovery < channels < log, values < status < *.ts + devices < collector, pairing, prometheus',
+    'reporting < lifecycle < security < transport < discovery < channels < log, values < status < *.ts + devices < collector, pairing, prometheus',
   'sim/':
     'world < devices.ts + loop.ts + node-creator.ts + options.ts + simulation.ts < judge < runs < scenarios < sweeps < former-names.ts < index.ts',
   'web/': 'shared < client, server < page',
@@ -42,7 +42,7 @@ const IMPORTS_ONLY = {
   'json/': `protocol/base/ src/index.ts ${LIBRARY_ENTRIES}`,
   'sim/world/disk/': 'protocol/ src/host/host.ts src/errors.ts src/base/ src/host/disk/ sim/world/',
   'sim/world/wifi/': 'src/errors.ts src/base/copy-options.ts sim/world/',
-  [PROGRAM_ENTRIES]: `protocol/index.ts src/index.ts ${LIBRARY_ENTRIES} ${ZEROMQ} src/host/system/program.ts src/host/host.ts src/base/ src/node/*.ts src/node/security/ sim/scenarios/files/`,
+  [PROGRAM_ENTRIES]: `protocol/index.ts src/index.ts ${LIBRARY_ENTRIES} ${ZEROMQ} src/host/system/program.ts src/host/host.ts src/base/ src/node/*.ts src/node/reporting/ src/node/security/ sim/scenarios/files/`,
   // What the command cannot do through the entries is a gap in the API.
   'cli/': `src/index.ts ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} json/ sim/index.ts sim/sweeps/ web/server/index.ts`,
   'cli/shared/': `src/index.ts ${TEXT_OPTIONS} json/ cli/terminal/`,
@@ -67,7 +67,7 @@ const IMPORTED_ONLY_BY = {
 /** The packages that a folder may import. Other folders of the source import none. docs/adr/0001 has the reasons. */
 const PACKAGES = {
   'src/host/system/': 'node:* multicast-dns tweetnacl',
-  'src/base/ src/node/channels/ src/node/log/ src/node/status/ src/node/collector/ src/node/pairing/':
+  'src/node/reporting/ src/node/lifecycle/ src/node/channels/ src/node/log/ src/node/status/ src/node/collector/ src/node/pairing/':
     'eventemitter3',
   'src/node/*.ts': 'eventemitter3 uuid',
   [WITH_KIT]: 'eventemitter3 ignore mqtt yjs y-protocols @automerge/automerge-repo',

@@ -121,7 +121,7 @@ export type {
 export type { InterfaceChoice, SkipCode, SkippedInterface } from './node/discovery/interfaces.ts'
 export type { MdnsDiagnostics } from './node/discovery/mdns.ts'
 export type { ScanDiagnostics } from './node/discovery/scan.ts'
-export type { StopHook } from './node/lifecycle/shutdown.ts'
+export type { StopHook } from './node/lifecycle/stop-participant.ts'
 export type { ChosenInterface } from './node/lifecycle/whereabouts.ts'
 export type { LogLine, LogLineNode, LogLineRecord } from './node/log/lines.ts'
 export type { LogDiagnostics, Observation } from './node/log/observer.ts'
@@ -149,9 +149,9 @@ export {
   type StartEvent,
   text,
   type ValueEvent,
-  type WarningEvent,
 } from './node/reporting/events.ts'
 export type { ProblemEvent } from './node/reporting/problems.ts'
+export type { WarningEvent } from './node/reporting/warning-event.ts'
 export type { Round } from './node/rounds.ts'
 export { looksLikeKey } from './node/security/key-text.ts'
 export type { SecurityDiagnostics } from './node/security/membership.ts'

@@ -3,6 +3,7 @@
 import type { KeyHolder } from '../../protocol/devices/standing.ts'
 import type { Mechanism } from '../../protocol/zmtp/mechanism.ts'
 import type { Host } from '../host/host.ts'
+import { internalsOf } from './internals.ts'
 
 /** A node, as sockets see it. */
 export interface SocketNode {
@@ -49,17 +50,16 @@ export interface FollowedValue {
   readonly value: unknown
 }
 
-const openers = new WeakMap<object, () => SocketNode>()
-let findCaller: () => object | undefined = () => undefined
-
-/** A node calls this once. */
-export function offerToSockets(lyre: object, open: () => SocketNode): void {
-  openers.set(lyre, open)
+/** What a node has for socketNodeOf(). */
+export interface WithSocketNode {
+  openSocketNode(): SocketNode
 }
+
+let findCaller: () => object | undefined = () => undefined
 
 /** Undefined if this is no node of this copy of Lyre. */
 export function socketNodeOf(lyre: unknown): SocketNode | undefined {
-  return openers.get(lyre as object)?.()
+  return internalsOf<WithSocketNode>(lyre)?.openSocketNode()
 }
 
 /** Lets a simulation say which node belongs to the program that runs now. */

@@ -2,7 +2,6 @@
 
 import { RecentMap } from '../../protocol/base/recent-map.ts'
 import { UsageError } from '../errors.ts'
-import type { WarningNode } from '../node/reporting/warnings.ts'
 import { checkObject, shown } from './checks.ts'
 import { suggestName } from './nearest-name.ts'
 import { hideSecrets } from './secrets.ts'
@@ -12,6 +11,15 @@ export type OptionNames<Options> = Readonly<Record<keyof NonNullable<Options>, u
 
 /** The same as an argument, from which `Options` is not inferred. TypeScript 5.3 has no NoInfer. */
 export type NamesFor<Options> = [OptionNames<Options>][Options extends unknown ? 0 : never]
+
+/** A node, as far as it can emit the warning. */
+interface WarnedNode {
+  readonly clock: { defer(callback: () => void): void }
+  emit(
+    type: 'warning',
+    warning: { type: 'warning'; code: 'option-unknown'; text: string; causes: [] },
+  ): boolean
+}
 
 const TOLD_MAX = 256
 /** Stands for the calls that have no node. */
@@ -36,7 +44,7 @@ export function refuseUnknownOptions<Options extends object>(
  * `option-unknown`, or on the console if there is no node or no handler.
  */
 export function warnOfUnknownOptions<Options extends object | undefined>(
-  node: WarningNode | undefined,
+  node: WarnedNode | undefined,
   call: string,
   options: Options,
   names: NamesFor<Options>,
@@ -51,7 +59,7 @@ export function warnOfUnknownOptions<Options extends object | undefined>(
 
 /** For a handler that would never be called. A program may emit events of its own, so it is no error. @param owner such as `a map`. */
 export function warnOfUnknownEvent(
-  node: WarningNode,
+  node: WarnedNode,
   owner: string,
   type: string | symbol,
   names: object,
@@ -62,7 +70,7 @@ export function warnOfUnknownEvent(
 }
 
 /** For a pattern with the wildcards of MQTT, which are ordinary characters here. */
-export function warnOfMqttPattern(node: WarningNode | undefined, pattern: string): void {
+export function warnOfMqttPattern(node: WarnedNode | undefined, pattern: string): void {
   const meant = pattern.replace(/(?<=^|\/)[#+](?=\/|$)/g, '*')
   if (meant === pattern) return
   tell(node, `# and + are no wildcards in the pattern ${pattern}; did you mean ${meant}?`)
@@ -100,7 +108,7 @@ function adviceFor(key: string, names: object): string {
   return suggestName(key, Object.keys(names), 'option')
 }
 
-function tell(node: WarningNode | undefined, mistake: string): void {
+function tell(node: WarnedNode | undefined, mistake: string): void {
   const text = hideSecrets(mistake)
   const told = toldOf.get(node ?? NO_NODE) ?? new RecentMap<string, true>(TOLD_MAX)
   if (told.has(text)) return

@@ -1,6 +1,7 @@
 // The one door from the libraries to the node, and the tools that they share. docs/internals.md says how to use them. It is not exported.
 
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
+import { internalsOf } from '../base/internals.ts'
 import { listsOf } from '../node/lists.ts'
 import type { Lyre } from '../node/lyre.ts'
 
@@ -50,8 +51,9 @@ export { peerChannelsOf } from '../node/channels/peer-channels.ts'
 export type { SlowPeers } from '../node/channels/slow-peers.ts'
 export { type Actor, quoted, Rights, type Signed } from '../node/devices/rights.ts'
 export { type FindOptions, type Found, type List, listsOf } from '../node/lists.ts'
-export { text, type ValueEvent, type WarningEvent } from '../node/reporting/events.ts'
+export { text, type ValueEvent } from '../node/reporting/events.ts'
 export { listen } from '../node/reporting/library-listeners.ts'
+export type { WarningEvent } from '../node/reporting/warning-event.ts'
 export type { WarningCode, WarningOptions } from '../node/reporting/warnings.ts'
 export type { MetricSource } from '../node/status/library-metrics.ts'
 export { Histogram, type MetricSample, type Metrics } from '../node/status/metrics.ts'
@@ -77,10 +79,12 @@ export type { Lyre }
 
 /** State of which each node has its own. @returns a function that gives that of a node, and creates it at the first call. */
 export function perNode<State>(create: (lyre: Lyre) => State): (lyre: Lyre) => State {
-  const states = new WeakMap<Lyre, State>()
+  const states = new WeakMap<object, State>()
   return (lyre) => {
-    if (!states.has(lyre)) states.set(lyre, create(lyre))
-    return states.get(lyre) as State
+    // A wrapper of a node shares its state.
+    const node = internalsOf(lyre) ?? lyre
+    if (!states.has(node)) states.set(node, create(lyre))
+    return states.get(node) as State
   }
 }
 

@@ -8,9 +8,9 @@ import { onAbort } from '../base/signals.ts'
 import { UsageError } from '../errors.ts'
 import type { Channel } from '../node/channels/channel.ts'
 import { SlowPeers } from '../node/channels/slow-peers.ts'
-import { watchRunEnd } from '../node/lifecycle/run-end.ts'
-import { addWork, type FinishWork } from '../node/lifecycle/running-work.ts'
-import type { StopHook } from '../node/lifecycle/shutdown.ts'
+import { joinStopOfRun } from '../node/lifecycle/run-end.ts'
+import { joinStop } from '../node/lifecycle/shutdown.ts'
+import type { StopHook, StopParticipant } from '../node/lifecycle/stop-participant.ts'
 import type { Lyre } from '../node/lyre.ts'
 import { listen } from '../node/reporting/library-listeners.ts'
 import { type ProblemOptions, Problems } from '../node/reporting/problems.ts'
@@ -53,11 +53,11 @@ export class Scope {
     })
     if (!outlivesStops) {
       this.#stopHooks = []
-      // The hook may run out of time, and a scope that opens during stop() has missed it.
-      const runEnd = watchRunEnd(lyre, () => this.close())
-      const unhook = lyre.beforeStop((context) => runEnd.isDue() && this.#handleStop(context))
-      this.own(() => (this.#undoing.length === 0 ? unhook() : this.undone().then(unhook)))
-      this.own(runEnd.close)
+      const leave = joinStopOfRun(lyre, {
+        flush: (context) => this.#handleStop(context),
+        end: () => this.close(),
+      })
+      this.own(() => (this.#undoing.length === 0 ? leave() : this.undone().then(leave)))
     }
     this.own(onAbort(signal, () => this.end(signal?.reason)))
     if (signal?.aborted) this.end(signal.reason)
@@ -186,9 +186,9 @@ export class Scope {
     else this.#stopHooks.push(hook)
   }
 
-  /** Lets a handler of the program finish before any library closes. stop() calls `finish` at once. */
-  finishBeforeStop(finish: FinishWork): void {
-    this.own(addWork(this.lyre, finish))
+  /** Takes part in other steps of a stop, until the scope closes. */
+  joinStop(participant: StopParticipant): void {
+    this.own(joinStop(this.lyre, participant))
   }
 
   /** Something has failed: emits a warning unless it is a repetition, also after the closing. It is a problem for most of a minute. */

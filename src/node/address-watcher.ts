@@ -22,7 +22,7 @@ import {
   type SkippedInterface,
 } from './discovery/interfaces.ts'
 import type { Place, Whereabouts } from './lifecycle/whereabouts.ts'
-import type { WarningEvent } from './reporting/events.ts'
+import type { WarningEvent } from './reporting/warning-event.ts'
 import type { PortRange } from './transport/inbox-ports.ts'
 
 /** The addresses that a node uses. */

@@ -18,7 +18,7 @@ import { type ScanDiagnostics, ScanDiscovery } from './discovery/scan.ts'
 import { SeedDiscovery } from './discovery/seeds.ts'
 import type { AddressChange, NodePart, PartHandlers, PeerChange } from './lifecycle/part.ts'
 import type { Whereabouts } from './lifecycle/whereabouts.ts'
-import type { WarningEvent } from './reporting/events.ts'
+import type { WarningEvent } from './reporting/warning-event.ts'
 import { Warnings } from './reporting/warnings.ts'
 import type { OutsiderKind } from './security/membership.ts'
 

@@ -11,17 +11,18 @@ import { ZMTP_LIMITS } from '../../protocol/zmtp/zmtp.ts'
 import type { Headers } from '../../protocol/zre/zre.ts'
 import type { NodeClock } from '../base/node-clock.ts'
 import { SerialQueue } from '../base/serial-queue.ts'
-import type { Waiters, WaitLimits } from '../base/waiters.ts'
+import type { Waiters } from '../base/waiters.ts'
 import { UsageError } from '../errors.ts'
 import { AddressWatcher, type Situation } from './address-watcher.ts'
 import type { NodeContext } from './context.ts'
 import type { ConnectionChange, PeerChange } from './lifecycle/part.ts'
-import { StopHooks } from './lifecycle/shutdown.ts'
+import { type Linger, Shutdown, type Work } from './lifecycle/shutdown.ts'
 import type { LogExchange } from './log/exchange.ts'
 import type { Observer } from './log/observer.ts'
 import { NodeTimer } from './node-timer.ts'
 import { NodeParts } from './parts.ts'
-import type { LyreEvent, WarningEvent } from './reporting/events.ts'
+import type { LyreEvent } from './reporting/events.ts'
+import type { WarningEvent } from './reporting/warning-event.ts'
 import type { Links, SimulationHooks } from './simulation-hooks.ts'
 import type { Diagnostics } from './status/diagnostics.ts'
 import type { Metrics } from './status/metrics.ts'
@@ -38,12 +39,6 @@ interface Session {
 
 /** One call of start(). */
 interface StartCall {
-  readonly signal: AbortSignal | undefined
-}
-
-/** How long stop() waits for peers that read slowly. */
-export interface Linger {
-  readonly lingerMs: number
   readonly signal: AbortSignal | undefined
 }
 
@@ -66,7 +61,9 @@ const BACKLOG_BYTES_MAX = 1_048_576
 
 /** Runs one node, over all its starts and stops. Call run() after each command to Harmony. */
 export class Driver {
-  readonly stopHooks: StopHooks
+  readonly shutdown: Shutdown
+  /** How often start() was called. */
+  startCount = 0
   readonly #node: NodeContext
   readonly #hooks: SimulationHooks | undefined
   readonly #waiters: Waiters
@@ -77,7 +74,7 @@ export class Driver {
   #session: Session | undefined
   #phase: Diagnostics['state'] = 'stopped'
   /** The last call of start(), unless it has failed or stop() has followed. */
-  #wish: StartCall | undefined
+  #lastStart: StartCall | undefined
   /** The calls of stop() that have a start to end, and have not done so yet. */
   readonly #endings = new Set<Linger>()
   /** Calls of start() and stop(), and moves to other addresses. */
@@ -103,11 +100,6 @@ export class Driver {
     this.#started = started
     this.#checked = checked
     this.#toldAt = Number.NEGATIVE_INFINITY
-    this.stopHooks = new StopHooks(
-      waiters,
-      () => this.now(),
-      (text) => this.#warn({ type: 'warning', code: 'stop-hook-failed', text, causes: [] }),
-    )
     this.#parts = new NodeParts(node, {
       now: () => this.now(),
       run: () => this.run(),
@@ -124,6 +116,14 @@ export class Driver {
       settle: () => waiters.settle(),
       write: () => this.#session?.mesh.flush(),
     })
+    this.shutdown = new Shutdown(this.#parts.list, {
+      harmony: node.harmony,
+      waiters,
+      now: () => this.now(),
+      run: () => this.run(),
+      finishLog: () => this.#parts.log.finish(),
+      warn: (text) => this.#warn({ type: 'warning', code: 'stop-hook-failed', text, causes: [] }),
+    })
   }
 
   /** What the node does on the network. It is `started` until the goodbye, also during the hooks of beforeStop(). */
@@ -134,7 +134,7 @@ export class Driver {
   /** Where the last call of start() or stop() takes the node, and whether it is there. */
   get state(): Diagnostics['state'] {
     const isEnding = this.#endings.size > 0
-    if (this.#wish === undefined) return isEnding ? 'stopping' : 'stopped'
+    if (this.#lastStart === undefined) return isEnding ? 'stopping' : 'stopped'
     return !isEnding && this.#phase === 'started' ? 'started' : 'starting'
   }
 
@@ -223,14 +223,15 @@ export class Driver {
   /** Joins the network, after earlier calls are done. @throws UsageError or NetworkError if an address or port is unavailable. */
   start(signal?: AbortSignal): Promise<void> {
     const call = { signal }
-    this.#wish = call
+    this.startCount++
+    this.#lastStart = call
     return this.#jobs.take(() => this.#open(call))
   }
 
   /** Says goodbye and closes everything, after earlier calls are done. An aborted `signal` ends `lingerMs` at once. */
-  stop(linger: Linger, work?: Work): Promise<void> {
-    if (this.#wish !== undefined) this.#endings.add(linger)
-    this.#wish = undefined
+  stop(linger: Linger, work: Work): Promise<void> {
+    if (this.#lastStart !== undefined) this.#endings.add(linger)
+    this.#lastStart = undefined
     this.#stopCount++
     this.#opening?.abandon(stopped())
     return this.#jobs.take(async () => {
@@ -272,10 +273,10 @@ export class Driver {
       harmony.stop()
       this.run()
       this.#phase = 'stopped'
-      if (this.#wish === call) this.#wish = undefined
+      if (this.#lastStart === call) this.#lastStart = undefined
       await Promise.all([mesh?.stop(0), ...list.map((part) => part.leave?.())])
       harmony.finish()
-      await this.#stopParts(0)
+      await this.shutdown.stopAll(0)
       for (const part of list) part.handleFailure?.(error)
       throw error
     }
@@ -287,62 +288,25 @@ export class Driver {
     if (homes.length > 0) this.#node.harmony.start(endpoint, homes, this.headers)
   }
 
-  async #close({ mesh, timer }: Session, linger: Linger, work?: Work): Promise<void> {
-    const { signal } = linger
-    let { lingerMs } = linger
-    if (work?.ended !== undefined && work.timeoutMs > 0) {
-      const spentMs = await this.stopHooks.awaitWork(work.ended, {
-        signal,
-        timeoutMs: work.timeoutMs,
-      })
-      lingerMs = Math.max(LINGER_MS, lingerMs - spentMs)
-    }
-    const { harmony } = this.#node
-    const { list } = this.#parts
-    const beganAt = this.now()
-    const leftMs = () => lingerMs - (this.now() - beganAt)
-    const partMs = (ms: number) => Math.max(ms, Math.min(lingerMs / 10, PART_LINGER_MS))
-    let timeoutMs = lingerMs * READ_SHARE
-    const sending = this.stopHooks.run({ signal, timeoutMs })
-    if (sending !== undefined) {
-      // Foreign peers confirm meanwhile, because a hook may use up all the time.
-      harmony.askForeign()
-      this.run()
-      await sending
-      timeoutMs = Math.max(0, timeoutMs - (this.now() - beganAt))
-    }
-    await this.#letRead({ signal, timeoutMs })
-    // Collectors get the last records even if a peer used up all the time.
-    const logging = this.#letLog({
-      signal,
-      timeoutMs: partMs(leftMs() - lingerMs * (1 - READ_SHARE)),
+  #close({ mesh, timer }: Session, linger: Linger, work: Work): Promise<void> {
+    return this.shutdown.run(linger, work, {
+      mesh,
+      leave: () => {
+        this.#phase = 'stopping'
+        this.#hooks?.handleAction({ type: 'stop' })
+      },
+      closeTimer: () => timer.close(),
+      end: () => {
+        this.#session = undefined
+        this.#phase = 'stopped'
+        this.#tellStop(linger)
+      },
     })
-    if (logging !== undefined) await logging
-    this.#phase = 'stopping'
-    this.#hooks?.handleAction({ type: 'stop' })
-    const goodbyes = list.map((part) => part.leave?.())
-    harmony.stop()
-    this.run()
-    timer.close()
-    const abort = () => {
-      mesh.abort()
-      for (const part of list) part.abort?.()
-    }
-    signal?.addEventListener('abort', abort)
-    await Promise.all([...goodbyes, mesh.stop(signal?.aborted ? 0 : Math.max(0, leftMs()))])
-    harmony.finish()
-    this.run()
-    const restMs = Math.min(partMs(leftMs()), PART_LINGER_MS)
-    await this.#stopParts(signal?.aborted ? 0 : restMs)
-    signal?.removeEventListener('abort', abort)
-    this.#session = undefined
-    this.#phase = 'stopped'
-    this.#tellStop(linger)
   }
 
   /** The start has not succeeded, but loops, streams and libraries may wait for it. */
   async #closeUnstarted(linger: Linger): Promise<void> {
-    await this.stopHooks.run({ signal: linger.signal, timeoutMs: linger.lingerMs * READ_SHARE })
+    await this.shutdown.flushUnstarted(linger)
     this.#tellStop(linger)
   }
 
@@ -350,31 +314,6 @@ export class Driver {
     this.#endings.delete(linger)
     this.#waiters.reject('the node stopped during this wait')
     this.#emit({ type: 'stop' })
-  }
-
-  /** Foreign nodes discard unread messages when we say goodbye, so they get time to read them (harmony.md 6.6). */
-  async #letRead(limits: WaitLimits): Promise<void> {
-    const { harmony } = this.#node
-    harmony.askForeign()
-    this.run()
-    if (!harmony.awaited || limits.signal?.aborted) return
-    const poll = () => (harmony.awaited ? undefined : true)
-    const late = () => 'a peer did not confirm that it has read everything'
-    // The goodbye follows in any case.
-    await this.#waiters.wait(limits, { poll, late }).catch(() => {})
-  }
-
-  #letLog(limits: WaitLimits): Promise<unknown> | undefined {
-    const isFlushed = this.#parts.log.finish()
-    if (isFlushed === undefined || limits.signal?.aborted) return undefined
-    const late = () => 'a collector did not confirm the last records'
-    const timeoutMs = Math.min(limits.timeoutMs, LOG_LINGER_MS)
-    const poll = () => isFlushed() || undefined
-    return this.#waiters.wait({ ...limits, timeoutMs }, { poll, late }).catch(() => {})
-  }
-
-  async #stopParts(lingerMs: number): Promise<void> {
-    for (const part of [...this.#parts.list].reverse()) await part.stop?.(lingerMs)
   }
 
   // Carrying out what Harmony decides.
@@ -606,15 +545,6 @@ export class Driver {
 /** Commands that share one look at the clock. */
 const COMMANDS_AT_ONCE = 32
 
-/** The share of `lingerMs` in which hooks may send, and peers may read what was sent to them. The goodbye needs the rest. */
-const READ_SHARE = 0.9
-
-/** How long a collector that does not read may delay stop(), whatever `lingerMs` is. */
-const LOG_LINGER_MS = 5_000
-
-/** How long a part may delay stop(). */
-const PART_LINGER_MS = 1_000
-
 /** Parts do not see the groups behind channels, so that logs and metrics have only what the application does. */
 function isOfApplication(group: string): boolean {
   return channelOfGroup(group) === undefined
@@ -646,16 +576,4 @@ function meshOptionsOf({ uuid, settings, membership }: NodeContext, parts: NodeP
     traffic: parts.meter.traffic,
     tap: parts.wire?.tap,
   }
-}
-
-/** The default of `lingerMs`. */
-export const LINGER_MS = 1_000
-
-/** How long stop() waits by default for running work of the program. After this time, a handler counts as stuck. */
-export const WORK_MS = 30_000
-
-/** Running work of the program, for which stop() waits first. */
-export interface Work {
-  readonly ended: Promise<unknown> | undefined
-  readonly timeoutMs: number
 }

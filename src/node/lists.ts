@@ -5,8 +5,9 @@ import { groupOfChannel, idleGroupOf } from '../../protocol/channels/channels.ts
 import type { Synced, SyncOptions } from '../../protocol/peers/sync.ts'
 import { type CallSite, captureSite } from '../base/call-site.ts'
 import { checkObject } from '../base/checks.ts'
+import { internalsOf } from '../base/internals.ts'
 import type { Clock } from '../host/host.ts'
-import type { WarningEvent } from './reporting/events.ts'
+import type { WarningEvent } from './reporting/warning-event.ts'
 
 /** When to give up waiting for other nodes. */
 export interface FindOptions {
@@ -56,17 +57,14 @@ export interface ListsNode {
 /** A program that asks again within this time polls, and will see the later items. */
 const POLL_MS = 5_000
 
-/** By the clock of each node, which a wrapper or a proxy of the node passes on. */
-const openersOf = new WeakMap<object, () => Lists>()
-
-/** A node calls this once. */
-export function offerLists(node: { readonly clock: object }, open: () => Lists): void {
-  openersOf.set(node.clock, open)
+/** What a node has for listsOf(). */
+export interface WithLists {
+  openLists(): Lists
 }
 
 /** The lists of a node, for libraries. */
 export function listsOf(node: { readonly clock: object }): Lists {
-  return (openersOf.get(node.clock) as () => Lists)()
+  return (internalsOf(node) as WithLists).openLists()
 }
 
 /** The lists of one node. */

@@ -1,32 +1,17 @@
-// The public class of a node. harmony.ts holds the state of its peers; driver.ts connects that to the network.
+// The public class of a node. It checks the arguments of a program, and passes them to the parts that assembly.ts has put together.
 
 import { EventEmitter } from 'eventemitter3'
-import { v4 } from 'uuid'
-import { bytesToUuid, isUuid, type Uuid, utf8 } from '../../protocol/base/bytes.ts'
+import { isUuid, type Uuid } from '../../protocol/base/bytes.ts'
 import { canonicalEndpoint } from '../../protocol/base/endpoints.ts'
-import {
-  channelOfGroup,
-  groupOfChannel,
-  LOG_CHANNEL,
-  publicGroups,
-} from '../../protocol/channels/channels.ts'
-import { type Device, isDeviceUuid } from '../../protocol/devices/device.ts'
-import { OWNER } from '../../protocol/devices/rights.ts'
+import { channelOfGroup, publicGroups } from '../../protocol/channels/channels.ts'
+import type { Device } from '../../protocol/devices/device.ts'
 import type { LogFields, LogLevel } from '../../protocol/log/log.ts'
-import { Harmony } from '../../protocol/peers/harmony.ts'
+import type { Harmony } from '../../protocol/peers/harmony.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import type { Synced } from '../../protocol/peers/sync.ts'
-import {
-  channelOfAcknowledgement,
-  type Problem,
-  STATUS_CHANNEL,
-} from '../../protocol/status/status.ts'
+import type { Problem } from '../../protocol/status/status.ts'
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
-import { EVERY_KEY } from '../../protocol/values/wishes.ts'
 import {
-  type Frames,
-  fits,
-  HELLO_BYTES_MAX,
   type Headers,
   ID_HEADER,
   INCARNATION_HEADER,
@@ -34,46 +19,31 @@ import {
 } from '../../protocol/zre/zre.ts'
 import { captureSite } from '../base/call-site.ts'
 import { checkObject, checkSignal, checkType } from '../base/checks.ts'
-import { type Content, type ContentLimits, framesOf } from '../base/content.ts'
+import { type Content, framesOf } from '../base/content.ts'
 import { codeOf } from '../base/files.ts'
 import { clockOf, lendClock, type NodeClock } from '../base/node-clock.ts'
 import { peerNamed } from '../base/peer-names.ts'
-import { offerToSockets } from '../base/socket-node.ts'
 import {
   warnOfMqttPattern,
   warnOfUnknownEvent,
   warnOfUnknownOptions,
 } from '../base/unknown-options.ts'
-import { checkTimeout, Waiters, type WaitLimits } from '../base/waiters.ts'
 import { UsageError } from '../errors.ts'
 import type { Disk, Host } from '../host/host.ts'
-import type { Channel, Withdrawal } from './channels/channel.ts'
-import { Channels } from './channels/channels.ts'
-import { offerPeerGroups } from './channels/peer-channels.ts'
-import type { Gate } from './devices/device-gate.ts'
-import { createDeviceParts } from './devices/parts.ts'
-import { Rights } from './devices/rights.ts'
-import { Driver, LINGER_MS, WORK_MS } from './driver.ts'
-import type { NodePart } from './lifecycle/part.ts'
-import { finishWork } from './lifecycle/running-work.ts'
-import type { StopHook } from './lifecycle/shutdown.ts'
-import { type FindOptions, type Found, type List, Lists, offerLists } from './lists.ts'
-import { LogExchange } from './log/exchange.ts'
+import { NodeAssembly } from './assembly.ts'
+import type { Channel } from './channels/channel.ts'
+import { type Commands, checkGroup } from './commands.ts'
+import type { Dispatcher } from './dispatcher.ts'
+import type { Driver } from './driver.ts'
+import { LINGER_MS } from './lifecycle/shutdown.ts'
+import type { StopHook } from './lifecycle/stop-participant.ts'
+import type { FindOptions, Found, List } from './lists.ts'
 import type { LyreLimits, LyreOptions } from './options.ts'
 import type { LyreEvents } from './reporting/events.ts'
-import {
-  EVENT_NAMES,
-  EventStream,
-  type HandlerEvent,
-  type LyreEvent,
-  type OverrunEvent,
-  type WarningEvent,
-} from './reporting/events.ts'
-import { LibraryListeners } from './reporting/library-listeners.ts'
-import { Problems } from './reporting/problems.ts'
+import { EVENT_NAMES, type LyreEvent, type OverrunEvent } from './reporting/events.ts'
+import type { WarningEvent } from './reporting/warning-event.ts'
 import { type Round, repeat } from './rounds.ts'
-import { Membership } from './security/membership.ts'
-import { checkLogLevel, resolveOptions, type Settings } from './settings.ts'
+import { checkLogLevel, resolveOptions } from './settings.ts'
 import {
   hooksOfSibling,
   optionsOfSibling,
@@ -83,22 +53,16 @@ import {
   stableIdOf,
 } from './siblings.ts'
 import type { SimulationHooks } from './simulation-hooks.ts'
-import { openSocketDoor } from './socket-node.ts'
-import { State } from './state.ts'
 import type { Diagnostics } from './status/diagnostics.ts'
 import { type MetricSource, withSources } from './status/library-metrics.ts'
 import type { Metrics } from './status/metrics.ts'
 import { type ReportOptions, reportOwn } from './status/own-problems.ts'
-import { QuietPeers } from './status/quiet-peers.ts'
-import { StatusTeller } from './status/status-teller.ts'
-import { type StatusWatch, StatusWatches } from './status/status-watch.ts'
+import type { StatusWatch } from './status/status-watch.ts'
 import { VolatileFolders } from './status/volatile-folders.ts'
-import { awaitSync } from './syncing.ts'
-import { OWN_CHANGE } from './values/own-value-listeners.ts'
+import { awaitStart } from './syncing.ts'
 import { checkWishes } from './values/own-wishes.ts'
-import { offerUnseenWishes } from './values/unseen-wishes.ts'
 import type { OwnValue, ValueOptions } from './values/values.ts'
-import { VALUES_CHANNEL, Values } from './values/values.ts'
+import { VALUES_CHANNEL } from './values/values.ts'
 
 type Handler<Type extends keyof LyreEvents> = EventEmitter.EventListener<LyreEvents, Type>
 
@@ -109,161 +73,30 @@ type Handler<Type extends keyof LyreEvents> = EventEmitter.EventListener<LyreEve
 export class Lyre extends EventEmitter<LyreEvents> {
   /** Time and timers of this node. In a simulation they are virtual, so a program that uses them can be tested there. */
   readonly clock: NodeClock
-  readonly #host: Host
-  readonly #hooks: SimulationHooks | undefined
-  readonly #settings: Settings
-  readonly #uuid: Uuid
-  readonly #identity: State | undefined
-  readonly #name: string
+  readonly #node: NodeAssembly
   readonly #harmony: Harmony
   readonly #driver: Driver
-  readonly #membership: Membership
-  readonly #rights: Rights
-  readonly #quietPeers: QuietPeers
-  /** Undefined until the first sibling is created. */
-  #siblings: Siblings | undefined
+  readonly #commands: Commands
+  readonly #events: Dispatcher
   /** Set if this node is a sibling: those of its parent, and its own entry among them. */
   #family: { readonly siblings: Siblings; readonly node: SiblingNode } | undefined
-  readonly #streams = new Set<EventStream>()
-  readonly #libraries: LibraryListeners
-  readonly #waiters: Waiters
-  readonly #metricSources = new Set<MetricSource>()
-  /** Undefined until the first channel is opened. */
-  #channels: Channels | undefined
-  /** Undefined until the application uses live values. */
-  #values: Values | undefined
-  /** Undefined until the application asks for a list, or waits for all nodes. */
-  #lists: Lists | undefined
-  readonly #problems: Problems
-  /** Undefined without a state folder, if the disk cannot tell, or with `allowVolatile`. */
-  readonly #volatile: VolatileFolders | undefined
-  readonly #teller: StatusTeller
-  /** Undefined until the first call of watchStatus(). */
-  #watches: StatusWatches | undefined
-  /** The mark of a channel is one more frame of its messages. */
-  readonly #channelLimits: ContentLimits
-  /** How often start() was called. */
-  #startCount = 0
-  /** Bytes of our groups in a HELLO. */
-  #groupBytes = 0
-  /** The last warning of the node itself, which events() and the log already have. */
-  #ownWarning: WarningEvent | undefined
 
   /** @throws UsageError if an option is wrong. */
   constructor(options: LyreOptions, host: Host, hooks?: SimulationHooks, stableId?: string) {
     super()
-    this.#host = host
-    this.#hooks = hooks
-    const woke = () => hooks?.handleWake()
-    this.#waiters = new Waiters(host.clock, woke)
-    this.#libraries = new LibraryListeners(this, {
-      added: (type) => type === 'value' && this.#openValues(),
-      surface: (error) => host.surface(error),
-    })
-    this.clock = lendClock(clockOf(host), woke)
-    const settings = resolveOptions(options, stableId)
-    this.#settings = settings
-    const { messageBytesMax, messageFramesMax } = settings.limits
-    this.#channelLimits = { messageBytesMax, messageFramesMax: messageFramesMax - 1 }
-    const drawUuid = () => bytesToUuid(v4({ random: host.random(16) }, new Uint8Array(16)))
-    const drawn = drawUuid()
-    const { state: path, keepUuid, remember } = settings
-    if (path !== undefined) {
-      const fresh = { id: drawUuid(), uuid: drawn }
-      this.#identity = new State(host.storage, { path, remember, keepUuid, fresh })
-    }
-    const identity = this.#identity
-    const membership = new Membership(host, settings.networkKey, identity, settings.deviceKey)
-    const { gate } = membership
-    const plainUuid = keepUuid ? (identity?.uuid ?? drawn) : drawn
-    const uuid = gate?.takeSalt(plainUuid) ?? plainUuid
-    const givenName = settings.name ?? uuid.slice(0, 6)
-    const harmony = new Harmony({ ...settings, uuid, name: givenName, identify: gate?.identify })
-    this.#uuid = uuid
-    this.#name = givenName
-    this.#harmony = harmony
-    const waiters = this.#waiters
-    const name = gate?.ownName(givenName) ?? givenName
-    const problems = new Problems(this, () => host.clock.now())
-    this.#rights = new Rights(this, gate, woke)
-    const deviceParts = gate && this.#createDeviceParts(gate)
-    const core = { host, settings, uuid, name, identity, membership, harmony, problems }
-    this.#volatile = identity && VolatileFolders.of(this, core)
-    const node = { ...core, deviceParts, volatile: this.#volatile }
-    this.#problems = problems
-    this.#membership = membership
-    this.#quietPeers = new QuietPeers(
-      (uuid) => harmony.peer(uuid),
-      (event) => this.#tellHandlers(event),
-    )
-    this.#driver = new Driver(node, {
-      hooks,
-      waiters,
-      emit: (event) => this.#emit(event),
-      started: () => this.#tellHandlers({ type: 'start' }),
-      checked: () => this.#quietPeers.look(),
-      clock: this.clock,
-      logExchange: new LogExchange(this, {
-        clock: this.clock,
-        messageBytesMax,
-        self: () => ({ uuid, endpoint: this.endpoint ?? '', headers: this.headers }),
-        random: (count) => host.random(count),
-        channel: (how) => this.#openChannels().open(LOG_CHANNEL, how),
-        send: (to, message) => this.#openChannels().answer(to, LOG_CHANNEL, message),
-      }),
-      problemsChanged: (events) => {
-        this.#teller.handleChange()
-        for (const event of events) this.#tellHandlers(event)
-      },
-    })
-    this.#metricSources.add(this.#driver.status.samples)
-    const values = () => this.#openValues()
-    const homes = () => this.#driver.homes
-    offerToSockets(this, () => openSocketDoor(this, { membership, values, homes, woke }))
-    offerPeerGroups(this, () => harmony.peerGroups())
-    offerLists(this, () => this.#openLists())
-    this.#teller = this.#createTeller()
-  }
-
-  #createTeller(): StatusTeller {
-    return new StatusTeller({
-      clock: this.clock,
-      messageBytesMax: this.#settings.limits.messageBytesMax,
-      statusFor: (uuid) => this.#driver.status.of(uuid),
-      tellsStatus: (uuid) => this.#harmony.tellsStatus(uuid),
-      send: (uuid, message) => this.#openChannels().answer(uuid, STATUS_CHANNEL, message),
-      acknowledge: ({ device }, group) => {
-        const isOwner = device?.via === undefined && device?.roles.includes(OWNER) === true
-        const channel = channelOfAcknowledgement(this.uuid, this.#problems.losses())
-        if (group !== groupOfChannel(channel) || (this.#rights.isEnforced && !isOwner)) return
-        this.#problems.endLosses()
-      },
-      congested: (options) => this.congested(options),
-      drained: (options) => this.drained(options),
-    })
-  }
-
-  #createDeviceParts(gate: Gate): readonly NodePart[] {
-    return createDeviceParts(this, {
-      gate,
-      givenName: this.#name,
-      harmony: this.#harmony,
-      openChannel: (channel) => this.#openChannels().open(channel, { joins: false }),
-      send: (to, channel, message) => this.#openChannels().answer(to, channel, message),
-      reconsider: () => {
-        this.#harmony.reconsider(this.#driver.now())
-        this.#driver.run()
-        this.#values?.reconsider()
-      },
-      woke: () => this.#hooks?.handleWake(),
-    })
+    this.clock = lendClock(clockOf(host), () => hooks?.handleWake())
+    this.#node = new NodeAssembly(this, resolveOptions(options, stableId), host, hooks)
+    this.#harmony = this.#node.harmony
+    this.#driver = this.#node.driver
+    this.#commands = this.#node.commands
+    this.#events = this.#node.events
   }
 
   /**
    * The identity of this node: 32 lower-case hexadecimal digits. It is random for each object, unless `keepUuid` is set.
    */
   get uuid(): Uuid {
-    return this.#uuid
+    return this.#node.uuid
   }
 
   /**
@@ -271,12 +104,12 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * name that the list does not give to this machine has `DEVICE/` before it.
    */
   get name(): string {
-    return this.#membership.gate?.ownName(this.#name) ?? this.#name
+    return this.#node.membership.gate?.ownName(this.#node.givenName) ?? this.#node.givenName
   }
 
   /** This machine in the list of devices. Undefined without a device key, or if that is not listed. */
   get device(): Device | undefined {
-    return this.#membership.gate?.own
+    return this.#node.membership.gate?.own
   }
 
   /**
@@ -289,7 +122,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
 
   /** An id that stays the same over all starts with the same `state` folder: 32 hexadecimal digits. Undefined without `state`, or a sibling's `identity`. */
   get stableId(): string | undefined {
-    return this.#identity?.id ?? this.#settings.headers[ID_HEADER]
+    return this.#node.identity?.id ?? this.#node.settings.headers[ID_HEADER]
   }
 
   /**
@@ -297,7 +130,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * @throws UsageError if the host of this node has no disk.
    */
   get disk(): Disk {
-    const { disk } = this.#host
+    const { disk } = this.#node.host
     if (disk === undefined) throw new UsageError('the host of this node has no disk')
     return disk
   }
@@ -314,25 +147,26 @@ export class Lyre extends EventEmitter<LyreEvents> {
         `the name of a folder has 1 to 100 lower-case letters, digits, _ and -, not ${String(name)}`,
       )
     }
-    if (this.#identity === undefined) {
+    const { identity, volatile } = this.#node
+    if (identity === undefined) {
       throw new UsageError(`${name} needs a state folder: set the option state (--state)`)
     }
-    this.#identity.checkOwner()
+    identity.checkOwner()
     const { disk } = this
-    const { diskPath } = this.#identity
+    const { diskPath } = identity
     await disk.mkdir(`${diskPath}/${name}`, { recursive: true })
     await disk.sync(diskPath).catch((error: unknown) => {
       // An ext4 that has turned read-only after an error refuses each sync, but its files can still be read.
       if (codeOf(error) !== 'EROFS') throw error
     })
-    if (this.#volatile) await this.#volatile.checkState(disk.path.join(diskPath, name))
+    if (volatile) await volatile.checkState(disk.path.join(diskPath, name))
     return disk.path.join(await disk.realpath(diskPath), name)
   }
 
   /** A random number from 0 to below 1, like that of `Math`. In a simulation it depends on the seed. */
   random(): number {
     const fractionOf = (fraction: number, byte: number) => (fraction + byte) / 256
-    return this.#host.random(6).reduce(fractionOf, 0)
+    return this.#node.host.random(6).reduce(fractionOf, 0)
   }
 
   /**
@@ -343,25 +177,25 @@ export class Lyre extends EventEmitter<LyreEvents> {
     if (!Number.isInteger(count) || count < 0 || count >= 2 ** 31) {
       throw new UsageError(`count has to be an integer from 0 to 2^31 - 1, not ${String(count)}`)
     }
-    return this.#host.random(count)
+    return this.#node.host.random(count)
   }
 
   /** The option `limits`, with all defaults. Libraries on this node keep to them. */
   get limits(): LyreLimits {
-    return { ...this.#settings.limits }
+    return { ...this.#node.settings.limits }
   }
 
   /** The options `evasiveTimeoutMs`, `silentTimeoutMs` and `expiredTimeoutMs`, with their defaults. */
   get timeouts(): Readonly<
     Record<'evasiveTimeoutMs' | 'silentTimeoutMs' | 'expiredTimeoutMs', number>
   > {
-    const { evasiveTimeoutMs, silentTimeoutMs, expiredTimeoutMs } = this.#settings
+    const { evasiveTimeoutMs, silentTimeoutMs, expiredTimeoutMs } = this.#node.settings
     return { evasiveTimeoutMs, silentTimeoutMs, expiredTimeoutMs }
   }
 
   /** The machine as this node sees it: its clock, sockets and storage. In a simulation they are virtual. */
   get host(): Host {
-    return this.#host
+    return this.#node.host
   }
 
   /** Whether the node runs. It follows the last call of start() or stop() at once: after `stop(); start()` it is `starting`. */
@@ -371,7 +205,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
 
   /** Whether the node has a network key, and so encrypts all its connections. */
   get isSealed(): boolean {
-    return this.#membership.isSealed
+    return this.#node.membership.isSealed
   }
 
   /** The endpoint that peers connect to, `tcp://HOST:PORT`. Undefined unless started, and `tcp://0.0.0.0:0` until the machine has an interface. */
@@ -390,11 +224,10 @@ export class Lyre extends EventEmitter<LyreEvents> {
     warnOfUnknownOptions(this, 'start()', options, { signal: true })
     const { signal } = options
     checkSignal(signal)?.throwIfAborted()
-    offerUnseenWishes(this, () => this.#openValues())
-    if (this.#settings.want?.length) this.#openValues()
+    if (this.#node.settings.want?.length) this.#node.openValues()
     const family = this.#family
     family?.siblings.add(family.node)
-    const startCount = ++this.#startCount
+    const startCount = this.#driver.startCount + 1
     try {
       await this.#driver.start(signal)
       family?.siblings.look(family.node)
@@ -402,7 +235,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
       this.#leaveFamily(startCount)
       throw error
     } finally {
-      this.#waiters.settle()
+      this.#node.waiters.settle()
     }
     if (!signal?.aborted) return
     await this.stop()
@@ -428,19 +261,16 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const signal = checkSignal(options.signal ?? undefined)
     if (!(lingerMs >= 0))
       throw new UsageError(`lingerMs has to be a number from 0, not ${lingerMs}`)
-    const startCount = this.#startCount
-    const workMs = options.lingerMs === undefined ? WORK_MS : Math.max(0, lingerMs - LINGER_MS)
-    const stopped = this.#driver.stop(
-      { lingerMs, signal },
-      { ended: finishWork(this), timeoutMs: workMs },
-    )
-    await (this.#siblings?.stopWith(stopped, { lingerMs, signal }) ?? stopped)
+    const startCount = this.#driver.startCount
+    const work = this.#driver.shutdown.finishWork(options.lingerMs)
+    const stopped = this.#driver.stop({ lingerMs, signal }, work)
+    await (this.#node.siblings?.stopWith(stopped, { lingerMs, signal }) ?? stopped)
     this.#leaveFamily(startCount)
   }
 
   /** A sibling no longer follows its parent, unless start() was called again meanwhile. */
   #leaveFamily(startCount: number): void {
-    if (startCount === this.#startCount) this.#family?.siblings.delete(this.#family.node)
+    if (startCount === this.#driver.startCount) this.#family?.siblings.delete(this.#family.node)
   }
 
   /**
@@ -451,27 +281,27 @@ export class Lyre extends EventEmitter<LyreEvents> {
   createSibling(options: SiblingOptions = {}): Lyre {
     checkObject('options', options)
     const sibling = new Lyre(
-      optionsOfSibling(options, this.#settings, this.#membership.lendKey(options.via)),
-      options.host ?? this.#host,
-      this.#hooks && hooksOfSibling(this.#hooks),
+      optionsOfSibling(options, this.#node.settings, this.#node.membership.lendKey(options.via)),
+      options.host ?? this.#node.host,
+      this.#node.hooks && hooksOfSibling(this.#node.hooks),
       stableIdOf(options),
     )
-    this.#siblings ??= new Siblings({
+    this.#node.siblings ??= new Siblings({
       isStarted: () => this.#driver.phase === 'started',
       addresses: () => [this, ...this.peers()],
     })
     const node: SiblingNode = {
       uuid: sibling.uuid,
-      clock: sibling.#host.clock,
+      clock: sibling.host.clock,
       isLightweight: options.lightweight === true,
       meet: (uuid, endpoint) => {
         if (sibling.#driver.phase !== 'started' || sibling.peer(uuid) !== undefined) return
         const canonical = canonicalEndpoint(endpoint)
-        if (canonical !== undefined) sibling.#dial(uuid, canonical)
+        if (canonical !== undefined) sibling.#commands.dial(uuid, canonical)
       },
       stop: (linger) => sibling.stop(linger),
     }
-    sibling.#family = { siblings: this.#siblings, node }
+    sibling.#family = { siblings: this.#node.siblings, node }
     return sibling
   }
 
@@ -483,7 +313,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * @throws UsageError if `hook` is no function.
    */
   beforeStop(hook: StopHook): () => void {
-    return this.#driver.stopHooks.add(hook)
+    if (typeof hook !== 'function') throw new UsageError('beforeStop() takes a function')
+    return this.#driver.shutdown.join({ flush: hook })
   }
 
   /**
@@ -500,7 +331,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     options: { readonly signal?: AbortSignal | undefined; readonly name?: string | undefined } = {},
   ): Promise<void> {
     warnOfUnknownOptions(this, 'every()', options, { signal: true, name: true })
-    return repeat(this, this.#driver.stopHooks, ms, round, options)
+    return repeat(this, ms, round, options)
   }
 
   /** Calls stop() at the end of the block: `await using lyre = createLyre()`. */
@@ -518,40 +349,13 @@ export class Lyre extends EventEmitter<LyreEvents> {
     checkGroup(group)
     const name = channelOfGroup(group)
     if (name !== undefined) throw new UsageError(`${group} is a channel: use channel('${name}')`)
-    return this.#join(group)
-  }
-
-  #join(group: string): boolean {
-    if (this.#harmony.isIn(group)) return false
-    const { ownGroupCount } = this.#harmony
-    const isFull = ownGroupCount >= this.#settings.limits.peerGroupsMax
-    if (isFull || this.#groupBytes > HELLO_BYTES_MAX / 2) {
-      throw new UsageError(
-        `this node is in ${ownGroupCount} groups and cannot join another: leave() one first`,
-      )
-    }
-    this.#harmony.join(group, this.#driver.now())
-    this.#groupBytes += groupBytes(group)
-    this.#hooks?.handleAction({ type: 'join', group })
-    this.#driver.handleGroup('join', group)
-    this.#driver.run()
-    return true
+    return this.#commands.join(group)
   }
 
   /** Leaves a group. @returns false if the node is not in it. @throws UsageError if the name is wrong. */
   leave(group: string): boolean {
     checkGroup(group)
-    return channelOfGroup(group) === undefined && this.#leave(group)
-  }
-
-  #leave(group: string): boolean {
-    const changed = this.#harmony.leave(group, this.#driver.now())
-    if (!changed) return false
-    this.#groupBytes -= groupBytes(group)
-    this.#hooks?.handleAction({ type: 'leave', group })
-    this.#driver.handleGroup('leave', group)
-    this.#driver.run()
-    return true
+    return channelOfGroup(group) === undefined && this.#commands.leave(group)
   }
 
   /**
@@ -566,8 +370,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const word = typeof peer === 'string' ? peer : peer?.uuid
     // This is #uuidOf() without its call, which each message would pay for.
     const uuid = word?.length === UUID_DIGITS ? word : this.#uuidOf(peer)
-    const frames = framesOf(content, this.#settings.limits)
-    const count = this.#whisper(uuid, this.#channels?.wrap(uuid, frames) ?? frames)
+    const frames = framesOf(content, this.#node.settings.limits)
+    const count = this.#commands.whisper(uuid, this.#node.channels?.wrap(uuid, frames) ?? frames)
     // Checking the digits takes as long as all the rest, so it is only done for an unknown uuid.
     return count > 0 || isUuid(uuid) ? count : this.whisper(peerNamed(this.peers(), uuid), content)
   }
@@ -578,13 +382,6 @@ export class Lyre extends EventEmitter<LyreEvents> {
     return word?.length === UUID_DIGITS ? word : peerNamed(this.peers(), peer).uuid
   }
 
-  #whisper(uuid: Uuid, content: Frames, signal?: Withdrawal): number {
-    const count = this.#harmony.whisper(uuid, content, this.#driver.commandTime(), signal)
-    this.#hooks?.handleAction({ type: 'whisper', uuid, content, count })
-    if (!this.#harmony.idle) this.#driver.run()
-    return count
-  }
-
   /**
    * Sends a message to all peers in a group. The node itself need not be in the group.
    * @param content do not change a Uint8Array after this call: it is sent without a copy.
@@ -593,26 +390,19 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * @throws UsageError if the name of the group is wrong, or if the content exceeds a limit, as in whisper().
    */
   shout(group: string, content: Content): number {
-    const frames = framesOf(content, this.#settings.limits)
+    const frames = framesOf(content, this.#node.settings.limits)
     // Invalid UTF-8 from a peer can decode to a name that is too long or empty, so that such a group has members.
     if (group === '' || group?.length > TEXT_BYTES_MAX / 3) checkGroup(group)
     if (
-      this.#rights.hasDevices &&
+      this.#node.rights.hasDevices &&
       typeof group === 'string' &&
-      this.#rights.refusal(this, 'shout', group)
+      this.#node.rights.refusal(this, 'shout', group)
     ) {
       checkGroup(group)
       return 0
     }
-    const count = this.#shout(group, frames)
+    const count = this.#commands.shout(group, frames)
     if (count === 0) checkGroup(group)
-    return count
-  }
-
-  #shout(group: string, content: Frames): number {
-    const count = this.#harmony.shout(group, content, this.#driver.commandTime())
-    this.#hooks?.handleAction({ type: 'shout', group, content, count })
-    if (!this.#harmony.idle) this.#driver.run()
     return count
   }
 
@@ -623,22 +413,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * @throws UsageError if the name is wrong, or if the node is in too many groups.
    */
   channel(name: string): Channel {
-    return this.#openChannels().open(name)
-  }
-
-  #openChannels(): Channels {
-    this.#channels ??= new Channels({
-      uuid: this.#uuid,
-      frames: (content) => framesOf(content, this.#channelLimits),
-      whisper: (uuid, frames, signal) => this.#whisper(uuid, frames, signal),
-      shout: (group, frames) => this.#shout(group, frames),
-      join: (group) => this.#join(group),
-      leave: (group) => this.#leave(group),
-      peer: (uuid) => this.#harmony.peer(uuid),
-      members: (group) => this.#harmony.peers(group),
-      surface: (error) => this.#host.surface(error),
-    })
-    return this.#channels
+    return this.#node.openChannels().open(name)
   }
 
   /**
@@ -650,8 +425,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
   set(key: string, value: unknown, options: ValueOptions = {}): void {
     if (options === null) checkObject('options', options)
     warnOfUnknownOptions(this, 'set()', options, { group: true, keepMs: true, ageMs: true })
-    this.#openValues().set(key, value, options)
-    this.#hooks?.handleAction({ type: 'value', key, value })
+    this.#node.openValues().set(key, value, options)
+    this.#node.hooks?.handleAction({ type: 'value', key, value })
   }
 
   /**
@@ -660,7 +435,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * values(), want() or `on('value')`, and gets the values a moment later. Use findValues() to wait for them.
    */
   values<Value = unknown>(key?: string): PeerValue<Value>[] {
-    return this.#openLists().snapshot(this.#listOfValues<Value>(key))
+    return this.#node.openLists().snapshot(this.#listOfValues<Value>(key))
   }
 
   /**
@@ -671,7 +446,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     key?: string,
     options: FindOptions = {},
   ): Promise<Found<PeerValue<Value>>> {
-    return this.#openLists().find(this.#listOfValues<Value>(key), options)
+    return this.#node.openLists().find(this.#listOfValues<Value>(key), options)
   }
 
   #listOfValues<Value>(key: string | undefined): List<PeerValue<Value>> {
@@ -681,35 +456,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
       snapshotName: 'values()',
       findName: 'findValues()',
       channel: VALUES_CHANNEL,
-      read: () => this.#openValues().list(key) as PeerValue<Value>[],
-      isFollowed: () => this.listenerCount('value') > 0 || this.#streams.size > 0,
+      read: () => this.#node.openValues().list(key) as PeerValue<Value>[],
+      isFollowed: () => this.listenerCount('value') > 0 || this.#events.hasStreams,
     }
-  }
-
-  #openLists(): Lists {
-    const [{ clock }, harmony, driver] = [this.#host, this.#harmony, this.#driver]
-    this.#lists ??= new Lists({
-      clock,
-      isStarted: () => this.state === 'started',
-      stateOf: (channel) => {
-        const isSearching = harmony.isSearching(clock.now())
-        const isAwaited = channel !== undefined && this.#channels?.awaitsOpening(channel)
-        const isAlone = isSearching && harmony.peerCount() === 0
-        if (isAwaited || isAlone || harmony.isMeeting) return 'short'
-        return isSearching ? 'early' : 'settled'
-      },
-      sync: async ({ signal, timeoutMs = Number.POSITIVE_INFINITY, ...options }, site) => {
-        const limits = { signal, timeoutMs: checkTimeout(timeoutMs), site }
-        if (driver.phase !== 'started') limits.timeoutMs = await this.#started(limits)
-        return awaitSync({ clock, harmony, driver, waiters: this.#waiters }, options, limits)
-      },
-      warnOfUnknownOptions: (call, options) =>
-        warnOfUnknownOptions(this, call, options, { signal: true, timeoutMs: true }),
-      setMember: (group, isMember) => (isMember ? this.#join(group) : this.#leave(group)),
-      beforeStop: (hook) => this.beforeStop(hook),
-      warn: (warning) => this.emit('warning', warning),
-    })
-    return this.#lists
   }
 
   /**
@@ -721,12 +470,12 @@ export class Lyre extends EventEmitter<LyreEvents> {
    */
   want(keys: string | readonly string[]): () => void {
     const wishes = checkWishes(keys, this)
-    return this.#openValues().want(wishes)
+    return this.#node.openValues().want(wishes)
   }
 
   /** What this node says with set(). */
   ownValues(): OwnValue[] {
-    return this.#openValues().own()
+    return this.#node.openValues().own()
   }
 
   /** Calls the handlers of an event. A `warning` that a library emits also reaches events() and the log. */
@@ -734,14 +483,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
     type: Type,
     ...args: EventEmitter.EventArgs<LyreEvents, Type>
   ): boolean {
-    if (type === 'warning' && args[0] !== this.#ownWarning) {
-      const warning = args[0] as WarningEvent
-      this.#driver.log.handleWarning(warning)
-      for (const stream of this.#streams) stream.push(warning)
-      this.#hooks?.handleWake()
-      this.#hooks?.handleTold(warning)
-    }
-    const isHeard = this.#libraries.tell(type, args[0])
+    if (type === 'warning') this.#events.handleWarning(args[0] as WarningEvent)
+    const isHeard = this.#node.listeners.tell(type, args[0])
     return super.emit(type, ...args) || isHeard
   }
 
@@ -774,37 +517,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
   #handleListener(type: keyof LyreEvents, handler: unknown): void {
     if (typeof handler !== 'function') throw new UsageError('on() takes an event and a function')
     warnOfUnknownEvent(this, 'a node', type, EVENT_NAMES)
-    if (type === 'value') this.#openValues()
-  }
-
-  /** The first call lets this node take part in the exchange of values. */
-  #openValues(): Values {
-    this.#values ??= new Values({
-      clock: this.#host.clock,
-      messageBytesMax: this.#settings.limits.messageBytesMax,
-      wishes: this.#settings.want ?? [EVERY_KEY],
-      rights: this.#rights,
-      self: this,
-      channel: (name) => this.channel(name),
-      awaitsOpening: (name) => this.#openChannels().awaitsOpening(name),
-      join: (group) => this.#join(group),
-      leave: (group) => this.#leave(group),
-      peerGroups: () => this.#harmony.peerGroups(),
-      members: (group) => this.#harmony.peers(group),
-      peer: (uuid) => this.#harmony.peer(uuid),
-      congested: (options) => this.congested(options),
-      drained: (options) => this.drained(options),
-      tell: (event) => {
-        this.#hooks?.handleEvent(event)
-        this.#tell(event)
-      },
-      tellOwn: (change) => this.#libraries.tell(OWN_CHANGE, change),
-      warn: (warning) => this.clock.defer(() => this.emit('warning', warning)),
-      count: (reason) => this.#harmony.count(reason),
-      beforeStop: (hook) => this.beforeStop(hook),
-      addMetrics: (source) => this.addMetrics(source),
-    })
-    return this.#values
+    if (type === 'value') this.#node.openValues()
   }
 
   /**
@@ -820,12 +533,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
       throw new UsageError(`endpoint has to be tcp://HOST:PORT, not ${given}`)
     }
     if (this.#driver.phase !== 'started') throw new UsageError('call start() before requirePeer()')
-    this.#dial(uuid, endpoint)
-  }
-
-  #dial(uuid: Uuid, endpoint: string): void {
-    this.#harmony.handleDiscovered({ uuid, endpoint, source: 'manual' }, this.#driver.now())
-    this.#driver.run()
+    this.#commands.dial(uuid, endpoint)
   }
 
   /** All peers that are here: they have entered and not exited. */
@@ -858,11 +566,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
   peerByStableId(id: string): Peer | undefined {
     const startsOf = ({ headers }: Peer) => Number(headers[INCARNATION_HEADER]) || 0
     const peers = this.peersByHeader(ID_HEADER, id)
-    if (this.#rights.isEnforced) {
-      // Callers take one word for a name, a uuid or an id, so an id must not look like the other two.
-      const holders = new Set(peers.map(({ device }) => `${device?.id} ${device?.via}`))
-      if (!isUuid(id) || isDeviceUuid(id) || holders.size > 1) return undefined
-    }
+    if (!this.#node.rights.trustsId(id, peers)) return undefined
     // Of equal starts the later peer wins, because a node on a read-only card cannot count.
     return peers.sort((a, b) => startsOf(a) - startsOf(b)).at(-1)
   }
@@ -918,8 +622,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const find = () =>
       this.#harmony.peerCount(group) >= count ? this.#harmony.peers(group) : undefined
     const site = captureSite()
-    const leftMs = find() ? timeoutMs : await this.#started({ signal, timeoutMs, site })
-    return this.#waiters.wait(
+    const leftMs = find() ? timeoutMs : await awaitStart(this.#node, { signal, timeoutMs, site })
+    return this.#node.waiters.wait(
       { signal, timeoutMs: leftMs, site },
       {
         poll: find,
@@ -956,7 +660,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const { group, signal, timeoutMs } = options
     const name = checkType('name', options.name, 'string')
     if (group !== undefined) checkGroup(group)
-    return this.#openLists().sync({ group: group ?? '', name, listens: 'now', signal, timeoutMs })
+    return this.#node
+      .openLists()
+      .sync({ group: group ?? '', name, listens: 'now', signal, timeoutMs })
   }
 
   /**
@@ -998,7 +704,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     warnOfUnknownOptions(this, 'drained()', options, QUEUE_OPTIONS)
     const { group, signal, timeoutMs = Number.POSITIVE_INFINITY } = options
     const peer = options.peer === undefined ? undefined : this.#uuidOf(options.peer)
-    await this.#waiters.wait(
+    await this.#node.waiters.wait(
       { signal, timeoutMs },
       {
         poll: () => (this.#isCongested(peer, group) ? undefined : true),
@@ -1017,19 +723,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
   ): AsyncIterableIterator<LyreEvent | OverrunEvent> {
     checkObject('options', options)
     warnOfUnknownOptions(this, 'events()', options, { signal: true })
-    const signal = checkSignal(options.signal)
-    const end = () => stream.end()
-    const stream = new EventStream(this.#settings.limits, () => {
-      this.#streams.delete(stream)
-      signal?.removeEventListener('abort', end)
-    })
-    if (signal?.aborted) {
-      stream.end()
-    } else {
-      this.#streams.add(stream)
-      signal?.addEventListener('abort', end)
-    }
-    return stream
+    return this.#events.openStream(checkSignal(options.signal))
   }
 
   /**
@@ -1052,7 +746,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
 
   /** What is wrong with this node right now, the worst first. The event `problem` reports each change. */
   problems(): Problem[] {
-    return this.#problems.list()
+    return this.#node.problems.list()
   }
 
   /**
@@ -1064,7 +758,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * @throws UsageError if an argument is wrong.
    */
   report(code: string, text: string, options: ReportOptions = {}): () => void {
-    return reportOwn(this.#problems, this, { code, text, options })
+    return reportOwn(this.#node.problems, this, { code, text, options })
   }
 
   /**
@@ -1075,7 +769,10 @@ export class Lyre extends EventEmitter<LyreEvents> {
    */
   reportVolatile(path: string): () => void {
     if (typeof path !== 'string') throw new UsageError('reportVolatile() takes a path')
-    const folders = VolatileFolders.of(this, { host: this.#host, settings: this.#settings })
+    const folders = VolatileFolders.of(this, {
+      host: this.#node.host,
+      settings: this.#node.settings,
+    })
     return folders?.add(path) ?? (() => {})
   }
 
@@ -1084,16 +781,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * @throws UsageError if the node is in too many groups.
    */
   watchStatus(): StatusWatch {
-    this.#watches ??= new StatusWatches({
-      now: () => this.clock.now(),
-      peers: () => this.peers(),
-      tellsStatus: (uuid) => this.#harmony.tellsStatus(uuid),
-      wall: () => this.clock.wall(),
-      openChannel: (name) => this.channel(name),
-      count: (reason) => this.#harmony.count(reason),
-      surface: (error) => this.#host.surface(error),
-    })
-    return this.#watches.open()
+    return this.#node.openWatches().open()
   }
 
   /** The current state of this node and of its peers, as plain JSON. */
@@ -1106,116 +794,17 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * first call.
    */
   metrics(): Metrics {
-    return withSources(this.#driver.metrics(), this.#metricSources)
+    return withSources(this.#driver.metrics(), this.#node.metricSources)
   }
 
   /** For libraries: metrics() asks `source` for samples of the metrics in METRICS. @returns a function that ends this. */
   addMetrics(source: MetricSource): () => void {
-    this.#metricSources.add(source)
-    return () => void this.#metricSources.delete(source)
-  }
-
-  /**
-   * Waits until the node is started. While it is stopped, a timer keeps the process alive, which would otherwise end without a
-   * word. Each call of start() renews its time, because programs try again when a start fails.
-   * @returns what is left of `timeoutMs`.
-   */
-  async #started({ signal, timeoutMs, site }: WaitLimits): Promise<number> {
-    const { clock } = this.#host
-    const beganAt = clock.now()
-    let leftMs = timeoutMs
-    while (leftMs > START_WAIT_MS) {
-      const state = this.#driver.phase
-      const startCount = this.#startCount
-      const isStopped = state === 'stopped'
-      if (!isStopped && state !== 'starting') break
-      await this.#waiters.wait(
-        { signal, timeoutMs: isStopped ? START_WAIT_MS : leftMs, site },
-        {
-          poll: () => {
-            // The stop is about to reject this wait.
-            if (this.state === 'stopping') return undefined
-            return this.#driver.phase !== state || this.#startCount !== startCount || undefined
-          },
-          late: () =>
-            isStopped
-              ? new UsageError('this node has no peers: call start() first')
-              : `the node was still starting after ${timeoutMs} ms`,
-        },
-      )
-      leftMs = Math.max(0, timeoutMs - (clock.now() - beganAt))
-    }
-    return leftMs
-  }
-
-  #emit(given: LyreEvent): void {
-    this.#quietPeers.handleEvent(given)
-    if (given.type === 'enter') this.#siblings?.handleEnter(given.peer.uuid)
-    this.#hooks?.handleEvent(given)
-    const event = this.#channels === undefined ? given : this.#channels.take(given)
-    this.#values?.handleEvent(given)
-    if (given.type !== 'whisper' && given.type !== 'shout') {
-      this.#teller.handleEvent(given)
-      this.#watches?.handleEvent(given)
-    }
-    if (event === undefined || this.#isHidden(event)) {
-      this.#hooks?.handleWake()
-      this.#waiters.settle()
-      return
-    }
-    this.#tell(event)
-  }
-
-  /** Whether it is about the group of a channel that this node has not opened, or a shout without the right. */
-  #isHidden(event: LyreEvent): boolean {
-    if (event.type === 'join' || event.type === 'leave')
-      return channelOfGroup(event.group) !== undefined
-    if (event.type !== 'shout' || !this.#rights.hasDevices) return false
-    return this.#rights.refusal(event.peer, 'shout', event.group) !== undefined
-  }
-
-  /** For the events that stay out of events(). */
-  #tellHandlers(event: HandlerEvent): void {
-    try {
-      if (this.emit(event.type, event as never)) this.#hooks?.handleWake()
-    } catch (error) {
-      this.#host.surface(error)
-    }
-  }
-
-  #tell(event: LyreEvent): void {
-    // A stream that a handler of `stop` opens is for the next start, so it must not end here.
-    const ending = event.type === 'stop' ? [...this.#streams] : undefined
-    if (this.#streams.size > 0) for (const stream of this.#streams) stream.push(event)
-    // Channels have told their handlers about an exit already.
-    let heard = this.#streams.size > 0 || (this.#channels !== undefined && event.type === 'exit')
-    if (event.type === 'warning') this.#ownWarning = event
-    try {
-      // The types of emit() pair each name with its own event, which a union cannot show.
-      if (this.emit(event.type, event as never)) heard = true
-    } catch (error) {
-      this.#host.surface(error)
-    }
-    if (heard) this.#hooks?.handleWake()
-    this.#hooks?.handleTold(event)
-    this.#waiters.settle()
-    if (ending !== undefined) for (const stream of ending) stream.end()
+    this.#node.metricSources.add(source)
+    return () => void this.#node.metricSources.delete(source)
   }
 }
 
 /** Loops pass one object to both congested() and drained(). */
 const QUEUE_OPTIONS = { peer: true, group: true, signal: true, timeoutMs: true }
-
-/** How long waitForPeers() waits for start(). */
-const START_WAIT_MS = 10_000
-
-function groupBytes(group: string): number {
-  return 4 + utf8(group).length
-}
-
-function checkGroup(group: string): void {
-  if (typeof group === 'string' && group !== '' && fits(group, TEXT_BYTES_MAX)) return
-  throw new UsageError(`a group is a string of 1 to ${TEXT_BYTES_MAX} bytes of UTF-8`)
-}
 
 const UUID_DIGITS = 32

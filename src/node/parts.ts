@@ -61,7 +61,7 @@ export class NodeParts {
     const missing = new MissingPeers(problems, harmony, {
       ...settings,
       name: node.name,
-      isRevoked: (device) => membership.gate?.standing.revoked.has(device) ?? false,
+      isRevoked: (device) => membership.gate?.isRevoked(device) ?? false,
     })
     const list = [
       // First, because the others use it.

@@ -4,23 +4,35 @@ import type { EventEmitter } from 'eventemitter3'
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { Device } from '../../protocol/devices/device.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
+import type { Headers } from '../../protocol/zre/zre.ts'
 import type { NodeClock } from '../base/node-clock.ts'
 import type { Host } from '../host/host.ts'
+import type { Channel } from './channels/channel.ts'
+import type { Queues } from './channels/slow-peers.ts'
+import type { StopHook } from './lifecycle/stop-participant.ts'
 import type { LyreEvents } from './reporting/events.ts'
+import type { Diagnostics } from './status/diagnostics.ts'
+import type { MetricSource } from './status/library-metrics.ts'
 import type { OwnValue } from './values/values.ts'
 
 /** Each member is described in `Lyre`. */
-export interface PublicNode extends EventEmitter<LyreEvents> {
+export interface PublicNode extends EventEmitter<LyreEvents>, Queues {
   readonly clock: NodeClock
   readonly device: Device | undefined
   readonly uuid: Uuid
   readonly name: string
   readonly host: Host
+  readonly state: Diagnostics['state']
+  readonly endpoint: string | undefined
+  readonly headers: Headers
   readonly isSealed: boolean
   readonly timeouts: Readonly<
     Record<'evasiveTimeoutMs' | 'silentTimeoutMs' | 'expiredTimeoutMs', number>
   >
   random(): number
+  channel(name: string): Channel
+  beforeStop(hook: StopHook): () => void
+  addMetrics(source: MetricSource): () => void
   peer(uuid: Uuid): Peer | undefined
   peers(): Peer[]
   set(key: string, value: unknown): void

@@ -6,8 +6,7 @@ import type { NodeClock } from '../base/node-clock.ts'
 import { hideSecrets } from '../base/secrets.ts'
 import { onAbort, pause } from '../base/signals.ts'
 import { UsageError } from '../errors.ts'
-import { type RunningNode, watchRunEnd } from './lifecycle/run-end.ts'
-import type { StopHooks } from './lifecycle/shutdown.ts'
+import { joinStopOfRun, type RunningNode } from './lifecycle/run-end.ts'
 import { type WarningNode, Warnings } from './reporting/warnings.ts'
 
 /** One round of every(). `signal` is aborted when the loop ends. */
@@ -24,7 +23,6 @@ const FAILING_MS = 5_000
 /** See `Lyre.every()`. */
 export function repeat(
   node: LoopNode,
-  hooks: StopHooks,
   ms: number,
   round: Round,
   options: { readonly signal?: AbortSignal | undefined; readonly name?: string | undefined },
@@ -49,18 +47,17 @@ export function repeat(
       isInRound = false
     }
   }
-  // A loop that begins during stop() has missed the hooks.
-  const runEnd = watchRunEnd(node, end)
-  const unhook = hooks.addLoop(() => {
-    if (!runEnd.isDue()) return undefined
-    end()
-    return isInRound ? running : undefined
+  const leave = joinStopOfRun(node, {
+    endLoop() {
+      end()
+      return isInRound ? running : undefined
+    },
+    end,
   })
   const running: Promise<void> = run(node, { ms, subject: name }, watched, ending.signal).finally(
     () => {
       unlisten()
-      unhook()
-      runEnd.close()
+      leave()
     },
   )
   return running

@@ -2,17 +2,17 @@
 
 import { type OwnEndpoint, parseEndpoint } from '../../protocol/base/endpoints.ts'
 import type { FollowedValue, SocketNode } from '../base/socket-node.ts'
-import type { Terms } from './devices/device-gate.ts'
 import { Rights } from './devices/rights.ts'
 import type { PublicNode } from './public-node.ts'
 import { listen } from './reporting/library-listeners.ts'
 import { Warnings } from './reporting/warnings.ts'
+import type { Terms } from './security/gate.ts'
 import type { Membership } from './security/membership.ts'
 import { listenToOwnValues } from './values/own-value-listeners.ts'
 import type { Values } from './values/values.ts'
 
 /** The parts of a node that programs do not see. */
-export interface DoorParts {
+export interface SocketNodeParts {
   readonly membership: Membership
   values(): Values
   /** Undefined unless the node is started. */
@@ -20,7 +20,7 @@ export interface DoorParts {
   woke(): void
 }
 
-export function openSocketDoor(lyre: PublicNode, parts: DoorParts): SocketNode {
+export function createSocketNode(lyre: PublicNode, parts: SocketNodeParts): SocketNode {
   const { membership, values, homes, woke } = parts
   const { uuid, host, isSealed, timeouts } = lyre
   const warnings = new Warnings(lyre)

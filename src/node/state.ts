@@ -14,11 +14,13 @@ import type { Stamp } from '../base/node-clock.ts'
 import { UsageError } from '../errors.ts'
 import type { Folder, Storage } from '../host/host.ts'
 import type { NodePart, PeerChange } from './lifecycle/part.ts'
-import type { WarningEvent } from './reporting/events.ts'
 import type { Loss, Problems } from './reporting/problems.ts'
+import type { WarningEvent } from './reporting/warning-event.ts'
 import type { RememberedPeer, StateDiagnostics } from './status/diagnostics.ts'
+import type { SavedExpected } from './status/expected-peers.ts'
 import { ofState } from './status/findings.ts'
 import type { Expected } from './status/missing-peers.ts'
+import type { SavedLosses } from './status/status.ts'
 
 const IDENTITY = 'lyre-identity.json'
 const STARTS = 'lyre-starts.json'
@@ -43,16 +45,6 @@ const REFUSALS: readonly unknown[] = [
   'EACCES',
   'EPERM',
 ]
-
-/** The losses of a node, and when they had these ages. */
-export interface SavedLosses extends Stamp {
-  readonly losses: readonly Loss[]
-}
-
-/** The nodes that a node expects, and when they had been missing for these times. */
-export interface SavedExpected extends Stamp {
-  readonly nodes: readonly Expected[]
-}
 
 /** The state folder of one node. */
 export class State implements NodePart<{ readonly identity: StateDiagnostics }> {

@@ -6,7 +6,8 @@ import type { Harmony } from '../../protocol/peers/harmony.ts'
 import type { Synced, SyncOptions } from '../../protocol/peers/sync.ts'
 import { checkSignal } from '../base/checks.ts'
 import type { Waiters, WaitLimits } from '../base/waiters.ts'
-import type { Clock } from '../host/host.ts'
+import { UsageError } from '../errors.ts'
+import type { Clock, Host } from '../host/host.ts'
 import type { Driver } from './driver.ts'
 
 /** What a wait needs of its node. */
@@ -51,4 +52,46 @@ export async function awaitSync(
     sync.close()
   }
   return waiters.wait({ ...limits, timeoutMs: NEVER }, { poll, late: () => '', ended })
+}
+
+/** How long a wait for peers waits for start(). */
+const START_WAIT_MS = 10_000
+
+/**
+ * Waits until the node is started. While it is stopped, a timer keeps the process alive, which would otherwise end without a
+ * word. Each call of start() renews its time, because programs try again when a start fails.
+ * @returns what is left of `timeoutMs`.
+ */
+export async function awaitStart(
+  {
+    host: { clock },
+    driver,
+    waiters,
+  }: { readonly host: Host; readonly driver: Driver; readonly waiters: Waiters },
+  { signal, timeoutMs, site }: WaitLimits,
+): Promise<number> {
+  const beganAt = clock.now()
+  let leftMs = timeoutMs
+  while (leftMs > START_WAIT_MS) {
+    const state = driver.phase
+    const startCount = driver.startCount
+    const isStopped = state === 'stopped'
+    if (!isStopped && state !== 'starting') break
+    await waiters.wait(
+      { signal, timeoutMs: isStopped ? START_WAIT_MS : leftMs, site },
+      {
+        poll: () => {
+          // The stop is about to reject this wait.
+          if (driver.state === 'stopping') return undefined
+          return driver.phase !== state || driver.startCount !== startCount || undefined
+        },
+        late: () =>
+          isStopped
+            ? new UsageError('this node has no peers: call start() first')
+            : `the node was still starting after ${timeoutMs} ms`,
+      },
+    )
+    leftMs = Math.max(0, timeoutMs - (clock.now() - beganAt))
+  }
+  return leftMs
 }

@@ -15,6 +15,7 @@ import { type Granted, SHORT_ID_DIGITS } from '../../../protocol/devices/standin
 import { checkInteger, checkSignal } from '../../base/checks.ts'
 import { refuseUnknownOptions } from '../../base/unknown-options.ts'
 import { TimeoutError, UsageError } from '../../errors.ts'
+import { keyOfDevice } from '../../node/devices/device-gate.ts'
 import {
   findDevicePath,
   readDeviceKey,
@@ -28,7 +29,6 @@ import type { Lyre } from '../../node/lyre.ts'
 import type { LyreOptions } from '../../node/options.ts'
 import type { PairingPlace } from '../../node/pairing/pairing.ts'
 import { readKeyFile } from '../../node/security/key-file.ts'
-import { keyOfDevice } from '../../node/security/membership.ts'
 import { checkSpreadOptions, confirm } from './devices.ts'
 import type { KeyFiles } from './founding.ts'
 import { byName, type DeviceListing, listingOf } from './listing.ts'

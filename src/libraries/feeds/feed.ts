@@ -86,7 +86,7 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
     this.#release = release
     scope.addMetrics(() => base.reports.samples(this.status()))
     base.reports.isPinned = () => base.store.isPinned
-    scope.finishBeforeStop(() => this.#finishReading())
+    scope.joinStop({ finishWork: () => this.#finishReading() })
     // The caller of close() or the hook of the node reports a failure.
     scope.own(() => this.#end().catch(() => {}))
   }

@@ -1,20 +1,15 @@
 // Lets a library see which channels the peers have open. The node hides their groups from programs.
 
 import { channelOfGroup } from '../../../protocol/channels/channels.ts'
+import { internalsOf } from '../../base/internals.ts'
 
-interface Node {
-  readonly clock: object
-}
-
-/** By the clock of each node, which a wrapper or a proxy of the node passes on. */
-const groupsOf = new WeakMap<object, () => Iterable<string>>()
-
-/** A node calls this once. */
-export function offerPeerGroups(node: Node, groups: () => Iterable<string>): void {
-  groupsOf.set(node.clock, groups)
+/** What a node has for peerChannelsOf(). */
+export interface WithPeerGroups {
+  readonly harmony: { peerGroups(): string[] }
 }
 
 /** The names of the channels that some peer has open. */
-export function peerChannelsOf(node: Node): string[] {
-  return [...(groupsOf.get(node.clock)?.() ?? [])].flatMap((group) => channelOfGroup(group) ?? [])
+export function peerChannelsOf(node: object): string[] {
+  const groups = internalsOf<WithPeerGroups>(node)?.harmony.peerGroups() ?? []
+  return groups.flatMap((group) => channelOfGroup(group) ?? [])
 }

@@ -16,6 +16,7 @@ import {
 } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
 import type { Address, Host, Timer } from '../../host/host.ts'
+import { membershipOf } from '../devices/device-gate.ts'
 import { chooseInterfaces, isOffline, listInterfaces } from '../discovery/interfaces.ts'
 import { LogExchange } from '../log/exchange.ts'
 import { type LogLine, lineOf } from '../log/lines.ts'
@@ -23,7 +24,6 @@ import { LogReceiver, type LogReceiverDiagnostics } from '../log/receiver.ts'
 import type { Lyre } from '../lyre.ts'
 import type { LyreOptions } from '../options.ts'
 import { Problems } from '../reporting/problems.ts'
-import { Membership } from '../security/membership.ts'
 import { bindOf, copyNodeOptions, resolveOptions } from '../settings.ts'
 
 /** The options of a collector. All have defaults. */
@@ -201,8 +201,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
   async #open(signal: AbortSignal | undefined): Promise<void> {
     if (this.#session !== undefined) return
     const { clock } = this.#host
-    const { networkKey, deviceKey } = this.#node
-    const membership = new Membership(this.#host, networkKey, undefined, deviceKey)
+    const membership = membershipOf(this.#host, this.#node)
     await membership.prepare()
     const options = {
       holdMs: this.#holdMs,

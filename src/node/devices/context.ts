@@ -3,11 +3,11 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import type { Channel } from '../channels/channel.ts'
-import type { Gate } from './device-gate.ts'
+import type { DeviceGate } from './device-gate.ts'
 
 /** What these parts need beside the public API of their node. */
 export interface DeviceContext {
-  readonly gate: Gate
+  readonly gate: DeviceGate
   /** The option `name`. */
   readonly givenName: string
   readonly harmony: Harmony

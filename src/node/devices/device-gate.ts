@@ -16,39 +16,58 @@ import {
   type Side,
 } from '../../../protocol/devices/device-mechanism.ts'
 import type { KeyHolder, Standing } from '../../../protocol/devices/standing.ts'
-import type { CurveOptions } from '../../../protocol/security/curve.ts'
+import type { Ciphers } from '../../../protocol/security/ciphers.ts'
 import { Refusal } from '../../../protocol/zmtp/mechanism.ts'
+import { UsageError } from '../../errors.ts'
 import type { Host } from '../../host/host.ts'
+import { type Gate, type Guarded, LIST_REFUSAL, type Terms } from '../security/gate.ts'
+import { type EndedKeyStore, Membership } from '../security/membership.ts'
+import { copyOfKey, type NetworkKey } from '../security/network-key.ts'
 import { type ListFolder, STATE_LIST } from './list-folder.ts'
-import type { OwnDevice } from './own-device.ts'
-
-/** What the owner of a connection adds to its handshake. Only nodes with a device key use it. */
-export interface Terms {
-  /** Whether the other side names the uuid of its node. */
-  readonly isContact?: boolean
-  /** Whether the other side has the rights for this connection. It is asked again after each change of the list. */
-  permits?(holder: KeyHolder): boolean
-  handleAccepted?(claim: Claim | undefined): void
-}
+import { OwnDevice } from './own-device.ts'
 
 /** The rule of all refusals by the list. */
 const GATE_RULE = 'device.md 6.1'
 
-/** The ERROR of a refusal is not encrypted, so it names nobody. */
-const REASON = 'the list of devices refuses this connection'
+/** The device that a copy of the network key brings along, and what its borrower stands for. */
+const loans = new WeakMap<
+  NetworkKey,
+  { readonly device: OwnDevice; readonly via?: Via | undefined }
+>()
 
-/** Whether the reason for the end of a connection is that either side has refused it by the list. */
-export function isRefusalOfList(reason: string | null): boolean {
-  return reason?.includes(REASON) ?? false
+/** A key whose nodes are a certain device, whatever their files say. */
+export function keyOfDevice(key: NetworkKey, device: OwnDevice): NetworkKey {
+  const copy = copyOfKey(key)
+  loans.set(copy, { device })
+  return copy
 }
 
-/** For how long a refusal is a problem. Refused nodes dial at least once a minute. */
-export const REFUSED_MS = 150_000
+/**
+ * The membership of a node, with a gate if its machine has a device key.
+ * @param keys `deviceKey` is a path. Default: the key beside the file of the network key, if there is one.
+ * @throws UsageError if a key is missing or wrong.
+ */
+export function membershipOf(
+  host: Host,
+  keys: {
+    readonly networkKey?: string | NetworkKey | undefined
+    readonly deviceKey?: string | undefined
+  },
+  state?: EndedKeyStore,
+): Membership<DeviceGate> {
+  const { networkKey, deviceKey } = keys
+  if (networkKey === undefined && deviceKey !== undefined) {
+    throw new UsageError('deviceKey needs the option networkKey (--key)')
+  }
+  return new Membership(host, networkKey, state, (key) => {
+    const loan = loans.get(key)
+    const device = loan?.device ?? OwnDevice.find(host, key, deviceKey, state?.diskPath)
+    return device && new DeviceGate(host, device, { via: loan?.via, state: state?.diskPath })
+  })
+}
 
-type Guarded = Pick<CurveOptions, 'inner' | 'isValid' | 'bind'>
-
-/** The door of one node with a device key. */
-export class Gate {
+/** The gate of one node with a device key. */
+export class DeviceGate implements Gate {
   readonly device: OwnDevice
   readonly via: Via | undefined
   readonly holder: NonNullable<KeyHolder>
@@ -77,7 +96,6 @@ export class Gate {
     return this.device.list.standing
   }
 
-  /** This machine, if it is listed. */
   get own(): Device | undefined {
     return this.standing.deviceOf(this.holder)
   }
@@ -87,24 +105,32 @@ export class Gate {
     return toHex(this.#bootBytes())
   }
 
-  /** @param salt the uuid that the node would have without a device key. @returns its uuid. */
   takeSalt(salt: Uuid): Uuid {
     this.#salt = fromHex(salt)
     return uuidOfDevice(this.#host.prove, fromHex(this.device.id), this.#salt, this.via)
   }
 
-  /** The name by which peers know this node. It has no peers while the list refuses it. */
   ownName(given: string): string {
     return this.standing.admits(this.holder) ? this.#nameOf(this.holder, given) : given
   }
 
-  /** @returns undefined if the peer is refused. */
   readonly identify = (claim: Claim | undefined, given: string): Identity | undefined => {
     if (!this.#admits(claim)) return undefined
     return { name: this.#nameOf(claim, given), device: this.standing.deviceOf(claim) }
   }
 
-  /** Calls back soon after each change of the list, in a turn of its own. @returns a function that ends this. */
+  isRevoked(device: string): boolean {
+    return this.standing.revoked.has(device)
+  }
+
+  prepare(ciphers: Ciphers): void {
+    this.device.prepare(ciphers)
+  }
+
+  lend(key: NetworkKey, via: Via | undefined): void {
+    loans.set(key, { device: this.device, via: this.via ?? via })
+  }
+
   watch(listener: () => void): () => void {
     let state: 'idle' | 'due' | 'over' = 'idle'
     const unwatch = this.device.watch(() => {
@@ -122,7 +148,6 @@ export class Gate {
     }
   }
 
-  /** Adds the proofs of both devices to the options of CURVE. */
   guard({ inner, isValid }: Guarded, side: Side, terms: Terms = {}): Guarded {
     const { list, notary } = this.device
     const own = {
@@ -141,7 +166,7 @@ export class Gate {
       isContact: terms.isContact ?? false,
       judge: (claim) => {
         this.#handleMet(claim)
-        if (!pass.issue(claim)) throw new Refusal(GATE_RULE, REASON, REASON)
+        if (!pass.issue(claim)) throw new Refusal(GATE_RULE, LIST_REFUSAL, LIST_REFUSAL)
         terms.handleAccepted?.(claim)
       },
     })
@@ -152,8 +177,7 @@ export class Gate {
     }
   }
 
-  /** The result of a handshake with another node. Simulations need that without a handshake. */
-  meet(other: Gate | undefined): {
+  meet(other: DeviceGate | undefined): {
     readonly claim?: Claim | undefined
     readonly refusal?: Refusal
   } {
@@ -170,7 +194,7 @@ export class Gate {
     if (this.#admits(claim)) return { claim }
     // The other side gets no answer, and would have judged too.
     if (other !== undefined) other.#handleMet(claim && { ...own, toldHash: list.hash })
-    return { refusal: new Refusal(GATE_RULE, REASON, REASON) }
+    return { refusal: new Refusal(GATE_RULE, LIST_REFUSAL, LIST_REFUSAL) }
   }
 
   #claimFor(toldHash: string): Claim {
@@ -200,13 +224,13 @@ export class Gate {
 
 /** The permission of one connection. It is checked for each read and write, and so is decided only once for each list. */
 class Pass {
-  readonly #gate: Gate
+  readonly #gate: DeviceGate
   readonly #permits: (claim: Claim | undefined) => boolean
   #claim: Claim | undefined
   /** The list that has permitted the connection. Undefined during the handshake. */
   #hash: string | undefined
 
-  constructor(gate: Gate, permits: (claim: Claim | undefined) => boolean) {
+  constructor(gate: DeviceGate, permits: (claim: Claim | undefined) => boolean) {
     this.#gate = gate
     this.#permits = permits
   }

@@ -8,8 +8,9 @@ import type { ConnectionId } from '../../../protocol/peers/link-state.ts'
 import type { ConnectionChange, NodePart, PeerChange } from '../lifecycle/part.ts'
 import type { PublicNode } from '../public-node.ts'
 import { Warnings } from '../reporting/warnings.ts'
+import { isRefusalOfList, REFUSED_MS } from '../security/gate.ts'
 import type { DeviceContext } from './context.ts'
-import { type Gate, isRefusalOfList, REFUSED_MS } from './device-gate.ts'
+import type { DeviceGate } from './device-gate.ts'
 import { KeyOnlyNodes } from './key-only-nodes.ts'
 import { quoted, Rights } from './rights.ts'
 
@@ -24,7 +25,7 @@ export class DeviceProblems implements NodePart {
   readonly met = new RecentMap<string, true>(MET_MAX)
   readonly #lyre: PublicNode
   readonly #context: DeviceContext
-  readonly #gate: Gate
+  readonly #gate: DeviceGate
   readonly #warnings: Warnings
   readonly #keyOnly: KeyOnlyNodes
   /** The name that libraries and the program have read. */

@@ -7,7 +7,7 @@ import { hostOf } from '../../../protocol/peers/search.ts'
 import type { PeerChange } from '../lifecycle/part.ts'
 import type { PublicNode } from '../public-node.ts'
 import { Warnings } from '../reporting/warnings.ts'
-import type { Gate } from './device-gate.ts'
+import type { DeviceGate } from './device-gate.ts'
 import { Rights } from './rights.ts'
 
 const DAY_MS = 86_400_000
@@ -17,12 +17,12 @@ const NAMES_MAX = 10
 /** The peers without a device key that one node has met. */
 export class KeyOnlyNodes {
   readonly #lyre: PublicNode
-  readonly #gate: Gate
+  readonly #gate: DeviceGate
   readonly #warnings: Warnings
   /** When each has left, by labelOf(). Undefined while it is here. */
   readonly #leftAt = new RecentMap<string, number | undefined>(NODES_MAX)
 
-  constructor(lyre: PublicNode, gate: Gate) {
+  constructor(lyre: PublicNode, gate: DeviceGate) {
     this.#lyre = lyre
     this.#gate = gate
     this.#warnings = new Warnings(lyre)

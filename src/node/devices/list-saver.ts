@@ -8,7 +8,7 @@ import type { Host } from '../../host/host.ts'
 import type { NodePart } from '../lifecycle/part.ts'
 import type { PublicNode } from '../public-node.ts'
 import { Warnings } from '../reporting/warnings.ts'
-import type { Gate } from './device-gate.ts'
+import type { DeviceGate } from './device-gate.ts'
 import type { ListFolder } from './list-folder.ts'
 
 const RETRY_MS = 30_000
@@ -17,7 +17,7 @@ const READ_MS = 30_000
 
 /** Keeps the disk of one node up to date. */
 export class ListSaver implements NodePart {
-  readonly #gate: Gate
+  readonly #gate: DeviceGate
   /** None for a tab or a proxy, because its parent saves the list. */
   readonly #folders: readonly ListFolder[]
   readonly #warnings: Warnings
@@ -33,7 +33,7 @@ export class ListSaver implements NodePart {
   #readAt = 0
 
   /** @param settled called when the list was saved, or that has failed. */
-  constructor(lyre: PublicNode, gate: Gate, settled: () => void) {
+  constructor(lyre: PublicNode, gate: DeviceGate, settled: () => void) {
     this.#gate = gate
     this.#host = lyre.host
     const folders = gate.via === undefined ? [gate.device.folder, gate.stateFolder] : []

@@ -1,19 +1,21 @@
 // The parts that a node has because its machine has a device key.
 
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
+import { internalsOf } from '../../base/internals.ts'
 import type { NodePart } from '../lifecycle/part.ts'
 import type { PublicNode } from '../public-node.ts'
 import type { DeviceContext } from './context.ts'
-import type { Gate } from './device-gate.ts'
+import type { DeviceGate } from './device-gate.ts'
 import { DeviceProblems } from './device-problems.ts'
 import { ListEditor } from './list-editor.ts'
 import { ListSaver } from './list-saver.ts'
 import { ListSpreader } from './list-spreader.ts'
 import { Rights } from './rights.ts'
 
-/** What `lyre/devices` uses of a node. */
+/** What a node has for its device key. `lyre/devices` uses it too. */
 export interface DeviceNode {
-  readonly gate: Gate
+  readonly parts: readonly NodePart[]
+  readonly gate: DeviceGate
   readonly harmony: Harmony
   readonly saver: ListSaver
   readonly spreader: ListSpreader
@@ -21,20 +23,21 @@ export interface DeviceNode {
   woke(): void
 }
 
-/** By the clock of each node, which a wrapper or a proxy of the node passes on. */
-const nodes = new WeakMap<object, DeviceNode>()
+/** What a node has for deviceNodeOf(). */
+export interface WithDevice {
+  readonly device: DeviceNode | undefined
+}
 
 /** Undefined unless this is a node with a device key. */
 export function deviceNodeOf(lyre: PublicNode): DeviceNode | undefined {
-  return nodes.get(lyre?.clock)
+  return internalsOf<WithDevice>(lyre)?.device
 }
 
-export function createDeviceParts(lyre: PublicNode, context: DeviceContext): readonly NodePart[] {
+export function createDeviceNode(lyre: PublicNode, context: DeviceContext): DeviceNode {
   const { gate, harmony, woke } = context
   const saver = new ListSaver(lyre, gate, () => spreader.handleSaved())
   const spreader: ListSpreader = new ListSpreader(lyre, context, saver)
   const problems = new DeviceProblems(lyre, context)
-  nodes.set(lyre.clock, { gate, harmony, saver, spreader, problems, woke })
   const editor = new ListEditor(gate.device)
   const merge = (): void => void (gate.via === undefined && editor.merge())
   const handleChange = (): void => {
@@ -54,5 +57,6 @@ export function createDeviceParts(lyre: PublicNode, context: DeviceContext): rea
     start: merge,
     leave: () => unwatch(),
   }
-  return [follower, saver, spreader, problems]
+  const parts = [follower, saver, spreader, problems]
+  return { parts, gate, harmony, saver, spreader, problems, woke }
 }

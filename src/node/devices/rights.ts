@@ -1,10 +1,10 @@
 // The rights of peers and of the node itself, for everything that checks them. Without a device key, everything is allowed.
 // Spec: device.md 7.
 
-import { fromHex, toHex } from '../../../protocol/base/bytes.ts'
+import { fromHex, isUuid, toHex } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
-import type { Device } from '../../../protocol/devices/device.ts'
-import { KEY_ONLY, type Right } from '../../../protocol/devices/rights.ts'
+import { type Device, isDeviceUuid } from '../../../protocol/devices/device.ts'
+import { KEY_ONLY, OWNER, type Right } from '../../../protocol/devices/rights.ts'
 import {
   type Former,
   type Granted,
@@ -12,9 +12,10 @@ import {
   SHORT_ID_DIGITS,
   type Standing,
 } from '../../../protocol/devices/standing.ts'
+import { internalsOf } from '../../base/internals.ts'
 import { LOSS_MS } from '../reporting/problems.ts'
 import { type WarningNode, Warnings } from '../reporting/warnings.ts'
-import type { Gate } from './device-gate.ts'
+import type { DeviceGate } from './device-gate.ts'
 
 /** A peer, the node itself, or a signer. Only `id` and `via` of the device count, so an old snapshot gets the present rights. */
 export interface Actor {
@@ -46,31 +47,32 @@ const QUIET_MS = 10_000
 /** For how long a refusal is a problem. What would be refused stays for a day, so that `lyre devices enforce` can list it. */
 const LASTS_MS = { forbidden: 60_000, 'would-refuse': LOSS_MS }
 
-/** By the clock of each node, which a wrapper or a proxy of the node passes on. */
-const rightsOf = new WeakMap<object, Rights>()
+/** What a node has for `Rights.of()`. */
+export interface WithRights {
+  readonly rights: Rights
+}
 
 /** The rights in the network of one node. */
 export class Rights {
   /** Whether the node has a device key. */
   readonly hasDevices: boolean
   readonly #node: WarningNode
-  readonly #gate: Gate | undefined
+  readonly #gate: DeviceGate | undefined
   readonly #woke: () => void
   #warnings: Warnings | undefined
   #complaints: RecentMap<string, Complaint> | undefined
 
   /** An object that is no node, such as a mock, has all rights. */
   static of(node: WarningNode): Rights {
-    return rightsOf.get(node.clock) ?? new Rights(node, undefined, () => {})
+    return internalsOf<WithRights>(node)?.rights ?? new Rights(node, undefined, () => {})
   }
 
   /** @param woke tells a simulation that a promise may have been settled. */
-  constructor(node: WarningNode, gate: Gate | undefined, woke: () => void) {
+  constructor(node: WarningNode, gate: DeviceGate | undefined, woke: () => void) {
     this.hasDevices = gate !== undefined
     this.#node = node
     this.#gate = gate
     this.#woke = woke
-    if (gate !== undefined) rightsOf.set(node.clock, this)
   }
 
   /** Whether missing rights are refused, and names are verified. Once it is true, it stays so. */
@@ -144,6 +146,19 @@ export class Rights {
       this.#complain(topic, complaint)
     }
     return code === 'forbidden' ? complaint.text : undefined
+  }
+
+  /** Whether a peer may act for the operator. Until the list is enforced, each peer may. */
+  mayOperate({ device }: { readonly device?: Device | undefined }): boolean {
+    return !this.isEnforced || (device?.via === undefined && device?.roles.includes(OWNER) === true)
+  }
+
+  /** Whether a stable id stands for the peers that claim it. With an enforced list, they have to be on one device. */
+  trustsId(id: string, claimants: readonly Actor[]): boolean {
+    if (!this.isEnforced) return true
+    const holders = new Set(claimants.map(({ device }) => `${device?.id} ${device?.via}`))
+    // Callers take one word for a name, a uuid or an id, so an id must not look like the other two.
+    return isUuid(id) && !isDeviceUuid(id) && holders.size <= 1
   }
 
   /** The present entry of an actor in the list. Undefined if it has no listed key. */

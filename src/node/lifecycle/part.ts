@@ -5,7 +5,8 @@ import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { LinkChange, PeerEvent, Trace } from '../../../protocol/peers/effects.ts'
 import type { ConnectionId } from '../../../protocol/peers/link-state.ts'
 import type { Headers } from '../../../protocol/zre/zre.ts'
-import type { WarningEvent } from '../reporting/events.ts'
+import type { WarningEvent } from '../reporting/warning-event.ts'
+import type { StopParticipant } from './stop-participant.ts'
 import type { Whereabouts } from './whereabouts.ts'
 
 /** An event about a peer, except its messages. */
@@ -38,22 +39,16 @@ export interface Delay {
  * A part of a node. It lives as long as the node, over all its starts and stops. All members are optional.
  * @typeParam Fields the type of diagnostics(). parts.ts checks that it fits.
  */
-export interface NodePart<Fields = object> {
+export interface NodePart<Fields = object> extends StopParticipant {
   /** Headers for the HELLO of this node, beside those of the application. */
   readonly headers?: Headers
 
-  // Starting and stopping, in this order. Each method has to work after a start that failed halfway.
+  // Starting, in this order. Each method, and each step of a stop, has to work after a start that failed halfway.
 
   /** The node starts, but has no address yet. If this throws or rejects, the start fails. */
   prepare?(): void | Promise<void>
   /** The node has its addresses and listens there. The start waits for the promise. */
   start?(at: Whereabouts): void | Promise<void>
-  /** The node is about to say goodbye. Connections to peers still work. */
-  leave?(): void | Promise<void>
-  /** The connections to peers are closed. The last part stops first. */
-  stop?(lingerMs: number): void | Promise<void>
-  /** Ends the wait of stop(). */
-  abort?(): void
   /** The start failed. All parts have stopped. */
   handleFailure?(error: unknown): void
 

@@ -1,32 +1,38 @@
-// Tells a thing that ends with its node which stop is its own. After `stop(); start()`, a new thing belongs to the next run.
+// Lets a thing end with its node. After `stop(); start()`, a new thing belongs to the next run, so it has to skip the stop that is under way.
 
 import type { EventEmitter } from 'eventemitter3'
 import type { LyreEvents } from '../reporting/events.ts'
 import { listen } from '../reporting/library-listeners.ts'
+import { joinStop } from './shutdown.ts'
+import type { StopParticipant } from './stop-participant.ts'
 
 /** A node, with its state and its events. */
 export type RunningNode = EventEmitter<LyreEvents> & { readonly state: string }
 
-/** The end of the run of a node to which one thing belongs. */
-export interface RunEnd {
-  /** Whether a stop that happens now ends the thing. */
-  isDue(): boolean
-  /** Stops listening to the node. */
-  close(): void
+/** A thing that lasts for one run of its node. */
+export interface RunParticipant extends Pick<StopParticipant, 'endLoop' | 'flush'> {
+  /** The node has stopped. A thing that began during the stop has missed the other steps, and they may run out of time. */
+  end(): void
 }
 
-/** Calls `end` at the event `stop` of the run that is under way, or that was asked for last. */
-export function watchRunEnd(node: RunningNode, end: () => void): RunEnd {
+/** Like joinStop(), but only for the stop of the run that is under way, or that was asked for last. @returns a function that ends this. */
+export function joinStopOfRun(
+  node: RunningNode,
+  { endLoop, flush, end }: RunParticipant,
+): () => void {
   let hasBegun = node.state === 'started' || node.state === 'stopping'
-  const isDue = () => hasBegun || node.state !== 'starting'
-  const unlistens = [
+  const isDue = (): boolean => hasBegun || node.state !== 'starting'
+  const leaves = [
     listen(node, 'start', () => {
       hasBegun = isDue()
     }),
     listen(node, 'stop', () => isDue() && end()),
+    joinStop(node, {
+      endLoop: () => (isDue() ? endLoop?.() : undefined),
+      ...(flush && { flush: (context) => isDue() && flush(context) }),
+    }),
   ]
-  const close = () => {
-    for (const unlisten of unlistens) unlisten()
+  return () => {
+    for (const leave of leaves) leave()
   }
-  return { isDue, close }
 }

@@ -1,92 +1,231 @@
-// The hooks of beforeStop(), with which libraries send what they have queued before the node says goodbye.
+// Stops a node: the order of the steps, and how they share `lingerMs`.
 
+import type { Harmony } from '../../../protocol/peers/harmony.ts'
+import { internalsOf } from '../../base/internals.ts'
 import type { Waiters, WaitLimits } from '../../base/waiters.ts'
-import { UsageError } from '../../errors.ts'
+import type { StopParticipant } from './stop-participant.ts'
 
-/**
- * Sends what a library has queued. If it returns a promise, stop() waits for that.
- * `signal` is aborted when stop() waits no longer.
- */
-export type StopHook = (context: { readonly signal: AbortSignal }) => unknown
+/** How long stop() waits for peers that read slowly. */
+export interface Linger {
+  readonly lingerMs: number
+  readonly signal: AbortSignal | undefined
+}
 
-/** Tells a loop of every() to end. @returns a promise of that end if a round is running. */
-export type LoopHook = () => Promise<void> | undefined
+/** Running work of the program, for which stop() waits first. */
+export interface Work {
+  readonly ended: Promise<unknown> | undefined
+  readonly timeoutMs: number
+}
+
+/** What a stop needs of its node. */
+interface StoppingNode {
+  readonly harmony: Harmony
+  readonly waiters: Waiters
+  now(): number
+  /** Carries out what Harmony has decided. */
+  run(): void
+  /** Sends the last records. @returns a function that says whether the collectors have them, or undefined if there are none. */
+  finishLog(): (() => boolean) | undefined
+  warn(text: string): void
+}
+
+/** What a stop does with the objects that exist only while the node runs. */
+interface Ending {
+  readonly mesh: { stop(lingerMs: number): Promise<void>; abort(): void }
+  /** The goodbye begins. */
+  leave(): void
+  closeTimer(): void
+  /** Everything is closed. */
+  end(): void
+}
+
+/** What a node has for joinStop(). */
+export interface WithShutdown {
+  readonly shutdown: Shutdown
+}
+
+/** The default of `lingerMs`. */
+export const LINGER_MS = 1_000
+
+/** How long stop() waits by default for running work of the program. After this time, a handler counts as stuck. */
+const WORK_MS = 30_000
 
 /** Libraries wait for running rounds for this share of the time, because a round may still use them. */
 const ROUNDS_SHARE = 1 / 3
 
-/** The hooks of one node, over all its starts and stops. */
-export class StopHooks {
-  readonly #waiters: Waiters
-  readonly #now: () => number
-  readonly #warn: (text: string) => void
-  /** Each hook has an object of its own, so that a function can be added twice. */
-  readonly #entries = new Set<{ readonly hook: StopHook }>()
-  readonly #loops = new Set<LoopHook>()
+/** The share of `lingerMs` in which hooks may send, and peers may read what was sent to them. The goodbye needs the rest. */
+const READ_SHARE = 0.9
 
-  constructor(waiters: Waiters, now: () => number, warn: (text: string) => void) {
-    this.#waiters = waiters
-    this.#now = now
-    this.#warn = warn
+/** How long a collector that does not read may delay stop(), whatever `lingerMs` is. */
+const LOG_LINGER_MS = 5_000
+
+/** How long a part may delay stop(). */
+const PART_LINGER_MS = 1_000
+
+/** Takes part in each stop of a node. @returns a function that ends this. */
+export function joinStop(node: object, participant: StopParticipant): () => void {
+  return (internalsOf(node) as WithShutdown).shutdown.join(participant)
+}
+
+/** The stops of one node. */
+export class Shutdown {
+  readonly #node: StoppingNode
+  readonly #participants: Set<StopParticipant>
+
+  /** @param parts they take part for the whole life of the node. */
+  constructor(parts: readonly StopParticipant[], node: StoppingNode) {
+    this.#node = node
+    this.#participants = new Set(parts)
   }
 
-  /** @returns a function that removes the hook. @throws UsageError if it is no function. */
-  add(hook: StopHook): () => void {
-    if (typeof hook !== 'function') throw new UsageError('beforeStop() takes a function')
-    const entry = { hook }
-    this.#entries.add(entry)
-    return () => void this.#entries.delete(entry)
+  /** @returns a function that removes the participant. */
+  join(participant: StopParticipant): () => void {
+    this.#participants.add(participant)
+    return () => void this.#participants.delete(participant)
   }
 
-  /** @returns a function that removes the hook. */
-  addLoop(hook: LoopHook): () => void {
-    this.#loops.add(hook)
-    return () => void this.#loops.delete(hook)
+  /** The first step, which does not wait for earlier calls of start() and stop(). @param lingerMs undefined if the program has given none. */
+  finishWork(lingerMs: number | undefined): Work {
+    const ends = [...this.#participants].flatMap((participant) => participant.finishWork?.() ?? [])
+    return {
+      ended: ends.length === 0 ? undefined : Promise.allSettled(ends),
+      timeoutMs: lingerMs === undefined ? WORK_MS : Math.max(0, lingerMs - LINGER_MS),
+    }
   }
 
-  /** Waits for work of the program. It never rejects. @returns how long that took. */
-  async awaitWork(ended: Promise<unknown>, limits: WaitLimits): Promise<number> {
-    const beganAt = this.#now()
+  /** All other steps, for a node that has started. */
+  async run(linger: Linger, work: Work, ending: Ending): Promise<void> {
+    const { harmony, now, run } = this.#node
+    const { signal } = linger
+    let { lingerMs } = linger
+    if (work.ended !== undefined && work.timeoutMs > 0) {
+      const spentMs = await this.#awaitWork(work.ended, { signal, timeoutMs: work.timeoutMs })
+      lingerMs = Math.max(LINGER_MS, lingerMs - spentMs)
+    }
+    const beganAt = now()
+    const leftMs = (): number => lingerMs - (now() - beganAt)
+    const partMs = (ms: number): number => Math.max(ms, Math.min(lingerMs / 10, PART_LINGER_MS))
+    let timeoutMs = lingerMs * READ_SHARE
+    const sending = this.#flush({ signal, timeoutMs })
+    if (sending !== undefined) {
+      // Foreign peers confirm meanwhile, because a hook may use up all the time.
+      harmony.askForeign()
+      run()
+      await sending
+      timeoutMs = Math.max(0, timeoutMs - (now() - beganAt))
+    }
+    await this.#letRead({ signal, timeoutMs })
+    // Collectors get the last records even if a peer used up all the time.
+    const logging = this.#letLog({
+      signal,
+      timeoutMs: partMs(leftMs() - lingerMs * (1 - READ_SHARE)),
+    })
+    if (logging !== undefined) await logging
+    ending.leave()
+    const goodbyes = [...this.#participants].map((participant) => participant.leave?.())
+    harmony.stop()
+    run()
+    ending.closeTimer()
+    const { mesh } = ending
+    const abort = (): void => {
+      mesh.abort()
+      for (const participant of this.#participants) participant.abort?.()
+    }
+    signal?.addEventListener('abort', abort)
+    await Promise.all([...goodbyes, mesh.stop(signal?.aborted ? 0 : Math.max(0, leftMs()))])
+    harmony.finish()
+    run()
+    const restMs = Math.min(partMs(leftMs()), PART_LINGER_MS)
+    await this.stopAll(signal?.aborted ? 0 : restMs)
+    signal?.removeEventListener('abort', abort)
+    ending.end()
+  }
+
+  /** A node whose start has not succeeded has no connections, but may have loops and libraries. */
+  flushUnstarted({ lingerMs, signal }: Linger): Promise<void> | undefined {
+    return this.#flush({ signal, timeoutMs: lingerMs * READ_SHARE })
+  }
+
+  /** The last step. A start that has failed needs it too. */
+  async stopAll(lingerMs: number): Promise<void> {
+    for (const participant of [...this.#participants].reverse()) {
+      if (participant.stop !== undefined) await participant.stop(lingerMs)
+    }
+  }
+
+  /** It never rejects. @returns how long the work took. */
+  async #awaitWork(ended: Promise<unknown>, limits: WaitLimits): Promise<number> {
+    const beganAt = this.#node.now()
     const hasEnded = this.#follow([ended])
     try {
-      await this.#waiters.wait(limits, { poll: () => hasEnded() || undefined, late: () => LATE })
+      await this.#node.waiters.wait(limits, {
+        poll: () => hasEnded() || undefined,
+        late: () => LATE,
+      })
     } catch {
       // The library reports the work that it has to cut off.
     }
-    return this.#now() - beganAt
+    return this.#node.now() - beganAt
   }
 
-  /** Ends all loops, and then calls all hooks at once. @returns a promise that never rejects, or undefined if there is nothing to wait for. */
-  run(limits: WaitLimits): Promise<void> | undefined {
-    const rounds = Array.from(this.#loops, (end) => end()).filter((round) => round !== undefined)
-    return this.#entries.size + rounds.length === 0 ? undefined : this.#run(limits, rounds)
+  /** Foreign nodes discard unread messages when we say goodbye, so they get time to read them (harmony.md 6.6). */
+  async #letRead(limits: WaitLimits): Promise<void> {
+    const { harmony, run } = this.#node
+    harmony.askForeign()
+    run()
+    if (!harmony.awaited || limits.signal?.aborted) return
+    const poll = () => (harmony.awaited ? undefined : true)
+    const late = () => 'a peer did not confirm that it has read everything'
+    // The goodbye follows in any case.
+    await this.#node.waiters.wait(limits, { poll, late }).catch(() => {})
   }
 
-  async #run({ signal, timeoutMs }: WaitLimits, rounds: readonly Promise<void>[]): Promise<void> {
+  #letLog(limits: WaitLimits): Promise<unknown> | undefined {
+    const isFlushed = this.#node.finishLog()
+    if (isFlushed === undefined || limits.signal?.aborted) return undefined
+    const late = () => 'a collector did not confirm the last records'
+    const timeoutMs = Math.min(limits.timeoutMs, LOG_LINGER_MS)
+    const poll = () => isFlushed() || undefined
+    return this.#node.waiters.wait({ ...limits, timeoutMs }, { poll, late }).catch(() => {})
+  }
+
+  /** Ends all loops, and then flushes all at once. @returns a promise that never rejects, or undefined if there is nothing to wait for. */
+  #flush(limits: WaitLimits): Promise<void> | undefined {
+    const rounds = [...this.#participants].flatMap((participant) => participant.endLoop?.() ?? [])
+    const hasHooks = [...this.#participants].some(({ flush }) => flush !== undefined)
+    return hasHooks || rounds.length > 0 ? this.#awaitFlush(limits, rounds) : undefined
+  }
+
+  async #awaitFlush(
+    { signal, timeoutMs }: WaitLimits,
+    rounds: readonly Promise<void>[],
+  ): Promise<void> {
     const patience = new AbortController()
     const haveRoundsEnded = this.#follow(rounds)
     const wait = (ms: number, isDone: () => boolean) =>
-      this.#waiters.wait(
+      this.#node.waiters.wait(
         { signal, timeoutMs: ms },
         { poll: () => isDone() || undefined, late: () => LATE },
       )
     let leftMs = timeoutMs
     if (rounds.length > 0) {
-      const beganAt = this.#now()
+      const beganAt = this.#node.now()
       try {
         await wait(timeoutMs * ROUNDS_SHARE, haveRoundsEnded)
       } catch {
         // A round may end only when its library closes.
       }
-      leftMs = Math.max(0, timeoutMs - (this.#now() - beganAt))
+      leftMs = Math.max(0, timeoutMs - (this.#node.now() - beganAt))
     }
-    const calls = [...this.#entries].map((entry) => this.#call(entry, patience.signal))
+    const calls = [...this.#participants]
+      .filter(({ flush }) => flush !== undefined)
+      .map((participant) => this.#call(participant, patience.signal))
     const haveHooksEnded = this.#follow(calls)
     try {
       await wait(leftMs, () => haveHooksEnded() && haveRoundsEnded())
     } catch (reason) {
       // A caller that allows no time expects losses.
-      if (timeoutMs > 0 && !signal?.aborted) this.#warn(haveHooksEnded() ? LATE_ROUND : LATE)
+      if (timeoutMs > 0 && !signal?.aborted) this.#node.warn(haveHooksEnded() ? LATE_ROUND : LATE)
       patience.abort(reason)
     }
   }
@@ -97,21 +236,21 @@ export class StopHooks {
     for (const promise of promises) {
       void promise.then(() => {
         count--
-        this.#waiters.settle()
+        this.#node.waiters.settle()
       })
     }
     return () => count === 0
   }
 
-  async #call(entry: { readonly hook: StopHook }, signal: AbortSignal): Promise<void> {
-    const { hook } = entry
+  async #call(participant: StopParticipant, signal: AbortSignal): Promise<void> {
+    const { flush } = participant
     try {
       // An earlier hook may have removed it.
-      if (this.#entries.has(entry)) await hook({ signal })
+      if (this.#participants.has(participant)) await flush?.({ signal })
     } catch (error) {
       if (signal.aborted) return
       const why = error instanceof Error ? `: ${error.message}` : ''
-      this.#warn(`a hook of beforeStop() failed${why}`)
+      this.#node.warn(`a hook of beforeStop() failed${why}`)
     }
   }
 }

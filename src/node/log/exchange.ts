@@ -15,6 +15,7 @@ import {
 import type { LoggingPeer } from '../../../protocol/log/log-collector.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
+import { internalsOf } from '../../base/internals.ts'
 import type { NodeClock } from '../../base/node-clock.ts'
 import type { Channel } from '../channels/channel.ts'
 
@@ -56,7 +57,11 @@ export interface Reading {
 }
 
 const NO_WISH = { level: 0, keeps: false }
-const exchangeOf = new WeakMap<object, LogExchange>()
+
+/** What a node has for `LogExchange.of()`. */
+export interface WithLogExchange {
+  readonly logExchange: LogExchange
+}
 
 /** Routes subscriptions and batches between the channel, the node's log and its collectors. */
 export class LogExchange {
@@ -70,12 +75,11 @@ export class LogExchange {
 
   /** Undefined unless `node` is a node. */
   static of(node: object): LogExchange | undefined {
-    return exchangeOf.get(node)
+    return internalsOf<WithLogExchange>(node)?.logExchange
   }
 
-  constructor(owner: object, node: ExchangeNode) {
+  constructor(node: ExchangeNode) {
     this.#node = node
-    exchangeOf.set(owner, this)
   }
 
   /** The nodes that send their logs to this one. */

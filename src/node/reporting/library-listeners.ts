@@ -1,6 +1,7 @@
 // Lyre's own listeners to a node. They are kept apart from the handlers of the program, which may throw or be removed all at once.
 
 import type { EventEmitter } from 'eventemitter3'
+import { internalsOf } from '../../base/internals.ts'
 
 type Listener = (event: never) => void
 
@@ -11,7 +12,10 @@ interface ListenerHandlers {
   readonly surface: (error: unknown) => void
 }
 
-const listenersOf = new WeakMap<object, LibraryListeners>()
+/** What a node has for `LibraryListeners.of()`. */
+export interface WithListeners {
+  readonly listeners: LibraryListeners
+}
 
 /** The listeners that libraries have on one node. */
 export class LibraryListeners {
@@ -21,12 +25,11 @@ export class LibraryListeners {
 
   /** Undefined unless `emitter` is a node. */
   static of(emitter: object): LibraryListeners | undefined {
-    return listenersOf.get(emitter)
+    return internalsOf<WithListeners>(emitter)?.listeners
   }
 
-  constructor(node: object, handlers: ListenerHandlers) {
+  constructor(handlers: ListenerHandlers) {
     this.#handlers = handlers
-    listenersOf.set(node, this)
   }
 
   get count(): number {

@@ -7,6 +7,7 @@ import {
   PROBLEM_WORD_BYTES_MAX,
   type Problem,
 } from '../../../protocol/status/status.ts'
+import { internalsOf } from '../../base/internals.ts'
 import { hideSecrets } from '../../base/secrets.ts'
 
 /** A problem of this node has begun, changed or ended. Only handlers get this event: it is no `LyreEvent` of events(). */
@@ -57,7 +58,10 @@ interface Entry {
 /** The entries of one owner and code, by their topic. */
 type Kind = Map<string, Entry>
 
-const problemsOf = new WeakMap<object, Problems>()
+/** What a node has for `Problems.of()`. */
+export interface WithProblems {
+  readonly problems: Problems
+}
 
 /** The problems of one node, over all its starts and stops. */
 export class Problems {
@@ -73,12 +77,11 @@ export class Problems {
 
   /** Undefined unless `node` is a node. */
   static of(node: object): Problems | undefined {
-    return problemsOf.get(node)
+    return internalsOf<WithProblems>(node)?.problems
   }
 
-  constructor(node: object, now: () => number) {
+  constructor(now: () => number) {
     this.#now = now
-    problemsOf.set(node, this)
   }
 
   /** Begins a problem, or changes its text. @returns a function that ends it, but no later one with the same topic. */

@@ -3,8 +3,8 @@
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { NodeClock } from '../../base/node-clock.ts'
-import type { WarningEvent } from './events.ts'
 import { type ProblemOptions, Problems } from './problems.ts'
+import type { WarningEvent } from './warning-event.ts'
 
 export type WarningCode = WarningEvent['code']
 

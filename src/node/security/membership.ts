@@ -9,11 +9,9 @@ import type { Ciphers, KeyPair } from '../../../protocol/security/ciphers.ts'
 import { CurveClient, CurveServer } from '../../../protocol/security/curve.ts'
 import type { Mechanism } from '../../../protocol/zmtp/zmtp.ts'
 import { type Headers, PUBLIC_KEY_HEADER } from '../../../protocol/zre/zre.ts'
-import { UsageError } from '../../errors.ts'
 import type { Host } from '../../host/host.ts'
-import { Gate, type Terms } from '../devices/device-gate.ts'
-import { OwnDevice } from '../devices/own-device.ts'
 import type { NodePart } from '../lifecycle/part.ts'
+import type { Gate, Terms } from './gate.ts'
 import { findKey, saveEnd } from './key-file.ts'
 import {
   copyOfKey,
@@ -60,27 +58,15 @@ type DatedPair = KeyPair & Pick<DatedKey, 'until'>
 
 const ATTEMPTS_MAX = 4_096
 
-/** What a key brings beside its secrets. */
-interface Loan {
-  readonly device: OwnDevice | undefined
-  readonly lender?: Membership
-  /** What the borrower stands for. */
-  readonly via?: Via | undefined
-}
-
-const loans = new WeakMap<NetworkKey, Loan>()
-
-/** A key whose nodes are a certain device, whatever their files say. */
-export function keyOfDevice(key: NetworkKey, device: OwnDevice): NetworkKey {
-  const copy = copyOfKey(key)
-  loans.set(copy, { device })
-  return copy
-}
+/** The membership that has lent each copy of a key. */
+const lenders = new WeakMap<NetworkKey, Membership>()
 
 /** What the connections of a node need to know about its network. */
-export class Membership implements NodePart<{ readonly security: SecurityDiagnostics | null }> {
+export class Membership<OwnGate extends Gate = Gate>
+  implements NodePart<{ readonly security: SecurityDiagnostics | null }>
+{
   /** Undefined unless the machine has a device key. */
-  readonly gate: Gate | undefined
+  readonly gate: OwnGate | undefined
   readonly #host: Host
   readonly #lender: Membership | undefined
   readonly #key: NetworkKey | undefined
@@ -96,28 +82,21 @@ export class Membership implements NodePart<{ readonly security: SecurityDiagnos
   /**
    * @param networkKey the key, the text of a key file, or its path. Undefined: the network is open.
    * @param state the state folder of the node, if it has one.
-   * @param deviceKey the path of the device key. Default: the one beside the file of the network key, if there is one.
+   * @param findGate is called in a sealed network.
    * @throws UsageError if there is no key.
    */
   constructor(
     host: Host,
     networkKey: string | NetworkKey | undefined,
     state?: EndedKeyStore,
-    deviceKey?: string,
+    findGate?: (key: NetworkKey) => OwnGate | undefined,
   ) {
     const key = typeof networkKey === 'string' ? findKey(host, networkKey) : networkKey
-    const { lender, via, device: lent } = (key && loans.get(key)) ?? {}
     this.#host = host
     this.#state = state
     this.#key = key
-    this.#lender = lender
-    if (key === undefined) {
-      if (deviceKey === undefined) return
-      throw new UsageError('deviceKey needs the option networkKey (--key)')
-    }
-    const device = lent ?? OwnDevice.find(host, key, deviceKey, state?.diskPath)
-    this.gate =
-      device && new Gate(host, device, { via: lender?.gate?.via ?? via, state: state?.diskPath })
+    this.#lender = key && lenders.get(key)
+    this.gate = key && findGate?.(key)
   }
 
   /**
@@ -126,7 +105,9 @@ export class Membership implements NodePart<{ readonly security: SecurityDiagnos
    */
   lendKey(via?: Via): NetworkKey | undefined {
     const key = this.#key && copyOfKey(this.#key)
-    if (key !== undefined) loans.set(key, { lender: this, via, device: this.gate?.device })
+    if (key === undefined) return undefined
+    lenders.set(key, this)
+    this.gate?.lend(key, via)
     return key
   }
 
@@ -155,7 +136,7 @@ export class Membership implements NodePart<{ readonly security: SecurityDiagnos
   async prepare(): Promise<void> {
     if (this.#key === undefined || this.#ciphers !== undefined) return
     const ciphers = await this.#host.ciphers()
-    this.gate?.device.prepare(ciphers)
+    this.gate?.prepare(ciphers)
     this.#ciphers = ciphers
     this.#pairs = secretsOf(this.#key).map(({ secretKey, until }) => {
       return { ...ciphers.keyPairOf(secretKey), until }

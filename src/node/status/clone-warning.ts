@@ -3,10 +3,16 @@
 import { NEVER } from '../../../protocol/base/time.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
 import type { NodePart, PeerChange } from '../lifecycle/part.ts'
-import type { WarningEvent } from '../reporting/events.ts'
-import type { State } from '../state.ts'
+import type { WarningEvent } from '../reporting/warning-event.ts'
+import type { StateDiagnostics } from './diagnostics.ts'
 import { ofCopiedState } from './findings/clones.ts'
 import { peerName } from './findings/words.ts'
+
+/** What the warning needs of the state folder. */
+interface StateFolder {
+  readonly id: string
+  diagnostics(): { readonly identity: StateDiagnostics }
+}
 
 interface CloneHandlers {
   readonly sooner: () => void
@@ -15,13 +21,13 @@ interface CloneHandlers {
 
 /** Warns once after each start. */
 export class CloneWarning implements NodePart {
-  readonly #state: State
+  readonly #state: StateFolder
   readonly #handlers: CloneHandlers
   #hasWarned = false
   /** The clones for the next report(). */
   #clones: string[] = []
 
-  constructor(state: State, handlers: CloneHandlers) {
+  constructor(state: StateFolder, handlers: CloneHandlers) {
     this.#state = state
     this.#handlers = handlers
   }

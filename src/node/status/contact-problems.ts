@@ -5,8 +5,8 @@ import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import type { Trace } from '../../../protocol/peers/effects.ts'
 import type { Jam } from '../../../protocol/peers/jams.ts'
 import type { NodePart, PeerChange } from '../lifecycle/part.ts'
-import type { WarningEvent } from '../reporting/events.ts'
 import type { Problems } from '../reporting/problems.ts'
+import type { WarningEvent } from '../reporting/warning-event.ts'
 
 const NAMES_MAX = 1_024
 

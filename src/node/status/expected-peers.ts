@@ -4,10 +4,10 @@
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
+import type { Stamp } from '../../base/node-clock.ts'
 import { msSince, type NodeClock, stampOf } from '../../base/node-clock.ts'
 import type { NodePart, PeerChange } from '../lifecycle/part.ts'
 import { KIND_ENTRIES_MAX, LOSS_MS } from '../reporting/problems.ts'
-import type { State } from '../state.ts'
 import type { Expected, MissingPeers } from './missing-peers.ts'
 
 /** Commands have left after this time. */
@@ -15,9 +15,20 @@ const SETTLED_MS = 10_000
 /** The pause between two writes grows with the uptime, up to this time, so that peers that come and go do not wear out the card. */
 const PAUSE_MS_MAX = 600_000
 
+/** The nodes that a node expects, and when they had been missing for these times. */
+export interface SavedExpected extends Stamp {
+  readonly nodes: readonly Expected[]
+}
+
+/** The state folder. */
+interface ExpectedStore {
+  readonly expected: SavedExpected | undefined
+  saveExpected(saved: SavedExpected): void
+}
+
 /** The expected peers of one node that has a state folder. */
 export class ExpectedPeers implements NodePart {
-  readonly #state: State
+  readonly #state: ExpectedStore
   readonly #missing: MissingPeers
   readonly #clock: NodeClock
   /** Undefined unless the state folder is ours. */
@@ -30,7 +41,7 @@ export class ExpectedPeers implements NodePart {
   #saveAt = NEVER
   #pausedUntil = -NEVER
 
-  constructor(state: State, missing: MissingPeers, clock: NodeClock) {
+  constructor(state: ExpectedStore, missing: MissingPeers, clock: NodeClock) {
     this.#state = state
     this.#missing = missing
     this.#clock = clock

@@ -3,9 +3,9 @@
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { Problem } from '../../../protocol/status/status.ts'
 import type { NodePart, PeerChange } from '../lifecycle/part.ts'
-import type { WarningEvent } from '../reporting/events.ts'
 import type { Finding, FindingCode } from '../reporting/finding.ts'
 import type { Problems } from '../reporting/problems.ts'
+import type { WarningEvent } from '../reporting/warning-event.ts'
 import type { Diagnostics } from './diagnostics.ts'
 import { findingsOf } from './findings.ts'
 

@@ -1,16 +1,22 @@
 // The warning `nobody-heard`: a node has had no peer for the time that the option `lonelyAfterMs` sets.
 
 import { NEVER } from '../../../protocol/base/time.ts'
+import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import type { ExitCause } from '../../../protocol/peers/peer-record.ts'
-import type { NodeContext } from '../context.ts'
 import type { NodePart, PeerChange } from '../lifecycle/part.ts'
-import type { WarningEvent } from '../reporting/events.ts'
+import type { WarningEvent } from '../reporting/warning-event.ts'
 import type { Diagnostics } from './diagnostics.ts'
 import { causesOf } from './findings.ts'
 
+/** What the warning needs of its node. */
+interface LonelyNode {
+  readonly harmony: Harmony
+  readonly settings: { readonly lonelyAfterMs: number }
+}
+
 /** Warns once each time that the node has lost its last peer, or found none. */
 export class LonelyWarning implements NodePart {
-  readonly #node: NodeContext
+  readonly #node: LonelyNode
   readonly #handlers: {
     readonly now: () => number
     readonly diagnostics: () => Diagnostics
@@ -21,7 +27,7 @@ export class LonelyWarning implements NodePart {
   #lastCause: ExitCause | undefined
 
   constructor(
-    node: NodeContext,
+    node: LonelyNode,
     handlers: {
       readonly now: () => number
       readonly diagnostics: () => Diagnostics

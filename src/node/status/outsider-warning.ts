@@ -2,11 +2,10 @@
 
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { ConnectionId } from '../../../protocol/peers/link-state.ts'
-import type { NodeContext } from '../context.ts'
-import { isRefusalOfList, REFUSED_MS } from '../devices/device-gate.ts'
 import type { ConnectionChange, NodePart } from '../lifecycle/part.ts'
-import type { WarningEvent } from '../reporting/events.ts'
 import type { Problems } from '../reporting/problems.ts'
+import type { WarningEvent } from '../reporting/warning-event.ts'
+import { isRefusalOfList, REFUSED_MS } from '../security/gate.ts'
 import type { Membership, OutsiderKind } from '../security/membership.ts'
 import { ofOutsider } from './findings/outsiders.ts'
 
@@ -33,7 +32,7 @@ export class OutsiderWarning implements NodePart {
   #waiting: WarningEvent[] = []
 
   constructor(
-    { membership, problems }: NodeContext,
+    { membership, problems }: { readonly membership: Membership; readonly problems: Problems },
     handlers: { readonly sooner: () => void; readonly warn: (warning: WarningEvent) => void },
   ) {
     this.#membership = membership

@@ -2,17 +2,33 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
+import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import type { NodeStatus } from '../../../protocol/status/status.ts'
+import type { Stamp } from '../../base/node-clock.ts'
 import { msSince, type NodeClock, stampOf } from '../../base/node-clock.ts'
-import type { NodeContext } from '../context.ts'
 import type { NodePart } from '../lifecycle/part.ts'
-import type { Loss, ProblemEvent } from '../reporting/problems.ts'
+import type { Loss, ProblemEvent, Problems } from '../reporting/problems.ts'
 import type { MetricSource } from './library-metrics.ts'
 
 /** A flood of losses must not wear out the card. */
 const SAVE_INTERVAL_MS = 60_000
 /** Commands and other visitors have left after this time. */
 const SETTLED_MS = 10_000
+
+/** The losses of a node, and when they had these ages. */
+export interface SavedLosses extends Stamp {
+  readonly losses: readonly Loss[]
+}
+
+/** What the status needs of its node. */
+interface StatusNode {
+  readonly harmony: Harmony
+  readonly problems: Problems
+  /** The state folder, if the node has one. */
+  readonly identity:
+    | { readonly losses: SavedLosses | undefined; saveLosses(saved: SavedLosses): void }
+    | undefined
+}
 
 /** The callbacks of the status. */
 export interface StatusHandlers {
@@ -23,7 +39,7 @@ export interface StatusHandlers {
 
 /** Follows the problems of one node. */
 export class Status implements NodePart {
-  readonly #node: NodeContext
+  readonly #node: StatusNode
   readonly #clock: NodeClock
   readonly #handlers: StatusHandlers
   #startedAt = 0
@@ -36,7 +52,7 @@ export class Status implements NodePart {
   #saveAt = NEVER
   #savedAt = -NEVER
 
-  constructor(node: NodeContext, clock: NodeClock, handlers: StatusHandlers) {
+  constructor(node: StatusNode, clock: NodeClock, handlers: StatusHandlers) {
     this.#node = node
     this.#clock = clock
     this.#handlers = handlers

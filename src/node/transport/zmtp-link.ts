@@ -24,7 +24,7 @@ import {
   type ZreMessage,
 } from '../../../protocol/zre/zre.ts'
 import type { Host, Stream } from '../../host/host.ts'
-import type { Terms } from '../devices/device-gate.ts'
+import type { Terms } from '../security/gate.ts'
 import {
   type ContactWith,
   type CreateLink,

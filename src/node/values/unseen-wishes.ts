@@ -1,13 +1,12 @@
 // Lets a library want values without the program seeing them. A program may take each event `value` for one of the keys that it wants.
 
 import type { ValueChange } from '../../../protocol/values/peer-values.ts'
+import { internalsOf } from '../../base/internals.ts'
 import type { Values } from './values.ts'
 
-const openersOf = new WeakMap<object, () => Values>()
-
-/** A node calls this once. */
-export function offerUnseenWishes(node: object, openValues: () => Values): void {
-  openersOf.set(node, openValues)
+/** What a node has for wantUnseen(). */
+export interface WithValues {
+  openValues(): Values
 }
 
 /** The listener gets the values of these keys that peers have now, and each change. @returns a function that ends this. @throws UsageError if a limit is exceeded. */
@@ -16,5 +15,5 @@ export function wantUnseen(
   wishes: readonly string[],
   listener: (change: ValueChange) => void,
 ): () => void {
-  return (openersOf.get(node) as () => Values)().wantUnseen(wishes, listener)
+  return (internalsOf(node) as WithValues).openValues().wantUnseen(wishes, listener)
 }

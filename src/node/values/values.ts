@@ -4,6 +4,7 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
+import type { KeyHolder } from '../../../protocol/devices/standing.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { OwnValues } from '../../../protocol/values/own-values.ts'
 import type { PeerValue } from '../../../protocol/values/peer-values.ts'
@@ -20,8 +21,8 @@ import { UsageError } from '../../errors.ts'
 import type { Clock, Timer } from '../../host/host.ts'
 import type { Channel } from '../channels/channel.ts'
 import { type Queues, SlowPeers } from '../channels/slow-peers.ts'
-import type { Actor, Rights } from '../devices/rights.ts'
-import type { LyreEvent, ValueEvent, WarningEvent } from '../reporting/events.ts'
+import type { LyreEvent, ValueEvent } from '../reporting/events.ts'
+import type { WarningEvent } from '../reporting/warning-event.ts'
 import { OwnWishes, type WishesNode } from './own-wishes.ts'
 
 /** A call of set(). */
@@ -57,13 +58,26 @@ type ValueSamples = Record<
   { readonly labels: Record<string, string>; readonly value: number }[]
 >
 
+/** A peer, or the node itself. */
+interface Actor {
+  readonly device?: KeyHolder
+}
+
+/** What values ask of the class `Rights`. */
+interface ValueRights {
+  readonly hasDevices: boolean
+  allows(actor: Actor, right: 'join', name: string): boolean
+  refusal(actor: Actor, right: 'set', key: string): string | undefined
+  nameOf(actor: Actor, name: string): string
+}
+
 /** What the values need of their node. */
 export interface ValuesNode extends WishesNode, Queues {
   readonly clock: Clock
   readonly messageBytesMax: number
   /** The option `want`. */
   readonly wishes: readonly string[]
-  readonly rights: Rights
+  readonly rights: ValueRights
   /** The node, as the rights know it. */
   readonly self: Actor
   channel(name: string): Channel

@@ -1,8 +1,8 @@
 // Findings about peers, including those that a node cannot reach.
 
 import type { PeerDiagnostics } from '../../../../protocol/peers/peer-record.ts'
-import { isRefusalOfList } from '../../devices/device-gate.ts'
 import type { Finding } from '../../reporting/finding.ts'
+import { isRefusalOfList } from '../../security/gate.ts'
 import { type CodedEvidence, type CodedPeer, isMalformed } from './codes.ts'
 import { reachOf } from './reach.ts'
 import { countOf, fine, isThere, listOf, peerName } from './words.ts'

@@ -435,7 +435,7 @@ function observed(world: World, options: Partial<ObserverOptions> = {}) {
     },
     {
       exchange: { serve: () => {} },
-      problems: new Problems({}, () => world.now),
+      problems: new Problems(() => world.now),
       settle: () => {},
       warn: () => {},
       sooner: () => timer.set(observer.pollTimeout()),

@@ -5,7 +5,7 @@ import { LOSS_MS, Problems } from '../../../../src/node/reporting/problems.ts'
 
 function create() {
   const time = { now: 0 }
-  const problems = new Problems({}, () => time.now)
+  const problems = new Problems(() => time.now)
   const events = () =>
     problems.takeEvents().map(({ problem, isOver }) => `${problem.text}${isOver ? ' over' : ''}`)
   return { time, problems, events, texts: () => problems.list().map(({ text }) => text) }

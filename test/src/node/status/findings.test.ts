@@ -12,7 +12,7 @@ import type {
 import type { GossipDiagnostics } from '../../../../src/node/discovery/gossip.ts'
 import { chooseInterfaces } from '../../../../src/node/discovery/interfaces.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
-import type { WarningEvent } from '../../../../src/node/reporting/events.ts'
+import type { WarningEvent } from '../../../../src/node/reporting/warning-event.ts'
 import { causesOf, type Evidence, findingsOf } from '../../../../src/node/status/findings.ts'
 import { World } from '../../../support/world.ts'
 

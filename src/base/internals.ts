@@ -1,0 +1,17 @@
+// The one way from a node to its internals, which its public class hides from programs. src/node/assembly.ts has them.
+
+/** By the clock of each node, which a wrapper or a proxy of the node passes on. */
+const internalsByClock = new WeakMap<object, object>()
+
+/** A node calls this once. */
+export function setInternals(node: { readonly clock: object }, internals: object): void {
+  internalsByClock.set(node.clock, internals)
+}
+
+/**
+ * Undefined if this is no node of this copy of Lyre.
+ * @typeParam Part an interface that `NodeAssembly` implements. Each caller declares its own, so that it need not import the whole node.
+ */
+export function internalsOf<Part extends object>(node: unknown): Part | undefined {
+  return internalsByClock.get(Object(node).clock) as Part | undefined
+}

@@ -1,0 +1,327 @@
+// Puts a node together. Plain Zyre is the peer machine, its driver, the commands and the dispatcher; all else here is an addition.
+
+import { v4 } from 'uuid'
+import { bytesToUuid, type Uuid } from '../../protocol/base/bytes.ts'
+import { groupOfChannel, LOG_CHANNEL } from '../../protocol/channels/channels.ts'
+import { Harmony } from '../../protocol/peers/harmony.ts'
+import { channelOfAcknowledgement, STATUS_CHANNEL } from '../../protocol/status/status.ts'
+import { EVERY_KEY } from '../../protocol/values/wishes.ts'
+import { framesOf } from '../base/content.ts'
+import { setInternals } from '../base/internals.ts'
+import type { SocketNode, WithSocketNode } from '../base/socket-node.ts'
+import { warnOfUnknownOptions } from '../base/unknown-options.ts'
+import { checkTimeout, Waiters } from '../base/waiters.ts'
+import type { Host } from '../host/host.ts'
+import { Channels } from './channels/channels.ts'
+import type { WithPeerGroups } from './channels/peer-channels.ts'
+import { Commands } from './commands.ts'
+import type { NodeContext } from './context.ts'
+import { type DeviceGate, membershipOf } from './devices/device-gate.ts'
+import type { WithDevice } from './devices/parts.ts'
+import { createDeviceNode, type DeviceNode } from './devices/parts.ts'
+import type { WithRights } from './devices/rights.ts'
+import { Rights } from './devices/rights.ts'
+import { Dispatcher } from './dispatcher.ts'
+import { Driver } from './driver.ts'
+import type { Shutdown, WithShutdown } from './lifecycle/shutdown.ts'
+import type { WithLists } from './lists.ts'
+import { Lists } from './lists.ts'
+import type { WithLogExchange } from './log/exchange.ts'
+import { LogExchange } from './log/exchange.ts'
+import type { PublicNode } from './public-node.ts'
+import type { WithListeners } from './reporting/library-listeners.ts'
+import { LibraryListeners } from './reporting/library-listeners.ts'
+import type { WithProblems } from './reporting/problems.ts'
+import { Problems } from './reporting/problems.ts'
+import type { Membership } from './security/membership.ts'
+import type { Settings } from './settings.ts'
+import type { Siblings } from './siblings.ts'
+import type { SimulationHooks } from './simulation-hooks.ts'
+import { createSocketNode } from './socket-node.ts'
+import { State } from './state.ts'
+import type { MetricSource } from './status/library-metrics.ts'
+import { QuietPeers } from './status/quiet-peers.ts'
+import { StatusTeller } from './status/status-teller.ts'
+import { StatusWatches } from './status/status-watch.ts'
+import { VolatileFolders } from './status/volatile-folders.ts'
+import { awaitStart, awaitSync } from './syncing.ts'
+import { OWN_CHANGE } from './values/own-value-listeners.ts'
+import type { WithValues } from './values/unseen-wishes.ts'
+import { Values } from './values/values.ts'
+
+/** The internals of one node. Libraries and features reach them with internalsOf(), each through its own interface. */
+export class NodeAssembly
+  implements
+    WithDevice,
+    WithListeners,
+    WithLists,
+    WithLogExchange,
+    WithPeerGroups,
+    WithProblems,
+    WithRights,
+    WithShutdown,
+    WithSocketNode,
+    WithValues
+{
+  readonly host: Host
+  readonly hooks: SimulationHooks | undefined
+  readonly settings: Settings
+  readonly uuid: Uuid
+  /** The option `name`, or its default. A list of devices may change what peers see. */
+  readonly givenName: string
+  readonly harmony: Harmony
+  readonly driver: Driver
+  readonly shutdown: Shutdown
+  readonly commands: Commands
+  readonly events: Dispatcher
+  readonly listeners: LibraryListeners
+  readonly waiters: Waiters
+
+  // Additions that each node has.
+  readonly membership: Membership
+  readonly rights: Rights
+  readonly problems: Problems
+  readonly teller: StatusTeller
+  readonly quietPeers: QuietPeers
+  readonly logExchange: LogExchange
+  readonly metricSources = new Set<MetricSource>()
+
+  // Additions that depend on options.
+  /** The state folder. */
+  readonly identity: State | undefined
+  /** Undefined without a state folder, if the disk cannot tell, or with `allowVolatile`. */
+  readonly volatile: VolatileFolders | undefined
+  readonly device: DeviceNode | undefined
+
+  // Additions that are created at their first use.
+  siblings: Siblings | undefined
+  channels: Channels | undefined
+  values: Values | undefined
+  watches: StatusWatches | undefined
+  #lists: Lists | undefined
+
+  readonly #lyre: PublicNode
+  /** Tells a simulation that a promise may have been settled. */
+  readonly #woke: () => void
+
+  /** @param lyre has only its clock so far. @throws UsageError if a key or the state folder cannot be used. */
+  constructor(
+    lyre: PublicNode,
+    settings: Settings,
+    host: Host,
+    hooks: SimulationHooks | undefined,
+  ) {
+    setInternals(lyre, this)
+    this.#lyre = lyre
+    this.#woke = () => hooks?.handleWake()
+    this.host = host
+    this.hooks = hooks
+    this.settings = settings
+    this.waiters = new Waiters(host.clock, this.#woke)
+    this.problems = new Problems(() => host.clock.now())
+    this.events = new Dispatcher(lyre, this)
+    this.listeners = new LibraryListeners({
+      added: (type) => type === 'value' && this.openValues(),
+      surface: (error) => host.surface(error),
+    })
+
+    const drawUuid = (): Uuid => bytesToUuid(v4({ random: host.random(16) }, new Uint8Array(16)))
+    const drawn = drawUuid()
+    const { state: path, keepUuid, remember } = settings
+    if (path !== undefined) {
+      const fresh = { id: drawUuid(), uuid: drawn }
+      this.identity = new State(host.storage, { path, remember, keepUuid, fresh })
+    }
+    const { identity, problems } = this
+    const membership = membershipOf(host, settings, identity)
+    const { gate } = membership
+    const plainUuid = keepUuid ? (identity?.uuid ?? drawn) : drawn
+    const uuid = gate?.takeSalt(plainUuid) ?? plainUuid
+    const givenName = settings.name ?? uuid.slice(0, 6)
+    const harmony = new Harmony({ ...settings, uuid, name: givenName, identify: gate?.identify })
+    this.membership = membership
+    this.uuid = uuid
+    this.givenName = givenName
+    this.harmony = harmony
+
+    const name = gate?.ownName(givenName) ?? givenName
+    const context = { host, settings, uuid, name, identity, membership, harmony, problems }
+    this.rights = new Rights(lyre, gate, this.#woke)
+    this.device = gate && this.#createDevice(gate)
+    this.volatile = identity && VolatileFolders.of(lyre, context)
+    this.quietPeers = new QuietPeers(
+      (uuid) => harmony.peer(uuid),
+      (event) => this.events.emitToHandlers(event),
+    )
+    this.logExchange = this.#createLogExchange()
+    this.driver = this.#createDriver({
+      ...context,
+      deviceParts: this.device?.parts,
+      volatile: this.volatile,
+    })
+    this.shutdown = this.driver.shutdown
+    this.commands = new Commands(this)
+    this.metricSources.add(this.driver.status.samples)
+    this.teller = this.#createTeller()
+  }
+
+  openChannels(): Channels {
+    if (this.channels !== undefined) return this.channels
+    const { messageBytesMax, messageFramesMax } = this.settings.limits
+    // The prefix of a channel is one more frame of its messages.
+    const limits = { messageBytesMax, messageFramesMax: messageFramesMax - 1 }
+    this.channels = new Channels({
+      uuid: this.uuid,
+      frames: (content) => framesOf(content, limits),
+      whisper: (uuid, frames, signal) => this.commands.whisper(uuid, frames, signal),
+      shout: (group, frames) => this.commands.shout(group, frames),
+      join: (group) => this.commands.join(group),
+      leave: (group) => this.commands.leave(group),
+      peer: (uuid) => this.harmony.peer(uuid),
+      members: (group) => this.harmony.peers(group),
+      surface: (error) => this.host.surface(error),
+    })
+    return this.channels
+  }
+
+  /** The first call lets this node take part in the exchange of values. */
+  openValues(): Values {
+    this.values ??= new Values({
+      clock: this.host.clock,
+      messageBytesMax: this.settings.limits.messageBytesMax,
+      wishes: this.settings.want ?? [EVERY_KEY],
+      rights: this.rights,
+      self: this.#lyre,
+      channel: (name) => this.#lyre.channel(name),
+      awaitsOpening: (name) => this.openChannels().awaitsOpening(name),
+      join: (group) => this.commands.join(group),
+      leave: (group) => this.commands.leave(group),
+      peerGroups: () => this.harmony.peerGroups(),
+      members: (group) => this.harmony.peers(group),
+      peer: (uuid) => this.harmony.peer(uuid),
+      congested: (options) => this.#lyre.congested(options),
+      drained: (options) => this.#lyre.drained(options),
+      tell: (event) => {
+        this.hooks?.handleEvent(event)
+        this.events.emit(event)
+      },
+      tellOwn: (change) => this.listeners.tell(OWN_CHANGE, change),
+      warn: (warning) => this.#lyre.clock.defer(() => this.#lyre.emit('warning', warning)),
+      count: (reason) => this.harmony.count(reason),
+      beforeStop: (hook) => this.#lyre.beforeStop(hook),
+      addMetrics: (source) => this.#lyre.addMetrics(source),
+    })
+    return this.values
+  }
+
+  openLists(): Lists {
+    const [{ clock }, harmony, driver] = [this.host, this.harmony, this.driver]
+    this.#lists ??= new Lists({
+      clock,
+      isStarted: () => this.#lyre.state === 'started',
+      stateOf: (channel) => {
+        const isSearching = harmony.isSearching(clock.now())
+        const isAwaited = channel !== undefined && this.channels?.awaitsOpening(channel)
+        const isAlone = isSearching && harmony.peerCount() === 0
+        if (isAwaited || isAlone || harmony.isMeeting) return 'short'
+        return isSearching ? 'early' : 'settled'
+      },
+      sync: async ({ signal, timeoutMs = Number.POSITIVE_INFINITY, ...options }, site) => {
+        const limits = { signal, timeoutMs: checkTimeout(timeoutMs), site }
+        if (driver.phase !== 'started') limits.timeoutMs = await awaitStart(this, limits)
+        return awaitSync({ clock, harmony, driver, waiters: this.waiters }, options, limits)
+      },
+      warnOfUnknownOptions: (call, options) =>
+        warnOfUnknownOptions(this.#lyre, call, options, { signal: true, timeoutMs: true }),
+      setMember: (group, isMember) =>
+        isMember ? this.commands.join(group) : this.commands.leave(group),
+      beforeStop: (hook) => this.#lyre.beforeStop(hook),
+      warn: (warning) => this.#lyre.emit('warning', warning),
+    })
+    return this.#lists
+  }
+
+  openWatches(): StatusWatches {
+    this.watches ??= new StatusWatches({
+      now: () => this.#lyre.clock.now(),
+      peers: () => this.#lyre.peers(),
+      tellsStatus: (uuid) => this.harmony.tellsStatus(uuid),
+      wall: () => this.#lyre.clock.wall(),
+      openChannel: (name) => this.#lyre.channel(name),
+      count: (reason) => this.harmony.count(reason),
+      surface: (error) => this.host.surface(error),
+    })
+    return this.watches
+  }
+
+  openSocketNode(): SocketNode {
+    return createSocketNode(this.#lyre, {
+      membership: this.membership,
+      values: () => this.openValues(),
+      homes: () => this.driver.homes,
+      woke: this.#woke,
+    })
+  }
+
+  #createDriver(context: NodeContext): Driver {
+    const { hooks, waiters, events, logExchange } = this
+    return new Driver(context, {
+      hooks,
+      waiters,
+      logExchange,
+      clock: this.#lyre.clock,
+      emit: (event) => events.dispatch(event),
+      started: () => events.emitToHandlers({ type: 'start' }),
+      checked: () => this.quietPeers.look(),
+      problemsChanged: (changes) => {
+        this.teller.handleChange()
+        for (const change of changes) events.emitToHandlers(change)
+      },
+    })
+  }
+
+  #createLogExchange(): LogExchange {
+    const lyre = this.#lyre
+    return new LogExchange({
+      clock: lyre.clock,
+      messageBytesMax: this.settings.limits.messageBytesMax,
+      self: () => ({ uuid: this.uuid, endpoint: lyre.endpoint ?? '', headers: lyre.headers }),
+      random: (count) => this.host.random(count),
+      channel: (how) => this.openChannels().open(LOG_CHANNEL, how),
+      send: (to, message) => this.openChannels().answer(to, LOG_CHANNEL, message),
+    })
+  }
+
+  #createTeller(): StatusTeller {
+    return new StatusTeller({
+      clock: this.#lyre.clock,
+      messageBytesMax: this.settings.limits.messageBytesMax,
+      statusFor: (uuid) => this.driver.status.of(uuid),
+      tellsStatus: (uuid) => this.harmony.tellsStatus(uuid),
+      send: (uuid, message) => this.openChannels().answer(uuid, STATUS_CHANNEL, message),
+      acknowledge: (peer, group) => {
+        const channel = channelOfAcknowledgement(this.uuid, this.problems.losses())
+        if (group !== groupOfChannel(channel) || !this.rights.mayOperate(peer)) return
+        this.problems.endLosses()
+      },
+      congested: (options) => this.#lyre.congested(options),
+      drained: (options) => this.#lyre.drained(options),
+    })
+  }
+
+  #createDevice(gate: DeviceGate): DeviceNode {
+    return createDeviceNode(this.#lyre, {
+      gate,
+      givenName: this.givenName,
+      harmony: this.harmony,
+      openChannel: (channel) => this.openChannels().open(channel, { joins: false }),
+      send: (to, channel, message) => this.openChannels().answer(to, channel, message),
+      reconsider: () => {
+        this.harmony.reconsider(this.driver.now())
+        this.driver.run()
+        this.values?.reconsider()
+      },
+      woke: this.#woke,
+    })
+  }
+}

@@ -1,0 +1,88 @@
+import { type Uuid, utf8 } from '../../protocol/base/bytes.ts'
+import type { Harmony } from '../../protocol/peers/harmony.ts'
+import { type Frames, fits, HELLO_BYTES_MAX, TEXT_BYTES_MAX } from '../../protocol/zre/zre.ts'
+import { UsageError } from '../errors.ts'
+import type { Withdrawal } from './channels/channel.ts'
+import type { Driver } from './driver.ts'
+import type { Settings } from './settings.ts'
+import type { SimulationHooks } from './simulation-hooks.ts'
+
+/** What the commands need of their node. */
+interface CommandsNode {
+  readonly harmony: Harmony
+  readonly driver: Driver
+  readonly settings: Settings
+  readonly hooks: SimulationHooks | undefined
+}
+
+/** Unlike the methods of `Lyre`, these also take the groups of channels, and check no rights. */
+export class Commands {
+  readonly #harmony: Harmony
+  readonly #driver: Driver
+  readonly #settings: Settings
+  readonly #hooks: SimulationHooks | undefined
+  /** Bytes of our groups in a HELLO. */
+  #groupBytes = 0
+
+  constructor({ harmony, driver, settings, hooks }: CommandsNode) {
+    this.#harmony = harmony
+    this.#driver = driver
+    this.#settings = settings
+    this.#hooks = hooks
+  }
+
+  join(group: string): boolean {
+    if (this.#harmony.isIn(group)) return false
+    const { ownGroupCount } = this.#harmony
+    const isFull = ownGroupCount >= this.#settings.limits.peerGroupsMax
+    if (isFull || this.#groupBytes > HELLO_BYTES_MAX / 2) {
+      throw new UsageError(
+        `this node is in ${ownGroupCount} groups and cannot join another: leave() one first`,
+      )
+    }
+    this.#harmony.join(group, this.#driver.now())
+    this.#groupBytes += groupBytes(group)
+    this.#hooks?.handleAction({ type: 'join', group })
+    this.#driver.handleGroup('join', group)
+    this.#driver.run()
+    return true
+  }
+
+  leave(group: string): boolean {
+    const changed = this.#harmony.leave(group, this.#driver.now())
+    if (!changed) return false
+    this.#groupBytes -= groupBytes(group)
+    this.#hooks?.handleAction({ type: 'leave', group })
+    this.#driver.handleGroup('leave', group)
+    this.#driver.run()
+    return true
+  }
+
+  whisper(uuid: Uuid, content: Frames, signal?: Withdrawal): number {
+    const count = this.#harmony.whisper(uuid, content, this.#driver.commandTime(), signal)
+    this.#hooks?.handleAction({ type: 'whisper', uuid, content, count })
+    if (!this.#harmony.idle) this.#driver.run()
+    return count
+  }
+
+  shout(group: string, content: Frames): number {
+    const count = this.#harmony.shout(group, content, this.#driver.commandTime())
+    this.#hooks?.handleAction({ type: 'shout', group, content, count })
+    if (!this.#harmony.idle) this.#driver.run()
+    return count
+  }
+
+  dial(uuid: Uuid, endpoint: string): void {
+    this.#harmony.handleDiscovered({ uuid, endpoint, source: 'manual' }, this.#driver.now())
+    this.#driver.run()
+  }
+}
+
+function groupBytes(group: string): number {
+  return 4 + utf8(group).length
+}
+
+export function checkGroup(group: string): void {
+  if (typeof group === 'string' && group !== '' && fits(group, TEXT_BYTES_MAX)) return
+  throw new UsageError(`a group is a string of 1 to ${TEXT_BYTES_MAX} bytes of UTF-8`)
+}

@@ -1,0 +1,135 @@
+// Routes the events of a node: first to its features, then to the streams and handlers of the program.
+
+import { channelOfGroup } from '../../protocol/channels/channels.ts'
+import type { Waiters } from '../base/waiters.ts'
+import type { Host } from '../host/host.ts'
+import type { Channels } from './channels/channels.ts'
+import type { Rights } from './devices/rights.ts'
+import type { Driver } from './driver.ts'
+import type { PublicNode } from './public-node.ts'
+import { EventStream, type HandlerEvent, type LyreEvent } from './reporting/events.ts'
+import type { WarningEvent } from './reporting/warning-event.ts'
+import type { Settings } from './settings.ts'
+import type { Siblings } from './siblings.ts'
+import type { SimulationHooks } from './simulation-hooks.ts'
+import type { QuietPeers } from './status/quiet-peers.ts'
+import type { StatusTeller } from './status/status-teller.ts'
+import type { StatusWatches } from './status/status-watch.ts'
+import type { Values } from './values/values.ts'
+
+/** What the dispatcher needs of its node. A feature is undefined until its first use. */
+interface DispatchingNode {
+  readonly host: Host
+  readonly settings: Settings
+  readonly hooks: SimulationHooks | undefined
+  readonly waiters: Waiters
+  readonly driver: Driver
+  readonly rights: Rights
+  readonly quietPeers: QuietPeers
+  readonly teller: StatusTeller
+  readonly siblings: Siblings | undefined
+  readonly channels: Channels | undefined
+  readonly values: Values | undefined
+  readonly watches: StatusWatches | undefined
+}
+
+/** The events of one node. */
+export class Dispatcher {
+  readonly #lyre: PublicNode
+  readonly #node: DispatchingNode
+  readonly #streams = new Set<EventStream>()
+  /** The last warning of the node itself, which the streams and the log already have. */
+  #ownWarning: WarningEvent | undefined
+
+  constructor(lyre: PublicNode, node: DispatchingNode) {
+    this.#lyre = lyre
+    this.#node = node
+  }
+
+  get hasStreams(): boolean {
+    return this.#streams.size > 0
+  }
+
+  /** See `Lyre.events()`. */
+  openStream(signal: AbortSignal | undefined): EventStream {
+    const end = () => stream.end()
+    const stream = new EventStream(this.#node.settings.limits, () => {
+      this.#streams.delete(stream)
+      signal?.removeEventListener('abort', end)
+    })
+    if (signal?.aborted) {
+      stream.end()
+    } else {
+      this.#streams.add(stream)
+      signal?.addEventListener('abort', end)
+    }
+    return stream
+  }
+
+  /** A warning that a library has emitted also reaches the streams and the log. */
+  handleWarning(warning: WarningEvent): void {
+    if (warning === this.#ownWarning) return
+    const { driver, hooks } = this.#node
+    driver.log.handleWarning(warning)
+    for (const stream of this.#streams) stream.push(warning)
+    hooks?.handleWake()
+    hooks?.handleTold(warning)
+  }
+
+  /** An event of the driver goes to the features first, which keep those that are only theirs. */
+  dispatch(given: LyreEvent): void {
+    this.#node.quietPeers.handleEvent(given)
+    if (given.type === 'enter') this.#node.siblings?.handleEnter(given.peer.uuid)
+    this.#node.hooks?.handleEvent(given)
+    const event = this.#node.channels === undefined ? given : this.#node.channels.take(given)
+    this.#node.values?.handleEvent(given)
+    if (given.type !== 'whisper' && given.type !== 'shout') {
+      this.#node.teller.handleEvent(given)
+      this.#node.watches?.handleEvent(given)
+    }
+    if (event === undefined || this.#isHidden(event)) {
+      this.#node.hooks?.handleWake()
+      this.#node.waiters.settle()
+      return
+    }
+    this.emit(event)
+  }
+
+  /** Whether it is about the group of a channel that this node has not opened, or a shout without the right. */
+  #isHidden(event: LyreEvent): boolean {
+    if (event.type === 'join' || event.type === 'leave')
+      return channelOfGroup(event.group) !== undefined
+    if (event.type !== 'shout' || !this.#node.rights.hasDevices) return false
+    return this.#node.rights.refusal(event.peer, 'shout', event.group) !== undefined
+  }
+
+  /** For the events that stay out of events(). */
+  emitToHandlers(event: HandlerEvent): void {
+    try {
+      if (this.#lyre.emit(event.type, event as never)) this.#node.hooks?.handleWake()
+    } catch (error) {
+      this.#node.host.surface(error)
+    }
+  }
+
+  /** Gives an event to the streams and handlers of the program. */
+  emit(event: LyreEvent): void {
+    // A stream that a handler of `stop` opens is for the next start, so it must not end here.
+    const ending = event.type === 'stop' ? [...this.#streams] : undefined
+    if (this.#streams.size > 0) for (const stream of this.#streams) stream.push(event)
+    // Channels have told their handlers about an exit already.
+    let heard =
+      this.#streams.size > 0 || (this.#node.channels !== undefined && event.type === 'exit')
+    if (event.type === 'warning') this.#ownWarning = event
+    try {
+      // The types of emit() pair each name with its own event, which a union cannot show.
+      if (this.#lyre.emit(event.type, event as never)) heard = true
+    } catch (error) {
+      this.#node.host.surface(error)
+    }
+    if (heard) this.#node.hooks?.handleWake()
+    this.#node.hooks?.handleTold(event)
+    this.#node.waiters.settle()
+    if (ending !== undefined) for (const stream of ending) stream.end()
+  }
+}

@@ -1,0 +1,23 @@
+// The one way to take part in stop(), for the parts of a node, for libraries and for loops. shutdown.ts calls the steps.
+
+/**
+ * Sends what a library has queued. If it returns a promise, stop() waits for that.
+ * `signal` is aborted when stop() waits no longer.
+ */
+export type StopHook = (context: { readonly signal: AbortSignal }) => unknown
+
+/** The steps of a stop, in their order. All are optional. A step that returns a promise is awaited, but only for its share of the time. */
+export interface StopParticipant {
+  /** stop() was called. Lets a running handler of the program finish, while everything is still open. */
+  finishWork?(): Promise<unknown> | undefined
+  /** Ends a loop. Its running round may still use libraries. */
+  endLoop?(): Promise<void> | undefined
+  /** Sends or saves what is queued. This is the hook of `lyre.beforeStop()`. */
+  readonly flush?: StopHook
+  /** The node is about to say goodbye. Connections to peers still work. */
+  leave?(): void | Promise<void>
+  /** The connections to peers are closed. The last participant stops first. */
+  stop?(lingerMs: number): void | Promise<void>
+  /** The caller of stop() waits no longer, so end the waits of leave() and stop(). */
+  abort?(): void
+}

@@ -1,0 +1,56 @@
+// All that a node and its connections know of device keys. A node without such a key has no gate. src/node/devices/ implements it.
+// Spec: device.md 4 and 6.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import type { Claim, Device, Identity, Via } from '../../../protocol/devices/device.ts'
+import type { Side } from '../../../protocol/devices/device-mechanism.ts'
+import type { KeyHolder } from '../../../protocol/devices/standing.ts'
+import type { Ciphers } from '../../../protocol/security/ciphers.ts'
+import type { CurveOptions } from '../../../protocol/security/curve.ts'
+import type { Refusal } from '../../../protocol/zmtp/mechanism.ts'
+import type { NetworkKey } from './network-key.ts'
+
+/** Decides who the other side of a connection is, and whether it may come in. */
+export interface Gate {
+  /** This machine, if it is listed. */
+  readonly own: Device | undefined
+  /** @param salt the uuid that the node would have without a device key. @returns its uuid. */
+  takeSalt(salt: Uuid): Uuid
+  /** The name by which peers know this node. It has no peers while the list refuses it. */
+  ownName(given: string): string
+  /** The peer machine asks this for each peer. @returns undefined if the peer is refused. */
+  readonly identify: (claim: Claim | undefined, given: string) => Identity | undefined
+  isRevoked(device: string): boolean
+  /** Calls back soon after each change of the list, in a turn of its own. @returns a function that ends this. */
+  watch(listener: () => void): () => void
+  prepare(ciphers: Ciphers): void
+  /** Adds the proofs of both devices to the options of CURVE. */
+  guard(options: Guarded, side: Side, terms?: Terms): Guarded
+  /** The result of a handshake with another node. Simulations need that without a handshake. */
+  meet(other: Gate | undefined): { readonly claim?: Claim | undefined; readonly refusal?: Refusal }
+  /** Makes each node with this copy of the network key the same device. @param via what that node stands for. */
+  lend(key: NetworkKey, via: Via | undefined): void
+}
+
+/** What the owner of a connection adds to its handshake. Only nodes with a device key use it. */
+export interface Terms {
+  /** Whether the other side names the uuid of its node. */
+  readonly isContact?: boolean
+  /** Whether the other side has the rights for this connection. It is asked again after each change of the list. */
+  permits?(holder: KeyHolder): boolean
+  handleAccepted?(claim: Claim | undefined): void
+}
+
+/** The ERROR of a refusal is not encrypted, so it names nobody. */
+export const LIST_REFUSAL = 'the list of devices refuses this connection'
+
+/** Whether the reason for the end of a connection is that either side has refused it by the list. */
+export function isRefusalOfList(reason: string | null): boolean {
+  return reason?.includes(LIST_REFUSAL) ?? false
+}
+
+/** For how long a refusal is a problem. Refused nodes dial at least once a minute. */
+export const REFUSED_MS = 150_000
+
+/** The options of CURVE that a gate changes. */
+export type Guarded = Pick<CurveOptions, 'inner' | 'isValid' | 'bind'>
