@@ -13,9 +13,9 @@ const ORDER = {
   'src/node/':
     'reporting < lifecycle < security < transport < discovery < channels < log, values < status < *.ts + devices < collector, pairing, prometheus',
   'sim/':
-    'world < devices.ts + loop.ts + node-creator.ts + options.ts + simulation.ts < judge < runs < scenarios < sweeps < former-names.ts < index.ts',
+    'world < devices.ts + loop.ts + node-creator.ts + options.ts + simulation.ts < checker < runs < scenarios < sweeps < former-names.ts < index.ts',
   'web/': 'shared < client, server < page',
-  'cli/': 'terminal < shared < verbs < program.ts < main.ts',
+  'cli/': 'terminal < shared < subcommands < program.ts < main.ts',
 }
 
 const LIBRARY_ENTRIES = 'src/libraries/*/index.ts'
@@ -78,7 +78,7 @@ const PACKAGES = {
   'web/shared/ web/client/ web/page/': 'eventemitter3 preact d3-force uplot',
   'cli/terminal/': 'node:* get-east-asian-width',
   'cli/shared/': 'node:* commander prom-client',
-  'cli/verbs/ cli/program.ts cli/main.ts': 'node:* commander',
+  'cli/subcommands/ cli/program.ts cli/main.ts': 'node:* commander',
   'examples/': 'node:* yjs zod',
 }
 

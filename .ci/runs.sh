@@ -50,7 +50,7 @@ slow_tests() {
     case $file in
       test/repo/*) owner=docs ;;
       */memory.slow.* | */storage.slow.* | */sim/scenario.slow.*) owner=slow ;;
-      test/sim/* | test/src/* | test/cli/verbs/sim/* | tools/fuzz/*) owner=simulations ;;
+      test/sim/* | test/src/* | test/cli/subcommands/sim/* | tools/fuzz/*) owner=simulations ;;
       *) owner=slow ;;
     esac
     if [ "$owner" = "$1" ]; then echo "$file"; fi

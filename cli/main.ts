@@ -11,12 +11,12 @@ const LEAVE_TIMEOUT_MS = 5_000
 async function main(): Promise<void> {
   if (!isMainThread) {
     const { playTasks } = await import('../sim/sweeps/thread.ts')
-    const { CONTENT_BYTES, captured, captureLine } = await import('./verbs/trace/capture.ts')
+    const { CONTENT_BYTES, captured, captureLine } = await import('./subcommands/trace/capture.ts')
     await playTasks((event) => captureLine(captured(event, CONTENT_BYTES)))
     return
   }
   const { argv, stdin: input, stdout: output, stderr: errors, env: variables } = process
-  // When a terminal is closed, both streams fail. The verb still says goodbye to its peers.
+  // When a terminal is closed, both streams fail. The subcommand still says goodbye to its peers.
   for (const stream of [output, errors]) stream.on('error', () => {})
   const leaving = new AbortController()
   let hasSucceeded = false

@@ -1,11 +1,11 @@
-// The command line: finds the verb, loads only its file, and converts its result into an exit code: 0 for success, 1 for a
+// The command line: finds the subcommand, loads only its file, and converts its result into an exit code: 0 for success, 1 for a
 // failure, 2 for wrong use. `lyre sim` has more codes.
 
 import { CommanderError } from 'commander'
 import manifest from '../package.json' with { type: 'json' }
 import { readVariable, withoutReturn } from '../src/node/text-options.ts'
+import { type Call, Subcommand } from './shared/subcommand.ts'
 import type { Surroundings } from './shared/surroundings.ts'
-import { type Call, Verb } from './shared/verb.ts'
 import { guard } from './terminal/controls.ts'
 
 const EXIT_USAGE = 2
@@ -18,148 +18,166 @@ const PASSWORD_LENGTH_MIN = 7
 /** The password in `mqtt://USER:PASSWORD@HOST`. People do not escape its marks, and some leave out the scheme. */
 const URL_PASSWORD = /^(?:[^:]*:\/\/)?[^:]*(:.+@)/s
 
-/** The file of a verb. */
-interface VerbFile {
-  /** Adds the flags of the verb, and what it does. */
-  declare(verb: Verb): void
+/** The file of a subcommand. */
+interface SubcommandFile {
+  /** Adds the flags of the subcommand, and what it does. */
+  declare(subcommand: Subcommand): void
 }
 
-interface VerbEntry {
+interface SubcommandEntry {
   readonly what: string
-  readonly load: () => Promise<VerbFile>
+  readonly load: () => Promise<SubcommandFile>
   readonly isHidden?: true
 }
 
-/** All verbs below their headings, in the order of `lyre --help`. */
-const TASKS: Readonly<Record<string, Readonly<Record<string, VerbEntry>>>> = {
+/** All subcommands below their headings, in the order of `lyre --help`. */
+const TASKS: Readonly<Record<string, Readonly<Record<string, SubcommandEntry>>>> = {
   'Try it, and talk:': {
-    demo: { what: 'try Lyre on this machine alone', load: () => import('./verbs/demo/demo.ts') },
-    chat: { what: 'talk with others in groups', load: () => import('./verbs/chat/options.ts') },
+    demo: {
+      what: 'try Lyre on this machine alone',
+      load: () => import('./subcommands/demo/demo.ts'),
+    },
+    chat: {
+      what: 'talk with others in groups',
+      load: () => import('./subcommands/chat/options.ts'),
+    },
     send: {
       what: 'send one message, and wait until it was read',
-      load: () => import('./verbs/send.ts'),
+      load: () => import('./subcommands/send.ts'),
     },
     // `lyre demo` starts it.
     companion: {
       what: 'play a part in the demonstration',
-      load: () => import('./verbs/demo/companion.ts'),
+      load: () => import('./subcommands/demo/companion.ts'),
       isHidden: true,
     },
   },
   'See the network:': {
     status: {
       what: 'show what is wrong on all nodes',
-      load: () => import('./verbs/status/status.ts'),
+      load: () => import('./subcommands/status/status.ts'),
     },
-    peers: { what: 'list the peers', load: () => import('./verbs/peers.ts') },
-    watch: { what: 'show events as they happen', load: () => import('./verbs/watch.ts') },
+    peers: { what: 'list the peers', load: () => import('./subcommands/peers.ts') },
+    watch: { what: 'show events as they happen', load: () => import('./subcommands/watch.ts') },
     web: {
       what: 'show and operate the network in a dashboard',
-      load: () => import('./verbs/web.ts'),
+      load: () => import('./subcommands/web.ts'),
     },
   },
   'Read sensors and control devices:': {
-    values: { what: 'list the live values of the peers', load: () => import('./verbs/values.ts') },
-    set: { what: 'set a live value that all peers see', load: () => import('./verbs/set.ts') },
+    values: {
+      what: 'list the live values of the peers',
+      load: () => import('./subcommands/values.ts'),
+    },
+    set: {
+      what: 'set a live value that all peers see',
+      load: () => import('./subcommands/set.ts'),
+    },
     map: {
       what: 'read and change settings that nodes keep',
-      load: () => import('./verbs/map/map.ts'),
+      load: () => import('./subcommands/map/map.ts'),
     },
-    services: { what: 'list what the peers serve', load: () => import('./verbs/services.ts') },
-    call: { what: 'call a method that a peer serves', load: () => import('./verbs/call.ts') },
+    services: {
+      what: 'list what the peers serve',
+      load: () => import('./subcommands/services.ts'),
+    },
+    call: { what: 'call a method that a peer serves', load: () => import('./subcommands/call.ts') },
   },
   'Deliver data and files:': {
     feed: {
       what: 'write and read messages that wait for absent readers',
-      load: () => import('./verbs/feed/feed.ts'),
+      load: () => import('./subcommands/feed/feed.ts'),
     },
     share: {
       what: 'offer files to a group, and each change of them',
-      load: () => import('./verbs/files/share.ts'),
+      load: () => import('./subcommands/files/share.ts'),
     },
     deploy: {
       what: 'update an application on many machines, one machine first',
-      load: () => import('./verbs/files/deploy.ts'),
+      load: () => import('./subcommands/files/deploy.ts'),
     },
     fetch: {
       what: 'get the files that are offered to a group',
-      load: () => import('./verbs/files/fetch.ts'),
+      load: () => import('./subcommands/files/fetch.ts'),
     },
   },
   'Connect other programs:': {
     pipe: {
       what: 'run a node for another program, with lines of JSON',
-      load: () => import('./verbs/pipe/pipe.ts'),
+      load: () => import('./subcommands/pipe/pipe.ts'),
     },
     leader: {
       what: 'run a command on one machine at a time',
-      load: () => import('./verbs/leader/options.ts'),
+      load: () => import('./subcommands/leader/options.ts'),
     },
     mqtt: {
       what: 'bridge to an MQTT broker, Home Assistant and other sites',
-      load: () => import('./verbs/mqtt.ts'),
+      load: () => import('./subcommands/mqtt.ts'),
     },
   },
   'Set up a machine:': {
     secure: {
       what: 'seal the network, so that only members can read and talk',
-      load: () => import('./verbs/secure.ts'),
+      load: () => import('./subcommands/secure.ts'),
     },
     install: {
       what: 'put an application on machines, with keys and updates',
-      load: () => import('./verbs/install/install.ts'),
+      load: () => import('./subcommands/install/install.ts'),
     },
     // `lyre install` starts it.
     installer: {
       what: 'do the work of lyre install on this machine',
-      load: () => import('./verbs/install/serve.ts'),
+      load: () => import('./subcommands/install/serve.ts'),
       isHidden: true,
     },
     pair: {
       what: 'let another machine join a sealed network',
-      load: () => import('./verbs/pair.ts'),
+      load: () => import('./subcommands/pair.ts'),
     },
     devices: {
       what: 'give each machine its own key, and list devices and rules',
-      load: () => import('./verbs/devices/devices.ts'),
+      load: () => import('./subcommands/devices/devices.ts'),
     },
     allow: {
       what: 'give a role of devices a right',
-      load: () => import('./verbs/devices/allow.ts'),
+      load: () => import('./subcommands/devices/allow.ts'),
     },
     revoke: {
       what: 'lock a device out',
-      load: () => import('./verbs/devices/revoke.ts'),
+      load: () => import('./subcommands/devices/revoke.ts'),
     },
     completion: {
       what: 'print a script that completes lyre in a shell',
-      load: () => import('./verbs/completion.ts'),
+      load: () => import('./subcommands/completion.ts'),
     },
   },
   'Find faults:': {
     doctor: {
       what: 'find out why nodes do not see each other',
-      load: () => import('./verbs/doctor/doctor.ts'),
+      load: () => import('./subcommands/doctor/doctor.ts'),
     },
     log: {
       what: 'collect, save and search the logs of all nodes',
-      load: () => import('./verbs/log/log.ts'),
+      load: () => import('./subcommands/log/log.ts'),
     },
     trace: {
       what: 'show the messages between a node of its own and its peers',
-      load: () => import('./verbs/trace/trace.ts'),
+      load: () => import('./subcommands/trace/trace.ts'),
     },
-    bench: { what: 'measure the speed of the network', load: () => import('./verbs/bench.ts') },
+    bench: {
+      what: 'measure the speed of the network',
+      load: () => import('./subcommands/bench.ts'),
+    },
     sim: {
       what: 'test your program, or Lyre, in a simulated network with faults',
-      load: () => import('./verbs/sim/sim.ts'),
+      load: () => import('./subcommands/sim/sim.ts'),
     },
   },
 }
 
-const VERBS = new Map(
-  Object.entries(TASKS).flatMap(([task, verbs]) =>
-    Object.entries(verbs).map(([name, entry]) => [name, { ...entry, task }] as const),
+const SUBCOMMANDS = new Map(
+  Object.entries(TASKS).flatMap(([task, subcommands]) =>
+    Object.entries(subcommands).map(([name, entry]) => [name, { ...entry, task }] as const),
   ),
 )
 
@@ -192,7 +210,7 @@ export async function call(args: readonly string[], surroundings: Surroundings):
   const run: Call = { surroundings, exitCode: 0 }
   let mistake = ''
   try {
-    const words = withoutHelpVerb(args)
+    const words = withoutHelpSubcommand(args)
     const program = await createProgram(words, run, (text) => {
       mistake += text
     })
@@ -213,21 +231,21 @@ export async function call(args: readonly string[], surroundings: Surroundings):
   }
 }
 
-/** Turns `lyre help send` into `lyre send --help`. For an unknown verb, Commander reports the error only if no --help follows. */
-function withoutHelpVerb(args: readonly string[]): readonly string[] {
-  const [verb = '', ...others] = args
-  if (verb === 'help') return withoutHelpVerb([...others, '--help'])
-  return verb.startsWith('-') || VERBS.has(verb) ? args : args.slice(0, 1)
+/** Turns `lyre help send` into `lyre send --help`. For an unknown subcommand, Commander reports the error only if no --help follows. */
+function withoutHelpSubcommand(args: readonly string[]): readonly string[] {
+  const [subcommand = '', ...others] = args
+  if (subcommand === 'help') return withoutHelpSubcommand([...others, '--help'])
+  return subcommand.startsWith('-') || SUBCOMMANDS.has(subcommand) ? args : args.slice(0, 1)
 }
 
-/** Creates the command with the flags of the verb that is called. */
+/** Creates the command with the flags of the subcommand that is called. */
 export async function createProgram(
   [called = '']: readonly string[],
   run: Call,
   writeErr: (text: string) => void,
-): Promise<Verb> {
+): Promise<Subcommand> {
   const { output } = run.surroundings
-  const program = new Verb('lyre', run)
+  const program = new Subcommand('lyre', run)
     .description(
       'Programs on a local network find each other without a server. They talk, share live values and files, and call each other.',
     )
@@ -241,15 +259,18 @@ export async function createProgram(
     .enablePositionalOptions()
     .helpCommand(false)
     .exitOverride()
-    .hook('preAction', (_, verb) => (verb as Verb).complete())
+    .hook('preAction', (_, subcommand) => (subcommand as Subcommand).complete())
     .addHelpText('after', EXAMPLES)
-  for (const [name, { what, task, load, isHidden: hidden = false }] of VERBS) {
-    const verb = program.command(name, { hidden }).description(what).helpGroup(task) as Verb
-    // Completion scripts need the flags of all verbs.
-    if (name === called || called === 'completion') (await load()).declare(verb)
+  for (const [name, { what, task, load, isHidden: hidden = false }] of SUBCOMMANDS) {
+    const subcommand = program
+      .command(name, { hidden })
+      .description(what)
+      .helpGroup(task) as Subcommand
+    // Completion scripts need the flags of all subcommands.
+    if (name === called || called === 'completion') (await load()).declare(subcommand)
   }
-  // A verb that fails may no longer be able to open files.
-  if (VERBS.has(called)) await loadWording()
+  // A subcommand that fails may no longer be able to open files.
+  if (SUBCOMMANDS.has(called)) await loadWording()
   return program
 }
 

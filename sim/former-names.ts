@@ -1,6 +1,6 @@
 // Former names of exports. Programs that use them still work.
 
-import type { ChainRecord } from './judge/findings.ts'
+import type { ChainRecord } from './checker/findings.ts'
 import type { NodePlace } from './options.ts'
 import type { MachineOrNode } from './simulation.ts'
 import type { HistoryObserver } from './world/history.ts'

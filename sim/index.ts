@@ -48,9 +48,9 @@ export type {
   NodeFacts,
 } from '../src/node/status/moments.ts'
 export type { WireEvent } from '../src/node/status/wire.ts'
+export type { ChainRecord, Finding, Invariant } from './checker/findings.ts'
 export type { SimulatedDevice, SimulatedDevices, SimulatedDevicesOptions } from './devices.ts'
 export type { Link, Observer, Place, Whereabouts } from './former-names.ts'
-export type { ChainRecord, Finding, Invariant } from './judge/findings.ts'
 export type { NodePlace, SimulationOptions } from './options.ts'
 export type {
   CrashKind,

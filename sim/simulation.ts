@@ -611,11 +611,11 @@ export class Simulation {
   schedule(one: number | (() => void), other: number | (() => void)): () => void {
     const [ms, callback] = typeof one === 'function' ? [other, one] : [one, other]
     if (typeof callback !== 'function') throw new UsageError('schedule() needs a callback')
-    const alarm = this.#clock.after(microseconds('ms', ms), () => {
+    const timer = this.#clock.after(microseconds('ms', ms), () => {
       callback()
       this.#loop.wake()
     })
-    return () => this.#clock.set(alarm, Number.POSITIVE_INFINITY)
+    return () => this.#clock.set(timer, Number.POSITIVE_INFINITY)
   }
 
   /**

@@ -1,4 +1,4 @@
-// The variables that a command of the user inherits from a verb.
+// The variables that a command of the user inherits from a subcommand.
 
 import { resolve } from 'node:path'
 import { type Environment, readVariable } from '../../src/node/text-options.ts'
@@ -14,7 +14,7 @@ const OF_ONE_NODE = [
 ]
 
 /**
- * The command may start a node of its own. It keeps the variables of the network, and gets none that the verb's node has taken.
+ * The command may start a node of its own. It keeps the variables of the network, and gets none that the subcommand's node has taken.
  * @param stateFolder of that node, as it was typed.
  */
 export function childVariablesOf(

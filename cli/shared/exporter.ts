@@ -1,4 +1,4 @@
-// `--metrics [HOST:]PORT`: serves the metrics of a verb's node to Prometheus, over HTTP. The package prom-client is loaded only
+// `--metrics [HOST:]PORT`: serves the metrics of a subcommand's node to Prometheus, over HTTP. The package prom-client is loaded only
 // if the flag is given, so it need not be installed.
 
 import { once } from 'node:events'

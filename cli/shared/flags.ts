@@ -1,4 +1,4 @@
-// The flags that verbs share, the options of a node that they set, and the name by which this command is called.
+// The flags that subcommands share, the options of a node that they set, and the name by which this command is called.
 
 import { basename, relative } from 'node:path'
 import { type Command, InvalidArgumentError } from 'commander'
@@ -13,7 +13,7 @@ import {
 } from '../../src/node/text-options.ts'
 import type { HttpPlace, MetricsSettings } from './exporter.ts'
 import { type KeySettings, withKey } from './key-flags.ts'
-import { createFlag, NodeFlag, repeated, SharedFlag } from './verb.ts'
+import { createFlag, NodeFlag, repeated, SharedFlag } from './subcommand.ts'
 
 export { formatDuration, parseDuration }
 
@@ -55,13 +55,13 @@ export function withName(command: Command, what?: string): Command {
   return command.addOption(new NodeFlag(TEXT_OPTIONS.name, what))
 }
 
-/** What --name means for verbs that use defaultName(). */
+/** What --name means for subcommands that use defaultName(). */
 export const USER_NAME = 'public name (default user@host)'
 
 /** The heading of the network's flags in --help. */
 const NETWORK = 'Network:'
 
-/** How long verbs look for peers with --scan, unless --wait is given. A round on a /24 takes 13 s. */
+/** How long subcommands look for peers with --scan, unless --wait is given. A round on a /24 takes 13 s. */
 export const SCAN_WAIT_MS = 15_000
 
 /** Adds --wait, the time to look for peers. @param options `prefix`: as for createFlag(). */
@@ -84,7 +84,7 @@ export interface WaitSettings {
   readonly wait: number
 }
 
-/** Adds --wait to a verb that prints a list as soon as all nodes have answered. @param prefix as for createFlag(). */
+/** Adds --wait to a subcommand that prints a list as soon as all nodes have answered. @param prefix as for createFlag(). */
 export function withLook(command: Command, prefix?: readonly string[]): Command {
   const text = 'look for at least this long (default: until all nodes have answered)'
   return command.addOption(createFlag('--wait <duration>', text, prefix).argParser(parsePatience))
@@ -140,7 +140,7 @@ export function withJson(command: Command, what = 'write lines of JSON, for prog
   return shared(command, '--json', what)
 }
 
-/** Adds a flag with the same meaning for several verbs, so that they share one variable. */
+/** Adds a flag with the same meaning for several subcommands, so that they share one variable. */
 function shared<Value>(
   command: Command,
   flag: string,

@@ -1,4 +1,4 @@
-// The flag --json-bytes-max of the verbs that read or pass on the JSON of other programs.
+// The flag --json-bytes-max of the subcommands that read or pass on the JSON of other programs.
 
 import type { Command } from 'commander'
 import { JSON_BYTES_MAX } from '../../json/json-reader.ts'

@@ -3,7 +3,7 @@
 import type { Command } from 'commander'
 import { looksLikeKey, readNetworkKey, UsageError, userKeyFile } from '../../src/index.ts'
 import { refuseStrayKey, TEXT_OPTIONS } from '../../src/node/text-options.ts'
-import { NodeFlag, SharedFlag, type Verb } from './verb.ts'
+import { NodeFlag, SharedFlag, type Subcommand } from './subcommand.ts'
 
 /** The flags of a sealed network. */
 export interface KeySettings {
@@ -12,7 +12,7 @@ export interface KeySettings {
   readonly open?: boolean
 }
 
-/** What --key means for verbs that change the file. */
+/** What --key means for subcommands that change the file. */
 export const KEY_FLAG = 'file of the key; by default in your configuration folder'
 
 /** Adds --key. */
@@ -21,32 +21,34 @@ export function withKeyFile(command: Command, what?: string): Command {
   return beforeAction(command, refuseKeysAsPaths)
 }
 
-/** Adds --key and --open. Without them, the verb uses the key file of the user, and says so. */
+/** Adds --key and --open. Without them, the subcommand uses the key file of the user, and says so. */
 export function withKey(command: Command): Command {
   withKeyFile(command)
   command.addOption(new SharedFlag('--open', 'talk in the clear, even if there is a key'))
   return beforeAction(beforeAction(command, refuseKeysAsNames), findKey)
 }
 
-function beforeAction(command: Command, act: (verb: Verb) => void): Command {
+function beforeAction(command: Command, act: (subcommand: Subcommand) => void): Command {
   return command.hook('preAction', (_, acting) =>
-    acting === command ? act(acting as Verb) : undefined,
+    acting === command ? act(acting as Subcommand) : undefined,
   )
 }
 
-/** Other users could read such a key in the list of processes, or in the name of the file that the verb creates. */
-function refuseKeysAsPaths(verb: Verb): void {
-  for (const option of verb.options.filter(({ flags }) => /<(file|folder|path)>$/.test(flags))) {
+/** Other users could read such a key in the list of processes, or in the name of the file that the subcommand creates. */
+function refuseKeysAsPaths(subcommand: Subcommand): void {
+  for (const option of subcommand.options.filter(({ flags }) =>
+    /<(file|folder|path)>$/.test(flags),
+  )) {
     const name = option.attributeName()
-    const path = String(verb.getOptionValue(name) ?? '')
+    const path = String(subcommand.getOptionValue(name) ?? '')
     if (name !== 'key') {
       if (looksLikeKey(path))
-        verb.error(`error: ${option.long} has to be a path, but looks like a key.`)
+        subcommand.error(`error: ${option.long} has to be a path, but looks like a key.`)
     } else if (
-      verb.getOptionValueSource(name) === 'cli' &&
+      subcommand.getOptionValueSource(name) === 'cli' &&
       (path.includes('\n') || looksLikeKey(path))
     ) {
-      verb.error(
+      subcommand.error(
         'error: --key has to be the path of a file, because others can see flags. The variable LYRE_KEY_FILE also takes the text of the file.',
       )
     }
@@ -54,31 +56,32 @@ function refuseKeysAsPaths(verb: Verb): void {
 }
 
 /** Peers get names and groups as they are. */
-function refuseKeysAsNames(verb: Verb): void {
-  for (const option of verb.options.filter(({ flags }) => /<(name|group)>$/.test(flags))) {
-    if (!looksLikeKey(String(verb.getOptionValue(option.attributeName()) ?? ''))) continue
-    const source = `${option.long} or ${verb.variableFor(option)}`
-    verb.error(`error: ${source} looks like a key. Put keys into LYRE_KEY_FILE.`)
+function refuseKeysAsNames(subcommand: Subcommand): void {
+  for (const option of subcommand.options.filter(({ flags }) => /<(name|group)>$/.test(flags))) {
+    if (!looksLikeKey(String(subcommand.getOptionValue(option.attributeName()) ?? ''))) continue
+    const source = `${option.long} or ${subcommand.variableFor(option)}`
+    subcommand.error(`error: ${source} looks like a key. Put keys into LYRE_KEY_FILE.`)
   }
 }
 
-function findKey(verb: Verb): void {
-  const { key, open } = verb.opts<KeySettings>()
-  const isTyped = (flag: string): boolean => verb.getOptionValueSource(flag) === 'cli'
-  if (isTyped('key') && isTyped('open')) verb.error('error: --key and --open exclude each other.')
-  if (open && !isTyped('key')) verb.setOptionValue('key', undefined)
+function findKey(subcommand: Subcommand): void {
+  const { key, open } = subcommand.opts<KeySettings>()
+  const isTyped = (flag: string): boolean => subcommand.getOptionValueSource(flag) === 'cli'
+  if (isTyped('key') && isTyped('open'))
+    subcommand.error('error: --key and --open exclude each other.')
+  if (open && !isTyped('key')) subcommand.setOptionValue('key', undefined)
   if (open || key !== undefined) return
-  const { variables, errors } = verb.surroundings
+  const { variables, errors } = subcommand.surroundings
   const file = userKeyFile(variables)
   if (file === undefined || !hasKey(file)) {
     try {
       refuseStrayKey(variables)
     } catch (error) {
-      verb.error(`error: ${(error as Error).message}.`)
+      subcommand.error(`error: ${(error as Error).message}.`)
     }
     return
   }
-  verb.setOptionValue('key', file)
+  subcommand.setOptionValue('key', file)
   errors.write(`lyre: this network is sealed, with the key in ${file}; --open runs without it\n`)
 }
 

@@ -6,7 +6,7 @@ import { readVariable } from '../../src/node/text-options.ts'
 import type { KeySettings } from './key-flags.ts'
 import type { Surroundings } from './surroundings.ts'
 
-/** The file in which a verb saves a key. @throws UsageError if there is no such place. */
+/** The file in which a subcommand saves a key. @throws UsageError if there is no such place. */
 export function keyFileOf({ key }: KeySettings, { variables }: Surroundings): string {
   const file = key ?? userKeyFile(variables)
   if (file === undefined)

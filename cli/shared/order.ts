@@ -2,7 +2,7 @@
 
 import type { Peer } from '../../src/index.ts'
 
-/** Creating it takes some milliseconds, and most verbs list nothing. */
+/** Creating it takes some milliseconds, and most subcommands list nothing. */
 let collator: Intl.Collator | undefined
 
 /** Compares as a dictionary does, and numbers by their value: ada, Bob, pi-2, pi-10. */

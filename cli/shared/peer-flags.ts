@@ -8,12 +8,12 @@ import { parseText } from './flags.ts'
 import { describeMissing } from './missing.ts'
 import { comparePeers, sorted } from './order.ts'
 import { stableIdOf } from './presence.ts'
-import { createFlag, repeated } from './verb.ts'
+import { createFlag, repeated } from './subcommand.ts'
 import type { Visit } from './visit.ts'
 import { isTab } from './visitors.ts'
 import { hintsOf, listNames } from './words.ts'
 
-/** The flag of a verb that lists things of peers. */
+/** The flag of a subcommand that lists things of peers. */
 export interface PeerFilterSettings {
   readonly peer?: readonly string[]
 }
@@ -21,7 +21,7 @@ export interface PeerFilterSettings {
 interface PeerFlagOptions {
   /** Another flag with the same meaning, such as `--to <peer>`. */
   readonly alias?: string
-  /** The words before the name in the variables, if they are not the verb. */
+  /** The words before the name in the variables, if they are not the subcommand. */
   readonly prefix?: readonly string[]
 }
 
@@ -30,41 +30,45 @@ const SHORT_UUID = /^(?:(.*)#)?([0-9a-f]{6,32})$/s
 const UNPROVED = 'is a stable id, which any device can claim: use the name of the peer'
 
 /** Adds --peer, for one peer. */
-export function withPeer(verb: Command, what: string, options: PeerFlagOptions = {}): Command {
-  verb.addOption(createFlag('--peer <peer>', what, options.prefix).argParser(parseText))
-  return withAlias(verb, parseText, options)
+export function withPeer(
+  subcommand: Command,
+  what: string,
+  options: PeerFlagOptions = {},
+): Command {
+  subcommand.addOption(createFlag('--peer <peer>', what, options.prefix).argParser(parseText))
+  return withAlias(subcommand, parseText, options)
 }
 
 /** Adds --peer, which narrows a list. @param what the part of the list that stays: `values of`. */
 export function withPeerFilter(
-  verb: Command,
+  subcommand: Command,
   what: string,
   options: PeerFlagOptions = {},
 ): Command {
   const text = `only ${what} the peer with this name or uuid; can be given several times`
   const parsePeers = repeated(parseText)
-  verb.addOption(createFlag('--peer <peer>', text, options.prefix).argParser(parsePeers))
-  return withAlias(verb, parsePeers, options)
+  subcommand.addOption(createFlag('--peer <peer>', text, options.prefix).argParser(parsePeers))
+  return withAlias(subcommand, parsePeers, options)
 }
 
-/** The verb reads `peer`, whichever flag was given. The alias keeps its value only if it counts. */
+/** The subcommand reads `peer`, whichever flag was given. The alias keeps its value only if it counts. */
 function withAlias(
-  verb: Command,
+  subcommand: Command,
   parse: (text: string) => unknown,
   { alias, prefix }: PeerFlagOptions,
 ): Command {
-  if (alias === undefined) return verb
+  if (alias === undefined) return subcommand
   const option = createFlag(alias, 'the same as --peer', prefix).argParser(parse)
   const key = option.attributeName()
-  return verb.addOption(option).hook('preAction', (_, acting) => {
-    const { peer, [key]: other } = verb.opts()
-    if (acting !== verb || other === undefined) return
-    const [source, otherSource] = ['peer', key].map((flag) => verb.getOptionValueSource(flag))
+  return subcommand.addOption(option).hook('preAction', (_, acting) => {
+    const { peer, [key]: other } = subcommand.opts()
+    if (acting !== subcommand || other === undefined) return
+    const [source, otherSource] = ['peer', key].map((flag) => subcommand.getOptionValueSource(flag))
     if (source === otherSource && String(peer) !== String(other)) {
-      verb.error(`error: --peer and ${option.long} name different peers: give one of them.`)
+      subcommand.error(`error: --peer and ${option.long} name different peers: give one of them.`)
     }
-    if (source === 'cli') verb.setOptionValue(key, undefined)
-    else if (peer === undefined || otherSource === 'cli') verb.setOptionValue('peer', other)
+    if (source === 'cli') subcommand.setOptionValue(key, undefined)
+    else if (peer === undefined || otherSource === 'cli') subcommand.setOptionValue('peer', other)
   })
 }
 

@@ -1,23 +1,23 @@
-// Everything that a verb takes from outside, as one argument. main.ts fills it from the process; a test fills it with its own
+// Everything that a subcommand takes from outside, as one argument. main.ts fills it from the process; a test fills it with its own
 // streams and variables, and with a simulated network in which no time is lost by waiting.
 
 import type { Readable, Writable } from 'node:stream'
 import type { Collector, CollectorOptions, Lyre, LyreOptions } from '../../src/index.ts'
 
-/** The inputs and outputs of a verb. */
+/** The inputs and outputs of a subcommand. */
 export interface Surroundings {
   readonly input: Readable
   readonly output: Writable
   readonly errors: Writable
   /** The variables of the environment. */
   readonly variables: Readonly<Record<string, string | undefined>>
-  /** Asks the verb to leave. Its reason is the exit code. */
+  /** Asks the subcommand to leave. Its reason is the exit code. */
   readonly signal: AbortSignal
   /** The file of this command, which `lyre sim` also runs in threads. It may be a bundle with no other file beside it. */
   readonly file: string
   /** The real network, unless given. */
   readonly network?: Network
-  /** The verb has saved its whole result, so its exit code is 0 even if the rest of its output is never read. */
+  /** The subcommand has saved its whole result, so its exit code is 0 even if the rest of its output is never read. */
   readonly succeeded?: () => void
 }
 

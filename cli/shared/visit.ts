@@ -1,4 +1,4 @@
-// Runs a verb with its node and output, and ends both. `lyre peers`, `send`, `watch`, `trace`, `doctor` and `bench` are visitors,
+// Runs a subcommand with its node and output, and ends both. `lyre peers`, `send`, `watch`, `trace`, `doctor` and `bench` are visitors,
 // which run a node only until they are done.
 
 import type { Writable } from 'node:stream'
@@ -24,7 +24,7 @@ import type { Network, Surroundings } from './surroundings.ts'
 import { asVisitor } from './visitors.ts'
 import { hintsOf, warningLines } from './words.ts'
 
-/** The tools of a running verb. */
+/** The tools of a running subcommand. */
 export interface VisitHooks {
   readonly network: Network
   readonly output: Output
@@ -42,7 +42,7 @@ export interface VisitHooks {
   pause(ms: number): Promise<void>
 }
 
-/** The tools of a verb with a node. */
+/** The tools of a subcommand with a node. */
 export interface Visit extends VisitHooks {
   /** The node has joined its groups, and is not started yet. */
   readonly lyre: Lyre
@@ -81,7 +81,7 @@ interface Searched<Found> extends Synced {
   readonly found: Found | undefined
 }
 
-/** Warnings about the node itself. Every verb writes them to standard error. */
+/** Warnings about the node itself. Every subcommand writes them to standard error. */
 export const OWN_WARNINGS: readonly string[] = [
   'option-unknown',
   'state-unwritten',
@@ -110,7 +110,7 @@ export const REAL_NETWORK: Network = {
 }
 
 /**
- * Creates a node that is a visitor, runs a verb with it, and stops it in any case.
+ * Creates a node that is a visitor, runs a subcommand with it, and stops it in any case.
  * @param settings `options`: more options for the node. `isObserver`: as for asVisitor().
  * @returns as perform() does.
  */
@@ -152,8 +152,8 @@ export async function visit(
 }
 
 /**
- * Runs a verb that writes lines.
- * @returns the exit code of the verb, or of the signal that ended it, or 1 if nobody reads its output any more.
+ * Runs a subcommand that writes lines.
+ * @returns the exit code of the subcommand, or of the signal that ended it, or 1 if nobody reads its output any more.
  */
 export async function perform(
   settings: { readonly json?: true },
@@ -213,7 +213,7 @@ export function fit(text: string, { columns }: Writable & { readonly columns?: n
   return lines.join('\n')
 }
 
-/** Like find() in `Visit`, for a verb that is not a visitor. */
+/** Like find() in `Visit`, for a subcommand that is not a visitor. */
 export async function find<Found>(
   lyre: Lyre,
   options: Search<Found> & { readonly signal: AbortSignal; readonly network?: Network },
@@ -223,7 +223,7 @@ export async function find<Found>(
   throw new TimeoutError(`nothing was found in ${options.timeoutMs} ms`)
 }
 
-/** Like search() in `Visit`, for a verb that is not a visitor. */
+/** Like search() in `Visit`, for a subcommand that is not a visitor. */
 export async function search<Found>(
   lyre: Lyre,
   options: Search<Found> & { readonly signal: AbortSignal; readonly network?: Network },

@@ -1,4 +1,4 @@
-// Some verbs, such as `lyre peers`, join the network only to look around or to do one thing. Their nodes are visitors, and a
+// Some subcommands, such as `lyre peers`, join the network only to look around or to do one thing. Their nodes are visitors, and a
 // header says so, so that chats do not announce or count them.
 
 import type { LyreOptions, Peer } from '../../src/index.ts'

@@ -296,7 +296,7 @@ export function withoutLineEnd(text: string): string {
   return text.replace(/\r?\n$/, '')
 }
 
-/** Whether a key or a group belongs to a library of Lyre. Verbs such as `lyre leader list` show what these mean. */
+/** Whether a key or a group belongs to a library of Lyre. Subcommands such as `lyre leader list` show what these mean. */
 export function isInternal(name: string): boolean {
   return name.startsWith('lyre/')
 }

@@ -1,5 +1,5 @@
 // Keeps foreign text from controlling the terminal. Standard output and standard error spell out every control character, except
-// those that the command has marked as its own. So a verb needs no care to be safe, but needs control() to move the cursor.
+// those that the command has marked as its own. So a subcommand needs no care to be safe, but needs control() to move the cursor.
 
 import { randomBytes } from 'node:crypto'
 import type { Writable } from 'node:stream'

@@ -1,5 +1,5 @@
-// A stream that a verb writes to. If it is full, the verb waits, so that unread lines do not fill the memory. If its reader has
-// gone away, the verb ends.
+// A stream that a subcommand writes to. If it is full, the subcommand waits, so that unread lines do not fill the memory. If its reader has
+// gone away, the subcommand ends.
 
 import type { Writable } from 'node:stream'
 

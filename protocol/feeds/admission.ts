@@ -26,7 +26,7 @@ export interface Sender {
 
 /** @returns the part of a message that the sender is authorized to send, with verified names. */
 export function admitMessage(sender: Sender, message: FeedMessage): FeedMessage | undefined {
-  if (message.type === 'done') return admitReceipt(sender, message)
+  if (message.type === 'done') return admitAck(sender, message)
   if (message.type === 'have') {
     const logs = message.logs
       .filter((log) => mayOffer(sender, log))
@@ -64,20 +64,20 @@ function writerOf(sender: Sender, name: string): string {
 }
 
 /** See feeds.md 9.4 and 9.5. */
-function admitReceipt(sender: Sender, done: Done): Done | undefined {
-  const { receipt, isCarried } = done
+function admitAck(sender: Sender, done: Done): Done | undefined {
+  const { ack, isCarried } = done
   const asKeeper = (): Done | undefined => (sender.tries('keep') ? done : undefined)
-  if (isCarried || receipt.reader === '') return asKeeper()
-  const { node, folder } = splitReaderKey(receipt.reader)
-  if ([node, receipt.name].every((name) => sender.nameOf(name) === name)) return done
+  if (isCarried || ack.reader === '') return asKeeper()
+  const { node, folder } = splitReaderKey(ack.reader)
+  if ([node, ack.name].every((name) => sender.nameOf(name) === name)) return done
   if (!sender.hasDevice) {
-    // The reader does not know its prefixed name and skips the entries for it, so its receipt must not confirm them.
-    const name = cut(`${sender.nameOf(receipt.name)} (unverified)`, TEXT_BYTES_MAX)
+    // The reader does not know its prefixed name and skips the entries for it, so its acknowledgement must not confirm them.
+    const name = cut(`${sender.nameOf(ack.name)} (unverified)`, TEXT_BYTES_MAX)
     const reader = readerKeyOf(sender.nameOf(node), folder)
-    return { ...done, receipt: { ...receipt, reader, name } }
+    return { ...done, ack: { ...ack, reader, name } }
   }
   // With a line feed, the name could be the whole key of another reader.
   if (!sender.isVacant(node) || node.includes('\n')) return asKeeper()
-  // A renamed reader repeats all its receipts under its new name, and gives up the former one.
-  return receipt.isForgotten ? { ...done, receipt: { ...receipt, trails: [] } } : undefined
+  // A renamed reader repeats all its acknowledgements under its new name, and gives up the former one.
+  return ack.isForgotten ? { ...done, ack: { ...ack, branchPositions: [] } } : undefined
 }

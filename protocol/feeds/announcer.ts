@@ -1,32 +1,32 @@
-// Schedules HAVE (logs) and DONE (receipts) messages. Updates between writers and readers are sent at once. The rest shares one rate
-// limit, and a keeper does not relay ("carry") a receipt to the reader's audience: the peers that get it from the reader directly.
+// Schedules HAVE (logs) and DONE (acknowledgements) messages. Updates between writers and readers are sent at once. The rest shares one rate
+// limit, and a keeper does not relay ("carry") an acknowledgement to the reader's audience: the peers that get it from the reader directly.
 // Spec: feeds.md.
 
 import type { Uuid } from '../base/bytes.ts'
 import { NEVER } from '../base/time.ts'
 import {
+  type Ack,
   AUDIENCE_MAX,
   type Done,
   HAVE_LOGS_MAX,
   type Have,
   type HeldLog,
-  type Receipt,
 } from './feeds.ts'
 import { tipOf, weightOf } from './history.ts'
 
 /** Peers are served in turns. This is the pause after a turn, and each item sent adds ITEM_MS to it. */
 export const TURN_MS = 100
 const ITEM_MS = 0.25
-/** Limits the size of the receipts in one turn, so that they do not hold up log announcements. */
+/** Limits the size of the acknowledgements in one turn, so that they do not hold up log announcements. */
 const TURN_WEIGHT = 512
 
 /** What an announcer needs of its node. */
 export interface AnnouncerOptions {
   readonly logs: () => readonly HeldLog[]
-  /** The receipts of this node's reader. */
-  readonly own: () => Iterable<Receipt>
-  /** The receipts of other readers that this node relays. */
-  readonly carried: () => Iterable<Receipt>
+  /** The acknowledgements of this node's reader. */
+  readonly own: () => Iterable<Ack>
+  /** The acknowledgements of other readers that this node relays. */
+  readonly carried: () => Iterable<Ack>
   /** See `Puller.roleOf()`. */
   readonly roleOf: (peer: Uuid, origin: string) => 'writer' | 'holder' | undefined
   /** False while there is backpressure from the peer. */
@@ -39,10 +39,10 @@ interface Listener {
   told: Map<string, HeldLog> | undefined
   /** Whether it waits for its first HAVE. */
   isNew: boolean
-  sent: WeakSet<Receipt>
+  sent: WeakSet<Ack>
   /** The audience of this node as the peer knows it. */
   toldAudience: readonly Uuid[]
-  /** Whether a node of `toldAudience` has left. The peer needs the new audience, or it would not relay receipts to that node. */
+  /** Whether a node of `toldAudience` has left. The peer needs the new audience, or it would not relay acknowledgements to that node. */
   isMisled: boolean
 }
 
@@ -52,10 +52,10 @@ export class Announcer {
   readonly #listeners = new Map<Uuid, Listener>()
   /** Round-robin queue of the peers that may have updates pending. */
   readonly #line = new Set<Uuid>()
-  /** For each reader, the peers to which it says it sends its receipts directly. */
+  /** For each reader, the peers to which it says it sends its acknowledgements directly. */
   readonly #audiences = new Map<Uuid, ReadonlySet<Uuid>>()
-  /** Maps a receipt to its reader, if that peer sent it directly. */
-  readonly #readers = new WeakMap<Receipt, Uuid>()
+  /** Maps an acknowledgement to its reader, if that peer sent it directly. */
+  readonly #readers = new WeakMap<Ack, Uuid>()
   /** The cached audience of this node. A HELLO or an exit invalidates it. */
   #audience: readonly Uuid[] | undefined
   #turnAt = 0
@@ -68,22 +68,22 @@ export class Announcer {
   handleHello(peer: Uuid, isPuller: boolean): void {
     const known = this.#listeners.get(peer)
     const told = isPuller ? (known?.told ?? new Map<string, HeldLog>()) : undefined
-    const before = known ?? { sent: new WeakSet<Receipt>(), toldAudience: [], isMisled: false }
+    const before = known ?? { sent: new WeakSet<Ack>(), toldAudience: [], isMisled: false }
     this.#listeners.set(peer, { ...before, told, isNew: isPuller })
     this.#audience = undefined
     if (!isPuller) this.#endAudience(peer)
   }
 
-  /** The peer may have ignored receipts, and gets all of them again. */
-  repeatReceipts(peer: Uuid): void {
+  /** The peer may have ignored acknowledgements, and gets all of them again. */
+  repeatAcks(peer: Uuid): void {
     const listener = this.#listeners.get(peer)
     if (listener !== undefined) listener.sent = new WeakSet()
   }
 
-  /** Call this before the receipt is among those that this node carries. */
-  handleDone(peer: Uuid, { receipt, isCarried, audience }: Done): void {
-    this.#listeners.get(peer)?.sent.add(receipt)
-    if (!isCarried) this.#readers.set(receipt, peer)
+  /** Call this before the acknowledgement is among those that this node carries. */
+  handleDone(peer: Uuid, { ack, isCarried, audience }: Done): void {
+    this.#listeners.get(peer)?.sent.add(ack)
+    if (!isCarried) this.#readers.set(ack, peer)
     if (audience === undefined || this.#listeners.get(peer)?.told === undefined) return
     this.#endAudience(peer)
     this.#audiences.set(peer, new Set(audience))
@@ -121,14 +121,14 @@ export class Announcer {
     this.#have(peer, listener, this.#options.logs(), isNews)
   }
 
-  /** Sends own receipts to their writers. @param isLast true to send to the other holders too, ignoring rate limit and backpressure. */
-  tellReceipts(peers: Iterable<Uuid> = this.#listeners.keys(), isLast = false): void {
+  /** Sends own acknowledgements to their writers. @param isLast true to send to the other holders too, ignoring rate limit and backpressure. */
+  tellAcks(peers: Iterable<Uuid> = this.#listeners.keys(), isLast = false): void {
     for (const peer of peers) {
       const listener = this.#listeners.get(peer)
       if (listener === undefined || !(isLast || this.#options.isFree(peer))) continue
-      for (const receipt of this.#options.own()) {
-        const role = listener.sent.has(receipt) ? undefined : this.#role(peer, receipt)
-        if (role === 'writer' || (role && isLast)) this.#done(peer, listener, receipt, false)
+      for (const ack of this.#options.own()) {
+        const role = listener.sent.has(ack) ? undefined : this.#role(peer, ack)
+        if (role === 'writer' || (role && isLast)) this.#done(peer, listener, ack, false)
       }
       this.#line.add(peer)
     }
@@ -155,29 +155,29 @@ export class Announcer {
     const logs = this.#have(peer, listener, this.#options.logs(), isNews)
     let weight = 0
     for (const isCarried of [false, true]) {
-      for (const receipt of isCarried ? this.#options.carried() : this.#options.own()) {
+      for (const ack of isCarried ? this.#options.carried() : this.#options.own()) {
         const isKnown = isCarried
-          ? listener.sent.has(receipt) || this.#getsElsewhere(peer, receipt)
-          : listener.sent.has(receipt) && !listener.isMisled
-        if (isKnown || this.#role(peer, receipt) === undefined) continue
+          ? listener.sent.has(ack) || this.#getsElsewhere(peer, ack)
+          : listener.sent.has(ack) && !listener.isMisled
+        if (isKnown || this.#role(peer, ack) === undefined) continue
         if (weight >= TURN_WEIGHT) {
           this.#line.add(peer)
           return logs + weight
         }
-        this.#done(peer, listener, receipt, isCarried)
-        weight += 4 + weightOf(receipt.trails)
+        this.#done(peer, listener, ack, isCarried)
+        weight += 4 + weightOf(ack.branchPositions)
       }
     }
     return logs + weight
   }
 
-  /** Whether the reader of a receipt sends it to the peer itself (feeds.md 6.3). */
-  #getsElsewhere(peer: Uuid, receipt: Receipt): boolean {
-    const reader = this.#readers.get(receipt)
+  /** Whether the reader of an acknowledgement sends it to the peer itself (feeds.md 6.3). */
+  #getsElsewhere(peer: Uuid, ack: Ack): boolean {
+    const reader = this.#readers.get(ack)
     return reader !== undefined && this.#audiences.get(reader)?.has(peer) === true
   }
 
-  /** Drops a reader's audience and queues all peers, because some may have missed its receipts. */
+  /** Drops a reader's audience and queues all peers, because some may have missed its acknowledgements. */
   #endAudience(reader: Uuid): void {
     if (!this.#audiences.delete(reader)) return
     for (const peer of this.#listeners.keys()) this.#line.add(peer)
@@ -192,14 +192,14 @@ export class Announcer {
     return this.#audience
   }
 
-  #role(peer: Uuid, { origin }: Receipt): 'writer' | 'holder' | undefined {
+  #role(peer: Uuid, { origin }: Ack): 'writer' | 'holder' | undefined {
     return this.#options.roleOf(peer, origin)
   }
 
-  #done(peer: Uuid, listener: Listener, receipt: Receipt, isCarried: boolean): void {
-    listener.sent.add(receipt)
+  #done(peer: Uuid, listener: Listener, ack: Ack, isCarried: boolean): void {
+    listener.sent.add(ack)
     const audience = isCarried ? undefined : this.#audienceFor(listener)
-    this.#options.send(peer, { type: 'done', isCarried, receipt, audience })
+    this.#options.send(peer, { type: 'done', isCarried, ack, audience })
   }
 
   /** @returns how many items were sent. */

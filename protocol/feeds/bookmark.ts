@@ -2,7 +2,7 @@
 // across all names. An entry addressed to one node is finished only under that name.
 // Spec: feeds.md.
 
-import type { Trail } from './history.ts'
+import type { BranchPosition } from './history.ts'
 import { Position } from './position.ts'
 import type { SavedPart, SavedPosition } from './saved-state.ts'
 
@@ -67,9 +67,9 @@ export class Bookmark {
     return former.some(({ skipped }) => skipped?.has((latest as Part).name) ?? true)
   }
 
-  /** The trails of an origin under the former names. */
-  formerTrailsOf(origin: string): Trail[] {
-    return this.#parts.slice(1).flatMap(({ position }) => position.trailsOf(origin))
+  /** The branch positions of an origin under the former names. */
+  formerBranchPositionsOf(origin: string): BranchPosition[] {
+    return this.#parts.slice(1).flatMap(({ position }) => position.branchPositionsOf(origin))
   }
 
   /** Makes the numbers from `first` on unfinished: those of one origin, or of all. */
@@ -81,7 +81,7 @@ export class Bookmark {
 
 function partOf({ name, skipped, origins, transient }: SavedPart): Part {
   const copied = origins.map(
-    ([origin, trails]) => [origin, trails.map((it) => ({ ...it }))] as const,
+    ([origin, branchPositions]) => [origin, branchPositions.map((it) => ({ ...it }))] as const,
   )
   return { name, position: new Position(copied, transient), skipped: skipped && new Set(skipped) }
 }

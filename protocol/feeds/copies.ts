@@ -2,7 +2,7 @@
 // Spec: feeds.md.
 
 import { RecentMap } from '../base/recent-map.ts'
-import { finishedIn, type Trail, tipOf } from './history.ts'
+import { type BranchPosition, finishedIn, tipOf } from './history.ts'
 import type { StoredLog } from './losses.ts'
 import type { Mark } from './marks.ts'
 import { countOf, type Range, subtract } from './ranges.ts'
@@ -42,7 +42,7 @@ export class Copies {
     )
   }
 
-  trailsOf(origin: string): Trail[] {
+  branchPositionsOf(origin: string): BranchPosition[] {
     return [...this.#logs, ...this.#ended.values()]
       .filter((log) => log.origin === origin)
       .map(({ marks, since, damaged }) => {

@@ -1,25 +1,25 @@
-// Decides which receipts count, and which readers a holder waits for.
+// Decides which acknowledgements count, and which readers a holder waits for.
 // Spec: feeds.md.
 
-import type { Receipt } from './feeds.ts'
-import { finishedIn, type Trail } from './history.ts'
+import type { Ack } from './feeds.ts'
+import { type BranchPosition, finishedIn } from './history.ts'
 import type { Mark } from './marks.ts'
 import { intersect, type Range, subtract, unite } from './ranges.ts'
 import { readerKeyOf, splitReaderKey } from './reader-keys.ts'
 
-/** Placeholder folder id for an old receipt that is kept after its reader rewound. */
+/** Placeholder folder id for an old acknowledgement that is kept after its reader rewound. */
 const NO_FOLDER = '0'.repeat(16)
 
-/** The origin of a receipt by which a reader announces itself (feeds.md 7.11). */
+/** The origin of an acknowledgement by which a reader announces itself (feeds.md 7.11). */
 export const NO_ORIGIN = '0'.repeat(16)
 
-/** The persistent readers that are expected to return. This is a snapshot: it ignores later changes of the receipts. */
+/** The persistent readers that are expected to return. This is a snapshot: it ignores later changes of the acknowledgements. */
 export class ExpectedReaders {
-  /** For each reader, its trails by origin. */
-  readonly #readers = new Map<string, Map<string, readonly Trail[]>>()
+  /** For each reader, its branch positions by origin. */
+  readonly #readers = new Map<string, Map<string, readonly BranchPosition[]>>()
 
-  constructor(receipts: Iterable<Receipt>) {
-    const all = [...receipts].filter(({ isTransient }) => !isTransient)
+  constructor(acks: Iterable<Ack>) {
+    const all = [...acks].filter(({ isTransient }) => !isTransient)
     const begun = new Set(all.filter((it) => it.origin !== NO_ORIGIN).map(({ reader }) => reader))
     const counted = all.filter(({ origin, reader }) => origin !== NO_ORIGIN || !begun.has(reader))
     const expected = new Set(counted.filter((it) => !it.isForgotten).map(({ reader }) => reader))
@@ -28,9 +28,12 @@ export class ExpectedReaders {
       // A key without a folder is the same reader, as an older Lyre version sent or relayed it (feeds.md 7.6).
       if (folder !== NO_FOLDER) expected.delete(node)
     }
-    for (const { reader, origin, trails } of all) {
+    for (const { reader, origin, branchPositions } of all) {
       if (!expected.has(reader)) continue
-      this.#readers.set(reader, (this.#readers.get(reader) ?? new Map()).set(origin, trails))
+      this.#readers.set(
+        reader,
+        (this.#readers.get(reader) ?? new Map()).set(origin, branchPositions),
+      )
     }
   }
 
@@ -46,24 +49,24 @@ export class ExpectedReaders {
 }
 
 /**
- * What a holder stores when a receipt arrives (feeds.md 7.2, 7.7 and 7.8).
- * @param known the receipt that it has of this reader for this origin.
+ * What a holder stores when an acknowledgement arrives (feeds.md 7.2, 7.7 and 7.8).
+ * @param known the acknowledgement that it has of this reader for this origin.
  * @returns the arguments for `Receipts.put()`, in their order.
  */
 export function admit(
-  receipt: Receipt,
+  ack: Ack,
   isCarried: boolean,
-  known: Receipt | undefined,
-): [Receipt, isCarried: boolean][] {
-  if (known === undefined) return [[receipt, isCarried]]
-  const isBehind = exceeds(finishedOf(known), finishedOf(receipt))
-  if (receipt.isForgotten) return isBehind || known.isForgotten ? [] : [[receipt, false]]
-  if (isCarried) return [[receipt, isBehind || !exceeds(finishedOf(receipt), finishedOf(known))]]
-  if (!exceeds(handledOf(known), handledOf(receipt))) return [[receipt, false]]
+  known: Ack | undefined,
+): [Ack, isCarried: boolean][] {
+  if (known === undefined) return [[ack, isCarried]]
+  const isBehind = exceeds(finishedOf(known), finishedOf(ack))
+  if (ack.isForgotten) return isBehind || known.isForgotten ? [] : [[ack, false]]
+  if (isCarried) return [[ack, isBehind || !exceeds(finishedOf(ack), finishedOf(known))]]
+  if (!exceeds(handledOf(known), handledOf(ack))) return [[ack, false]]
   const reader = readerKeyOf(splitReaderKey(known.reader).node, NO_FOLDER)
   return [
     [{ ...known, reader, isForgotten: true }, true],
-    [receipt, false],
+    [ack, false],
   ]
 }
 
@@ -71,10 +74,10 @@ function exceeds(one: readonly Range[], other: readonly Range[]): boolean {
   return subtract(one, other).length > 0
 }
 
-function finishedOf({ trails }: Receipt): Range[] {
-  return unite(trails.flatMap(({ ranges }) => ranges))
+function finishedOf({ branchPositions }: Ack): Range[] {
+  return unite(branchPositions.flatMap(({ ranges }) => ranges))
 }
 
-function handledOf({ trails }: Receipt): Range[] {
-  return unite(trails.flatMap(({ ranges, passed }) => subtract(ranges, passed)))
+function handledOf({ branchPositions }: Ack): Range[] {
+  return unite(branchPositions.flatMap(({ ranges, passed }) => subtract(ranges, passed)))
 }

@@ -7,21 +7,21 @@ import { type Batch, ENTRY_BYTES_MAX, type Entry, markOf } from './batch.ts'
 import {
   GRAMMAR,
   NUMBER_MAX,
+  readBranchPositions,
   readList,
   readMarks,
   readName,
   readNumber,
   readRanges,
   readText,
-  readTrails,
+  writeBranchPositions,
   writeList,
   writeMarks,
   writeName,
   writeNumber,
   writeRanges,
-  writeTrails,
 } from './fields.ts'
-import type { Trail } from './history.ts'
+import type { BranchPosition } from './history.ts'
 import type { Mark } from './marks.ts'
 import type { Range } from './ranges.ts'
 import { readerKeyOf, splitReaderKey } from './reader-keys.ts'
@@ -54,15 +54,15 @@ export interface HeldLog {
 }
 
 /** An acknowledgement: which entries of one origin a reader has finished. */
-export interface Receipt {
+export interface Ack {
   /** Stays the same when the reader restarts. See readerKeyOf(). */
   readonly reader: string
   readonly name: string
   readonly origin: string
-  readonly trails: readonly Trail[]
+  readonly branchPositions: readonly BranchPosition[]
   /** Whether the position of the reader is in memory, and ends when it closes the feed. */
   readonly isTransient?: boolean
-  /** Whether the reader is not expected to return. Without trails, it asks to forget the reader that has `name` as its name or id. */
+  /** Whether the reader is not expected to return. Without branch positions, it asks to forget the reader that has `name` as its name or id. */
   readonly isForgotten?: boolean
 }
 
@@ -107,12 +107,12 @@ export interface Answer {
   readonly batches: readonly Batch[]
 }
 
-/** A receipt, from its reader or from a keeper. */
+/** An acknowledgement, from its reader or from a keeper. */
 export interface Done {
   readonly type: 'done'
   readonly isCarried: boolean
-  readonly receipt: Receipt
-  /** The peers to which the reader sends its receipts directly. Valid until it sends another list (feeds.md 6.3). */
+  readonly ack: Ack
+  /** The peers to which the reader sends its acknowledgements directly. Valid until it sends another list (feeds.md 6.3). */
   readonly audience?: readonly Uuid[] | undefined
 }
 
@@ -151,8 +151,8 @@ export function encodeFeedMessage(message: FeedMessage): Uint8Array {
       writeWriters(writer, message.batches)
       break
     case 'done':
-      writeReceipt(writer.u8(Number(message.isCarried)), message.receipt)
-      writeReceiptTails(writer, [message.receipt])
+      writeAck(writer.u8(Number(message.isCarried)), message.ack)
+      writeAckTails(writer, [message.ack])
       if (message.audience)
         writeList(writer, message.audience, (_, it) => writer.bytes(uuidToBytes(it)))
   }
@@ -191,8 +191,8 @@ export function decodeFeedMessage(bytes: Uint8Array): FeedMessage | undefined {
     }
     case 'done': {
       const isCarried = reader.u8() > 0
-      const [receipt] = readReceiptTails(reader, [readReceipt(reader)]) as [Receipt]
-      const done = { type, isCarried, receipt }
+      const [ack] = readAckTails(reader, [readAck(reader)]) as [Ack]
+      const done = { type, isCarried, ack }
       const readUuid = () => bytesToUuid(reader.bytes(16))
       const audience = reader.left > 0 ? readList(reader, AUDIENCE_MAX, readUuid) : []
       return audience.length > 0 ? { ...done, audience } : done
@@ -236,34 +236,34 @@ export function readLog(reader: Reader): HeldLog {
   return { id, origin, writer, isOwn, marks, ranges, deleted, lost }
 }
 
-/** Writes a receipt as DONE has it. */
-export function writeReceipt(writer: Writer, { reader, name, origin, trails }: Receipt): void {
+/** Writes an acknowledgement as DONE has it. */
+export function writeAck(writer: Writer, { reader, name, origin, branchPositions }: Ack): void {
   writeName(writer.text1(splitReaderKey(reader).node).text1(name), origin)
-  writeTrails(writer, trails)
+  writeBranchPositions(writer, branchPositions)
 }
 
-/** Reads a receipt as DONE has it. */
-export function readReceipt(source: Reader): Receipt {
+/** Reads an acknowledgement as DONE has it. */
+export function readAck(source: Reader): Ack {
   const [reader, name] = [readText(source), readText(source)]
-  return { reader, name, origin: readName(source), trails: readTrails(source) }
+  return { reader, name, origin: readName(source), branchPositions: readBranchPositions(source) }
 }
 
-/** Writes the flags of receipts, and then their folders. They stand last, where earlier versions ignore them. */
-export function writeReceiptTails(writer: Writer, receipts: readonly Receipt[]): void {
-  const folders = receipts.map(({ reader }) => splitReaderKey(reader).folder)
-  for (const [index, { isTransient, isForgotten }] of receipts.entries()) {
+/** Writes the flags of acknowledgements, and then their folders. They stand last, where earlier versions ignore them. */
+export function writeAckTails(writer: Writer, acks: readonly Ack[]): void {
+  const folders = acks.map(({ reader }) => splitReaderKey(reader).folder)
+  for (const [index, { isTransient, isForgotten }] of acks.entries()) {
     const kind = (isTransient ? IS_TRANSIENT : 0) | (isForgotten ? IS_FORGOTTEN : 0)
     writer.u8(kind | (folders[index] === undefined ? 0 : HAS_FOLDER))
   }
   for (const folder of folders) if (folder !== undefined) writeName(writer, folder)
 }
 
-/** Adds their flags and folders to receipts. Earlier versions write none. */
-export function readReceiptTails(source: Reader, receipts: readonly Receipt[]): Receipt[] {
-  const flagged = receipts.map((receipt) => ({ receipt, flags: source.left > 0 ? source.u8() : 0 }))
-  return flagged.map(({ receipt, flags }) => ({
-    ...receipt,
-    reader: readerKeyOf(receipt.reader, flags & HAS_FOLDER ? readName(source) : undefined),
+/** Adds their flags and folders to acknowledgements. Earlier versions write none. */
+export function readAckTails(source: Reader, acks: readonly Ack[]): Ack[] {
+  const flagged = acks.map((ack) => ({ ack, flags: source.left > 0 ? source.u8() : 0 }))
+  return flagged.map(({ ack, flags }) => ({
+    ...ack,
+    reader: readerKeyOf(ack.reader, flags & HAS_FOLDER ? readName(source) : undefined),
     ...(flags & IS_TRANSIENT ? { isTransient: true } : undefined),
     ...(flags & IS_FORGOTTEN ? { isForgotten: true } : undefined),
   }))

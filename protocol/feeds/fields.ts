@@ -1,9 +1,9 @@
-// The fields that messages and saved state share: numbers, names, ranges, marks and trails.
+// The fields that messages and saved state share: numbers, names, ranges, marks and branch positions.
 // Spec: feeds.md.
 
 import type { Reader, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
-import type { Trail } from './history.ts'
+import type { BranchPosition } from './history.ts'
 import { bytesToName, MARKS_MAX, type Mark, NAME_BYTES, nameToBytes } from './marks.ts'
 import { type Range, unite } from './ranges.ts'
 
@@ -11,8 +11,8 @@ import { type Range, unite } from './ranges.ts'
 export const GRAMMAR = 'feeds.md 2.1'
 /** The most ranges in a set. */
 export const RANGES_MAX = 256
-/** The most trails of one origin. */
-export const TRAILS_MAX = 256
+/** The most branch positions of one origin. */
+export const BRANCH_POSITIONS_MAX = 256
 /** Well below 2^53, so that sums of a few numbers are still safe integers. */
 export const NUMBER_MAX = 2 ** 50
 
@@ -125,18 +125,21 @@ export function readMarks(reader: Reader, countMin = 1): Mark[] {
   return marks
 }
 
-/** Writes the trails of one origin. */
-export function writeTrails(writer: Writer, trails: readonly Trail[]): void {
-  writeList(writer, trails, (_, { marks, ranges, passed }) => {
+/** Writes the branch positions of one origin. */
+export function writeBranchPositions(
+  writer: Writer,
+  branchPositions: readonly BranchPosition[],
+): void {
+  writeList(writer, branchPositions, (_, { marks, ranges, passed }) => {
     writeMarks(writer, marks)
     writeRanges(writer, ranges)
     writeRanges(writer, passed)
   })
 }
 
-/** Reads the trails of one origin. */
-export function readTrails(reader: Reader): Trail[] {
-  return readList(reader, TRAILS_MAX, () => ({
+/** Reads the branch positions of one origin. */
+export function readBranchPositions(reader: Reader): BranchPosition[] {
+  return readList(reader, BRANCH_POSITIONS_MAX, () => ({
     marks: readMarks(reader),
     ranges: readRanges(reader),
     passed: readRanges(reader),

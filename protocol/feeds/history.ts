@@ -6,7 +6,7 @@ import type { Mark } from './marks.ts'
 import { intersect, type Range, subtract, unite } from './ranges.ts'
 
 /** A read position: the entry numbers that a node has finished in one history. */
-export interface Trail {
+export interface BranchPosition {
   /** Ascending, and never empty. */
   readonly marks: readonly Mark[]
   readonly ranges: readonly Range[]
@@ -47,26 +47,39 @@ export function undisputedUpTo(one: readonly Mark[], other: readonly Mark[]): nu
   return Number.POSITIVE_INFINITY
 }
 
-/** The numbers of a history that the trails have finished for certain (feeds.md 4.1). */
-export function finishedIn(trails: readonly Trail[], marks: readonly Mark[]): Range[] {
+/** The numbers of a history that the branch positions have finished for certain (feeds.md 4.1). */
+export function finishedIn(
+  branchPositions: readonly BranchPosition[],
+  marks: readonly Mark[],
+): Range[] {
   return unite(
-    trails.flatMap((trail) => intersect(trail.ranges, upTo(sharedUpTo(trail.marks, marks)))),
+    branchPositions.flatMap((branchPosition) =>
+      intersect(branchPosition.ranges, upTo(sharedUpTo(branchPosition.marks, marks))),
+    ),
   )
 }
 
 /** The subset of finishedIn() that certainly reached a handler. */
-export function handledIn(trails: readonly Trail[], marks: readonly Mark[]): Range[] {
-  const handled = trails.map((trail) => ({
-    ...trail,
-    ranges: subtract(trail.ranges, trail.passed),
+export function handledIn(
+  branchPositions: readonly BranchPosition[],
+  marks: readonly Mark[],
+): Range[] {
+  const handled = branchPositions.map((branchPosition) => ({
+    ...branchPosition,
+    ranges: subtract(branchPosition.ranges, branchPosition.passed),
   }))
   return finishedIn(handled, marks)
 }
 
 /** Like finishedIn(), but optimistic: it assumes that the histories agree wherever their marks were thinned out. */
-export function presumedIn(trails: readonly Trail[], marks: readonly Mark[]): Range[] {
+export function presumedIn(
+  branchPositions: readonly BranchPosition[],
+  marks: readonly Mark[],
+): Range[] {
   return unite(
-    trails.flatMap((trail) => intersect(trail.ranges, upTo(undisputedUpTo(trail.marks, marks)))),
+    branchPositions.flatMap((branchPosition) =>
+      intersect(branchPosition.ranges, upTo(undisputedUpTo(branchPosition.marks, marks))),
+    ),
   )
 }
 
@@ -85,9 +98,9 @@ export function withMarks(marks: readonly Mark[], more: Iterable<Mark>): readonl
   return all
 }
 
-/** The size of trails in items, the unit of the memory limits. */
-export function weightOf(trails: readonly Trail[]): number {
-  return trails.reduce(
+/** The size of branch positions in items, the unit of the memory limits. */
+export function weightOf(branchPositions: readonly BranchPosition[]): number {
+  return branchPositions.reduce(
     (sum, { marks, ranges, passed }) => sum + 4 + marks.length + ranges.length + passed.length,
     0,
   )

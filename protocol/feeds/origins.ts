@@ -1,4 +1,4 @@
-// Origins that belong to a device. Positions, copies and receipts are kept by origin, so no other device may write under one.
+// Origins that belong to a device. Positions, copies and acknowledgements are kept by origin, so no other device may write under one.
 // Spec: feeds.md.
 
 import { concatenate, fromHex, toHex, utf8 } from '../base/bytes.ts'

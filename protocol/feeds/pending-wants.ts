@@ -3,7 +3,7 @@
 
 import type { Uuid } from '../base/bytes.ts'
 import { RecentMap } from '../base/recent-map.ts'
-import type { HeldLog, Receipt, Want } from './feeds.ts'
+import type { Ack, HeldLog, Want } from './feeds.ts'
 import { RANGES_MAX } from './fields.ts'
 import { finishedIn, handledIn, upTo } from './history.ts'
 import { coarsen, type Range, rangeAt, subtract, unite } from './ranges.ts'
@@ -103,34 +103,34 @@ export class FetchProgress {
   /**
    * The number up to which a log is fetched: by keepers and the reader `to`, or without `to` any reader (feeds.md 7.10).
    * @param needed the numbers that one of them must have. The others may also be passed or deleted.
-   * @param receipts those of these readers.
+   * @param acks those of these readers.
    */
   reachedIn(
     { id, marks }: Pick<HeldLog, 'id' | 'marks'>,
     to: string | undefined,
     needed: readonly Range[],
-    receipts: readonly Receipt[],
+    acks: readonly Ack[],
   ): number {
     const shares: Share[] = [...this.#kept.values()].filter(({ log }) => log === id)
     const read = this.#read.get(to === undefined ? id : `${id} ${to}`)
     if (read !== undefined) shares.push(read)
-    for (const { trails } of receipts) {
-      const held = handledIn(trails, marks)
+    for (const { branchPositions } of acks) {
+      const held = handledIn(branchPositions, marks)
       if (held.length === 0) continue
-      shares.push({ reached: (finishedIn(trails, marks).at(-1) as Range).last, held })
+      shares.push({ reached: (finishedIn(branchPositions, marks).at(-1) as Range).last, held })
     }
     const reached = Math.max(0, ...shares.map((share) => share.reached))
     const [missing] = subtract(needed, unite(shares.flatMap(({ held }) => held)))
     return missing === undefined ? reached : Math.min(reached, missing.first - 1)
   }
 
-  /** Those of some numbers that no puller has ever had (feeds.md 7.12). @param receipts those of other nodes. */
+  /** Those of some numbers that no puller has ever had (feeds.md 7.12). @param acks those of other nodes. */
   untakenIn(
     { id, marks }: Pick<HeldLog, 'id' | 'marks'>,
     numbers: readonly Range[],
-    receipts: readonly Receipt[],
+    acks: readonly Ack[],
   ): Range[] {
-    const handled = receipts.flatMap(({ trails }) => handledIn(trails, marks))
+    const handled = acks.flatMap(({ branchPositions }) => handledIn(branchPositions, marks))
     return subtract(numbers, unite([...(this.#taken.get(id) ?? []), ...handled]))
   }
 

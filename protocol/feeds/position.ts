@@ -1,13 +1,13 @@
-// The read position of a reader. It has one trail for each branch of a history, so it grows with restores and power cuts, not with
+// The read position of a reader. It has one branch position for each branch of a history, so it grows with restores and power cuts, not with
 // restarts. "Passed" entries are finished, but never reached the handler.
 // Spec: feeds.md.
 
-import { RANGES_MAX, TRAILS_MAX } from './fields.ts'
+import { BRANCH_POSITIONS_MAX, RANGES_MAX } from './fields.ts'
 import {
+  type BranchPosition,
   finishedIn,
   handledIn,
   sharedUpTo,
-  type Trail,
   tipOf,
   upTo,
   weightOf,
@@ -16,19 +16,19 @@ import {
 import { type Mark, thin } from './marks.ts'
 import { coarsen, intersect, type Range, rangeAt, subtract, unite } from './ranges.ts'
 
-/** The most items of all trails together. */
+/** The most items of all branch positions together. */
 export const POSITION_WEIGHT_MAX = 32_768
-/** So many trails of an origin keep all their marks. The others are mostly dead branches, and keep their newest few. */
-const WHOLE_TRAILS = 4
+/** So many branch positions of an origin keep all their marks. The others are mostly dead branches, and keep their newest few. */
+const WHOLE_BRANCH_POSITIONS = 4
 const SHORT_MARKS = 8
 /** Only this many newest marks count as safe from thinning. */
 const SAFE_MARKS = 16
 /** From this many passed ranges on, the lowest may be merged from several, and so include handled entries (feeds.md 4.7). */
 const PASSED_MAX = 64
-/** How many passed ranges move to a trail of their own at a time, and how many such trails an origin keeps. */
+/** How many passed ranges move to a branch position of their own at a time, and how many such branch positions an origin keeps. */
 const [SLICE, SLICES_MAX] = [PASSED_MAX - 1, 16]
 
-type OpenTrail = { -readonly [Field in keyof Trail]: Trail[Field] }
+type OpenBranchPosition = { -readonly [Field in keyof BranchPosition]: BranchPosition[Field] }
 
 /** Marks numbers as finished. @param isPassed whether they were skipped without the handler. */
 export type Finish = (range: Range, isPassed: boolean) => void
@@ -43,11 +43,11 @@ export interface PositionWatcher {
   readonly onDrop: (origin: string) => void
 }
 
-/** The trails of a reader. Forgetting one can repeat entries, and never loses one. */
+/** The branch positions of a reader. Forgetting one can repeat entries, and never loses one. */
 export class Position {
   watcher: PositionWatcher | undefined
-  /** Origins and their trails are in LRU order. */
-  readonly #trails = new Map<string, OpenTrail[]>()
+  /** Origins and their branch positions are in LRU order. */
+  readonly #branchPositions = new Map<string, OpenBranchPosition[]>()
   readonly #weights = new Map<string, number>()
   /** Caches authorOf(), which is expensive, because each eviction needs the authors of all origins. */
   readonly #authors = new Map<string, string>()
@@ -56,11 +56,11 @@ export class Position {
   #weight = 0
 
   constructor(
-    saved: Iterable<readonly [string, readonly Trail[]]> = [],
+    saved: Iterable<readonly [string, readonly BranchPosition[]]> = [],
     transient: Iterable<string> = [],
   ) {
     this.#transient = new Set(transient)
-    for (const [origin, trails] of saved) this.#put(origin, [...trails])
+    for (const [origin, branchPositions] of saved) this.#put(origin, [...branchPositions])
   }
 
   /** The origins whose writers have no disk, oldest first. */
@@ -74,14 +74,17 @@ export class Position {
     this.#transient.add(origin)
   }
 
-  /** The trails of an origin as they are now. */
-  trailsOf(origin: string): Trail[] {
-    return this.#trails.get(origin)?.map((trail) => ({ ...trail })) ?? []
+  /** The branch positions of an origin as they are now. */
+  branchPositionsOf(origin: string): BranchPosition[] {
+    return this.#branchPositions.get(origin)?.map((branchPosition) => ({ ...branchPosition })) ?? []
   }
 
-  /** All origins with their trails. */
-  all(): [string, Trail[]][] {
-    return [...this.#trails.keys()].map((origin) => [origin, this.trailsOf(origin)])
+  /** All origins with their branch positions. */
+  all(): [string, BranchPosition[]][] {
+    return [...this.#branchPositions.keys()].map((origin) => [
+      origin,
+      this.branchPositionsOf(origin),
+    ])
   }
 
   /** Whether takeChanged() would return something. */
@@ -101,33 +104,42 @@ export class Position {
    * @param marks what is known of the history, also beyond `mark`.
    */
   open(origin: string, marks: readonly Mark[], mark: Mark): Finish {
-    const trails = this.#trails.get(origin) ?? []
-    const fitting = trails.filter((trail) => {
-      return sharedUpTo(trail.marks, marks) >= Math.min(mark.last, tipOf(trail.marks))
+    const branchPositions = this.#branchPositions.get(origin) ?? []
+    const fitting = branchPositions.filter((branchPosition) => {
+      return (
+        sharedUpTo(branchPosition.marks, marks) >= Math.min(mark.last, tipOf(branchPosition.marks))
+      )
     })
-    const trail = fitting.sort((one, other) => tipOf(one.marks) - tipOf(other.marks)).at(-1) ?? {
+    const branchPosition = fitting
+      .sort((one, other) => tipOf(one.marks) - tipOf(other.marks))
+      .at(-1) ?? {
       marks: thin([...marks.filter(({ last }) => last < mark.first), mark]),
       ranges: [],
       passed: [],
     }
-    if (tipOf(trail.marks) < mark.last) trail.marks = thin(withMarks(trail.marks, [mark]))
-    const others = trails.filter((other) => other !== trail)
-    if (others.length > 0) inherit(trail, others, marks, mark.last)
-    this.#put(origin, [...others, trail])
+    if (tipOf(branchPosition.marks) < mark.last)
+      branchPosition.marks = thin(withMarks(branchPosition.marks, [mark]))
+    const others = branchPositions.filter((other) => other !== branchPosition)
+    if (others.length > 0) inherit(branchPosition, others, marks, mark.last)
+    this.#put(origin, [...others, branchPosition])
     return (range, isPassed) => {
-      if (isPassed) trail.passed = unite([...trail.passed, ...subtract([range], trail.ranges)])
-      trail.ranges = unite([...trail.ranges, range]).slice(-RANGES_MAX)
-      if (trail.passed.length >= PASSED_MAX + SLICE) this.#slice(origin, trail)
+      if (isPassed)
+        branchPosition.passed = unite([
+          ...branchPosition.passed,
+          ...subtract([range], branchPosition.ranges),
+        ])
+      branchPosition.ranges = unite([...branchPosition.ranges, range]).slice(-RANGES_MAX)
+      if (branchPosition.passed.length >= PASSED_MAX + SLICE) this.#slice(origin, branchPosition)
       this.#changed.add(origin)
     }
   }
 
   /** Makes the numbers from `first` on unfinished: those of one origin, or of all. */
   rewind(first: number, origin?: string): void {
-    for (const [each, trails] of this.all()) {
+    for (const [each, branchPositions] of this.all()) {
       if (each !== (origin ?? each)) continue
       const cut = (ranges: readonly Range[]) => intersect(ranges, upTo(first - 1))
-      const rewound = trails.map((it) => ({
+      const rewound = branchPositions.map((it) => ({
         ...it,
         ranges: cut(it.ranges),
         passed: cut(it.passed),
@@ -142,33 +154,44 @@ export class Position {
    * @returns whether the position knows the tip for good.
    */
   anchor(origin: string, tip: Mark, finished: readonly Range[]): boolean {
-    const trails = this.#trails.get(origin) ?? []
-    const knows = ({ marks }: Trail) => sharedUpTo(marks.slice(-SAFE_MARKS), [tip]) === tip.last
-    if (trails.some(knows)) return false
+    const branchPositions = this.#branchPositions.get(origin) ?? []
+    const knows = ({ marks }: BranchPosition) =>
+      sharedUpTo(marks.slice(-SAFE_MARKS), [tip]) === tip.last
+    if (branchPositions.some(knows)) return false
     const ranges = intersect(finished, upTo(tip.last))
-    this.#put(origin, [{ marks: [tip], ranges, passed: upTo(tip.last) }, ...trails])
+    this.#put(origin, [{ marks: [tip], ranges, passed: upTo(tip.last) }, ...branchPositions])
     return true
   }
 
-  /** Merges the oldest passed ranges of a trail. An extra trail records which entries between them were handled. */
-  #slice(origin: string, trail: OpenTrail): void {
-    const passed = trail.passed.slice(1, 1 + SLICE)
-    const span = { first: (trail.passed[0] as Range).last + 1, last: (passed.at(-1) as Range).last }
-    const slice = { marks: trail.marks, ranges: intersect(trail.ranges, [span]), passed }
-    trail.passed = coarsen(trail.passed, PASSED_MAX)
-    const others = (this.#trails.get(origin) ?? []).filter((other) => other !== trail)
+  /** Merges the oldest passed ranges of a branch position. An extra branch position records which entries between them were handled. */
+  #slice(origin: string, branchPosition: OpenBranchPosition): void {
+    const passed = branchPosition.passed.slice(1, 1 + SLICE)
+    const span = {
+      first: (branchPosition.passed[0] as Range).last + 1,
+      last: (passed.at(-1) as Range).last,
+    }
+    const slice = {
+      marks: branchPosition.marks,
+      ranges: intersect(branchPosition.ranges, [span]),
+      passed,
+    }
+    branchPosition.passed = coarsen(branchPosition.passed, PASSED_MAX)
+    const others = (this.#branchPositions.get(origin) ?? []).filter(
+      (other) => other !== branchPosition,
+    )
     const oldest = others.filter((it) => it.passed.length === SLICE).slice(0, 1 - SLICES_MAX)
-    this.#put(origin, [...others.filter((other) => !oldest.includes(other)), slice, trail])
+    this.#put(origin, [...others.filter((other) => !oldest.includes(other)), slice, branchPosition])
   }
 
-  #put(origin: string, all: OpenTrail[]): void {
-    const trails = all.slice(-TRAILS_MAX)
-    for (const old of trails.slice(0, -WHOLE_TRAILS)) old.marks = old.marks.slice(-SHORT_MARKS)
-    while (weightOf(trails) > POSITION_WEIGHT_MAX / 4) trails.shift()
+  #put(origin: string, all: OpenBranchPosition[]): void {
+    const branchPositions = all.slice(-BRANCH_POSITIONS_MAX)
+    for (const old of branchPositions.slice(0, -WHOLE_BRANCH_POSITIONS))
+      old.marks = old.marks.slice(-SHORT_MARKS)
+    while (weightOf(branchPositions) > POSITION_WEIGHT_MAX / 4) branchPositions.shift()
     this.#forget(origin)
-    this.#trails.set(origin, trails)
-    this.#weights.set(origin, weightOf(trails))
-    this.#weight += weightOf(trails)
+    this.#branchPositions.set(origin, branchPositions)
+    this.#weights.set(origin, weightOf(branchPositions))
+    this.#weight += weightOf(branchPositions)
     while (this.#weight > POSITION_WEIGHT_MAX) this.#makeRoom(origin)
   }
 
@@ -188,7 +211,7 @@ export class Position {
 
   /** The candidates for eviction, oldest first. */
   #payers(spared: string): string[] {
-    const origins = [...this.#trails.keys()].filter((origin) => origin !== spared)
+    const origins = [...this.#branchPositions.keys()].filter((origin) => origin !== spared)
     const authorOf = this.watcher?.authorOf
     if (authorOf === undefined) return origins
     const shares = new Map<string, number>()
@@ -205,26 +228,29 @@ export class Position {
     this.#authors.delete(origin)
     this.#weight -= this.#weights.get(origin) ?? 0
     this.#weights.delete(origin)
-    this.#trails.delete(origin)
+    this.#branchPositions.delete(origin)
     this.#changed.add(origin)
   }
 }
 
-/** Whether a trail says for certain that its handler has not got a number (feeds.md 4.7). */
-export function isSurelyPassed({ passed }: Trail, number: number): boolean {
+/** Whether a branch position says for certain that its handler has not got a number (feeds.md 4.7). */
+export function isSurelyPassed({ passed }: BranchPosition, number: number): boolean {
   return rangeAt(passed.length < PASSED_MAX ? passed : passed.slice(1), number) !== undefined
 }
 
-/** Copies into a trail what other trails have finished of its history up to `last`, so that it does not depend on them. */
+/** Copies into a branch position what other branch positions have finished of its history up to `last`, so that it does not depend on them. */
 function inherit(
-  trail: OpenTrail,
-  others: readonly Trail[],
+  branchPosition: OpenBranchPosition,
+  others: readonly BranchPosition[],
   marks: readonly Mark[],
   last: number,
 ): void {
-  const inherited = subtract(intersect(finishedIn(others, marks), upTo(last)), trail.ranges)
+  const inherited = subtract(
+    intersect(finishedIn(others, marks), upTo(last)),
+    branchPosition.ranges,
+  )
   if (inherited.length === 0) return
-  trail.ranges = unite([...trail.ranges, ...inherited]).slice(-RANGES_MAX)
-  const passed = unite([...trail.passed, ...subtract(inherited, handledIn(others, marks))])
-  trail.passed = coarsen(passed, PASSED_MAX)
+  branchPosition.ranges = unite([...branchPosition.ranges, ...inherited]).slice(-RANGES_MAX)
+  const passed = unite([...branchPosition.passed, ...subtract(inherited, handledIn(others, marks))])
+  branchPosition.passed = coarsen(passed, PASSED_MAX)
 }

@@ -8,7 +8,7 @@ import { type Batch, isOlder, markOf } from './batch.ts'
 import { Deliveries, type Delivery } from './deliveries.ts'
 import { type Answer, CREDIT_BYTES, type Have, type HeldLog, type Want } from './feeds.ts'
 import { gapOf, missingOf } from './gaps.ts'
-import { type Trail, tipOf } from './history.ts'
+import { type BranchPosition, tipOf } from './history.ts'
 import type { Mark } from './marks.ts'
 import { type Range, rangeAt } from './ranges.ts'
 import type { RemoteLog, Step } from './remote-log.ts'
@@ -34,7 +34,7 @@ export interface PullerOptions {
   readonly uuid: Uuid
   /** A keeper takes entries in any order, and has no gaps. */
   readonly isKeeper: boolean
-  readonly trailsOf: (origin: string) => readonly Trail[]
+  readonly branchPositionsOf: (origin: string) => readonly BranchPosition[]
   /** See `Want.held`. */
   readonly heldOf?: (remote: RemoteLog) => readonly Range[]
   /** See `Position.anchor()`. */
@@ -51,7 +51,7 @@ export interface PullerOptions {
 export interface Sought {
   readonly epoch: string
   readonly number: number
-  /** Called once, with a log that has it. It may change the trails. */
+  /** Called once, with a log that has it. It may change the branch positions. */
   readonly found: (remote: RemoteLog, mark: Mark) => void
 }
 
@@ -157,7 +157,7 @@ export class Puller {
   /** What to work on next. Skip its numbers in `remote.finished`, and then call finish(). */
   take(): Arrival | undefined {
     const delivery = this.#deliveries.first as Arrival | undefined
-    delivery?.remote.compare(this.#options.trailsOf(delivery.remote.log.origin))
+    delivery?.remote.compare(this.#options.branchPositionsOf(delivery.remote.log.origin))
     return delivery
   }
 
@@ -212,7 +212,7 @@ export class Puller {
       if (this.#warnAt.has(origin)) continue
       const present = this.#sources.of(origin).map(({ remote }) => remote)
       for (const remote of present.concat(this.#left.get(origin) ?? [])) {
-        remote.compare(this.#options.trailsOf(origin))
+        remote.compare(this.#options.branchPositionsOf(origin))
         const count = missingOf(remote, [])
         if (count === 0) continue
         this.#effects.push({ type: 'missing', writer: remote.log.writer, count })
@@ -284,10 +284,10 @@ export class Puller {
 
   #plan(origin: string, now: number): void {
     const sources = this.#sources.of(origin)
-    const trails = this.#options.trailsOf(origin)
+    const branchPositions = this.#options.branchPositionsOf(origin)
     const waiting = this.#deliveries.of(origin)
     let best: { source: Source; step: Step } | undefined
-    for (const { remote } of sources) remote.compare(trails)
+    for (const { remote } of sources) remote.compare(branchPositions)
     if (!this.#options.isKeeper) this.#watchMissing(origin, sources, now)
     for (const source of sources) {
       const { remote, question } = source
@@ -295,7 +295,7 @@ export class Puller {
       if (question !== undefined && question.kind !== 'follow') continue
       if (now < source.retryAt || waiting.some((delivery) => delivery.remote === remote)) continue
       const isPassing = this.#isPassing(origin) && remote.open.length > 0
-      const step = remote.next(trails, this.#isOrdered(origin, now) && !isPassing, now)
+      const step = remote.next(branchPositions, this.#isOrdered(origin, now) && !isPassing, now)
       if (step?.kind === 'fetch') {
         const lead = best ? best.step.from - step.from : 1
         if ((lead || this.#rank(source) - this.#rank(best?.source as Source)) > 0) {

@@ -7,7 +7,7 @@ const KEY = /^(.*)\n([\da-f]{16})$/s
 /**
  * The key of a reader.
  * @param node the name of its node, or its stable id if it has no name of its own.
- * @param stableId that of its folder. Transient readers, and the receipts of earlier versions, have none.
+ * @param stableId that of its folder. Transient readers, and the acknowledgements of earlier versions, have none.
  */
 export function readerKeyOf(node: string, stableId: string | undefined): string {
   const [folder] = FOLDER.exec(stableId?.toLowerCase() ?? '') ?? []

@@ -4,7 +4,7 @@
 import { RecentMap } from '../base/recent-map.ts'
 import type { HeldLog } from './feeds.ts'
 import { RANGES_MAX } from './fields.ts'
-import { finishedIn, presumedIn, type Trail, tipOf, upTo, withMarks } from './history.ts'
+import { type BranchPosition, finishedIn, presumedIn, tipOf, upTo, withMarks } from './history.ts'
 import type { Mark } from './marks.ts'
 import { coarsen, intersect, type Range, rangeAt, subtract, unite } from './ranges.ts'
 
@@ -28,7 +28,7 @@ export interface Grace {
   readonly lost: readonly Range[]
 }
 
-/** One log of a holder, compared with the trails of a puller. */
+/** One log of a holder, compared with the branch positions of a puller. */
 export class RemoteLog {
   #log: HeldLog
   #marks: readonly Mark[]
@@ -118,10 +118,10 @@ export class RemoteLog {
     this.#describe({ ...this.#log, marks, ranges })
   }
 
-  /** Adds what the trails have finished. */
-  compare(trails: readonly Trail[]): void {
-    this.finish(finishedIn(trails, this.#marks))
-    this.#presumed = unite([...this.#finished, ...presumedIn(trails, this.#marks)])
+  /** Adds what the branch positions have finished. */
+  compare(branchPositions: readonly BranchPosition[]): void {
+    this.finish(finishedIn(branchPositions, this.#marks))
+    this.#presumed = unite([...this.#finished, ...presumedIn(branchPositions, this.#marks)])
   }
 
   finish(ranges: readonly Range[]): void {
@@ -134,9 +134,13 @@ export class RemoteLog {
   }
 
   /** What to ask for next. Call compare() first. @param isOrdered whether the puller keeps the order. */
-  next(trails: readonly Trail[], isOrdered: boolean, now: number): Step | undefined {
+  next(
+    branchPositions: readonly BranchPosition[],
+    isOrdered: boolean,
+    now: number,
+  ): Step | undefined {
     const { open } = this
-    const probe = this.#probeFor(trails, unite([...open, ...this.gone]))
+    const probe = this.#probeFor(branchPositions, unite([...open, ...this.gone]))
     if (probe !== undefined) return { kind: 'probe', from: probe }
     const due = now < this.#doubtEndsAt ? subtract(open, this.#presumed) : open
     const step = isOrdered
@@ -159,14 +163,17 @@ export class RemoteLog {
     this.#marks = withMarks(log.marks, learnt)
   }
 
-  /** The highest number whose mark could show that a trail has finished some of `wanted` (feeds.md 4.2). */
-  #probeFor(trails: readonly Trail[], wanted: readonly Range[]): number | undefined {
+  /** The highest number whose mark could show that a branch position has finished some of `wanted` (feeds.md 4.2). */
+  #probeFor(
+    branchPositions: readonly BranchPosition[],
+    wanted: readonly Range[],
+  ): number | undefined {
     let highest: number | undefined
-    for (const trail of trails) {
-      const lowest = intersect(wanted, trail.ranges)[0]?.first
+    for (const branchPosition of branchPositions) {
+      const lowest = intersect(wanted, branchPosition.ranges)[0]?.first
       if (lowest === undefined) continue
       const held = this.#held()
-      for (const mark of trail.marks) {
+      for (const mark of branchPosition.marks) {
         if (mark.last < lowest) continue
         for (const end of [mark.first, mark.last]) {
           const range = held.find(({ last }) => last >= end)

@@ -4,27 +4,27 @@
 import { Reader, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 import {
+  type Ack,
   type HeldLog,
-  type Receipt,
+  readAck,
+  readAckTails,
   readLog,
-  readReceipt,
-  readReceiptTails,
+  writeAck,
+  writeAckTails,
   writeLog,
-  writeReceipt,
-  writeReceiptTails,
 } from './feeds.ts'
 import {
+  readBranchPositions,
   readList,
   readName,
   readNumber,
   readText,
-  readTrails,
+  writeBranchPositions,
   writeList,
   writeName,
   writeNumber,
-  writeTrails,
 } from './fields.ts'
-import type { Trail } from './history.ts'
+import type { BranchPosition } from './history.ts'
 
 const VERSION = 1
 const RULE = 'feeds.md 8.1'
@@ -37,7 +37,7 @@ export interface SavedPart {
   readonly name: string
   /** The nodes whose entries it has skipped. Undefined if they are unknown. */
   readonly skipped: readonly string[] | undefined
-  readonly origins: readonly (readonly [string, readonly Trail[]])[]
+  readonly origins: readonly (readonly [string, readonly BranchPosition[]])[]
   /** The origins whose writers have no disk. */
   readonly transient?: readonly string[]
 }
@@ -55,7 +55,7 @@ export interface SavedPosition {
 export interface SavedPeers {
   readonly keepers: readonly string[]
   readonly words: readonly HeldLog[]
-  readonly receipts: readonly Receipt[]
+  readonly acks: readonly Ack[]
   /** See `Losses.waitEndsAt`. Measured on the folder's clock (`Stamp.time`). */
   readonly waitEndsAt?: number | undefined
 }
@@ -93,39 +93,43 @@ export function decodePosition(bytes: Uint8Array): SavedPosition {
 
 function writePart(writer: Writer, { name, skipped, origins }: SavedPart): void {
   writer.text1(name).u8(Number(skipped?.length !== 0))
-  writeList(writer, origins, (_, [origin, trails]) => {
+  writeList(writer, origins, (_, [origin, branchPositions]) => {
     writeName(writer, origin)
-    writeTrails(writer, trails)
+    writeBranchPositions(writer, branchPositions)
   })
 }
 
 function readPart(reader: Reader): SavedPart {
   const [name, hasSkipped] = [readText(reader), reader.u8() > 0]
-  const origins = readList(reader, ITEMS_MAX, () => [readName(reader), readTrails(reader)] as const)
+  const origins = readList(
+    reader,
+    ITEMS_MAX,
+    () => [readName(reader), readBranchPositions(reader)] as const,
+  )
   return { name, skipped: hasSkipped ? undefined : [], origins }
 }
 
-/** Encodes peer state. Drops the oldest `words` and transient receipts until those fit into `spareBytesMax` (feeds.md 8.2). */
+/** Encodes peer state. Drops the oldest `words` and transient acknowledgements until those fit into `spareBytesMax` (feeds.md 8.2). */
 export function encodePeers(peers: SavedPeers, spareBytesMax: number): Uint8Array {
   let { words } = peers
-  let transient = peers.receipts.filter(({ isTransient }) => isTransient)
+  let transient = peers.acks.filter(({ isTransient }) => isTransient)
   for (let count = Math.max(words.length, transient.length); count > 0; ) {
-    if (writePeers({ keepers: [], words, receipts: transient }).size <= spareBytesMax) break
+    if (writePeers({ keepers: [], words, acks: transient }).size <= spareBytesMax) break
     count = Math.floor(count / 2)
     words = words.slice(Math.max(0, words.length - count))
     transient = transient.slice(Math.max(0, transient.length - count))
   }
   const kept = new Set(transient)
-  const receipts = peers.receipts.filter((it) => !it.isTransient || kept.has(it))
-  return writePeers({ ...peers, words, receipts }).finish()
+  const acks = peers.acks.filter((it) => !it.isTransient || kept.has(it))
+  return writePeers({ ...peers, words, acks }).finish()
 }
 
-function writePeers({ keepers, words, receipts, waitEndsAt }: SavedPeers): Writer {
+function writePeers({ keepers, words, acks, waitEndsAt }: SavedPeers): Writer {
   const writer = new Writer().u8(VERSION)
   writeList(writer, keepers, (_, keeper) => writer.text1(keeper))
   writeList(writer, words, writeLog)
-  writeList(writer, receipts, writeReceipt)
-  writeReceiptTails(writer, receipts)
+  writeList(writer, acks, writeAck)
+  writeAckTails(writer, acks)
   if (waitEndsAt !== undefined) writeNumber(writer, waitEndsAt)
   return writer
 }
@@ -135,8 +139,8 @@ export function decodePeers(bytes: Uint8Array): SavedPeers {
   const reader = readerOfState(bytes)
   const keepers = readList(reader, ITEMS_MAX, readText)
   const words = readList(reader, ITEMS_MAX, readLog)
-  const receipts = readList(reader, ITEMS_MAX, readReceipt)
-  const peers = { keepers, words, receipts: readReceiptTails(reader, receipts) }
+  const acks = readList(reader, ITEMS_MAX, readAck)
+  const peers = { keepers, words, acks: readAckTails(reader, acks) }
   return reader.left > 0 ? { ...peers, waitEndsAt: readNumber(reader) } : peers
 }
 

@@ -1,9 +1,9 @@
-// Merges the version metadata ("editions") that holders announce. Lineage and stage only grow, so the order of arrival is irrelevant.
+// Merges the version metadata ("editions") that holders announce. Ancestry and stage only grow, so the order of arrival is irrelevant.
 // Spec: releases.md.
 
 import { RecentMap } from '../base/recent-map.ts'
+import { type Edition, joinAncestries } from './ancestry.ts'
 import type { OfferValue } from './files.ts'
-import { type Edition, joinLineages } from './lineage.ts'
 import type { Stop } from './machines.ts'
 import { laterOf, type Release } from './releases.ts'
 import { laterSigned, type SignedFacts } from './signatures.ts'
@@ -50,7 +50,7 @@ export class Editions {
     return this.#withStop({
       ...given,
       at: Math.max(given.at, known?.at ?? 0),
-      ...(replaces && known?.replaces && { replaces: joinLineages([replaces, known.replaces]) }),
+      ...(replaces && known?.replaces && { replaces: joinAncestries([replaces, known.replaces]) }),
       ...(release && { release: laterOf(release, known?.release) }),
       ...(signed && { signed }),
     })

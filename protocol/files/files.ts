@@ -5,8 +5,8 @@
 import { bytesToUuid, concatenate, cut, Reader, uuidToBytes, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 import type { Frames } from '../zre/zre.ts'
+import { type Ancestry, readAncestry } from './ancestry.ts'
 import { foldersOf, isFileName, isSafeName, parentOf, sortOutPlain } from './file-names.ts'
-import { type Lineage, readLineage } from './lineage.ts'
 import type { PieceSet } from './piece-set.ts'
 import { type Release, readRelease, TURN_MAX } from './releases.ts'
 import { readSigned, type SignedFacts } from './signatures.ts'
@@ -41,7 +41,7 @@ const PERMISSIONS = 0o777
 const DATE_MAX = 8.64e15
 const KEY_START = 'lyre/files/'
 /** The subscription pattern for the live values of all offers. */
-export const OFFERS_WISH = `${KEY_START}*`
+export const OFFERS_SUBSCRIPTION = `${KEY_START}*`
 const ID = /^[0-9a-f]{64}$/
 const KEY = /^lyre\/files\/([0-9a-f]{32})\/(.+)$/s
 /** The longest `name` or `from`. A node's live values share a size limit, and it copies the offers of peers into its own. */
@@ -139,7 +139,7 @@ export interface OfferValue {
   /** Absent if the version is plain itself. A node that fetches the version repeats this. */
   readonly plain?: PlainVersion | undefined
   /** Absent if an earlier Lyre has published the version, or passes it on. */
-  readonly replaces?: Lineage | undefined
+  readonly replaces?: Ancestry | undefined
   /** Present if `deploy` has published the version. */
   readonly release?: Release | undefined
   /** The uuids of the machines that may take a release now. Only its publisher sets this. */
@@ -349,7 +349,7 @@ export function readOffer(said: unknown): OfferValue | undefined {
   const offer = readOpenOffer(value)
   if (offer === undefined) return undefined
   const given: Partial<Record<'replaces' | 'release' | 'turn' | 'signed', unknown>> = Object(value)
-  const [replaces, release] = [readLineage(given.replaces), readRelease(given.release)]
+  const [replaces, release] = [readAncestry(given.replaces), readRelease(given.release)]
   // Ignore a hidden offer without a valid release: it may be in a stage that only a later Lyre knows.
   if (release === undefined && value !== said) return undefined
   const isTurn = offer.source && release !== undefined && Array.isArray(given.turn)

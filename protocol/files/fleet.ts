@@ -6,7 +6,7 @@ import { groupOfOffer, type OfferId, seriesOf } from './files.ts'
 
 const KEY_START = 'lyre/fleet/'
 /** The subscription pattern for the statuses of all offers. */
-export const FLEET_WISH = `${KEY_START}*`
+export const FLEET_SUBSCRIPTION = `${KEY_START}*`
 const STATES: readonly FleetState[] = ['fetching', 'trying', 'done', 'failed']
 const ID = /^[0-9a-f]{64}$/
 /** All live values of a node share one limit. */

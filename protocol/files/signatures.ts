@@ -2,7 +2,7 @@
 // Spec: signatures.md.
 
 import { utf8 } from '../base/bytes.ts'
-import { joinLineages, type Lineage, readLineage } from './lineage.ts'
+import { type Ancestry, joinAncestries, readAncestry } from './ancestry.ts'
 import { isLaterStage, type Release, readReason, readStage, type Stage } from './releases.ts'
 
 /** The label of the signatures of offers. */
@@ -33,7 +33,7 @@ export interface Proof {
 /** A proof with the signed values of the metadata that can change while a version is offered. */
 export interface SignedFacts extends Proof {
   readonly from: string
-  readonly replaces: Lineage
+  readonly replaces: Ancestry
   readonly stage?: Stage | undefined
   readonly reason?: string | undefined
 }
@@ -68,7 +68,7 @@ export function readProof(value: unknown): Proof | undefined {
 /** @returns undefined if the value is not a well-formed `signed` field (signatures.md 2.1). */
 export function readSigned(value: unknown): SignedFacts | undefined {
   const given: Partial<Record<keyof SignedFacts, unknown>> = Object(value)
-  const [proof, replaces, { from }] = [readProof(value), readLineage(given.replaces), given]
+  const [proof, replaces, { from }] = [readProof(value), readAncestry(given.replaces), given]
   if (proof === undefined || replaces === undefined) return undefined
   if (typeof from !== 'string' || from.length > FROM_LENGTH_MAX) return undefined
   const [stage, reason] = [readStage(given.stage), readReason(given.reason)]
@@ -94,17 +94,17 @@ export function contentOf(version: Content): Uint8Array {
   return utf8(JSON.stringify([listOf(version), version.plain ? listOf(version.plain) : null]))
 }
 
-/** The bytes that describe the terms of an offer: its group, publisher, lineage and release. */
+/** The bytes that describe the terms of an offer: its group, publisher, ancestry and release. */
 export function termsOf(
   group: string,
   { from, replaces, stage, reason }: Omit<SignedFacts, keyof Proof>,
   release: Release | undefined,
 ): Uint8Array {
-  const lineage = Object.entries(joinLineages([replaces])).sort(([one], [other]) =>
+  const ancestry = Object.entries(joinAncestries([replaces])).sort(([one], [other]) =>
     one < other ? -1 : 1,
   )
   const deploy = release && [release.mark, release.data, release.notData ?? [], release.probationMs]
-  return utf8(JSON.stringify([group, from, lineage, deploy ?? null, stage ?? '', reason ?? '']))
+  return utf8(JSON.stringify([group, from, ancestry, deploy ?? null, stage ?? '', reason ?? '']))
 }
 
 /** Of two signatures of one device for one version, the later one (signatures.md 2.3). */

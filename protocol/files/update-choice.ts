@@ -2,9 +2,9 @@
 // Spec: releases.md, updater.md.
 
 import type { Uuid } from '../base/bytes.ts'
+import { type Edition, namedAt, replaces } from './ancestry.ts'
 import { type Editions, isSameContent, type ReleasedEdition } from './editions.ts'
 import type { OfferId, OfferValue } from './files.ts'
-import { type Edition, namedAt, replaces } from './lineage.ts'
 import type { Proof } from './signatures.ts'
 import { FOUND, idOf, isSame, type UpdateState, type Version } from './update-state.ts'
 
@@ -129,7 +129,7 @@ export function choose(
   const isNamed = current !== undefined && value.at <= (namedAt(current, value) ?? -1)
   if (valid !== current && isNamed && !hasPublisher) return { verdict: 'outdated' }
   const others: Edition[] = [
-    // A locally installed version need not be in the lineage, because only this machine has it.
+    // A locally installed version need not be in the ancestry, because only this machine has it.
     ...(valid && !valid.isLocal ? [valid] : []),
     ...known.admitted(key).filter(({ at }) => at > floor),
   ]
@@ -149,7 +149,7 @@ function hasTurn(known: Knowledge, key: string, said: OfferValue): boolean {
 }
 
 /**
- * A publisher with an earlier Lyre sends no lineage, so it is trusted for being connected. But if it has only answered our version
+ * A publisher with an earlier Lyre sends no ancestry, so it is trusted for being connected. But if it has only answered our version
  * with the next `at`, its user has left it running by mistake, and does not want a rollback.
  */
 function isTrusted(value: OfferValue, current: Edition | undefined): boolean {

@@ -2,8 +2,8 @@
 // taken, so that it can be repeated after a crash.
 // Spec: updater.md.
 
+import { type Ancestry, outdo } from './ancestry.ts'
 import type { OfferId, OfferValue } from './files.ts'
-import { type Lineage, outdo } from './lineage.ts'
 import type { Release } from './releases.ts'
 import { type Proof, type SignedFacts, withProof } from './signatures.ts'
 
@@ -17,7 +17,7 @@ export interface Version {
   readonly plainId?: string | undefined
   /** Above that of the versions that it replaces. */
   readonly at: number
-  readonly replaces?: Lineage | undefined
+  readonly replaces?: Ancestry | undefined
   readonly release?: Release | undefined
   readonly signed?: SignedFacts | undefined
   /** Set if it was installed from a folder of this machine. Peers do not know it. */
@@ -36,7 +36,7 @@ export function localVersionOf(
   { current, failed }: UpdateState,
   { id, plain }: Pick<OfferValue, 'id' | 'plain'>,
 ): Version {
-  // Local versions stay out of each other's lineage, so that any number of them leaves room for the next deploy.
+  // Local versions stay out of each other's ancestry, so that any number of them leaves room for the next deploy.
   const start = current?.isLocal ? current : { at: 0, replaces: {} }
   const had = [...(current ? [current] : []), ...failed]
     .filter((one) => !one.isLocal && idOf(one) !== undefined)

@@ -14,7 +14,7 @@ import {
 import { idOf, type Pending, type UpdateState, type Version, versionOf } from './update-state.ts'
 
 const WAIT_MS = 500
-/** How long to wait for a new publisher to add this machine's version to its lineage. If it takes longer, the update follows later. */
+/** How long to wait for a new publisher to add this machine's version to its ancestry. If it takes longer, the update follows later. */
 const NAMING_MS = 10_000
 const RETRY_MS_MIN = 30_000
 const RETRY_MS_MAX = 3_600_000
@@ -214,7 +214,7 @@ export class UpdateMachine<Offer> {
     return undefined
   }
 
-  /** Waits for a connected publisher to give this machine its turn, or to add the machine's version to its lineage (updater.md 2.2). */
+  /** Waits for a connected publisher to give this machine its turn, or to add the machine's version to its ancestry (updater.md 2.2). */
   *#awaitPublisher(offer: Offer): Steps<Offer, Choice> {
     for (let waitedMs = 0; ; waitedMs += WAIT_MS) {
       const choice = this.choose(offer)

@@ -2,7 +2,13 @@
 // Spec: leaders.md.
 
 import { NEVER } from '../base/time.ts'
-import { type Charter, type Claim, type LeaderMessage, PAUSE_MAX_MS, RENEWALS } from './leaders.ts'
+import {
+  type Claim,
+  type ElectionConfig,
+  type LeaderMessage,
+  PAUSE_MAX_MS,
+  RENEWALS,
+} from './leaders.ts'
 import type { Sender } from './members.ts'
 import type { Outlook } from './outlook.ts'
 
@@ -15,7 +21,7 @@ export interface ContenderEffect {
 /** The machine of a contender. All instants are on a clock that counts sleep. */
 export abstract class Contender {
   protected outlook: Outlook = { term: 0, isBarred: false, hasRival: false }
-  protected readonly charter: Charter
+  protected readonly config: ElectionConfig
   protected readonly random: () => number
   protected readonly renewalMs: number
   /** The claim that has won. It stays after its lease has ended, until resign(). */
@@ -27,10 +33,10 @@ export abstract class Contender {
   readonly #effects: ContenderEffect[] = []
 
   /** @param random returns a number from 0 to below 1. */
-  constructor(charter: Charter, random: () => number) {
-    this.charter = charter
+  constructor(config: ElectionConfig, random: () => number) {
+    this.config = config
     this.random = random
-    this.renewalMs = charter.leaseMs / RENEWALS
+    this.renewalMs = config.leaseMs / RENEWALS
   }
 
   /** The term that it holds as of the last input. */
@@ -44,7 +50,7 @@ export abstract class Contender {
     return this.won !== undefined
   }
 
-  /** A node with the same charter has sent a message. */
+  /** A node with the same election configuration has sent a message. */
   handleMessage(from: Sender, message: LeaderMessage, now: number): void {
     this.#expire(now)
     this.hear(from, message, now)

@@ -24,7 +24,7 @@ export const TERM_MAX = 9e15
 export const TERM_STEP_MAX = 2 ** 32
 
 /** What all nodes of a role have to agree on. */
-export interface Charter {
+export interface ElectionConfig {
   /** Sorted names. Empty for a role without voters. */
   readonly voters: readonly string[]
   readonly leaseMs: number
@@ -49,7 +49,7 @@ export type LeaderMessage =
 const TYPES = ['probe', 'state', 'ask', 'renew', 'grant', 'refuse', 'release', 'lead'] as const
 
 /** Whether two nodes may take part in one election. */
-export function isSameCharter(one: Charter, other: Charter): boolean {
+export function isSameConfig(one: ElectionConfig, other: ElectionConfig): boolean {
   return (
     one.leaseMs === other.leaseMs &&
     one.voters.length === other.voters.length &&
@@ -58,7 +58,7 @@ export function isSameCharter(one: Charter, other: Charter): boolean {
 }
 
 /** How many voters a leader needs. */
-export function majorityOf({ voters }: Charter): number {
+export function majorityOf({ voters }: ElectionConfig): number {
   return Math.floor(voters.length / 2) + 1
 }
 
@@ -83,10 +83,10 @@ export function isSameClaim(one: Claim | undefined, other: Claim): boolean {
 }
 
 /** The frame of a message. */
-export function encodeLeaderMessage(charter: Charter, message: LeaderMessage): Uint8Array {
+export function encodeLeaderMessage(config: ElectionConfig, message: LeaderMessage): Uint8Array {
   const writer = new Writer().u8(TYPES.indexOf(message.type) + 1)
-  writer.u32(charter.leaseMs).u8(charter.voters.length)
-  for (const name of charter.voters) writer.text1(name)
+  writer.u32(config.leaseMs).u8(config.voters.length)
+  for (const name of config.voters) writer.text1(name)
   if (message.type === 'state') writer.u64(message.term).u32(message.waitMs)
   if ('claim' in message) writer.u64(message.claim.id).u64(message.claim.term)
   if ('round' in message) writer.u64(message.round)
@@ -95,21 +95,21 @@ export function encodeLeaderMessage(charter: Charter, message: LeaderMessage): U
 
 /** Reads a frame. Later versions may add bytes at its end. @throws WireError if it is no message. */
 export function decodeLeaderMessage(frame: Uint8Array): {
-  readonly charter: Charter
+  readonly config: ElectionConfig
   readonly message: LeaderMessage
 } {
   const reader = new Reader(frame, 'leaders.md 2.1')
   const type = TYPES[reader.u8() - 1]
   if (type === undefined) throw new WireError('leaders.md 2.1', 'an unknown message')
   const leaseMs = reader.u32()
-  const charter = { leaseMs, voters: Array.from({ length: reader.u8() }, () => reader.text1()) }
-  if (type === 'probe') return { charter, message: { type } }
+  const config = { leaseMs, voters: Array.from({ length: reader.u8() }, () => reader.text1()) }
+  if (type === 'probe') return { config, message: { type } }
   if (type === 'state') {
-    return { charter, message: { type, term: readTerm(reader), waitMs: reader.u32() } }
+    return { config, message: { type, term: readTerm(reader), waitMs: reader.u32() } }
   }
   const claim = { id: reader.u64(), term: readTerm(reader) }
-  if (type !== 'renew' && type !== 'grant') return { charter, message: { type, claim } }
-  return { charter, message: { type, claim, round: reader.u64() } }
+  if (type !== 'renew' && type !== 'grant') return { config, message: { type, claim } }
+  return { config, message: { type, claim, round: reader.u64() } }
 }
 
 function readTerm(reader: Reader): number {

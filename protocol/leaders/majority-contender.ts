@@ -4,9 +4,9 @@
 import { NEVER } from '../base/time.ts'
 import { Contender } from './contender.ts'
 import {
-  type Charter,
   type Claim,
   drawClaim,
+  type ElectionConfig,
   isInReach,
   isSameClaim,
   LEASE_SHARE,
@@ -47,8 +47,8 @@ export class MajorityContender extends Contender {
   /** How many attempts since the last victory have waited for disks in vain. Each doubles the wait. */
   #timeoutCount = 0
 
-  constructor(charter: Charter, random: () => number, now: number) {
-    super(charter, random)
+  constructor(config: ElectionConfig, random: () => number, now: number) {
+    super(config, random)
     this.begin(now)
   }
 
@@ -75,7 +75,7 @@ export class MajorityContender extends Contender {
     if (message.type === 'release' && attempt === undefined) {
       this.actAt = Math.min(this.actAt, now + this.pauseMs())
     }
-    if (!this.charter.voters.includes(name)) return
+    if (!this.config.voters.includes(name)) return
     if (message.type === 'state') this.#handleState(name, message, now)
     else if ('claim' in message && attempt && isSameClaim(attempt.claim, message.claim)) {
       if (message.type === 'grant') this.#handleGrant(attempt, name, message.round, now)
@@ -93,10 +93,10 @@ export class MajorityContender extends Contender {
 
   #handleState(name: string, state: { term: number; waitMs: number }, now: number): void {
     if (!isInReach(state.term, this.outlook.term)) return
-    this.#freeAt.set(name, now + Math.min(state.waitMs, this.charter.leaseMs))
+    this.#freeAt.set(name, now + Math.min(state.waitMs, this.config.leaseMs))
     this.#term = Math.max(this.#term, state.term)
     if (!this.#isProbing) return
-    const freeAt = [...this.#freeAt.values()].sort((a, b) => a - b)[majorityOf(this.charter) - 1]
+    const freeAt = [...this.#freeAt.values()].sort((a, b) => a - b)[majorityOf(this.config) - 1]
     if (freeAt === undefined) return
     if (freeAt <= now) this.#ask(now)
     else this.actAt = freeAt + this.pauseMs()
@@ -106,7 +106,7 @@ export class MajorityContender extends Contender {
     const term = Math.max(this.#term, this.outlook.term) + 1
     if (term > TERM_MAX) return
     const claim = drawClaim(term, this.random)
-    const endsAt = now + LEASE_SHARE * this.charter.leaseMs
+    const endsAt = now + LEASE_SHARE * this.config.leaseMs
     const requests = new Map([[0, endsAt]])
     this.#attempt = {
       claim,
@@ -125,7 +125,7 @@ export class MajorityContender extends Contender {
 
   /** Renewals keep rivals away while the voters save the claim, which may take longer than a lease. */
   #keepAsking(attempt: Attempt, now: number): void {
-    const patienceMs = PATIENCE_LEASES * this.charter.leaseMs * 2 ** this.#timeoutCount
+    const patienceMs = PATIENCE_LEASES * this.config.leaseMs * 2 ** this.#timeoutCount
     if (this.#isHopeless(attempt, now)) this.begin(now)
     else if (now < attempt.askedAt + patienceMs) {
       this.#renew(attempt, now)
@@ -144,14 +144,14 @@ export class MajorityContender extends Contender {
     const { claim, requests } = attempt
     for (const [round, endsAt] of requests) if (endsAt <= now) requests.delete(round)
     const round = ++attempt.round
-    requests.set(round, now + LEASE_SHARE * this.charter.leaseMs)
+    requests.set(round, now + LEASE_SHARE * this.config.leaseMs)
     this.actAt = now + this.renewalMs
     this.send('voters', { type: 'renew', claim, round })
   }
 
   #handleGrant(attempt: Attempt, name: string, round: number, now: number): void {
     const { claim, requests, grants, savers } = attempt
-    const majority = majorityOf(this.charter)
+    const majority = majorityOf(this.config)
     const isOver =
       this.won === undefined ? this.#isHopeless(attempt, now) : this.leaseEndsAt === undefined
     if (isOver) return
@@ -173,6 +173,6 @@ export class MajorityContender extends Contender {
   #handleRefusal({ refusers }: Attempt, name: string, now: number): void {
     refusers.add(name)
     const hopes = [...this.#freeAt.keys()].filter((voter) => !refusers.has(voter))
-    if (this.won === undefined && hopes.length < majorityOf(this.charter)) this.begin(now)
+    if (this.won === undefined && hopes.length < majorityOf(this.config)) this.begin(now)
   }
 }

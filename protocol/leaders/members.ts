@@ -2,7 +2,7 @@
 // Spec: leaders.md.
 
 import type { Uuid } from '../base/bytes.ts'
-import { type Charter, isSameCharter, isTerm, majorityOf, VOTERS_MAX } from './leaders.ts'
+import { type ElectionConfig, isSameConfig, isTerm, majorityOf, VOTERS_MAX } from './leaders.ts'
 
 /** Voters can vouch for terms up to this one. It leaves room for a million of the largest steps. */
 const VOUCHED_TERM_MAX = 2 ** 52
@@ -14,7 +14,7 @@ export interface Sender {
 }
 
 /** The live value of a node that votes or contends. */
-export interface Standing extends Charter {
+export interface Standing extends ElectionConfig {
   /** Whether it is a voter whose disk works. */
   readonly votes: boolean
   readonly contends: boolean
@@ -28,13 +28,13 @@ export interface Member extends Sender, Standing {
   readonly term: number
 }
 
-/** What the members of a role mean for the nodes with one charter. */
+/** What the members of a role mean for the nodes with one election configuration. */
 export interface Census {
   /** Voters for which no node votes. */
   readonly missing: readonly string[]
   /** Voters for which several nodes vote. */
   readonly doubled: readonly string[]
-  /** Members with another charter. */
+  /** Members with another election configuration. */
   readonly strangers: readonly Member[]
 }
 
@@ -60,14 +60,14 @@ export function termIn(value: unknown): number {
  * The highest term that more than half of the voters with a term have reached, or 0. A node that is far behind catches up with it.
  * A majority of the voters has to be here, so that the first one that a node meets does not decide alone.
  */
-export function vouchedTerm(charter: Charter, members: readonly Member[]): number {
-  const voters = charter.voters.flatMap((voter) => {
+export function vouchedTerm(config: ElectionConfig, members: readonly Member[]): number {
+  const voters = config.voters.flatMap((voter) => {
     const namesakes = members.filter(
-      (member) => member.name === voter && member.votes && isSameCharter(charter, member),
+      (member) => member.name === voter && member.votes && isSameConfig(config, member),
     )
     return namesakes.length === 1 ? namesakes : []
   })
-  if (voters.length < majorityOf(charter)) return 0
+  if (voters.length < majorityOf(config)) return 0
   const terms = voters.map(({ term }) => term).filter((term) => term > 0)
   const term = terms.sort((a, b) => b - a)[Math.floor(terms.length / 2)] ?? 0
   return term <= VOUCHED_TERM_MAX ? term : 0
@@ -80,20 +80,20 @@ export function leaderAmong(members: readonly Member[]): Member | undefined {
     .sort((one, other) => other.leads - one.leads || (one.uuid < other.uuid ? -1 : 1))[0]
 }
 
-/** The charter that most members have. @param members at least one. */
-export function commonCharter(members: readonly Member[]): Charter {
-  const countOf = (one: Member) => members.filter((other) => isSameCharter(one, other)).length
+/** The election configuration that most members have. @param members at least one. */
+export function commonConfig(members: readonly Member[]): ElectionConfig {
+  const countOf = (one: Member) => members.filter((other) => isSameConfig(one, other)).length
   const counts = members.map(countOf)
   return members[counts.indexOf(Math.max(...counts))] as Member
 }
 
-/** Compares the members with a charter. */
-export function takeCensus(charter: Charter, members: readonly Member[]): Census {
-  const voting = members.filter((member) => member.votes && isSameCharter(charter, member))
+/** Compares the members with an election configuration. */
+export function takeCensus(config: ElectionConfig, members: readonly Member[]): Census {
+  const voting = members.filter((member) => member.votes && isSameConfig(config, member))
   const countOf = (voter: string) => voting.filter(({ name }) => name === voter).length
   return {
-    missing: charter.voters.filter((voter) => countOf(voter) === 0),
-    doubled: charter.voters.filter((voter) => countOf(voter) > 1),
-    strangers: members.filter((member) => !isSameCharter(charter, member)),
+    missing: config.voters.filter((voter) => countOf(voter) === 0),
+    doubled: config.voters.filter((voter) => countOf(voter) > 1),
+    strangers: members.filter((member) => !isSameConfig(config, member)),
   }
 }

@@ -1,38 +1,38 @@
-// What the other nodes of a role allow a node: how high its term has to be, and whether nodes with another charter come first.
+// What the other nodes of a role allow a node: how high its term has to be, and whether nodes with another election configuration come first.
 // Spec: leaders.md.
 
 import { NEVER } from '../base/time.ts'
 import {
-  type Charter,
+  type ElectionConfig,
   isInReach,
-  isSameCharter,
+  isSameConfig,
   LEASE_MS,
   LEASE_SHARE,
   majorityOf,
 } from './leaders.ts'
 import { type Member, takeCensus, vouchedTerm } from './members.ts'
 
-/** What a node has to heed beside the messages of its charter. */
+/** What a node has to heed beside the messages of its election configuration. */
 export interface Outlook {
   /** The highest term that it has seen. */
   readonly term: number
-  /** Whether its charter may begin no term. */
+  /** Whether its election configuration may begin no term. */
   readonly isBarred: boolean
-  /** Whether a node with another charter leads. */
+  /** Whether a node with another election configuration leads. */
   readonly hasRival: boolean
 }
 
-/** Follows the members of a role for a node with one charter. */
+/** Follows the members of a role for a node with one election configuration. */
 export class Lookout {
-  readonly #charter: Charter
+  readonly #config: ElectionConfig
   #term = 0
   #isOutranked = false
   /** How long the work of the rivals that lead may take to end. Undefined if none leads. */
   #rivalGraceMs: number | undefined
   #graceEndsAt = -NEVER
 
-  constructor(charter: Charter) {
-    this.#charter = charter
+  constructor(config: ElectionConfig) {
+    this.#config = config
   }
 
   /** The voter of this node has saved or backed this term. */
@@ -47,7 +47,7 @@ export class Lookout {
 
   /** The members may have changed. */
   handleMembers(members: readonly Member[], now: number): void {
-    const own = this.#charter
+    const own = this.#config
     this.#term = Math.max(this.#term, vouchedTerm(own, members))
     const strangers = members.filter((member) => !canShareRole(own, member))
     const leases = strangers.filter(({ leads }) => leads > 0).map(({ leaseMs }) => leaseMs)
@@ -67,19 +67,19 @@ export class Lookout {
 }
 
 /** Whether nodes heed each other's messages. Without voters, giving way is always better than having two leaders. */
-export function canShareRole(one: Charter, other: Charter): boolean {
-  return (one.voters.length === 0 && other.voters.length === 0) || isSameCharter(one, other)
+export function canShareRole(one: ElectionConfig, other: ElectionConfig): boolean {
+  return (one.voters.length === 0 && other.voters.length === 0) || isSameConfig(one, other)
 }
 
 /** All nodes have to find the same order. */
-function outranks(one: Charter, other: Charter): boolean {
+function outranks(one: ElectionConfig, other: ElectionConfig): boolean {
   if (one.voters.length !== other.voters.length) return one.voters.length > other.voters.length
   const index = one.voters.findIndex((name, at) => name !== other.voters[at])
   if (index < 0) return one.leaseMs > other.leaseMs
   return (one.voters[index] as string) < (other.voters[index] as string)
 }
 
-function canElect(charter: Charter, members: readonly Member[]): boolean {
-  const { missing, doubled } = takeCensus(charter, members)
-  return charter.voters.length - missing.length - doubled.length >= majorityOf(charter)
+function canElect(config: ElectionConfig, members: readonly Member[]): boolean {
+  const { missing, doubled } = takeCensus(config, members)
+  return config.voters.length - missing.length - doubled.length >= majorityOf(config)
 }

@@ -49,7 +49,7 @@ export class Voter {
     this.#knownTerm = Math.max(this.#knownTerm, term)
   }
 
-  /** A contender with the same charter has sent a message. */
+  /** A contender with the same election configuration has sent a message. */
   handleMessage(from: Uuid, message: LeaderMessage, now: number): void {
     if ('claim' in message && !isInReach(message.claim.term, this.#knownTerm)) return
     if (message.type === 'probe') {

@@ -4,9 +4,9 @@
 import type { Uuid } from '../base/bytes.ts'
 import { Contender } from './contender.ts'
 import {
-  type Charter,
   type Claim,
   drawClaim,
+  type ElectionConfig,
   isSameClaim,
   LEASE_SHARE,
   type LeaderMessage,
@@ -26,8 +26,8 @@ export class VoterlessContender extends Contender {
   #hasGivenWay = false
 
   /** @param uuid of this node. */
-  constructor(charter: Charter, random: () => number, now: number, uuid: Uuid) {
-    super(charter, random)
+  constructor(config: ElectionConfig, random: () => number, now: number, uuid: Uuid) {
+    super(config, random)
     this.#uuid = uuid
     this.begin(now)
   }
@@ -36,20 +36,20 @@ export class VoterlessContender extends Contender {
     const claim = this.#hasGivenWay ? undefined : this.won
     if (claim !== undefined) this.send('all', { type: 'release', claim })
     this.#hasGivenWay = false
-    this.#wait(this.charter.leaseMs, now)
+    this.#wait(this.config.leaseMs, now)
   }
 
   protected act(now: number): void {
     if (this.won === undefined) {
       // A process that stood still has not listened, so the silence proves nothing.
       if (this.outlook.isBarred || now > this.actAt + this.renewalMs)
-        this.#wait(this.charter.leaseMs, now)
+        this.#wait(this.config.leaseMs, now)
       this.actAt = Math.min(this.#leadAt, now + this.renewalMs)
       if (now < this.#leadAt) return
       this.#term = Math.min(this.#term + 1, TERM_MAX)
       this.won = drawClaim(this.#term, this.random)
     }
-    this.leaseEndsAt = now + LEASE_SHARE * this.charter.leaseMs
+    this.leaseEndsAt = now + LEASE_SHARE * this.config.leaseMs
     this.actAt = now + this.renewalMs
     this.send('all', { type: 'lead', claim: this.won })
   }
@@ -61,7 +61,7 @@ export class VoterlessContender extends Contender {
       this.#term = Math.max(this.#term, claim.term)
       if (won === undefined) {
         this.#followed = claim
-        this.#wait(this.charter.leaseMs, now)
+        this.#wait(this.config.leaseMs, now)
       } else if (claim.term === won.term ? uuid < this.#uuid : claim.term > won.term) {
         this.#hasGivenWay = true
         this.endLease()

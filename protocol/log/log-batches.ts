@@ -14,7 +14,7 @@ export const BATCH_HEAD_BYTES = 400
 export const ENTRY_HEAD_BYTES = 26
 
 /** A collector's subscription to the log of a node. It also acknowledges batches. */
-export interface LogWish {
+export interface LogSubscription {
   readonly type: 'wish'
   /** Tells apart the collectors of one node. */
   readonly reader: number
@@ -62,10 +62,10 @@ export interface LogBatch {
 }
 
 /** `offer`: a node has begun to log, and invites collectors to subscribe. */
-export type LogMessage = LogWish | LogBatch | { readonly type: 'offer' }
+export type LogMessage = LogSubscription | LogBatch | { readonly type: 'offer' }
 
 const RULE = 'log.md 7.1'
-const [WISH, BATCH, OFFER] = [1, 2, 3]
+const [SUBSCRIPTION, BATCH, OFFER] = [1, 2, 3]
 const [RECORD, GAP] = [1, 2]
 /** The end of the year 9999. */
 const MS_MAX = 253_402_300_799_999
@@ -83,7 +83,7 @@ export function encodeLogMessage(message: LogMessage): Uint8Array {
   if (message.type === 'offer') return writer.u8(OFFER).finish()
   if (message.type === 'wish') {
     const { reader, level, keeps, bytesMax, timeMs, confirmed, kept } = message
-    writer.u8(WISH).u32(reader).u8(level).u8(Number(keeps)).u64(bytesMax)
+    writer.u8(SUBSCRIPTION).u32(reader).u8(level).u8(Number(keeps)).u64(bytesMax)
     return writer.u64(whole(timeMs)).u32(confirmed).u32(kept).finish()
   }
   const { reader, number, sentAt, timeMs, node, epoch, ageMs, name, entries } = message
@@ -102,7 +102,7 @@ export function decodeLogMessage(bytes: Uint8Array): LogMessage | undefined {
   const from = new Reader(bytes, RULE)
   const kind = from.u8()
   if (kind === OFFER) return { type: 'offer' }
-  if (kind === WISH) {
+  if (kind === SUBSCRIPTION) {
     const [reader, level, keeps, bytesMax] = [from.u32(), from.u8(), from.u8() !== 0, from.u64()]
     const [timeMs, confirmed, kept] = [msFrom(from), from.u32(), from.u32()]
     return { type: 'wish', reader, level, keeps, bytesMax, timeMs, confirmed, kept }

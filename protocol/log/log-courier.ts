@@ -11,7 +11,7 @@ import {
   ENTRY_HEAD_BYTES,
   encodeLogMessage,
   isSevere,
-  type LogWish,
+  type LogSubscription,
 } from './log-batches.ts'
 import { type Marks, markOf, type Order, type Packed, pack } from './log-packing.ts'
 import { chooseLatest, type LevelBuffer, type LogRun, type OwnRun, urgentOf } from './log-run.ts'
@@ -39,7 +39,7 @@ export interface ReaderDiagnostics {
 
 interface Reader {
   readonly uuid: Uuid
-  wish: LogWish
+  subscription: LogSubscription
   /** When this machine booted, by the clock of the collector. */
   bootMs: number
   /** The read positions that it has confirmed. */
@@ -152,7 +152,9 @@ export class LogCourier {
 
   /** Whether a collector that saves records is connected and responsive. */
   hasKeeper(now: number): boolean {
-    return [...this.#readers.values()].some((reader) => reader.wish.keeps && isReading(reader, now))
+    return [...this.#readers.values()].some(
+      (reader) => reader.subscription.keeps && isReading(reader, now),
+    )
   }
 
   /**
@@ -161,11 +163,12 @@ export class LogCourier {
    */
   hasUnseen(flushedAt: number | undefined): boolean {
     const readers = [...this.#readers.values()]
-    const wished = readers.map(({ wish }) => wish.level)
-    const wanted = wished.length > 0 ? Math.max(...wished) : (this.#keptLevel ?? LOG_LEVELS.info)
+    const subscribed = readers.map(({ subscription }) => subscription.level)
+    const wanted =
+      subscribed.length > 0 ? Math.max(...subscribed) : (this.#keptLevel ?? LOG_LEVELS.info)
     const levels = readers
       .filter((reader) => flushedAt !== undefined && isReading(reader, flushedAt))
-      .map(({ wish }) => wish.level)
+      .map(({ subscription }) => subscription.level)
     const sentLevel = Math.max(0, ...levels)
     const markOf = ({ seen }: LevelBuffer, level: number) => (level <= sentLevel ? NEVER : seen)
     return urgentOf(this.#own, markOf, Math.max(wanted, LOG_LEVELS.warning)).length > 0
@@ -182,20 +185,20 @@ export class LogCourier {
     this.#isStopping = isStopping
   }
 
-  handleWish(uuid: Uuid, wish: LogWish, { now, at }: LogInstant): void {
-    const key = `${uuid} ${wish.reader}`
-    if (wish.level === 0 || wish.bytesMax < BATCH_HEAD_BYTES + ENTRY_HEAD_BYTES) {
+  handleSubscription(uuid: Uuid, subscription: LogSubscription, { now, at }: LogInstant): void {
+    const key = `${uuid} ${subscription.reader}`
+    if (subscription.level === 0 || subscription.bytesMax < BATCH_HEAD_BYTES + ENTRY_HEAD_BYTES) {
       this.#readers.delete(key)
       return
     }
-    const reader = this.#readers.get(key) ?? this.#admit(key, uuid, wish)
+    const reader = this.#readers.get(key) ?? this.#admit(key, uuid, subscription)
     if (reader === undefined) return
-    reader.wish = wish
-    reader.bootMs = wish.timeMs - at
+    reader.subscription = subscription
+    reader.bootMs = subscription.timeMs - at
     reader.doneCount = -1
     this.#bootMs = reader.bootMs
-    if (wish.keeps) this.#keptLevel = wish.level
-    const sent = reader.window.confirm(wish.confirmed, now)
+    if (subscription.keeps) this.#keptLevel = subscription.level
+    const sent = reader.window.confirm(subscription.confirmed, now)
     if (sent !== undefined) {
       reader.marks = sent.marks
       // The later marks include the earlier ones.
@@ -203,10 +206,11 @@ export class LogCourier {
     }
     for (const [levelBuffer, sequence] of reader.marks)
       levelBuffer.seen = Math.max(levelBuffer.seen, sequence)
-    if (!wish.keeps) reader.unsaved = []
+    if (!subscription.keeps) reader.unsaved = []
     for (const [levelBuffer, sequence] of reader.unsaved.at(-1)?.marks ?? [])
       levelBuffer.given = Math.max(levelBuffer.given, sequence)
-    for (const [levelBuffer, sequence] of takeUpTo(reader.unsaved, wish.kept).at(-1)?.marks ?? [])
+    for (const [levelBuffer, sequence] of takeUpTo(reader.unsaved, subscription.kept).at(-1)
+      ?.marks ?? [])
       levelBuffer.safe = Math.max(levelBuffer.safe, sequence)
   }
 
@@ -272,7 +276,7 @@ export class LogCourier {
           (firsts.get(levelBuffer) ?? levelBuffer.last + 1) > markOf(order.marks, levelBuffer) + 1
         if (level > order.level || hasGap) continue
         levelBuffer.seen = levelBuffer.last
-        if (reader.wish.keeps) levelBuffer.given = levelBuffer.last
+        if (reader.subscription.keeps) levelBuffer.given = levelBuffer.last
       }
     }
     return parcels
@@ -291,12 +295,12 @@ export class LogCourier {
     }))
   }
 
-  #admit(key: string, uuid: Uuid, wish: LogWish): Reader | undefined {
+  #admit(key: string, uuid: Uuid, subscription: LogSubscription): Reader | undefined {
     const siblings = [...this.#readers.values()].filter((reader) => reader.uuid === uuid)
     if (siblings.length >= READERS_MAX) return undefined
     const reader: Reader = this.#former.get(key) ?? {
       uuid,
-      wish,
+      subscription,
       bootMs: 0,
       marks: new Map(),
       window: new LogWindow(),
@@ -336,7 +340,7 @@ export class LogCourier {
   }
 
   #orderOf(reader: Reader, run: LogRun, instant: LogInstant): Order {
-    const { level, bytesMax, keeps } = reader.wish
+    const { level, bytesMax, keeps } = reader.subscription
     const sent = (reader.window.flights.at(-1) ?? reader).marks
     const marks = keeps || run === this.#own ? sent : withoutSeen(run, sent)
     const at = presentOf(run, reader, instant)
@@ -400,7 +404,7 @@ function parcelOf(reader: Reader, run: LogRun, { entries }: Packed, instant: Log
   const { node, epoch, name, beganAt } = run
   const message = encodeLogMessage({
     type: 'batch',
-    reader: reader.wish.reader,
+    reader: reader.subscription.reader,
     number: reader.number,
     sentAt: instant.at,
     timeMs: instant.timeMs,

@@ -47,7 +47,7 @@ export interface Sending {
 }
 
 /** The one descent that is under way. */
-interface Descent {
+interface MerkleSync {
   readonly partner: Partner
   readonly pull: Pull
   readonly said: Said
@@ -70,7 +70,7 @@ export class Replica {
   /** The roots of stranded entries whose counters this node has. */
   readonly #strandedRoots = new RecentMap<Packed, true>(STRANDED_ROOTS_MAX)
   #sendings: Sending[] = []
-  #descent: Descent | undefined
+  #merkleSync: MerkleSync | undefined
   #number: number
   #now: number
   /** NEVER once it has passed. */
@@ -114,7 +114,7 @@ export class Replica {
 
   /** Whether a peer may have entries that this node lacks. */
   get isBehind(): boolean {
-    return this.#descent !== undefined || this.#wanted.size > 0
+    return this.#merkleSync !== undefined || this.#wanted.size > 0
   }
 
   /** Whether this node has no disk, and entries that no present holder has, as after a holder was restored. */
@@ -148,7 +148,7 @@ export class Replica {
     this.#partners.delete(uuid)
     this.#wanted.delete(partner)
     this.#rounds.forget(partner)
-    if (this.#descent?.partner === partner) this.#descent = undefined
+    if (this.#merkleSync?.partner === partner) this.#merkleSync = undefined
     this.#advance()
   }
 
@@ -202,11 +202,11 @@ export class Replica {
     if (this.#table.handleTimeout(now)) this.#tellSoon()
     if (now >= this.#foundAt) this.#foundAt = NEVER
     if (now >= this.#heardAt) this.#heardAt = NEVER
-    const descent = this.#descent
-    if (descent !== undefined && now >= this.#deadlineOf(descent)) {
-      const { partner } = descent
-      partner.giveUp(now - descent.movedAt)
-      this.#descent = undefined
+    const merkleSync = this.#merkleSync
+    if (merkleSync !== undefined && now >= this.#deadlineOf(merkleSync)) {
+      const { partner } = merkleSync
+      partner.giveUp(now - merkleSync.movedAt)
+      this.#merkleSync = undefined
       this.#wanted.delete(partner)
       this.#wanted.add(partner)
     }
@@ -260,7 +260,7 @@ export class Replica {
   }
 
   pollTimeout(): number {
-    const at = this.#descent === undefined ? NEVER : this.#deadlineOf(this.#descent)
+    const at = this.#merkleSync === undefined ? NEVER : this.#deadlineOf(this.#merkleSync)
     return Math.min(at, this.#roundAt(), this.#foundAt, this.#heardAt, this.#table.pollTimeout())
   }
 
@@ -323,15 +323,15 @@ export class Replica {
   }
 
   #handleAnswer(partner: Partner, answer: Answer): void {
-    const descent = this.#descent
-    if (descent?.partner !== partner || !descent.pull.handleAnswer(answer)) return
-    descent.movedAt = this.#now
+    const merkleSync = this.#merkleSync
+    if (merkleSync?.partner !== partner || !merkleSync.pull.handleAnswer(answer)) return
+    merkleSync.movedAt = this.#now
     this.#progressCount++
     const entries = answer.type === 'entries' ? answer.entries : []
-    if (descent.pull.isStranded) for (const entry of entries) this.#table.noteFloor(entry)
-    if (!descent.pull.isStranded || descent.isReview)
-      this.#receive(partner, entries, descent.pull.peers, descent.isReview)
-    this.#request(descent)
+    if (merkleSync.pull.isStranded) for (const entry of entries) this.#table.noteFloor(entry)
+    if (!merkleSync.pull.isStranded || merkleSync.isReview)
+      this.#receive(partner, entries, merkleSync.pull.peers, merkleSync.isReview)
+    this.#request(merkleSync)
   }
 
   /** @param reached the peers of the sender. The others hear of new entries only from this node. */
@@ -417,7 +417,7 @@ export class Replica {
         this.#tell(partner)
     }
     for (const partner of this.#wanted) {
-      if (this.#descent !== undefined) break
+      if (this.#merkleSync !== undefined) break
       const isKnown = this.#settleIfKnown(partner)
       this.#wanted.delete(partner)
       if (!isKnown || partner.isUnderReview || this.#lacksCounters(partner))
@@ -450,7 +450,7 @@ export class Replica {
     }
     const { said, strandedRoot } = partner
     const isReview = isStranded && partner.isUnderReview
-    this.#descent = {
+    this.#merkleSync = {
       partner,
       pull,
       said,
@@ -459,16 +459,16 @@ export class Replica {
       beganAt: this.#now,
       movedAt: this.#now,
     }
-    this.#request(this.#descent)
+    this.#request(this.#merkleSync)
   }
 
-  #request({ partner, pull, said, strandedRoot, isReview }: Descent): void {
+  #request({ partner, pull, said, strandedRoot, isReview }: MerkleSync): void {
     const request = pull.next(++this.#number)
     if (request !== undefined) {
       this.#send([partner.uuid], request)
       return
     }
-    this.#descent = undefined
+    this.#merkleSync = undefined
     partner.resetPatience()
     if (isReview) partner.isUnderReview = false
     if (!pull.isStranded) this.#settle(partner, said)
@@ -477,7 +477,7 @@ export class Replica {
   }
 
   /** A slow peer must not keep the others waiting. */
-  #deadlineOf({ partner, beganAt, movedAt }: Descent): number {
+  #deadlineOf({ partner, beganAt, movedAt }: MerkleSync): number {
     const isAwaited = this.#wanted.size > Number(this.#wanted.has(partner))
     return (isAwaited ? beganAt : movedAt) + partner.patienceMs
   }
@@ -498,7 +498,7 @@ export class Replica {
 
   /** While a descent moves, peers would fetch from a root that is about to change. */
   #roundAt(): number {
-    return Math.max(this.#rounds.dueAt, (this.#descent?.movedAt ?? -NEVER) + ROUND_MIN_MS)
+    return Math.max(this.#rounds.dueAt, (this.#merkleSync?.movedAt ?? -NEVER) + ROUND_MIN_MS)
   }
 
   #tell(partner: Partner, isReply = false): void {

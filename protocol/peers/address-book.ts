@@ -154,10 +154,10 @@ export class AddressBook {
    */
   handleOutcome(outcome: Outcome, now: number, { isPresent = false } = {}): boolean {
     // Anybody can report a present peer at an endpoint where it never was.
-    const isHearsay = isPresent && (this.#reached ?? this.#endpoint) !== this.#endpoint
+    const isUnverified = isPresent && (this.#reached ?? this.#endpoint) !== this.#endpoint
     const isMissed =
       outcome === 'forgotten' || (outcome === 'absent' && this.#barrier !== 'refused')
-    const isAbsent = isMissed && !isHearsay
+    const isAbsent = isMissed && !isUnverified
     if (isAbsent && this.#absentCount++ === 0) this.#absentAt = now
     if (outcome === 'forgotten') this.#denied = this.#endpoint
     if (outcome === 'moved') this.#absentCount = 0

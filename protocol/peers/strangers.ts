@@ -12,7 +12,7 @@ export class Strangers {
   readonly #unreached = new Set<PeerRecord>()
 
   handleDiscovered(peer: PeerRecord): void {
-    if (isHearsay(peer.source)) this.#strangers.take(peer, peer.addressBook.reportedBy)
+    if (isUnverified(peer.source)) this.#strangers.take(peer, peer.addressBook.reportedBy)
   }
 
   handleHello(peer: PeerRecord): void {
@@ -52,13 +52,13 @@ export class Strangers {
     const rival = this.#strangers.rival(reporter)
     const [unreached] = this.#unreached
     if (rival !== undefined || unreached !== undefined) return rival ?? unreached
-    if (!isHearsay(source)) return this.#strangers.oldest()
+    if (!isUnverified(source)) return this.#strangers.oldest()
     if (!isDoubted) return undefined
     return this.#strangers.oldest((stranger) => stranger.source === source)
   }
 }
 
 /** Whether anybody can report any number of nodes by this source. */
-function isHearsay(source: Source): boolean {
+function isUnverified(source: Source): boolean {
   return source === 'beacon' || source === 'gossip' || source === 'list' || source === 'mdns'
 }

@@ -2,6 +2,7 @@
 // Spec: values.md.
 
 import { type Uuid, utf8 } from '../base/bytes.ts'
+import { isWanted, NO_KEY } from './subscriptions.ts'
 import {
   encodeScope,
   encodeValues,
@@ -10,7 +11,6 @@ import {
   VALUES_OVERHEAD_BYTES,
   type ValueEntry,
 } from './values.ts'
-import { isWanted, NO_KEY } from './wishes.ts'
 
 /** A value of this node. */
 export interface OwnValueRecord {
@@ -49,7 +49,7 @@ export class OwnValues {
   /**
    * @param isIn whether a peer is in a group now.
    * @param messageBytesMax the longest message that may be sent. It can lower the limit of all values.
-   * @param wishesOf the wishes of a peer now (values.md 4), or undefined if it wants all values.
+   * @param wishesOf the subscriptions of a peer now (values.md 4), or undefined if it wants all values.
    */
   constructor(
     isIn: (uuid: Uuid, group: string) => boolean,
@@ -101,8 +101,8 @@ export class OwnValues {
     const reader = this.#readers.get(uuid)
     if (reader === undefined) return false
     if (!reader.isNew) return reader.changed.size > 0
-    const wishes = this.#wishesOf(uuid)
-    return !(wishes?.size === 1 && wishes.has(NO_KEY))
+    const subscriptions = this.#wishesOf(uuid)
+    return !(subscriptions?.size === 1 && subscriptions.has(NO_KEY))
   }
 
   /** A peer entered the channel. */
@@ -124,7 +124,7 @@ export class OwnValues {
     }
   }
 
-  /** A peer made or withdrew a wish. */
+  /** A peer made or withdrew a subscription. */
   handleWishes(uuid: Uuid): void {
     const reader = this.#readers.get(uuid)
     if (reader === undefined) return
@@ -176,8 +176,8 @@ export class OwnValues {
 
   /** The value of a key, if this peer wants it and may know it. */
   #visible(uuid: Uuid, key: string): OwnValueRecord | undefined {
-    const wishes = this.#wishesOf(uuid)
-    if (wishes !== undefined && !isWanted(wishes, key)) return undefined
+    const subscriptions = this.#wishesOf(uuid)
+    if (subscriptions !== undefined && !isWanted(subscriptions, key)) return undefined
     const value = this.#values.get(key)
     if (value?.group === undefined || this.#isIn(uuid, value.group)) return value
     return undefined

@@ -4,7 +4,7 @@ import type { Uuid } from '../../protocol/base/bytes.ts'
 import { channelOfGroup } from '../../protocol/channels/channels.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import type { LastingFault, Moment, NodeCondition } from '../../src/node/status/moments.ts'
-import { nameOf } from '../judge/journal.ts'
+import { nameOf } from '../checker/journal.ts'
 import type {
   ActionRecord,
   EventRecord,

@@ -1,5 +1,5 @@
 // One run of a plan that is drawn from a seed. Periods with faults (storms) alternate with recovery periods (calms). During a storm, the
-// judge checks only what must always hold. After the calm, all nodes have to agree.
+// check checks only what must always hold. After the calm, all nodes have to agree.
 // A plan is plain JSON, and the same plan repeats the run.
 
 import { LOG_LEVELS, type LogLevel } from '../../protocol/log/log.ts'
@@ -13,9 +13,9 @@ import type { LyreOptions } from '../../src/node/options.ts'
 import type { Moment } from '../../src/node/status/moments.ts'
 import type { WireEvent } from '../../src/node/status/wire.ts'
 import { splitList } from '../../src/node/text-options.ts'
-import type { Finding } from '../judge/findings.ts'
-import { Judge } from '../judge/judge.ts'
-import type { RunNetwork } from '../judge/nodes.ts'
+import { Checker } from '../checker/checker.ts'
+import type { Finding } from '../checker/findings.ts'
+import type { RunNetwork } from '../checker/nodes.ts'
 import { warnOfUnknownCallbacks } from '../options.ts'
 import { Simulation } from '../simulation.ts'
 import { Random } from '../world/random.ts'
@@ -81,7 +81,7 @@ export interface Plan {
   readonly faults: Faults
   /**
    * The faults to cause, in place of those that the seed draws from `faults`. Pass the schedule of a verdict, or a part of it. The
-   * judge still allows for `faults`. Faults that would begin during a calm are left out.
+   * check still allows for `faults`. Faults that would begin during a calm are left out.
    */
   readonly schedule?: Schedule
   /** Missing if nodes do not log. */
@@ -332,7 +332,7 @@ class RunInProgress {
   readonly #plan: Plan
   readonly #watch: Watch
   readonly #simulation: Simulation
-  readonly #judge: Judge
+  readonly #checker: Checker
   readonly #narrator: Narrator | undefined
   readonly #applicationFaults: ApplicationFaults
   readonly #runNodes: RunNodes
@@ -367,7 +367,7 @@ class RunInProgress {
     this.#narrator = moment && new Narrator(moment)
     if (this.#narrator !== undefined) this.#simulation.observe(this.#narrator)
     const networks = this.#networks()
-    const judgeOptions = {
+    const checkerOptions = {
       faults,
       nodeCount: nodes,
       hasShortQueues,
@@ -375,11 +375,11 @@ class RunInProgress {
       networks,
       trace,
     }
-    this.#judge = new Judge(this.#simulation, judgeOptions)
+    this.#checker = new Checker(this.#simulation, checkerOptions)
     this.#applicationFaults = new ApplicationFaults(this.#simulation, {
       faults,
       random: random.fork('habits'),
-      blame: (node, about) => this.#judge.blame(node, about),
+      blame: (node, about) => this.#checker.blame(node, about),
     })
     this.#runNodes = new RunNodes(this.#simulation, {
       count: nodes,
@@ -422,14 +422,14 @@ class RunInProgress {
         if (this.#isOver) break
         this.#beginStorm(round)
         for (const at of [round.calmAt, round.stillAt, round.agreedAt]) await this.#pass(at)
-        if (!this.#isOver) this.#judge.judgeCalm()
+        if (!this.#isOver) this.#checker.checkCalm()
         await this.#pass(round.endAt)
-        if (!this.#isOver) this.#judge.judgeSettled()
+        if (!this.#isOver) this.#checker.checkSettled()
       }
       if (!this.#isOver) await this.#simulation.stop()
       if (!this.#isOver) await this.#applicationFaults.finish()
     } catch (error) {
-      this.#judge.handleThrown(error)
+      this.#checker.handleThrown(error)
     }
   }
 
@@ -438,7 +438,7 @@ class RunInProgress {
     const { steps, records } = this.#simulation.statistics
     return {
       virtualSeconds: this.#simulation.now / 1_000,
-      events: this.#judge.eventCount,
+      events: this.#checker.eventCount,
       steps,
       records,
       digest: this.#simulation.digest(),
@@ -448,7 +448,7 @@ class RunInProgress {
 
   verdict(figures: Figures): Verdict {
     const { seed, nodes, workload, fidelity } = this.#plan
-    const { findings } = this.#judge
+    const { findings } = this.#checker
     const [finding] = findings
     return {
       verdict: finding !== undefined ? 'failed' : this.#isStopped ? 'stopped' : 'passed',
@@ -477,7 +477,7 @@ class RunInProgress {
         isDone = true
       } catch (error) {
         isDone = !this.#applicationFaults.takes(error)
-        if (isDone) this.#judge.handleThrown(error)
+        if (isDone) this.#checker.handleThrown(error)
       }
     }
   }
@@ -485,16 +485,16 @@ class RunInProgress {
   #ask(lyre: Lyre): void {
     const [node, begunAt] = [this.#simulation.node(lyre), this.#simulation.now]
     lyre.synced().then(
-      (synced) => this.#judge.handleSynced(node, synced, begunAt),
+      (synced) => this.#checker.handleSynced(node, synced, begunAt),
       // synced() rejects with a TimeoutError if the node stops.
-      (error: unknown) => error instanceof TimeoutError || this.#judge.handleThrown(error),
+      (error: unknown) => error instanceof TimeoutError || this.#checker.handleThrown(error),
     )
   }
 
   #beginStorm({ schedule, calmAt }: Round): void {
     const { portReuse: keepPort, sameUuid: keepUuid } = this.#plan.faults
     this.#player.at(calmAt, () => {
-      this.#judge.judgeStorm()
+      this.#checker.checkStorm()
       this.#workload.end()
       this.#applicationFaults.end()
       for (const hostile of this.#hostiles) hostile.end()
@@ -557,14 +557,14 @@ class RunInProgress {
       { machine: COLLECTOR, subnet: this.#workload.subnets },
     )
     const tell = (line: LogLine) => {
-      this.#judge.handleLine(line)
+      this.#checker.handleLine(line)
       this.#watch.log?.(line)
     }
     return collector.on('record', tell).on('gap', tell).on('restart', tell)
   }
 
   get #isOver(): boolean {
-    return this.#isStopped || this.#judge.failed
+    return this.#isStopped || this.#checker.failed
   }
 
   /** Lets virtual time pass, until `passedAt` or the first finding. */
@@ -599,8 +599,8 @@ class RunInProgress {
       virtualMs: this.#simulation.now,
       ofMs: this.#plan.ms,
       steps: this.#simulation.statistics.steps,
-      events: this.#judge.eventCount,
-      pairs: this.#judge.pairCount,
+      events: this.#checker.eventCount,
+      pairs: this.#checker.pairCount,
       nodes: this.#runNodes.slots.filter(({ state }) => state === 'started').length,
     })
   }

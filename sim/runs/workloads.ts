@@ -1,13 +1,13 @@
 // The simulated applications of a run. Between begin() and end(), a workload starts and stops nodes, joins and leaves groups, and
-// sends messages. Each content is unique, so that the judge can distinguish messages.
+// sends messages. Each content is unique, so that the checker can distinguish messages.
 
 import { utf8 } from '../../protocol/base/bytes.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options.ts'
 import type { LyreEvent } from '../../src/node/reporting/events.ts'
-import { LOGGED_AT } from '../judge/logs.ts'
-import { OPEN_NETWORK, type RunNetwork } from '../judge/nodes.ts'
-import { SLOT_HEADER } from '../judge/seals.ts'
+import { LOGGED_AT } from '../checker/logs.ts'
+import { OPEN_NETWORK, type RunNetwork } from '../checker/nodes.ts'
+import { SLOT_HEADER } from '../checker/seals.ts'
 import type { Random } from '../world/random.ts'
 import { drawRotatedNetwork, drawSealedNetwork } from './run-networks.ts'
 import type { NodeSlot, RunNodes } from './run-nodes.ts'
@@ -77,7 +77,7 @@ const FLOOD_MESSAGES_MAX = 20
 const LOG_RECORDS_MAX = 40
 const GROUPS = Array.from({ length: 10 }, (_, index) => `GROUP00${index}`)
 
-/** Calls synced() on a node, and passes the result to the judge. */
+/** Calls synced() on a node, and passes the result to the checker. */
 export type Ask = (lyre: Lyre) => void
 
 /** Creates a workload. */
@@ -344,12 +344,12 @@ class Sealed extends Book {
     super.act(runNodes)
   }
 
-  /** The judge excuses an exit soon after a start. So two in five nodes keep running, and programs without the key must not split them. */
+  /** The checker excuses an exit soon after a start. So two in five nodes keep running, and programs without the key must not split them. */
   protected override isSteady({ index }: NodeSlot): boolean {
     return index % 5 < 2
   }
 
-  /** The judge looks for the last frame in everything that a program without the key receives. */
+  /** The checker looks for the last frame in everything that a program without the key receives. */
   protected override content(random: Random, hops: number): Uint8Array[] {
     return [...super.content(random, hops), utf8(SLOT_HEADER)]
   }

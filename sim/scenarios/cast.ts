@@ -89,11 +89,11 @@ export class Cast {
   }
 
   /** The first failure after the recovery period. Start failures come first: a check of `running` may pass because a copy is missing. */
-  judgeEnd(): Broken | undefined {
-    const broken = this.checks.judgeEnd()
+  checkEnd(): Broken | undefined {
+    const broken = this.checks.checkEnd()
     for (const copy of this.copies.values()) {
       if (copy instanceof FileCopy) {
-        const lack = copy.judgeEnd()
+        const lack = copy.checkEnd()
         if (lack !== undefined) return lack
         continue
       }

@@ -48,7 +48,7 @@ export class Checks {
   }
 
   /** Evaluates each `always`, and each `sometimes` that was not true yet. @returns the first failure. */
-  judgeNow(): Broken | undefined {
+  checkNow(): Broken | undefined {
     for (const check of this.#checks) {
       if (check.kind === 'eventually' || (check.kind === 'sometimes' && check.isMet)) continue
       const broken = evaluate(check)
@@ -58,7 +58,7 @@ export class Checks {
   }
 
   /** Evaluates each `eventually` that was not true yet. @returns the first that is still not. */
-  judgeEnd(): Broken | undefined {
+  checkEnd(): Broken | undefined {
     const open = this.#checks.filter(({ kind, isMet }) => kind === 'eventually' && !isMet)
     return open.map(evaluate).find((broken) => broken !== undefined)
   }

@@ -312,7 +312,7 @@ class ScenarioRun {
       // The simulation calls this after all events of one instant, so checks see no intermediate state.
       const isPaused = () => {
         if (this.#held.length > 0) return true
-        isEnded = this.#hasRun ? this.#judge() || isDone() : this.#isOver
+        isEnded = this.#hasRun ? this.#checker() || isDone() : this.#isOver
         return isEnded || isSliceOver
       }
       await simulation.runUntil(isPaused, { timeoutMs: 2 * SLICE_MS })
@@ -331,13 +331,13 @@ class ScenarioRun {
   }
 
   /** @returns whether the run is over. */
-  #judge(): boolean {
+  #checker(): boolean {
     this.#hasRun = false
     // Detects whether a program ran: the simulation runs microtasks only after it has called one, and most steps call none.
     void Promise.resolve().then(() => {
       this.#hasRun = true
     })
-    if (!this.#isOver) this.#fail(this.#realm.run(() => this.#cast.checks.judgeNow()))
+    if (!this.#isOver) this.#fail(this.#realm.run(() => this.#cast.checks.checkNow()))
     return this.#isOver
   }
 
@@ -345,7 +345,7 @@ class ScenarioRun {
   async #finish(lateAt: number): Promise<void> {
     let open: Broken | undefined
     const isSettled = () => {
-      open = this.#realm.run(() => this.#cast.judgeEnd())
+      open = this.#realm.run(() => this.#cast.checkEnd())
       return open === undefined
     }
     if (this.#isOver || isSettled()) return

@@ -87,7 +87,7 @@ export class Totals {
   }
 
   /**
-   * The `sometimes` checks that fail the sweep. They are judged only if many seeds ran and all passed: a failure ends a run early,
+   * The `sometimes` checks that fail the sweep. They are checked only if many seeds ran and all passed: a failure ends a run early,
    * and the speed of the machine decides how many seeds fit into a budget.
    */
   get missed(): string[] {

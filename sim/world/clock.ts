@@ -11,7 +11,7 @@ export interface ClockEntry {
 }
 
 /** A resettable timer that calls a function. */
-export class Alarm implements ClockEntry {
+export class ResettableTimer implements ClockEntry {
   at = Number.POSITIVE_INFINITY
   queuedAt = Number.POSITIVE_INFINITY
   readonly run: () => void
@@ -53,10 +53,10 @@ export class VirtualClock {
   }
 
   /** Calls a function once, after a delay in microseconds. */
-  after(delayUs: number, run: () => void): Alarm {
-    const alarm = new Alarm(run)
-    this.set(alarm, this.nowUs + delayUs)
-    return alarm
+  after(delayUs: number, run: () => void): ResettableTimer {
+    const timer = new ResettableTimer(run)
+    this.set(timer, this.nowUs + delayUs)
+    return timer
   }
 
   /** Calls a function after everything else that happens at this time. */

@@ -13,7 +13,7 @@ import type {
   Timer,
 } from '../../src/host/host.ts'
 import { createCiphers, mix } from './ciphers.ts'
-import { Alarm, type VirtualClock } from './clock.ts'
+import { ResettableTimer, type VirtualClock } from './clock.ts'
 import { VirtualSocket } from './datagrams.ts'
 import { createFileSystem } from './disk/file-system.ts'
 import { VirtualMulticastDnsSocket } from './mdns.ts'
@@ -117,14 +117,14 @@ function createClock(process: Process): Required<Clock> {
 class VirtualTimer implements Timer {
   readonly #clock: VirtualClock
   readonly #machine: SimulatedMachine
-  readonly #alarm: Alarm
+  readonly #timer: ResettableTimer
   #at = Number.POSITIVE_INFINITY
   #stopCount = 0
 
   constructor(process: Process, clock: VirtualClock, callback: () => void) {
     this.#clock = clock
     this.#machine = process.machine
-    this.#alarm = new Alarm(() =>
+    this.#timer = new ResettableTimer(() =>
       process.run(() => {
         // After a pause, an earlier queued callback may have cancelled this timer.
         if (this.#at === Number.POSITIVE_INFINITY) return
@@ -134,12 +134,12 @@ class VirtualTimer implements Timer {
         else callback()
       }),
     )
-    process.addTimer(this.#alarm)
+    process.addTimer(this.#timer)
   }
 
   set(at: number): void {
     this.#at = at
     this.#stopCount = this.#machine.clock.stopCount
-    this.#clock.set(this.#alarm, this.#machine.clock.us(at))
+    this.#clock.set(this.#timer, this.#machine.clock.us(at))
   }
 }

@@ -526,14 +526,14 @@ export class SimulatedNetwork {
     const before = this.#link
     this.#link = link
     for (const path of this.#allPaths()) if (path.link === before) path.link = link
-    this.#judge()
+    this.#checker()
     this.retry()
   }
 
   /** Gives a path its own settings. Undefined removes them. */
   setPath(from: SimulatedMachine, to: SimulatedMachine, link: PathSettings | undefined): void {
     this.path(from, to).link = link ?? this.#link
-    this.#judge()
+    this.#checker()
     this.retry()
   }
 
@@ -637,7 +637,7 @@ export class SimulatedNetwork {
   }
 
   /** Updates `mixed` and `harmless`. */
-  #judge(): void {
+  #checker(): void {
     this.mixed = false
     this.harmless = this.#link.harmless
     for (const { link, from, to } of this.#allPaths()) {

@@ -2,8 +2,8 @@
 
 import type { EventEmitter } from 'eventemitter3'
 import type { Uuid } from '../../protocol/base/bytes.ts'
-import { Alarm, type TimeBase } from '../base/alarm.ts'
 import { captureSite, withSite } from '../base/call-site.ts'
+import { ResettableTimer, type TimeBase } from '../base/resettable-timer.ts'
 import { onAbort } from '../base/signals.ts'
 import { UsageError } from '../errors.ts'
 import type { Channel } from '../node/channels/channel.ts'
@@ -107,14 +107,14 @@ export class Scope {
     return new Promise((resolve, reject) => {
       // A start that fails has no event, and programs try again after it.
       let stoppedMs = 0
-      const alarm = wait.alarm(() => {
+      const timer = wait.timer(() => {
         stoppedMs = lyre.state === 'stopped' ? stoppedMs + START_CHECK_MS : 0
-        alarm.within(START_CHECK_MS)
+        timer.within(START_CHECK_MS)
         if (stoppedMs < START_WAIT_MS) return
         reject(withSite(new UsageError(`${failure}: call start() first`), site))
         wait.close()
       })
-      alarm.within(START_CHECK_MS)
+      timer.within(START_CHECK_MS)
       wait.own(resolve)
       wait.on(lyre, 'start', () => lyre.state === 'starting' || wait.close())
       if (lyre.state === 'started') wait.close()
@@ -149,10 +149,10 @@ export class Scope {
   }
 
   /** A timer that can be set again. It stays silent after the scope has closed. */
-  alarm(callback: () => void, base?: TimeBase): Alarm {
-    const alarm = new Alarm(this.lyre.clock, callback, base)
-    this.own(() => alarm.close())
-    return alarm
+  timer(callback: () => void, base?: TimeBase): ResettableTimer {
+    const timer = new ResettableTimer(this.lyre.clock, callback, base)
+    this.own(() => timer.close())
+    return timer
   }
 
   /** Calls back once after this time. @returns a function that prevents it. */

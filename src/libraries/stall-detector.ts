@@ -1,7 +1,7 @@
 // Notices work that waits while none of it finishes. Slow progress is no problem.
 
-import { Alarm } from '../base/alarm.ts'
 import type { NodeClock } from '../base/node-clock.ts'
+import { ResettableTimer } from '../base/resettable-timer.ts'
 import type { Warnings } from '../node/reporting/warnings.ts'
 
 /** The problem that work has while it stands still. */
@@ -21,7 +21,7 @@ export class StallDetector {
   readonly #clock: NodeClock
   readonly #warnings: Warnings
   readonly #standstill: Standstill
-  readonly #alarm: Alarm
+  readonly #timer: ResettableTimer
   #waitingCount = 0
   #movedAt = 0
   #isStuck = false
@@ -30,7 +30,7 @@ export class StallDetector {
     this.#clock = clock
     this.#warnings = warnings
     this.#standstill = standstill
-    this.#alarm = new Alarm(clock, () => this.#check())
+    this.#timer = new ResettableTimer(clock, () => this.#check())
   }
 
   /** Watches a piece of work until its promise settles. */
@@ -52,17 +52,17 @@ export class StallDetector {
     this.#movedAt = this.#clock.now()
     if (this.#isStuck) this.#warnings.end(this.#standstill.code, this.#standstill.subject)
     this.#isStuck = false
-    if (this.#waitingCount > 0) this.#alarm.by(this.#movedAt + STUCK_MS)
+    if (this.#waitingCount > 0) this.#timer.by(this.#movedAt + STUCK_MS)
   }
 
   end(): void {
-    if (--this.#waitingCount === 0) this.#alarm.clear()
+    if (--this.#waitingCount === 0) this.#timer.clear()
     this.advance()
   }
 
   /** The work that waits no longer matters. */
   close(): void {
-    this.#alarm.close()
+    this.#timer.close()
     this.advance()
     this.onClose()
   }
@@ -72,6 +72,6 @@ export class StallDetector {
     const { code, text, subject } = this.#standstill
     this.#isStuck = this.#clock.now() >= stuckAt
     if (this.#isStuck) this.#warnings.note(code, text, { subject })
-    else this.#alarm.set(stuckAt)
+    else this.#timer.set(stuckAt)
   }
 }

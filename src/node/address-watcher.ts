@@ -189,7 +189,7 @@ export class AddressWatcher {
 
   /**
    * Compares the addresses of the machine with those at the last look. Does nothing before pollTimeout().
-   * @param heard see {@link InterfaceWishes}.
+   * @param heard see {@link InterfaceChoice}.
    */
   look(now: number, heard: readonly string[] = []): AddressNews | undefined {
     if (now < this.pollTimeout()) return undefined

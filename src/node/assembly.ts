@@ -5,7 +5,7 @@ import { bytesToUuid, type Uuid } from '../../protocol/base/bytes.ts'
 import { groupOfChannel, LOG_CHANNEL } from '../../protocol/channels/channels.ts'
 import { Harmony } from '../../protocol/peers/harmony.ts'
 import { channelOfAcknowledgement, STATUS_CHANNEL } from '../../protocol/status/status.ts'
-import { EVERY_KEY } from '../../protocol/values/wishes.ts'
+import { EVERY_KEY } from '../../protocol/values/subscriptions.ts'
 import { framesOf } from '../base/content.ts'
 import { setInternals } from '../base/internals.ts'
 import type { SocketNode, WithSocketNode } from '../base/socket-node.ts'
@@ -46,7 +46,7 @@ import { StatusWatches } from './status/status-watch.ts'
 import { VolatileFolders } from './status/volatile-folders.ts'
 import { awaitStart, awaitSync } from './syncing.ts'
 import { OWN_CHANGE } from './values/own-value-listeners.ts'
-import type { WithValues } from './values/unseen-wishes.ts'
+import type { WithValues } from './values/unseen-subscriptions.ts'
 import { Values } from './values/values.ts'
 
 /** The internals of one node. Libraries and features reach them with internalsOf(), each through its own interface. */
@@ -189,7 +189,7 @@ export class NodeAssembly
     this.values ??= new Values({
       clock: this.host.clock,
       messageBytesMax: this.settings.limits.messageBytesMax,
-      wishes: this.settings.want ?? [EVERY_KEY],
+      subscriptions: this.settings.want ?? [EVERY_KEY],
       rights: this.rights,
       self: this.#lyre,
       channel: (name) => this.#lyre.channel(name),

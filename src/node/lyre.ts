@@ -60,7 +60,7 @@ import { type ReportOptions, reportOwn } from './status/own-problems.ts'
 import type { StatusWatch } from './status/status-watch.ts'
 import { VolatileFolders } from './status/volatile-folders.ts'
 import { awaitStart } from './syncing.ts'
-import { checkWishes } from './values/own-wishes.ts'
+import { checkSubscriptions } from './values/own-subscriptions.ts'
 import type { OwnValue, ValueOptions } from './values/values.ts'
 import { VALUES_CHANNEL } from './values/values.ts'
 
@@ -462,15 +462,15 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * Asks peers for more values than the option `want` names. Their present values follow a moment later. Wishes add up, so a library
+   * Asks peers for more values than the option `want` names. Their present values follow a moment later. Subscriptions add up, so a library
    * can call this for its own keys, and takes nothing from the application.
    * @param keys a key, a pattern such as `room/*` in which `*` stands for any text, or a list of these.
-   * @returns a function that withdraws the wish. Values that no other wish matches are then gone for this node.
-   * @throws UsageError if a key is wrong, or above 128 different wishes.
+   * @returns a function that withdraws the subscription. Values that no other subscription matches are then gone for this node.
+   * @throws UsageError if a key is wrong, or above 128 different subscriptions.
    */
   want(keys: string | readonly string[]): () => void {
-    const wishes = checkWishes(keys, this)
-    return this.#node.openValues().want(wishes)
+    const subscriptions = checkSubscriptions(keys, this)
+    return this.#node.openValues().want(subscriptions)
   }
 
   /** What this node says with set(). */

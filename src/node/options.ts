@@ -19,7 +19,7 @@ export interface LyreOptions {
   readonly headers?: Readonly<Record<string, string>> | undefined
   /**
    * The live values that peers send to this node: a key, the beginning of keys with `*` at its end, such as `room/*`, or a list of up
-   * to 128. `[]` is for a node that only calls set(). `lyre.want()` adds wishes, as libraries do. Default: all values, once the node
+   * to 128. `[]` is for a node that only calls set(). `lyre.want()` adds subscriptions, as libraries do. Default: all values, once the node
    * uses any.
    */
   readonly want?: string | readonly string[] | undefined

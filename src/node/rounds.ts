@@ -1,8 +1,8 @@
 // The loop of every(): periodic work of a program, which outlives its errors and ends with the node.
 
-import { Alarm } from '../base/alarm.ts'
 import { checkSignal, checkType } from '../base/checks.ts'
 import type { NodeClock } from '../base/node-clock.ts'
+import { ResettableTimer } from '../base/resettable-timer.ts'
 import { hideSecrets } from '../base/secrets.ts'
 import { onAbort, pause } from '../base/signals.ts'
 import { UsageError } from '../errors.ts'
@@ -82,7 +82,7 @@ async function run(
   }
   // Work such as saveFeed() runs until its signal is aborted, and the loop only starts it again after an error.
   const runsOn = (): boolean => hasTakenSignal && !hasSucceeded
-  const stuck = new Alarm(clock, () => {
+  const stuck = new ResettableTimer(clock, () => {
     if (runsOn()) {
       warnings.end('round-failed')
       return

@@ -30,7 +30,7 @@ import type { LogOptions, LyreLimits, LyreOptions } from './options.ts'
 import { refuseKey } from './security/key-text.ts'
 import { NetworkKey } from './security/network-key.ts'
 import type { WireEvent } from './status/wire.ts'
-import { checkWishes } from './values/own-wishes.ts'
+import { checkSubscriptions } from './values/own-subscriptions.ts'
 
 const LIMITS: LyreLimits = {
   peersMax: 1_024,
@@ -122,7 +122,7 @@ export function resolveOptions(given: LyreOptions, stableId?: string): Settings 
   return {
     name: options.name === undefined ? undefined : checkText('name', options.name),
     headers: resolveHeaders(options, stableId),
-    want: options.want === undefined ? undefined : checkWishes(options.want),
+    want: options.want === undefined ? undefined : checkSubscriptions(options.want),
     seeds: resolveSeeds(options.seeds),
     ...resolveState(options),
     networkKey: resolveNetworkKey(options.networkKey),

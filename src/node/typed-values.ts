@@ -1,8 +1,8 @@
 // typedValues(): the live values of a node, behind the validators and the types of their keys.
 
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
+import { isWanted } from '../../protocol/values/subscriptions.ts'
 import { decodeValue, encodeValueOrThrow } from '../../protocol/values/values.ts'
-import { isWanted } from '../../protocol/values/wishes.ts'
 import { shown } from '../base/checks.ts'
 import { warnOfMqttPattern } from '../base/unknown-options.ts'
 import { UsageError } from '../errors.ts'
@@ -57,7 +57,7 @@ export interface TypedValues<Keys> {
   ): Promise<Found<TypedValue<Keys, Pattern>>>
   /**
    * Asks peers for these values. Default: for all that have a validator.
-   * @returns a function that withdraws the wish.
+   * @returns a function that withdraws the subscription.
    * @throws UsageError if a key has no validator.
    */
   want(keys?: PatternOf<Keys> | readonly PatternOf<Keys>[]): () => void

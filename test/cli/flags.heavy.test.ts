@@ -1,12 +1,12 @@
-/** The flags of all verbs read their values and their variables alike. */
+/** The flags of all subcommands read their values and their variables alike. */
 
 import type { Option } from 'commander'
 import t from 'tap'
 import { createProgram } from '../../cli/program.ts'
-import type { Verb } from '../../cli/shared/verb.ts'
+import type { Subcommand } from '../../cli/shared/subcommand.ts'
 
 interface Flag {
-  /** The words of its verb, such as `feed read`. */
+  /** The words of its subcommand, such as `feed read`. */
   readonly path: readonly string[]
   readonly option: Option
   readonly variable: string
@@ -35,36 +35,39 @@ const LISTS = [
   '--voters',
 ]
 
-async function verbAt(path: readonly string[], variables = {}): Promise<Verb> {
+async function subcommandAt(path: readonly string[], variables = {}): Promise<Subcommand> {
   const call = { surroundings: { variables }, exitCode: 0 }
-  // Only `lyre completion` declares all verbs.
+  // Only `lyre completion` declares all subcommands.
   const program = await createProgram([path[0] ?? 'completion'], call, () => {})
-  return path.reduce((verb, name) => verb.commands.find((one) => one.name() === name), program)
+  return path.reduce(
+    (subcommand, name) => subcommand.commands.find((one) => one.name() === name),
+    program,
+  )
 }
 
-function flagsBelow(parent: Verb, above: readonly string[]): Flag[] {
-  return parent.commands.flatMap((verb: Verb) => {
-    const path = [...above, verb.name()]
-    const flags = verb.options.map((option) => ({
+function flagsBelow(parent: Subcommand, above: readonly string[]): Flag[] {
+  return parent.commands.flatMap((subcommand: Subcommand) => {
+    const path = [...above, subcommand.name()]
+    const flags = subcommand.options.map((option) => ({
       path,
       option,
-      variable: verb.variableFor(option),
-      repeats: verb.isList(option),
+      variable: subcommand.variableFor(option),
+      repeats: subcommand.isList(option),
     }))
-    return [...flags, ...flagsBelow(verb, path)]
+    return [...flags, ...flagsBelow(subcommand, path)]
   })
 }
 
 const FLAGS = [
-  ...new Map(flagsBelow(await verbAt([]), []).map((flag) => [flag.variable, flag])).values(),
+  ...new Map(flagsBelow(await subcommandAt([]), []).map((flag) => [flag.variable, flag])).values(),
 ]
 
 /** The value of a flag that is given once with each of these texts. Undefined if it refuses one. */
 async function typed({ path, option }: Flag, ...texts: readonly string[]): Promise<unknown> {
-  const verb = await verbAt(path)
+  const subcommand = await subcommandAt(path)
   try {
-    verb.parseOptions(texts.flatMap((text) => [option.long, text]))
-    return verb.getOptionValue(option.attributeName())
+    subcommand.parseOptions(texts.flatMap((text) => [option.long, text]))
+    return subcommand.getOptionValue(option.attributeName())
   } catch {
     return undefined
   }
@@ -72,9 +75,9 @@ async function typed({ path, option }: Flag, ...texts: readonly string[]): Promi
 
 /** The value of a flag whose variable has this text. */
 async function set({ path, option, variable }: Flag, text: string): Promise<unknown> {
-  const verb = await verbAt(path, { [variable]: text })
-  verb.complete()
-  return verb.getOptionValue(option.attributeName())
+  const subcommand = await subcommandAt(path, { [variable]: text })
+  subcommand.complete()
+  return subcommand.getOptionValue(option.attributeName())
 }
 
 function flagOf(variable: string): Flag {
@@ -159,7 +162,7 @@ t.test(
   'no flag drops a peer or a group, but a later setting replaces an earlier one',
   async (t) => {
     for (const path of ['send', 'set', 'peers', 'share', 'fetch', 'call', 'pair', 'feed append']) {
-      const { options } = await verbAt(path.split(' '))
+      const { options } = await subcommandAt(path.split(' '))
       for (const option of options.filter(({ flags }) => /<(peer|group)>/.test(flags))) {
         const flag = { path: path.split(' '), option }
         t.notSame(await typed(flag, 'a', 'b'), await typed(flag, 'b'), `${path} ${option.long}`)
@@ -182,15 +185,15 @@ t.test('quotes around a variable are left out, except for secrets and commands',
 t.test('no flag takes another flag of its verb as its value, except after =', async (t) => {
   for (const flag of FLAGS.filter(({ option }) => option.required)) {
     const { long } = flag.option
-    const verb = await verbAt(flag.path)
+    const subcommand = await subcommandAt(flag.path)
     const error = new RegExp(`${long} has no value`)
     for (const next of [long, `${long}=2`, '--help', '--']) {
-      t.throws(() => verb.parseOptions([long, next]), error, `${flag.variable} ${next}`)
+      t.throws(() => subcommand.parseOptions([long, next]), error, `${flag.variable} ${next}`)
     }
   }
-  const verb = await verbAt(['set'])
-  verb.parseOptions(['--name=--json', '--state', '--other', '--', '--name', '--json'])
-  t.strictSame(verb.opts(), { ...verb.opts(), name: '--json', state: '--other' })
+  const subcommand = await subcommandAt(['set'])
+  subcommand.parseOptions(['--name=--json', '--state', '--other', '--', '--name', '--json'])
+  t.strictSame(subcommand.opts(), { ...subcommand.opts(), name: '--json', state: '--other' })
 })
 
 t.test('a time of zero to keep entries is refused with the name of its variable', async (t) => {

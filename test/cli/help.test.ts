@@ -1,4 +1,4 @@
-/** The help and the reference say what the verbs do. */
+/** The help and the reference say what the subcommands do. */
 
 import { readFileSync } from 'node:fs'
 import t from 'tap'
@@ -9,14 +9,14 @@ import { lyre } from '../support/command.ts'
 
 const PAGE = readFileSync(new URL('../../docs/guide/command-line.md', import.meta.url), 'utf8')
 
-/** The help of each verb below this one, such as `feed` and `feed read`, in their order. */
+/** The help of each subcommand below this one, such as `feed` and `feed read`, in their order. */
 async function helpsBelow(path: readonly string[] = []): Promise<[string, string][]> {
   const { text } = await lyre([...path, '--help'])
   const helps: [string, string][] = path.length === 0 ? [] : [[path.join(' '), text]]
   const [, list = ''] =
     (path.length === 0 ? /(.*)Examples:/s : /Commands:\n(.*?)\n\n/s).exec(text) ?? []
-  for (const [, verb = ''] of list.matchAll(/^ {2}(?!help)([a-z]+)/gm)) {
-    helps.push(...(await helpsBelow([...path, verb])))
+  for (const [, subcommand = ''] of list.matchAll(/^ {2}(?!help)([a-z]+)/gm)) {
+    helps.push(...(await helpsBelow([...path, subcommand])))
   }
   return helps
 }
@@ -27,9 +27,10 @@ function flagsOf(help: string): string[] {
   return help.match(/(?<=^ {2})--[\w-]+/gm) ?? []
 }
 
-/** The default that the help of a verb gives for a flag. */
-function defaultOf(verb: string, flag: string): string {
-  const [entry = ''] = new RegExp(`^  ${flag} .*(\n {3}.*)*`, 'm').exec(HELPS.get(verb) ?? '') ?? []
+/** The default that the help of a subcommand gives for a flag. */
+function defaultOf(subcommand: string, flag: string): string {
+  const [entry = ''] =
+    new RegExp(`^  ${flag} .*(\n {3}.*)*`, 'm').exec(HELPS.get(subcommand) ?? '') ?? []
   return /\(default (.*?)\)/.exec(entry.replaceAll(/\s+/g, ' '))?.[1] ?? ''
 }
 
@@ -49,11 +50,11 @@ function codeIn(cell = ''): string[] {
 
 t.test('each help fits in 80 columns', async (t) => {
   t.ok(HELPS.has('feed read'))
-  for (const [verb, help] of HELPS) t.notMatch(help, /.{81}/, verb)
+  for (const [subcommand, help] of HELPS) t.notMatch(help, /.{81}/, subcommand)
 })
 
 t.test('the default name is the one that peers see', async (t) => {
-  for (const [verb, ...args] of [
+  for (const [subcommand, ...args] of [
     ['peers'],
     ['send', '--peer', 'ada', 'hi'],
     ['values'],
@@ -75,39 +76,46 @@ t.test('the default name is the one that peers see', async (t) => {
       actual = options?.name ?? 'the first digits of its uuid'
       return create(options)
     }
-    await lyre([...verb.split(' '), ...args], { simulation })
-    t.equal(defaultOf(verb, '--name').replace('user@host', defaultName()), actual, verb)
+    await lyre([...subcommand.split(' '), ...args], { simulation })
+    t.equal(defaultOf(subcommand, '--name').replace('user@host', defaultName()), actual, subcommand)
   }
 })
 
 t.test('a verb looks for as long as its help says, also with --scan', async (t) => {
-  for (const [verb, ...args] of [
+  for (const [subcommand, ...args] of [
     ['send', '--peer', 'ada', 'hi'],
     ['feed append', 'f', '1', '--memory'],
     ['fetch', '--group', 'G', '--list'],
     ['bench'],
   ] as const) {
     const [, usual = '', scan = ''] =
-      /^(\w+);.* (\w+) with --scan/.exec(defaultOf(verb, '--wait')) ?? []
+      /^(\w+);.* (\w+) with --scan/.exec(defaultOf(subcommand, '--wait')) ?? []
     for (const [told, ...flags] of [[usual], [scan, '--scan']] as const) {
       await using simulation = new Simulation({ seed: 1 })
       simulation.createSubnet('lan', { bits: 24 })
       const beganAt = simulation.now
-      await lyre([...verb.split(' '), ...args, ...flags], { simulation })
+      await lyre([...subcommand.split(' '), ...args, ...flags], { simulation })
       const seconds = Math.round((simulation.now - beganAt) / 1_000)
-      t.equal(seconds * 1_000, parseDuration(told), [verb, ...flags].join(' '))
+      t.equal(seconds * 1_000, parseDuration(told), [subcommand, ...flags].join(' '))
     }
   }
 })
 
 t.test('a list without peers listens for one round of discovery, or for --wait', async (t) => {
-  for (const verb of ['peers', 'values', 'services', 'feed status', 'leader list', 'map list']) {
-    t.match(HELPS.get(verb), 'look for at least this long')
+  for (const subcommand of [
+    'peers',
+    'values',
+    'services',
+    'feed status',
+    'leader list',
+    'map list',
+  ]) {
+    t.match(HELPS.get(subcommand), 'look for at least this long')
     for (const [seconds, ...flags] of [[2], [2, '--wait', '2s'], [15, '--scan']] as const) {
       await using simulation = new Simulation({ seed: 1 })
       simulation.createSubnet('lan', { bits: 24 })
-      await lyre([...verb.split(' '), ...flags], { simulation })
-      t.equal(Math.round(simulation.now / 1_000), seconds, [verb, ...flags].join(' '))
+      await lyre([...subcommand.split(' '), ...flags], { simulation })
+      t.equal(Math.round(simulation.now / 1_000), seconds, [subcommand, ...flags].join(' '))
     }
   }
 })
@@ -115,13 +123,13 @@ t.test('a list without peers listens for one round of discovery, or for --wait',
 t.test('the reference has the verbs in the order of the help', async (t) => {
   t.same(
     rowsBelow('Commands').flatMap((cells) => codeIn(cells[1])),
-    [...HELPS.keys()].filter((verb) => !verb.includes(' ')),
+    [...HELPS.keys()].filter((subcommand) => !subcommand.includes(' ')),
   )
 })
 
 t.test('the reference says which verbs have a shared flag', async (t) => {
   const having = (flag: string) =>
-    [...HELPS].filter(([, help]) => flagsOf(help).includes(flag)).map(([verb]) => verb)
+    [...HELPS].filter(([, help]) => flagsOf(help).includes(flag)).map(([subcommand]) => subcommand)
   const nameOf = (code: string) => code.split(' ')[0] ?? ''
   const network = rowsBelow('Flags of the network').flatMap(([cell]) => codeIn(cell).map(nameOf))
   const [, listed = ''] = HELPS.get('peers')?.split('\nNetwork:') ?? []
@@ -131,16 +139,18 @@ t.test('the reference says which verbs have a shared flag', async (t) => {
     ([, help]) => !network.every((flag) => flagsOf(help).includes(flag)),
   )
   t.same(
-    without.map(([verb]) => verb).filter((verb) => !['feed', 'leader', 'map'].includes(verb)),
+    without
+      .map(([subcommand]) => subcommand)
+      .filter((subcommand) => !['feed', 'leader', 'map'].includes(subcommand)),
     codeIn(exceptions),
   )
-  for (const [flag, , verbs] of rowsBelow('Flags of some commands')) {
+  for (const [flag, , subcommands] of rowsBelow('Flags of some commands')) {
     const [name = ''] = codeIn(flag).map(nameOf)
-    t.same(codeIn(verbs), having(name), name)
+    t.same(codeIn(subcommands), having(name), name)
   }
   t.same(
     rowsBelow('Naming a peer')
-      .flatMap(([verbs]) => codeIn(verbs))
+      .flatMap(([subcommands]) => codeIn(subcommands))
       .sort(),
     having('--peer').sort(),
   )

@@ -1,4 +1,4 @@
-/** The command as a process: start, streams, signals and exit codes, once for each kind of verb. */
+/** The command as a process: start, streams, signals and exit codes, once for each kind of subcommand. */
 
 import { closeSync, existsSync, openSync, readFileSync } from 'node:fs'
 import t from 'tap'
@@ -36,7 +36,7 @@ t.test(
   NEEDS_SIGNALS,
   async (t) => {
     const node = await network()
-    const verbs = [
+    const subcommands = [
       [['watch'], 'watching as', 0],
       [['trace'], 'tracing as', 0],
       [['log'], 'collecting as', 0],
@@ -46,9 +46,9 @@ t.test(
       [['send', '--to', 'x', 'hi', '--wait', '1h', '--name', 'send'], undefined, 130],
       [['doctor', '--wait', '1h', '--name', 'doctor'], undefined, 130],
     ] as const
-    const commands = verbs.map(([args]) => startCommand(t, [...args, ...node]))
+    const commands = subcommands.map(([args]) => startCommand(t, [...args, ...node]))
     const [watch] = commands
-    for (const [index, [, line]] of verbs.entries()) {
+    for (const [index, [, line]] of subcommands.entries()) {
       if (line !== undefined) await commands[index]?.next(line)
     }
     const entered = (name: string) =>
@@ -57,9 +57,9 @@ t.test(
       )
     for (const name of ['peers', 'send', 'doctor']) await entered(name)
     for (const command of commands) command.process.kill('SIGINT')
-    for (const [index, [[verb], , code]] of verbs.entries()) {
+    for (const [index, [[subcommand], , code]] of subcommands.entries()) {
       const command = commands[index]
-      if (command !== undefined) t.equal((await ended(command)).code, code, verb)
+      if (command !== undefined) t.equal((await ended(command)).code, code, subcommand)
     }
   },
 )

@@ -1,10 +1,10 @@
-/** The command line that all verbs share: help, mistakes and variables. */
+/** The command line that all subcommands share: help, mistakes and variables. */
 
 import t from 'tap'
 import { Simulation } from '../../sim/index.ts'
 import { lyre } from '../support/command.ts'
 
-const VERBS = [
+const SUBCOMMANDS = [
   'chat',
   'peers',
   'values',
@@ -24,7 +24,8 @@ t.test('lyre --help lists the verbs', async (t) => {
   const { code, text, errors } = await lyre(['--help'])
   t.equal(code, 0)
   t.equal(errors, '')
-  for (const verb of [...VERBS, 'sim', 'completion']) t.match(text, `\n  ${verb} `)
+  for (const subcommand of [...SUBCOMMANDS, 'sim', 'completion'])
+    t.match(text, `\n  ${subcommand} `)
   t.notMatch(text, 'companion', 'only the demonstration starts it')
   t.equal((await lyre(['help'])).text, text)
   t.match(text, /\nFind faults:\n {2}doctor /, 'below the heading of their task')
@@ -32,20 +33,21 @@ t.test('lyre --help lists the verbs', async (t) => {
 })
 
 t.test('the --help of a verb has its flags and examples', async (t) => {
-  for (const verb of VERBS) {
-    const { code, lines, text, errors } = await lyre([verb, '--help'])
+  for (const subcommand of SUBCOMMANDS) {
+    const { code, lines, text, errors } = await lyre([subcommand, '--help'])
     t.equal(code, 0)
     t.equal(errors, '')
-    t.match(text, `Usage: lyre ${verb} [options]`)
-    t.match(text, `Examples:\n  lyre ${verb}`)
+    t.match(text, `Usage: lyre ${subcommand} [options]`)
+    t.match(text, `Examples:\n  lyre ${subcommand}`)
     for (const part of ['--name <name>', '--port <port>', '--json', 'LYRE_NAME'])
       t.match(text, part)
     t.notOk(
       lines.find((line) => line.length > 80),
-      `${verb} --help fits in 80 columns`,
+      `${subcommand} --help fits in 80 columns`,
     )
     const own = text.indexOf('--json')
-    if (verb !== 'demo') t.ok(own < text.indexOf('Network') && own < text.indexOf('--interface'))
+    if (subcommand !== 'demo')
+      t.ok(own < text.indexOf('Network') && own < text.indexOf('--interface'))
   }
   t.match((await lyre(['help', 'log', 'show'])).text, 'Usage: lyre log query|show [options] <path>')
 })
@@ -176,11 +178,19 @@ t.test('a flag overrides the variables of flags that it excludes', async (t) => 
 })
 
 t.test('the examples of --help need no particular shell', async (t) => {
-  for (const verb of [...VERBS, 'sim', 'share', 'fetch', 'values', 'services', '--help']) {
-    const { text } = await lyre([verb, '--help'])
+  for (const subcommand of [
+    ...SUBCOMMANDS,
+    'sim',
+    'share',
+    'fetch',
+    'values',
+    'services',
+    '--help',
+  ]) {
+    const { text } = await lyre([subcommand, '--help'])
     const [, examples = ''] = /Examples:\n((?: .*\n?)*)/.exec(text) ?? []
     t.match(examples, 'lyre ')
-    t.notMatch(examples, /['~$#<]|&&|\/dev\//, verb)
+    t.notMatch(examples, /['~$#<]|&&|\/dev\//, subcommand)
   }
 })
 

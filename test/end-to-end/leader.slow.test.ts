@@ -1,6 +1,6 @@
 /**
  * `lyre leader` and its watchdog as real processes. A busy machine can lose a lease at any time, so each test also holds
- * if its command runs again. A verb has `exited` only when all processes that share its output have ended.
+ * if its command runs again. A subcommand has `exited` only when all processes that share its output have ended.
  */
 
 import { once } from 'node:events'
@@ -34,9 +34,9 @@ async function createRole(t: Test, lease = '2s') {
   t.teardown(() => void server.close())
   const folder = t.testdir()
   const flags = [...(await network()), '--voters', 'a', '--lease', lease]
-  const start = (verb: string, name: string, ...rest: string[]) => {
+  const start = (subcommand: string, name: string, ...rest: string[]) => {
     const own = ['--name', name, '--state', join(folder, name)]
-    return startCommand(t, ['leader', verb, 'pump', ...flags, ...own, ...rest])
+    return startCommand(t, ['leader', subcommand, 'pump', ...flags, ...own, ...rest])
   }
   /** Starts a leader, and waits for its worker and the child of that. */
   const lead = async () => {
@@ -137,7 +137,7 @@ t.test('during SIGSTOP the command ends, and afterwards it runs again', OPTIONS,
 t.test('a killed watchdog takes the command and the verb with it', OPTIONS, async (t) => {
   const { lead, allGone } = await createRole(t)
   const { leader, watchdogPid } = await lead()
-  // So the verb cannot be the one that ends the command.
+  // So the subcommand cannot be the one that ends the command.
   leader.process.kill('SIGSTOP')
   process.kill(watchdogPid, 'SIGKILL')
   await allGone()

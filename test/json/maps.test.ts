@@ -1,7 +1,7 @@
 /** How `lyre pipe` and the server of the page show stranded entries. */
 
 import t from 'tap'
-import { PipeMaps } from '../../cli/verbs/pipe/maps.ts'
+import { PipeMaps } from '../../cli/subcommands/pipe/maps.ts'
 import { devices } from '../../src/libraries/devices/index.ts'
 import { TabMaps } from '../../web/server/maps/tab-maps.ts'
 import { Building } from '../src/libraries/maps/building.ts'

@@ -1,4 +1,4 @@
-/** The commands that readers copy from the README and the guide have verbs and flags that exist. */
+/** The commands that readers copy from the README and the guide have subcommands and flags that exist. */
 
 import { readFileSync } from 'node:fs'
 import t from 'tap'
@@ -6,7 +6,7 @@ import { lyre } from '../support/command.ts'
 import { MANUAL } from '../support/manual.ts'
 
 const ROOT = new URL('../..', import.meta.url)
-/** A verb, perhaps a word that is its second one, and the rest up to a comment or another command. */
+/** A subcommand, perhaps a word that is its second one, and the rest up to a comment or another command. */
 const COMMAND = /(?:^|[\s`/(])lyre ([a-z]+)( [a-z]+\b)?([^`#|&\n]*)/gm
 
 const helps = new Map<string, string>()
@@ -21,11 +21,12 @@ t.test('the help of each verb has the flags that the pages give it', async (t) =
   const unknown: string[] = []
   for (const path of MANUAL) {
     const page = readFileSync(new URL(path, ROOT), 'utf8').replaceAll('\\\n', ' ')
-    for (const [line, verb = '', second = '', rest = ''] of page.matchAll(COMMAND)) {
-      const help = await helpOf(`${verb}${second}`)
+    for (const [line, subcommand = '', second = '', rest = ''] of page.matchAll(COMMAND)) {
+      const help = await helpOf(`${subcommand}${second}`)
       const flags = rest.match(/(?<= )--[a-z-]+/g) ?? []
       const known: readonly string[] = help.match(/--[a-z-]+/g) ?? []
-      const isRight = help.includes(`lyre ${verb}`) && flags.every((flag) => known.includes(flag))
+      const isRight =
+        help.includes(`lyre ${subcommand}`) && flags.every((flag) => known.includes(flag))
       if (!isRight) unknown.push(`${path}: ${line.trim()}`)
     }
   }

@@ -2,7 +2,7 @@
 
 import { readdirSync, readFileSync } from 'node:fs'
 import t from 'tap'
-import { COMMANDS } from '../../cli/verbs/chat/commands.ts'
+import { COMMANDS } from '../../cli/subcommands/chat/commands.ts'
 import { pagesOf } from '../support/manual.ts'
 
 const ROOT = new URL('../..', import.meta.url)

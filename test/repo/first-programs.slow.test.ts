@@ -28,8 +28,8 @@ async function follow(t: Test, path: string) {
       if (own === source) throw new Error(`${name} does not stay on this machine`)
       return startProgram(t, process.execPath, ['--input-type=module', '--eval', own])
     },
-    command(verb: string): Command {
-      const line = find(`^npx lyre (${verb} .*?--interface 127\\.0\\.0\\.1)`, 'm')
+    command(subcommand: string): Command {
+      const line = find(`^npx lyre (${subcommand} .*?--interface 127\\.0\\.0\\.1)`, 'm')
       return startCommand(t, [...line.split(' '), '--port', String(port)])
     },
   }

@@ -1,5 +1,5 @@
 /**
- * Tests the judge: it has to find each mutant, as one of the invariants that the mutant breaks. Nodes without a defect have to
+ * Tests the checker: it has to find each mutant, as one of the invariants that the mutant breaks. Nodes without a defect have to
  * pass the same runs.
  */
 

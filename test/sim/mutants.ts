@@ -1,5 +1,5 @@
 /**
- * Nodes with defects that the judge has to find. Each mutant replaces methods of classes that all nodes of this process share,
+ * Nodes with defects that the checker has to find. Each mutant replaces methods of classes that all nodes of this process share,
  * so the product needs no hooks for them.
  */
 
@@ -15,7 +15,7 @@ import { Mesh } from '../../src/node/transport/mesh.ts'
 
 export type Mutant = {
   readonly name: string
-  /** The judge may find any of these first. */
+  /** The checker may find any of these first. */
   readonly breaks: readonly Invariant[]
   /** The options of the run. Default: `soak` without faults. */
   readonly faults?: string

@@ -167,7 +167,7 @@ class CalledProcess extends EventEmitter {
     void this.#run(args, given)
   }
 
-  /** Ends the verb, like a first signal. */
+  /** Ends the subcommand, like a first signal. */
   kill(signal: NodeJS.Signals): void {
     this.#leaving.abort(128 + constants.signals[signal])
   }
@@ -189,7 +189,7 @@ class CalledProcess extends EventEmitter {
   }
 }
 
-/** Advances virtual time until the command has ended. The verb is loaded in real time, before it creates its node. */
+/** Advances virtual time until the command has ended. The subcommand is loaded in real time, before it creates its node. */
 async function callIn(
   simulation: Simulation,
   args: readonly string[],
@@ -239,7 +239,7 @@ export async function startPipe(
   return { child, uuid }
 }
 
-/** Calls a verb that writes lines of JSON. */
+/** Calls a subcommand that writes lines of JSON. */
 export function callChild(t: Pick<Test, 'teardown'>, args: readonly string[]): Child {
   const child = new Child(new CalledProcess(args, {}) as unknown as ChildProcess)
   t.teardown(async () => {
@@ -249,7 +249,7 @@ export function callChild(t: Pick<Test, 'teardown'>, args: readonly string[]): C
   return child
 }
 
-/** Calls a verb without input, and waits for its end. */
+/** Calls a subcommand without input, and waits for its end. */
 export function lyre(args: readonly string[], given: Given = {}): Promise<Ended> {
   const called = new CalledProcess(args, { input: '', ...given })
   return ended(new Command(called as unknown as ChildProcess))

@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
-import { parseLine } from '../../cli/verbs/log/archive.ts'
+import { parseLine } from '../../cli/subcommands/log/archive.ts'
 import type { LogLine } from '../../src/index.ts'
 import { startLogger } from './logger.ts'
 import { freePort } from './nodes.ts'

@@ -3,9 +3,9 @@
 import { readdirSync } from 'node:fs'
 import { sep } from 'node:path'
 
-/** A file belongs to the first folder that contains it. The suite of `cli/verbs` is `cli-verbs.test.ts`. */
+/** A file belongs to the first folder that contains it. The suite of `cli/subcommands` is `cli-verbs.test.ts`. */
 const FOLDERS = [
-  'cli/verbs',
+  'cli/subcommands',
   'cli',
   'end-to-end',
   'examples',

@@ -2,7 +2,7 @@
 
 import type { PeerEvent } from '../../protocol/index.ts'
 import type { ConnectionId } from '../../protocol/peers/link-state.ts'
-import { orderBrokenBy } from '../../sim/judge/event-order.ts'
+import { orderBrokenBy } from '../../sim/checker/event-order.ts'
 import { type Deed, isEvent } from './harmony.ts'
 
 type Watched = {

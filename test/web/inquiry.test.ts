@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { Overviews } from '../../web/server/operations/overview.ts'
-import { LiveView } from '../../web/server/scenes/live-view.ts'
+import { LiveView } from '../../web/server/view-models/live-view.ts'
 import { startDoors } from '../support/fleet.ts'
 
 async function start(t, settings = {}) {
@@ -24,13 +24,13 @@ t.test('on a slow link, the page is early until all nodes have answered', async 
   const view = await open()
   const overviews = new Overviews(host)
   for (let step = 0; step < 30; step++) {
-    const [{ answers, nodes }, { isEarly, services }] = [view.scene({}), overviews.get()]
+    const [{ answers, nodes }, { isEarly, services }] = [view.viewModel({}), overviews.get()]
     if (!answers.isEarly) t.equal(nodes.length, 4)
     if (!isEarly) t.equal(services[0].nodes.length, 3)
     await simulation.run(500)
   }
   t.same(
-    [view.scene({}).answers, overviews.get().isEarly],
+    [view.viewModel({}).answers, overviews.get().isEarly],
     [{ isEarly: false, missing: [] }, false],
   )
 })
@@ -40,12 +40,12 @@ t.test('the page names a node that the server cannot reach, until it can', async
   simulation.partition([[host], [doors[0]]])
   const view = await open()
   await simulation.run(15_000)
-  t.same(view.scene({}).answers.missing, [{ id: doors[0].uuid, name: 'door-1' }])
+  t.same(view.viewModel({}).answers.missing, [{ id: doors[0].uuid, name: 'door-1' }])
   simulation.heal()
   await simulation.run(30_000)
-  view.scene({})
+  view.viewModel({})
   await simulation.run(3_000)
-  t.same(view.scene({}).answers.missing, [])
+  t.same(view.viewModel({}).answers.missing, [])
 })
 
 t.test('one early look of the page causes no warning for the program of its node', async (t) => {

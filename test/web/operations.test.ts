@@ -34,7 +34,7 @@ async function start(t, options = {}) {
     clock: host.clock,
     lyre: host,
     peersMax: 1,
-    scene: () => ({}),
+    viewModel: () => ({}),
     ...options,
   })
   t.teardown(() => tabs.close())

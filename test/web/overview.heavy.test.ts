@@ -7,7 +7,7 @@ import { publish } from '../../src/libraries/files/index.ts'
 import { whileLeader } from '../../src/libraries/leaders/index.ts'
 import { Problems } from '../../src/node/reporting/problems.ts'
 import { troublesOf } from '../../web/page/overview/troubles.ts'
-import { LiveView } from '../../web/server/scenes/live-view.ts'
+import { LiveView } from '../../web/server/view-models/live-view.ts'
 import { simulatedDevices } from '../support/devices.ts'
 import { startNodes } from '../support/simulation.ts'
 
@@ -21,11 +21,12 @@ async function watch(t) {
   await simulation.run(2_000)
   const told = (pattern) =>
     view
-      .scene({})
+      .viewModel({})
       .events.map(({ who, text }) => `${who} ${text}`)
       .filter((line) => pattern.test(line))
       .reverse()
-  const wrong = () => troublesOf(view.scene({}), undefined).map(({ who, text }) => `${who} ${text}`)
+  const wrong = () =>
+    troublesOf(view.viewModel({}), undefined).map(({ who, text }) => `${who} ${text}`)
   return { simulation, view, host, ada, bob, told, wrong }
 }
 
@@ -76,9 +77,9 @@ t.test('the problems of all nodes are listed, the worst first, until they end', 
   wrong()
   await simulation.run(3_000)
   t.same(wrong(), ['ada probe 2: check the cable', 'host clean the fan'])
-  const { statuses } = view.scene({})
+  const { statuses } = view.viewModel({})
   await simulation.run(1_234.5)
-  t.same(view.scene({}).statuses, statuses, 'time alone changes nothing that a tab has to get')
+  t.same(view.viewModel({}).statuses, statuses, 'time alone changes nothing that a tab has to get')
   end()
   await simulation.run(3_000)
   t.same(wrong(), ['host clean the fan'])
@@ -103,12 +104,12 @@ t.test('a crash that all peers report is one line, which a person can dismiss', 
   await simulation.runUntil(later.start())
   const laterView = new LiveView(later)
   t.teardown(() => laterView.close())
-  const both = () => [wrong(), troublesOf(laterView.scene({}), undefined).map(({ who }) => who)]
+  const both = () => [wrong(), troublesOf(laterView.viewModel({}), undefined).map(({ who }) => who)]
   both()
   await simulation.run(5_000)
   t.same(both(), [['ada is gone, and did not say goodbye'], ['ada']])
   for (const each of [view, laterView])
-    each.dismiss(troublesOf(each.scene({}), undefined)[0].dismissal)
+    each.dismiss(troublesOf(each.viewModel({}), undefined)[0].dismissal)
   t.same(both(), [[], []])
 })
 
@@ -143,12 +144,12 @@ t.test('a namesake does not hide a node that died before the server started', as
   const trial = simulation.createLyre({ name: 'bed' })
   trial.set('level', 1)
   await simulation.runUntil(trial.start())
-  view.scene({})
+  view.viewModel({})
   await simulation.run(3_000)
   await simulation.runUntil(trial.stop())
   await simulation.run(3_000)
   view.dismiss(trial.uuid)
-  t.match(troublesOf(view.scene({}), undefined), {
+  t.match(troublesOf(view.viewModel({}), undefined), {
     0: { kind: 'bad', who: 'bed', text: /^has fallen silent/ },
     length: 1,
   })
@@ -188,7 +189,7 @@ t.test('the node of the server has an uptime and a version, like its peers', asy
   await simulation.runUntil(node.start())
   Problems.of(node).setVersion(t, 'c0ffee')
   await simulation.run(60_000)
-  const { now, statuses } = view.scene({})
+  const { now, statuses } = view.viewModel({})
   t.same([Math.round((now - statuses[0].startedAt) / 1_000), statuses[0].version], [60, 'c0ffee'])
 })
 
@@ -199,19 +200,24 @@ t.test('nodes have their devices, and a device without a node is wrong', async (
   const [host, door, laptop] = ['host', 'door', 'laptop'].map((name) => network.node(name))
   const view = new LiveView(host)
   t.teardown(() => view.close())
-  const wrong = () => troublesOf(view.scene({}), undefined).map(({ who, text }) => `${who} ${text}`)
+  const wrong = () =>
+    troublesOf(view.viewModel({}), undefined).map(({ who, text }) => `${who} ${text}`)
   await Promise.all([host.start(), door.start()])
   t.same(wrong(), [], 'the others have had no time to answer')
   await simulation.run(5_000)
-  const { nodes, details, missingDevices } = view.scene({ node: door.uuid })
+  const { nodes, details, missingDevices } = view.viewModel({ node: door.uuid })
   t.has(nodes, [{ device: { name: 'host' } }, { device: { name: 'door', roles: ['doors'] } }])
   t.has(Object.fromEntries(details.Device), { Name: 'door', Roles: 'doors' })
   t.same(wrong(), ['shed is missing: no node of this device is here. It has the role sheds'])
   view.dismiss(missingDevices[0].id)
-  t.strictSame(view.scene({}).missingDevices, [], 'the page keeps a part that a scene leaves out')
+  t.strictSame(
+    view.viewModel({}).missingDevices,
+    [],
+    'the page keeps a part that a scene leaves out',
+  )
   await laptop.start()
   await simulation.runUntil(devices(laptop).revoke('door'))
   await simulation.run(1_000)
   t.notMatch(wrong().join(), /shed|door is (gone|missing)/)
-  t.match(view.scene({ node: door.uuid }).events[0], { text: /^is locked out/ })
+  t.match(view.viewModel({ node: door.uuid }).events[0], { text: /^is locked out/ })
 })

@@ -1,10 +1,10 @@
-/** The scenes of a real network and of a recorded run. */
+/** The view models of a real network and of a recorded run. */
 
 import t from 'tap'
 import { planRun, run, Simulation } from '../../sim/index.ts'
 import { Narrator } from '../../sim/runs/narrator.ts'
-import { LiveView } from '../../web/server/scenes/live-view.ts'
-import { Recording } from '../../web/server/scenes/recording.ts'
+import { LiveView } from '../../web/server/view-models/live-view.ts'
+import { Recording } from '../../web/server/view-models/recording.ts'
 import { memory } from '../support/memory.ts'
 import { startNodes } from '../support/simulation.ts'
 
@@ -16,7 +16,7 @@ t.test('a flood hides no other event, and whispers stay private', async (t) => {
   for (let count = 0; count < 2_000; count++) ada.shout('G', Uint8Array.of(255, 0))
   ada.whisper(host.uuid, 'secret')
   await simulation.run(1_000)
-  const { events } = view.scene({})
+  const { events } = view.viewModel({})
   t.match(events, [{ text: 'whispered to host' }, { quote: '2 bytes' }])
   t.match(events.at(-1), { who: 'ada', text: 'is here' })
   t.notMatch(JSON.stringify(events), 'secret')
@@ -36,7 +36,7 @@ t.test('a recording has the contacts and faults of any time, in any order', asyn
   simulation.crash(nodes[0], { by: 'power' })
   await simulation.run(60_000)
   const at = (seconds) => {
-    const { nodes, links, run } = recording.scene({ at: 1_000 * seconds })
+    const { nodes, links, run } = recording.viewModel({ at: 1_000 * seconds })
     return [nodes[0].condition, ...links.map((link) => link[2]), ...run.faults].join()
   }
   t.same([120, 15, 55, 5, 61].map(at), [
@@ -68,7 +68,7 @@ t.test('a recording has the sides of all partitions of a time, but not of stalls
   during(2_000, 3_000, [['a'], ['b', 'c']])
   during(4_000, 2_000, [['c']])
   await simulation.run(7_000)
-  const at = (ms) => recording.scene({ at: ms }).run.sides.map((side) => side.join(''))
+  const at = (ms) => recording.viewModel({ at: ms }).run.sides.map((side) => side.join(''))
   t.same([500, 1_000, 3_000, 4_000, 5_000, 6_000].map(at), [
     [],
     ['a', 'bc'],
@@ -85,7 +85,7 @@ t.test('a failed check stands among the events at its time', async (t) => {
   await simulation.run(4_000)
   const failure = { check: { name: 'kept', at: 2_000 }, faults: [{ at: 1, text: 'a fault' }] }
   recording.end({ verdict: 'failed', ...failure })
-  const { events, nodes, run } = recording.scene({ at: 2_000 })
+  const { events, nodes, run } = recording.viewModel({ at: 2_000 })
   t.match(events[0], { at: 2_000, text: 'The check “kept” fails' })
   t.match(nodes, [{ name: 'store' }, { name: 'till' }])
   t.match(run.result, failure)
@@ -96,7 +96,7 @@ t.test('a recording tells live values as values', async (t) => {
   nodes[0].set('open', true)
   nodes[1].values()
   await simulation.run(2_000)
-  const { events } = recording.scene({ at: 2_000 })
+  const { events } = recording.viewModel({ at: 2_000 })
   t.same(
     events.filter(({ kind }) => kind === 'message').map(({ who, text }) => `${who} ${text}`),
     ['till gets the value open of store', 'store sets the value open'],
@@ -115,7 +115,7 @@ t.test('a long run keeps its end, and the nodes of its beginning', async (t) => 
   const recording = new Recording('')
   recording.add({ at: 0, kind: 'change', text: '', node: 'a', facts: { name: 'n0', groups: [] } })
   for (let at = 1; at <= 500_000; at++) recording.add({ at, kind: 'change', text: '' })
-  t.match(recording.scene({ at: 0 }), {
+  t.match(recording.viewModel({ at: 0 }), {
     nodes: [{ name: 'n0' }],
     timeline: { fromAt: 50_000, toAt: 500_000 },
   })
@@ -130,7 +130,7 @@ t.test('the list of events keeps only the beginning of each value', async (t) =>
     await simulation.run(10)
   }
   t.ok(memory('heapUsed') - before < 10_000_000)
-  t.match(view.scene({}).events[0], { text: /^set text to "499x+…$/ })
+  t.match(view.viewModel({}).events[0], { text: /^set text to "499x+…$/ })
 })
 
 t.test('the page shows values, also if the program of its node wants none', async (t) => {
@@ -139,7 +139,7 @@ t.test('the page shows values, also if the program of its node wants none', asyn
   const view = new LiveView(host)
   ada.set('door', 'open')
   await simulation.run(2_000)
-  t.match(view.scene({}).events[0], { who: 'ada', text: 'set door to "open"' })
+  t.match(view.viewModel({}).events[0], { who: 'ada', text: 'set door to "open"' })
   view.close()
   await simulation.run(1)
   t.same(host.values(), [])
@@ -155,9 +155,9 @@ t.test('a value is an event only if it changes, and values hide no shout', async
     nodes[1].set('level', count)
     await simulation.run(1_000)
     if (count === 1)
-      t.equal(view.scene({}).events.filter(({ text }) => /pump/.test(text)).length, 1)
+      t.equal(view.viewModel({}).events.filter(({ text }) => /pump/.test(text)).length, 1)
   }
-  t.ok(view.scene({}).events.some(({ quote }) => quote === 'hello'))
+  t.ok(view.viewModel({}).events.some(({ quote }) => quote === 'hello'))
 })
 
 t.test('events from before the clock was set have their true time', async (t) => {
@@ -166,10 +166,10 @@ t.test('events from before the clock was set have their true time', async (t) =>
   const view = new LiveView(nodes[0])
   ada.set('door', 'open')
   await simulation.run(2_000)
-  const [{ at }] = view.scene({}).events
+  const [{ at }] = view.viewModel({}).events
   const { wall } = clock
   clock.wall = () => wall() + 1e12
-  const { events, timeline } = view.scene({})
+  const { events, timeline } = view.viewModel({})
   t.ok(Math.abs(events[0].at - at - 1e12) <= 1)
   t.ok(timeline.fromAt < events[0].at && events[0].at < timeline.toAt)
   t.ok(timeline.bars.some(([count]) => count > 0))

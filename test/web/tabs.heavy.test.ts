@@ -15,7 +15,7 @@ async function start(t, options = {}) {
   )
   const [lyre, ada] = nodes
   ada.requirePeer(lyre)
-  const tabs = new Tabs({ clock: lyre.clock, lyre, peersMax: 1, scene: () => ({}) })
+  const tabs = new Tabs({ clock: lyre.clock, lyre, peersMax: 1, viewModel: () => ({}) })
   const tab = { isAwake: true, stream: '', lines: [] }
   const post = (fields) =>
     tabs.handlePost({
@@ -200,7 +200,7 @@ t.test('a value that has waited for a sleeping tab has its true age', async (t) 
 t.test('the commands of a tab wait until the node of the server has started', async (t) => {
   const { simulation } = await startNodes(t)
   const lyre = simulation.createLyre({ name: 'host' })
-  const tabs = new Tabs({ clock: lyre.clock, lyre, peersMax: 1, scene: () => ({}) })
+  const tabs = new Tabs({ clock: lyre.clock, lyre, peersMax: 1, viewModel: () => ({}) })
   const commands = [{ start: { name: 'wall' } }, { join: 'G' }]
   const post = () => tabs.handlePost({ tab: 'a', isNew: true, seen: 0, first: 1, commands })
   t.equal(post(), 0)

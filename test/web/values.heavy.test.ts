@@ -9,11 +9,11 @@ import { Plots } from '../../web/page/values/plots.ts'
 import { Table } from '../../web/page/values/table.ts'
 import { ticksFor } from '../../web/page/values/ticks.ts'
 import { formatted, label, rounded } from '../../web/page/words.ts'
-import { History, pointsIn, sample } from '../../web/server/scenes/history.ts'
-import { LiveView } from '../../web/server/scenes/live-view.ts'
-import { readingsOf } from '../../web/server/scenes/readings.ts'
-import { SCENE_QUERY } from '../../web/server/scenes/scene-query.ts'
-import { ValueTable } from '../../web/server/scenes/value-table.ts'
+import { History, pointsIn, sample } from '../../web/server/view-models/history.ts'
+import { LiveView } from '../../web/server/view-models/live-view.ts'
+import { readingsOf } from '../../web/server/view-models/readings.ts'
+import { ValueTable } from '../../web/server/view-models/value-table.ts'
+import { VIEW_QUERY } from '../../web/server/view-models/view-query.ts'
 import { memory } from '../support/memory.ts'
 import { startNodes } from '../support/simulation.ts'
 
@@ -30,9 +30,9 @@ async function watch(t) {
   const table = new Table()
   const plots = new Plots(table)
   const look = (query = {}) => {
-    const scene = JSON.parse(JSON.stringify(view.scene({ table: table.cursor, ...query })))
-    table.take(scene.table, scene.nodes)
-    return scene
+    const viewModel = JSON.parse(JSON.stringify(view.viewModel({ table: table.cursor, ...query })))
+    table.take(viewModel.table, viewModel.nodes)
+    return viewModel
   }
   const start = async (name, values = {}, options = {}) => {
     const node = simulation.createLyre({ name, ...options })
@@ -222,7 +222,7 @@ t.test('in a full table, a dead node stays, and gives up its rows only for new o
   const afterSetting = async (key) => {
     plc.set(key, fields(25))
     await simulation.run(1_000)
-    return [dead(), view.scene({ node: pump.uuid }).details?.['Last values']]
+    return [dead(), view.viewModel({ node: pump.uuid }).details?.['Last values']]
   }
   t.same(await afterSetting('v0'), [['pump'], [['level', '1']]])
   t.same(await afterSetting('v79'), [['pump'], []])
@@ -398,7 +398,7 @@ t.test('a query for lines cannot ask for steps without end', async (t) => {
   const values = new ValueTable()
   values.set('ada', { key: 'k', value: 1, ageMs: 0 }, 0)
   t.ok(JSON.stringify(values.lines(Array(1_024).fill([1, 1, -1e15]), 1e9)).length < 100_000)
-  t.throws(() => SCENE_QUERY({ lines: [[1, 0, 0]] }, 'scene'), { name: 'UsageError' })
+  t.throws(() => VIEW_QUERY({ lines: [[1, 0, 0]] }, 'scene'), { name: 'UsageError' })
 })
 
 t.test('an axis has round ticks around numbers of any size', async (t) => {

@@ -1,6 +1,6 @@
 /** Commands of `lyre pipe` and of tabs, at nodes in a simulated network. None throws, now or in a timer, and each gets its reply. */
 
-import { PipeSession } from '../../cli/verbs/pipe/session.ts'
+import { PipeSession } from '../../cli/subcommands/pipe/session.ts'
 import { formatLine, type JsonLine } from '../../json/json.ts'
 import { Room } from '../../json/room.ts'
 import { Simulation } from '../../sim/index.ts'
@@ -8,8 +8,8 @@ import type { Lyre } from '../../src/index.ts'
 import { defineService, serve, use } from '../../src/libraries/services/index.ts'
 import { parsePost } from '../../web/server/http/posts.ts'
 import { Refusal } from '../../web/server/refusal.ts'
-import { LiveView } from '../../web/server/scenes/live-view.ts'
 import { Tabs } from '../../web/server/tabs/tabs.ts'
+import { LiveView } from '../../web/server/view-models/live-view.ts'
 import { pack } from '../../web/shared/data.ts'
 import { damage, drawData } from './json-texts.ts'
 import type { Random } from './random.ts'

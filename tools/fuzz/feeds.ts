@@ -7,14 +7,15 @@ import {
   recordsIn,
   writeRecord,
 } from '../../protocol/base/checksummed-records.ts'
+import { Acks } from '../../protocol/feeds/acks.ts'
 import { type Batch, markOf } from '../../protocol/feeds/batch.ts'
 import { runsOf } from '../../protocol/feeds/deliveries.ts'
 import {
+  type Ack,
   decodeFeedMessage,
   encodeFeedMessage,
   type FeedMessage,
   type HeldLog,
-  type Receipt,
   type Want,
 } from '../../protocol/feeds/feeds.ts'
 import { Losses } from '../../protocol/feeds/losses.ts'
@@ -23,7 +24,6 @@ import { Assembler, splitMessage } from '../../protocol/feeds/parts.ts'
 import { Position } from '../../protocol/feeds/position.ts'
 import { Puller } from '../../protocol/feeds/puller.ts'
 import { type Range, unite } from '../../protocol/feeds/ranges.ts'
-import { Receipts } from '../../protocol/feeds/receipts.ts'
 import {
   decodePeers,
   decodePosition,
@@ -60,11 +60,11 @@ export const feedsTarget: Target = {
 
 export const feedFilesTarget = statelessTarget('feed-files', (random, tally) => {
   const base = random.pick(BASES)
-  const { origin, trails } = receiptOf(random, base)
+  const { origin, branchPositions } = ackOf(random, base)
   const input = (bytes: Uint8Array) => inputOf(random, tally, bytes)
-  const origins = [[origin, trails] as const]
+  const origins = [[origin, branchPositions] as const]
   attempt(() => decodePosition(input(positionOf(origins))))
-  const peers = { keepers: ['k'], words: [logOf(random, base)], receipts: [] }
+  const peers = { keepers: ['k'], words: [logOf(random, base)], acks: [] }
   attempt(() => decodePeers(input(encodePeers(peers, 4_096))))
 
   const source = { origin, writer: 'w', stamp: { boot: origin, uptime: 1, time: 2 } }
@@ -85,7 +85,7 @@ class FeedsTrial implements Trial {
   readonly #tally: Tally
   readonly #base: number
   readonly #position = new Position()
-  readonly #receipts = new Receipts()
+  readonly #acks = new Acks()
   readonly #losses = new Losses()
   readonly #assembler = new Assembler()
   readonly #puller: Puller
@@ -94,10 +94,16 @@ class FeedsTrial implements Trial {
 
   constructor(random: Random, tally: Tally) {
     const position = this.#position
-    const [trailsOf, anchor] = [position.trailsOf.bind(position), position.anchor.bind(position)]
+    const [branchPositionsOf, anchor] = [
+      position.branchPositionsOf.bind(position),
+      position.anchor.bind(position),
+    ]
     this.#tally = tally
     this.#base = random.pick(BASES)
-    this.#puller = new Puller({ uuid: 'self', isKeeper: random.once(4), trailsOf, anchor }, 1)
+    this.#puller = new Puller(
+      { uuid: 'self', isKeeper: random.once(4), branchPositionsOf, anchor },
+      1,
+    )
   }
 
   step(random: Random): void {
@@ -105,8 +111,8 @@ class FeedsTrial implements Trial {
     if (kind === 0) this.#puller.handleExit(peer, this.#now)
     else if (kind === 1) this.#now += random.below(random.once(4) ? 100_000 : 4_000)
     else if (kind === 2) {
-      const receipt = receiptOf(random, this.#base)
-      this.#say(random, peer, { type: 'done', isCarried: random.once(2), receipt })
+      const ack = ackOf(random, this.#base)
+      this.#say(random, peer, { type: 'done', isCarried: random.once(2), ack })
     } else if (kind === 3) {
       const number = this.#base + random.below(20)
       const fields = { isReader: true, isKeeper: false, partBytesMax: number, credit: number }
@@ -124,8 +130,8 @@ class FeedsTrial implements Trial {
     const origins = this.#position.all()
     decodePosition(positionOf(origins))
     const { words } = this.#losses
-    decodePeers(encodePeers({ keepers: [], words, receipts: [...this.#receipts.all] }, 4_096))
-    this.#receipts.backlogs(words)
+    decodePeers(encodePeers({ keepers: [], words, acks: [...this.#acks.all] }, 4_096))
+    this.#acks.backlogs(words)
     for (const peer of PEERS) this.#puller.handleExit(peer, this.#now)
     this.#puller.pollEffects(this.#now)
     expect(!Number.isFinite(this.#puller.pollTimeout()), 'no timer outlives the holders')
@@ -146,7 +152,7 @@ class FeedsTrial implements Trial {
       const bytes = this.#assembler.handlePart(inputOf(random, this.#tally, part, 8))
       const message = bytes && attempt(() => decodeFeedMessage(bytes))
       if (message?.type === 'batch') this.#puller.handleAnswer(peer, message, this.#now)
-      else if (message?.type === 'done') this.#receipts.put(message.receipt, message.isCarried)
+      else if (message?.type === 'done') this.#acks.put(message.ack, message.isCarried)
       else if (message?.type === 'have') {
         this.#puller.handleHave(peer, message, this.#now)
         for (const log of message.logs) this.#losses.handleLog(log)
@@ -204,14 +210,14 @@ function logOf(random: Random, base: number): HeldLog {
   }
 }
 
-function receiptOf(random: Random, base: number): Receipt {
-  const trails = some(random.below(3), () => ({
+function ackOf(random: Random, base: number): Ack {
+  const branchPositions = some(random.below(3), () => ({
     marks: marksOf(random, base),
     ranges: rangesOf(random, base),
     passed: rangesOf(random, base),
   }))
   const reader = random.pick(PEERS)
-  return { reader, name: reader, origin: nameOf(random, 2), trails }
+  return { reader, name: reader, origin: nameOf(random, 2), branchPositions }
 }
 
 function batchOf(random: Random, first: number): Batch {

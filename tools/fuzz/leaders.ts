@@ -16,8 +16,8 @@ import { attempt, inputOf } from './decoders.ts'
 import type { Random } from './random.ts'
 import { expect, type Tally, type Target, type Trial } from './trial.ts'
 
-const CHARTER = { voters: ['a', 'b', 'c'], leaseMs: 1_000 }
-const SENDERS = [...CHARTER.voters, 'stranger']
+const CONFIG = { voters: ['a', 'b', 'c'], leaseMs: 1_000 }
+const SENDERS = [...CONFIG.voters, 'stranger']
 const TYPES = ['probe', 'state', 'ask', 'renew', 'grant', 'refuse', 'release', 'lead'] as const
 
 export const leadersTarget: Target = {
@@ -33,7 +33,7 @@ class LeadersTrial implements Trial {
   readonly #tally: Tally
   readonly #contender: Contender
   #saved: Claim = { id: 0, term: 0 }
-  readonly #voter = new Voter(CHARTER.leaseMs, { claim: this.#saved, leaseMs: 0 }, 0)
+  readonly #voter = new Voter(CONFIG.leaseMs, { claim: this.#saved, leaseMs: 0 }, 0)
   /** The last claim and round of the contender. */
   #said = { claim: this.#saved, round: 0 }
   #now = 0
@@ -42,8 +42,8 @@ class LeadersTrial implements Trial {
     const draw = () => random.u32() / 2 ** 32
     this.#tally = tally
     this.#contender = random.once(3)
-      ? new VoterlessContender({ ...CHARTER, voters: [] }, draw, 0, 'b')
-      : new MajorityContender(CHARTER, draw, 0)
+      ? new VoterlessContender({ ...CONFIG, voters: [] }, draw, 0, 'b')
+      : new MajorityContender(CONFIG, draw, 0)
   }
 
   step(random: Random): void {
@@ -61,7 +61,7 @@ class LeadersTrial implements Trial {
     } else this.#say(random)
     this.#drain(random)
     const endsAt = this.#contender.lease?.endsAt ?? 0
-    expect(endsAt < this.#now + CHARTER.leaseMs, 'a lease is shorter than a promise')
+    expect(endsAt < this.#now + CONFIG.leaseMs, 'a lease is shorter than a promise')
   }
 
   end(): void {}
@@ -71,7 +71,7 @@ class LeadersTrial implements Trial {
     const { claim, round } = random.once(4) ? { claim: { id: 1, term }, round: term } : this.#said
     const waitMs = random.once(4) ? random.u32() : 0
     const said = { type: random.pick(TYPES), claim, round, term, waitMs } as LeaderMessage
-    const frame = inputOf(random, this.#tally, encodeLeaderMessage(CHARTER, said), 4)
+    const frame = inputOf(random, this.#tally, encodeLeaderMessage(CONFIG, said), 4)
     const message = attempt(() => decodeLeaderMessage(frame))?.message
     if (message === undefined) return
     const name = random.pick(SENDERS)
@@ -85,7 +85,7 @@ class LeadersTrial implements Trial {
     }
     for (let effect = this.#voter.pollEffect(); effect; effect = this.#voter.pollEffect()) {
       if (effect.type === 'send') {
-        decodeLeaderMessage(encodeLeaderMessage(CHARTER, effect.message))
+        decodeLeaderMessage(encodeLeaderMessage(CONFIG, effect.message))
         continue
       }
       expect(effect.vote.claim.term > this.#saved.term, 'a voter accepts each term once')

@@ -23,7 +23,7 @@ import {
 import { answerOf } from '../../protocol/maps/pull.ts'
 import { Replica } from '../../protocol/maps/replica.ts'
 import { encodeBatch, encodeSeal, Log } from '../../protocol/maps/storage.ts'
-import { type Judge, Table } from '../../protocol/maps/table.ts'
+import { type Checker, Table } from '../../protocol/maps/table.ts'
 import { encodeValue } from '../../protocol/values/values.ts'
 import { sha256 } from '../../src/host/system/hash.ts'
 import { attempt, inputOf, statelessTarget } from './decoders.ts'
@@ -35,7 +35,7 @@ const KEYS = ['a', 'b', 'card/ä']
 const WRITERS = ['ada', 'eve', 'forger']
 const VALUES = [undefined, 1, 'text', { list: [null] }, Uint8Array.of(0, 255)]
 const READING = { bootId: '0'.repeat(32), uptimeMs: 1, now: 2 }
-const TRUSTING: Judge = { isGenuine: () => true, allows: () => true, admits: () => true }
+const TRUSTING: Checker = { isGenuine: () => true, allows: () => true, admits: () => true }
 
 const sign = () => new Uint8Array(64)
 const runOf = (number: number) => `${number}`.padStart(16, '0')

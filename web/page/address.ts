@@ -34,7 +34,7 @@ export class Address {
     })
   }
 
-  /** Follows a new address, and writes the changes of the page into it. The viewer needs a scene. */
+  /** Follows a new address, and writes the changes of the page into it. The viewer needs a view model. */
   align(): void {
     const had = new URLSearchParams(location.hash.slice(1))
     const unread = this.#unread
@@ -55,17 +55,17 @@ export class Address {
   }
 
   get #start(): typeof START | typeof RUN_START {
-    return this.#viewer.scene?.run ? RUN_START : START
+    return this.#viewer.viewModel?.run ? RUN_START : START
   }
 
   #readPlace(fields: URLSearchParams): void {
     const viewer = this.#viewer
     operatorOf(viewer).topic = oneOf(TOPICS, fields.get('topic')) ?? START.topic
-    const views = viewer.scene?.run ? (['map'] as const) : VIEWS
+    const views = viewer.viewModel?.run ? (['map'] as const) : VIEWS
     viewer.change({
       pane: oneOf([...views, ...SIDES], fields.get('view')) ?? this.#start.view,
       middle: oneOf(views, fields.get('middle')) ?? this.#start.middle,
-      node: viewer.scene?.nodes.find(({ id }) => id === fields.get('node'))?.id,
+      node: viewer.viewModel?.nodes.find(({ id }) => id === fields.get('node'))?.id,
       group: fields.get('group') ?? undefined,
     })
   }

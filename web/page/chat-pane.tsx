@@ -77,11 +77,11 @@ export function ChatPane(props: ChatProps): VNode {
   )
 }
 
-function Rooms({ chat, scene, firstRoom }: ChatProps): VNode {
+function Rooms({ chat, viewModel, firstRoom }: ChatProps): VNode {
   const { partner, room } = chat
   const rooms = new Set([
     firstRoom,
-    ...groupsOf(scene.nodes, ROOMS_MAX).map(([name]) => name),
+    ...groupsOf(viewModel.nodes, ROOMS_MAX).map(([name]) => name),
     room,
   ])
   return (

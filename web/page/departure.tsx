@@ -1,25 +1,25 @@
 // Since when a node is dead, and the button that takes it off the page.
 
 import type { VNode } from 'preact'
-import type { SceneNode } from '../shared/scene.ts'
+import type { ViewNode } from '../shared/view-model.ts'
 import type { PaneProps } from './parts.tsx'
 import { age, dayTime } from './words.ts'
 
 /** Nothing for a living node. */
 export function Departure({
   viewer,
-  scene,
+  viewModel,
   node,
-}: PaneProps & { readonly node: SceneNode | undefined }): VNode | null {
+}: PaneProps & { readonly node: ViewNode | undefined }): VNode | null {
   if (node?.death === undefined) return null
   const { at, hasLeft } = node.death
   return (
     <p class="departure">
       <span>
-        {hasLeft ? 'Stopped' : 'Lost'} {age(scene.now - at)} ago, at{' '}
+        {hasLeft ? 'Stopped' : 'Lost'} {age(viewModel.now - at)} ago, at{' '}
         {dayTime(at + viewer.clockOffsetMs)}
       </span>
-      {scene.canAct && (
+      {viewModel.canAct && (
         <button type="button" onClick={() => viewer.dismiss(node.id)}>
           Dismiss
         </button>

@@ -2,22 +2,22 @@
 
 import type { VNode } from 'preact'
 import { useLayoutEffect, useState } from 'preact/hooks'
-import type { SceneEvent } from '../shared/scene.ts'
+import type { ViewEvent } from '../shared/view-model.ts'
 import { IconButton, type PaneProps, Scroller } from './parts.tsx'
 import { clockTime, label, plain, runTime } from './words.ts'
 
-export function EventsPane({ viewer, scene }: PaneProps): VNode {
-  const [held, setHeld] = useState<readonly SceneEvent[]>()
+export function EventsPane({ viewer, viewModel }: PaneProps): VNode {
+  const [held, setHeld] = useState<readonly ViewEvent[]>()
   const { withMessages, node, group } = viewer
   useLayoutEffect(() => setHeld(undefined), [node, group])
-  const events = (held ?? scene.events).filter((event) => {
+  const events = (held ?? viewModel.events).filter((event) => {
     if (event.kind !== 'message') return true
     // A few sensors would push all else out of sight. Only a value has no receiver.
-    const isValue = !scene.run && (event.group ?? event.peer) === undefined
+    const isValue = !viewModel.run && (event.group ?? event.peer) === undefined
     return withMessages && (!isValue || node !== undefined)
   })
   const subject =
-    node === undefined ? group : (scene.nodes.find(({ id }) => id === node)?.name ?? 'one node')
+    node === undefined ? group : (viewModel.nodes.find(({ id }) => id === node)?.name ?? 'one node')
   const [latest] = events
   return (
     <section class="events" aria-label="Events">
@@ -38,11 +38,11 @@ export function EventsPane({ viewer, scene }: PaneProps): VNode {
           />
           Messages
         </label>
-        {!scene.run && (
+        {!viewModel.run && (
           <IconButton
             name={held ? 'play' : 'pause'}
             title={held ? 'Show new events' : 'Hold the list'}
-            onClick={() => setHeld(held ? undefined : scene.events)}
+            onClick={() => setHeld(held ? undefined : viewModel.events)}
           />
         )}
       </div>
@@ -53,7 +53,7 @@ export function EventsPane({ viewer, scene }: PaneProps): VNode {
         <ol>
           {events.map(({ id, at, kind, who, text, quote }) => (
             <li key={id} class={kind}>
-              <time>{scene.run ? runTime(at) : clockTime(at)}</time>
+              <time>{viewModel.run ? runTime(at) : clockTime(at)}</time>
               <p>
                 {who !== undefined && <bdi>{label(who, 40)}</bdi>} {plain(text)}{' '}
                 {quote !== undefined && <q dir="auto">{plain(quote)}</q>}

@@ -3,7 +3,7 @@
 import type { VNode } from 'preact'
 import { useRef } from 'preact/hooks'
 import { ROOT } from '../client/server-link.ts'
-import type { Invitation } from '../shared/scene.ts'
+import type { Invitation } from '../shared/view-model.ts'
 import { Icon, IconButton } from './parts.tsx'
 
 /** Otherwise a proxy shows the page, and only the browser knows its URL. */

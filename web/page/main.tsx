@@ -16,7 +16,7 @@ function update(): void {
   if (isDue) return
   isDue = true
   requestAnimationFrame(() => {
-    if (viewer.scene) address.align()
+    if (viewer.viewModel) address.align()
     isDue = false
     render(<Page viewer={viewer} chat={chat} />, document.getElementById('page')!)
   })

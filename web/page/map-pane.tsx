@@ -9,19 +9,19 @@ import { CONDITIONS, groupsOf, label } from './words.ts'
 const FILTERS_MAX = 60
 
 export function MapPane(props: PaneProps): VNode {
-  const { viewer, chat, scene } = props
+  const { viewer, chat, viewModel } = props
   const canvas = useRef<HTMLCanvasElement>(null)
   const graph = useRef<Graph | null>(null)
   const { node, group } = viewer
   const own = chat.lyre?.uuid
-  const sides = JSON.stringify(scene.run?.sides)
+  const sides = JSON.stringify(viewModel.run?.sides)
   useEffect(() => {
     graph.current ??= new Graph(canvas.current!, (id) => viewer.choose(id))
-    graph.current.show(scene, { node, group, own })
-  }, [scene.nodes, scene.links, scene.events, sides, node, group, own])
-  const groups = groupsOf(scene.nodes, FILTERS_MAX)
+    graph.current.show(viewModel, { node, group, own })
+  }, [viewModel.nodes, viewModel.links, viewModel.events, sides, node, group, own])
+  const groups = groupsOf(viewModel.nodes, FILTERS_MAX)
   if (group !== undefined && !groups.some(([name]) => name === group)) groups.push([group, 0])
-  const faults = scene.run?.faults ?? []
+  const faults = viewModel.run?.faults ?? []
   return (
     <section class="map" aria-label="Graph">
       <fieldset class="filters" aria-label="Show a group">
@@ -43,7 +43,7 @@ export function MapPane(props: PaneProps): VNode {
           </button>
         ))}
       </fieldset>
-      {scene.run && (
+      {viewModel.run && (
         <p class="faults" title={faults.join('\n')}>
           {faults.join(' · ') || <small>The network has no fault now</small>}
         </p>
@@ -54,13 +54,14 @@ export function MapPane(props: PaneProps): VNode {
           role="img"
           aria-label="The nodes and their groups. The list of nodes has the same."
         />
-        {!scene.run &&
-          scene.nodes.length === 1 &&
-          !scene.answers?.isEarly &&
-          !scene.answers?.missing.length && (
+        {!viewModel.run &&
+          viewModel.nodes.length === 1 &&
+          !viewModel.answers?.isEarly &&
+          !viewModel.answers?.missing.length && (
             <p class="alone">
-              No other node is here yet. {scene.room === null ? 'Start' : 'Join the chat, or start'}{' '}
-              <code>lyre chat</code> on any machine nearby.
+              No other node is here yet.{' '}
+              {viewModel.room === null ? 'Start' : 'Join the chat, or start'} <code>lyre chat</code>{' '}
+              on any machine nearby.
             </p>
           )}
       </div>
@@ -69,7 +70,7 @@ export function MapPane(props: PaneProps): VNode {
   )
 }
 
-function Legend({ scene: { run } }: PaneProps): VNode {
+function Legend({ viewModel: { run } }: PaneProps): VNode {
   const conditions = run
     ? (['here', 'asleep', 'crashed', 'gone'] as const)
     : (['here', 'evasive', 'silent', 'gone'] as const)

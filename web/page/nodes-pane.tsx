@@ -2,7 +2,7 @@
 
 import { Fragment, type VNode } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { membersOf, type SceneNode } from '../shared/scene.ts'
+import { membersOf, type ViewNode } from '../shared/view-model.ts'
 import { Departure } from './departure.tsx'
 import { operatorOf } from './operations/operator.ts'
 import { Dot, Icon, IconButton, type PaneProps, Scroller } from './parts.tsx'
@@ -12,7 +12,7 @@ import { CONDITIONS, inOrder, label, plain } from './words.ts'
 const SHORT_LIST = 10
 
 export function NodesPane(props: PaneProps): VNode {
-  const { viewer, scene, chat } = props
+  const { viewer, viewModel, chat } = props
   const [search, setSearch] = useState('')
   const [current, setCurrent] = useState<string>()
   const chosen = viewer.node
@@ -21,9 +21,9 @@ export function NodesPane(props: PaneProps): VNode {
     if (chosen !== undefined) setCurrent(chosen)
   }, [chosen])
   // In a real network, the nodes that need attention come first.
-  const rank = ({ condition, death }: SceneNode): number =>
-    Number(scene.run !== null || condition === 'here' || (condition === 'gone' && !death))
-  const nodes = membersOf(scene.nodes, viewer.group)
+  const rank = ({ condition, death }: ViewNode): number =>
+    Number(viewModel.run !== null || condition === 'here' || (condition === 'gone' && !death))
+  const nodes = membersOf(viewModel.nodes, viewer.group)
     .filter(({ name }) => name.toLowerCase().includes(search.toLowerCase()))
     .sort((one, other) => rank(one) - rank(other) || inOrder(one.name, other.name))
   const tabStop = nodes.find(({ id }) => id === current) ?? nodes[0]
@@ -43,7 +43,7 @@ export function NodesPane(props: PaneProps): VNode {
               />
             )}
           </div>
-          {(scene.nodes.length > SHORT_LIST || search !== '') && (
+          {(viewModel.nodes.length > SHORT_LIST || search !== '') && (
             <input
               type="search"
               aria-label="Find a node"
@@ -79,7 +79,7 @@ export function NodesPane(props: PaneProps): VNode {
   )
 }
 
-function summaryOf({ kind, condition, groups }: SceneNode): string {
+function summaryOf({ kind, condition, groups }: ViewNode): string {
   if (condition !== 'here') return CONDITIONS[condition]
   return kind === 'host' ? 'serves this page' : plain(groups.join(', '), 80)
 }
@@ -99,8 +99,8 @@ function moveFocus(event: KeyboardEvent): void {
 }
 
 function Details(props: PaneProps): VNode {
-  const { viewer, chat, scene } = props
-  const node = scene.nodes.find(({ id }) => id === viewer.node)
+  const { viewer, chat, viewModel } = props
+  const node = viewModel.nodes.find(({ id }) => id === viewer.node)
   const name = useRef('')
   name.current = node?.name ?? name.current
   const { id = '', kind = 'program', condition = 'gone' } = node ?? {}
@@ -113,7 +113,7 @@ function Details(props: PaneProps): VNode {
     operatorOf(viewer).prepareCall(service, { uuid: id, name: name.current })
   const showLog = (): void =>
     viewer.change({ pane: 'log', log: { ...viewer.log, node: name.current, search: '' } })
-  const canCall = scene.canAct && condition !== 'gone'
+  const canCall = viewModel.canAct && condition !== 'gone'
   return (
     <>
       <div class="title">
@@ -131,19 +131,19 @@ function Details(props: PaneProps): VNode {
           <Dot kind={kind} condition={condition} /> {CONDITIONS[condition]}
         </p>
         <p class="actions">
-          {scene.room !== null && condition !== 'gone' && id !== chat.lyre?.uuid && (
+          {viewModel.room !== null && condition !== 'gone' && id !== chat.lyre?.uuid && (
             <button type="button" onClick={whisper}>
               Write to it
             </button>
           )}
-          {!scene.run && (
+          {!viewModel.run && (
             <button type="button" onClick={showLog}>
               Its log
             </button>
           )}
         </p>
         <Departure {...props} node={node} />
-        {Object.entries(scene.details ?? {})
+        {Object.entries(viewModel.details ?? {})
           .filter(([, rows]) => rows.length > 0)
           .map(([heading, rows]) => (
             <Fragment key={heading}>

@@ -27,9 +27,9 @@ const TITLES: Readonly<Record<Pane, string>> = {
   chat: 'Chat',
 }
 
-export function Page({ viewer, chat }: Omit<PaneProps, 'scene'>): VNode {
-  const { scene, refusal, isConnected } = viewer
-  if (scene === undefined || refusal !== undefined) {
+export function Page({ viewer, chat }: Omit<PaneProps, 'viewModel'>): VNode {
+  const { viewModel, refusal, isConnected } = viewer
+  if (viewModel === undefined || refusal !== undefined) {
     return (
       <main class="waiting">
         <img src="lyre/icon.svg" alt="Lyre" width="48" height="48" />
@@ -40,11 +40,11 @@ export function Page({ viewer, chat }: Omit<PaneProps, 'scene'>): VNode {
       </main>
     )
   }
-  const props = { viewer, chat, scene }
-  const { room } = scene
+  const props = { viewer, chat, viewModel }
+  const { room } = viewModel
   if (room === null && viewer.pane === 'chat') viewer.pane = viewer.middle
   const sides = SIDES.filter((side) => side !== 'chat' || room !== null)
-  const panes: Pane[] = [...(scene.run ? (['map'] as const) : VIEWS), ...sides]
+  const panes: Pane[] = [...(viewModel.run ? (['map'] as const) : VIEWS), ...sides]
   const { pane } = viewer
   const shown = sides.filter((side) => viewer.shows(side))
   if (shown.includes('chat')) chat.unread = 0
@@ -52,7 +52,7 @@ export function Page({ viewer, chat }: Omit<PaneProps, 'scene'>): VNode {
     <>
       <Head {...props} sides={sides} />
       <main
-        class={`panes show-${pane} view-${viewer.view} ${shown.map((side) => `with-${side}`).join(' ')} ${scene.run ? 'run' : 'live'} ${isConnected ? '' : 'stale'}`}
+        class={`panes show-${pane} view-${viewer.view} ${shown.map((side) => `with-${side}`).join(' ')} ${viewModel.run ? 'run' : 'live'} ${isConnected ? '' : 'stale'}`}
       >
         {viewer.view === 'overview' && <OverviewPane {...props} />}
         <MapPane {...props} />
@@ -124,7 +124,7 @@ function Folds({ viewer, chat, sides }: SidesProps): VNode {
 
 function Head(props: SidesProps): VNode {
   const { viewer } = props
-  const { nodes, run, invitation, isSealed, canAct } = props.scene
+  const { nodes, run, invitation, isSealed, canAct } = props.viewModel
   const count = (wanted: string): number =>
     nodes.filter(({ condition }) => condition === wanted).length
   const problems = (['evasive', 'silent', 'asleep', 'crashed'] as const)
@@ -132,7 +132,7 @@ function Head(props: SidesProps): VNode {
     .map((condition) => `${count(condition)} ${CONDITIONS[condition]}`)
   const dead = nodes.filter(({ death }) => death !== undefined)
   if (dead.length > 0) problems.unshift(goneText(dead.map(({ name }) => label(name, 20))))
-  const reportedCount = reportedTroubles(props.scene).length
+  const reportedCount = reportedTroubles(props.viewModel).length
   if (reportedCount > 0) problems.push(counted(reportedCount, 'problem'))
   const status = viewer.isConnected
     ? problems.join(', ')

@@ -1,16 +1,16 @@
 // Small parts that several panes use.
 
 import type { ComponentChildren, VNode } from 'preact'
-import type { Scene, SceneNode } from '../shared/scene.ts'
 import type { Format } from '../shared/values.ts'
+import type { ViewModel, ViewNode } from '../shared/view-model.ts'
 import type { ChatSession } from './chat-session.ts'
-import type { PageScene, Viewer } from './viewer.ts'
+import type { PageViewModel, Viewer } from './viewer.ts'
 import { formatted, label } from './words.ts'
 
 export interface PaneProps {
   readonly viewer: Viewer
   readonly chat: ChatSession
-  readonly scene: PageScene
+  readonly viewModel: PageViewModel
 }
 
 const ICONS = {
@@ -68,7 +68,7 @@ export function IconButton({
 export function Dot({
   kind = 'program',
   condition = 'here',
-}: Partial<Pick<SceneNode, 'kind' | 'condition'>>): VNode {
+}: Partial<Pick<ViewNode, 'kind' | 'condition'>>): VNode {
   return <span class={`dot ${kind} ${condition}`} />
 }
 
@@ -110,8 +110,8 @@ export function Scroller(props: {
 }
 
 /** Names the nodes whose part of a list may be missing. */
-export function Unanswered({ scene }: { readonly scene: Scene }): VNode | null {
-  const names = scene.answers?.missing.map(({ name }) => label(name)) ?? []
+export function Unanswered({ viewModel }: { readonly viewModel: ViewModel }): VNode | null {
+  const names = viewModel.answers?.missing.map(({ name }) => label(name)) ?? []
   if (names.length === 0) return null
   return <p class="hint warn">This may be incomplete: no answer from {names.join(', ')}.</p>
 }

@@ -1,7 +1,7 @@
 // The timeline. For a simulated run it also has the controls and the verdict.
 
 import type { VNode } from 'preact'
-import { BARS, type RunPosition, type RunResult, type Timeline } from '../shared/scene.ts'
+import { BARS, type RunPosition, type RunResult, type Timeline } from '../shared/view-model.ts'
 import { IconButton, type PaneProps } from './parts.tsx'
 import { plain, runTime } from './words.ts'
 
@@ -10,7 +10,7 @@ type RunProps = PaneProps & { readonly run: RunPosition }
 const SPEEDS = [0.1, 1, 5, 30, 300]
 
 export function TimePane(props: PaneProps): VNode {
-  const { run, timeline } = props.scene
+  const { run, timeline } = props.viewModel
   return (
     <section class="time" aria-label="Timeline">
       {run ? (
@@ -44,7 +44,7 @@ function Player(props: RunProps): VNode {
   const {
     viewer,
     run,
-    scene: { timeline },
+    viewModel: { timeline },
   } = props
   const { fromAt, toAt } = timeline
   const { isPlaying } = viewer

@@ -1,9 +1,9 @@
-// What the person looks at, and the latest scene for it.
+// What the person looks at, and the latest view model for it.
 
 import { Connection } from '../client/connection.ts'
 import type { TabLine } from '../shared/exchange.ts'
 import type { LogFilter } from '../shared/log.ts'
-import type { PageFacts, Scene, SceneQuery } from '../shared/scene.ts'
+import type { PageFacts, ViewModel, ViewQuery } from '../shared/view-model.ts'
 import { Trends } from './overview/trends.ts'
 import { Plots } from './values/plots.ts'
 import { Table } from './values/table.ts'
@@ -17,16 +17,16 @@ export type Side = (typeof SIDES)[number]
 /** A small screen shows one pane at a time. */
 export const PANES = [...VIEWS, ...SIDES] as const
 export type Pane = (typeof PANES)[number]
-export type PageScene = Scene & PageFacts
-type RunPlace = Pick<SceneQuery, 'at' | 'step' | 'move'>
+export type PageViewModel = ViewModel & PageFacts
+type RunPlace = Pick<ViewQuery, 'at' | 'step' | 'move'>
 
 const REFRESH_MS = 200
 /** A smaller change of the offset is noise, which must not make the times on the page flicker. */
 const OFFSET_NOISE_MS = 100
 
 export class Viewer {
-  scene: PageScene | undefined
-  /** Added to a time of the scene, this gives the time of day here. The clock of the server may be wrong. */
+  viewModel: PageViewModel | undefined
+  /** Added to a time of the view model, this gives the time of day here. The clock of the server may be wrong. */
   clockOffsetMs = 0
   isConnected = true
   refusal: string | undefined
@@ -143,7 +143,7 @@ export class Viewer {
       const place = this.#nextPlace(Math.min(performance.now() - askedAt, 5 * REFRESH_MS))
       askedAt = performance.now()
       const plotter = this.view === 'overview' ? this.trends : this.plots
-      const scene: SceneQuery = {
+      const query: ViewQuery = {
         node,
         group,
         withMessages,
@@ -151,10 +151,10 @@ export class Viewer {
         ...this.#valuesQuery(plotter),
       }
       // The server sends the parts that have changed.
-      const changes = await this.request<PageScene>({ scene }).catch(() => undefined)
+      const changes = await this.request<PageViewModel>({ scene: query }).catch(() => undefined)
       if (changes !== undefined) {
-        this.#show({ ...this.scene, ...changes }, scene, place)
-        if (scene.lines) plotter.take(this.scene?.lines ?? [])
+        this.#show({ ...this.viewModel, ...changes }, query, place)
+        if (query.lines) plotter.take(this.viewModel?.lines ?? [])
       }
       if (this.#wanted.length === 0) await rested
       // A hidden tab gets no frames, and so asks for nothing.
@@ -162,38 +162,39 @@ export class Viewer {
     }
   }
 
-  #valuesQuery(plotter: Plots | Trends): Pick<SceneQuery, 'table' | 'lines'> {
-    if (this.scene?.run !== null || (this.view !== 'values' && this.view !== 'overview')) return {}
-    return { table: this.table.cursor, lines: plotter.query(this.scene.now) }
+  #valuesQuery(plotter: Plots | Trends): Pick<ViewQuery, 'table' | 'lines'> {
+    if (this.viewModel?.run !== null || (this.view !== 'values' && this.view !== 'overview'))
+      return {}
+    return { table: this.table.cursor, lines: plotter.query(this.viewModel.now) }
   }
 
   #nextPlace(passedMs: number): RunPlace {
-    const run = this.scene?.run
+    const run = this.viewModel?.run
     const wanted = this.#wanted.shift()
     if (wanted !== undefined) return wanted.move ? { ...wanted, step: run?.step } : wanted
     return run && this.isPlaying ? { at: run.at + this.speed * passedMs } : this.#place
   }
 
   /** The node that has taken the place of a dead one. */
-  #heirOf(node: string | undefined, { nodes }: Scene): string | undefined {
-    const former = this.scene?.nodes.find(({ id }) => id === node)
+  #heirOf(node: string | undefined, { nodes }: ViewModel): string | undefined {
+    const former = this.viewModel?.nodes.find(({ id }) => id === node)
     if (former === undefined || nodes.some(({ id }) => id === node)) return undefined
     return nodes.findLast(({ name, kind }) => name === former.name && kind === former.kind)?.id
   }
 
-  #show(scene: PageScene, query: SceneQuery, place: RunPlace): void {
-    const { run, timeline, table } = scene
-    if (query.table && table) this.table.take(table, scene.nodes)
+  #show(viewModel: PageViewModel, query: ViewQuery, place: RunPlace): void {
+    const { run, timeline, table } = viewModel
+    if (query.table && table) this.table.take(table, viewModel.nodes)
     // Most moments of a run are messages.
-    if (run && this.scene === undefined) this.withMessages = false
+    if (run && this.viewModel === undefined) this.withMessages = false
     if (run?.result && run.at >= timeline.toAt && this.#wanted.length === 0) this.isPlaying = false
     this.#place = place.move ? { step: run?.step } : place
-    this.node = this.#heirOf(this.node, scene) ?? this.node
+    this.node = this.#heirOf(this.node, viewModel) ?? this.node
     const { clock } = this.#connection
-    if (!run) clock.hear(scene.now)
-    const offsetMs = Math.round(Date.now() - (run ? scene.now : clock.now()))
+    if (!run) clock.hear(viewModel.now)
+    const offsetMs = Math.round(Date.now() - (run ? viewModel.now : clock.now()))
     if (Math.abs(offsetMs - this.clockOffsetMs) > OFFSET_NOISE_MS) this.clockOffsetMs = offsetMs
-    this.scene = scene
+    this.viewModel = viewModel
     this.#update()
   }
 }

@@ -1,8 +1,8 @@
 // Texts for people.
 
 import type { NodeCondition } from '../../src/node/status/moments.ts'
-import type { SceneNode } from '../shared/scene.ts'
 import { type Format, isDecimal } from '../shared/values.ts'
+import type { ViewNode } from '../shared/view-model.ts'
 
 export const CONDITIONS: Readonly<Record<NodeCondition, string>> = {
   here: 'online',
@@ -85,7 +85,7 @@ export function runTime(at: number, withMs = true): string {
 }
 
 /** The groups with the number of their members, by name. The host is left out, because it may follow all groups. */
-export function groupsOf(nodes: readonly SceneNode[], countMax: number): [string, number][] {
+export function groupsOf(nodes: readonly ViewNode[], countMax: number): [string, number][] {
   const counts = new Map<string, number>()
   for (const { groups, kind, condition } of nodes) {
     if (kind === 'host' || condition === 'gone') continue

@@ -4,13 +4,13 @@ import { UsageError } from '../../src/errors.ts'
 import { Lyre } from '../../src/node/lyre.ts'
 import { listen } from '../../src/node/reporting/library-listeners.ts'
 import type { Moment } from '../../src/node/status/moments.ts'
-import type { RunResult } from '../shared/scene.ts'
+import type { RunResult } from '../shared/view-model.ts'
 import type { ListenOptions, WebOptions, WebServer } from './options.ts'
-import { LiveView } from './scenes/live-view.ts'
-import { Recording } from './scenes/recording.ts'
 import { openServer } from './server.ts'
+import { LiveView } from './view-models/live-view.ts'
+import { Recording } from './view-models/recording.ts'
 
-export type { RunResult } from '../shared/scene.ts'
+export type { RunResult } from '../shared/view-model.ts'
 export type { ListenOptions, WebOptions, WebServer } from './options.ts'
 
 /** The server of a simulated run. */
@@ -36,7 +36,7 @@ export async function serveWeb(lyre: Lyre, options: WebOptions = {}): Promise<We
   const opened = openServer(
     {
       lyre,
-      scene: (query) => view.scene(query),
+      viewModel: (query) => view.viewModel(query),
       dismiss: (id) => view.dismiss(id),
       points: (query) => view.points(query),
       close,
@@ -56,7 +56,7 @@ export async function serveWeb(lyre: Lyre, options: WebOptions = {}): Promise<We
 export async function serveRun(title: string, options: ListenOptions = {}): Promise<RunServer> {
   const recording = new Recording(title)
   const { url, port, close } = await openServer(
-    { lyre: undefined, scene: (query) => recording.scene(query), close() {} },
+    { lyre: undefined, viewModel: (query) => recording.viewModel(query), close() {} },
     options,
   )
   return {

@@ -2,7 +2,7 @@
 
 import type { Lyre } from '../../src/index.ts'
 import { listen } from '../../src/node/reporting/library-listeners.ts'
-import type { Answers } from '../shared/scene.ts'
+import type { Answers } from '../shared/view-model.ts'
 
 /** While a tab looks, a result is renewed after this time. A node that only the server cannot reach causes no event. */
 const COMPLETE_MS = 30_000

@@ -6,8 +6,8 @@ import { encode as encodeQr } from 'uqr'
 import { lendClock } from '../../src/base/node-clock.ts'
 import { systemHost } from '../../src/host/system/index.ts'
 import { hideSecrets, type Lyre, UsageError } from '../../src/index.ts'
-import type { Invitation, Scene, SceneQuery } from '../shared/scene.ts'
 import type { Point, PointsQuery } from '../shared/values.ts'
+import type { Invitation, ViewModel, ViewQuery } from '../shared/view-model.ts'
 import { Addresses, isLoopback } from './http/addresses.ts'
 import { APP_PATH, findApp } from './http/app-files.ts'
 import { Certificate } from './http/certificate.ts'
@@ -21,7 +21,7 @@ import { Tabs } from './tabs/tabs.ts'
 export interface PageSubject {
   /** Undefined for a recorded run. */
   readonly lyre: Lyre | undefined
-  scene(query: SceneQuery): Scene
+  viewModel(query: ViewQuery): ViewModel
   /** Removes a node that is gone from the page. */
   dismiss?(id: string): void
   /** The history of a row of values. */
@@ -64,8 +64,8 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
     isReadOnly,
     dismiss: subject.dismiss,
     points: subject.points,
-    scene: (query) => ({
-      ...subject.scene(query),
+    viewModel: (query) => ({
+      ...subject.viewModel(query),
       invitation: invite(),
       room: canAct ? room : null,
       isSealed,

@@ -1,4 +1,4 @@
-// How the table of values and their history travel to a tab. Times are on the clock of `Scene.now`.
+// How the table of values and their history travel to a tab. Times are on the clock of `ViewModel.now`.
 
 /** How a node wants a number to be shown. */
 export interface Format {
@@ -15,7 +15,7 @@ export function isDecimal(text: string): boolean {
 /** A value, or one field of an object. */
 export interface ValueRow extends Format {
   readonly id: number
-  /** The id of its node in the scene. */
+  /** The id of its node in the view model. */
   readonly node: string
   /** The key, and the path of the field: `climate.humidity`. */
   readonly key: string

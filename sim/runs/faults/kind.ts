@@ -14,7 +14,7 @@ type Duration = keyof Faults & `${string}Ms`
 /** A kind that a list of faults can name, such as `brownout`. It draws faults of scheduled kinds. */
 export interface NamedKind {
   /**
-   * Its fields of `Faults`, with the values for which a run works and the judge is reliable. The value in a list sets the field
+   * Its fields of `Faults`, with the values for which a run works and the checker is reliable. The value in a list sets the field
    * that has `usual`, or else the first one.
    */
   readonly limits: { readonly [Key in keyof Faults]?: Limit }

@@ -86,7 +86,7 @@ export class FileCopy implements ProgramFileCopy<unknown> {
   }
 
   /** The failure after the recovery period, if any: the program did not start, or has set an exit code and runs no node. */
-  judgeEnd(): Broken | undefined {
+  checkEnd(): Broken | undefined {
     const { name, settings } = this
     const failure = { kind: 'error', program: name } as const
     const text = this.#progress.describeLack(name)

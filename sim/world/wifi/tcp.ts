@@ -1,7 +1,7 @@
 // Simulates one direction of a TCP connection over WiFi: packets, ACKs and a congestion window. Packets dropped by a full queue are
 // retransmitted. streams.ts applies the faults of links and machines afterwards.
 
-import { Alarm, type VirtualClock } from '../clock.ts'
+import { ResettableTimer, type VirtualClock } from '../clock.ts'
 import type { SimulatedNode } from '../history.ts'
 import type { Parcel } from '../parcels.ts'
 import { DIAL_PATIENCE, LOAD_PATIENCE, WAIT_US_MAX } from '../retransmission.ts'
@@ -62,13 +62,13 @@ export class Flow {
   /** The last packet that was sent before the window shrank. Losses up to it do not shrink it again. */
   #recoveryNumber = 0
   #timeoutUs = DIAL_PATIENCE.firstUs
-  readonly #timeout = new Alarm(() => this.#handleTimeout())
+  readonly #timeout = new ResettableTimer(() => this.#handleTimeout())
   /** The last packet that has arrived, when it was sent, and the last one for which an acknowledgement has left. */
   #arrivedNumber = 0
   #arrivedSentUs = 0
   #answeredNumber = 0
   #arrivedPurpose: Packet['purpose'] = 'messages'
-  readonly #ackDelay = new Alarm(() => this.#acknowledge())
+  readonly #ackDelay = new ResettableTimer(() => this.#acknowledge())
 
   /** @param to undefined if no machine has the address. */
   constructor(owner: FlowOwner, from: Station, to: Station | undefined) {

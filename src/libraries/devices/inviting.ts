@@ -124,8 +124,8 @@ class Reception {
       const device = await talk.run(async () => {
         isProved = await this.#prove(talk, guest)
         if (!isProved) return undefined
-        const describe = (listed: Granted | undefined, wish: string): Description =>
-          listed ?? this.#describe(wish)
+        const describe = (listed: Granted | undefined, subscription: string): Description =>
+          listed ?? this.#describe(subscription)
         return admitter.admit(talk, describe, (id) => this.#unconfirmed.add(id))
       })
       if (device === undefined) return
@@ -168,12 +168,12 @@ class Reception {
     return true
   }
 
-  #describe(wish: string): Description {
+  #describe(subscription: string): Description {
     const { admitter, invitation, id } = this.#setting
-    const { count, as: first = deviceNameFrom(wish), roles = [], nodes = [] } = invitation
+    const { count, as: first = deviceNameFrom(subscription), roles = [], nodes = [] } = invitation
     if (this.places.takenCount >= count) {
       throw new UsageError(
-        `all ${count} places of the invitation are taken, so ${deviceNameFrom(wish)} needs another one`,
+        `all ${count} places of the invitation are taken, so ${deviceNameFrom(subscription)} needs another one`,
       )
     }
     let name = first

@@ -14,7 +14,7 @@ import { EventEmitter } from 'eventemitter3'
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { jsonExcess, measureJson } from '../../../protocol/base/json-size.ts'
 import type { Synced } from '../../../protocol/peers/sync.ts'
-import { Alarm, type Lyre, pause, text } from '../kit.ts'
+import { type Lyre, pause, ResettableTimer, text } from '../kit.ts'
 import { SEARCH_MS, Searches, warnOfSilent } from './automerge-searches.ts'
 import { DocumentChannel } from './document-channel.ts'
 import { costOfCbor } from './memory-cost.ts'
@@ -73,7 +73,7 @@ export class LyreNetworkAdapter
       EventEmitter.prototype.emit.call(this, 'ready', { network: this })
     }
   })
-  readonly #readyAlarm: Alarm
+  readonly #readyTimer: ResettableTimer
   /** The wait for all repos that is under way. Searches share it. */
   #meeting: Promise<Synced | undefined> | undefined
   /** The wait that began with connect(). */
@@ -87,7 +87,7 @@ export class LyreNetworkAdapter
     super()
     this.#lyre = lyre
     this.#name = name
-    this.#readyAlarm = new Alarm(lyre.clock, () => void this.#giveUp())
+    this.#readyTimer = new ResettableTimer(lyre.clock, () => void this.#giveUp())
     this.#searches = new Searches(
       lyre,
       () => this.#meet(),
@@ -112,7 +112,7 @@ export class LyreNetworkAdapter
     if (peerMetadata !== undefined) this.peerMetadata = peerMetadata
     this.#channel ??= this.#open()
     this.#isConnected = true
-    this.#readyAlarm.within(SEARCH_MS)
+    this.#readyTimer.within(SEARCH_MS)
     this.#firstMeeting = this.#meet()
     for (const uuid of this.#channel.peers()) this.#greet(uuid)
     for (const [uuid, head] of this.#early) this.#arrive(uuid, head)
@@ -136,7 +136,7 @@ export class LyreNetworkAdapter
 
   /** The Repo calls this. Peers still get what it has sent, and the node goes on. */
   disconnect(): void {
-    this.#readyAlarm.clear()
+    this.#readyTimer.clear()
     this.#becomeReady()
     this.#channel?.close()
     this.#channel = undefined
@@ -221,7 +221,7 @@ export class LyreNetworkAdapter
     this.#repos.set(uuid, peerId)
     this.#uuids.set(peerId, uuid)
     this.emit('peer-candidate', { peerId, peerMetadata })
-    this.#readyAlarm.clear()
+    this.#readyTimer.clear()
     this.#becomeReady()
   }
 }

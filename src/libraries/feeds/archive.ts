@@ -2,10 +2,10 @@
 
 import { defaultBytesFor } from '../../../protocol/feeds/retention.ts'
 import {
-  Alarm,
   checkNumber,
   type Lyre,
   perNode,
+  ResettableTimer,
   refuseUnknownOptions,
   Scope,
   type Storage,
@@ -86,7 +86,7 @@ class Archive {
   readonly #gaps: LineFiles
   readonly #ids: ArchiveIds
   readonly #gapLines: string[] = []
-  readonly #watchAlarm: Alarm
+  readonly #watchTimer: ResettableTimer
   #bytesMax = 0
   /** When rereading the feed: the latest `writtenAt` that was in the files at the start. Used only for a warning. */
   #savedUntil = Number.NEGATIVE_INFINITY
@@ -102,7 +102,7 @@ class Archive {
     this.#ids = new ArchiveIds(lyre)
     this.#entries = new LineFiles(lyre, folder, '', ID_OF_LINE)
     this.#gaps = new LineFiles(lyre, folder, 'gaps-', GAP_LINE)
-    this.#watchAlarm = new Alarm(lyre.clock, () => void this.save([]).catch(() => {}))
+    this.#watchTimer = new ResettableTimer(lyre.clock, () => void this.save([]).catch(() => {}))
   }
 
   /** @param isAgain whether the feed may pass entries that were saved before. */
@@ -145,7 +145,7 @@ class Archive {
 
   /** Resolves when no write is under way, and no file is open. */
   async close(): Promise<void> {
-    this.#watchAlarm.close()
+    this.#watchTimer.close()
     await this.#writing.catch(() => {})
     for (const files of [this.#gaps, this.#entries]) await files.close()
   }
@@ -174,7 +174,7 @@ class Archive {
       }
     }
     const isWatching = this.#gaps.isWatching || this.#entries.isWatching
-    if (isWatching && !this.#watchAlarm.isSet) this.#watchAlarm.within(WATCH_MS)
+    if (isWatching && !this.#watchTimer.isSet) this.#watchTimer.within(WATCH_MS)
     if (this.#entries.used === used) return
     // A new file may be in a new folder, if somebody has moved the whole one away.
     await this.#lock.claim()

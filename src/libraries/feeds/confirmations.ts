@@ -3,6 +3,7 @@
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
+import { decidedIn, outcomeOf } from '../../../protocol/feeds/acks.ts'
 import { tipOf, upTo, withMarks } from '../../../protocol/feeds/history.ts'
 import type { Mark } from '../../../protocol/feeds/marks.ts'
 import type { FetchProgress } from '../../../protocol/feeds/pending-wants.ts'
@@ -14,8 +15,7 @@ import {
   subtract,
   unite,
 } from '../../../protocol/feeds/ranges.ts'
-import { decidedIn, outcomeOf } from '../../../protocol/feeds/receipts.ts'
-import { Alarm, captureSite, type Waiters, withSite } from '../kit.ts'
+import { captureSite, ResettableTimer, type Waiters, withSite } from '../kit.ts'
 import type { FeedContext } from './context.ts'
 import { DeliveryError } from './errors.ts'
 import { Expiries } from './expiries.ts'
@@ -25,10 +25,10 @@ import type { LogSummary } from './store/types.ts'
 import type { FeedWaitOptions } from './types.ts'
 import { Lines, settleLine, type Wait, Waits } from './waits.ts'
 
-/** How long a receipt may be on its way after its entry has expired. */
-const RECEIPT_MS = 5_000
+/** How long an acknowledgement may be on its way after its entry has expired. */
+const ACK_MS = 5_000
 const RECIPIENTS_MAX = 256
-/** The most reader trails for which the store looks up a mark that was thinned out. */
+/** The most reader branch positions for which the store looks up a mark that was thinned out. */
 const LOOKUPS_MAX = 16
 
 /** An own entry, as far as the store knows it. */
@@ -50,7 +50,7 @@ export class FeedConfirmations {
   readonly #orders = new Lines<readonly Mark[]>()
   /** The waits for expired entries. They continue only while their reader is present. */
   readonly #overdue = new Lines()
-  /** The values of `to` for which receipts have changed. */
+  /** The values of `to` for which acknowledgements have changed. */
   readonly #changedReaders = new Set<string | undefined>()
   /** The first and the last number for each `to` since the feed was opened. */
   readonly #addressed = new RecentMap<string, Range>(RECIPIENTS_MAX)
@@ -66,7 +66,7 @@ export class FeedConfirmations {
     this.#progress = progress
     this.#expiries = new Expiries(context)
     this.#waits = new Waits(context.clock, waiters, () => this.#handleChange())
-    context.ledger.receipts.watch(({ name }) => {
+    context.peerStates.acks.watch(({ name }) => {
       if (!this.#orders.isEmpty) this.#changedReaders.add(name).add(undefined)
     })
   }
@@ -121,33 +121,33 @@ export class FeedConfirmations {
 
   /** @returns how many of these entries are gone, although no other node has got them (feeds.md 7.12). */
   #judge(appended: Mark): number {
-    const { ledger } = this.#context
+    const { peerStates } = this.#context
     const newest = this.#unjudged as Mark
     this.#unjudged = { ...newest, first: Math.max(newest.first, appended.last + 1) }
     const log = this.#ownLogs().find(({ marks }) => marks.some((it) => it.epoch === appended.epoch))
     if (log === undefined || appended.first > appended.last) return 0
-    const receipts = ledger.receipts.of(log.origin, undefined).filter((it) => !ledger.isOwn(it))
+    const acks = peerStates.acks.of(log.origin, undefined).filter((it) => !peerStates.isOwn(it))
     const gone = subtract([{ first: appended.first, last: appended.last }], log.ranges)
-    return countOf(this.#progress.untakenIn(log, gone, receipts))
+    return countOf(this.#progress.untakenIn(log, gone, acks))
   }
 
   /** The number up to which other nodes have fetched a log (feeds.md 7.10). */
   #reachedIn(logId: string, to: string | undefined): number {
-    const { ledger } = this.#context
+    const { peerStates } = this.#context
     const log = this.#ownLogs().find(({ id }) => id === logId)
     if (log === undefined) return 0
     const known = this.#fetchedUpTo.get(logId) ?? 0
     const last = tipOf(log.marks)
     const addressed = to === undefined ? undefined : this.#addressed.get(to)
     // A reader that has moved on to a later epoch still lacks the entries that damage blocks.
-    const held = to === undefined ? ledger.losses.withheldIn(log)[0]?.first : undefined
+    const held = to === undefined ? peerStates.losses.withheldIn(log)[0]?.first : undefined
     const own = this.#isEnded(log.origin) ? last : (addressed?.first ?? this.#firstAppended)
     const first = Math.max(known + 1, Math.min(last, own, held ?? last))
     const needed = first > last ? [] : intersect(log.ranges, [{ first, last }])
-    const receipts = ledger.receipts
+    const acks = peerStates.acks
       .of(log.origin, to)
-      .filter((receipt) => !receipt.isForgotten && !ledger.isOwn(receipt))
-    return Math.max(known, this.#progress.reachedIn(log, to, needed, receipts))
+      .filter((ack) => !ack.isForgotten && !peerStates.isOwn(ack))
+    return Math.max(known, this.#progress.reachedIn(log, to, needed, acks))
   }
 
   /** Warns that a keeper has deleted entries, unless a reader is present that may still fetch them. */
@@ -183,13 +183,13 @@ export class FeedConfirmations {
     line.extra = withMarks(known, marks)
     // Another mark can decide entries that already wait.
     if (line.extra.length !== known.length) this.#changedReaders.add(to)
-    const alarm = new Alarm(this.#context.clock, () => {
+    const timer = new ResettableTimer(this.#context.clock, () => {
       this.#overdue.put(wait, { logId, to, number })
       wait.settle()
     })
-    alarm.set(expiresAt)
+    timer.set(expiresAt)
     return () => {
-      alarm.clear()
+      timer.clear()
       this.#orders.delete(wait)
       this.#overdue.delete(wait)
     }
@@ -213,11 +213,11 @@ export class FeedConfirmations {
   }
 
   #settleOrders(logId: string, readers: readonly (string | undefined)[]): void {
-    const { receipts } = this.#context.ledger
+    const { acks } = this.#context.peerStates
     const log = this.#ownLogs().find(({ id }) => id === logId)
     const lines = this.#orders.of(logId)
     const mayEnd = (origin: string, to: string | undefined) =>
-      !this.#isHere(to) || (readers.includes(to) && receipts.of(origin, to).length > 1)
+      !this.#isHere(to) || (readers.includes(to) && acks.of(origin, to).length > 1)
     const ended =
       log === undefined
         ? [...lines.values()]
@@ -226,7 +226,7 @@ export class FeedConfirmations {
     if (log === undefined) return
     for (const line of readers.flatMap((to) => lines.get(to) ?? [])) {
       const marks = withMarks(log.marks, line.extra ?? [])
-      const decided = decidedIn(receipts.of(log.origin, line.to), marks)
+      const decided = decidedIn(acks.of(log.origin, line.to), marks)
       settleLine(line, unite([...decided, ...this.#missedIn(log, line.to, marks)]))
     }
   }
@@ -234,12 +234,10 @@ export class FeedConfirmations {
   /** The deleted entries that present readers have gone past. A reader whose SD card was replaced never acknowledges more. */
   #missedIn(log: LogSummary, to: string | undefined, marks: readonly Mark[]): Range[] {
     if (to === undefined) return []
-    const { ledger, links } = this.#context
+    const { peerStates, links } = this.#context
     const keys = this.#readersOf(to).flatMap((member) => [member.key, links.readerKeyOf(member)])
-    const receipts = ledger.receipts
-      .of(log.origin, to)
-      .filter(({ reader }) => keys.includes(reader))
-    return subtract(decidedIn(receipts, marks), log.ranges)
+    const acks = peerStates.acks.of(log.origin, to).filter(({ reader }) => keys.includes(reader))
+    return subtract(decidedIn(acks, marks), log.ranges)
   }
 
   #readersOf(to: string | undefined): Member[] {
@@ -253,16 +251,16 @@ export class FeedConfirmations {
 
   /** @returns true if a handler has finished the entry, or why that cannot be confirmed. */
   #outcomeOf({ epoch, number, to }: EntryId, found: Found | undefined): true | string | undefined {
-    const { ledger, links, clock } = this.#context
+    const { peerStates, links, clock } = this.#context
     const log = this.#ownLogs().find(({ id }) => id === found?.logId)
     if (found === undefined || log === undefined) {
-      const all = [...ledger.receipts.all].filter(({ name }) => name === (to ?? name))
+      const all = [...peerStates.acks.all].filter(({ name }) => name === (to ?? name))
       const outcome = outcomeOf(all, [{ epoch, first: number, last: number }], number)
       return outcome === 'handled' || 'is unknown here: this node has lost it, or never wrote it'
     }
-    const receipts = ledger.receipts.of(log.origin, to)
+    const acks = peerStates.acks.of(log.origin, to)
     const marks = withMarks(log.marks, found.marks)
-    const outcome = outcomeOf(receipts, marks, number)
+    const outcome = outcomeOf(acks, marks, number)
     if (outcome === 'handled') return true
     if (outcome === 'unknown') return 'is too old: its reader no longer knows whether it has got it'
     if (outcome === 'passed')
@@ -270,11 +268,11 @@ export class FeedConfirmations {
     if (rangeAt(this.#missedIn(log, to, marks), number)) {
       return 'was deleted before its reader got it; an absent one of that name may have got it'
     }
-    // A present reader may be at work on the entry, also before its first receipt.
+    // A present reader may be at work on the entry, also before its first acknowledgement.
     const isAtWork = (member: Member) => {
       const keys = [member.key, links.readerKeyOf(member)]
       return !outcomeOf(
-        receipts.filter(({ reader }) => keys.includes(reader)),
+        acks.filter(({ reader }) => keys.includes(reader)),
         marks,
         number,
       )
@@ -284,19 +282,19 @@ export class FeedConfirmations {
   }
 
   async #find({ epoch, number, to }: EntryId): Promise<Found | undefined> {
-    const { store, ledger, clock } = this.#context
+    const { store, peerStates, clock } = this.#context
     for (const { id, origin, marks: known } of this.#ownLogs()) {
       const markAt = async (at: number) => rangeAt(known, at) ?? (await store.markAt(id, at))
       const mark = await markAt(number)
       if (mark?.epoch !== epoch) continue
       const marks = [mark]
-      const trails = ledger.receipts.of(origin, to).flatMap((receipt) => receipt.trails)
-      for (const trail of trails.slice(-LOOKUPS_MAX)) {
-        const tip = await markAt(tipOf(trail.marks))
+      const branchPositions = peerStates.acks.of(origin, to).flatMap((ack) => ack.branchPositions)
+      for (const branchPosition of branchPositions.slice(-LOOKUPS_MAX)) {
+        const tip = await markAt(tipOf(branchPosition.marks))
         if (tip !== undefined) marks.push(tip)
       }
       const expiresAt = await this.#expiries.of(id, number)
-      return { logId: id, marks, expiresAt: Math.max(clock.now(), expiresAt) + RECEIPT_MS }
+      return { logId: id, marks, expiresAt: Math.max(clock.now(), expiresAt) + ACK_MS }
     }
     return undefined
   }

@@ -1,8 +1,8 @@
 // What the parts of an open feed share.
 
 import type { FeedBase } from './feed-base.ts'
-import type { Ledger } from './ledger.ts'
 import type { Links } from './links.ts'
+import type { PeerStates } from './peer-states.ts'
 
 /** Tracks one call of a handler across its awaits, like AsyncLocalStorage. */
 export interface CallStore {
@@ -17,6 +17,6 @@ export type HandlerCalls = () => CallStore
 
 /** The parts of a feed that its reader, its keeper and its holder depend on. */
 export interface FeedContext extends FeedBase {
-  readonly ledger: Ledger
+  readonly peerStates: PeerStates
   readonly links: Links
 }

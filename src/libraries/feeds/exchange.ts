@@ -8,8 +8,8 @@ import type { FeedMessage, HeldLog } from '../../../protocol/feeds/feeds.ts'
 import type { FeedContext } from './context.ts'
 import { FeedHolder } from './holder.ts'
 import { Keeper } from './keeper.ts'
-import { Ledger, type SavedLedger } from './ledger.ts'
 import { Links, type Member } from './links.ts'
+import { PeerStates, type SavedPeerStates } from './peer-states.ts'
 import type { Pulling } from './pulling.ts'
 import { StatusValue } from './status.ts'
 
@@ -28,24 +28,24 @@ export class Exchange {
   /** @param changed called when something has happened for which a promise may wait. */
   constructor(
     base: Pick<FeedContext, 'scope' | 'settings' | 'reports' | 'authority' | 'store'>,
-    saved: SavedLedger,
+    saved: SavedPeerStates,
     changed: () => void,
   ) {
     const { scope } = base
     const { lyre } = scope
     const { clock } = lyre
-    const ledger = new Ledger(base, saved)
+    const peerStates = new PeerStates(base, saved)
     const links = new Links(base, base.settings.memory, {
       message: (member, message) => this.#handleMessage(member, message),
       exit: (uuid) => this.#handleExit(uuid),
       free: (uuid) => this.holder.tell([uuid]),
     })
-    this.context = { ...base, clock, random: () => lyre.random(), ledger, links }
+    this.context = { ...base, clock, random: () => lyre.random(), peerStates, links }
     this.#changed = changed
     this.holder = new FeedHolder(this.context, changed, (peer, origin) => {
       const [pulling] = this.#pullings
       if (peer === lyre.uuid || pulling === undefined) return undefined
-      // Any peer may become a writer, so all get the receipt by which a reader announces itself.
+      // Any peer may become a writer, so all get the acknowledgement by which a reader announces itself.
       return origin === NO_ORIGIN ? 'writer' : pulling.puller.roleOf(peer, origin)
     })
     this.#keeper = base.settings.keeper ? new Keeper(this.context) : undefined
@@ -57,10 +57,10 @@ export class Exchange {
     const { rights } = base.authority
     if (!rights.hasDevices) return
     scope.own(rights.watch(() => this.#handleList()))
-    const alarm = scope.alarm(() => check())
+    const timer = scope.timer(() => check())
     const check = (): void => {
       this.#checkOwnRights()
-      alarm.within(RIGHTS_MS)
+      timer.within(RIGHTS_MS)
     }
     check()
   }
@@ -84,8 +84,8 @@ export class Exchange {
     this.#status.publishSoon()
   }
 
-  /** The ledger has new receipts. */
-  handleReceipts(): void {
+  /** The peer state has new acknowledgements. */
+  handleAcks(): void {
     if (this.context.scope.isClosed) return
     this.holder.tell()
     this.#status.publishSoon()
@@ -106,28 +106,28 @@ export class Exchange {
 
   /** The list of devices has changed (feeds.md 9.7). */
   #handleList(): void {
-    const { scope, clock, authority, links, ledger } = this.context
+    const { scope, clock, authority, links, peerStates } = this.context
     authority.handleChange()
     this.#checkOwnRights()
     for (const member of links.members) {
       const sender = authority.senderOf(scope.lyre.peer(member.uuid) ?? {})
       const counts = (log: HeldLog): boolean => stillCounts(sender, log)
       for (const { puller } of this.#pullings) puller.retain(member.uuid, counts, clock.uptime())
-      ledger.handleHello(member)
+      peerStates.handleHello(member)
     }
     for (const pulling of this.#pullings) pulling.proceed()
-    if (ledger.retireRevoked()) this.handleReceipts()
+    if (peerStates.retireRevoked()) this.handleAcks()
     this.holder.handleList()
     links.greetAgain()
     this.#changed()
   }
 
   #handleMessage(member: Member, message: FeedMessage): void {
-    const { ledger, links } = this.context
+    const { peerStates, links } = this.context
     const isSelf = member.uuid === links.self.uuid
     switch (message.type) {
       case 'hello':
-        if (!isSelf) ledger.handleHello(member)
+        if (!isSelf) peerStates.handleHello(member)
         this.holder.handleHello(member)
         this.#status.publishSoon()
         this.#changed()
@@ -138,19 +138,19 @@ export class Exchange {
         break
       case 'done':
         this.holder.handleDone(member, message)
-        if (ledger.handleDone(message)) this.handleReceipts()
+        if (peerStates.handleDone(message)) this.handleAcks()
         else if (message.audience !== undefined) this.holder.tell()
         break
       default:
         this.#reader?.handleMessage(member, message)
         if (!isSelf) this.#keeper?.pulling.handleMessage(member, message)
         if (message.type === 'batch' || isSelf) break
-        this.holder.tell(this.#keeper && ledger.handleHave(message) ? undefined : [member.uuid])
+        this.holder.tell(this.#keeper && peerStates.handleHave(message) ? undefined : [member.uuid])
     }
   }
 
   #handleExit(uuid: Uuid): void {
-    this.context.ledger.losses.handleExit(uuid)
+    this.context.peerStates.losses.handleExit(uuid)
     this.holder.handleExit(uuid)
     for (const pulling of this.#pullings) {
       pulling.puller.handleExit(uuid, this.context.clock.uptime())

@@ -5,11 +5,11 @@ import type { Range } from '../../../protocol/feeds/ranges.ts'
 import type { SavedPosition } from '../../../protocol/feeds/saved-state.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
 import {
-  Alarm,
   checkObject,
   noteWork,
   Opened,
   onAbort,
+  ResettableTimer,
   UsageError,
   Waiters,
   warnOfUnknownOptions,
@@ -17,8 +17,8 @@ import {
 import { FeedConfirmations } from './confirmations.ts'
 import type { FeedContext, HandlerCalls } from './context.ts'
 import { Exchange } from './exchange.ts'
-import type { SavedLedger } from './ledger.ts'
 import { entryOf, formatId, type ReadSettings, readSettingsOf, valueOfEntry } from './options.ts'
+import type { SavedPeerStates } from './peer-states.ts'
 import { PositionFile } from './position-file.ts'
 import { Reading } from './reading.ts'
 import { statusOf } from './status.ts'
@@ -41,7 +41,7 @@ const WAIT_OPTIONS = { signal: true, timeoutMs: true }
 /** What openFeed() has read from the disk. */
 export interface Opening
   extends Pick<FeedContext, 'scope' | 'settings' | 'reports' | 'authority' | 'store'> {
-  readonly peers: SavedLedger
+  readonly peers: SavedPeerStates
   readonly position: SavedPosition | undefined
   readonly calls: HandlerCalls
   /** Called when the store is closed. */
@@ -71,12 +71,12 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
     const { scope } = base
     const { clock } = scope.lyre
     this.name = base.reports.feed
-    const timer = (callback: () => void) => new Alarm(clock, callback)
+    const timer = (callback: () => void) => new ResettableTimer(clock, callback)
     this.#waiters = new Waiters({ now: clock.now, timer }, () => clock.defer(() => {}))
     const exchange = new Exchange(base, peers, () => this.#waiters.settle())
     this.#exchange = exchange
     this.#context = exchange.context
-    this.#file = new PositionFile(this.#context, position, () => exchange.handleReceipts())
+    this.#file = new PositionFile(this.#context, position, () => exchange.handleAcks())
     this.#confirmations = new FeedConfirmations(
       this.#context,
       exchange.holder.progress,
@@ -105,7 +105,7 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
 
   /** See `StoreOptions.readOf`. */
   readOf(log: LogSummary): Range[] {
-    return this.#context.ledger.expectedReaders.readOf(log)
+    return this.#context.peerStates.expectedReaders.readOf(log)
   }
 
   /** The logs have changed. */
@@ -157,7 +157,7 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
     return isOpen && !signal?.aborted && this.#reading === undefined
   }
 
-  /** A position and its receipts belong to one name. @returns true if reading ended because the list of devices renamed the node. */
+  /** A position and its acknowledgements belong to one name. @returns true if reading ended because the list of devices renamed the node. */
   async #readUnderName(
     handler: (entry: FeedEntry) => unknown,
     settings: ReadSettings,
@@ -172,7 +172,7 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
     const stopListening = onAbort(settings.signal, () => reading.pulling.end())
     let isRenamed = false
     const unwatch = authority.rights.watch(() => {
-      // A peek would lose its position, and has no receipts.
+      // A peek would lose its position, and has no acknowledgements.
       if (!links.isRenamed || settings.peek || reading.pulling.hasEnded) return
       isRenamed = true
       reading.pulling.end()
@@ -212,13 +212,12 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
     if (typeof word !== 'string' || word === '' || !fits(word, TEXT_BYTES_MAX)) {
       throw new UsageError('forgetReader() takes the name or the id of a reader, as in status()')
     }
-    const { scope, ledger, links, authority } = this.#context
+    const { scope, peerStates, links, authority } = this.#context
     authority.tries(scope.lyre, 'keep')
-    const receipt = { reader: '', name: word, origin: '', trails: [], isForgotten: true }
-    for (const { uuid } of links.members)
-      links.send(uuid, { type: 'done', isCarried: false, receipt })
-    if (ledger.forget(word)) this.#exchange.handleReceipts()
-    await Promise.all([ledger.save(), this.#file.save()])
+    const ack = { reader: '', name: word, origin: '', branchPositions: [], isForgotten: true }
+    for (const { uuid } of links.members) links.send(uuid, { type: 'done', isCarried: false, ack })
+    if (peerStates.forget(word)) this.#exchange.handleAcks()
+    await Promise.all([peerStates.save(), this.#file.save()])
   }
 
   status(): FeedStatus {
@@ -285,12 +284,12 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
   }
 
   async #shutDown(): Promise<void> {
-    const { scope, store, ledger } = this.#context
+    const { scope, store, peerStates } = this.#context
     try {
       await this.#file.close()
       this.#exchange.holder.tell(undefined, true)
       scope.close()
-      await ledger.save()
+      await peerStates.save()
       await store.close()
     } finally {
       this.#release()

@@ -8,7 +8,7 @@ import { markOf } from '../../../protocol/feeds/batch.ts'
 import { CREDIT_BYTES, type Done, type Want, withinCredit } from '../../../protocol/feeds/feeds.ts'
 import { tipOf } from '../../../protocol/feeds/history.ts'
 import { FetchProgress, type PendingWant, Wants } from '../../../protocol/feeds/pending-wants.ts'
-import type { Alarm } from '../kit.ts'
+import type { ResettableTimer } from '../kit.ts'
 import type { FeedContext } from './context.ts'
 import type { Member } from './links.ts'
 import type { Excerpt } from './store/types.ts'
@@ -19,7 +19,7 @@ export class FeedHolder {
   readonly #context: FeedContext
   readonly #wants: Wants
   readonly #announcer: Announcer
-  readonly #alarm: Alarm
+  readonly #timer: ResettableTimer
   /** Peers for which the store is being read. One answer at a time bounds the memory. */
   readonly #serving = new Set<Uuid>()
   /** The last WANT for each own log from keepers without the right `keep`. It counts as progress once they get the right. */
@@ -27,19 +27,19 @@ export class FeedHolder {
 
   /** @param declared called when the wait for absent keepers has ended. */
   constructor(context: FeedContext, declared: () => void, roleOf: AnnouncerOptions['roleOf']) {
-    const { scope, clock, store, links, ledger, settings } = context
+    const { scope, clock, store, links, peerStates, settings } = context
     this.#context = context
     this.#wants = new Wants((id) => this.#tipOf(id))
     this.#announcer = new Announcer({
-      logs: () => ledger.losses.describe(store.logs(), clock.now()),
-      own: () => ledger.own,
-      carried: () => (settings.keeper ? ledger.others : []),
+      logs: () => peerStates.losses.describe(store.logs(), clock.now()),
+      own: () => peerStates.own,
+      carried: () => (settings.keeper ? peerStates.others : []),
       roleOf,
       isFree: (peer) => links.isFree(peer),
       send: (peer, message) => links.send(peer, message),
     })
-    this.#alarm = scope.alarm(() => {
-      const { losses } = ledger
+    this.#timer = scope.timer(() => {
+      const { losses } = peerStates
       if (clock.now() >= losses.pollTimeout()) {
         losses.describe(store.logs(), clock.now())
         this.#announcer.tellLogs()
@@ -65,11 +65,11 @@ export class FeedHolder {
     const isSelf = uuid === this.#context.links.self.uuid
     this.#announcer.handleHello(uuid, isReader || (isKeeper && !isSelf))
     // A peer repeats its HELLO after a change of the list of devices (feeds.md 9.7).
-    if (this.#context.authority.rights.hasDevices) this.#announcer.repeatReceipts(uuid)
+    if (this.#context.authority.rights.hasDevices) this.#announcer.repeatAcks(uuid)
     if (!isReader && !isKeeper) this.#wants.handleExit(uuid)
     this.tell([uuid])
     // A keeper that has entered may end the wait for damaged entries.
-    if (isKeeper && this.#context.ledger.losses.pollTimeout() !== NEVER) this.tell()
+    if (isKeeper && this.#context.peerStates.losses.pollTimeout() !== NEVER) this.tell()
   }
 
   handleWant({ uuid, name }: Member, want: Want): void {
@@ -112,7 +112,7 @@ export class FeedHolder {
   /** Sends pending announcements to these peers, or to all. @param isLast whether the feed is about to close. */
   tell(peers?: readonly Uuid[], isLast = false): void {
     this.#announcer.tellLogs(peers)
-    this.#announcer.tellReceipts(peers, isLast)
+    this.#announcer.tellAcks(peers, isLast)
     this.#pace()
     for (const peer of peers ?? []) void this.#serve(peer)
   }
@@ -125,9 +125,9 @@ export class FeedHolder {
 
   #pace(): void {
     if (this.#context.scope.isClosed) return
-    const { clock, ledger } = this.#context
+    const { clock, peerStates } = this.#context
     this.#announcer.handleTimeout(clock.now())
-    this.#alarm.set(Math.min(this.#announcer.pollTimeout(), ledger.losses.pollTimeout()))
+    this.#timer.set(Math.min(this.#announcer.pollTimeout(), peerStates.losses.pollTimeout()))
   }
 
   async #serve(peer: Uuid): Promise<void> {

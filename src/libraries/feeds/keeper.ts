@@ -21,10 +21,10 @@ export class Keeper {
     const copies = new Copies(context.store.logs())
     this.#context = context
     this.#copies = copies
-    const trailsOf = (origin: string) => copies.trailsOf(origin)
+    const branchPositionsOf = (origin: string) => copies.branchPositionsOf(origin)
     this.pulling = new Pulling(context, {
       isKeeper: true,
-      trailsOf,
+      branchPositionsOf,
       heldOf: ({ log, marks }) => copies.heldOf(log.origin, marks),
     })
     void this.pulling.run((delivery) => this.#keep(delivery))

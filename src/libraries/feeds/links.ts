@@ -108,7 +108,7 @@ export class Links {
     return [...this.#links.values()].flatMap(({ member }) => member ?? [])
   }
 
-  /** The key of its receipts, if it is a reader with a disk. */
+  /** The key of its acknowledgements, if it is a reader with a disk. */
   readerKeyOf({ uuid, key }: Member): string {
     const { lyre } = this.#scope
     return readerKeyOf(
@@ -134,7 +134,7 @@ export class Links {
     this.#self = { ...this.#self, name: lyre.name, key: keyOf(lyre) }
   }
 
-  /** Makes peers repeat the logs and the carried receipts that this node may have ignored (feeds.md 9.7). */
+  /** Makes peers repeat the logs and the carried acknowledgements that this node may have ignored (feeds.md 9.7). */
   greetAgain(): void {
     const isPuller = this.#self.isReader || this.#self.isKeeper
     for (const { uuid, isKeeper } of this.members) if (isPuller || isKeeper) this.#greet(uuid)

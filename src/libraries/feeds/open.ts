@@ -4,8 +4,8 @@ import { type Lyre, perNode, Scope, UsageError } from '../kit.ts'
 import { Authority } from './authority.ts'
 import type { HandlerCalls } from './context.ts'
 import { OpenFeed } from './feed.ts'
-import { Ledger } from './ledger.ts'
 import { type FeedSettings, settingsOf } from './options.ts'
+import { PeerStates } from './peer-states.ts'
 import { PositionFile } from './position-file.ts'
 import { Reports } from './reports.ts'
 import { openStore } from './store/store.ts'
@@ -70,7 +70,7 @@ async function open(
   })
   try {
     const [peers, position] = [
-      await Ledger.load(store, name, authority),
+      await PeerStates.load(store, name, authority),
       await PositionFile.load(store, name),
     ]
     const base = { scope, settings, reports, authority, store }

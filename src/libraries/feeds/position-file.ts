@@ -1,16 +1,16 @@
-// Saves the position of a reader, and makes its receipts.
+// Saves the position of a reader, and makes its acknowledgements.
 // Spec: feeds.md.
 
 import { Bookmark } from '../../../protocol/feeds/bookmark.ts'
 import { NO_ORIGIN } from '../../../protocol/feeds/expected-readers.ts'
-import type { Receipt } from '../../../protocol/feeds/feeds.ts'
+import type { Ack } from '../../../protocol/feeds/feeds.ts'
 import { isCalled, readerKeyOf } from '../../../protocol/feeds/reader-keys.ts'
 import {
   decodePosition,
   encodePosition,
   type SavedPosition,
 } from '../../../protocol/feeds/saved-state.ts'
-import type { Alarm } from '../kit.ts'
+import type { ResettableTimer } from '../kit.ts'
 import type { FeedContext } from './context.ts'
 import { loadState } from './store/journal.ts'
 import type { Store } from './store/types.ts'
@@ -23,7 +23,7 @@ export class PositionFile {
   readonly bookmark: Bookmark
   readonly #context: FeedContext
   readonly #saved: () => void
-  readonly #alarm: Alarm
+  readonly #timer: ResettableTimer
   #isUnsaved = false
   #isRenewed = false
   #isClosed = false
@@ -34,14 +34,14 @@ export class PositionFile {
     return loadState(store.journal('position'), decodePosition, feed)
   }
 
-  /** @param saved called when the ledger has new receipts. */
+  /** @param saved called when the peer state has new acknowledgements. */
   constructor(context: FeedContext, loaded: SavedPosition | undefined, saved: () => void) {
     this.bookmark = new Bookmark(loaded)
     this.#context = context
     this.#saved = saved
-    this.#alarm = context.scope.alarm(() => void this.save(false))
-    this.#issue(this.#takeReceipts(true))
-    context.ledger.onForget = (word) => this.#forget(word)
+    this.#timer = context.scope.timer(() => void this.save(false))
+    this.#issue(this.#takeAcks(true))
+    context.peerStates.onForget = (word) => this.#forget(word)
   }
 
   /** See `Feed.readerName`. */
@@ -61,25 +61,25 @@ export class PositionFile {
   }
 
   saveSoon(): void {
-    if (this.bookmark.parts[0]?.position.isChanged) this.#alarm.within(SAVE_MS)
+    if (this.bookmark.parts[0]?.position.isChanged) this.#timer.within(SAVE_MS)
   }
 
-  /** Saves the position and reissues all receipts, after a change that affects all of them. */
+  /** Saves the position and reissues all acknowledgements, after a change that affects all of them. */
   saveAll(): void {
     this.#isRenewed = true
     void this.save()
   }
 
   /**
-   * Saves what has changed. Receipts also go out if the disk fails, because the handler has finished. It never rejects.
+   * Saves what has changed. Acknowledgements also go out if the disk fails, because the handler has finished. It never rejects.
    * @param isUrgent false lets the position wait for the next sync of `syncMs`.
    */
   save(isUrgent = true): Promise<void> {
-    this.#alarm.clear()
-    const receipts = this.#takeReceipts(this.#isRenewed)
-    const isDue = receipts.length > 0 || this.#isUnsaved || this.#isRenewed
+    this.#timer.clear()
+    const acks = this.#takeAcks(this.#isRenewed)
+    const isDue = acks.length > 0 || this.#isUnsaved || this.#isRenewed
     const saved = isDue && !this.#isClosed ? this.bookmark.saved : undefined
-    if (saved !== undefined) this.#saving = this.#write(encodePosition(saved), receipts, isUrgent)
+    if (saved !== undefined) this.#saving = this.#write(encodePosition(saved), acks, isUrgent)
     return this.#saving
   }
 
@@ -90,7 +90,7 @@ export class PositionFile {
     await saving
   }
 
-  async #write(state: Uint8Array, receipts: readonly Receipt[], isUrgent: boolean): Promise<void> {
+  async #write(state: Uint8Array, acks: readonly Ack[], isUrgent: boolean): Promise<void> {
     const { store, settings, reports } = this.#context
     this.#isUnsaved = false
     this.#isRenewed = false
@@ -101,9 +101,9 @@ export class PositionFile {
     } catch (error) {
       this.#isUnsaved = true
       reports.handleFailure('save its position', error)
-      this.#alarm.within(SAVE_MS)
+      this.#timer.within(SAVE_MS)
     }
-    this.#issue(receipts)
+    this.#issue(acks)
     this.#saved()
   }
 
@@ -115,14 +115,14 @@ export class PositionFile {
     this.saveAll()
   }
 
-  #readerOf(key: string): Pick<Receipt, 'reader' | 'name'> {
+  #readerOf(key: string): Pick<Ack, 'reader' | 'name'> {
     const { scope, links, settings } = this.#context
     const reader = readerKeyOf(key, settings.memory ? undefined : scope.lyre.stableId)
     return { reader, name: key === links.self.key ? links.self.name : key }
   }
 
-  /** The receipts that have changed, or all. Those of the folder's former names are marked as forgotten (feeds.md 7.7). */
-  #takeReceipts(isAll: boolean): Receipt[] {
+  /** The acknowledgements that have changed, or all. Those of the folder's former names are marked as forgotten (feeds.md 7.7). */
+  #takeAcks(isAll: boolean): Ack[] {
     const { bookmark } = this
     const isTransient = this.#context.settings.memory
     return bookmark.parts.flatMap(({ name, position }, index) => {
@@ -130,17 +130,17 @@ export class PositionFile {
       const origins = isAll ? new Set([...changed, ...position.all().map(([it]) => it)]) : changed
       const isForgotten = index > 0 || bookmark.isForgotten
       const common = { ...this.#readerOf(name), isTransient, isForgotten }
-      const receipts: Receipt[] = [...origins].flatMap((origin) => {
-        const trails = position.trailsOf(origin)
-        if (isForgotten && trails.length === 0) return []
-        return { ...common, origin, trails }
+      const acks: Ack[] = [...origins].flatMap((origin) => {
+        const branchPositions = position.branchPositionsOf(origin)
+        if (isForgotten && branchPositions.length === 0) return []
+        return { ...common, origin, branchPositions }
       })
-      if (isAll && !isTransient) receipts.push({ ...common, origin: NO_ORIGIN, trails: [] })
-      return receipts
+      if (isAll && !isTransient) acks.push({ ...common, origin: NO_ORIGIN, branchPositions: [] })
+      return acks
     })
   }
 
-  #issue(receipts: readonly Receipt[]): void {
-    for (const receipt of receipts) this.#context.ledger.handleOwn(receipt)
+  #issue(acks: readonly Ack[]): void {
+    for (const ack of acks) this.#context.peerStates.handleOwn(ack)
   }
 }

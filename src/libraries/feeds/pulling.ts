@@ -4,7 +4,7 @@
 import { stillCounts } from '../../../protocol/feeds/admission.ts'
 import type { Answer, Have } from '../../../protocol/feeds/feeds.ts'
 import { type Arrival, Puller, type PullerOptions } from '../../../protocol/feeds/puller.ts'
-import { type Actor, Alarm } from '../kit.ts'
+import { type Actor, ResettableTimer } from '../kit.ts'
 import type { FeedContext } from './context.ts'
 import type { Member } from './links.ts'
 
@@ -16,7 +16,7 @@ export class Pulling {
   /** Called before the puller gets a HAVE. */
   onHave: (have: Have, member: Member) => void = () => {}
   readonly #context: FeedContext
-  readonly #alarm: Alarm
+  readonly #timer: ResettableTimer
   /** The writers for which there is the problem `feed-waiting`. */
   readonly #awaited = new Set<string>()
   /** By the batches of an answer, the peer that has sent it. That may have left by now. */
@@ -28,7 +28,7 @@ export class Pulling {
     const { uuid } = context.links.self
     this.#context = context
     this.puller = new Puller({ ...options, uuid }, Math.floor(context.random() * IDS))
-    this.#alarm = new Alarm(context.clock, () => this.proceed(), 'uptime')
+    this.#timer = new ResettableTimer(context.clock, () => this.proceed(), 'uptime')
   }
 
   get hasEnded(): boolean {
@@ -69,7 +69,7 @@ export class Pulling {
       }
     }
     if (this.#awaited.size > 0) this.#settle(this.puller.missingWriters)
-    this.#alarm.set(this.puller.pollTimeout())
+    this.#timer.set(this.puller.pollTimeout())
     this.#wake?.()
   }
 
@@ -98,7 +98,7 @@ export class Pulling {
 
   end(): void {
     this.#hasEnded = true
-    this.#alarm.clear()
+    this.#timer.clear()
     this.#settle([])
     this.#wake?.()
   }

@@ -10,14 +10,19 @@ import { type Delivery, runsOf } from '../../../protocol/feeds/deliveries.ts'
 import { FEED_PREFIX } from '../../../protocol/feeds/feeds.ts'
 import { RANGES_MAX } from '../../../protocol/feeds/fields.ts'
 import type { Gap } from '../../../protocol/feeds/gaps.ts'
-import { finishedIn, handledIn, type Trail, upTo } from '../../../protocol/feeds/history.ts'
+import {
+  type BranchPosition,
+  finishedIn,
+  handledIn,
+  upTo,
+} from '../../../protocol/feeds/history.ts'
 import type { Mark } from '../../../protocol/feeds/marks.ts'
 import type { Position } from '../../../protocol/feeds/position.ts'
 import type { Arrival } from '../../../protocol/feeds/puller.ts'
 import { countOf, intersect, type Range, rangeAt, unite } from '../../../protocol/feeds/ranges.ts'
 import type { RemoteLog } from '../../../protocol/feeds/remote-log.ts'
 import type { Synced } from '../../../protocol/peers/sync.ts'
-import { Alarm, awaitAnswers, doubtOf, UsageError } from '../kit.ts'
+import { awaitAnswers, doubtOf, ResettableTimer, UsageError } from '../kit.ts'
 import { bulkOf } from './bulk.ts'
 import type { CallStore, FeedContext, HandlerCalls } from './context.ts'
 import { formatId, type ReadSettings, valueOfEntry } from './options.ts'
@@ -90,7 +95,7 @@ export class Reading {
       orderWaitMs,
       sought: this.#seeking.sought,
       startAt: this.#seeking.startAt,
-      trailsOf: (origin) => position.trailsOf(origin),
+      branchPositionsOf: (origin) => position.branchPositionsOf(origin),
       heldOf: (remote) => (peek ? [] : this.#heldOf(remote)),
       anchor: (origin, tip, finished) => position.anchor(origin, tip, finished),
     })
@@ -122,11 +127,11 @@ export class Reading {
   async run(): Promise<void> {
     const { scope, clock, reports } = this.#context
     let unfound: Seeking['sought']
-    const seekAlarm = new Alarm(clock, () => {
+    const seekTimer = new ResettableTimer(clock, () => {
       unfound = this.#seeking.sought
       if (unfound !== undefined) this.pulling.end()
     })
-    const idleAlarm: Alarm = new Alarm(clock, () => this.#checkIdle(idleAlarm))
+    const idleTimer: ResettableTimer = new ResettableTimer(clock, () => this.#checkIdle(idleTimer))
     const searching = new AbortController()
     if (this.#seeking.sought !== undefined || Number.isFinite(this.#idleMs)) {
       const group = groupOfChannel(FEED_PREFIX + reports.feed)
@@ -134,8 +139,8 @@ export class Reading {
         if (synced === undefined) return
         this.#synced = synced
         this.#unheard = new Set(synced.missing.map(({ uuid }) => uuid))
-        if (this.#seeking.sought !== undefined) seekAlarm.within(SEEK_MS)
-        idleAlarm.set(this.#handledAt + this.#idleMs)
+        if (this.#seeking.sought !== undefined) seekTimer.within(SEEK_MS)
+        idleTimer.set(this.#handledAt + this.#idleMs)
       })
     }
     try {
@@ -150,7 +155,7 @@ export class Reading {
       this.#running = undefined
       this.#calls.disable()
       searching.abort()
-      for (const alarm of [seekAlarm, idleAlarm]) alarm.close()
+      for (const timer of [seekTimer, idleTimer]) timer.close()
     }
     if (unfound === undefined) return
     const doubt = this.#doubt
@@ -164,7 +169,7 @@ export class Reading {
   }
 
   #heldOf(remote: RemoteLog): Range[] {
-    const handled = handledIn(this.#position.trailsOf(remote.log.origin), remote.marks)
+    const handled = handledIn(this.#position.branchPositionsOf(remote.log.origin), remote.marks)
     return unite([...handled, ...(this.#useless.get(remote) ?? [])])
   }
 
@@ -173,14 +178,14 @@ export class Reading {
     this.#useless.set(remote, all.slice(-RANGES_MAX))
   }
 
-  #checkIdle(alarm: Alarm): void {
+  #checkIdle(timer: ResettableTimer): void {
     const { clock } = this.#context
     const { pulling } = this
     const idleAt = this.#handledAt + this.#idleMs
     // The puller may have a timer that is due at the same instant.
     pulling.proceed()
-    if (clock.now() < idleAt) alarm.set(idleAt)
-    else if (pulling.puller.isBusy(clock.uptime())) alarm.within(BUSY_MS)
+    if (clock.now() < idleAt) timer.set(idleAt)
+    else if (pulling.puller.isBusy(clock.uptime())) timer.within(BUSY_MS)
     else {
       const doubt = this.#doubt
       if (doubt !== undefined) this.#context.reports.handleUnanswered(doubt)
@@ -193,7 +198,7 @@ export class Reading {
   async #miss({ remote }: Delivery, gap: Gap): Promise<void> {
     const { origin, writer } = remote.log
     const { cause } = gap
-    const former = finishedIn(this.#bookmark.formerTrailsOf(origin), remote.marks)
+    const former = finishedIn(this.#bookmark.formerBranchPositionsOf(origin), remote.marks)
     const seenCount = countOf(intersect(intersect([gap], remote.unread), former))
     // It is unknown which of those entries were addressed to the current name, so together they count as one loss.
     const count = gap.count - seenCount + Number(seenCount > 0 && this.#bookmark.hasSkippedOwn)
@@ -211,14 +216,17 @@ export class Reading {
     const { remote, measuredAt } = delivery
     const { clock, links, reports } = this.#context
     const { origin } = remote.log
-    const formerTrails = this.#bookmark.formerTrailsOf(origin)
-    const inBulk = await this.#passInBulk(delivery, formerTrails)
+    const formerBranchPositions = this.#bookmark.formerBranchPositionsOf(origin)
+    const inBulk = await this.#passInBulk(delivery, formerBranchPositions)
     // uptime() queries the system each time, so it is called per entry only if the entry can expire.
     const offsetMs = clock.uptime() - clock.now()
     for (const { mark, marks, batches } of runsOf(delivery)) {
       const finish = this.#position.open(origin, marks, mark)
       if (this.#transient.has(origin)) this.#position.handleTransient(origin)
-      const [former, handled] = [finishedIn(formerTrails, marks), handledIn(formerTrails, marks)]
+      const [former, handled] = [
+        finishedIn(formerBranchPositions, marks),
+        handledIn(formerBranchPositions, marks),
+      ]
       for (const batch of batches) {
         // All lower numbers are older still, also those that no holder has.
         if (isOlder(batch, delivery.arrivedAt, this.#seeking.startAt)) {
@@ -279,14 +287,14 @@ export class Reading {
   /** @returns the entries that the handler has got, by number. Undefined if it takes only one at a time. */
   async #passInBulk(
     delivery: Arrival,
-    formerTrails: readonly Trail[],
+    formerBranchPositions: readonly BranchPosition[],
   ): Promise<Map<number, FeedEntry> | undefined> {
     const bulk = bulkOf(this.#handlers.entry)
     if (bulk === undefined) return undefined
     const agedMs = this.#context.clock.uptime() - delivery.measuredAt
     const entries = new Map<number, FeedEntry>()
     for (const { marks, batches } of runsOf(delivery)) {
-      const former = finishedIn(formerTrails, marks)
+      const former = finishedIn(formerBranchPositions, marks)
       for (const batch of batches) {
         for (const [index, entry] of batch.entries.entries()) {
           const number = batch.first + index

@@ -1,8 +1,8 @@
 // The problems and counters of one feed.
 
 import {
-  type Alarm,
   type MetricSource,
+  type ResettableTimer,
   type Scope,
   type StallDetector,
   UsageError,
@@ -22,7 +22,7 @@ export class Reports {
   readonly reads: StallDetector
   /** See `Store.isPinned`. */
   isPinned: () => boolean = () => false
-  readonly #fullAlarm: Alarm
+  readonly #fullTimer: ResettableTimer
   readonly #appends: StallDetector
   readonly #scope: Scope
   #refusedCount = 0
@@ -30,8 +30,8 @@ export class Reports {
   constructor(scope: Scope, feed: string) {
     this.#scope = scope
     this.feed = feed
-    this.#fullAlarm = scope.alarm(() => {
-      if (this.isPinned()) this.#fullAlarm.within(FULL_CHECK_MS)
+    this.#fullTimer = scope.timer(() => {
+      if (this.isPinned()) this.#fullTimer.within(FULL_CHECK_MS)
       else scope.settle('feed-full', feed)
     })
     const progressOf = (code: string, text: string) => scope.progress({ code, subject: feed, text })
@@ -62,13 +62,13 @@ export class Reports {
     try {
       const result = await appending
       this.handleSuccess('append')
-      if (this.#fullAlarm.isSet) this.#scope.settle('feed-full', this.feed)
+      if (this.#fullTimer.isSet) this.#scope.settle('feed-full', this.feed)
       return result
     } catch (error) {
       const text = `the feed ${this.feed} cannot store new entries: ${(error as Error).message}`
       if (error instanceof FeedFullError) {
         this.#scope.raise('feed-full', error.message, { subject: this.feed, topic: this.feed })
-        this.#fullAlarm.within(FULL_CHECK_MS)
+        this.#fullTimer.within(FULL_CHECK_MS)
       } else if (!(error instanceof UsageError))
         this.#scope.note('feed-unwritten', text, { subject: this.feed, topic: 'append' })
       throw error

@@ -6,7 +6,6 @@ import { FEED_PREFIX } from '../../../protocol/feeds/feeds.ts'
 import { countOf } from '../../../protocol/feeds/ranges.ts'
 import { splitReaderKey } from '../../../protocol/feeds/reader-keys.ts'
 import {
-  type Alarm,
   checkNode,
   type FindOptions,
   type Found,
@@ -15,6 +14,7 @@ import {
   type Lyre,
   listsOf,
   perNode,
+  type ResettableTimer,
   Rights,
   UsageError,
   VALUES_CHANNEL,
@@ -36,7 +36,7 @@ const watchStatuses = perNode((lyre) => {
 })
 
 /** The readers with the largest backlogs come first. */
-export function statusOf({ store, links, ledger, reports }: FeedContext): FeedStatus {
+export function statusOf({ store, links, peerStates, reports }: FeedContext): FeedStatus {
   const logs = store.logs()
   const { self, members } = links
   const has = {
@@ -45,16 +45,16 @@ export function statusOf({ store, links, ledger, reports }: FeedContext): FeedSt
     keeper: self.isKeeper,
   }
   const entries = logs.reduce((sum, { ranges }) => sum + countOf(ranges), 0)
-  const { receipts, expectedReaders } = ledger
-  const known = new Set([...receipts.all].map(({ reader }) => reader))
+  const { acks, expectedReaders } = peerStates
+  const known = new Set([...acks.all].map(({ reader }) => reader))
   const present = new Map<string, { name: string; backlog: number }>()
   for (const member of [self, ...members].filter(({ isReader }) => isReader)) {
     const [{ key, name }, full] = [member, links.readerKeyOf(member)]
-    // The receipts of transient readers, and of earlier versions, name no folder.
+    // The acknowledgements of transient readers, and of earlier versions, name no folder.
     present.set(known.has(full) || !known.has(key) ? full : key, { name, backlog: entries })
   }
   const keys = new Set(present.keys())
-  const readers = new Map([...present, ...receipts.backlogs(logs, keys)])
+  const readers = new Map([...present, ...acks.backlogs(logs, keys)])
   return {
     name: reports.feed,
     roles: ROLES.filter((role) => has[role]),
@@ -76,19 +76,19 @@ export function statusOf({ store, links, ledger, reports }: FeedContext): FeedSt
 /** Keeps the live value of one feed up to date. */
 export class StatusValue {
   readonly #context: FeedContext
-  readonly #alarm: Alarm
+  readonly #timer: ResettableTimer
   #published = ''
 
   constructor(context: FeedContext) {
     this.#context = context
-    this.#alarm = context.scope.alarm(() => this.publish())
+    this.#timer = context.scope.timer(() => this.publish())
     context.scope.own(() => this.#set(undefined))
     // A node that asks once must not get a status that is a second old.
     context.scope.on(context.scope.lyre, 'join', ({ group }) => group === GROUP && this.publish())
   }
 
   publishSoon(): void {
-    this.#alarm.within(PUBLISH_MS)
+    this.#timer.within(PUBLISH_MS)
   }
 
   publish(): void {

@@ -4,7 +4,7 @@
 import { NEVER } from '../../../protocol/base/time.ts'
 import { Awaited } from '../../../protocol/feeds/awaited.ts'
 import type { Range } from '../../../protocol/feeds/ranges.ts'
-import { Alarm, type NodeClock, Waiters } from '../kit.ts'
+import { type NodeClock, ResettableTimer, Waiters } from '../kit.ts'
 
 /** One call. Its settle() polls it. */
 export type Wait = Waiters
@@ -27,7 +27,7 @@ export class Waits {
   /** Runs a call with a wait of its own. */
   async run<Result>(call: (wait: Wait) => Promise<Result>): Promise<Result> {
     const clock = this.#clock
-    const timer = (callback: () => void) => new Alarm(clock, callback)
+    const timer = (callback: () => void) => new ResettableTimer(clock, callback)
     const wait = new Waiters({ now: clock.now, timer }, () => clock.defer(() => {}))
     this.#all.add(wait)
     this.#watch()

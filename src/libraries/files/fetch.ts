@@ -114,7 +114,7 @@ export class Fetch implements Holding {
   ): Promise<void> {
     const scope = this.#scope
     const { pieces } = this.destination
-    const saying = scope.alarm(() => this.#hub.say(this))
+    const saying = scope.timer(() => this.#hub.say(this))
     // Progress is reported for each piece, so the holders are counted again only when they change.
     let holders = 0
     const countHolders = () => {

@@ -7,7 +7,7 @@ import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { type LeftOutEntry, type OfferId, readOffer } from '../../../protocol/files/files.ts'
 import {
   type FailedEntry,
-  FLEET_WISH,
+  FLEET_SUBSCRIPTION,
   type FleetState,
   type FleetStatus,
   readStatus,
@@ -94,7 +94,7 @@ export class FleetView {
   /** Listens until the scope closes. Call it before the files are read, so that statuses have time to arrive. */
   open(scope: Scope): void {
     const { lyre, problems } = this.#hub
-    scope.own(lyre.want(FLEET_WISH))
+    scope.own(lyre.want(FLEET_SUBSCRIPTION))
     scope.own(problems.watchFailures((uuid, key, reason) => this.#handleFailure(uuid, key, reason)))
     scope.addMetrics(() => ({ lyre_file_fleet: this.#samples() }))
     scope.on(lyre, 'value', (event) => this.#handleValue(event))

@@ -14,7 +14,7 @@ import {
   groupOfOffer,
   isNewer,
   newestOf,
-  OFFERS_WISH,
+  OFFERS_SUBSCRIPTION,
   type OfferId,
   type OfferValue,
   offerKey,
@@ -79,7 +79,7 @@ export class FilesHub {
   readonly #metrics: FileMetrics
   readonly #uploads: Uploads
   readonly #holdings = new Map<string, Holding>()
-  /** The lineage and the stage that were last announced for each holding. */
+  /** The ancestry and the stage that were last announced for each holding. */
   readonly #saidFacts = new WeakMap<Holding, string>()
   readonly #holders = new Map<string, Map<Uuid, HolderRecord>>()
   /** The offers that are refused, because their signer lacks a right or is unknown. */
@@ -115,7 +115,7 @@ export class FilesHub {
       this.#tellTransfers(peer.uuid)
     })
     scope.on(this.#channel, 'message', ({ peer, content }) => this.#read(peer.uuid, content))
-    scope.own(lyre.want(OFFERS_WISH))
+    scope.own(lyre.want(OFFERS_SUBSCRIPTION))
     scope.on(lyre, 'value', ({ peer, key, value }) => this.#handleValue(peer, key, value))
     for (const { peer, key, value } of knownValues(lyre)) this.#handleValue(peer, key, value)
     if (!this.signatures.rights.hasDevices) return

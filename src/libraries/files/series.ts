@@ -13,7 +13,7 @@ import {
   type SeriesId,
 } from '../../../protocol/files/files.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
-import { type Alarm, knownValues, type Lyre, type Scope } from '../kit.ts'
+import { knownValues, type Lyre, type ResettableTimer, type Scope } from '../kit.ts'
 import type { Holding } from './holding.ts'
 import { type FilesHub, filesOf } from './hub.ts'
 
@@ -44,7 +44,7 @@ export class OwnSeries {
   readonly #hub: FilesHub
   readonly #hash: Hash
   readonly #offer: OwnOffer
-  readonly #patience: Alarm
+  readonly #patience: ResettableTimer
   /** The usual series for the name of the offer, and the one that is used in its place. */
   #chosen: { readonly usual: SeriesId; series: SeriesId } | undefined
   /** While this node waits for a clone to give way: the version of that clone. */
@@ -55,7 +55,7 @@ export class OwnSeries {
     this.#hub = filesOf(scope.lyre)
     this.#hash = hash
     this.#offer = offer
-    this.#patience = scope.alarm(() => this.#look(true))
+    this.#patience = scope.timer(() => this.#look(true))
   }
 
   /** Finds out the series for an offer with this name. Call it before key(). */

@@ -1,5 +1,6 @@
 // Files that the user offers to a group. When they change, the new version is offered.
 
+import { outdo } from '../../../protocol/files/ancestry.ts'
 import {
   isNewer,
   type LeftOutEntry,
@@ -7,7 +8,6 @@ import {
   type OfferValue,
   TITLE_LENGTH_MAX,
 } from '../../../protocol/files/files.ts'
-import { outdo } from '../../../protocol/files/lineage.ts'
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import {

@@ -1,15 +1,15 @@
 // Lets the version of a publisher replace what the machines have, until a later version replaces it.
 // Spec: releases.md.
 
-import { isSameContent } from '../../../protocol/files/editions.ts'
-import { isNewer, type OfferValue } from '../../../protocol/files/files.ts'
 import {
   type Edition,
-  joinLineages,
+  joinAncestries,
   namedAt,
   outdo,
   replaces,
-} from '../../../protocol/files/lineage.ts'
+} from '../../../protocol/files/ancestry.ts'
+import { isSameContent } from '../../../protocol/files/editions.ts'
+import { isNewer, type OfferValue } from '../../../protocol/files/files.ts'
 import type { FilesHub } from './hub.ts'
 
 /** The versions of peers that a publisher has to replace (signatures.md 3.2). @param isRelease whether it deploys. */
@@ -45,7 +45,7 @@ export class Succession {
   /**
    * Compares the version with what peers have.
    * @param keys of the series whose versions it replaces.
-   * @returns the version with a lineage that covers them all, or undefined if it need not change.
+   * @returns the version with an ancestry that covers them all, or undefined if it need not change.
    */
   renew<Own extends OfferValue>(own: Own, keys: readonly string[]): Own | undefined {
     this.#ats.add(own.at)
@@ -55,7 +55,7 @@ export class Succession {
     const others = offered.filter((one) => !isOwn(one) && !this.#isPassedOn(one, own))
     this.#wasTaken ||= offered.some((one) => isOwn(one) && !one.source && this.#ats.has(one.at))
     this.#successor ??= others.find((one) => this.#isSuccessor(one, own))
-    // Wait for a rival with a newer version, which is about to add this one to its lineage.
+    // Wait for a rival with a newer version, which is about to add this one to its ancestry.
     const hasRival = others.some((one) => one.source && isNewer(one, own))
     if (this.#successor !== undefined || hasRival) return undefined
     const { isEnforced } = this.#hub.signatures
@@ -64,7 +64,7 @@ export class Succession {
     const kept = keys
       .flatMap((key) => this.#hub.machines.currentOf(key))
       .filter(({ at }) => !isEnforced || at < raised.at)
-    // A version may have a lineage even if its peer announces none.
+    // A version may have an ancestry even if its peer announces none.
     const unnamed = [...others, ...kept.filter((one) => !this.#isPassedOn(one, own))].filter(
       (one: Edition) => !replaces(raised, { ...one, replaces: {} }),
     )
@@ -97,11 +97,11 @@ export class Succession {
         (one, other) => Math.max(one, other),
         own.at,
       ),
-      replaces: joinLineages([own, ...copies].map(({ replaces = {} }) => replaces)),
+      replaces: joinAncestries([own, ...copies].map(({ replaces = {} }) => replaces)),
     }
   }
 
-  /** Whether a peer has this same version, but announces it without a lineage. */
+  /** Whether a peer has this same version, but announces it without an ancestry. */
   #isPassedOn(one: Edition, own: OfferValue): boolean {
     const isOwn = own.release === undefined || this.#ats.has(one.at)
     return one.replaces === undefined && isSameContent(one, own) && isOwn

@@ -5,7 +5,7 @@ import { type FilesMessage, MANIFEST_PIECE, type OfferId } from '../../../protoc
 import { PieceFetcher } from '../../../protocol/files/piece-fetcher.ts'
 import type { PieceSet } from '../../../protocol/files/piece-set.ts'
 import type { PieceList } from '../../../protocol/files/piece-table.ts'
-import { Alarm, type Lyre, type StallDetector } from '../kit.ts'
+import { type Lyre, ResettableTimer, type StallDetector } from '../kit.ts'
 
 /** What to fetch. */
 export interface TransferOptions {
@@ -37,7 +37,7 @@ export class Transfer {
   readonly #peers: TransferPeers
   readonly #options: TransferOptions
   readonly #fetcher: PieceFetcher
-  readonly #alarm: Alarm
+  readonly #timer: ResettableTimer
   readonly #progress: StallDetector
   #resolve = () => {}
   #reject: (reason: unknown) => void = () => {}
@@ -56,7 +56,7 @@ export class Transfer {
     this.#options = options
     const seed = Number.parseInt(lyre.uuid.slice(0, 8), 16)
     this.#fetcher = new PieceFetcher({ ...options, seed })
-    this.#alarm = new Alarm(lyre.clock, () => {
+    this.#timer = new ResettableTimer(lyre.clock, () => {
       this.#fetcher.handleTimeout(this.#now)
       this.#drain()
     })
@@ -140,7 +140,7 @@ export class Transfer {
       }
     }
     // Each message postpones the timeout, and a timer that is early does no harm.
-    this.#alarm.by(this.#fetcher.pollTimeout())
+    this.#timer.by(this.#fetcher.pollTimeout())
   }
 
   #handleWritten(piece: number): void {
@@ -153,7 +153,7 @@ export class Transfer {
 
   #finish(settle: () => void): void {
     this.#isOver = true
-    this.#alarm.close()
+    this.#timer.close()
     settle()
   }
 }

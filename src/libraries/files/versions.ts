@@ -4,10 +4,10 @@
 import { NEVER } from '../../../protocol/base/time.ts'
 import { Changes } from '../../../protocol/files/debounce.ts'
 import {
-  type Alarm,
   forEachAtOnce,
   type NodeClock,
   pause,
+  type ResettableTimer,
   type Scope,
   type WarningOptions,
 } from '../kit.ts'
@@ -44,7 +44,7 @@ export class Versions {
   readonly #scope: Scope
   readonly #store: FileStore
   readonly #clock: NodeClock
-  readonly #alarm: Alarm
+  readonly #timer: ResettableTimer
   readonly #tree: SourceTree
   readonly #sources: Sources
   readonly #events: SourceEvents
@@ -69,7 +69,7 @@ export class Versions {
     this.#scope = scope
     this.#store = store
     this.#clock = scope.lyre.clock
-    this.#alarm = scope.alarm(() => void this.#step())
+    this.#timer = scope.timer(() => void this.#step())
     this.#tree = tree
     this.#handlers = handlers
     this.#sources = new Sources(store)
@@ -127,7 +127,7 @@ export class Versions {
   /** Stops watching the files and clears the timer, so that a program can exit when its node has stopped. */
   stop(): void {
     this.#running.abort()
-    this.#alarm.clear()
+    this.#timer.clear()
     this.#events.close()
     this.#lookAt = 0
   }
@@ -139,7 +139,7 @@ export class Versions {
   #plan(): void {
     if (this.#isBusy || this.#running.signal.aborted) return
     const isIdle = this.#changes.isEmpty && !this.#isTouched
-    this.#alarm.by(Math.max(isIdle ? this.#lookAt : 0, this.#clock.now() + STEP_MS))
+    this.#timer.by(Math.max(isIdle ? this.#lookAt : 0, this.#clock.now() + STEP_MS))
   }
 
   async #step(): Promise<void> {

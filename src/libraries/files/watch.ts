@@ -2,7 +2,7 @@
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { groupOfOffer, isNewer, type OfferValue } from '../../../protocol/files/files.ts'
-import { FLEET_WISH } from '../../../protocol/files/fleet.ts'
+import { FLEET_SUBSCRIPTION } from '../../../protocol/files/fleet.ts'
 import { pairOf } from '../../../protocol/values/private-groups.ts'
 import { type Closable, closable, type Lyre, perNode, Scope, TimeoutError } from '../kit.ts'
 import { OfferEndedError } from './errors.ts'
@@ -13,7 +13,7 @@ import type { FileStore } from './store.ts'
 
 const KNOWN_MAX = 16_384
 
-const wantFleet = perNode((lyre) => lyre.want(FLEET_WISH))
+const wantFleet = perNode((lyre) => lyre.want(FLEET_SUBSCRIPTION))
 
 /** As listOffers(), with the files on `disk`. */
 export function knownOffers(disk: FileStore, lyre: Lyre): Offer[] {

@@ -7,7 +7,7 @@ import { LEASE_SHARE, type LeaderMessage } from '../../../protocol/leaders/leade
 import { MajorityContender } from '../../../protocol/leaders/majority-contender.ts'
 import type { Sender } from '../../../protocol/leaders/members.ts'
 import { VoterlessContender } from '../../../protocol/leaders/voterless-contender.ts'
-import { type Alarm, type NodeClock, onAbort, perNode, type Scope } from '../kit.ts'
+import { type NodeClock, onAbort, perNode, type ResettableTimer, type Scope } from '../kit.ts'
 import type { Role, RoleContender } from './role.ts'
 import type { Leadership, Lease } from './types.ts'
 
@@ -35,9 +35,9 @@ export class Campaign implements RoleContender {
   readonly #role: Role
   readonly #clock: NodeClock
   readonly #machine: Contender
-  readonly #alarm: Alarm
+  readonly #timer: ResettableTimer
   /** Reports work that outlasts a lost term. */
-  readonly #overdueAlarm: Alarm
+  readonly #overdueTimer: ResettableTimer
   #reign: Reign | undefined
   /** Ends the wait for a term. */
   #wake: (() => void) | undefined
@@ -47,20 +47,20 @@ export class Campaign implements RoleContender {
 
   /** @param scope of the call. Work that outlasts it no longer leads. */
   constructor(scope: Scope, role: Role) {
-    const [{ lyre }, { charter }] = [scope, role]
+    const [{ lyre }, { config }] = [scope, role]
     const [random, now] = [() => lyre.random(), lyre.clock.uptime()]
     this.#scope = scope
     this.#role = role
     this.#clock = lyre.clock
-    this.#alarm = scope.alarm(() => this.#handleTimeout(), 'uptime')
-    this.#overdueAlarm = scope.alarm(() => {
+    this.#timer = scope.timer(() => this.#handleTimeout(), 'uptime')
+    this.#overdueTimer = scope.timer(() => {
       const text = `the work of ${role.name} still runs although its term is lost, and this node contends only after it: end the work when its signal is aborted`
       scope.raise('work-failed', text, { subject: role.name, topic: 'overdue' })
     })
     this.#machine =
-      charter.voters.length === 0
-        ? new VoterlessContender(charter, random, now, lyre.uuid)
-        : new MajorityContender(charter, random, now)
+      config.voters.length === 0
+        ? new VoterlessContender(config, random, now, lyre.uuid)
+        : new MajorityContender(config, random, now)
   }
 
   /** The term that it holds, or 0. */
@@ -73,7 +73,7 @@ export class Campaign implements RoleContender {
     return this.#reign?.isLost === true
   }
 
-  /** A node with the same charter has sent a message. */
+  /** A node with the same election configuration has sent a message. */
   handleMessage(from: Sender, message: LeaderMessage): void {
     if (this.#scope.isClosed) return
     this.#machine.handleMessage(from, message, this.#clock.uptime())
@@ -165,7 +165,7 @@ export class Campaign implements RoleContender {
       return undefined
     } finally {
       if (!isLeader()) this.#lose(reign)
-      this.#overdueAlarm.clear()
+      this.#overdueTimer.clear()
       this.#scope.settle('work-failed', 'overdue')
       this.#reign = undefined
       reign.ending.abort(this.#reason('has ended'))
@@ -178,7 +178,7 @@ export class Campaign implements RoleContender {
       !this.#scope.isClosed &&
       this.#clock.uptime() < (this.#machine.lease?.endsAt ?? -NEVER)
     return {
-      term: this.#role.charter.voters.length === 0 ? undefined : reign.term,
+      term: this.#role.config.voters.length === 0 ? undefined : reign.term,
       signal: reign.ending.signal,
       isLeader,
       lease: () => this.#leaseOf(reign),
@@ -190,7 +190,7 @@ export class Campaign implements RoleContender {
   }
 
   #leaseOf({ endsAt }: Reign): Lease {
-    const { leaseMs } = this.#role.charter
+    const { leaseMs } = this.#role.config
     return { endsAt, promisesEndAt: endsAt + leaseMs - LEASE_SHARE * leaseMs }
   }
 
@@ -217,7 +217,7 @@ export class Campaign implements RoleContender {
     } finally {
       this.#isDraining = false
     }
-    this.#alarm.set(machine.pollTimeout())
+    this.#timer.set(machine.pollTimeout())
     if (this.leads !== this.#published) {
       this.#published = this.leads
       this.#role.publish()
@@ -252,11 +252,11 @@ export class Campaign implements RoleContender {
 
   #lose(reign: Reign): void {
     if (reign.isLost || this.#scope.isClosed) return
-    const { name, charter } = this.#role
+    const { name, config } = this.#role
     const stillMs = Math.round(this.#clock.uptime() - reign.activeAt)
     reign.isLost = true
-    this.#overdueAlarm.within(charter.leaseMs)
-    if (stillMs > charter.leaseMs / 2) {
+    this.#overdueTimer.within(config.leaseMs)
+    if (stillMs > config.leaseMs / 2) {
       const text = `this node has lost the lease of ${name}, because its process was blocked or stood still for up to ${stillMs} ms, so the work runs again in a later term: do not block the event loop, or raise leaseMs (--lease)`
       this.#scope.warn('work-failed', text, { subject: name, topic: 'lease', severity: 'warning' })
     }

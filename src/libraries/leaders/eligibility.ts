@@ -1,7 +1,7 @@
 // What the list of devices allows this node in one role.
 // Spec: leaders.md.
 
-import type { Charter } from '../../../protocol/leaders/leaders.ts'
+import type { ElectionConfig } from '../../../protocol/leaders/leaders.ts'
 import { type Lyre, quoted, Rights, type Scope } from '../kit.ts'
 
 /** The voter that a node is meant to be. Its name differs from that if the list of devices does not give it to the machine. */
@@ -15,13 +15,13 @@ export class Eligibility {
   readonly #scope: Scope
   readonly #rights: Rights
   readonly #role: string
-  readonly #charter: Charter
+  readonly #config: ElectionConfig
 
-  constructor(scope: Scope, role: string, charter: Charter) {
+  constructor(scope: Scope, role: string, config: ElectionConfig) {
     this.#scope = scope
     this.#rights = Rights.of(scope.lyre)
     this.#role = role
-    this.#charter = charter
+    this.#config = config
   }
 
   get mayLead(): boolean {
@@ -29,14 +29,14 @@ export class Eligibility {
   }
 
   get mayVote(): boolean {
-    return this.mayLead && this.#charter.voters.includes(this.#scope.lyre.name)
+    return this.mayLead && this.#config.voters.includes(this.#scope.lyre.name)
   }
 
   /** Reports what the node lacks. Call it at a steady pace, because a refusal is a problem only for a while. */
   check(): void {
     const [{ lyre }, role] = [this.#scope, this.#role]
     this.#rights.refusal(lyre, 'lead', role)
-    const voter = intendedVoterOf(lyre, this.#charter.voters)
+    const voter = intendedVoterOf(lyre, this.#config.voters)
     if (voter === undefined || voter === lyre.name) {
       this.#scope.clear('forbidden')
       return

@@ -1,7 +1,7 @@
 // Keeps the term of a fence on the disk. All callers share one try, so a slow disk makes no queue.
 // Spec: leaders.md.
 
-import { type Alarm, type Lyre, Scope, TimeoutError } from '../kit.ts'
+import { type Lyre, type ResettableTimer, Scope, TimeoutError } from '../kit.ts'
 import { VoteFiles } from './vote-files.ts'
 
 /** The folder in the state folder. */
@@ -23,7 +23,7 @@ export interface StoredFence {
 export class FenceStore {
   readonly #scope: Scope
   readonly #fence: StoredFence
-  readonly #retry: Alarm
+  readonly #retry: ResettableTimer
   /** Undefined before the first try, during a write, and after an error of the disk. */
   #files: VoteFiles | undefined
   #saved = 0
@@ -40,7 +40,7 @@ export class FenceStore {
     this.#scope = Scope.overRestarts(lyre)
     this.#fence = fence
     this.#answered = previous === undefined ? Promise.resolve() : previous.#answered
-    this.#retry = this.#scope.alarm(() => void this.save(0).catch(() => undefined))
+    this.#retry = this.#scope.timer(() => void this.save(0).catch(() => undefined))
     this.#scope.on(lyre, 'stop', () => this.#scope.close())
   }
 

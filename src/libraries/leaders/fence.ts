@@ -3,7 +3,7 @@
 
 import { NEVER } from '../../../protocol/base/time.ts'
 import { isInReach } from '../../../protocol/leaders/leaders.ts'
-import { commonCharter, leaderAmong, vouchedTerm } from '../../../protocol/leaders/members.ts'
+import { commonConfig, leaderAmong, vouchedTerm } from '../../../protocol/leaders/members.ts'
 import {
   type Closable,
   checkNode,
@@ -225,14 +225,14 @@ class Fence {
     const memberTable = memberTableOf(this.#lyre)
     const wait = Scope.overRestarts(this.#lyre)
     return new Promise((resolve) => {
-      const end = wait.alarm(() => wait.close())
+      const end = wait.timer(() => wait.close())
       const endWithin = (ms: number) => end.by(this.#lyre.clock.now() + ms)
       const look = () => {
         const members = memberTable.members(this.#role)
         if (members.length === 0) return
-        const charter = commonCharter(members)
-        const known = Math.max(this.#highest, vouchedTerm(charter, members))
-        endWithin(Math.max(CLAIM_MS.min, charter.leaseMs))
+        const config = commonConfig(members)
+        const known = Math.max(this.#highest, vouchedTerm(config, members))
+        endWithin(Math.max(CLAIM_MS.min, config.leaseMs))
         const leader = leaderAmong(members.filter(({ leads }) => isInReach(leads, known)))
         if (leader?.leads !== term) return
         resolve(true)

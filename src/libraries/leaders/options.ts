@@ -1,7 +1,7 @@
 // Checks the arguments of `lyre/leaders`.
 
 import {
-  type Charter,
+  type ElectionConfig,
   LEASE_MS,
   ROLE_BYTES_MAX,
   VOTERS_MAX,
@@ -24,7 +24,11 @@ export function checkRole(role: string): void {
 }
 
 /** @throws UsageError if an option is wrong, or if the node is a voter without a state folder. */
-export function charterOf(lyre: Lyre, call: string, options: LeaderOptions | undefined): Charter {
+export function configOf(
+  lyre: Lyre,
+  call: string,
+  options: LeaderOptions | undefined,
+): ElectionConfig {
   warnOfUnknownOptions(lyre, call, options, { voters: true, leaseMs: true, signal: true })
   const { voters, leaseMs = DEFAULT_LEASE_MS, signal } = options ?? {}
   checkInteger('leaseMs', leaseMs, LEASE_MS)

@@ -6,11 +6,11 @@ import { NO_BYTES, type Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
 import type { ContenderEffect } from '../../../protocol/leaders/contender.ts'
 import {
-  type Charter,
   decodeLeaderMessage,
+  type ElectionConfig,
   encodeLeaderMessage,
   isInReach,
-  isSameCharter,
+  isSameConfig,
   type LeaderMessage,
   ROLE_PREFIX,
 } from '../../../protocol/leaders/leaders.ts'
@@ -52,7 +52,7 @@ const rolesOf = perNode(() => new Map<string, Role>())
 /** One role of one node. */
 export class Role {
   readonly name: string
-  readonly charter: Charter
+  readonly config: ElectionConfig
   /** Closes with the last user. */
   readonly #scope: Scope
   readonly #memberTable: MemberTable
@@ -74,41 +74,41 @@ export class Role {
 
   /**
    * Opens a role, or shares it if it is open, until the scope of the user closes.
-   * @throws UsageError if it is open with another charter, or if the node has too many groups or values.
+   * @throws UsageError if it is open with another election configuration, or if the node has too many groups or values.
    */
-  static enter(user: Scope, name: string, charter: Charter): Role {
+  static enter(user: Scope, name: string, config: ElectionConfig): Role {
     const roles = rolesOf(user.lyre)
     let role = roles.get(name)
-    if (role !== undefined && !isSameCharter(role.charter, charter)) role.#lingering?.close()
+    if (role !== undefined && !isSameConfig(role.config, config)) role.#lingering?.close()
     if (role === undefined || role.#scope.isClosed) {
       const after = role === undefined ? undefined : role.#scope.undone()
-      role = Scope.overRestarts(user.lyre).setUp((scope) => new Role(scope, name, charter, after))
+      role = Scope.overRestarts(user.lyre).setUp((scope) => new Role(scope, name, config, after))
       roles.set(name, role)
-    } else if (!isSameCharter(role.charter, charter)) {
+    } else if (!isSameConfig(role.config, config)) {
       throw new UsageError(`this node already has other voters or another leaseMs for ${name}`)
     }
     role.#addUser(user)
     return role
   }
 
-  private constructor(scope: Scope, name: string, charter: Charter, after?: Promise<void>) {
+  private constructor(scope: Scope, name: string, config: ElectionConfig, after?: Promise<void>) {
     const { lyre } = scope
     this.name = name
-    this.charter = charter
+    this.config = config
     this.#scope = scope
     this.#memberTable = memberTableOf(lyre)
-    this.#eligibility = new Eligibility(scope, name, charter)
+    this.#eligibility = new Eligibility(scope, name, config)
     this.#after = after
-    this.#lookout = new Lookout(charter)
-    this.#vacancy = new Vacancy(scope, name, charter)
+    this.#lookout = new Lookout(config)
+    this.#vacancy = new Vacancy(scope, name, config)
     scope.own(() => this.#memberTable.publish(name, undefined))
     this.#channel = scope.channel(ROLE_PREFIX + name)
     this.publish()
     this.#census = this.#count()
     this.#followList()
     this.#channel.on('message', (event) => this.#read(event))
-    const warnings = new RoleWarnings(scope, name, charter)
-    const check = scope.alarm(() => {
+    const warnings = new RoleWarnings(scope, name, config)
+    const check = scope.timer(() => {
       check.within(CHECK_MS)
       this.#eligibility.check()
       const { outlook } = this
@@ -162,11 +162,11 @@ export class Role {
   /** Sends a message of the contender. */
   post({ to, message }: ContenderEffect): void {
     if (this.#scope.isClosed) return
-    const frame = encodeLeaderMessage(this.charter, message)
+    const frame = encodeLeaderMessage(this.config, message)
     if (to === 'all') this.#channel.shout(frame)
     else {
       for (const peer of this.#channel.peers()) {
-        if (this.charter.voters.includes(peer.name)) this.#channel.send(peer, frame)
+        if (this.config.voters.includes(peer.name)) this.#channel.send(peer, frame)
       }
     }
     this.#deliver(this.#scope.lyre, message)
@@ -181,7 +181,7 @@ export class Role {
     this.#lookout.handleOwnTerm(this.#voting?.term ?? 0)
     const { term } = this.outlook
     this.#publishedTerm = term
-    this.#memberTable.publish(this.name, { ...this.charter, votes, contends, leads, term })
+    this.#memberTable.publish(this.name, { ...this.config, votes, contends, leads, term })
   }
 
   /** A voter goes on voting after its own work, because the others may need it: until `signal` is aborted or the node stops. */
@@ -193,11 +193,11 @@ export class Role {
   }
 
   #followList(): void {
-    const { name, charter } = this
+    const { name, config } = this
     this.#eligibility.check()
     if (this.#voting !== undefined || !this.#eligibility.mayVote) return
     const send = (to: Uuid, message: LeaderMessage): void => this.#send(to, message)
-    const role = { name, leaseMs: charter.leaseMs, send, changed: () => this.publish() }
+    const role = { name, leaseMs: config.leaseMs, send, changed: () => this.publish() }
     this.#voting = new Voting(this.#scope, role, this.#after)
   }
 
@@ -214,14 +214,14 @@ export class Role {
 
   #send(to: Uuid, message: LeaderMessage): void {
     if (to === this.#scope.lyre.uuid) this.#deliver(this.#scope.lyre, message)
-    else this.#channel.send(to, encodeLeaderMessage(this.charter, message))
+    else this.#channel.send(to, encodeLeaderMessage(this.config, message))
   }
 
   #read({ peer, content }: ChannelMessage): void {
     if (Rights.of(this.#scope.lyre).refusal(peer, 'lead', this.name) !== undefined) return
     try {
-      const { charter, message } = decodeLeaderMessage(content[0] ?? NO_BYTES)
-      if (canShareRole(charter, this.charter)) this.#deliver(peer, message)
+      const { config, message } = decodeLeaderMessage(content[0] ?? NO_BYTES)
+      if (canShareRole(config, this.config)) this.#deliver(peer, message)
     } catch (error) {
       if (!(error instanceof WireError)) throw error
     }
@@ -231,7 +231,7 @@ export class Role {
     const { doubled } = this.#census
     const isAnswer = ['state', 'grant', 'refuse'].includes(message.type)
     const { term, isBarred } = this.outlook
-    // A contender that has just started may not have met the nodes with another charter yet.
+    // A contender that has just started may not have met the nodes with another election configuration yet.
     const isPremature = isBarred && (message.type === 'probe' || message.type === 'ask')
     const mayAnswer = this.#eligibility.mayVote && !doubled.includes(this.#scope.lyre.name)
     if ((mayAnswer && !isPremature) || message.type === 'release') {
@@ -244,7 +244,7 @@ export class Role {
     const members = this.#memberTable.members(this.name)
     this.#lookout.handleMembers(members, this.#scope.lyre.clock.uptime())
     for (const { term } of this.#memberTable.terms(this.name)) this.#lookout.handleTerm(term)
-    const census = takeCensus(this.charter, members)
+    const census = takeCensus(this.config, members)
     this.#vacancy.handleMembers(members, census)
     return census
   }
@@ -257,7 +257,7 @@ export class Role {
       lyre_leading: [{ labels, value: leads > 0 ? 1 : 0 }],
       lyre_leader_terms_total: [{ labels, value: termCount }],
       lyre_leader_voters: [
-        { labels: { ...labels, state: 'here' }, value: this.charter.voters.length - missing },
+        { labels: { ...labels, state: 'here' }, value: this.config.voters.length - missing },
         { labels: { ...labels, state: 'missing' }, value: missing },
       ],
     }

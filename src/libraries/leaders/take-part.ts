@@ -1,10 +1,10 @@
 // The calls with which a node takes part in a role. Each lasts from the start of the node until its signal or the node's stop.
 
-import type { Charter } from '../../../protocol/leaders/leaders.ts'
+import type { ElectionConfig } from '../../../protocol/leaders/leaders.ts'
 import { checkNode, type Lyre, onAbort, Scope, UsageError } from '../kit.ts'
 import { Campaign } from './campaign.ts'
 import { intendedVoterOf } from './eligibility.ts'
-import { charterOf, checkRole } from './options.ts'
+import { checkRole, configOf } from './options.ts'
 import { Role } from './role.ts'
 import type { LeaderOptions, Leadership, VotedLeadership, VoteOptions } from './types.ts'
 
@@ -40,9 +40,9 @@ export async function whileLeader<Result>(
   if (typeof work !== 'function') {
     throw new UsageError('whileLeader() takes the node, the role, a function and the options')
   }
-  const charter = charterOf(lyre, 'whileLeader()', options)
+  const config = configOf(lyre, 'whileLeader()', options)
   const scope = new Scope(lyre, options.signal)
-  return await takePart(scope, role, charter, async (entered) => {
+  return await takePart(scope, role, config, async (entered) => {
     try {
       return await new Campaign(scope, entered).run((term) => work(term as VotedLeadership))
     } finally {
@@ -59,26 +59,26 @@ export async function whileLeader<Result>(
 export async function vote(lyre: Lyre, role: string, options: VoteOptions): Promise<void> {
   checkNode(lyre, 'vote()')
   checkRole(role)
-  const charter = charterOf(lyre, 'vote()', options)
-  if (charter.voters.length === 0) throw new UsageError(`a role with voters 'none' needs no votes`)
-  if (intendedVoterOf(lyre, charter.voters) === undefined) {
+  const config = configOf(lyre, 'vote()', options)
+  if (config.voters.length === 0) throw new UsageError(`a role with voters 'none' needs no votes`)
+  if (intendedVoterOf(lyre, config.voters) === undefined) {
     throw new UsageError(
-      `this node has the name ${lyre.name}, but the voters are ${charter.voters.join(', ')}: set the option name (--name)`,
+      `this node has the name ${lyre.name}, but the voters are ${config.voters.join(', ')}: set the option name (--name)`,
     )
   }
   const scope = new Scope(lyre, options.signal)
-  await takePart(scope, role, charter, () => new Promise<void>((end) => onAbort(scope.signal, end)))
+  await takePart(scope, role, config, () => new Promise<void>((end) => onAbort(scope.signal, end)))
 }
 
 function takePart<Result>(
   scope: Scope,
   name: string,
-  charter: Charter,
+  config: ElectionConfig,
   act: (role: Role) => Promise<Result>,
 ): Promise<Result | undefined> {
   return scope.run(async () => {
     // Only a started node has locked its state folder.
     if (scope.lyre.state !== 'started') await scope.started('this node can have no role')
-    return scope.signal.aborted ? undefined : await act(Role.enter(scope, name, charter))
+    return scope.signal.aborted ? undefined : await act(Role.enter(scope, name, config))
   })
 }

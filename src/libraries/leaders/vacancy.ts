@@ -1,7 +1,7 @@
 // Notices a role that stays without a leader although it has contenders and enough voters.
 
 import { NEVER } from '../../../protocol/base/time.ts'
-import { type Charter, majorityOf, TERM_MAX } from '../../../protocol/leaders/leaders.ts'
+import { type ElectionConfig, majorityOf, TERM_MAX } from '../../../protocol/leaders/leaders.ts'
 import type { Census, Member } from '../../../protocol/leaders/members.ts'
 import type { Outlook } from '../../../protocol/leaders/outlook.ts'
 import type { Scope } from '../kit.ts'
@@ -27,22 +27,22 @@ export interface Obstacles {
 export class Vacancy {
   readonly #scope: Scope
   readonly #role: string
-  readonly #charter: Charter
+  readonly #config: ElectionConfig
   #members: readonly Member[] = []
   /** Undefined unless the role waits for a leader. It is the sum of checks, so a process that stood still has not waited. */
   #waitedMs: number | undefined
 
-  constructor(scope: Scope, role: string, charter: Charter) {
+  constructor(scope: Scope, role: string, config: ElectionConfig) {
     this.#scope = scope
     this.#role = role
-    this.#charter = charter
+    this.#config = config
   }
 
   /** The members may have changed. Missing voters have a problem of their own. */
   handleMembers(members: readonly Member[], { missing, doubled }: Census): void {
-    const { length } = this.#charter.voters
+    const { length } = this.#config.voters
     const hasVoters =
-      length === 0 || length - missing.length - doubled.length >= majorityOf(this.#charter)
+      length === 0 || length - missing.length - doubled.length >= majorityOf(this.#config)
     const isWanted = members.some(({ contends }) => contends)
     this.#members = members
     if (hasVoters && isWanted && members.every(({ leads }) => leads === 0)) this.#waitedMs ??= 0
@@ -56,7 +56,7 @@ export class Vacancy {
   check(intervalMs: number, obstacles: Obstacles): void {
     if (this.#waitedMs === undefined) return
     this.#waitedMs += intervalMs
-    if (this.#waitedMs < PATIENCE_LEASES * this.#charter.leaseMs + MEETING_MS) return
+    if (this.#waitedMs < PATIENCE_LEASES * this.#config.leaseMs + MEETING_MS) return
     const text = `${this.#role} has no leader, because ${this.#causeOf(obstacles)}`
     this.#scope.raise('no-leader', text, { subject: this.#role, quietMs: NEVER })
   }

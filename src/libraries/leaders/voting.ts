@@ -6,7 +6,7 @@ import { NEVER } from '../../../protocol/base/time.ts'
 import type { LeaderMessage } from '../../../protocol/leaders/leaders.ts'
 import { Voter } from '../../../protocol/leaders/voter.ts'
 import type { Vote } from '../../../protocol/leaders/votes.ts'
-import type { Alarm, Scope, StallDetector } from '../kit.ts'
+import type { ResettableTimer, Scope, StallDetector } from '../kit.ts'
 import { VoteFiles } from './vote-files.ts'
 
 const RETRY_MS = 5_000
@@ -24,7 +24,7 @@ export interface VotingRole {
 export class Voting {
   readonly #scope: Scope
   readonly #role: VotingRole
-  readonly #retry: Alarm
+  readonly #retry: ResettableTimer
   readonly #saves: StallDetector
   #open: { readonly voter: Voter; readonly files: VoteFiles } | undefined
   /** The last work of the disk. It never rejects. */
@@ -38,7 +38,7 @@ export class Voting {
     this.#role = role
     const text = `the disk does not save the vote for ${role.name}, so this node does not vote: check the disk`
     this.#saves = scope.progress({ code: 'vote-stuck', subject: role.name, text })
-    this.#retry = scope.alarm(() => {
+    this.#retry = scope.timer(() => {
       this.#writing = this.#start()
     })
     this.#writing = Promise.resolve(after).then(() => this.#start())
@@ -69,7 +69,7 @@ export class Voting {
     return isWaiting && this.#savedLeaseMs > this.#role.leaseMs ? this.#savedLeaseMs : undefined
   }
 
-  /** A contender with the same charter has sent a message. @param term the highest that this node knows of. */
+  /** A contender with the same election configuration has sent a message. @param term the highest that this node knows of. */
   handleMessage(from: Uuid, message: LeaderMessage, term: number): void {
     this.#open?.voter.handleTerm(term)
     this.#open?.voter.handleMessage(from, message, this.#scope.lyre.clock.uptime())

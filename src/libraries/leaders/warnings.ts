@@ -1,7 +1,7 @@
 // The problems of a node about its roles.
 
 import { NEVER } from '../../../protocol/base/time.ts'
-import { type Charter, majorityOf } from '../../../protocol/leaders/leaders.ts'
+import { type ElectionConfig, majorityOf } from '../../../protocol/leaders/leaders.ts'
 import type { Census } from '../../../protocol/leaders/members.ts'
 import type { Scope, WarningCode } from '../kit.ts'
 import type { NamedTerm } from './member-table.ts'
@@ -13,18 +13,18 @@ const BOOT_MS = 120_000
 export class RoleWarnings {
   readonly #scope: Scope
   readonly #role: string
-  readonly #charter: Charter
+  readonly #config: ElectionConfig
   /** By their text. */
   #found = new Map<string, { readonly code: WarningCode; readonly isReported: boolean }>()
   #hasIgnored = false
   /** Since when each missing voter is missing. */
   #missingAts = new Map<string, number>()
 
-  constructor(scope: Scope, role: string, charter: Charter) {
+  constructor(scope: Scope, role: string, config: ElectionConfig) {
     this.#scope = scope
     this.#role = role
-    this.#charter = charter
-    if (charter.voters.length !== 2) return
+    this.#config = config
+    if (config.voters.length !== 2) return
     const text = `${role} has two voters and needs both, so it has no leader when one fails: add a third voter`
     scope.raise('no-failover', text, { subject: role, severity: 'warning' })
   }
@@ -59,7 +59,7 @@ export class RoleWarnings {
     const absent = [...this.#missingAts].flatMap(([name, at]) =>
       now - at < BOOT_MS || hasCrashed(name) ? [] : name,
     )
-    const hasMajority = this.#charter.voters.length - missing.length >= majorityOf(this.#charter)
+    const hasMajority = this.#config.voters.length - missing.length >= majorityOf(this.#config)
     if (absent.length === 0 || !hasMajority) {
       this.#scope.clear('voter-absent')
       return
@@ -92,10 +92,10 @@ export class RoleWarnings {
     { missing, doubled, strangers }: Census,
     isStarting: boolean,
   ): Iterable<[WarningCode, string]> {
-    const [role, charter] = [this.#role, this.#charter]
+    const [role, config] = [this.#role, this.#config]
     const [stranger] = strangers
     if (stranger !== undefined) {
-      const text = `${stranger.name} has ${describe(stranger)} for ${role}, but this node has ${describe(charter)}`
+      const text = `${stranger.name} has ${describe(stranger)} for ${role}, but this node has ${describe(config)}`
       yield [
         'voters-differ',
         `${text}; they do not vote for each other, and only one side may lead: give all nodes the same`,
@@ -109,13 +109,13 @@ export class RoleWarnings {
     if (isStarting)
       yield ['vote-unsaved', `${own} does not vote for ${role} until its disk answers`]
     const absent = [...missing.filter((name) => !isStarting || name !== own), ...doubled].sort()
-    if (absent.length > 0 && charter.voters.length - absent.length < majorityOf(charter)) {
-      const text = `${role} can have no leader, because it needs ${majorityOf(charter)} of ${charter.voters.length} voters`
+    if (absent.length > 0 && config.voters.length - absent.length < majorityOf(config)) {
+      const text = `${role} can have no leader, because it needs ${majorityOf(config)} of ${config.voters.length} voters`
       yield ['no-majority', `${text}. Missing: ${absent.join(', ')}`]
     }
   }
 }
 
-function describe({ voters, leaseMs }: Charter): string {
+function describe({ voters, leaseMs }: ElectionConfig): string {
   return `${voters.length === 0 ? 'no voters' : `the voters ${voters.join(', ')}`} and a lease of ${leaseMs} ms`
 }

@@ -3,7 +3,7 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import {
-  commonCharter,
+  commonConfig,
   leaderAmong,
   type Member,
   takeCensus,
@@ -84,14 +84,14 @@ function knownRoles(lyre: Lyre): RoleStatus[] {
   return memberTable.roles().flatMap((role) => {
     const members = memberTable.members(role)
     if (members.length === 0) return []
-    const charter = commonCharter(members)
-    const { missing, doubled, strangers } = takeCensus(charter, members)
+    const config = commonConfig(members)
+    const { missing, doubled, strangers } = takeCensus(config, members)
     const leader = leaderAmong(members)
     return {
       role,
       leader: leader && leaderOf(leader),
-      voters: charter.voters.length === 0 ? ('none' as const) : [...charter.voters],
-      leaseMs: charter.leaseMs,
+      voters: config.voters.length === 0 ? ('none' as const) : [...config.voters],
+      leaseMs: config.leaseMs,
       missing: [...missing, ...doubled].sort(),
       contenders: members.filter(({ contends }) => contends).map(({ name }) => name),
       disagreeing: strangers.map(({ name }) => name),

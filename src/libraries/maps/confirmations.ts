@@ -3,7 +3,7 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { Replica } from '../../../protocol/maps/replica.ts'
-import type { Alarm, Waiters, WaitLimits } from '../kit.ts'
+import type { ResettableTimer, Waiters, WaitLimits } from '../kit.ts'
 import type { MapContext } from './context.ts'
 import { MapTimeoutError } from './errors.ts'
 import type { Exchange } from './exchange.ts'
@@ -31,7 +31,7 @@ export class MapConfirmations {
   readonly #replica: Replica
   readonly #exchange: Exchange
   readonly #waiters: Waiters
-  readonly #alarm: Alarm
+  readonly #timer: ResettableTimer
   readonly #rounds = new Set<Round>()
   #number = 0
 
@@ -40,7 +40,7 @@ export class MapConfirmations {
     this.#replica = replica
     this.#exchange = exchange
     this.#waiters = waiters
-    this.#alarm = context.scope.alarm(() => {
+    this.#timer = context.scope.timer(() => {
       for (const round of this.#rounds) {
         round.asked.clear()
         round.isSlow = true
@@ -98,7 +98,7 @@ export class MapConfirmations {
     } finally {
       isOver = true
       if (round !== undefined) this.#rounds.delete(round)
-      if (this.#rounds.size === 0) this.#alarm.clear()
+      if (this.#rounds.size === 0) this.#timer.clear()
       this.#reportLongWaits()
     }
   }
@@ -132,7 +132,7 @@ export class MapConfirmations {
         asked.add(partner.uuid)
       }
     }
-    this.#alarm.within(AGAIN_MS)
+    this.#timer.within(AGAIN_MS)
     if (due.size === 0) return
     this.#exchange.run(() => {
       for (const uuid of due) this.#replica.ask(uuid, this.#number)

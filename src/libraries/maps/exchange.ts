@@ -5,7 +5,7 @@ import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
 import type { Replica } from '../../../protocol/maps/replica.ts'
 import type { TableEvent } from '../../../protocol/maps/table.ts'
-import type { Alarm, Channel, ChannelMessage, SlowPeers, StallDetector } from '../kit.ts'
+import type { Channel, ChannelMessage, ResettableTimer, SlowPeers, StallDetector } from '../kit.ts'
 import type { MapContext } from './context.ts'
 
 /** Timers do not count the time that a machine sleeps, and cannot wait for months. */
@@ -23,7 +23,7 @@ export class Exchange {
   readonly #replica: Replica
   readonly #handlers: ExchangeHandlers
   readonly #channel: Channel
-  readonly #alarm: Alarm
+  readonly #timer: ResettableTimer
   readonly #slow: SlowPeers
   readonly #progress: StallDetector
   #isBehind = false
@@ -33,7 +33,7 @@ export class Exchange {
     this.#context = context
     this.#replica = replica
     this.#handlers = handlers
-    this.#alarm = scope.alarm(() => this.run((now) => replica.handleTimeout(now)), 'uptime')
+    this.#timer = scope.timer(() => this.run((now) => replica.handleTimeout(now)), 'uptime')
     this.#slow = scope.slowPeers((uuid) => this.run(() => replica.handleRoom(uuid)))
     this.#progress = reports.watchPeers()
     this.#channel = lobby.channel
@@ -67,8 +67,8 @@ export class Exchange {
     }
     for (const event of table.takeEvents()) this.#handlers.event(event, from)
     const at = replica.pollTimeout()
-    if (!Number.isFinite(at)) this.#alarm.clear()
-    else this.#alarm.by(clock.uptimeAt(Math.min(at, now + SLEEP_MAX_MS)))
+    if (!Number.isFinite(at)) this.#timer.clear()
+    else this.#timer.by(clock.uptimeAt(Math.min(at, now + SLEEP_MAX_MS)))
     this.#followProgress(replica.progressCount > progressCount)
     this.#handlers.settled()
   }

@@ -6,12 +6,12 @@ import { Replica } from '../../../protocol/maps/replica.ts'
 import type { TableEvent } from '../../../protocol/maps/table.ts'
 import type { Synced } from '../../../protocol/peers/sync.ts'
 import {
-  Alarm,
   awaitAnswers,
   doubtOf,
   noteWork,
   Opened,
   onAbort,
+  ResettableTimer,
   refuseUnknownOptions,
   type Subscription,
   subscription,
@@ -60,7 +60,7 @@ export class OpenMap extends Opened<MapEvents> implements SharedMap {
   #early: (readonly [Entry, Entry])[] | undefined = []
   /** Whether this node has had entries for a while that no present holder has. */
   #isAhead = false
-  readonly #aheadAlarm: Alarm
+  readonly #aheadTimer: ResettableTimer
   #closing: Promise<void> | undefined
 
   constructor(context: MapContext, settings: MapSettings, file: MapFile | undefined) {
@@ -80,12 +80,12 @@ export class OpenMap extends Opened<MapEvents> implements SharedMap {
       event: (event, from) => this.#handleEvent(event, from),
       settled: () => this.#handleSettled(),
     })
-    const timer = (callback: () => void) => new Alarm(lyre.clock, callback)
+    const timer = (callback: () => void) => new ResettableTimer(lyre.clock, callback)
     // A simulation runs the code that awaits a promise only after a callback of the clock.
     const woke = () => lyre.clock.defer(() => {})
     this.#waiters = new Waiters({ now: () => lyre.clock.now(), timer }, woke)
     const confirmations = new MapConfirmations(context, replica, exchange, this.#waiters)
-    this.#aheadAlarm = scope.alarm(() => this.#setAhead(true))
+    this.#aheadTimer = scope.timer(() => this.#setAhead(true))
     this.#replica = replica
     this.#exchange = exchange
     this.#confirmations = confirmations
@@ -295,9 +295,9 @@ export class OpenMap extends Opened<MapEvents> implements SharedMap {
     }
     reports.handleSize(this.#replica.isFull ? 'refusing' : table.excessOf(1, 1))
     if (this.#replica.isAhead) {
-      if (!this.#isAhead) this.#aheadAlarm.within(AHEAD_MS)
+      if (!this.#isAhead) this.#aheadTimer.within(AHEAD_MS)
     } else {
-      this.#aheadAlarm.clear()
+      this.#aheadTimer.clear()
       if (this.#isAhead) this.#setAhead(false)
     }
     this.#confirmations.ask()

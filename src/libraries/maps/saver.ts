@@ -2,7 +2,7 @@
 // Spec: maps.md 9.
 
 import { type Entry, sizeOf } from '../../../protocol/maps/entry.ts'
-import type { Alarm, StallDetector } from '../kit.ts'
+import type { ResettableTimer, StallDetector } from '../kit.ts'
 import type { MapContext } from './context.ts'
 import type { MapFile } from './map-file.ts'
 
@@ -21,7 +21,7 @@ export class Saver {
   readonly #context: MapContext
   readonly #file: MapFile
   readonly #handlers: SaverHandlers
-  readonly #alarm: Alarm
+  readonly #timer: ResettableTimer
   readonly #progress: StallDetector
   /** The keys whose entries are not in the file yet. */
   #unsaved = new Set<string>()
@@ -35,7 +35,7 @@ export class Saver {
     this.#context = context
     this.#file = file
     this.#handlers = handlers
-    this.#alarm = context.scope.alarm(handlers.due)
+    this.#timer = context.scope.timer(handlers.due)
     this.#progress = context.reports.watchDisk()
   }
 
@@ -59,7 +59,7 @@ export class Saver {
       own.length + keys.size === 0 && this.isSaved && this.#retryMs === 0 && !table.canExpire
     this.#unsaved = new Set()
     this.#hasOutdone = false
-    this.#alarm.clear()
+    this.#timer.clear()
     try {
       const saving = this.#file.save({
         mustReplace,
@@ -74,7 +74,7 @@ export class Saver {
       for (const key of keys) this.#unsaved.add(key)
       this.#hasOutdone ||= mustReplace
       this.#retryMs = Math.min(Math.max(2 * this.#retryMs, RETRY_MS.first), RETRY_MS.max)
-      this.#alarm.within(this.#retryMs)
+      this.#timer.within(this.#retryMs)
       reports.handleUnwritten(error)
       throw error
     }
@@ -82,7 +82,7 @@ export class Saver {
     this.#savedCount = changeCount
     reports.handleWritten()
     if (this.#unsaved.size > 0) this.#handlers.due()
-    this.#alarm.within(READING_MS)
+    this.#timer.within(READING_MS)
     this.#handlers.saved(changeCount)
   }
 }

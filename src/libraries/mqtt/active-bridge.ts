@@ -104,7 +104,7 @@ function runSession(
     tick()
     repetition.within(ONLINE_REPEAT_MS)
   }
-  const repetition = scope.alarm(sayOnline)
+  const repetition = scope.timer(sayOnline)
   const begin = async () => {
     const hurry = () => repetition.isSet && repetition.within(HURRY_MS)
     await handlers.begin(scope, until(signal, open), hurry)

@@ -11,10 +11,14 @@ import type { SiteNodes } from './site-nodes.ts'
 
 /** By then, the listener has got all that the sensor has sent to it. */
 const SETTLE_MS = 200
-const WISHES_MAX = 8
+const SUBSCRIPTIONS_MAX = 8
 
 /** When a sensor exits, passes on the `keepMs` values that only the program's node has received. */
-export function catchBriefVisits(scope: Scope, wishes: readonly string[], nodes: SiteNodes): void {
+export function catchBriefVisits(
+  scope: Scope,
+  subscriptions: readonly string[],
+  nodes: SiteNodes,
+): void {
   const { lyre } = scope
   const visits = new Map<Uuid, Map<string, ValueChange & { readonly at: number }>>()
   const handleChange = (change: ValueChange) => {
@@ -28,7 +32,13 @@ export function catchBriefVisits(scope: Scope, wishes: readonly string[], nodes:
     visits.set(peer.uuid, changes.set(key, { ...change, at: lyre.clock.now() }))
   }
   // A node has a limited number of subscriptions, and the program and other libraries need some too.
-  scope.own(wantUnseen(lyre, wishes.length > WISHES_MAX ? ['*'] : wishes, handleChange))
+  scope.own(
+    wantUnseen(
+      lyre,
+      subscriptions.length > SUBSCRIPTIONS_MAX ? ['*'] : subscriptions,
+      handleChange,
+    ),
+  )
   scope.on(lyre, 'exit', ({ peer }) => {
     const changes = [...(visits.get(peer.uuid)?.values() ?? [])]
     visits.delete(peer.uuid)

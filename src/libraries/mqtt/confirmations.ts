@@ -1,7 +1,7 @@
 // Tracks in-flight QoS 1 messages until their PUBACK. If the broker drops a PUBACK, the message must not hold its slot forever.
 
 import type { Body } from '../../../protocol/mqtt/payloads.ts'
-import { type Alarm, pause, type Scope, type StallDetector } from '../kit.ts'
+import { pause, type ResettableTimer, type Scope, type StallDetector } from '../kit.ts'
 import { asBuffer, type BrokerLimits, type Client, propertiesOf } from './client.ts'
 import type { RoundTrips } from './round-trips.ts'
 
@@ -38,13 +38,13 @@ export class BrokerConfirmations {
   readonly #wire: Wire
   readonly #countMax: number
   readonly #pending = new Set<Pending>()
-  readonly #look: Alarm
+  readonly #look: ResettableTimer
   #isLooking = false
 
   constructor(wire: Wire) {
     this.#wire = wire
     this.#countMax = Math.min(wire.limits.receiveMaximum ?? UNCONFIRMED_MAX, UNCONFIRMED_MAX)
-    this.#look = wire.scope.alarm(() => void this.#findDropped())
+    this.#look = wire.scope.timer(() => void this.#findDropped())
     wire.scope.own(() => {
       for (const pending of this.#pending) this.#end(pending, 'closed')
     })

@@ -59,7 +59,7 @@ export class StateExport {
   /** Nothing is published before this, so that the sleeping nodes of another bridge can be read first. */
   start(): void {
     const { scope, nodes } = this.#session
-    const prune = scope.alarm(() => {
+    const prune = scope.timer(() => {
       prune.within(PRUNE_MS)
       this.#prune()
     })

@@ -19,7 +19,7 @@ import {
 } from '../../../protocol/mqtt/home-assistant-plan.ts'
 import { isListedValue } from '../../../protocol/mqtt/mqtt.ts'
 import { isOnline } from '../../../protocol/mqtt/payloads.ts'
-import { Alarm, pause } from '../kit.ts'
+import { pause, ResettableTimer } from '../kit.ts'
 import { DIGEST_MS, HomeAssistantPace } from './home-assistant-pace.ts'
 import { readParts } from './home-assistant-stored.ts'
 import type { ExportedNode, ExportedNodes, Session } from './session.ts'
@@ -76,7 +76,7 @@ class Device {
   readonly topicStart: string
   readonly #session: Session
   readonly #pace: HomeAssistantPace
-  readonly #alarm: Alarm
+  readonly #timer: ResettableTimer
   #node: DescribedNode
   #hasHints = false
   #isHere = false
@@ -90,7 +90,7 @@ class Device {
   constructor(session: Session, pace: HomeAssistantPace, node: ExportedNode) {
     this.#session = session
     this.#pace = pace
-    this.#alarm = new Alarm(session.lyre.clock, () => void this.publish())
+    this.#timer = new ResettableTimer(session.lyre.clock, () => void this.publish())
     this.#node = this.#copy(node)
     this.topicStart = this.#topicOf(0).replace(/\/config$/, '')
   }
@@ -98,34 +98,34 @@ class Device {
   handleChange(node: ExportedNode): void {
     this.#forget = undefined
     // The hints of a node that returns follow a moment after it.
-    if (isBack(node) && !this.#isHere) this.#alarm.clear()
+    if (isBack(node) && !this.#isHere) this.#timer.clear()
     this.#isHere = isBack(node)
     this.#hasHints = node.hints !== undefined
     this.#node = this.#copy(node)
-    this.#alarm.within(GATHER_MS)
+    this.#timer.within(GATHER_MS)
   }
 
   /** @param forget is called when the last change is published. */
   handleGone(forget: () => void): void {
     this.#isHere = false
     this.#forget = forget
-    this.#alarm.within(GATHER_MS)
+    this.#timer.within(GATHER_MS)
   }
 
   /** Publishes all parts again in a moment. */
   repeat(): void {
     this.#isRepeated = true
-    this.#alarm.within(GATHER_MS)
+    this.#timer.within(GATHER_MS)
   }
 
   close(): void {
-    this.#alarm.close()
+    this.#timer.close()
   }
 
   async publish(): Promise<void> {
     const session = this.#session
-    this.#alarm.clear()
-    if (this.#isBusy) return this.#alarm.within(GATHER_MS)
+    this.#timer.clear()
+    if (this.#isBusy) return this.#timer.within(GATHER_MS)
     this.#isBusy = true
     let announced = this.#announced ?? (await this.#readStored())
     // A node that is gone may have been forgotten.
@@ -142,7 +142,7 @@ class Device {
     this.#announced = announced
     this.confirmed = announced
     this.#isBusy = false
-    if (!this.#alarm.isSet) this.#forget?.()
+    if (!this.#timer.isSet) this.#forget?.()
   }
 
   async #plan(former: Announced, isRepeated: boolean): Promise<DiscoveryPlan> {
@@ -161,7 +161,7 @@ class Device {
     for (const body of [...plan.messages.values()].flat()) await session.measure(longestTopic, body)
     if (session.payloadBytesMax(longestTopic, MIGRATE) < bytesMax)
       return this.#plan(former, isRepeated)
-    this.#alarm.by(plan.dueAt)
+    this.#timer.by(plan.dueAt)
     for (const problem of plan.problems) session.warn('mqtt-skipped', problem)
     return plan
   }

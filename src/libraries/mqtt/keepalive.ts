@@ -25,7 +25,7 @@ export function keepAlive(scope: Scope, watched: Watched): void {
   const pingMs = 1_000 * Math.min(KEEPALIVE_SECONDS, watched.serverKeepAlive || Infinity)
   // Counting ticks leaves out the time in which this process was blocked.
   let [silentMs, unpingedMs] = [0, 0]
-  const tick = scope.alarm(() => {
+  const tick = scope.timer(() => {
     tick.within(TICK_MS)
     silentMs += TICK_MS
     unpingedMs += TICK_MS

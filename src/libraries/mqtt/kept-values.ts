@@ -5,7 +5,7 @@ import { isEqual, type Uuid } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import { type BridgedValue, encodeValue } from '../../../protocol/mqtt/payloads.ts'
 import { ROOT } from '../../../protocol/mqtt/topics.ts'
-import { type Actor, type Alarm, Rights, type Scope } from '../kit.ts'
+import { type Actor, type ResettableTimer, Rights, type Scope } from '../kit.ts'
 import type { Reports } from './reports.ts'
 
 const BYTES_MAX = 16_777_216
@@ -52,14 +52,14 @@ export class KeptValues {
   readonly #onChange: (name: string) => void
   /** In the order in which they were last set. */
   readonly #holders = new Map<string, ValuesOfName>()
-  readonly #expiry: Alarm
+  readonly #expiry: ResettableTimer
   #bytes = 0
 
   constructor(scope: Scope, reports: Reports, onChange: (name: string) => void) {
     this.#scope = scope
     this.#reports = reports
     this.#onChange = onChange
-    this.#expiry = scope.alarm(() => this.#expire())
+    this.#expiry = scope.timer(() => this.#expire())
     scope.own(Rights.of(scope.lyre).watch(() => this.#dropForbidden()))
   }
 

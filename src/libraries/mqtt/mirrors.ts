@@ -35,7 +35,7 @@ export class Mirrors {
       handleClose: (mirror) => void this.#mirrors.delete(mirror),
     }
     let bytesBefore = 0
-    const tick = scope.alarm(() => {
+    const tick = scope.timer(() => {
       tick.within(TICK_MS)
       this.#handleTick(subscriptions.liveBytes - bytesBefore)
       bytesBefore = subscriptions.liveBytes

@@ -3,7 +3,7 @@
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { type Body, restamp } from '../../../protocol/mqtt/payloads.ts'
-import type { Alarm, Scope } from '../kit.ts'
+import type { ResettableTimer, Scope } from '../kit.ts'
 
 const PAUSE_MS = { first: 5_000, max: 60_000 }
 /** How many topics are tried after each pause, round-robin. */
@@ -18,7 +18,7 @@ export class Retries {
   readonly #resend: (topic: string, bodies: readonly Body[]) => void
   /** The topic that was tried longest ago comes first. */
   readonly #failed = new RecentMap<string, readonly Body[]>(TOPICS_MAX)
-  readonly #alarm: Alarm
+  readonly #timer: ResettableTimer
   #pauseMs = PAUSE_MS.first
   /** Whether the broker has taken a topic that had failed, so that all others are worth a try. */
   #hasRecovered = false
@@ -26,20 +26,20 @@ export class Retries {
   constructor(scope: Scope, resend: (topic: string, bodies: readonly Body[]) => void) {
     this.#scope = scope
     this.#resend = resend
-    this.#alarm = scope.alarm(() => this.#retry())
+    this.#timer = scope.timer(() => this.#retry())
   }
 
   /** @param bodies empty if the topic is published periodically anyway. */
   handleFailure(topic: string, bodies: readonly Body[]): void {
     this.#failed.set(topic, bodies)
-    this.#alarm.within(this.#pauseMs)
+    this.#timer.within(this.#pauseMs)
   }
 
   handleSuccess(topic: string): void {
     if (!this.#failed.delete(topic)) return
     this.#hasRecovered = true
     this.#pauseMs = PAUSE_MS.first
-    this.#alarm.within(GATHER_MS)
+    this.#timer.within(GATHER_MS)
   }
 
   #retry(): void {

@@ -1,7 +1,7 @@
 // A barrier: detects when a broker has handled all earlier packets. MQTT has no request for that, but a broker answers in order, even
 // a no-op UNSUBSCRIBE. While its queue for a client is full, mosquitto drops answers too, so the request is repeated.
 
-import type { Alarm, Scope, StallDetector } from '../kit.ts'
+import type { ResettableTimer, Scope, StallDetector } from '../kit.ts'
 import type { Client } from './client.ts'
 
 const REPEAT_MS = 1_000
@@ -17,7 +17,7 @@ export class RoundTrips {
   readonly #client: Client
   readonly #unusedTopic: string
   readonly #progress: StallDetector
-  readonly #repeat: Alarm
+  readonly #repeat: ResettableTimer
   /** Oldest first. */
   readonly #waiters: Waiter[] = []
   #requestCount = 0
@@ -28,7 +28,7 @@ export class RoundTrips {
     this.#client = client
     this.#unusedTopic = unusedTopic
     this.#progress = progress
-    this.#repeat = scope.alarm(() => this.#request())
+    this.#repeat = scope.timer(() => this.#request())
     scope.own(() => {
       for (const { resolve } of this.#waiters.splice(0)) resolve(false)
     })

@@ -20,11 +20,11 @@ import type { NodeStatus } from '../../../protocol/status/status.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
 import type { Lyre, Scope, ValueEvent } from '../kit.ts'
 import { type Server, watchServers } from '../services/index.ts'
-import { type Fellows, meetFellows } from './fellows.ts'
 import { KeptValues, type Setter } from './kept-values.ts'
 import type { Crossing } from './options.ts'
 import type { Reports } from './reports.ts'
 import type { ExportedNode, ExportedNodes } from './session.ts'
+import { meetSiteBridges, type SiteBridges } from './site-bridges.ts'
 
 /** A sensor that wakes has this time to set its kept values again. Subscribers would otherwise see `null` at each reading. */
 const WAKING_MS = 10_000
@@ -58,7 +58,7 @@ export class SiteNodes implements ExportedNodes {
   /** In the order in which they entered. */
   readonly #byName = new Map<string, Member[]>()
   readonly #kept: KeptValues
-  readonly #fellows: Fellows
+  readonly #siteBridges: SiteBridges
   readonly #changed = new Set<string>()
   readonly #watchers = new Set<(name: string) => void>()
   readonly #checks = new Map<string, () => void>()
@@ -69,7 +69,7 @@ export class SiteNodes implements ExportedNodes {
     this.#settings = settings
     this.#reports = reports
     this.#kept = new KeptValues(scope, reports, (name) => this.#touch({ name }))
-    this.#fellows = meetFellows(scope, settings, (name) => this.#handleForgotten(name))
+    this.#siteBridges = meetSiteBridges(scope, settings, (name) => this.#handleForgotten(name))
     listener.on('enter', ({ peer }) => this.#handleEnter(peer))
     listener.on('exit', ({ peer }) => this.#handleExit(peer))
     listener.on('heard', ({ peer }) => this.#handleHeard(peer))
@@ -148,7 +148,7 @@ export class SiteNodes implements ExportedNodes {
   /** Forgets a node that is gone or silent, with its kept values, also at the other bridges of the site. */
   forget(name: string): void {
     this.#handleForgotten(name)
-    this.#fellows.tellForgotten(name)
+    this.#siteBridges.tellForgotten(name)
   }
 
   /** Warns of a peer whose values, shouts or methods are listed, but which has no name. */

@@ -12,7 +12,7 @@ import {
   NAME_BYTES_MAX,
 } from '../../../protocol/services/calls.ts'
 import { type Frames, fits } from '../../../protocol/zre/zre.ts'
-import type { Alarm, Channel, Lyre, Scope } from '../kit.ts'
+import type { Channel, Lyre, ResettableTimer, Scope } from '../kit.ts'
 import type { CallRights } from './call-rights.ts'
 
 /** How often a node says at most how busy it is. Answers say it as well. */
@@ -29,7 +29,7 @@ export interface Server {
 /** The announcements of one node and of its peers. */
 export class Announcements {
   readonly #lyre: Lyre
-  readonly #look: Alarm
+  readonly #look: ResettableTimer
   readonly #channel: Channel
   readonly #roomBytes: number
   readonly #rights: CallRights
@@ -47,7 +47,7 @@ export class Announcements {
   constructor(scope: Scope, channel: Channel, roomBytes: number, rights: CallRights) {
     this.#rights = rights
     this.#roomBytes = roomBytes
-    this.#look = scope.alarm(() => this.#sayLoad())
+    this.#look = scope.timer(() => this.#sayLoad())
     this.#channel = channel
     this.#lyre = scope.lyre
     scope.on(scope.lyre, 'stop', () => this.#rest())

@@ -19,12 +19,12 @@ import {
 } from '../../../protocol/services/calls.ts'
 import type { Frames } from '../../../protocol/zre/zre.ts'
 import {
-  type Alarm,
   type Channel,
   type Lyre,
   listsOf,
   type MetricSource,
   perNode,
+  type ResettableTimer,
   Scope,
   type SlowPeers,
 } from '../kit.ts'
@@ -66,7 +66,7 @@ export class Hub {
   readonly #announcements: Announcements
   /** Peers whose queues are long. Calls for them wait. */
   readonly #slowPeers: SlowPeers
-  readonly #alarm: Alarm
+  readonly #timer: ResettableTimer
   readonly #watchers = new Set<() => void>()
   /** The peer whose exit is being handled. */
   #exiting: Peer | undefined
@@ -78,7 +78,7 @@ export class Hub {
     const scope = Scope.overRestarts(lyre)
     this.lyre = lyre
     this.rights = new CallRights(scope, () => this.#reconsider())
-    this.#alarm = scope.alarm(() => this.#handleTimeout())
+    this.#timer = scope.timer(() => this.#handleTimeout())
     this.#slowPeers = scope.slowPeers(() => this.#handleRoom())
     this.streamBytesMax = Math.max(limits.unreadBytesMax, 2 * limits.messageBytesMax)
     this.#guard = new JsonGuard(limits.jsonBytesMax, lyre.name)
@@ -128,7 +128,7 @@ export class Hub {
     scope.on(lyre, 'stop', () => {
       this.#caller.handleStop()
       this.#callee.handleStop()
-      this.#alarm.clear()
+      this.#timer.clear()
     })
   }
 
@@ -400,6 +400,6 @@ export class Hub {
   #arm(): void {
     // What a stopped node has yet to forget must not keep its process alive.
     const forgetAt = this.lyre.state === 'stopped' ? NEVER : this.#callee.pollTimeout()
-    this.#alarm.by(Math.min(this.#caller.pollTimeout(), forgetAt))
+    this.#timer.by(Math.min(this.#caller.pollTimeout(), forgetAt))
   }
 }

@@ -2,7 +2,7 @@
 // Spec: device.md 8.
 
 import { NEVER } from '../../../protocol/base/time.ts'
-import { Alarm } from '../../base/alarm.ts'
+import { ResettableTimer } from '../../base/resettable-timer.ts'
 import { UsageError } from '../../errors.ts'
 import type { Host } from '../../host/host.ts'
 import type { NodePart } from '../lifecycle/part.ts'
@@ -21,7 +21,7 @@ export class ListSaver implements NodePart {
   /** None for a tab or a proxy, because its parent saves the list. */
   readonly #folders: readonly ListFolder[]
   readonly #warnings: Warnings
-  readonly #retry: Alarm
+  readonly #retry: ResettableTimer
   readonly #settled: () => void
   /** The last list that has reached the disk. */
   #savedHash: string | undefined
@@ -39,7 +39,7 @@ export class ListSaver implements NodePart {
     const folders = gate.via === undefined ? [gate.device.folder, gate.stateFolder] : []
     this.#folders = folders.filter((folder) => folder !== undefined)
     this.#warnings = new Warnings(lyre)
-    this.#retry = new Alarm(lyre.clock, () => this.handleChange())
+    this.#retry = new ResettableTimer(lyre.clock, () => this.handleChange())
     this.#settled = settled
   }
 

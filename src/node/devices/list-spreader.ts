@@ -12,7 +12,7 @@ import {
   type ListReport,
 } from '../../../protocol/devices/exchange.ts'
 import type { DeviceList } from '../../../protocol/devices/list.ts'
-import { Alarm } from '../../base/alarm.ts'
+import { ResettableTimer } from '../../base/resettable-timer.ts'
 import type { NodePart, PeerChange } from '../lifecycle/part.ts'
 import type { PublicNode } from '../public-node.ts'
 import type { DeviceContext } from './context.ts'
@@ -39,7 +39,7 @@ export class ListSpreader implements NodePart {
   /** A peer with one of these has nothing new. */
   readonly #formerHashes = new RecentMap<string, true>(FORMER_HASHES_MAX)
   readonly #listeners = new Set<() => void>()
-  readonly #alarm: Alarm
+  readonly #timer: ResettableTimer
   /** How many more peers may be told before `#secondEndsAt`. */
   #allowance = 0
   #secondEndsAt = Number.NEGATIVE_INFINITY
@@ -50,7 +50,7 @@ export class ListSpreader implements NodePart {
     this.#context = context
     this.#saver = saver
     this.#list = context.gate.device.list
-    this.#alarm = new Alarm(lyre.clock, () => this.#tellSome())
+    this.#timer = new ResettableTimer(lyre.clock, () => this.#tellSome())
   }
 
   prepare(): void {
@@ -64,7 +64,7 @@ export class ListSpreader implements NodePart {
   }
 
   stop(): void {
-    this.#alarm.clear()
+    this.#timer.clear()
   }
 
   handlePeer({ type, peer: { uuid } }: PeerChange): void {
@@ -74,7 +74,7 @@ export class ListSpreader implements NodePart {
     } else if (type === 'enter' && this.#takesPart(uuid)) {
       if (this.#context.harmony.claimOf(uuid)?.toldHash === this.#list.hash) return
       this.#untold.add(uuid)
-      this.#alarm.within(0)
+      this.#timer.within(0)
     }
   }
 
@@ -120,7 +120,7 @@ export class ListSpreader implements NodePart {
       this.#allowance--
       this.#tell(uuid)
     }
-    if (this.#untold.size > 0) this.#alarm.within(this.#secondEndsAt - now)
+    if (this.#untold.size > 0) this.#timer.within(this.#secondEndsAt - now)
   }
 
   /** The answer waits until it can say whether the list of the asker is on the disk. */

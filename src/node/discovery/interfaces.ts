@@ -62,7 +62,7 @@ export interface InterfaceChoice {
 }
 
 /** Other influences on the choice. */
-export interface InterfaceWishes {
+export interface InterfacePreferences {
   /** The option `ipv6`. Undefined: only on interfaces without an IPv4 address. */
   readonly ipv6?: boolean | undefined
   /** Addresses that the node already uses. It keeps them if the others are no better. */
@@ -134,7 +134,7 @@ const TUNNEL = /^(tun|tap|utun|wg|zt|tailscale|ppp|nordlynx|zerotier|openvpn|wir
 export function chooseInterfaces(
   interfaces: readonly NetworkInterface[],
   wanted: readonly string[],
-  { ipv6, held = [], heard = [] }: InterfaceWishes = {},
+  { ipv6, held = [], heard = [] }: InterfacePreferences = {},
 ): InterfaceChoice {
   const patterns = wanted.filter((pattern) => !pattern.startsWith('!')).map(patternOf)
   const excluded = wanted.filter((pattern) => pattern.startsWith('!')).map(patternOf)
@@ -143,8 +143,8 @@ export function chooseInterfaces(
   const fitting: Candidate[] = []
   for (const found of interfaces) {
     const { name, address } = found
-    const wishes = { patterns, excluded, ipv6, hasIpv4: withIpv4.includes(deviceOf(found)) }
-    const verdict = judge(found, wishes)
+    const preferences = { patterns, excluded, ipv6, hasIpv4: withIpv4.includes(deviceOf(found)) }
+    const verdict = judge(found, preferences)
     const order = 2 * orderOf(found) - (held.includes(address) ? 1 : 0)
     if ('code' in verdict) skipped.push({ name, address, ...verdict })
     else fitting.push({ found, order, ...verdict })
@@ -278,7 +278,7 @@ function judge(
   {
     patterns,
     excluded,
-    ...wishes
+    ...preferences
   }: {
     readonly patterns: readonly Pattern[]
     readonly excluded: readonly Pattern[]
@@ -295,9 +295,10 @@ function judge(
     return { code: 'not-named', reason: `${others} was asked for` }
   }
   const isNamed = pattern?.fits(found) === 'address'
-  const refusal = found.family === 'IPv6' ? refuseIpv6(found, { ...wishes, isNamed }) : undefined
+  const refusal =
+    found.family === 'IPv6' ? refuseIpv6(found, { ...preferences, isNamed }) : undefined
   if (refusal !== undefined) return refusal
-  const rank = rankOf(found, wishes.ipv6 === true)
+  const rank = rankOf(found, preferences.ipv6 === true)
   if (pattern === undefined) return { rank, reason: RANKS[rank] ?? '' }
   return { rank: index * RANKS.length + rank, reason: `asked for as ${pattern.text}`, named: true }
 }

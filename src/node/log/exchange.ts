@@ -10,7 +10,7 @@ import {
   encodeLogMessage,
   type LogBatch,
   type LogMessage,
-  type LogWish,
+  type LogSubscription,
 } from '../../../protocol/log/log-batches.ts'
 import type { LoggingPeer } from '../../../protocol/log/log-collector.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
@@ -35,13 +35,13 @@ export interface ExchangeNode {
 
 /** The log of the node. */
 export interface LogServer {
-  handleWish(uuid: Uuid, wish: LogWish): void
+  handleSubscription(uuid: Uuid, subscription: LogSubscription): void
   handleExit(uuid: Uuid): void
 }
 
 /** A collector of the node. */
 export interface LogReader {
-  wish(): Pick<LogWish, 'level' | 'keeps'>
+  subscription(): Pick<LogSubscription, 'level' | 'keeps'>
   take(peer: LoggingPeer, batch: LogBatch): void
   /** A message was unreadable. */
   refuse(): void
@@ -56,7 +56,7 @@ export interface Reading {
   close(): void
 }
 
-const NO_WISH = { level: 0, keeps: false }
+const NO_SUBSCRIPTION = { level: 0, keeps: false }
 
 /** What a node has for `LogExchange.of()`. */
 export interface WithLogExchange {
@@ -101,16 +101,17 @@ export class LogExchange {
     this.#open({ joins: true })
     const id = new Reader(this.#node.random(4), '').u32()
     this.#readers.set(id, reader)
-    const tell = (uuids: readonly Uuid[], wish = reader.wish()) => {
-      for (const uuid of uuids) this.#wish(uuid, id, wish)
+    const tell = (uuids: readonly Uuid[], subscription = reader.subscription()) => {
+      for (const uuid of uuids) this.#subscription(uuid, id, subscription)
     }
     tell(known)
     return {
       renew: () => tell(this.#members()),
       keep: ({ uuid, contact }, kept) => {
-        if (this.#contacts.get(uuid) === contact) this.#wish(uuid, id, { ...reader.wish(), kept })
+        if (this.#contacts.get(uuid) === contact)
+          this.#subscription(uuid, id, { ...reader.subscription(), kept })
       },
-      close: () => this.#readers.delete(id) && tell(this.#members(), NO_WISH),
+      close: () => this.#readers.delete(id) && tell(this.#members(), NO_SUBSCRIPTION),
     }
   }
 
@@ -137,17 +138,17 @@ export class LogExchange {
   }
 
   #ask(uuid: Uuid): void {
-    for (const [id, reader] of this.#readers) this.#wish(uuid, id, reader.wish())
+    for (const [id, reader] of this.#readers) this.#subscription(uuid, id, reader.subscription())
   }
 
-  #wish(
+  #subscription(
     uuid: Uuid,
     reader: number,
-    wish: Pick<LogWish, 'level' | 'keeps'> & Partial<LogWish>,
+    subscription: Pick<LogSubscription, 'level' | 'keeps'> & Partial<LogSubscription>,
   ): void {
     const { clock, messageBytesMax: bytesMax } = this.#node
     const usual = { reader, bytesMax, timeMs: clock.wall(), confirmed: 0, kept: 0 }
-    this.send(uuid, encodeLogMessage({ type: 'wish', ...usual, ...wish }))
+    this.send(uuid, encodeLogMessage({ type: 'wish', ...usual, ...subscription }))
   }
 
   #read(peer: Sender, bytes: Uint8Array): void {
@@ -159,14 +160,14 @@ export class LogExchange {
       for (const reader of this.#readers.values()) reader.refuse()
     }
     if (message?.type === 'offer') this.#ask(peer.uuid)
-    else if (message?.type === 'wish') this.#server?.handleWish(peer.uuid, message)
+    else if (message?.type === 'wish') this.#server?.handleSubscription(peer.uuid, message)
     else if (message !== undefined) this.#take(peer, message)
   }
 
   #take({ uuid, endpoint, headers }: Sender, batch: LogBatch): void {
     const reader = this.#readers.get(batch.reader)
     if (reader === undefined) {
-      this.#wish(uuid, batch.reader, NO_WISH)
+      this.#subscription(uuid, batch.reader, NO_SUBSCRIPTION)
       return
     }
     const contact = this.#contacts.get(uuid) ?? ++this.#contactCount
@@ -174,6 +175,6 @@ export class LogExchange {
     const address = parseEndpoint(endpoint)?.host ?? ''
     reader.take({ uuid, address, stableId: headers[ID_HEADER], contact }, batch)
     if (batch.number === 0 || !this.#readers.has(batch.reader)) return
-    this.#wish(uuid, batch.reader, { ...reader.wish(), confirmed: batch.number })
+    this.#subscription(uuid, batch.reader, { ...reader.subscription(), confirmed: batch.number })
   }
 }

@@ -205,8 +205,8 @@ export class LogOutlets {
   #serve(): void {
     this.#isServing = true
     this.#node.exchange.serve({
-      handleWish: (uuid, wish) => {
-        this.#courier.handleWish(uuid, wish, this.sender.clock.read())
+      handleSubscription: (uuid, subscription) => {
+        this.#courier.handleSubscription(uuid, subscription, this.sender.clock.read())
         this.#lastWords?.handleChange({ isSevere: false })
         this.#send()
       },

@@ -148,7 +148,7 @@ export class LogReceiver {
     this.#exchange = exchange
     this.#keeps = keeps
     this.#reading = exchange.collect({
-      wish: () => ({ level: LOG_LEVELS[this.#level], keeps: this.#keeps }),
+      subscription: () => ({ level: LOG_LEVELS[this.#level], keeps: this.#keeps }),
       take: (peer, batch) => {
         const now = clock.now()
         this.#collector.handleBatch(peer, batch, { now, timeMs: clock.wall() })

@@ -29,12 +29,12 @@ export interface Admitted {
 
 /**
  * Decides what the list says about a newcomer.
- * @param listed its present entry, if it has one. @param wish the name that it would like.
+ * @param listed its present entry, if it has one. @param subscription the name that it would like.
  * @returns undefined if it needs a new key. @throws UsageError if it cannot be admitted.
  */
 export type Describe = (
   listed: Granted | undefined,
-  wish: string,
+  subscription: string,
 ) => (Description & { readonly replaced?: Granted | undefined }) | undefined
 
 /** @throws UsageError if there is no key. */
@@ -85,10 +85,10 @@ export class Admitter {
     // Its second key may be left from an earlier admission.
     for (const isRenewal of [false, true, true]) {
       talk.send({ type: 'ask', network: this.network, isRenewal })
-      const { id, signature, name: wish } = await talk.receive('device')
+      const { id, signature, name: subscription } = await talk.receive('device')
       if (!notary.verify(id, 'ADMISSION', talk.challenge, signature)) break
       const { devices, revoked } = this.editor.standing
-      const description = revoked.has(id) ? undefined : describe(devices.get(id), wish)
+      const description = revoked.has(id) ? undefined : describe(devices.get(id), subscription)
       if (description === undefined) continue
       this.editor.grant(id, description, description.replaced)
       granted?.(id)

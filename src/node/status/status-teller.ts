@@ -10,8 +10,8 @@ import {
   type NodeStatus,
   STATUS_CHANNEL,
 } from '../../../protocol/status/status.ts'
-import { Alarm } from '../../base/alarm.ts'
 import type { NodeClock } from '../../base/node-clock.ts'
+import { ResettableTimer } from '../../base/resettable-timer.ts'
 import { type Queues, SlowPeers } from '../channels/slow-peers.ts'
 import type { LyreEvent } from '../reporting/events.ts'
 
@@ -39,8 +39,8 @@ export class StatusTeller {
   readonly #node: TellerNode
   readonly #askers = new Set<Uuid>()
   readonly #slowPeers: SlowPeers
-  readonly #alarm: Alarm
-  readonly #clockAlarm: Alarm
+  readonly #timer: ResettableTimer
+  readonly #clockTimer: ResettableTimer
   #toldAt = Number.NEGATIVE_INFINITY
   /** The wall clock minus the monotonic one, at the last check. */
   #offsetMs = 0
@@ -48,11 +48,11 @@ export class StatusTeller {
   constructor(node: TellerNode) {
     this.#node = node
     this.#slowPeers = new SlowPeers(node, (uuid) => this.#tell(uuid))
-    this.#alarm = new Alarm(node.clock, () => {
+    this.#timer = new ResettableTimer(node.clock, () => {
       this.#toldAt = node.clock.now()
       for (const uuid of this.#askers) this.#tell(uuid)
     })
-    this.#clockAlarm = new Alarm(node.clock, () => this.#watchClock(true))
+    this.#clockTimer = new ResettableTimer(node.clock, () => this.#watchClock(true))
   }
 
   /** The node has this event, which may be about a group that the application does not see. */
@@ -67,15 +67,15 @@ export class StatusTeller {
     } else if (event.type === 'exit' || (event.type === 'leave' && event.group === GROUP)) {
       this.#askers.delete(event.peer.uuid)
       if (this.#askers.size > 0) return
-      this.#alarm.clear()
-      this.#clockAlarm.clear()
+      this.#timer.clear()
+      this.#clockTimer.clear()
     }
   }
 
   /** The problems or the version have changed. */
   handleChange(): void {
     if (this.#askers.size > 0)
-      this.#alarm.by(Math.max(this.#node.clock.now(), this.#toldAt + INTERVAL_MS))
+      this.#timer.by(Math.max(this.#node.clock.now(), this.#toldAt + INTERVAL_MS))
   }
 
   /** @param isKnown whether a peer has been told the clock before. */
@@ -84,7 +84,7 @@ export class StatusTeller {
     const offsetMs = clock.wall() - clock.now()
     if (isKnown && Math.abs(offsetMs - this.#offsetMs) >= CLOCK_SLACK_MS) this.handleChange()
     this.#offsetMs = offsetMs
-    if (this.#askers.size > 0) this.#clockAlarm.within(CLOCK_CHECK_MS)
+    if (this.#askers.size > 0) this.#clockTimer.within(CLOCK_CHECK_MS)
   }
 
   #tell(uuid: Uuid): void {

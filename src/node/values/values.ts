@@ -11,11 +11,16 @@ import type { PeerValue } from '../../../protocol/values/peer-values.ts'
 import { PeerValues, type ValueChange } from '../../../protocol/values/peer-values.ts'
 import { isMember } from '../../../protocol/values/private-groups.ts'
 import {
+  isWanted,
+  mayBeWanted,
+  PeerSubscriptions,
+  subscriptionOfGroup,
+} from '../../../protocol/values/subscriptions.ts'
+import {
   decodeValue,
   encodeValueOrThrow,
   VALUE_KEY_BYTES_MAX,
 } from '../../../protocol/values/values.ts'
-import { isWanted, mayBeWanted, PeerWishes, wishOfGroup } from '../../../protocol/values/wishes.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
 import { UsageError } from '../../errors.ts'
 import type { Clock, Timer } from '../../host/host.ts'
@@ -23,7 +28,7 @@ import type { Channel } from '../channels/channel.ts'
 import { type Queues, SlowPeers } from '../channels/slow-peers.ts'
 import type { LyreEvent, ValueEvent } from '../reporting/events.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'
-import { OwnWishes, type WishesNode } from './own-wishes.ts'
+import { OwnSubscriptions, type SubscriptionsNode } from './own-subscriptions.ts'
 
 /** A call of set(). */
 export interface OwnChange {
@@ -72,11 +77,11 @@ interface ValueRights {
 }
 
 /** What the values need of their node. */
-export interface ValuesNode extends WishesNode, Queues {
+export interface ValuesNode extends SubscriptionsNode, Queues {
   readonly clock: Clock
   readonly messageBytesMax: number
   /** The option `want`. */
-  readonly wishes: readonly string[]
+  readonly subscriptions: readonly string[]
   readonly rights: ValueRights
   /** The node, as the rights know it. */
   readonly self: Actor
@@ -117,9 +122,9 @@ export class Values {
   readonly #own: OwnValues
   readonly #theirs = new PeerValues((owner, key) => this.#allows(owner, key))
   readonly #timer: Timer
-  readonly #ownWishes: OwnWishes
-  readonly #peerWishes = new PeerWishes()
-  /** The wishes whose values the application sees. They follow #ownWishes in the next turn, so that want() itself emits no event. */
+  readonly #ownSubscriptions: OwnSubscriptions
+  readonly #peerSubscriptions = new PeerSubscriptions()
+  /** The subscriptions whose values the application sees. They follow #ownWishes in the next turn, so that want() itself emits no event. */
   #shown: readonly string[]
   readonly #showTimer: Timer
   /** Peers with a long queue. What changes meanwhile is sent once, when there is room. */
@@ -133,18 +138,18 @@ export class Values {
     this.#node = node
     this.#slowPeers = new SlowPeers(node, (uuid) => this.#write(uuid))
     const isIn = (uuid: Uuid, group: string) => isMember(node.peer(uuid), group)
-    const wishesOf = (uuid: Uuid) => this.#peerWishes.of(uuid)
+    const wishesOf = (uuid: Uuid) => this.#peerSubscriptions.of(uuid)
     this.#own = new OwnValues(isIn, node.messageBytesMax - HEADER_BYTES_MAX, wishesOf)
     this.#timer = node.clock.timer(() => this.#forget(this.#theirs.handleTimeout(node.clock.now())))
     this.#showTimer = node.clock.timer(() => this.#show())
     // Before the channel opens, or peers would send everything (values.md 4.2).
-    this.#ownWishes = new OwnWishes(node, node.wishes)
-    this.#shown = this.#ownWishes.list()
+    this.#ownSubscriptions = new OwnSubscriptions(node, node.subscriptions)
+    this.#shown = this.#ownSubscriptions.list()
     this.#channel = node.channel(VALUES_CHANNEL)
     for (const group of node.peerGroups()) {
-      const wish = wishOfGroup(group)
-      if (wish === undefined) continue
-      for (const { uuid } of node.members(group)) this.#peerWishes.add(uuid, wish)
+      const subscription = subscriptionOfGroup(group)
+      if (subscription === undefined) continue
+      for (const { uuid } of node.members(group)) this.#peerSubscriptions.add(uuid, subscription)
     }
     this.#channel.on('enter', ({ peer }) => this.#enter(peer))
     this.#channel.on('exit', ({ peer }) => {
@@ -207,7 +212,7 @@ export class Values {
   list(key: string | undefined): PeerValue[] {
     // Libraries look for their keys also where no part of them wants these.
     const isOfProgram = typeof key === 'string' && !key.startsWith(LIBRARY_PREFIX)
-    if (isOfProgram && !this.#hasWarned && !mayBeWanted(this.#ownWishes.list(), key)) {
+    if (isOfProgram && !this.#hasWarned && !mayBeWanted(this.#ownSubscriptions.list(), key)) {
       this.#hasWarned = true
       const text = `values('${key}') is always empty, because this node does not want that key: add it to the option want, or call want()`
       this.#node.warn({ type: 'warning', code: 'value-unwanted', text, causes: [] })
@@ -216,9 +221,9 @@ export class Values {
     return known.filter((value) => isWanted(this.#shown, value.key))
   }
 
-  /** @returns a function that withdraws the wishes. @throws UsageError if a limit is exceeded. */
-  want(wishes: readonly string[]): () => void {
-    const withdraw = this.#ownWishes.add(wishes)
+  /** @returns a function that withdraws the subscriptions. @throws UsageError if a limit is exceeded. */
+  want(subscriptions: readonly string[]): () => void {
+    const withdraw = this.#ownSubscriptions.add(subscriptions)
     const showSoon = () => this.#showTimer.set(this.#node.clock.now())
     showSoon()
     return () => {
@@ -228,9 +233,12 @@ export class Values {
   }
 
   /** See wantUnseen() of unseen-wishes.ts. */
-  wantUnseen(wishes: readonly string[], listener: (change: ValueChange) => void): () => void {
-    const withdraw = this.#ownWishes.add(wishes, { isSeen: false })
-    const hear = (change: ValueChange) => isWanted(wishes, change.key) && listener(change)
+  wantUnseen(
+    subscriptions: readonly string[],
+    listener: (change: ValueChange) => void,
+  ): () => void {
+    const withdraw = this.#ownSubscriptions.add(subscriptions, { isSeen: false })
+    const hear = (change: ValueChange) => isWanted(subscriptions, change.key) && listener(change)
     this.#unseenListeners.add(hear)
     for (const { isOld, ...known } of this.#theirs.list(undefined, this.#node.clock.now())) {
       if (!isOld) hear({ ...known, previous: undefined })
@@ -245,15 +253,15 @@ export class Values {
   handleEvent(event: LyreEvent): void {
     if (event.type === 'join' || event.type === 'leave') {
       const { uuid } = event.peer
-      const wish = wishOfGroup(event.group)
-      if (wish === undefined) this.#own.handleGroup(uuid, event.group)
+      const subscription = subscriptionOfGroup(event.group)
+      if (subscription === undefined) this.#own.handleGroup(uuid, event.group)
       else {
-        if (event.type === 'join') this.#peerWishes.add(uuid, wish)
-        else this.#peerWishes.remove(uuid, wish)
+        if (event.type === 'join') this.#peerSubscriptions.add(uuid, subscription)
+        else this.#peerSubscriptions.remove(uuid, subscription)
         this.#own.handleWishes(uuid)
       }
       if (this.#own.isPending(uuid)) this.#send(uuid)
-    } else if (event.type === 'exit') this.#peerWishes.handleExit(event.peer.uuid)
+    } else if (event.type === 'exit') this.#peerSubscriptions.handleExit(event.peer.uuid)
     else if (event.type === 'stop') this.#forget(this.#theirs.clear())
     // A problem ends after a minute, and a peer such as `lyre status` has to see it.
     else if (event.type === 'enter' && this.#node.rights.hasDevices) this.#checkOwn()
@@ -283,10 +291,14 @@ export class Values {
     return key.startsWith(LIBRARY_PREFIX) || !this.#node.rights.refusal(actor, 'set', key)
   }
 
-  /** Tells the application of the values that a new wish shows, and of those that a withdrawn one hides (values.md 4.6). */
+  /** Tells the application of the values that a new subscription shows, and of those that a withdrawn one hides (values.md 4.6). */
   #show(): void {
-    const [before, after] = [this.#shown, this.#ownWishes.list()]
-    if (before.length === after.length && before.every((wish) => after.includes(wish))) return
+    const [before, after] = [this.#shown, this.#ownSubscriptions.list()]
+    if (
+      before.length === after.length &&
+      before.every((subscription) => after.includes(subscription))
+    )
+      return
     this.#shown = after
     const changes: ValueChange[] = []
     for (const { isOld: _, ...known } of this.#theirs.list(undefined, this.#node.clock.now())) {

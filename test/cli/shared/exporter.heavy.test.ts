@@ -12,11 +12,11 @@ import { eventually } from '../../support/heard.ts'
 import { freePort } from '../../support/nodes.ts'
 import { IS_WINDOWS } from '../../support/platform.ts'
 
-async function start(t: Test, verb: string, ...args: string[]): Promise<Command> {
+async function start(t: Test, subcommand: string, ...args: string[]): Promise<Command> {
   const port = String(await freePort())
   const place = ['--interface', '127.0.0.1', '--port', port]
-  const words = [verb, ...place, '--json', ...args]
-  return verb === 'chat' ? startCommand(t, words) : callCommand(t, words)
+  const words = [subcommand, ...place, '--json', ...args]
+  return subcommand === 'chat' ? startCommand(t, words) : callCommand(t, words)
 }
 
 /** The address of the metrics that a command prints. */
@@ -43,9 +43,9 @@ async function ask(
   })
 }
 
-for (const verb of ['watch', 'pipe', 'chat']) {
-  t.test(`lyre ${verb} --metrics serves the metrics of its node`, async (t) => {
-    const command = await start(t, verb, '--name', 'ada', '--metrics', '0')
+for (const subcommand of ['watch', 'pipe', 'chat']) {
+  t.test(`lyre ${subcommand} --metrics serves the metrics of its node`, async (t) => {
+    const command = await start(t, subcommand, '--name', 'ada', '--metrics', '0')
     const url = await addressOf(command)
     t.match(url, /^http:\/\/127\.0\.0\.1:\d+\/metrics$/)
     const { status, type, body } = await ask(url)
@@ -56,7 +56,7 @@ for (const verb of ['watch', 'pipe', 'chat']) {
     t.match(await ask(url, 'POST'), { status: 405 })
     t.match(await ask(url, 'HEAD'), { status: 200, body: '' })
     // Only chat is a child process, which no signal can interrupt on Windows.
-    if (verb === 'chat' && IS_WINDOWS) command.end()
+    if (subcommand === 'chat' && IS_WINDOWS) command.end()
     else command.process.kill('SIGINT')
     t.equal(await command.exited, 0)
   })

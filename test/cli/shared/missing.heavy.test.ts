@@ -143,15 +143,15 @@ t.test('a script behind pipe gets a complete answer to its only question', async
   const { run, hideFirst } = await start(t)
   const ask = async (question) => (await run('pipe', `${JSON.stringify(question)}\n`)).json
   const replyOf = async (question) => (await ask(question)).find(({ reply }) => reply)
-  for (const [verb, field] of [
+  for (const [subcommand, field] of [
     ['peers', 'peers'],
     ['values', 'values'],
     ['services', 'servers'],
   ]) {
-    const reply = await replyOf({ [verb]: true, complete: true })
-    t.same([reply[field].length, reply.isComplete], [3, true], verb)
-    const warning = (await ask({ [verb]: true })).find(({ event }) => event === 'warning')
-    t.match(warning, { code: 'list-incomplete', text: 'add "complete":true' }, verb)
+    const reply = await replyOf({ [subcommand]: true, complete: true })
+    t.same([reply[field].length, reply.isComplete], [3, true], subcommand)
+    const warning = (await ask({ [subcommand]: true })).find(({ event }) => event === 'warning')
+    t.match(warning, { code: 'list-incomplete', text: 'add "complete":true' }, subcommand)
   }
   hideFirst()
   t.has(await replyOf({ synced: true, group: 'DOORS' }), {

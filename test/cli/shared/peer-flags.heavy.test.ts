@@ -1,4 +1,4 @@
-/** --peer, and the order of lists, in all verbs that have them. */
+/** --peer, and the order of lists, in all subcommands that have them. */
 
 import { once } from 'node:events'
 import t, { type Test } from 'tap'
@@ -50,15 +50,15 @@ t.test('a peer is called by its name, its stable id, or digits of its uuid', asy
 
 t.test('each list is sorted, and --peer narrows it', async (t) => {
   const { run, pi10 } = await startPis(t)
-  for (const verb of LISTS) {
+  for (const subcommand of LISTS) {
     for (const form of [[], ['--json']]) {
-      const { text } = await run([...verb, ...form])
-      t.same(pisIn(text), ['pi-2', 'pi-3', 'pi-10'], [...verb, ...form].join(' '))
-      if (verb[0] !== 'leader') t.same([...new Set(text.match(/\bx\d+/g))], ['x9', 'x10'])
+      const { text } = await run([...subcommand, ...form])
+      t.same(pisIn(text), ['pi-2', 'pi-3', 'pi-10'], [...subcommand, ...form].join(' '))
+      if (subcommand[0] !== 'leader') t.same([...new Set(text.match(/\bx\d+/g))], ['x9', 'x10'])
     }
-    const some = await run([...verb, '--peer', pi10.uuid.slice(0, 6), '--peer', 'pi-2'])
+    const some = await run([...subcommand, '--peer', pi10.uuid.slice(0, 6), '--peer', 'pi-2'])
     t.same(pisIn(some.text), ['pi-2', 'pi-10'])
-    t.match(await run([...verb, '--peer', 'eve']), { code: 0, errors: 'eve' })
+    t.match(await run([...subcommand, '--peer', 'eve']), { code: 0, errors: 'eve' })
   }
   t.match((await run(['services'])).text, 'm9, m10')
   t.same(pisIn((await run(['values'], { LYRE_VALUES_PEER: 'pi-3,pi-2' })).text), ['pi-2', 'pi-3'])
@@ -71,9 +71,9 @@ t.test(
     const { run, simulation } = await startPis(t)
     t.match((await run(['values', 'y'])).errors, 'has a value of y. Here: pi-2, pi-3, pi-10')
     simulation.setLinks({ latencyMs: 800 })
-    for (const verb of LISTS) {
+    for (const subcommand of LISTS) {
       for (const flags of [[], ['--peer', 'pi-2']]) {
-        const { text, errors } = await run([...verb, ...flags])
+        const { text, errors } = await run([...subcommand, ...flags])
         t.same([pisIn(text).includes('pi-2'), errors], [true, ''])
       }
     }
@@ -82,12 +82,12 @@ t.test(
 
 t.test('send and call find one peer in the same way', async (t) => {
   const { run, pi10 } = await startPis(t)
-  for (const verb of [
+  for (const subcommand of [
     ['send', 'hi'],
     ['call', 'x9.m9'],
   ]) {
-    t.match(await run([...verb, '--peer', pi10.uuid.slice(0, 6)]), { code: 0, text: 'pi-10' })
-    t.match(await run([...verb, '--peer', 'eve']), {
+    t.match(await run([...subcommand, '--peer', pi10.uuid.slice(0, 6)]), { code: 0, text: 'pi-10' })
+    t.match(await run([...subcommand, '--peer', 'eve']), {
       code: 1,
       errors: 'eve is not here. Here: pi-2, pi-3, pi-10',
     })
@@ -117,8 +117,8 @@ t.test('an entry for a uuid goes to that reader, also if it has no name', async 
 t.test('--peer narrows what watch and values --watch show', async (t) => {
   const node = await network()
   const all = callCommand(t, ['values', '--watch', '--json', ...node])
-  const watchers = [['watch'], ['values', '--watch']].map((verb) =>
-    callCommand(t, [...verb, '--peer', 'ada', ...node]),
+  const watchers = [['watch'], ['values', '--watch']].map((subcommand) =>
+    callCommand(t, [...subcommand, '--peer', 'ada', ...node]),
   )
   callCommand(t, ['set', 'door', 'shut', '--name', 'bob', ...node])
   await all.next('shut')
@@ -131,8 +131,8 @@ t.test('--peer narrows what watch and values --watch show', async (t) => {
 
 t.test('watch and values --watch leave out the keys and groups of the libraries', async (t) => {
   const flags = await network()
-  const watchers = [['watch'], ['values', '--watch']].map((verb) =>
-    callCommand(t, [...verb, ...flags]),
+  const watchers = [['watch'], ['values', '--watch']].map((subcommand) =>
+    callCommand(t, [...subcommand, ...flags]),
   )
   const ada = callCommand(t, ['pipe', '--group', 'lyre/inner', ...flags])
   ada.type('{"set":"lyre/inner","value":1}')

@@ -1,39 +1,39 @@
-/** A keeper carries a receipt only to the peers that its reader does not reach. */
+/** A keeper carries an acknowledgement only to the peers that its reader does not reach. */
 
 import t from 'tap'
 import { Announcer } from '../../../protocol/feeds/announcer.ts'
 import { decodeFeedMessage, encodeFeedMessage } from '../../../protocol/feeds/feeds.ts'
 
 const [reader, keeper, writer] = ['a', 'b', 'c'].map((digit) => digit.repeat(32))
-const newReceipt = () => ({ reader: 'r', name: 'r', origin: '9'.repeat(16), trails: [] })
+const newAck = () => ({ reader: 'r', name: 'r', origin: '9'.repeat(16), branchPositions: [] })
 
 function createNode(peers, isReader) {
-  const node = { receipt: newReceipt() }
+  const node = { ack: newAck() }
   const sent = []
   const announcer = new Announcer({
     logs: () => [],
-    own: () => (isReader ? [node.receipt] : []),
-    carried: () => (isReader ? [] : [node.receipt]),
+    own: () => (isReader ? [node.ack] : []),
+    carried: () => (isReader ? [] : [node.ack]),
     roleOf: () => 'holder',
     isFree: () => true,
     send: (peer, { audience }) => sent.push([peer, audience]),
   })
   for (const peer of peers) announcer.handleHello(peer, peer !== writer)
   const tell = () => {
-    announcer.tellReceipts()
+    announcer.tellAcks()
     while (announcer.pollTimeout() < Infinity) announcer.handleTimeout(announcer.pollTimeout())
     return sent.splice(0)
   }
   const hear = (audience, isCarried = false) => {
-    node.receipt = newReceipt()
-    announcer.handleDone(reader, { type: 'done', isCarried, receipt: node.receipt, audience })
+    node.ack = newAck()
+    announcer.handleDone(reader, { type: 'done', isCarried, ack: node.ack, audience })
     return tell().map(([peer]) => peer)
   }
   return Object.assign(node, { announcer, tell, hear })
 }
 
 t.test('DONE ends with the audience, if it has one', async (t) => {
-  const done = { type: 'done', isCarried: false, receipt: newReceipt() }
+  const done = { type: 'done', isCarried: false, ack: newAck() }
   const bytes = Buffer.from(`050001720172${'99'.repeat(8)}000001${writer}`, 'hex')
   t.same(Buffer.from(encodeFeedMessage({ ...done, audience: [writer] })), bytes)
   t.same(decodeFeedMessage(bytes), { ...done, audience: [writer] })
@@ -46,7 +46,7 @@ t.test('a reader names its audience once, and at once if it shrinks (feeds.md 6.
     [keeper, [keeper, writer]],
     [writer, undefined],
   ])
-  node.receipt = newReceipt()
+  node.ack = newAck()
   t.same(node.tell()[0], [keeper, undefined])
   node.announcer.handleExit(writer)
   t.same(node.tell(), [[keeper, [keeper]]])

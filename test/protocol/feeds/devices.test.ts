@@ -2,11 +2,11 @@
 
 import { createHmac } from 'node:crypto'
 import t from 'tap'
+import { Acks } from '../../../protocol/feeds/acks.ts'
 import { admitMessage, stillCounts } from '../../../protocol/feeds/admission.ts'
 import { isOriginOf, originOfDevice } from '../../../protocol/feeds/origins.ts'
 import { Position } from '../../../protocol/feeds/position.ts'
 import { Puller } from '../../../protocol/feeds/puller.ts'
-import { Receipts } from '../../../protocol/feeds/receipts.ts'
 
 const prove = (key, data) => createHmac('sha256', key).update(data).digest()
 
@@ -31,9 +31,9 @@ function senderWith(rights, hasDevice = true) {
 }
 
 const OWN = { id: 'own', origin: 'mine', writer: 'door', isOwn: true, ranges: [{}] }
-const RECEIPT = { reader: 'pi/a', name: 'pi/a', origin: 'mine', trails: [{}] }
-const receiptFrom = (sender, changes, isCarried = false) =>
-  admitMessage(sender, { type: 'done', isCarried, receipt: { ...RECEIPT, ...changes } })?.receipt
+const ACK = { reader: 'pi/a', name: 'pi/a', origin: 'mine', branchPositions: [{}] }
+const ackFrom = (sender, changes, isCarried = false) =>
+  admitMessage(sender, { type: 'done', isCarried, ack: { ...ACK, ...changes } })?.ack
 
 t.test('feeds.md 9.2: a log counts only from its author or a keeper', async (t) => {
   const logs = [
@@ -65,11 +65,11 @@ t.test('feeds.md 9.3: only a keeper can name a writer of another device', async 
 
 t.test('feeds.md 9.4: a receipt counts only from its reader or a keeper', async (t) => {
   const [reader, keeper] = [senderWith([]), senderWith(['keep'])]
-  t.same(receiptFrom(reader, {}), RECEIPT)
+  t.same(ackFrom(reader, {}), ACK)
   for (const sent of [[{}, true], [{ name: 'door' }], [{ reader: 'door' }], [{ reader: '' }]]) {
-    t.same([receiptFrom(reader, ...sent), !receiptFrom(keeper, ...sent)], [undefined, false])
+    t.same([ackFrom(reader, ...sent), !ackFrom(keeper, ...sent)], [undefined, false])
   }
-  t.match(receiptFrom(senderWith([], false), { reader: 'door', name: 'door' }), {
+  t.match(ackFrom(senderWith([], false), { reader: 'door', name: 'door' }), {
     reader: /^pi\/door$/,
     name: 'pi/door (unverified)',
   })
@@ -78,22 +78,25 @@ t.test('feeds.md 9.4: a receipt counts only from its reader or a keeper', async 
 t.test('feeds.md 9.5: a vacant name can be given up, and confirms nothing', async (t) => {
   const sender = senderWith([])
   const former = { reader: 'a', name: 'a' }
-  t.equal(receiptFrom(sender, former), undefined)
-  t.same(receiptFrom(sender, { ...former, isForgotten: true }).trails, [])
+  t.equal(ackFrom(sender, former), undefined)
+  t.same(ackFrom(sender, { ...former, isForgotten: true }).branchPositions, [])
   const reader = `door\n${'1'.repeat(16)}\n${'2'.repeat(16)}`
-  t.equal(receiptFrom(sender, { reader, isForgotten: true }), undefined)
+  t.equal(ackFrom(sender, { reader, isForgotten: true }), undefined)
 })
 
 t.test('feeds.md 9.6: a device with too many receipts loses only its own', async (t) => {
   const dropped = []
-  const receipts = new Receipts(
+  const acks = new Acks(
     ({ name }) => dropped.push(name),
     ({ name }) => name.split('/')[0],
   )
   const ranges = Array.from({ length: 256 }, (_, at) => ({ first: 2 * at + 1, last: 2 * at + 1 }))
-  const trails = Array(100).fill({ marks: [], ranges, passed: [] })
+  const branchPositions = Array(100).fill({ marks: [], ranges, passed: [] })
   for (const name of ['valve', 'pi/1', 'pi/2', 'pi/3']) {
-    receipts.put({ reader: name, name, origin: 'o', trails: name === 'valve' ? [] : trails }, false)
+    acks.put(
+      { reader: name, name, origin: 'o', branchPositions: name === 'valve' ? [] : branchPositions },
+      false,
+    )
   }
   t.same(dropped, ['pi/1'])
 })
@@ -113,7 +116,7 @@ t.test('feeds.md 9.6: a device with too many origins loses only its own position
 })
 
 t.test('feeds.md 9.7: a puller forgets the logs that no longer count', async (t) => {
-  const puller = new Puller({ uuid: 'self', isKeeper: false, trailsOf: () => [] }, 1)
+  const puller = new Puller({ uuid: 'self', isKeeper: false, branchPositionsOf: () => [] }, 1)
   const marks = [{ epoch: 'e', first: 1, last: 1 }]
   const logOf = (id) => ({ id, origin: id, marks, ranges: [], deleted: [], lost: [] })
   puller.handleHave('peer', { logs: ['a', 'b'].map(logOf), removed: [] }, 0)

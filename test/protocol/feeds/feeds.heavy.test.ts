@@ -1,6 +1,7 @@
 /** The messages of feeds, and the machines of holders and pullers. */
 
 import t from 'tap'
+import { Acks, outcomeOf } from '../../../protocol/feeds/acks.ts'
 import { Announcer } from '../../../protocol/feeds/announcer.ts'
 import { Bookmark } from '../../../protocol/feeds/bookmark.ts'
 import { Copies } from '../../../protocol/feeds/copies.ts'
@@ -17,7 +18,6 @@ import { Assembler, splitMessage } from '../../../protocol/feeds/parts.ts'
 import { FetchProgress, Wants } from '../../../protocol/feeds/pending-wants.ts'
 import { Position } from '../../../protocol/feeds/position.ts'
 import { Puller } from '../../../protocol/feeds/puller.ts'
-import { outcomeOf, Receipts } from '../../../protocol/feeds/receipts.ts'
 import {
   decodePeers,
   decodePosition,
@@ -31,12 +31,12 @@ const range = (first, last) => ({ first, last })
 const mark = (id, first, last) => ({ epoch: name(id), first, last })
 const many = (count, make) => Array.from({ length: count }, (_, index) => make(index + 1))
 const origin = name(9)
-const trail = (marks, ranges, passed = []) => ({ marks, ranges, passed })
-const receipt = (last, reader = 'r', passed = []) => ({
+const branchPosition = (marks, ranges, passed = []) => ({ marks, ranges, passed })
+const ack = (last, reader = 'r', passed = []) => ({
   reader,
   name: reader,
   origin,
-  trails: [trail([mark(1, 1, 9)], [range(1, last)], passed)],
+  branchPositions: [branchPosition([mark(1, 1, 9)], [range(1, last)], passed)],
 })
 const log = (more = {}) => ({
   id: name(7),
@@ -86,10 +86,13 @@ const answer = (batches, more = {}) => ({
 })
 
 /** A puller, and functions that return what it asks for. */
-function createPuller(trails = [], isKeeper = false, more = {}) {
-  const position = new Position([[origin, trails]])
-  const [trailsOf, anchor] = [position.trailsOf.bind(position), position.anchor.bind(position)]
-  const puller = new Puller({ uuid: 'self', isKeeper, trailsOf, anchor, ...more }, 1)
+function createPuller(branchPositions = [], isKeeper = false, more = {}) {
+  const position = new Position([[origin, branchPositions]])
+  const [branchPositionsOf, anchor] = [
+    position.branchPositionsOf.bind(position),
+    position.anchor.bind(position),
+  ]
+  const puller = new Puller({ uuid: 'self', isKeeper, branchPositionsOf, anchor, ...more }, 1)
   const poll = (now) =>
     puller
       .pollEffects(now)
@@ -115,13 +118,13 @@ t.test('messages are decoded as they were, or refused (feeds.md 2.1, feeds.md 2.
     { type: 'have', logs: [log({ lost: [range(2, 3)] })], removed: [name(1)] },
     answer([batch(1, 2), batch(3, 1), batch(4, 1, { ...next, entries })]),
     answer([], { mark: mark(1, 1, 2) }),
-    { type: 'done', isCarried: true, receipt: receipt(3) },
+    { type: 'done', isCarried: true, ack: ack(3) },
     {
       type: 'done',
       isCarried: true,
-      receipt: { ...receipt(3), reader: `r\n${name(4)}`, isForgotten: true },
+      ack: { ...ack(3), reader: `r\n${name(4)}`, isForgotten: true },
     },
-    { type: 'done', isCarried: false, receipt: { ...receipt(3), isTransient: true } },
+    { type: 'done', isCarried: false, ack: { ...ack(3), isTransient: true } },
   ])
     t.strictSame(decodeFeedMessage(Uint8Array.of(...encodeFeedMessage(message), 0)), message)
   t.equal(decodeFeedMessage(hex('09')), undefined)
@@ -187,17 +190,17 @@ t.test('writers tell at once, and keepers in turns (feeds.md 3.1, feeds.md 6.2)'
     after(() => ['a', 'c'].map((peer) => announcer.tellLog(peer, name(7)))),
     ['a have 1'],
   )
-  own = [receipt(1)]
+  own = [ack(1)]
   t.same(
-    after(() => announcer.tellReceipts()),
+    after(() => announcer.tellAcks()),
     ['a done false'],
   )
   t.same(
-    after(() => announcer.tellReceipts(['b', 'x'], true)),
+    after(() => announcer.tellAcks(['b', 'x'], true)),
     ['b done false'],
   )
   logs = logs.slice(0, 1)
-  carried = many(99, (index) => receipt(1, `r${index}`))
+  carried = many(99, (index) => ack(1, `r${index}`))
   t.has(
     after(() => announcer.handleTimeout(1_000)),
     ['a have 0', 'a done true'],
@@ -248,16 +251,19 @@ t.test('a position grows with branches, not with epochs (feeds.md 4.1)', async (
   }
   t.has(position.all(), [[origin, [{ marks: { length: 96 }, ranges: [range(1, 3_000)] }]]])
   const branch = (id) => [mark(2_990, 2_990, 2_990), mark(`a${id}`, 2_991, 3_005)]
-  t.same(finishedIn(position.trailsOf(origin), branch(0)), [range(1, 2_990)])
+  t.same(finishedIn(position.branchPositionsOf(origin), branch(0)), [range(1, 2_990)])
   for (const id of many(5, String))
     position.open(origin, branch(id), branch(id)[1])(range(2_991, 2_991), false)
-  t.has(position.trailsOf(origin).at(-1), { ranges: [range(1, 2_991)], passed: [range(5, 5)] })
+  t.has(position.branchPositionsOf(origin).at(-1), {
+    ranges: [range(1, 2_991)],
+    passed: [range(5, 5)],
+  })
   t.same([position.isChanged, position.takeChanged(), position.isChanged], [true, [origin], false])
-  t.ok(new Position(many(9_000, (id) => [name(id), receipt(1).trails])).all().length < 6_000)
+  t.ok(new Position(many(9_000, (id) => [name(id), ack(1).branchPositions])).all().length < 6_000)
 })
 
 t.test('a reader that was away asks for its mark first (feeds.md 4.2)', async (t) => {
-  const { have, poll, reply } = createPuller([trail([mark(2, 3, 4)], [range(1, 4)])])
+  const { have, poll, reply } = createPuller([branchPosition([mark(2, 3, 4)], [range(1, 4)])])
   have('w', [log({ marks: [mark(5, 9, 9)] })])
   t.same(poll(0), ['w mark 4'])
   t.same(reply('w', 1, [], 0, { mark: mark(2, 3, 5) }), ['w from 5'])
@@ -267,7 +273,7 @@ t.test(
   'a copy that is behind is doubted, then remembered (feeds.md 4.3, feeds.md 4.4)',
   async (t) => {
     const { puller, position, have, poll, reply } = createPuller([
-      trail([mark(5, 50, 50)], [range(1, 50)]),
+      branchPosition([mark(5, 50, 50)], [range(1, 50)]),
     ])
     have('k', [log({ isOwn: false })])
     t.same(
@@ -277,7 +283,7 @@ t.test(
     reply('k', 1, [batch(1, 9)], 90_000)
     puller.finish(puller.take())
     poll(90_000)
-    t.same(finishedIn(position.trailsOf(origin), log().marks), [range(1, 9)])
+    t.same(finishedIn(position.branchPositionsOf(origin), log().marks), [range(1, 9)])
   },
 )
 
@@ -286,7 +292,7 @@ t.test('a keeper fetches damage again, but not what it deleted (feeds.md 4.5)', 
   t.same(copies.handleLogs([stored({ ranges: [] })]), [])
   t.same(copies.handleLogs([stored({ damaged: [range(4, 4)] })]), [origin])
   copies.handleLogs([])
-  const { puller, have, poll } = createPuller(copies.trailsOf(origin), true)
+  const { puller, have, poll } = createPuller(copies.branchPositionsOf(origin), true)
   have('w', [log()])
   puller.handleLoss(origin)
   t.same(poll(0), ['w from 4'])
@@ -378,7 +384,7 @@ t.test('damage is declared when the keepers are here, or late (feeds.md 5.3)', a
 })
 
 t.test('a late answer is asked for once more (feeds.md 5.4)', async (t) => {
-  const { puller, have, poll, reply } = createPuller(receipt(9).trails)
+  const { puller, have, poll, reply } = createPuller(ack(9).branchPositions)
   have('w', [log()])
   const batches = [batch(10, 1, { entries: [entry({ expiresMs: 5 })] })]
   t.same(
@@ -403,63 +409,63 @@ t.test('logs and waiting entries are bounded (feeds.md 6.1)', async (t) => {
 t.test(
   'receipts confirm only what a handler got (feeds.md 7.1, feeds.md 7.2, feeds.md 7.3)',
   async (t) => {
-    const receipts = new Receipts()
-    receipts.put(receipt(2), false)
+    const acks = new Acks()
+    acks.put(ack(2), false)
+    t.same([acks.put(ack(5, 'r', [range(2, 2)]), true), acks.put(ack(4), true)], [true, false])
     t.same(
-      [receipts.put(receipt(5, 'r', [range(2, 2)]), true), receipts.put(receipt(4), true)],
-      [true, false],
-    )
-    t.same(
-      [1, 2, 6].map((at) => outcomeOf(receipts.of(origin, 'r'), log().marks, at)),
+      [1, 2, 6].map((at) => outcomeOf(acks.of(origin, 'r'), log().marks, at)),
       ['handled', 'passed', undefined],
     )
     t.same(
-      [...receipts.backlogs([log(), log({ origin: name(1) })]).values()],
+      [...acks.backlogs([log(), log({ origin: name(1) })]).values()],
       [{ name: 'r', backlog: 13 }],
     )
-    many(9_000, (id) => receipts.put(receipt(1, `r${id}`), false))
-    t.ok(receipts.of(origin).length < 5_000)
+    many(9_000, (id) => acks.put(ack(1, `r${id}`), false))
+    t.ok(acks.of(origin).length < 5_000)
   },
 )
 
 t.test('saved state has a version and a limit (feeds.md 4.6, feeds.md 8.1)', async (t) => {
-  const trails = `01 01 ${name(1)} 0008 01 0002 00`
-  const part = { name: 'r', skipped: undefined, origins: [[origin, receipt(3).trails]] }
+  const branchPositions = `01 01 ${name(1)} 0008 01 0002 00`
+  const part = { name: 'r', skipped: undefined, origins: [[origin, ack(3).branchPositions]] }
   const position = { parts: [part], start: undefined, isForgotten: false }
-  const sample = hex(`01 0172 01 01 ${origin} ${trails}`)
+  const sample = hex(`01 0172 01 01 ${origin} ${branchPositions}`)
   t.same(
     [encodePosition(position), decodePosition(sample)],
     [Uint8Array.of(...sample, 0, 0, 0), position],
   )
-  t.same(decodePeers(hex(`01 01 016b 00 01 0172 0172 ${origin} ${trails}`)), {
+  t.same(decodePeers(hex(`01 01 016b 00 01 0172 0172 ${origin} ${branchPositions}`)), {
     keepers: ['k'],
     words: [],
-    receipts: [receipt(3)],
+    acks: [ack(3)],
   })
-  const flagged = { keepers: [], words: [], receipts: [{ ...receipt(3), isTransient: true }] }
-  t.same(decodePeers(hex(`01 00 00 01 0172 0172 ${origin} ${trails} 01`)), flagged)
+  const flagged = { keepers: [], words: [], acks: [{ ...ack(3), isTransient: true }] }
+  t.same(decodePeers(hex(`01 00 00 01 0172 0172 ${origin} ${branchPositions} 01`)), flagged)
   t.throws(() => decodePeers(hex('02')), { rule: 'feeds.md 8.1' })
 })
 
 t.test('a transient reader has no backlog while it is absent (feeds.md 7.4)', async (t) => {
   const done = `05 00 0172 0172 ${origin} 01 01 ${name(1)} 0008 01 0002 00`
-  t.strictSame(decodeFeedMessage(hex(done)).receipt, receipt(3), 'a receipt without flags')
-  const receipts = new Receipts()
-  receipts.put(decodeFeedMessage(hex(`${done} 01`)).receipt, false)
-  const readers = (...present) => [...receipts.backlogs([log()], new Set(present)).keys()]
+  t.strictSame(decodeFeedMessage(hex(done)).ack, ack(3), 'a receipt without flags')
+  const acks = new Acks()
+  acks.put(decodeFeedMessage(hex(`${done} 01`)).ack, false)
+  const readers = (...present) => [...acks.backlogs([log()], new Set(present)).keys()]
   t.same([readers('r'), readers()], [['r'], []])
 })
 
 t.test('a transient reader hides no other reader of its name (feeds.md 7.5)', async (t) => {
-  const receipts = new Receipts()
-  const backlog = (...present) => receipts.backlogs([log()], new Set(present)).get('r')?.backlog
-  const outcome = () => outcomeOf(receipts.of(origin), log().marks, 5)
-  const { trails } = receipt(7)
-  const passed = trails.map((trail) => ({ ...trail, passed: trail.ranges }))
-  receipts.put(receipt(3), false)
-  receipts.put({ ...receipt(7), trails: passed, isTransient: true }, false)
+  const acks = new Acks()
+  const backlog = (...present) => acks.backlogs([log()], new Set(present)).get('r')?.backlog
+  const outcome = () => outcomeOf(acks.of(origin), log().marks, 5)
+  const { branchPositions } = ack(7)
+  const passed = branchPositions.map((branchPosition) => ({
+    ...branchPosition,
+    passed: branchPosition.ranges,
+  }))
+  acks.put(ack(3), false)
+  acks.put({ ...ack(7), branchPositions: passed, isTransient: true }, false)
   t.same([backlog(), backlog('r'), outcome()], [6, 2, 'passed'])
-  t.ok(receipts.put(receipt(4), true), 'a carried receipt is compared with its own kind')
+  t.ok(acks.put(ack(4), true), 'a carried receipt is compared with its own kind')
   t.same([backlog(), backlog('r'), outcome()], [5, 5, undefined])
 })
 
@@ -475,7 +481,7 @@ t.test('a writer that stays for less than the grace gets its gap reported', asyn
 
 t.test('a peer that has stopped pulling gets receipts, but no logs', async (t) => {
   const sent = []
-  const [logs, own] = [[log()], [receipt(1)]]
+  const [logs, own] = [[log()], [ack(1)]]
   const announcer = new Announcer({
     logs: () => logs,
     own: () => own,
@@ -489,20 +495,22 @@ t.test('a peer that has stopped pulling gets receipts, but no logs', async (t) =
     announcer.tellLogs()
     announcer.tellLog('a', name(7))
   }
-  announcer.tellReceipts()
+  announcer.tellAcks()
   announcer.handleTimeout(0)
   t.same(sent, ['have', 'have', 'done'])
 })
 
 t.test('a known tip needs no anchor, and an origin cannot fill the position', async (t) => {
-  const position = new Position([[origin, receipt(9).trails]])
+  const position = new Position([[origin, ack(9).branchPositions]])
   t.same(
     [origin, name(1)].map((it) => position.anchor(it, mark(1, 1, 9), [range(1, 9)])),
     [false, true],
   )
   const holes = many(200, (at) => range(2 * at, 2 * at))
-  const heavy = new Position([[origin, many(99, (id) => trail([mark(id, 1, 400)], holes))]])
-  t.equal(heavy.trailsOf(origin).length, 39)
+  const heavy = new Position([
+    [origin, many(99, (id) => branchPosition([mark(id, 1, 400)], holes))],
+  ])
+  t.equal(heavy.branchPositionsOf(origin).length, 39)
 })
 
 t.test('a holder that forgets a mark or sends nothing holds back no gap', async (t) => {
@@ -530,7 +538,9 @@ t.test('a node reads its own copy first, and a keeper follows a log without entr
 t.test('probes end, also if the position has many long branches (feeds.md 4.2)', async (t) => {
   const branch = (id) =>
     many(96, (at) => mark(1_000 * id + at, 9 * at + 2 * id, 9 * at + 2 * id + 1))
-  const { have, poll, reply } = createPuller(many(2, (id) => trail(branch(id), [range(1, 900)])))
+  const { have, poll, reply } = createPuller(
+    many(2, (id) => branchPosition(branch(id), [range(1, 900)])),
+  )
   have('w', [log({ marks: [mark(5, 999, 999)], ranges: [range(1, 999)] })])
   let [asked] = poll(0)
   for (let id = 1; id <= 2 * 2 * 96 && asked.includes('mark'); id++) {
@@ -554,8 +564,8 @@ t.test('a copy in which a writer has used an epoch twice can still be announced'
 })
 
 t.test('a backlog counts each log of an origin, and needs no work for other origins', async (t) => {
-  const receipts = new Receipts()
-  many(100, (id) => receipts.put(receipt(2, `r${id}`), false))
+  const acks = new Acks()
+  many(100, (id) => acks.put(ack(2, `r${id}`), false))
   let looks = 0
   const other = {
     ...log({ origin: name(1) }),
@@ -564,7 +574,7 @@ t.test('a backlog counts each log of an origin, and needs no work for other orig
       return [range(1, 5)]
     },
   }
-  t.same(receipts.backlogs([log(), log(), other]).get('r7'), { name: 'r7', backlog: 19 })
+  t.same(acks.backlogs([log(), log(), other]).get('r7'), { name: 'r7', backlog: 19 })
   t.equal(looks, 1)
 })
 
@@ -594,22 +604,21 @@ t.test('a puller fetches nothing until it has found its entry (feeds.md 4.8)', a
 })
 
 t.test('only transient receipts and words give way when saved (feeds.md 8.2)', async (t) => {
-  const lasting = many(64, (id) => receipt(id, `r${id}`))
-  const transient = many(64, (id) => ({ ...receipt(id), isTransient: true }))
-  const peers = { keepers: many(64, String), words: [log()], receipts: [...lasting, ...transient] }
-  const receipts = [...lasting, ...transient.slice(-8)]
-  t.same(decodePeers(encodePeers(peers, 400)), { ...peers, receipts })
-  t.same(decodePeers(encodePeers(peers, 0)), { ...peers, words: [], receipts: lasting })
+  const lasting = many(64, (id) => ack(id, `r${id}`))
+  const transient = many(64, (id) => ({ ...ack(id), isTransient: true }))
+  const peers = { keepers: many(64, String), words: [log()], acks: [...lasting, ...transient] }
+  const acks = [...lasting, ...transient.slice(-8)]
+  t.same(decodePeers(encodePeers(peers, 400)), { ...peers, acks })
+  t.same(decodePeers(encodePeers(peers, 0)), { ...peers, words: [], acks: lasting })
 })
 
 t.test('transient receipts give way first, and others are reported (feeds.md 7.1)', async (t) => {
   const dropped = []
-  const receipts = new Receipts(({ name }) => dropped.push(name))
-  receipts.put(receipt(1, 'audit'), false)
-  for (const id of many(5_000, String))
-    receipts.put({ ...receipt(1, id), isTransient: true }, false)
-  t.same([receipts.of(origin, 'audit').length, dropped], [1, []])
-  for (const id of many(5_000, String)) receipts.put(receipt(1, id), false)
+  const acks = new Acks(({ name }) => dropped.push(name))
+  acks.put(ack(1, 'audit'), false)
+  for (const id of many(5_000, String)) acks.put({ ...ack(1, id), isTransient: true }, false)
+  t.same([acks.of(origin, 'audit').length, dropped], [1, []])
+  for (const id of many(5_000, String)) acks.put(ack(1, id), false)
   t.equal(dropped[0], 'audit')
 })
 
@@ -639,13 +648,12 @@ t.test(
   'an entry is fetched if a reader has got it or a keeper has it (feeds.md 7.10)',
   async (t) => {
     const progress = new FetchProgress()
-    const reached = (needed, receipts = []) =>
-      progress.reachedIn(log(), undefined, needed, receipts)
+    const reached = (needed, acks = []) => progress.reachedIn(log(), undefined, needed, acks)
     const ask = (peer, isKeeper, ...held) =>
       progress.handleWant(peer, peer, want({ from: 10, isKeeper, held }))
     ask('guest', false)
-    t.same([reached([]), reached([], [receipt(9, 'r', [range(1, 9)])])], [0, 0])
-    t.equal(reached([range(1, 9)], [receipt(9, 'r', [range(7, 7)])]), 6)
+    t.same([reached([]), reached([], [ack(9, 'r', [range(1, 9)])])], [0, 0])
+    t.equal(reached([range(1, 9)], [ack(9, 'r', [range(7, 7)])]), 6)
     ask('barn', true, range(1, 9))
     t.same([reached([range(1, 9)]), progress.keeperWithout(name(7), 1)], [9, undefined])
     ask('barn', true, range(5, 9))
@@ -671,7 +679,7 @@ t.test('a full position forgets transient writers first (feeds.md 4.10)', async 
   fill(before.use('r'), 3, 5_000, true)
   const position = new Bookmark(decodePosition(encodePosition(before.saved))).use('r')
   fill(position, 5_001, 6_000, false)
-  const known = () => [1, 2, 3].filter((id) => position.trailsOf(name(id)).length > 0)
+  const known = () => [1, 2, 3].filter((id) => position.branchPositionsOf(name(id)).length > 0)
   t.same([known(), dropped], [[1, 2], []])
   fill(position, 6_001, 12_000, false)
   t.same([known(), dropped[0]], [[1], name(2)])
@@ -683,7 +691,7 @@ t.test(
   'a wait for keepers is saved, and forgets those that stay away (feeds.md 5.3)',
   async (t) => {
     const logs = [stored({ ranges: [range(2, 9)], damaged: [range(1, 1)] })]
-    const saved = { keepers: ['barn'], words: [], receipts: [], waitEndsAt: 7_000 }
+    const saved = { keepers: ['barn'], words: [], acks: [], waitEndsAt: 7_000 }
     const { waitEndsAt } = decodePeers(encodePeers(saved, 0))
     const [vain, met] = [new Losses(waitEndsAt), new Losses(waitEndsAt)]
     for (const losses of [vain, met]) losses.handleKeeper('barn')
@@ -726,5 +734,5 @@ t.test('a number that a puller once had counts as taken (feeds.md 7.12)', async 
   const progress = new FetchProgress()
   for (const held of [[range(4, 5)], [range(8, 9)]])
     progress.handleWant('k', 'k', want({ isKeeper: true, held }))
-  t.same(progress.untakenIn(log(), [range(1, 9)], [receipt(2)]), [range(3, 3), range(6, 7)])
+  t.same(progress.untakenIn(log(), [range(1, 9)], [ack(2)]), [range(3, 3), range(6, 7)])
 })

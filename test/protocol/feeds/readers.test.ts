@@ -1,13 +1,13 @@
 /** The position of a folder, the readers that a holder knows, and the states of a store. */
 
 import t from 'tap'
+import { outcomeOf } from '../../../protocol/feeds/acks.ts'
 import { Bookmark } from '../../../protocol/feeds/bookmark.ts'
 import { admit, ExpectedReaders, NO_ORIGIN } from '../../../protocol/feeds/expected-readers.ts'
 import { finishedIn, handledIn } from '../../../protocol/feeds/history.ts'
 import { isSurelyPassed, Position } from '../../../protocol/feeds/position.ts'
 import { rangeAt } from '../../../protocol/feeds/ranges.ts'
 import { isCalled, readerKeyOf } from '../../../protocol/feeds/reader-keys.ts'
-import { outcomeOf } from '../../../protocol/feeds/receipts.ts'
 import {
   bytesOnFullDisk,
   chooseVictim,
@@ -28,11 +28,11 @@ const hex = (text) => new Uint8Array(Buffer.from(text.replaceAll(' ', ''), 'hex'
 const range = (first, last) => ({ first, last })
 const marks = [{ epoch, first: 1, last: 9_000 }]
 const open = (position) => position.open(origin, marks, marks[0])
-const receipt = (folder, last, more = {}) => ({
+const ack = (folder, last, more = {}) => ({
   reader: readerKeyOf('pi', folder),
   name: 'pi',
   origin,
-  trails: [{ marks, ranges: [range(1, last)], passed: [] }],
+  branchPositions: [{ marks, ranges: [range(1, last)], passed: [] }],
   ...more,
 })
 
@@ -48,11 +48,11 @@ t.test(
     first.isForgotten = true
     const bookmark = new Bookmark(decodePosition(encodePosition(first.saved)))
     t.same(bookmark.saved, first.saved)
-    const finishedAs = (name) => finishedIn(bookmark.use(name).trailsOf(origin), marks)
+    const finishedAs = (name) => finishedIn(bookmark.use(name).branchPositionsOf(origin), marks)
     t.same(['renamed', 'valve', 'fan'].map(finishedAs), [[range(1, 5)], [range(1, 5)], []])
     bookmark.rewind(1, A)
     bookmark.rewind(3)
-    t.same(finishedIn(bookmark.formerTrailsOf(origin), marks), [range(1, 2)])
+    t.same(finishedIn(bookmark.formerBranchPositionsOf(origin), marks), [range(1, 2)])
     t.ok(bookmark.hasSkippedOwn)
     bookmark.use('valve')
     for (let at = 0; at < 70; at++) bookmark.handleSkip(`${at}`)
@@ -65,10 +65,14 @@ t.test('a position tells handled entries from a thousand passed ones (feeds.md 4
   const position = new Position()
   for (let at = 1; at <= 4_000; at++) open(position)(range(at, at), at % 2 === 1)
   open(position)(range(3_000, 4_000), true)
-  const trails = position.trailsOf(origin)
-  const handled = handledIn(trails, marks)
+  const branchPositions = position.branchPositionsOf(origin)
+  const handled = handledIn(branchPositions, marks)
   const verdictOf = (at) =>
-    rangeAt(handled, at) ? 'handled' : trails.some((it) => isSurelyPassed(it, at)) ? 'passed' : '?'
+    rangeAt(handled, at)
+      ? 'handled'
+      : branchPositions.some((it) => isSurelyPassed(it, at))
+        ? 'passed'
+        : '?'
   t.same([2, 2_000, 2_001, 3_999, 4_000].map(verdictOf), [
     '?',
     'handled',
@@ -76,43 +80,43 @@ t.test('a position tells handled entries from a thousand passed ones (feeds.md 4
     'passed',
     'handled',
   ])
-  t.equal(trails.length, 17)
+  t.equal(branchPositions.length, 17)
 })
 
 t.test('an entry is read when all expected readers have finished it (feeds.md 7.6)', async (t) => {
-  const readOf = (...receipts) => new ExpectedReaders(receipts).readOf({ origin, marks })
+  const readOf = (...acks) => new ExpectedReaders(acks).readOf({ origin, marks })
   t.same(readOf(), [])
-  t.same(readOf(receipt(A, 5), receipt(B, 3)), [range(1, 3)])
-  t.same(readOf(receipt(A, 5), receipt(B, 3, { origin: A })), [])
+  t.same(readOf(ack(A, 5), ack(B, 3)), [range(1, 3)])
+  t.same(readOf(ack(A, 5), ack(B, 3, { origin: A })), [])
   for (const other of [
-    receipt(undefined, 1),
-    receipt(B, 1, { isForgotten: true }),
-    receipt(B, 1, { isTransient: true }),
+    ack(undefined, 1),
+    ack(B, 1, { isForgotten: true }),
+    ack(B, 1, { isTransient: true }),
   ]) {
-    t.same(readOf(receipt(A, 5), other), [range(1, 5)])
+    t.same(readOf(ack(A, 5), other), [range(1, 5)])
   }
-  t.ok(new ExpectedReaders([receipt(undefined, 1)]).has('pi'))
+  t.ok(new ExpectedReaders([ack(undefined, 1)]).has('pi'))
   t.same(
-    ['pi', 'AAAAAA', 'aa'].map((word) => isCalled(receipt(A, 1), word)),
+    ['pi', 'AAAAAA', 'aa'].map((word) => isCalled(ack(A, 1), word)),
     [true, true, false],
   )
 })
 
 t.test('a reader that has gone on is not forgotten (feeds.md 7.7)', async (t) => {
-  const forgotten = receipt(A, 5, { isForgotten: true })
+  const forgotten = ack(A, 5, { isForgotten: true })
   const counts = (known) => admit(forgotten, true, known).length
-  t.same([undefined, receipt(A, 5), receipt(A, 6), forgotten].map(counts), [1, 1, 0, 0])
+  t.same([undefined, ack(A, 5), ack(A, 6), forgotten].map(counts), [1, 1, 0, 0])
   t.same(
-    [5, 6].map((last) => admit(receipt(A, last), true, forgotten)[0][1]),
+    [5, 6].map((last) => admit(ack(A, last), true, forgotten)[0][1]),
     [true, false],
   )
 })
 
 t.test('a holder keeps what a reader takes back (feeds.md 7.8)', async (t) => {
-  t.equal(admit(receipt(A, 6), false, receipt(A, 5)).length, 1)
-  t.same(admit(receipt(A, 2), false, receipt(A, 5)), [
-    [receipt('0'.repeat(16), 5, { isForgotten: true }), true],
-    [receipt(A, 2), false],
+  t.equal(admit(ack(A, 6), false, ack(A, 5)).length, 1)
+  t.same(admit(ack(A, 2), false, ack(A, 5)), [
+    [ack('0'.repeat(16), 5, { isForgotten: true }), true],
+    [ack(A, 2), false],
   ])
 })
 
@@ -153,17 +157,17 @@ t.test(
   'a forgotten reader decides only if it is alone, and a joined range nothing (feeds.md 7.3)',
   async (t) => {
     const withPassed = (passed, more) => ({
-      ...receipt(A, 0, more),
-      trails: [{ marks, ranges: [range(1, 999)], passed }],
+      ...ack(A, 0, more),
+      branchPositions: [{ marks, ranges: [range(1, 999)], passed }],
     })
     const joined = Array.from({ length: 64 }, (_, at) => range(2 * at + 2, 2 * at + 2))
     const cases = [
-      [withPassed([range(2, 2)]), receipt(B, 1, { isForgotten: true })],
+      [withPassed([range(2, 2)]), ack(B, 1, { isForgotten: true })],
       [withPassed([range(2, 2)], { isForgotten: true })],
       [withPassed(joined)],
     ]
     t.same(
-      cases.map((receipts) => outcomeOf(receipts, marks, 2)),
+      cases.map((acks) => outcomeOf(acks, marks, 2)),
       ['passed', 'passed', 'unknown'],
     )
   },
@@ -182,12 +186,12 @@ t.test(
 )
 
 t.test('a reader is expected from its announcement on (feeds.md 7.11)', async (t) => {
-  const announcement = receipt(A, 0, { origin: NO_ORIGIN, trails: [] })
+  const announcement = ack(A, 0, { origin: NO_ORIGIN, branchPositions: [] })
   const readWith = (...more) =>
     new ExpectedReaders([announcement, ...more]).readOf({ origin, marks })
-  t.same(readWith(receipt(B, 9)), [])
-  t.same(readWith(receipt(B, 9), receipt(A, 5)), [range(1, 5)])
-  t.same(readWith(receipt(B, 9), receipt(A, 5, { isForgotten: true })), [range(1, 9)])
+  t.same(readWith(ack(B, 9)), [])
+  t.same(readWith(ack(B, 9), ack(A, 5)), [range(1, 5)])
+  t.same(readWith(ack(B, 9), ack(A, 5, { isForgotten: true })), [range(1, 9)])
 })
 
 t.test('the ids of a deleted file count as saved only when they are added again', async (t) => {

@@ -1,18 +1,18 @@
 /** The indexes that keep the work and the memory of a feed in proportion. */
 
 import t from 'tap'
+import { Acks, decidedIn } from '../../../protocol/feeds/acks.ts'
 import { Awaited } from '../../../protocol/feeds/awaited.ts'
-import { decidedIn, Receipts } from '../../../protocol/feeds/receipts.ts'
 import { SavedIds } from '../../../protocol/feeds/saved-ids.ts'
 
 const name = (id) => id.toString(16).padStart(16, '0')
 const range = (first, last) => ({ first, last })
 const marks = [{ epoch: name(1), first: 1, last: 9 }]
-const receipt = (reader, last, passed = []) => ({
+const ack = (reader, last, passed = []) => ({
   reader,
   name: reader,
   origin: name(9),
-  trails: [{ marks, ranges: [range(1, last)], passed }],
+  branchPositions: [{ marks, ranges: [range(1, last)], passed }],
 })
 
 t.test('a change finds only the waits that it decides', async (t) => {
@@ -27,18 +27,18 @@ t.test('a change finds only the waits that it decides', async (t) => {
 })
 
 t.test('an entry is decided if one reader has handled it, or all have passed it', async (t) => {
-  const receipts = [receipt('a', 6, [range(2, 5)]), receipt('b', 3, [range(2, 3)])]
-  t.same(decidedIn(receipts, marks), [range(1, 3), range(6, 6)])
+  const acks = [ack('a', 6, [range(2, 5)]), ack('b', 3, [range(2, 3)])]
+  t.same(decidedIn(acks, marks), [range(1, 3), range(6, 6)])
   t.same(decidedIn([], marks), [])
 })
 
 t.test('receipts tell whose have changed, while somebody watches', async (t) => {
-  const receipts = new Receipts()
+  const acks = new Acks()
   const names = []
-  receipts.put(receipt('a', 2), false)
-  receipts.watch((it) => names.push(it.name))
-  receipts.put(receipt('a', 1), true)
-  receipts.put(receipt('b', 1), true)
+  acks.put(ack('a', 2), false)
+  acks.watch((it) => names.push(it.name))
+  acks.put(ack('a', 1), true)
+  acks.put(ack('b', 1), true)
   t.same(names, ['b'])
 })
 

@@ -1,9 +1,9 @@
 /** The order of versions, releases, and the values of machines. */
 
 import t from 'tap'
+import { outdo, readAncestry, replaces } from '../../../protocol/files/ancestry.ts'
 import { Editions } from '../../../protocol/files/editions.ts'
 import { readOffer, writeOffer } from '../../../protocol/files/files.ts'
-import { outdo, readLineage, replaces } from '../../../protocol/files/lineage.ts'
 import {
   asksForPackages,
   groupOfMachine,
@@ -56,9 +56,9 @@ t.test(
     let last = first
     for (let number = 1; number < 100; number++) last = outdo(offerOf(number, 0), [last])
     t.same([Object.keys(last.replaces).length, replaces(last, first)], [9, true])
-    t.same(readLineage(last.replaces), last.replaces)
+    t.same(readAncestry(last.replaces), last.replaces)
     for (const wrong of [null, [], 'x', { abc: 1 }, { '': '1' }])
-      t.equal(readLineage(wrong), undefined)
+      t.equal(readAncestry(wrong), undefined)
   },
 )
 

@@ -2,8 +2,8 @@
 
 import t from 'tap'
 import { NEVER } from '../../../protocol/base/time.ts'
+import { outdo } from '../../../protocol/files/ancestry.ts'
 import { Editions } from '../../../protocol/files/editions.ts'
-import { outdo } from '../../../protocol/files/lineage.ts'
 import { choose } from '../../../protocol/files/update-choice.ts'
 import {
   afterTrial,

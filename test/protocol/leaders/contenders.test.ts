@@ -31,8 +31,8 @@ const outlook = (more) => ({ term: 0, isBarred: false, hasRival: false, ...more 
 
 /** It has sent PROBE at 0. */
 function probing() {
-  const charter = { voters: ['a', 'b', 'c'], leaseMs: 5_000 }
-  const contender = script(new MajorityContender(charter, () => 0.5, -150))
+  const config = { voters: ['a', 'b', 'c'], leaseMs: 5_000 }
+  const contender = script(new MajorityContender(config, () => 0.5, -150))
   contender.at(0)
   return contender
 }

@@ -5,10 +5,10 @@ import t from 'tap'
 import {
   decodeLeaderMessage,
   encodeLeaderMessage,
-  isSameCharter,
+  isSameConfig,
 } from '../../../protocol/leaders/leaders.ts'
 import {
-  commonCharter,
+  commonConfig,
   leaderAmong,
   readStanding,
   takeCensus,
@@ -18,35 +18,35 @@ import {
 import { Lookout } from '../../../protocol/leaders/outlook.ts'
 import { decodeVote, encodeVote, voteFilesOf } from '../../../protocol/leaders/votes.ts'
 
-const charter = { voters: ['a', 'bc'], leaseMs: 5_000 }
+const config = { voters: ['a', 'bc'], leaseMs: 5_000 }
 const claim = { id: 0xabcd, term: 7 }
-const CHARTER = '00001388 02 0161 026263'
+const CONFIG = '00001388 02 0161 026263'
 const CLAIM = '000000000000abcd 0000000000000007'
 const bytesOf = (hex) => Uint8Array.from(Buffer.from(hex.replaceAll(' ', ''), 'hex'))
 const VECTORS = [
-  [{ type: 'probe' }, `01 ${CHARTER}`],
-  [{ type: 'state', term: 7, waitMs: 256 }, `02 ${CHARTER} 0000000000000007 00000100`],
-  [{ type: 'ask', claim }, `03 ${CHARTER} ${CLAIM}`],
-  [{ type: 'renew', claim, round: 2 }, `04 ${CHARTER} ${CLAIM} 0000000000000002`],
-  [{ type: 'grant', claim, round: 0 }, `05 ${CHARTER} ${CLAIM} 0000000000000000`],
-  [{ type: 'refuse', claim }, `06 ${CHARTER} ${CLAIM}`],
-  [{ type: 'release', claim }, `07 ${CHARTER} ${CLAIM}`],
-  [{ type: 'lead', claim }, `08 ${CHARTER} ${CLAIM}`],
+  [{ type: 'probe' }, `01 ${CONFIG}`],
+  [{ type: 'state', term: 7, waitMs: 256 }, `02 ${CONFIG} 0000000000000007 00000100`],
+  [{ type: 'ask', claim }, `03 ${CONFIG} ${CLAIM}`],
+  [{ type: 'renew', claim, round: 2 }, `04 ${CONFIG} ${CLAIM} 0000000000000002`],
+  [{ type: 'grant', claim, round: 0 }, `05 ${CONFIG} ${CLAIM} 0000000000000000`],
+  [{ type: 'refuse', claim }, `06 ${CONFIG} ${CLAIM}`],
+  [{ type: 'release', claim }, `07 ${CONFIG} ${CLAIM}`],
+  [{ type: 'lead', claim }, `08 ${CONFIG} ${CLAIM}`],
 ]
 
 t.test('messages have the bytes of the grammar, and may grow (leaders.md 2.1)', async (t) => {
   for (const [message, hex] of VECTORS) {
-    t.same(encodeLeaderMessage(charter, message), bytesOf(hex))
-    t.same(decodeLeaderMessage(bytesOf(`${hex} ff`)), { charter, message })
+    t.same(encodeLeaderMessage(config, message), bytesOf(hex))
+    t.same(decodeLeaderMessage(bytesOf(`${hex} ff`)), { config, message })
     t.throws(() => decodeLeaderMessage(bytesOf(hex).slice(0, -1)), { name: 'WireError' })
   }
-  t.throws(() => decodeLeaderMessage(bytesOf(`09 ${CHARTER}`)), { name: 'WireError' })
+  t.throws(() => decodeLeaderMessage(bytesOf(`09 ${CONFIG}`)), { name: 'WireError' })
 })
 
 t.test('charters differ in their lease or in any voter (leaders.md 2.2)', async (t) => {
-  t.ok(isSameCharter(charter, structuredClone(charter)))
+  t.ok(isSameConfig(config, structuredClone(config)))
   for (const change of [{ leaseMs: 5_001 }, { voters: ['a', 'bc', 'd'] }, { voters: ['a', 'b'] }]) {
-    t.notOk(isSameCharter(charter, { ...charter, ...change }))
+    t.notOk(isSameConfig(config, { ...config, ...change }))
   }
 })
 
@@ -86,7 +86,7 @@ t.test('each role has its own files on each system (leaders.md 7.1)', async (t) 
   t.same(voteFilesOf('a/B_ä'), ['role-a_2f_42_5f_c3_a4.1.vote', 'role-a_2f_42_5f_c3_a4.2.vote'])
 })
 
-const standing = { ...charter, votes: true, contends: false, leads: 0 }
+const standing = { ...config, votes: true, contends: false, leads: 0 }
 const member = (name, more = {}) => ({ name, uuid: name, ...standing, ...more })
 
 t.test('only a whole standing is read (leaders.md 6.1)', async (t) => {
@@ -107,8 +107,8 @@ t.test('the leader has the highest term, then the lowest uuid (leaders.md 6.4)',
 t.test('a census finds missing and doubled voters, and strangers (leaders.md 6.2)', async (t) => {
   const stranger = member('bc', { leaseMs: 9_000 })
   const members = [stranger, member('a'), member('a'), member('bc', { votes: false })]
-  t.same(takeCensus(charter, members), { missing: ['bc'], doubled: ['a'], strangers: [stranger] })
-  t.match(commonCharter(members), charter)
+  t.same(takeCensus(config, members), { missing: ['bc'], doubled: ['a'], strangers: [stranger] })
+  t.match(commonConfig(members), config)
 })
 
 t.test('a number that leaves no room is no term (leaders.md 2.1, 6.1, 7.2)', async (t) => {
@@ -117,7 +117,7 @@ t.test('a number that leaves no room is no term (leaders.md 2.1, 6.1, 7.2)', asy
     { type: 'state', term, waitMs: 0 },
     { type: 'lead', claim: { id: 1, term } },
   ]) {
-    t.throws(() => decodeLeaderMessage(encodeLeaderMessage(charter, message)), /too high/)
+    t.throws(() => decodeLeaderMessage(encodeLeaderMessage(config, message)), /too high/)
   }
   t.equal(decodeVote(encodeVote({ ...VOTE, claim: { id: 1, term } })), 'damaged')
   t.equal(termIn({ ...standing, leads: term, term }), 0)
@@ -126,13 +126,13 @@ t.test('a number that leaves no room is no term (leaders.md 2.1, 6.1, 7.2)', asy
 t.test('fences and leaders with voters name terms (leaders.md 6.6)', async (t) => {
   const values = [{ term: 4 }, { ...standing, leads: 5 }, { ...standing, voters: [], leads: 6 }]
   t.same(values.map(termIn), [4, 5, 0])
-  const lookout = new Lookout(charter)
+  const lookout = new Lookout(config)
   for (const term of [5, 4]) lookout.handleTerm(term)
   t.equal(lookout.outlookAt(0).term, 5)
 })
 
 t.test('only its own voter raises a node to a term out of reach (leaders.md 6.6)', async (t) => {
-  const lookout = new Lookout(charter)
+  const lookout = new Lookout(config)
   lookout.handleTerm(2 ** 32 + 1)
   t.equal(lookout.outlookAt(0).term, 0)
   lookout.handleOwnTerm(2 ** 40)
@@ -141,7 +141,7 @@ t.test('only its own voter raises a node to a term out of reach (leaders.md 6.6)
 })
 
 t.test('most of the voters that have a term vouch for a huge one (leaders.md 6.8)', async (t) => {
-  const three = { ...charter, voters: ['a', 'b', 'c'] }
+  const three = { ...config, voters: ['a', 'b', 'c'] }
   const far = 2 ** 40
   const vouched = (terms, names = 'abc') =>
     vouchedTerm(
@@ -155,7 +155,7 @@ t.test('most of the voters that have a term vouch for a huge one (leaders.md 6.8
 })
 
 t.test('a rival bars until a fifth of its lease after its term (leaders.md 6.3)', async (t) => {
-  const lookout = new Lookout(charter)
+  const lookout = new Lookout(config)
   lookout.handleMembers([member('x', { leaseMs: 10_000, leads: 1 })], 0)
   t.match(lookout.outlookAt(50_000), { isBarred: true, hasRival: true })
   for (const now of [50_000, 51_000]) lookout.handleMembers([], now)
@@ -164,7 +164,7 @@ t.test('a rival bars until a fifth of its lease after its term (leaders.md 6.3)'
 })
 
 t.test('only a higher charter that can elect a leader bars (leaders.md 6.3)', async (t) => {
-  const isBarredBy = (names, more, own = charter) => {
+  const isBarredBy = (names, more, own = config) => {
     const lookout = new Lookout(own)
     const members = names.map((name) => member(name, { contends: true, ...more }))
     lookout.handleMembers(members, 0)

@@ -13,7 +13,7 @@ const [NODE, FORMER, DESK, ID] = ['1', '2', '3', '4'].map((digit) => digit.repea
 const TODAY = Date.UTC(2026, 0)
 const HOUR_MS = 3_600_000
 const [ERROR, WARNING, INFO, DEBUG] = [1, 2, 3, 4]
-const WISH = {
+const SUBSCRIPTION = {
   type: 'wish',
   reader: 7,
   level: INFO,
@@ -40,9 +40,9 @@ function create(recordsMax = 100) {
     log(level, text, to = run) {
       to.add({ level, event: LOG_EVENTS.text, text }, world.now, world.now)
     },
-    wish(more = {}) {
+    subscription(more = {}) {
       const timeMs = world.todayMs + world.now
-      courier.handleWish(DESK, { ...WISH, timeMs, ...more }, world.instant())
+      courier.handleSubscription(DESK, { ...SUBSCRIPTION, timeMs, ...more }, world.instant())
     },
     poll: () => courier.poll(world.instant()).map(({ message }) => decodeLogMessage(message)),
     take(batch) {
@@ -57,12 +57,13 @@ function create(recordsMax = 100) {
     },
     /** Passes and confirms batches until there are none. */
     deliver(more = {}) {
-      world.wish(more)
+      world.subscription(more)
       while (!courier.isDone) {
         world.now = Math.max(world.now, courier.pollTimeout() % Infinity || 0)
         for (const batch of world.poll()) {
           world.take(batch)
-          if (batch.number > 0) world.wish({ kept: batch.number, ...more, confirmed: batch.number })
+          if (batch.number > 0)
+            world.subscription({ kept: batch.number, ...more, confirmed: batch.number })
         }
       }
       return world.events()
@@ -94,7 +95,7 @@ t.test('messages are read as they were written, and damage is refused (log.md 7.
   ]
   const head = { reader: 1, number: 2, sentAt: 3, timeMs: 4, node: NODE, epoch: 5, ageMs: 6 }
   const batch = { type: 'batch', ...head, name: 'pi', entries }
-  for (const message of [batch, { ...WISH, timeMs: TODAY }, { type: 'offer' }])
+  for (const message of [batch, { ...SUBSCRIPTION, timeMs: TODAY }, { type: 'offer' }])
     t.same(decodeLogMessage(encodeLogMessage(message)), message)
   t.equal(decodeLogMessage(Uint8Array.of(200)), undefined)
   const bytes = encodeLogMessage(batch)
@@ -114,16 +115,16 @@ t.test('a collector gets the levels that it wants, in their order (log.md 7.2)',
   t.same(wordsOf(world.deliver()), ['level 3', 'level 1', 'level 3'])
   t.same(wordsOf(world.deliver({ level: DEBUG })), ['level 4'])
   t.same(world.courier.diagnostics(), [{ uuid: DESK, sent: 4, dropped: 0 }])
-  world.wish({ level: 0 })
+  world.subscription({ level: 0 })
   t.equal(world.courier.readerCount, 0)
-  for (let reader = 0; reader < 20; reader++) world.wish({ reader })
+  for (let reader = 0; reader < 20; reader++) world.subscription({ reader })
   t.equal(world.courier.readerCount, 8)
 })
 
 t.test('a collector that does not read has two small batches waiting (log.md 7.3)', async (t) => {
   const world = create()
   for (let count = 0; count < 100; count++) world.log(INFO, 'x'.repeat(1_000))
-  world.wish()
+  world.subscription()
   t.same(
     world.poll().map(({ entries }) => entries.length),
     [7, 7],
@@ -136,11 +137,11 @@ t.test('a collector that does not read has two small batches waiting (log.md 7.3
 function flyingOf(pass) {
   const world = create(1e4)
   const flying = []
-  world.wish()
+  world.subscription()
   return Array.from({ length: 20 }, () => {
     for (let count = 0; count < 400; count++) world.log(INFO, 'x'.repeat(1_000))
     for (const { number } of pass(world, flying)) {
-      world.wish({ confirmed: number })
+      world.subscription({ confirmed: number })
       flying.push(...world.poll())
     }
     flying.push(...world.poll())
@@ -181,18 +182,18 @@ t.test(
       [0, 0, 2, 0],
     )
     t.same([numbersAt(900, WARNING), numbersAt(1_000, INFO)], [[3], [0]])
-    world.wish({ confirmed: 3 })
+    world.subscription({ confirmed: 3 })
     t.same([numbersAt(1_100), world.courier.isSent, world.courier.isDone], [[], true, false])
     t.same(numbersAt(world.courier.pollTimeout()), [4])
-    world.wish({ confirmed: 4 })
+    world.subscription({ confirmed: 4 })
     t.same([world.now, numbersAt(2_000), world.courier.isDone], [1_650, [], true])
   },
 )
 
 t.test('records wait a moment for others, and errors do not (log.md 7.3)', async (t) => {
   const world = create()
-  world.wish()
-  world.wish({ confirmed: world.poll()[0].number })
+  world.subscription()
+  world.subscription({ confirmed: world.poll()[0].number })
   world.log(INFO, 'soon')
   t.same([world.poll(), world.courier.pollTimeout()], [[], 50])
   const rush = (text) => {
@@ -229,17 +230,17 @@ t.test(
 t.test(
   'what a collector has kept is no loss for the next, and looking keeps nothing (log.md 7.5)',
   async (t) => {
-    for (const [wish, lost] of [
+    for (const [subscription, lost] of [
       [{}, []],
       [{ kept: 0 }, ['1 of level 3 from 1']],
       [{ keeps: false }, ['1 of level 3 from 1']],
     ]) {
       const world = create(1)
       world.log(INFO, 'first')
-      world.deliver(wish)
+      world.deliver(subscription)
       world.log(INFO, 'second')
-      world.wish({ level: 0 })
-      world.wish({ reader: 8 })
+      world.subscription({ level: 0 })
+      world.subscription({ reader: 8 })
       const next = create()
       next.take(world.poll()[0])
       t.same(wordsOf(next.events()), [...lost, 'second'])
@@ -287,7 +288,7 @@ t.test(
   'at the end, a node sends its latest records, and counts the others (log.md 7.8)',
   async (t) => {
     const world = create(1_000)
-    world.wish()
+    world.subscription()
     world.poll()
     for (let count = 0; count < 1_000; count++) world.log(INFO, 'x'.repeat(1_000))
     world.log(ERROR, 'the last words')
@@ -324,7 +325,7 @@ t.test('a record has its true time, whichever clock is set (log.md 6.11, 7.6)', 
 t.test('a collector whose clock was never set takes that of the node (log.md 7.6)', async (t) => {
   const world = create()
   world.log(ERROR, 'now')
-  world.wish()
+  world.subscription()
   world.todayMs = 0
   world.take({ ...world.poll()[0], timeMs: TODAY })
   t.has(world.events(), [{ timeMs: TODAY }])
@@ -340,9 +341,9 @@ t.test(
       world.deliver({ kept: 0 })
     }
     t.same([courier.isSaving, courier.keptLevel, courier.bootMs], [true, INFO, TODAY])
-    world.wish({ kept: 100 })
+    world.subscription({ kept: 100 })
     t.notOk(courier.isSaving)
-    world.wish({ level: 0 })
+    world.subscription({ level: 0 })
     collector.forgetRecords()
     courier.setStopping(true)
     t.equal(world.deliver().length, 100)
@@ -383,7 +384,7 @@ t.test('the last words of a run come before the restart (log.md 6.6, 7.7, 8.1)',
 t.test('a peer cannot send the records of another node (log.md 6.3)', async (t) => {
   const world = create()
   world.log(INFO, 'its own')
-  world.wish()
+  world.subscription()
   const [batch] = world.poll()
   world.take(batch)
   const v1 = encodeLog({ version: 1, level: 1, event: 1, node: 1, peer: 0, time: 1, text: '' })

@@ -6,13 +6,13 @@ import { WireError } from '../../../protocol/base/errors.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { OwnValues } from '../../../protocol/values/own-values.ts'
 import { PeerValues, type ValueChange } from '../../../protocol/values/peer-values.ts'
-import { encodeValue, encodeValues } from '../../../protocol/values/values.ts'
 import {
-  groupOfWish,
+  groupOfSubscription,
   mayBeWanted,
-  PeerWishes,
-  wishOfGroup,
-} from '../../../protocol/values/wishes.ts'
+  PeerSubscriptions,
+  subscriptionOfGroup,
+} from '../../../protocol/values/subscriptions.ts'
+import { encodeValue, encodeValues } from '../../../protocol/values/values.ts'
 import { uuidOf } from '../../support/harmony.ts'
 import { holds } from '../../support/holds.ts'
 
@@ -33,7 +33,7 @@ function peerOf(index: number, id?: string): Peer {
 /** An owner, and one peer that reads its values. */
 class Pair {
   readonly groups = new Set<string>()
-  readonly wishes = new PeerWishes()
+  readonly subscriptions = new PeerSubscriptions()
   readonly own: OwnValues
   readonly known = new PeerValues()
   readonly peer = peerOf(1)
@@ -43,17 +43,17 @@ class Pair {
     this.own = new OwnValues(
       (uuid, group) => uuid === READER && this.groups.has(group),
       messageBytesMax,
-      (uuid) => this.wishes.of(uuid),
+      (uuid) => this.subscriptions.of(uuid),
     )
   }
 
-  wish(wish: string) {
-    this.wishes.add(READER, wish)
+  subscription(subscription: string) {
+    this.subscriptions.add(READER, subscription)
     this.own.handleWishes(READER)
   }
 
-  withdraw(wish: string) {
-    this.wishes.remove(READER, wish)
+  withdraw(subscription: string) {
+    this.subscriptions.remove(READER, subscription)
     this.own.handleWishes(READER)
   }
 
@@ -313,23 +313,23 @@ t.test(
 t.test('a reader gets the keys that it wants, also later (values.md 4.1 and 4.4)', async (t) => {
   const pair = new Pair()
   for (const key of ['door', 'doorbell', 'room/1', 'room/2']) pair.set(key, 0)
-  pair.wish('')
+  pair.subscription('')
   pair.own.handleEnter(READER)
   t.same([pair.own.pending, pair.deliver()], [[], []], 'not even an empty message')
   t.notOk(pair.own.isPending(uuidOf(3)))
-  pair.wish('door')
+  pair.subscription('door')
   t.same(pair.deliver(), [['door undefined -> 0']])
   pair.set('room/1', 1)
   t.same(pair.own.pending, [])
-  pair.wish('room/*')
-  pair.wish('room/1')
+  pair.subscription('room/*')
+  pair.subscription('room/1')
   t.same(pair.deliver(), [['room/1 undefined -> 1', 'room/2 undefined -> 0']])
 })
 
 t.test('a value that is no longer wanted ends at its next change (values.md 4.5)', async (t) => {
   const pair = new Pair()
-  pair.wish('')
-  pair.wish('a')
+  pair.subscription('')
+  pair.subscription('a')
   pair.set('a', 0)
   pair.own.handleEnter(READER)
   pair.deliver()
@@ -346,8 +346,8 @@ t.test('a value that is no longer wanted ends at its next change (values.md 4.5)
 t.test('wishes that come before the channel limit the first message (values.md 4.2)', async (t) => {
   const pair = new Pair()
   for (const key of ['a', 'b']) pair.set(key, 0)
-  pair.wish('')
-  pair.wish('b')
+  pair.subscription('')
+  pair.subscription('b')
   pair.own.handleEnter(READER)
   t.same(pair.deliver(), [['b undefined -> 0']])
 })
@@ -355,35 +355,35 @@ t.test('wishes that come before the channel limit the first message (values.md 4
 t.test('a wish that is made again finds what the reader has kept (values.md 4.6)', async (t) => {
   const pair = new Pair()
   pair.set('a', 0)
-  pair.wish('')
-  pair.wish('a')
+  pair.subscription('')
+  pair.subscription('a')
   pair.own.handleEnter(READER)
   pair.deliver()
   pair.withdraw('a')
-  pair.wish('a')
+  pair.subscription('a')
   t.same([pair.deliver(), pair.values], [[], { a: 0 }])
 })
 
 t.test('a wish that fits into no group asks for its beginning (values.md 4.3)', async (t) => {
-  const sent = (wish: string) => wishOfGroup(groupOfWish(wish))
-  t.equal(groupOfWish('room/*'), '~lyre/lyre/wish/room/*')
+  const sent = (subscription: string) => subscriptionOfGroup(groupOfSubscription(subscription))
+  t.equal(groupOfSubscription('room/*'), '~lyre/lyre/wish/room/*')
   t.equal(sent('a\nb'), 'a*')
   t.equal(sent('ä'.repeat(120)), `${'ä'.repeat(94)}*`)
   t.equal(sent('a'.repeat(255))?.length, 190)
-  t.equal(wishOfGroup('~lyre/lyre/values'), undefined)
+  t.equal(subscriptionOfGroup('~lyre/lyre/values'), undefined)
 })
 
 t.test('an owner keeps at most 128 wishes of a peer (values.md 4.7)', async (t) => {
-  const wishes = new PeerWishes()
-  wishes.remove(READER, 'a')
-  wishes.add(READER, '')
-  for (let index = 0; index < 128; index++) wishes.add(READER, `${index}`)
-  t.equal(wishes.of(READER)?.size, 129)
-  for (const wish of ['a', 'b']) wishes.add(READER, wish)
-  wishes.remove(READER, '*')
-  t.same(wishes.of(READER), new Set(['*']))
-  wishes.handleExit(READER)
-  t.equal(wishes.of(READER), undefined)
+  const subscriptions = new PeerSubscriptions()
+  subscriptions.remove(READER, 'a')
+  subscriptions.add(READER, '')
+  for (let index = 0; index < 128; index++) subscriptions.add(READER, `${index}`)
+  t.equal(subscriptions.of(READER)?.size, 129)
+  for (const subscription of ['a', 'b']) subscriptions.add(READER, subscription)
+  subscriptions.remove(READER, '*')
+  t.same(subscriptions.of(READER), new Set(['*']))
+  subscriptions.handleExit(READER)
+  t.equal(subscriptions.of(READER), undefined)
 })
 
 t.test('an owner that is told of no wishes sends everything (values.md 4.1)', async (t) => {
@@ -435,10 +435,10 @@ t.test('an owner that exits after its successor came keeps nothing (values.md 3.
 })
 
 t.test('a pattern may be wanted if its beginning and that of a wish agree', async (t) => {
-  const wishes = ['roof/wind', 'bed/*']
+  const subscriptions = ['roof/wind', 'bed/*']
   const patterns = ['roof/wind', 'roof/*', 'bed/1/*', '*', 'roof/rain', 'roof/wind/*', 'shed/*']
   t.same(
-    patterns.filter((pattern) => mayBeWanted(wishes, pattern)),
+    patterns.filter((pattern) => mayBeWanted(subscriptions, pattern)),
     ['roof/wind', 'roof/*', 'bed/1/*', '*'],
   )
 })

@@ -225,14 +225,14 @@ t.test('a spared program is not hit by those faults', (t) => {
     program('till', () => {}, { count: 3 })
     always('nothing', () => true)
   })
-  const kinds = { judge: new Set(), store: new Set(), 'till-1': new Set() }
+  const kinds = { checker: new Set(), store: new Set(), 'till-1': new Set() }
   for (let seed = 1; seed <= 30; seed++) {
     for (const { kind, by = kind, machines, others = [] } of planScenario(spared, { seed })
       .schedule) {
       for (const name of [...machines, ...others]) kinds[name]?.add(by)
     }
   }
-  t.same([...kinds.judge], [])
+  t.same([...kinds.checker], [])
   t.same([...kinds['till-1']].filter((kind) => !kinds.store.has(kind)).sort(), ['clock', 'power'])
   t.end()
 })

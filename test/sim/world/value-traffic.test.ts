@@ -1,9 +1,9 @@
 /** Live values in the history of a simulation. */
 
 import t from 'tap'
+import { Journal } from '../../../sim/checker/journal.ts'
+import { MessageTracer } from '../../../sim/checker/message-tracer.ts'
 import { Simulation } from '../../../sim/index.ts'
-import { Journal } from '../../../sim/judge/journal.ts'
-import { MessageTracer } from '../../../sim/judge/message-tracer.ts'
 
 /** One node sets a value, whispers, and takes the value back. */
 async function exchange(simulation) {

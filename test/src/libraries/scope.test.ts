@@ -28,7 +28,7 @@ t.test(
 t.test('a closed scope leaves no handler, timer, channel or metric in its node', async (t) => {
   const { simulation, lyre, story } = await startNode(t)
   const scope = new Scope(lyre)
-  const alarm = scope.alarm(() => story.push('alarm'))
+  const timer = scope.timer(() => story.push('alarm'))
   scope.on(lyre, 'enter', () => story.push('enter'))
   scope.after(10, () => story.push('after'))
   scope.defer(() => story.push('defer'))
@@ -36,7 +36,7 @@ t.test('a closed scope leaves no handler, timer, channel or metric in its node',
   scope.addMetrics(() => ({ lyre_leading: [{ labels: { role: 'pump' }, value: 1 }] }))
   scope.channel('acme')
   scope.close()
-  alarm.within(10)
+  timer.within(10)
   await simulation.run(100)
   t.same([lyre.metrics().lyre_leading.samples, lyre.diagnostics().groups], [[], []])
   await simulation.runUntil(lyre.stop())

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { nodeOptions, withName, withNetwork } from '../../../cli/shared/flags.ts'
-import { Verb } from '../../../cli/shared/verb.ts'
+import { Verb } from '../../../cli/shared/subcommand.ts'
 import { withVariables } from '../../../src/node/variables.ts'
 
 const noKey = () => undefined

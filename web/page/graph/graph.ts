@@ -1,6 +1,6 @@
 // The moving picture of the network. It draws frames only while something moves.
 
-import type { Scene, SceneEvent, SceneLink } from '../../shared/scene.ts'
+import type { ViewEvent, ViewLink, ViewModel } from '../../shared/view-model.ts'
 import { label } from '../words.ts'
 import { groupKey, Layout, type Spot } from './layout.ts'
 import { Painter, type Point, type Stroke } from './painter.ts'
@@ -16,7 +16,7 @@ const NAMES_MAX = 60
 /** How many colours the style sheet has for the sides of partitions. */
 const SIDE_COLOURS = 4
 
-const LINKS: Readonly<Record<SceneLink[2], Stroke>> = {
+const LINKS: Readonly<Record<ViewLink[2], Stroke>> = {
   up: { colour: 'faint' },
   weak: { colour: 'warn', dash: [6, 4] },
   cut: { colour: 'bad', dash: [2, 4] },
@@ -29,10 +29,10 @@ export class Graph {
   readonly #canvas: HTMLCanvasElement
   readonly #layout = new Layout()
   readonly #stillness = matchMedia('(prefers-reduced-motion: reduce)')
-  #scene: Scene | undefined
+  #viewModel: ViewModel | undefined
   #focus: Focus = {}
   #pointed: string | undefined
-  #pulses: { readonly event: SceneEvent; readonly begunAt: number }[] = []
+  #pulses: { readonly event: ViewEvent; readonly begunAt: number }[] = []
   #lastId: number | undefined
   #isDue = false
 
@@ -47,26 +47,28 @@ export class Graph {
     canvas.onpointermove = (event) => point(this.#nodeAt(event))
     canvas.onpointerleave = () => point(undefined)
     matchMedia('(prefers-color-scheme: dark)').onchange = () => this.#drawSoon()
-    new ResizeObserver(() => this.#scene && this.show(this.#scene, this.#focus)).observe(canvas)
+    new ResizeObserver(() => this.#viewModel && this.show(this.#viewModel, this.#focus)).observe(
+      canvas,
+    )
   }
 
-  show(scene: Scene, focus: Focus): void {
+  show(viewModel: ViewModel, focus: Focus): void {
     const begunAt = performance.now()
     this.#pulses = this.#pulses.filter(
       (pulse) => begunAt - pulse.begunAt < (pulse.event.quote ? QUOTE_MS : PULSE_MS),
     )
-    const news = this.#takeNews(scene).slice(0, PULSES_MAX - this.#pulses.length)
+    const news = this.#takeNews(viewModel).slice(0, PULSES_MAX - this.#pulses.length)
     this.#pulses.unshift(...news.map((event) => ({ event, begunAt })))
-    this.#scene = scene
+    this.#viewModel = viewModel
     this.#focus = focus
     const { clientWidth, clientHeight } = this.#canvas
     if (clientHeight === 0) return
-    this.#layout.arrange(scene, focus.group, clientWidth / clientHeight)
+    this.#layout.arrange(viewModel, focus.group, clientWidth / clientHeight)
     this.#drawSoon()
   }
 
-  /** A change of the filter also brings old events into a scene. Only a run can go back in time. */
-  #takeNews({ events, run, timeline }: Scene): SceneEvent[] {
+  /** A change of the filter also brings old events into a view model. Only a run can go back in time. */
+  #takeNews({ events, run, timeline }: ViewModel): ViewEvent[] {
     const lastId = this.#lastId ?? Number.POSITIVE_INFINITY
     this.#lastId = run ? events[0]?.id : Math.max(this.#lastId ?? 0, events[0]?.id ?? 0)
     return events.filter(({ id, at }) => id > lastId && (run || timeline.toAt - at < STALE_MS))
@@ -140,13 +142,13 @@ export class Graph {
   #drawLines(painter: Painter): void {
     const { spots, memberships } = this.#layout
     const active = this.#pointed ?? this.#focus.node ?? ''
-    const ends = (links: readonly SceneLink[]): [Spot, Spot][] =>
+    const ends = (links: readonly ViewLink[]): [Spot, Spot][] =>
       links.flatMap(([one, other]) =>
         spots.has(one) && spots.has(other) ? [[spots.get(one)!, spots.get(other)!]] : [],
       )
     for (const [state, stroke] of Object.entries(LINKS)) {
-      const links = this.#scene?.links.filter((link) => link[2] === state) ?? []
-      const weight = (state === 'up' ? 1 : 3) * (this.#scene?.run ? 2.5 : 1)
+      const links = this.#viewModel?.links.filter((link) => link[2] === state) ?? []
+      const weight = (state === 'up' ? 1 : 3) * (this.#viewModel?.run ? 2.5 : 1)
       painter.lines(ends(links), {
         ...stroke,
         alpha: Math.min(0.7, weight / Math.sqrt(links.length)) / (active ? 2 : 1),
@@ -200,7 +202,7 @@ export class Graph {
   }
 
   /** A ring spreads from the node, and a message travels to its receivers. @param part of the time, from 0 to 1. */
-  #drawPulse(painter: Painter, { node = '', peer, group, kind }: SceneEvent, part: number): void {
+  #drawPulse(painter: Painter, { node = '', peer, group, kind }: ViewEvent, part: number): void {
     const { spots, radius } = this.#layout
     const from = spots.get(node)
     if (from === undefined) return
@@ -220,7 +222,7 @@ export class Graph {
       return
     }
     // In a run, a message travels only along the contacts that the picture has.
-    const { run, links = [] } = this.#scene ?? {}
+    const { run, links = [] } = this.#viewModel ?? {}
     const reached =
       run && new Set(links.filter((link) => link[2] !== 'cut' && link.includes(node)).flat())
     for (const [id, to] of spots) {

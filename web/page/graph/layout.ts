@@ -10,7 +10,7 @@ import {
   forceY,
   type SimulationNodeDatum,
 } from 'd3-force'
-import { membersOf, type Scene, type SceneNode } from '../../shared/scene.ts'
+import { membersOf, type ViewModel, type ViewNode } from '../../shared/view-model.ts'
 import { groupsOf } from '../words.ts'
 
 /** More groups than these would hide the nodes. The others are among the filters. */
@@ -24,7 +24,7 @@ const GOLDEN_ANGLE = Math.PI * (3 - Math.sqrt(5))
 export interface Spot extends SimulationNodeDatum {
   name: string
   /** Undefined for a group. */
-  node: SceneNode | undefined
+  node: ViewNode | undefined
   x: number
   y: number
   /** Its place on the canvas. */
@@ -58,14 +58,14 @@ export class Layout {
   }
 
   /** @param aspect the width of the canvas divided by its height. */
-  arrange(scene: Scene, group: string | undefined, aspect: number): void {
-    const nodes = membersOf(scene.nodes, group)
+  arrange(viewModel: ViewModel, group: string | undefined, aspect: number): void {
+    const nodes = membersOf(viewModel.nodes, group)
     const largest =
       group === undefined ? groupsOf(nodes, GROUPS_MAX).map(([name]) => name) : [group]
     const former = this.spots
     this.spots = new Map()
     this.memberships = []
-    const place = (key: string, name: string, node?: SceneNode, near?: Spot): Spot => {
+    const place = (key: string, name: string, node?: ViewNode, near?: Spot): Spot => {
       const { x, y } = onSpiral(this.spots.size + 1, near ? 4 : 50)
       const spot = former.get(key) ?? {
         x: x + (near?.x ?? 0),
@@ -77,7 +77,7 @@ export class Layout {
       this.spots.set(key, placed)
       return placed
     }
-    if (!scene.run) for (const name of largest) place(groupKey(name), name)
+    if (!viewModel.run) for (const name of largest) place(groupKey(name), name)
     for (const node of nodes) {
       const groups =
         node.kind === 'host'
@@ -91,7 +91,7 @@ export class Layout {
       this.memberships.length,
       ...[...this.spots.keys()].sort(),
     ].join()
-    if (scene.run) this.#seat(scene.run.sides, shape !== this.#shape)
+    if (viewModel.run) this.#seat(viewModel.run.sides, shape !== this.#shape)
     else if (shape !== this.#shape)
       this.#shake(aspect, Math.abs(former.size - this.spots.size) > former.size / 3)
     this.#shape = shape

@@ -1,6 +1,6 @@
 // Draws the shapes of one frame. States differ in shape as well as in colour.
 
-import type { SceneNode } from '../../shared/scene.ts'
+import type { ViewNode } from '../../shared/view-model.ts'
 
 export interface Point {
   readonly left: number
@@ -88,7 +88,7 @@ export class Painter {
     context.stroke()
   }
 
-  node(at: Point, { kind, condition, death }: SceneNode, radius: number): void {
+  node(at: Point, { kind, condition, death }: ViewNode, radius: number): void {
     const colour = kind === 'host' ? 'ink' : death ? 'bad' : COLOURS[condition]
     const sign = SIGNS[condition]
     const size = sign === '' ? radius : Math.max(7, radius)

@@ -23,7 +23,7 @@ export function Maps(props: PaneProps & { readonly rows: readonly PeerMap[] }): 
   )
 }
 
-function MapCard({ row, viewer, scene }: PaneProps & { readonly row: PeerMap }): VNode {
+function MapCard({ row, viewer, viewModel }: PaneProps & { readonly row: PeerMap }): VNode {
   const place = useRef<HTMLDivElement>(null)
   const [state, setState] = useState<'closed' | 'loading' | 'open' | 'failed'>('closed')
   const toggle = async (isOpen: boolean): Promise<void> => {
@@ -32,7 +32,7 @@ function MapCard({ row, viewer, scene }: PaneProps & { readonly row: PeerMap }):
     view ??= await load('lyre/maps.js').catch(() => view)
     setState((now) => (now === 'closed' ? now : view === undefined ? 'failed' : 'open'))
   }
-  const props = { name: row.name, viewer, canAct: scene.canAct }
+  const props = { name: row.name, viewer, canAct: viewModel.canAct }
   useLayoutEffect(() => view?.draw(place.current!, state === 'open' ? props : undefined))
   useLayoutEffect(() => {
     const element = place.current!

@@ -12,7 +12,7 @@ import {
   type OfferMembers,
   type OfferRow,
 } from '../../shared/operations.ts'
-import type { FailedUpdate, Scene } from '../../shared/scene.ts'
+import type { FailedUpdate, ViewModel } from '../../shared/view-model.ts'
 import { groupBy } from '../group-by.ts'
 import { Icon, type PaneProps } from '../parts.tsx'
 import type { Viewer } from '../viewer.ts'
@@ -58,7 +58,7 @@ export function Offers({
 
 /** The failures of each version that no node offers any more. */
 export function withdrawnOf(
-  { failedUpdates = [] }: Scene,
+  { failedUpdates = [] }: ViewModel,
   offers: readonly OfferRow[],
 ): FailedUpdate[][] {
   const versions = groupBy(failedUpdates, ({ id }) => id)
@@ -68,12 +68,12 @@ export function withdrawnOf(
 
 /** A version that has failed, and whose publisher has left. */
 export function WithdrawnOffer(
-  props: Pick<PaneProps, 'scene'> & { readonly failures: readonly FailedUpdate[] },
+  props: Pick<PaneProps, 'viewModel'> & { readonly failures: readonly FailedUpdate[] },
 ): VNode {
-  const { scene, failures } = props
+  const { viewModel, failures } = props
   const { name, id } = failures[0]!
   const members = failures.map(({ node, reason }) => {
-    const name = scene.nodes.find(({ id }) => id === node)?.name ?? ''
+    const name = viewModel.nodes.find(({ id }) => id === node)?.name ?? ''
     return { name, state: 'failed', percent: 0, reason } as const
   })
   return (
@@ -148,7 +148,7 @@ function useReply<Reply>(
   return reply
 }
 
-function Files({ viewer, scene, row }: OfferProps): VNode {
+function Files({ viewer, viewModel, row }: OfferProps): VNode {
   const offer = keyOf(row)
   const [search, setSearch] = useState('')
   const [attempt, setAttempt] = useState(0)
@@ -190,7 +190,7 @@ function Files({ viewer, scene, row }: OfferProps): VNode {
     <>
       <div class="spread">
         <h3>Files</h3>
-        {scene.canAct && row.files > 1 && row.fitsArchive && (
+        {viewModel.canAct && row.files > 1 && row.fitsArchive && (
           <button type="button" disabled={!viewer.isConnected} onClick={() => download()}>
             Download all as ZIP
           </button>
@@ -205,12 +205,12 @@ function Files({ viewer, scene, row }: OfferProps): VNode {
       <p role="alert" class="failure sentence">
         {plain(problem)}
       </p>
-      <ul class="files" tabIndex={scene.canAct ? undefined : 0}>
+      <ul class="files" tabIndex={viewModel.canAct ? undefined : 0}>
         {listed.files.map(({ name, bytes }) => (
           <li key={name}>
             <bdi>{label(name, 1_000)}</bdi>
             <small>{sizeOf(bytes)}</small>
-            {scene.canAct && (
+            {viewModel.canAct && (
               <button
                 type="button"
                 class="round"

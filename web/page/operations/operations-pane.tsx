@@ -39,11 +39,11 @@ export function OperationsPane(props: PaneProps): VNode {
     heading?.scrollIntoView()
   })
   const { overview, form } = operator
-  const { canAct } = props.scene
+  const { canAct } = props.viewModel
   const [services, offers] = [rowsOf(overview?.services), rowsOf(overview?.offers)]
   const [roles, feeds] = [rowsOf(overview?.roles), rowsOf(overview?.feeds)]
   const maps = rowsOf(overview?.maps)
-  const withdrawn = overview ? withdrawnOf(props.scene, offers) : []
+  const withdrawn = overview ? withdrawnOf(props.viewModel, offers) : []
   const troubles: Readonly<Record<Topic, readonly Trouble[]>> = {
     services: services.map(() => undefined),
     maps: maps.map(() => undefined),
@@ -89,7 +89,7 @@ export function OperationsPane(props: PaneProps): VNode {
       </div>
       <div class="scroll">
         {!canAct && <p class="hint">This page only shows: it allows no calls and no downloads.</p>}
-        <Unanswered scene={props.scene} />
+        <Unanswered viewModel={props.viewModel} />
         {TOPICS.map((topic) => (
           <section
             key={topic}

@@ -1,8 +1,8 @@
 // Gathers what the card of each node shows.
 
 import type { Overview } from '../../shared/operations.ts'
-import type { NodeStatus, Scene, SceneNode } from '../../shared/scene.ts'
 import type { ValueRow } from '../../shared/values.ts'
+import type { NodeStatus, ViewModel, ViewNode } from '../../shared/view-model.ts'
 import { groupBy } from '../group-by.ts'
 import { rowsOf } from '../operations/operator.ts'
 import { inOrder } from '../words.ts'
@@ -18,7 +18,7 @@ export interface Duty {
 }
 
 export interface Card {
-  readonly node: SceneNode
+  readonly node: ViewNode
   readonly status: NodeStatus | undefined
   readonly troubles: readonly Trouble[]
   readonly readings: readonly ValueRow[]
@@ -41,7 +41,7 @@ interface Sources {
 }
 
 /** Nodes with trouble come first, then those with readings, and the server and its tabs come last. */
-export function cardsOf({ nodes, statuses = [] }: Scene, sources: Sources): Card[] {
+export function cardsOf({ nodes, statuses = [] }: ViewModel, sources: Sources): Card[] {
   const troubles = groupBy(sources.troubles, ({ node }) => node?.id ?? '')
   const statusOf = new Map(statuses.map((status) => [status.node, status]))
   const cards = nodes

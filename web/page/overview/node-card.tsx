@@ -67,9 +67,9 @@ export function NodeCard(props: CardProps): VNode {
   )
 }
 
-function Reading({ viewer, scene, row }: PaneProps & { readonly row: ValueRow }): VNode {
+function Reading({ viewer, viewModel, row }: PaneProps & { readonly row: ValueRow }): VNode {
   const { plots, trends } = viewer
-  const ageMs = scene.now - row.setAt
+  const ageMs = viewModel.now - row.setAt
   const content = (
     <>
       <small class="key" title={label(row.key, 700)}>
@@ -102,7 +102,7 @@ function Reading({ viewer, scene, row }: PaneProps & { readonly row: ValueRow })
   )
 }
 
-function Chips({ viewer, scene, card: { node, duties, methods } }: CardProps): VNode | null {
+function Chips({ viewer, viewModel, card: { node, duties, methods } }: CardProps): VNode | null {
   if (duties.length + methods.length === 0) return null
   const restCount = Math.max(0, duties.length - CHIPS_MAX) + Math.max(0, methods.length - CHIPS_MAX)
   const target = { uuid: node.id, name: node.name }
@@ -119,7 +119,7 @@ function Chips({ viewer, scene, card: { node, duties, methods } }: CardProps): V
           <li key={name}>
             <button
               type="button"
-              disabled={!scene.canAct}
+              disabled={!viewModel.canAct}
               onClick={() => operatorOf(viewer).prepareCall(service, target, method)}
             >
               <Icon name="play" />
@@ -133,7 +133,7 @@ function Chips({ viewer, scene, card: { node, duties, methods } }: CardProps): V
   )
 }
 
-function factsOf({ scene: { now }, card: { node, status } }: CardProps): string[] {
+function factsOf({ viewModel: { now }, card: { node, status } }: CardProps): string[] {
   const { death, kind, groups } = node
   if (death) return [`${death.hasLeft ? 'stopped' : 'lost'} ${age(now - death.at)} ago`]
   const { startedAt = null, version = null } = status ?? {}

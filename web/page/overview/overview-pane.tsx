@@ -16,15 +16,15 @@ const FEW_NODES = 12
 const CARDS_MAX = 60
 
 export function OverviewPane(props: PaneProps): VNode {
-  const { viewer, scene } = props
+  const { viewer, viewModel } = props
   const { table, trends } = viewer
   const { overview } = useOperator(viewer)
   const [search, setSearch] = useState('')
   const [countMax, setCountMax] = useState(CARDS_MAX)
   const readings = useMemo(() => readingsByNode(table.rows.values()), [table.shape])
-  const troubles = troublesOf(scene, overview)
+  const troubles = troublesOf(viewModel, overview)
   const wanted = search.trim().toLowerCase()
-  const found = cardsOf(scene, { overview, troubles, readings }).filter(({ node }) =>
+  const found = cardsOf(viewModel, { overview, troubles, readings }).filter(({ node }) =>
     [node.name, node.device?.name, ...(node.device?.roles ?? [])].some((word) =>
       word?.toLowerCase().includes(wanted),
     ),
@@ -36,7 +36,7 @@ export function OverviewPane(props: PaneProps): VNode {
   return (
     <section class="overview" aria-label="Overview">
       <TroubleList {...props} troubles={troubles} />
-      {(scene.nodes.length > FEW_NODES || search !== '') && (
+      {(viewModel.nodes.length > FEW_NODES || search !== '') && (
         <Search name="Find a card" value={search} onInput={setSearch} />
       )}
       <ul class="node-cards" aria-label="Cards">
@@ -50,7 +50,7 @@ export function OverviewPane(props: PaneProps): VNode {
           Show more ({found.length - countMax})
         </button>
       )}
-      {scene.nodes.length === 1 && (
+      {viewModel.nodes.length === 1 && (
         <p class="empty">
           Start a program on any machine nearby, or try <code>lyre set temperature 21.5</code>.
         </p>

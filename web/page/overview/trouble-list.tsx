@@ -15,7 +15,8 @@ export function TroubleList(props: PaneProps & { readonly troubles: readonly Tro
   const { troubles } = props
   const [countMax, setCountMax] = useState(SHORT_LIST)
   const [kind, heading] = verdictOf(props)
-  const unknownCount = props.scene.statuses?.filter(({ state }) => state === 'unknown').length ?? 0
+  const unknownCount =
+    props.viewModel.statuses?.filter(({ state }) => state === 'unknown').length ?? 0
   return (
     <section class={`verdict is-${kind}`} aria-label="What is wrong">
       <div class="heading">
@@ -46,7 +47,7 @@ export function TroubleList(props: PaneProps & { readonly troubles: readonly Tro
 /** The page says that all is well only if it knows. */
 function verdictOf({
   viewer,
-  scene,
+  viewModel,
   troubles: all,
 }: Parameters<typeof TroubleList>[0]): [kind: Trouble['kind'] | 'good' | 'open', heading: string] {
   const troubles = all.filter(({ kind }) => kind !== 'note')
@@ -57,15 +58,15 @@ function verdictOf({
       worst.kind,
       `${counted(troubles.length, 'thing')} ${troubles.length === 1 ? 'needs' : 'need'} attention`,
     ]
-  const isPending = scene.statuses?.some(({ state }) => state === 'pending')
-  if (isPending || scene.answers?.isEarly || operatorOf(viewer).overview?.isEarly !== false)
+  const isPending = viewModel.statuses?.some(({ state }) => state === 'pending')
+  if (isPending || viewModel.answers?.isEarly || operatorOf(viewer).overview?.isEarly !== false)
     return ['open', 'Asking the nodes…']
-  return scene.nodes.length === 1
+  return viewModel.nodes.length === 1
     ? ['open', 'No other node is here yet']
     : ['good', 'Nothing is wrong']
 }
 
-function Line({ viewer, scene, trouble }: PaneProps & { readonly trouble: Trouble }): VNode {
+function Line({ viewer, viewModel, trouble }: PaneProps & { readonly trouble: Trouble }): VNode {
   const { kind, who, text, node, beganAt, topic, dismissal } = trouble
   const name = <Unbroken text={label(who)} />
   const open = (): void => (topic ? operatorOf(viewer).open(topic) : viewer.choose(node?.id))
@@ -85,10 +86,12 @@ function Line({ viewer, scene, trouble }: PaneProps & { readonly trouble: Troubl
       </p>
       {beganAt !== undefined && (
         <small title={dayTime(beganAt + viewer.clockOffsetMs)}>
-          {trouble.isPast ? `${age(scene.now - beganAt)} ago` : `for ${age(scene.now - beganAt)}`}
+          {trouble.isPast
+            ? `${age(viewModel.now - beganAt)} ago`
+            : `for ${age(viewModel.now - beganAt)}`}
         </small>
       )}
-      {dismissal !== undefined && scene.canAct && (
+      {dismissal !== undefined && viewModel.canAct && (
         <button
           type="button"
           class="dismiss"

@@ -4,7 +4,7 @@ import { describeNoticers, isShared, sharedCausesOf } from '../../../protocol/st
 import { wholeTextOf } from '../../../protocol/status/status.ts'
 import type { RoleStatus } from '../../../src/libraries/leaders/types.ts'
 import type { Overview } from '../../shared/operations.ts'
-import type { Scene, SceneNode, SceneProblem } from '../../shared/scene.ts'
+import type { ViewModel, ViewNode, ViewProblem } from '../../shared/view-model.ts'
 import { troubleOfFeed } from '../operations/feeds.tsx'
 import { rowsOf, type Topic } from '../operations/operator.ts'
 import { troubleOfRole, whyNoLeader } from '../operations/roles.tsx'
@@ -17,7 +17,7 @@ export interface Trouble {
   /** The name of its node, its device or its leader role. */
   readonly who: string
   readonly text: string
-  readonly node?: SceneNode | undefined
+  readonly node?: ViewNode | undefined
   readonly beganAt?: number
   /** The text is in the words of the node, and does not continue its name. */
   readonly isQuote?: boolean
@@ -30,16 +30,16 @@ export interface Trouble {
 }
 
 /** The worst come first. */
-export function troublesOf(scene: Scene, overview: Overview | undefined): Trouble[] {
+export function troublesOf(viewModel: ViewModel, overview: Overview | undefined): Trouble[] {
   const rank = ({ kind }: Trouble): number => ['bad', 'warn', 'note'].indexOf(kind)
   return [
-    ...scene.nodes.filter((node) => !isGoneWithDevice(scene, node)).flatMap(absenceOf),
-    ...reportedTroubles(scene),
-    ...seenTroubles(scene, overview),
+    ...viewModel.nodes.filter((node) => !isGoneWithDevice(viewModel, node)).flatMap(absenceOf),
+    ...reportedTroubles(viewModel),
+    ...seenTroubles(viewModel, overview),
   ].sort((one, other) => rank(one) - rank(other) || inOrder(one.who, other.who))
 }
 
-function absenceOf(node: SceneNode): Trouble | [] {
+function absenceOf(node: ViewNode): Trouble | [] {
   const { name: who, kind, condition, death } = node
   if (death !== undefined) {
     // As in `lyre status`, a program that was stopped is no fault.
@@ -59,7 +59,7 @@ function absenceOf(node: SceneNode): Trouble | [] {
 }
 
 /** A node that the server has met has a line of its own when it falls silent. */
-function unreachableOf({ nodes, answers }: Scene): Trouble[] {
+function unreachableOf({ nodes, answers }: ViewModel): Trouble[] {
   const met = new Set(nodes.map(({ id }) => id))
   const text = 'is on the network, but the server cannot reach it, so this page lacks its data'
   return (answers?.missing ?? [])
@@ -69,8 +69,8 @@ function unreachableOf({ nodes, answers }: Scene): Trouble[] {
 
 /** A machine that is off is one fault, however many programs it had. A device with the name of its node needs no second line. */
 function isGoneWithDevice(
-  { missingDevices = [] }: Scene,
-  { name, death, device }: SceneNode,
+  { missingDevices = [] }: ViewModel,
+  { name, death, device }: ViewNode,
 ): boolean {
   return (
     death !== undefined &&
@@ -79,8 +79,8 @@ function isGoneWithDevice(
   )
 }
 
-function missingDevicesOf(scene: Scene): Trouble[] {
-  const { nodes, crashes = [], missingDevices = [] } = scene
+function missingDevicesOf(viewModel: ViewModel): Trouble[] {
+  const { nodes, crashes = [], missingDevices = [] } = viewModel
   const told = new Set([
     ...nodes.flatMap(({ name, death }) => (death?.hasLeft === false ? name : [])),
     ...crashes.map(({ subject }) => subject),
@@ -88,7 +88,9 @@ function missingDevicesOf(scene: Scene): Trouble[] {
   return missingDevices
     .filter(({ name }) => !told.has(name))
     .map(({ id, name, roles }) => {
-      const gone = nodes.filter((node) => node.device?.id === id && isGoneWithDevice(scene, node))
+      const gone = nodes.filter(
+        (node) => node.device?.id === id && isGoneWithDevice(viewModel, node),
+      )
       const names = gone.length === 0 ? '' : ` (${gone.map((node) => node.name).join(', ')})`
       const text = `is missing: no node of this device is here${names}. It has ${rolesOf(roles)}`
       return { kind: 'bad', who: name, text, dismissal: id }
@@ -96,14 +98,14 @@ function missingDevicesOf(scene: Scene): Trouble[] {
 }
 
 /** The problems, crashes and failed updates that the nodes report, and the devices and nodes that are missing. */
-export function reportedTroubles(scene: Scene): Trouble[] {
-  const { nodes, statuses = [], crashes = [], failedUpdates = [] } = scene
+export function reportedTroubles(viewModel: ViewModel): Trouble[] {
+  const { nodes, statuses = [], crashes = [], failedUpdates = [] } = viewModel
   const byId = new Map(nodes.map((node) => [node.id, node]))
   const about = (id: string): Pick<Trouble, 'node' | 'who'> => {
     const node = byId.get(id)
     return { node, who: node?.name ?? '' }
   }
-  const troubles = [...missingDevicesOf(scene), ...unreachableOf(scene)]
+  const troubles = [...missingDevicesOf(viewModel), ...unreachableOf(viewModel)]
   for (const { node, problems, omittedCount } of statuses) {
     for (const problem of problems.filter((one) => !isShared(one)))
       troubles.push({ ...about(node), ...lineOf(problem), isQuote: true })
@@ -140,13 +142,16 @@ function lineOf({
   text,
   count,
   beganAt,
-}: SceneProblem): Pick<Trouble, 'kind' | 'text' | 'beganAt' | 'isPast'> {
+}: ViewProblem): Pick<Trouble, 'kind' | 'text' | 'beganAt' | 'isPast'> {
   const kind = severity === 'problem' ? 'bad' : 'warn'
   return { kind, beganAt, text: wholeTextOf({ subject, text }), isPast: count !== null }
 }
 
 /** What the server sees of leader roles and feeds. It only counts beside nodes with an earlier Lyre, which cannot report it themselves. */
-function seenTroubles({ nodes, statuses = [] }: Scene, overview: Overview | undefined): Trouble[] {
+function seenTroubles(
+  { nodes, statuses = [] }: ViewModel,
+  overview: Overview | undefined,
+): Trouble[] {
   if (overview?.isEarly !== false) return []
   const problems = statuses.flatMap(({ problems }) => problems)
   const mute = new Set(statuses.flatMap(({ node, state }) => (state === 'unknown' ? node : [])))

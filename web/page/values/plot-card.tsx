@@ -19,14 +19,14 @@ const STATES = [
   ['off', 'on'],
 ]
 
-export function PlotCard({ viewer, scene, plot }: PaneProps & { readonly plot: Plot }): VNode {
+export function PlotCard({ viewer, viewModel, plot }: PaneProps & { readonly plot: Plot }): VNode {
   const { table, plots } = viewer
   const element = useRef<HTMLDivElement>(null)
   const [chart, setChart] = useState<Chart | 'failed'>()
   const [pointed, setPointed] = useState<number>()
   const select = (fromAt: number, toAt: number): void => {
     const offsetMs = viewer.clockOffsetMs
-    plots.zoomTo({ fromAt: fromAt - offsetMs, toAt: toAt - offsetMs }, viewer.scene!.now)
+    plots.zoomTo({ fromAt: fromAt - offsetMs, toAt: toAt - offsetMs }, viewer.viewModel!.now)
     viewer.change({})
   }
   useEffect(() => {
@@ -44,7 +44,7 @@ export function PlotCard({ viewer, scene, plot }: PaneProps & { readonly plot: P
     for (const name of ['.plots', '.values']) element.current?.closest(name)?.scrollTo(0, 0)
   }, [])
   const { key, rows } = plot
-  const { times, lines } = useMemo(() => plots.dataOf(plot, scene.now), [plots.version, rows])
+  const { times, lines } = useMemo(() => plots.dataOf(plot, viewModel.now), [plots.version, rows])
   const shown = rows.map((row) => plot.shows(table.nameOf(row)))
   const texts = rows.flatMap(({ number, text }) => (number === undefined ? [] : text.toLowerCase()))
   const states = STATES.find(
@@ -67,7 +67,7 @@ export function PlotCard({ viewer, scene, plot }: PaneProps & { readonly plot: P
   }
   return (
     <section class="plot" aria-label={`Plot of ${label(key)}`}>
-      <Title viewer={viewer} scene={scene} plot={plot} pointedAt={times[pointed ?? -1]} />
+      <Title viewer={viewer} viewModel={viewModel} plot={plot} pointedAt={times[pointed ?? -1]} />
       {chart === 'failed' ? (
         <p class="empty" role="alert">
           The plot could not be loaded.{' '}
@@ -90,23 +90,25 @@ export function PlotCard({ viewer, scene, plot }: PaneProps & { readonly plot: P
 
 type PlotProps = Pick<PaneProps, 'viewer'> & { readonly plot: Plot }
 
-interface TitleProps extends PlotProps, Pick<PaneProps, 'scene'> {
+interface TitleProps extends PlotProps, Pick<PaneProps, 'viewModel'> {
   /** The time under the pointer. */
   readonly pointedAt: number | undefined
 }
 
-function Title({ viewer, scene, plot, pointedAt }: TitleProps): VNode {
+function Title({ viewer, viewModel, plot, pointedAt }: TitleProps): VNode {
   const { table, plots } = viewer
   const { key, rows } = plot
   const [failure, setFailure] = useState('')
   const zoomIn = (): void => {
     // The latest points stay in sight at the first step.
-    plots.move(plots.zoom ? [0.25, -0.25] : [0.5, 0], scene.now)
+    plots.move(plots.zoom ? [0.25, -0.25] : [0.5, 0], viewModel.now)
     viewer.change({})
   }
   const save = (): void => {
     setFailure('')
-    savePoints(viewer, plot, plots.period(scene.now)).catch(({ message }) => setFailure(message))
+    savePoints(viewer, plot, plots.period(viewModel.now)).catch(({ message }) =>
+      setFailure(message),
+    )
   }
   const units = new Set(rows.map(({ unit }) => unit))
   const [unit] = units.size === 1 ? units : []

@@ -28,7 +28,7 @@ const FINE_STEPS = 300
 const COARSE_STEPS = 60
 const ZOOM_MS = { min: 3_000, max: 604_800_000 }
 
-/** A span of time, on the clock of the scene. */
+/** A span of time, on the clock of the view model. */
 export type Period = Pick<PointsQuery, 'fromAt' | 'toAt'>
 
 /** One key of all nodes. */

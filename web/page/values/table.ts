@@ -1,13 +1,13 @@
 // The copy that a tab has of the table of values, in the order that the person has chosen.
 
 import { taggedName } from '../../../protocol/status/status.ts'
-import type { SceneNode } from '../../shared/scene.ts'
 import {
   TABLE_START,
   type TableChanges,
   type TableCursor,
   type ValueRow,
 } from '../../shared/values.ts'
+import type { ViewNode } from '../../shared/view-model.ts'
 import { groupBy } from '../group-by.ts'
 import { inOrder } from '../words.ts'
 
@@ -30,7 +30,7 @@ export class Table {
   filter = ''
   /** A row stays the same object while its value changes. */
   readonly rows = new Map<number, ValueRow>()
-  nodes: ReadonlyMap<string, SceneNode> = new Map()
+  nodes: ReadonlyMap<string, ViewNode> = new Map()
   /** Grows whenever rows come or go. */
   shape = 0
   /** The ids of the nodes that have rows and share their name with another such node. */
@@ -42,10 +42,7 @@ export class Table {
   #listedFor = ''
   #listedAt = 0
 
-  take(
-    { isReset, removed, rows, cursor, isFull }: TableChanges,
-    nodes: readonly SceneNode[],
-  ): void {
+  take({ isReset, removed, rows, cursor, isFull }: TableChanges, nodes: readonly ViewNode[]): void {
     const { shape } = this
     if (isReset) this.clear()
     for (const id of removed) if (this.rows.delete(id)) this.shape++

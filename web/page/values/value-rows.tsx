@@ -101,7 +101,7 @@ export function ValueRows(props: RowsProps): VNode {
 
 function Cells({
   viewer,
-  scene,
+  viewModel,
   row,
   tabIndex,
 }: PaneProps & { readonly row: ValueRow; readonly tabIndex: number }): VNode {
@@ -145,7 +145,7 @@ function Cells({
       <td title={text}>
         <Quantity text={row.text} format={row} />
       </td>
-      <td title={dayTime(row.setAt + viewer.clockOffsetMs)}>{age(scene.now - row.setAt)}</td>
+      <td title={dayTime(row.setAt + viewer.clockOffsetMs)}>{age(viewModel.now - row.setAt)}</td>
     </>
   )
 }

@@ -10,10 +10,13 @@ import { ValueRows } from './value-rows.tsx'
 import { ZoomBar } from './zoom-bar.tsx'
 
 export function ValuesPane(props: PaneProps): VNode {
-  const { viewer, scene } = props
+  const { viewer, viewModel } = props
   const { table, plots } = viewer
   // Rows must not run away from the keyboard.
-  const rows = table.list(scene.now, document.querySelector('.rows tbody :focus-visible') !== null)
+  const rows = table.list(
+    viewModel.now,
+    document.querySelector('.rows tbody :focus-visible') !== null,
+  )
   const { size } = table.rows
   return (
     <section class="values" aria-label="Values">
@@ -36,7 +39,7 @@ export function ValuesPane(props: PaneProps): VNode {
             value={plots.spanMs}
             onChange={({ currentTarget }) => {
               plots.spanMs = Number(currentTarget.value)
-              plots.zoomTo(undefined, scene.now)
+              plots.zoomTo(undefined, viewModel.now)
               viewer.change({})
             }}
           >
@@ -61,11 +64,11 @@ export function ValuesPane(props: PaneProps): VNode {
           The nodes have more values than the server keeps. Some are missing.
         </p>
       )}
-      <Unanswered scene={scene} />
+      <Unanswered viewModel={viewModel} />
       {rows.length > 0 && <ValueRows {...props} rows={rows} />}
       {rows.length === 0 && size > 0 && <p class="empty">No value matches the filter.</p>}
-      {size === 0 && scene.answers?.isEarly && <p class="empty">Asking the nodes…</p>}
-      {size === 0 && !scene.answers?.isEarly && table.cursor !== TABLE_START && (
+      {size === 0 && viewModel.answers?.isEarly && <p class="empty">Asking the nodes…</p>}
+      {size === 0 && !viewModel.answers?.isEarly && table.cursor !== TABLE_START && (
         <p class="empty">
           No node has set a value yet. Try <code>lyre set temperature 21.5</code>, or call{' '}
           <code>lyre.set()</code> in a program.

@@ -5,16 +5,16 @@ import { IconButton, type PaneProps } from '../parts.tsx'
 import { dayTime } from '../words.ts'
 
 /** Nothing while the plots follow the present. */
-export function ZoomBar({ viewer, scene }: PaneProps): VNode | null {
+export function ZoomBar({ viewer, viewModel }: PaneProps): VNode | null {
   const { plots, clockOffsetMs } = viewer
   if (plots.zoom === undefined || plots.all.length === 0) return null
   const { fromAt, toAt } = plots.zoom
   const move = (from: number, to: number) => (): void => {
-    plots.move([from, to], scene.now)
+    plots.move([from, to], viewModel.now)
     viewer.change({})
   }
   const follow = (): void => {
-    plots.zoomTo(undefined, scene.now)
+    plots.zoomTo(undefined, viewModel.now)
     viewer.change({})
   }
   return (

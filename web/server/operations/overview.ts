@@ -61,7 +61,7 @@ export class Overviews {
     return overview
   }
 
-  /** The first look has asked the peers for their lists. The scene names those that do not answer. */
+  /** The first look has asked the peers for their lists. The view model names those that do not answer. */
   #awaitAnswers(): void {
     this.#search = 'running'
     this.#lyre.synced().then(

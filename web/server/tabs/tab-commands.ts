@@ -17,7 +17,7 @@ import { UsageError } from '../../../src/index.ts'
 import type { CallStep } from '../../shared/call-bridge.ts'
 import { LOG_QUERY } from '../log/live-log.ts'
 import { OPERATION_COMMANDS } from '../operations/operations.ts'
-import { SCENE_QUERY } from '../scenes/scene-query.ts'
+import { VIEW_QUERY } from '../view-models/view-query.ts'
 
 const METHODS_MAX = 1_024
 const STEPS: Readonly<Record<CallStep['step'], true>> = {
@@ -53,7 +53,7 @@ const METHODS: Field = (value, key) => {
 
 /** For checkCommand(). */
 export const TAB_COMMANDS: Readonly<Record<string, Shape>> = {
-  scene: { needed: { scene: SCENE_QUERY } },
+  scene: { needed: { scene: VIEW_QUERY } },
   readLog: { needed: { readLog: LOG_QUERY } },
   start: { needed: { start: objectOf({ optional: { name: TEXT, headers: HEADERS } }) } },
   call: { needed: { call: objectOf({ needed: { step: STEP, id: COUNT, data: TEXT } }) } },

@@ -5,12 +5,12 @@ import { type LyreOptions, UsageError } from '../../../src/index.ts'
 import { errorToData } from '../../shared/data.ts'
 import { BEAT_MS, type TabLine, type TabPost } from '../../shared/exchange.ts'
 import type { LogPage, LogQuery } from '../../shared/log.ts'
-import type { PageFacts, Scene, SceneQuery } from '../../shared/scene.ts'
+import type { PageFacts, ViewModel, ViewQuery } from '../../shared/view-model.ts'
 import { Changes } from '../answer-diff.ts'
 import { OPERATION_COMMANDS, type TabOperations } from '../operations/operations.ts'
-import type { Guest, GuestLines } from './guest.ts'
 import { TAB_COMMANDS } from './tab-commands.ts'
 import { type BrowserStream, type LineTotal, TabLines } from './tab-lines.ts'
+import type { TabNode, TabNodeLines } from './tab-node.ts'
 
 /** A tab that has missed a beat sleeps. */
 const AWAKE_MS = 1.5 * BEAT_MS
@@ -25,11 +25,11 @@ const OPEN_COMMANDS_MAX = 1_024
 export interface TabServices {
   readonly total: LineTotal
   now(): number
-  scene(query: SceneQuery): Scene & PageFacts
+  viewModel(query: ViewQuery): ViewModel & PageFacts
   readLog(query: LogQuery): LogPage
   /** Whether the node of the server does not run yet, so that no tab can join now. */
   isEarly(): boolean
-  createGuest(options: LyreOptions, lines: GuestLines): Guest
+  createTabNode(options: LyreOptions, lines: TabNodeLines): TabNode
   /** Undefined for a simulated run. */
   readonly createOperations: (() => TabOperations) | undefined
 }
@@ -39,11 +39,11 @@ export class Tab {
   heardAt = 0
   readonly #services: TabServices
   readonly #lines: TabLines
-  #guest: Guest | undefined
+  #tabNode: TabNode | undefined
   #commandCount = 0
   #openCount = 0
   #isLeaving = false
-  readonly #sceneChanges = new Changes()
+  readonly #viewModelChanges = new Changes()
   readonly #operations: TabOperations | undefined
 
   constructor(id: string, services: TabServices) {
@@ -53,7 +53,7 @@ export class Tab {
   }
 
   get hasNode(): boolean {
-    return this.#guest !== undefined
+    return this.#tabNode !== undefined
   }
 
   /** @returns how many commands of the tab have run. It has to post the others again. */
@@ -74,12 +74,12 @@ export class Tab {
       this.#run(commands[index], ++this.#commandCount)
       if (now() > endAt) break
     }
-    this.#guest?.setAwake(!this.#lines.isBehind)
+    this.#tabNode?.setAwake(!this.#lines.isBehind)
     return this.#commandCount
   }
 
   handleBeat(now: number): void {
-    if (now - this.heardAt > AWAKE_MS) this.#guest?.setAwake(false)
+    if (now - this.heardAt > AWAKE_MS) this.#tabNode?.setAwake(false)
   }
 
   /** A stream has room again. */
@@ -89,12 +89,12 @@ export class Tab {
 
   /** Stops its node, and cancels its calls. */
   async close(): Promise<void> {
-    const guest = this.#guest
-    this.#guest = undefined
+    const tabNode = this.#tabNode
+    this.#tabNode = undefined
     this.#isLeaving = true
     this.#lines.confirm(Number.POSITIVE_INFINITY)
     this.#operations?.close()
-    await guest?.stop()
+    await tabNode?.stop()
   }
 
   /** A reply that is ready is sent at once, so that it counts before the next command runs. */
@@ -116,28 +116,29 @@ export class Tab {
 
   #execute(json: unknown): unknown {
     const command = checkCommand(json, TAB_COMMANDS)
-    const { scene, readLog, start } = command.fields
-    if (scene !== undefined) return this.#sceneChanges.of(this.#services.scene(scene as SceneQuery))
+    const { scene: query, readLog, start } = command.fields
+    if (query !== undefined)
+      return this.#viewModelChanges.of(this.#services.viewModel(query as ViewQuery))
     if (readLog !== undefined) return this.#services.readLog(readLog as LogQuery)
     if (Object.hasOwn(OPERATION_COMMANDS, command.verb)) {
       if (this.#operations === undefined) throw new UsageError('a simulation cannot be operated')
       return this.#operations.run(command)
     }
     if (start === undefined) {
-      if (this.#guest === undefined) throw new UsageError('this tab has not joined')
-      return this.#guest.run(command)
+      if (this.#tabNode === undefined) throw new UsageError('this tab has not joined')
+      return this.#tabNode.run(command)
     }
-    if (this.#guest !== undefined) throw new UsageError('this tab has joined already')
-    this.#guest = this.#services.createGuest(start as LyreOptions, {
+    if (this.#tabNode !== undefined) throw new UsageError('this tab has joined already')
+    this.#tabNode = this.#services.createTabNode(start as LyreOptions, {
       send: (line) => this.#send(line),
       hasRoomFor: (bytes) => this.#lines.hasRoomFor(bytes),
     })
-    return this.#guest.start()
+    return this.#tabNode.start()
   }
 
   #send(line: TabLine): void {
     if (this.#isLeaving) return
     this.#lines.add(line)
-    if (this.#lines.isBehind) this.#guest?.setAwake(false)
+    if (this.#lines.isBehind) this.#tabNode?.setAwake(false)
   }
 }

@@ -9,9 +9,9 @@ import { TabMaps } from '../maps/tab-maps.ts'
 import { Downloads } from '../operations/downloads.ts'
 import { createOperations, type OperationsOptions } from '../operations/operations.ts'
 import { Refusal } from '../refusal.ts'
-import { Guest } from './guest.ts'
 import { Tab, type TabServices } from './tab.ts'
 import { type BrowserStream, type EncodedEvent, formatEvent } from './tab-lines.ts'
+import { TabNode } from './tab-node.ts'
 
 /** Tabs that only look cost little. */
 const TABS_MAX = 1_024
@@ -19,7 +19,7 @@ const TABS_MAX = 1_024
 const GRACE_MS = 5_000
 
 /** What tabs are connected to. */
-export interface TabsOptions extends Pick<TabServices, 'scene'> {
+export interface TabsOptions extends Pick<TabServices, 'viewModel'> {
   readonly clock: NodeClock
   /** Undefined: tabs cannot join. */
   readonly lyre: Lyre | undefined
@@ -35,7 +35,7 @@ export interface TabsOptions extends Pick<TabServices, 'scene'> {
 export class Tabs {
   readonly downloads: Downloads
   readonly #clock: NodeClock
-  /** Its uptime is that of scenes and values. */
+  /** Its uptime is that of view models and values. */
   readonly #nodeClock: NodeClock
   readonly #services: TabServices
   readonly #log: LiveLog | undefined
@@ -45,7 +45,15 @@ export class Tabs {
   readonly #streams = new Map<string, BrowserStream>()
   #cancelBeat = (): void => {}
 
-  constructor({ clock, scene, lyre, peersMax, isReadOnly = false, dismiss, points }: TabsOptions) {
+  constructor({
+    clock,
+    viewModel,
+    lyre,
+    peersMax,
+    isReadOnly = false,
+    dismiss,
+    points,
+  }: TabsOptions) {
     const downloads = new Downloads(clock)
     this.downloads = downloads
     this.#clock = clock
@@ -55,7 +63,7 @@ export class Tabs {
     const maps = lyre && new TabMaps(lyre)
     this.#maps = maps
     this.#services = {
-      scene,
+      viewModel,
       readLog: (query) => {
         if (this.#log === undefined) throw new UsageError('a simulation has no log')
         return this.#log.read(query)
@@ -74,7 +82,7 @@ export class Tabs {
           points,
         }),
       isEarly: () => lyre !== undefined && lyre.state !== 'started',
-      createGuest: (options, lines) => {
+      createTabNode: (options, lines) => {
         if (lyre === undefined) throw new UsageError('a browser cannot join a simulation')
         if (peersMax === 0) {
           throw new UsageError(
@@ -86,7 +94,7 @@ export class Tabs {
             `only ${peersMax} tabs can join: close one, or raise peersMax (--peers-max)`,
           )
         }
-        return new Guest(lyre, { ...options, isReadOnly }, lines)
+        return new TabNode(lyre, { ...options, isReadOnly }, lines)
       },
     }
     this.#beat()

@@ -7,7 +7,7 @@ import { bytesToName, type Mark, NAME_BYTES } from '../../../../protocol/feeds/m
 import { rangeAt } from '../../../../protocol/feeds/ranges.ts'
 import { SEGMENTS_PER_LIMIT, segmentBytesOf } from '../../../../protocol/feeds/retention.ts'
 import { readStamp, writeStamp } from '../../../../protocol/feeds/segment.ts'
-import { Alarm, type Lyre, type NodeClock, SerialQueue, UsageError } from '../../kit.ts'
+import { type Lyre, type NodeClock, ResettableTimer, SerialQueue, UsageError } from '../../kit.ts'
 import { DiskFiles } from './disk-files.ts'
 import { createMemoryFiles } from './files.ts'
 import { Intake } from './intake.ts'
@@ -53,8 +53,8 @@ class FileStore implements Store {
   #isStepDue = false
   /** The last own segment that the tips know. */
   #tipSegment: unknown
-  readonly #syncAlarm: Alarm
-  readonly #expiryAlarm: Alarm
+  readonly #syncTimer: ResettableTimer
+  readonly #expiryTimer: ResettableTimer
   /** The latest failure that was reported, so that a full disk is not reported at each attempt. */
   readonly #failures = new Map<string, unknown>()
   #closed: Promise<void> | undefined
@@ -63,8 +63,11 @@ class FileStore implements Store {
     this.#name = name
     this.#writer = () => lyre.name
     this.#clock = lyre.clock
-    this.#syncAlarm = new Alarm(lyre.clock, () => void this.#attempt('save', () => this.#sync()))
-    this.#expiryAlarm = new Alarm(lyre.clock, () => {
+    this.#syncTimer = new ResettableTimer(
+      lyre.clock,
+      () => void this.#attempt('save', () => this.#sync()),
+    )
+    this.#expiryTimer = new ResettableTimer(lyre.clock, () => {
       void this.#saveClock(EXPIRY_MS_MAX)
       void this.#expire()
     })
@@ -181,8 +184,8 @@ class FileStore implements Store {
   }
 
   async #close(): Promise<void> {
-    this.#syncAlarm.close()
-    this.#expiryAlarm.close()
+    this.#syncTimer.close()
+    this.#expiryTimer.close()
     try {
       // This comes first, while the journal still takes a state.
       await this.#saveClock(EXPIRY_MS_MIN)
@@ -237,14 +240,14 @@ class FileStore implements Store {
   }
 
   #syncLater(ms = this.#context.syncMs): void {
-    if (!this.#syncAlarm.isSet) this.#syncAlarm.within(ms)
+    if (!this.#syncTimer.isSet) this.#syncTimer.within(ms)
   }
 
   /** Tries all files, and then rejects with the first error. */
   #sync(): Promise<void> {
     return this.#changes.take(async () => {
       while (!this.#intake.isEmpty) await this.#intake.step()
-      this.#syncAlarm.clear()
+      this.#syncTimer.clear()
       const errors: unknown[] = []
       // Journals come first, so that their file timestamps reach the disk together with the sizes of the segments.
       const note = (error: unknown) => errors.push(error)
@@ -272,7 +275,7 @@ class FileStore implements Store {
       }),
     )
     const ms = Math.min(EXPIRY_MS_MAX, Math.max(EXPIRY_MS_MIN, keepMs / SEGMENTS_PER_LIMIT))
-    this.#expiryAlarm.within(ms)
+    this.#expiryTimer.within(ms)
   }
 
   /** Without new records, the time that passes would be forgotten at each boot, and `keepMs` would never be reached. */

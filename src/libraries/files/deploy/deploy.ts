@@ -2,9 +2,9 @@
 // Spec: releases.md.
 
 import { bytesToUuid } from '../../../../protocol/base/bytes.ts'
+import { outdo } from '../../../../protocol/files/ancestry.ts'
 import { offerKey, TITLE_LENGTH_MAX } from '../../../../protocol/files/files.ts'
-import { FLEET_WISH } from '../../../../protocol/files/fleet.ts'
-import { outdo } from '../../../../protocol/files/lineage.ts'
+import { FLEET_SUBSCRIPTION } from '../../../../protocol/files/fleet.ts'
 import { asksForPackages } from '../../../../protocol/files/machines.ts'
 import { PROBATION_MS } from '../../../../protocol/files/releases.ts'
 import {
@@ -48,7 +48,7 @@ export async function runDeploy(
   hub.join(group)
   const scope = Scope.overRestarts(lyre, order.signal)
   scope.on(lyre, 'stop', () => scope.end(new TimeoutError('this node stopped during the deploy')))
-  scope.own(lyre.want(FLEET_WISH))
+  scope.own(lyre.want(FLEET_SUBSCRIPTION))
   return await scope.run(async () => {
     const { signal } = scope
     const sources = new Sources(store)

@@ -7,7 +7,7 @@ import { PieceSet } from '../../../../protocol/files/piece-set.ts'
 import { type Release, readReason, type Stage } from '../../../../protocol/files/releases.ts'
 import type { Peer } from '../../../../protocol/peers/peer-record.ts'
 import type { Synced } from '../../../../protocol/peers/sync.ts'
-import { type Alarm, awaitAnswers, type Scope } from '../../kit.ts'
+import { awaitAnswers, type ResettableTimer, type Scope } from '../../kit.ts'
 import { FleetView } from '../fleet-view.ts'
 import type { Holding } from '../holding.ts'
 import type { FilesHub } from '../hub.ts'
@@ -53,7 +53,7 @@ export class Deployment {
   readonly #rolloutTable: RolloutTable
   readonly #fleet: FleetView
   readonly #succession: Succession
-  readonly #alarm: Alarm
+  readonly #timer: ResettableTimer
   #holding: Holding & Pick<Content, 'value'>
   /** The JSON of the last rollout passed to `onRollout`. #movedAt is the time of its last change. */
   #shown = ''
@@ -88,7 +88,7 @@ export class Deployment {
       isVouched,
     })
     this.#succession = new Succession(hub)
-    this.#alarm = scope.alarm(() => this.#step())
+    this.#timer = scope.timer(() => this.#step())
     this.#fleet = new FleetView(hub, () => ({
       key,
       id,
@@ -111,7 +111,7 @@ export class Deployment {
     const scope = this.#scope
     return new Promise((resolve, reject) => {
       this.#end = (error) => {
-        this.#alarm.close()
+        this.#timer.close()
         if (error === undefined) resolve(this.#rollout)
         else reject(error)
       }
@@ -121,7 +121,7 @@ export class Deployment {
       scope.own(() => this.#hub.remove(this.#holding))
       this.#hub.add(this.#holding)
       this.#fleet.open(scope)
-      const soon = (): void => this.#alarm.within(STEP_MS)
+      const soon = (): void => this.#timer.within(STEP_MS)
       scope.on(scope.lyre, 'value', soon)
       scope.on(scope.lyre, 'exit', soon)
       this.#step()
@@ -182,7 +182,7 @@ export class Deployment {
       Math.max(this.#movedAt, this.#searchedAt) + trialMs + (this.#options.waitMs ?? WAIT_MS)
     const isOver = this.#isOver(rollout, now)
     if (isOver || now >= lateAt) this.#end(this.#errorOf(rollout, !isOver))
-    else this.#alarm.by(Math.min(lateAt, now + DISK_MS / 4))
+    else this.#timer.by(Math.min(lateAt, now + DISK_MS / 4))
   }
 
   async #ask(): Promise<void> {
@@ -201,7 +201,7 @@ export class Deployment {
     const isComplete = members.isComplete || (members.missing.length > 0 && missing.length === 0)
     search.result = { isComplete, missing, at: lyre.clock.now() }
     if (search === this.#search) this.#searchedAt = Math.min(this.#searchedAt, search.result.at)
-    this.#alarm.within(0)
+    this.#timer.within(0)
   }
 
   /** Whether the members have got the offer in its present stage, and have had the time to read their disks. */
@@ -328,7 +328,7 @@ export class Deployment {
     )
       return content
     this.#obstacle ??= 'a file has changed or cannot be read, and no machine has it: deploy again'
-    this.#alarm.within(0)
+    this.#timer.within(0)
     return undefined
   }
 }

@@ -2,7 +2,7 @@
 // Spec: signatures.md.
 
 import { TITLE_LENGTH_MAX } from '../../../../protocol/files/files.ts'
-import { FLEET_WISH } from '../../../../protocol/files/fleet.ts'
+import { FLEET_SUBSCRIPTION } from '../../../../protocol/files/fleet.ts'
 import type { Proof } from '../../../../protocol/files/signatures.ts'
 import { awaitAnswers, type Lyre, type OptionNames, Scope } from '../../kit.ts'
 import { checkGroup, filesOf } from '../hub.ts'
@@ -34,7 +34,7 @@ export async function signFolder(
   if (!signatures.rights.hasDevices) return undefined
   hub.join(group)
   const scope = Scope.overRestarts(lyre, order.signal)
-  scope.own(lyre.want(FLEET_WISH))
+  scope.own(lyre.want(FLEET_SUBSCRIPTION))
   return await scope.run(async () => {
     const { signal } = scope
     const sources = new Sources(store)

@@ -18,7 +18,7 @@ export interface DiskTraits {
 }
 
 /** Attributes to set. Those that are undefined stay as they are. */
-export type Wish = { readonly [Key in keyof Attributes]?: number | undefined }
+export type Subscription = { readonly [Key in keyof Attributes]?: number | undefined }
 
 /** The modes and dates in one folder. */
 export class AttributeWriter {
@@ -51,14 +51,15 @@ export class AttributeWriter {
   }
 
   /** The wanted attributes in which the entry differs. @returns undefined if all of them match. */
-  lacking(entry: StoreEntry, wish: Wish): Wish | undefined {
-    const mode = this.hasModes && wish.mode !== entry.mode ? wish.mode : undefined
-    const modifiedAt = wish.modifiedAt === entry.modifiedAt ? undefined : wish.modifiedAt
+  lacking(entry: StoreEntry, subscription: Subscription): Subscription | undefined {
+    const mode = this.hasModes && subscription.mode !== entry.mode ? subscription.mode : undefined
+    const modifiedAt =
+      subscription.modifiedAt === entry.modifiedAt ? undefined : subscription.modifiedAt
     return (mode ?? modifiedAt) === undefined ? undefined : { mode, modifiedAt }
   }
 
   /** Sets the attributes of a file or folder. */
-  async set(path: string, { mode, modifiedAt }: Wish = {}): Promise<void> {
+  async set(path: string, { mode, modifiedAt }: Subscription = {}): Promise<void> {
     const { disk } = this.#store
     if (modifiedAt !== undefined) {
       const seconds = secondsOf(modifiedAt)

@@ -83,8 +83,8 @@ export class Folders {
         const entry = await survey.look(name)
         if (entry?.kind !== 'folder') return
         const isListable = mode === undefined || (mode & LISTABLE) === LISTABLE
-        const wish = { mode: isListable ? mode : undefined, modifiedAt: wanted?.modifiedAt }
-        await attributes.set(survey.pathOf(name), attributes.lacking(entry, wish))
+        const subscription = { mode: isListable ? mode : undefined, modifiedAt: wanted?.modifiedAt }
+        await attributes.set(survey.pathOf(name), attributes.lacking(entry, subscription))
         paths.push(survey.pathOf(name))
         if (!isListable) unlistable.push(folder)
       })

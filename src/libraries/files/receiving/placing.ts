@@ -11,7 +11,7 @@ import {
   UsageError,
 } from '../../kit.ts'
 import type { StoreEntry } from '../store.ts'
-import { secondsOf, type Wish } from './attributes.ts'
+import { type Subscription, secondsOf } from './attributes.ts'
 import type { Drafts } from './drafts.ts'
 import { IN_THE_WAY } from './failures.ts'
 import { foldedName } from './names.ts'
@@ -82,18 +82,19 @@ export class Placing {
    */
   async keep({ wanted }: WantedFile, entry: StoreEntry, isSettled: boolean): Promise<boolean> {
     const { survey, attributes } = this.#site
-    const wish = await this.#wishFor(wanted, entry)
-    const lacking = attributes.lacking(entry, wish)
+    const subscription = await this.#subscriptionFor(wanted, entry)
+    const lacking = attributes.lacking(entry, subscription)
     if (lacking !== undefined && entry.isLinked) return false
     await attributes.set(survey.pathOf(wanted.name), lacking)
-    if (lacking !== undefined || !isSettled) this.#syncLater(wanted.name, wish.mode ?? entry.mode)
+    if (lacking !== undefined || !isSettled)
+      this.#syncLater(wanted.name, subscription.mode ?? entry.mode)
     return true
   }
 
   /** Hard-links the identical file of the earlier version. @returns false if its attributes differ, or the link fails. */
   async share({ wanted }: WantedFile, entry: StoreEntry, from: string): Promise<boolean> {
     const { store, survey, attributes } = this.#site
-    if (attributes.lacking(entry, await this.#wishFor(wanted, undefined))) return false
+    if (attributes.lacking(entry, await this.#subscriptionFor(wanted, undefined))) return false
     try {
       await store.disk.link(from, survey.pathOf(wanted.name))
     } catch {
@@ -119,15 +120,15 @@ export class Placing {
     const { wanted, found } = file
     const draft = this.#drafts.pathOf(wanted.name)
     if (wanted.bytes === 0) await store.write(draft, 0, new Uint8Array())
-    const wish = await this.#wishFor(wanted, found.entry)
-    const mode = wish.mode ?? (await attributes.newModeOf('file'))
-    if (mode & READABLE) await attributes.set(draft, { ...wish, mode })
+    const subscription = await this.#subscriptionFor(wanted, found.entry)
+    const mode = subscription.mode ?? (await attributes.newModeOf('file'))
+    if (mode & READABLE) await attributes.set(draft, { ...subscription, mode })
     else {
       await this.#earlySync
       if (this.#site.failures.has(wanted.name)) return
       // The mode forbids reading, so a later fsync could not open the file.
       await closeAfter(store.disk.open(draft, 'r+'), async (opened) => {
-        await attributes.set(draft, { ...wish, mode })
+        await attributes.set(draft, { ...subscription, mode })
         await opened.sync()
       })
       return this.#name(file)
@@ -140,10 +141,11 @@ export class Placing {
     const { index, wanted, found } = file
     const writer = this.#writer && isSmall(wanted) ? await this.#writer : undefined
     if (writer === undefined) return false
-    const wish = await this.#wishFor(wanted, found.entry)
-    const mode = wish.mode ?? (await this.#site.attributes.newModeOf('file'))
+    const subscription = await this.#subscriptionFor(wanted, found.entry)
+    const mode = subscription.mode ?? (await this.#site.attributes.newModeOf('file'))
     if (!(mode & READABLE)) return false
-    const seconds = wish.modifiedAt === undefined ? undefined : secondsOf(wish.modifiedAt)
+    const seconds =
+      subscription.modifiedAt === undefined ? undefined : secondsOf(subscription.modifiedAt)
     const draft = this.#drafts.pathOf(wanted.name)
     if (!(await writer.create(draft, { content, mode, seconds }))) return false
     this.#drafts.handleWritten(index)
@@ -186,7 +188,7 @@ export class Placing {
     await this.#replace(name, found)
   }
 
-  async #wishFor(wanted: EntryState, entry: StoreEntry | undefined): Promise<Wish> {
+  async #subscriptionFor(wanted: EntryState, entry: StoreEntry | undefined): Promise<Subscription> {
     const mode = (await userModeOf(this.#site, wanted, entry)) ?? wanted.mode
     return { mode, modifiedAt: wanted.modifiedAt }
   }

@@ -8,7 +8,7 @@ import {
   type UpdateState,
   type Version,
 } from '../../../../protocol/files/update-state.ts'
-import type { Alarm, Scope } from '../../kit.ts'
+import type { ResettableTimer, Scope } from '../../kit.ts'
 import { DataPaths } from './data.ts'
 import { targetAt } from './entries.ts'
 import { CURRENT, OWN_START } from './home.ts'
@@ -35,7 +35,7 @@ export class HandChanges {
   readonly #versions: Versions
   readonly #state: () => UpdateState
   readonly #report: (change: HandChange | undefined) => void
-  readonly #alarm: Alarm
+  readonly #timer: ResettableTimer
   #ends: (() => void)[] = []
   /** The id of the version whose last scan is still valid. */
   #seen: string | undefined
@@ -51,7 +51,7 @@ export class HandChanges {
     this.#versions = versions
     this.#state = state
     this.#report = report
-    this.#alarm = scope.alarm(() => {
+    this.#timer = scope.timer(() => {
       this.#looking ??= this.#look()
     })
   }
@@ -59,7 +59,7 @@ export class HandChanges {
   /** The state may have changed. */
   renew(): void {
     const { current, pending } = this.#state()
-    if (pending === undefined && current?.id !== this.#seen) this.#alarm.within(STEP_MS)
+    if (pending === undefined && current?.id !== this.#seen) this.#timer.within(STEP_MS)
   }
 
   async #look(): Promise<void> {

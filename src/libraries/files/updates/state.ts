@@ -1,7 +1,7 @@
 // The stored form of the state of updates.
 
+import { readAncestry } from '../../../../protocol/files/ancestry.ts'
 import { groupOfOffer } from '../../../../protocol/files/files.ts'
-import { readLineage } from '../../../../protocol/files/lineage.ts'
 import { readRelease } from '../../../../protocol/files/releases.ts'
 import { readProofs, readSigned } from '../../../../protocol/files/signatures.ts'
 import type { Pending, UpdateState, Version } from '../../../../protocol/files/update-state.ts'
@@ -81,7 +81,7 @@ function isVersion(version: Version | null): boolean {
   const { replaces, release, signed } = version
   return (
     (signed === undefined || readSigned(signed) !== undefined) &&
-    (replaces === undefined || readLineage(replaces) !== undefined) &&
+    (replaces === undefined || readAncestry(replaces) !== undefined) &&
     (release === undefined || readRelease(release) !== undefined)
   )
 }

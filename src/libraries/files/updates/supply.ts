@@ -54,15 +54,15 @@ export function supplyOf(offer: Offer, scope: Scope, options: UpdateOptions): Su
       // The fetch would wait for ever for disk space or for peers, so a timer checks whether the version is still wanted.
       const ending = new AbortController()
       const forget = onAbort(signal, () => ending.abort(signal.reason))
-      const alarm = scope.alarm(() => {
+      const timer = scope.timer(() => {
         try {
           confirm()
-          alarm.within(CONFIRM_MS)
+          timer.within(CONFIRM_MS)
         } catch (error) {
           ending.abort(error)
         }
       })
-      alarm.within(CONFIRM_MS)
+      timer.within(CONFIRM_MS)
       try {
         signal.throwIfAborted()
         await internals.fetch({
@@ -75,7 +75,7 @@ export function supplyOf(offer: Offer, scope: Scope, options: UpdateOptions): Su
           },
         })
       } finally {
-        alarm.clear()
+        timer.clear()
         forget()
       }
       return await internals.encodedManifest(signal)

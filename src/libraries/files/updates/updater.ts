@@ -16,7 +16,7 @@ import {
   type Step,
   UpdateMachine,
 } from '../../../../protocol/files/updater.ts'
-import { type Alarm, isOn, pause, Scope, TimeoutError, UsageError } from '../../kit.ts'
+import { isOn, pause, type ResettableTimer, Scope, TimeoutError, UsageError } from '../../kit.ts'
 import { IncompleteFetchError, OfferEndedError } from '../errors.ts'
 import { fleetOf } from '../fleet.ts'
 import { internalsOf, type Offer } from '../offer.ts'
@@ -58,7 +58,7 @@ export class Updater {
   readonly #context: UpdaterContext
   readonly #versions: Versions
   readonly #signal: AbortSignal
-  readonly #retry: Alarm
+  readonly #retry: ResettableTimer
   readonly #installer: Installer
   readonly #presence: Presence
   readonly #answers: Answers
@@ -74,7 +74,7 @@ export class Updater {
     this.#context = context
     this.#versions = versions
     this.#signal = context.scope.signal
-    this.#retry = context.scope.alarm(() => {
+    this.#retry = context.scope.timer(() => {
       this.#machine.handleTimeout(context.hub.lyre.clock.now())
       this.#retry.set(this.#machine.pollTimeout())
     })

@@ -4,7 +4,7 @@
 import { filterOf, withNode } from '../../../../protocol/mqtt/device-patterns.ts'
 import { type DeviceRule, rulesBehind, rulesFor } from '../../../../protocol/mqtt/device-rules.ts'
 import { type DeviceReport, decodeReport } from '../../../../protocol/mqtt/devices.ts'
-import { Alarm } from '../../kit.ts'
+import { ResettableTimer } from '../../kit.ts'
 import type { Message, Session } from '../session.ts'
 import { serveCommands } from './device-commands.ts'
 import { DeviceValues } from './device-values.ts'
@@ -23,7 +23,7 @@ interface Device {
   readonly values: DeviceValues
   /** The rules that its messages have matched. */
   readonly rules: Set<DeviceRule>
-  readonly timeout: Alarm
+  readonly timeout: ResettableTimer
 }
 
 /** The devices of one session. */
@@ -164,7 +164,7 @@ export class Devices {
       return undefined
     }
     this.#refused.delete(node)
-    const timeout = new Alarm(session.lyre.clock, () => this.#remove(node))
+    const timeout = new ResettableTimer(session.lyre.clock, () => this.#remove(node))
     const values = new DeviceValues(session, proxy)
     const device: Device = { proxy, values, rules: new Set(), timeout }
     this.#devices.set(node, device)

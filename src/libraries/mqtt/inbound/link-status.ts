@@ -5,7 +5,7 @@ import type { Digest } from '../../../../protocol/mqtt/digest.ts'
 import { ONLINE_MS, ONLINE_REPEAT_MS } from '../../../../protocol/mqtt/payloads.ts'
 import { decodeSiteStatus, type SiteStatus } from '../../../../protocol/mqtt/sites.ts'
 import { topicOf } from '../../../../protocol/mqtt/topics.ts'
-import type { Alarm } from '../../kit.ts'
+import type { ResettableTimer } from '../../kit.ts'
 import type { Message, Session } from '../session.ts'
 
 /** While `online` is overdue, the status is read this often: the broker may have dropped an `offline`. */
@@ -29,9 +29,9 @@ export class LinkStatus {
   readonly #session: Session
   readonly #site: string
   readonly #handlers: StatusHandlers
-  readonly #expiry: Alarm
-  readonly #overdue: Alarm
-  readonly #missing: Alarm
+  readonly #expiry: ResettableTimer
+  readonly #overdue: ResettableTimer
+  readonly #missing: ResettableTimer
   #wasSeen = false
   /** The uptime of the other bridge minus ours. */
   #clockOffsetMs: number | undefined
@@ -45,12 +45,12 @@ export class LinkStatus {
     this.#site = site
     this.#handlers = handlers
     // `online` expires, because a broker that has crashed sends no last will (sites.md 1.1).
-    this.#expiry = scope.alarm(() => this.#setOnline(false))
-    this.#overdue = scope.alarm(() => {
+    this.#expiry = scope.timer(() => this.#setOnline(false))
+    this.#overdue = scope.timer(() => {
       this.#overdue.within(OVERDUE_MS)
       void following.repair()
     })
-    this.#missing = scope.alarm(() => this.#reportMissing(topic))
+    this.#missing = scope.timer(() => this.#reportMissing(topic))
     void following.ready.then(() => this.#wasSeen || this.#missing.within(MISSING_MS.neverSeen))
     scope.own(() => this.#setOnline(false))
   }

@@ -4,7 +4,7 @@
 
 import { type BridgedValue, decodeValue } from '../../../../protocol/mqtt/payloads.ts'
 import { PROBLEMS_KEY } from '../../../../protocol/mqtt/problems.ts'
-import { Alarm } from '../../kit.ts'
+import { ResettableTimer } from '../../kit.ts'
 import type { Message } from '../session.ts'
 import type { ProxyNode } from './proxy-node.ts'
 
@@ -25,12 +25,12 @@ interface Waiting {
 export class RemoteValues {
   readonly #proxy: ProxyNode
   readonly #waiting = new Map<string, Waiting>()
-  readonly #retry: Alarm
+  readonly #retry: ResettableTimer
   #bytes = 0
 
   constructor(proxy: ProxyNode) {
     this.#proxy = proxy
-    this.#retry = new Alarm(proxy.lyre.clock, () => this.#setWaiting())
+    this.#retry = new ResettableTimer(proxy.lyre.clock, () => this.#setWaiting())
   }
 
   /** @param time as for decodeValue(). */

@@ -6,7 +6,7 @@ import { bridgeMqtt } from '../../../../src/libraries/mqtt/index.ts'
 import { callContext, defineService, serve, use } from '../../../../src/libraries/services/index.ts'
 import { PeerBook } from '../../../../web/client/peer-book.ts'
 import { OwnCaller, PageCalls } from '../../../../web/server/operations/page-calls.ts'
-import { Guest } from '../../../../web/server/tabs/guest.ts'
+import { Guest } from '../../../../web/server/tabs/tab-node.ts'
 import { Broker } from '../../../support/broker.ts'
 import { household } from '../../../support/rights.ts'
 

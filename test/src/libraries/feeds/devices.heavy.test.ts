@@ -66,7 +66,12 @@ async function faultyMember({ farm, network }) {
     offered.set(log.id, log)
     send({ type: 'have', logs: [log], removed: [] })
   }
-  return { send, offer, origin: seen[0].origin, trails: [{ marks, ranges: [all], passed: [] }] }
+  return {
+    send,
+    offer,
+    origin: seen[0].origin,
+    branchPositions: [{ marks, ranges: [all], passed: [] }],
+  }
 }
 
 t.test('feeds.md 9.2, 9.3: no member writes as another, or hides its entries', async (t) => {
@@ -103,19 +108,19 @@ t.test('feeds.md 9.4: no member confirms or forgets for another reader', async (
   const reader = readerKeyOf('valve', valve.lyre.stableId)
   await valve.stop()
   const id = await panel.append('open', { to: 'valve' })
-  const { send, origin, trails } = await faultyMember(world)
-  const receipt = { reader, name: 'valve', origin, trails }
-  const forgotten = { ...receipt, origin: '0'.repeat(16), trails: [], isForgotten: true }
+  const { send, origin, branchPositions } = await faultyMember(world)
+  const ack = { reader, name: 'valve', origin, branchPositions }
+  const forgotten = { ...ack, origin: '0'.repeat(16), branchPositions: [], isForgotten: true }
   for (const [isCarried, each] of [
-    [false, receipt],
-    [true, receipt],
-    [false, { ...receipt, reader: 'faulty' }],
-    [false, { ...receipt, reader: 'nobody', isForgotten: true }],
+    [false, ack],
+    [true, ack],
+    [false, { ...ack, reader: 'faulty' }],
+    [false, { ...ack, reader: 'nobody', isForgotten: true }],
     [false, forgotten],
     [false, { ...forgotten, reader: '' }],
     [false, { ...forgotten, reader: readerKeyOf(reader, '1'.repeat(16)) }],
   ]) {
-    send({ type: 'done', isCarried, receipt: each })
+    send({ type: 'done', isCarried, ack: each })
   }
   const delivery = panel.feed.delivered(id, { timeoutMs: 1_000 })
   await t.rejects(farm.until(delivery), { name: 'TimeoutError' })

@@ -9,7 +9,7 @@ function createOutbox() {
     stream: { writableLength: 0, write: (bytes) => sent.push(bytes.toString('hex')) },
   }
   const clock = { now: () => 0, defer: (act) => deferred.push(act) }
-  const scope = { lyre: { clock }, own() {}, alarm: () => ({ by() {} }) }
+  const scope = { lyre: { clock }, own() {}, timer: () => ({ by() {} }) }
   const outbox = new BrokerOutbox(
     { scope, client, limits: {}, progress: { begin() {} } },
     new SizeLimit({}),

@@ -103,7 +103,7 @@ t.test('a sensor that wakes without a reading leaves its last one', async (t) =>
 t.test('a node that is back for good ends the kept values that it lacks', async (t) => {
   const region = new Region(t)
   await region.bridge('barn')
-  await wake(region, { moisture: 1, alarm: true })
+  await wake(region, { moisture: 1, timer: true })
   await wake(region, { moisture: 2 }, { awakeMs: 11_000 })
   t.same(storedOf(region), ['2'])
 })

@@ -121,11 +121,11 @@ t.test('an unknown interface causes an error that lists the others', async (t) =
 
 t.test('IPv6 is used if there is no IPv4, or on request', async (t) => {
   const all = [LO, LO6, ETH0, IPV6, ipv6('wlan0', 'fd00:7::2'), ipv6('wlan0', 'fe80::2%wlan0')]
-  const addresses = (wanted: readonly string[], wish?: boolean) =>
-    chooseInterfaces(all, wanted, { ipv6: wish })
+  const addresses = (wanted: readonly string[], subscription?: boolean) =>
+    chooseInterfaces(all, wanted, { ipv6: subscription })
       .chosen.map(({ address, quiet }) => (quiet ? `(${address})` : address))
       .join(' ')
-  for (const [wanted, wish, chosen] of [
+  for (const [wanted, subscription, chosen] of [
     [[], undefined, '192.168.7.9 fd00:7::2 (fe80::2%wlan0)'],
     [[], true, '192.168.7.9 fd00:7::2 fe80::1%eth0 (fe80::2%wlan0)'],
     [[], false, '192.168.7.9'],
@@ -142,7 +142,7 @@ t.test('IPv6 is used if there is no IPv4, or on request', async (t) => {
     [['::1', '127.0.0.1'], undefined, '::1 127.0.0.1'],
     [['!*:*'], true, '192.168.7.9'],
   ] as const) {
-    t.equal(addresses(wanted, wish), chosen, `${wanted.join(' ')} ${wish}`)
+    t.equal(addresses(wanted, subscription), chosen, `${wanted.join(' ')} ${subscription}`)
   }
   const { skipped } = chooseInterfaces(all, [], { ipv6: false })
   t.match(skipped, [{ reason: 'IPv6 is switched off' }])

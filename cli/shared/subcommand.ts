@@ -1,0 +1,301 @@
+// A subcommand of the command line, and the environment variables for its flags. A flag on the command line overrides its variable.
+// Flags that several subcommands share have variables such as LYRE_INTERFACE. The variables of all others contain the subcommand:
+// LYRE_SIM_NODES.
+
+import {
+  Command,
+  type ErrorOptions,
+  type Help,
+  InvalidArgumentError,
+  Option,
+  type ParseOptionsResult,
+} from 'commander'
+import {
+  parseList,
+  readSwitch,
+  readVariable,
+  splitList,
+  type TextOption,
+  withoutReturn,
+} from '../../src/node/text-options.ts'
+import type { Surroundings } from './surroundings.ts'
+
+const HELP_WIDTH = 80
+/** Matches flags. Anything else that begins with a dash is an argument, such as the text `- two eggs`. */
+const FLAG = /^--?[a-z][\w-]*(=|$)/i
+/** Matches flags that name a peer or a group. A later value must not replace an earlier one, which would then be left out. */
+const TARGET = /<(peer|node|group)>$/
+
+/** A flag whose variable does not contain the subcommand. */
+export class SharedFlag extends Option {
+  readonly variable: string
+
+  /** @param prefix words before the name in the variable. */
+  constructor(flags: string, description: string, prefix: readonly string[] = []) {
+    super(flags, description)
+    this.variable = variableOf([...prefix, this.name()])
+  }
+}
+
+/** The flag of an option of a node. */
+export class NodeFlag extends SharedFlag {
+  override readonly variable: string
+
+  constructor(row: TextOption, description = row.what) {
+    super(row.flag, description)
+    this.variable = row.variable
+    const { parse, repeats } = row
+    if (parse === undefined) return
+    if (repeats) this.argParser(repeated(parse))
+    else this.argParser(parse)
+  }
+}
+
+/** @param prefix words before the name in the variable. Without them, the variable contains the subcommand. */
+export function createFlag(flags: string, what: string, prefix?: readonly string[]): Option {
+  return prefix === undefined ? new Option(flags, what) : new SharedFlag(flags, what, prefix)
+}
+
+/** The parser of a flag that can be given several times. */
+export interface ListParser<Value> {
+  (text: string, others?: readonly Value[]): readonly Value[]
+  readonly parseVariable: (text: string) => readonly Value[]
+}
+
+/** The parser of a flag that takes one value for each use. Its variable is a list. */
+export function repeated<Value>(parse: (text: string) => Value): ListParser<Value> {
+  const collect = (text: string, others: readonly Value[] = []) => [...others, parse(text)]
+  return Object.assign(collect, { parseVariable: (text: string) => parseList(text, parse) })
+}
+
+/** The parser of a flag that takes a list for each use. Empty values reach `parse`, because `$A,$B` may lack a machine. */
+export function commaSeparated<Value>(parse: (text: string) => Value): ListParser<Value> {
+  const parseVariable = (text: string) => splitList(text).map((value) => parse(value))
+  const collect = (text: string, others: readonly Value[] = []) => [
+    ...others,
+    ...parseVariable(text),
+  ]
+  return Object.assign(collect, { parseVariable })
+}
+
+/** One call of the command. */
+export interface Call {
+  readonly surroundings: Surroundings
+  /** Set by the subcommand when it ends. */
+  exitCode: number
+}
+
+/** A subcommand: a command of Commander with variables, and with an action that returns an exit code. */
+export class Subcommand extends Command {
+  readonly #call: Call
+  /** The subcommand as users type it: `lyre log stats`. */
+  readonly #path: string
+  /** The flags that can be given several times, with the parsers of their variables. */
+  readonly #lists = new Map<Option, (text: string) => unknown>()
+
+  constructor(name: string, call: Call, path = name) {
+    super(name)
+    this.#call = call
+    this.#path = path
+  }
+
+  get surroundings(): Surroundings {
+    return this.#call.surroundings
+  }
+
+  override createCommand(name = ''): Subcommand {
+    return new Subcommand(name, this.#call, `${this.#path} ${name}`)
+  }
+
+  /** Lets the parser of a flag get its value without a carriage return, and throw any error about it. */
+  override addOption(option: Option): this {
+    if (option.isBoolean()) return super.addOption(option)
+    const parse: (text: string, previous: unknown) => unknown = option.parseArg ?? String
+    const { parseVariable } = parse as Partial<ListParser<unknown>>
+    if (parseVariable !== undefined) this.#lists.set(option, parseVariable)
+    option.argParser((text, previous) => {
+      try {
+        const value = parse(withoutReturn(text), previous)
+        if (this.isList(option) || !isOtherTarget(option, previous, value)) return value
+        throw new Error(`${this.#path} takes one ${option.long}, and has '${previous}' already.`)
+      } catch (error) {
+        throw new InvalidArgumentError((error as Error).message)
+      }
+    })
+    return super.addOption(option)
+  }
+
+  /** Adds a paragraph to --help that names the variables of all flags. */
+  override createHelp(): Help {
+    const help = super.createHelp()
+    const format = help.formatHelp.bind(help)
+    help.formatHelp = (subcommand, helper) => {
+      const variables = this.options.map((option) => this.variableFor(option)).join(', ')
+      const text = help.boxWrap(`Each flag has a variable: ${variables}.`, HELP_WIDTH)
+      const hasNone = this.parent === null || variables === ''
+      return `${format(subcommand, helper).trimEnd()}\n${hasNone ? '' : `\n${text}\n`}`
+    }
+    return help
+  }
+
+  /** Sets the action of the subcommand. It gets the flags, the surroundings and the arguments, and returns an exit code. */
+  performs<Settings, Arguments extends unknown[]>(
+    act: (
+      settings: Settings,
+      surroundings: Surroundings,
+      ...words: Arguments
+    ) => number | Promise<number>,
+  ): this {
+    return this.action(async () => {
+      const words = this.processedArgs as Arguments
+      this.#call.exitCode = await act(this.opts() as Settings, this.#call.surroundings, ...words)
+    })
+  }
+
+  /** The name of the variable for a flag. */
+  variableFor(option: Option): string {
+    return option instanceof SharedFlag ? option.variable : variableOf([this.name(), option.name()])
+  }
+
+  /** Whether a flag can be given several times. */
+  isList(option: Option): boolean {
+    return this.#lists.has(option)
+  }
+
+  /** Reads the variables of flags that are not on the command line. */
+  complete(): void {
+    this.#takeFlagsBeforeName()
+    for (const option of this.options) {
+      const text = readVariable(this.#call.surroundings.variables, this.variableFor(option))
+      const key = option.attributeName()
+      if (text === undefined || this.getOptionValueSource(key) === 'cli') continue
+      const value = this.#parseVariable(option, text)
+      // For a node, off is not the same as not given: by default it uses IPv6 where it has no IPv4 address.
+      if (value === false && !(option instanceof NodeFlag)) continue
+      this.setOptionValueWithSource(key, value, 'env')
+    }
+  }
+
+  /** `lyre trace --peer ada show FILE` is `lyre trace show --peer ada FILE`. */
+  #takeFlagsBeforeName(): void {
+    const { parent } = this
+    for (const option of parent?.options ?? []) {
+      const key = option.attributeName()
+      if (parent?.getOptionValueSource(key) !== 'cli') continue
+      if (!this.options.some((own) => own.attributeName() === key)) {
+        this.error(`error: ${this.#path} has no ${option.long}.`)
+      }
+      if (this.getOptionValueSource(key) !== 'cli') {
+        this.setOptionValueWithSource(key, parent.getOptionValue(key), 'cli')
+      } else if (isOtherTarget(option, parent.getOptionValue(key), this.getOptionValue(key))) {
+        this.error(
+          `error: ${option.long} is before and after '${this.name()}'. Give it in one place.`,
+        )
+      }
+    }
+  }
+
+  override parseOptions(args: string[]): ParseOptionsResult {
+    this.#refuseMissingValues(args)
+    const { operands, unknown } = super.parseOptions(args)
+    if (!this.#takesText) return { operands, unknown }
+    const isFlag = (word: string) => FLAG.test(word)
+    const words = unknown.filter((word) => !isFlag(word))
+    return { operands: [...operands, ...words], unknown: unknown.filter(isFlag) }
+  }
+
+  /** In `--name $NAME --key=FILE` with an empty variable, Commander would take the second flag as the name. */
+  #refuseMissingValues(args: readonly string[]): void {
+    const find = (word: string): Option | undefined =>
+      this.options.find(({ long, short }) => word === long || word === short)
+    const words = args.values()
+    for (const word of words) {
+      if (word === '--' || this.commands.some((subcommand) => subcommand.name() === word)) return
+      if (!find(word)?.required) continue
+      const { value = '' } = words.next()
+      const [next = ''] = value.split('=')
+      if (find(next) === undefined && value !== '--help' && value !== '--') continue
+      this.error(
+        `error: ${word} has no value, because ${next} follows it. Give it one, or write ${word}=${next} if that is the value.`,
+      )
+    }
+  }
+
+  /** Adds advice to an error message. */
+  override error(message: string, options?: ErrorOptions): never {
+    const help = `Try ${this.#path} --help.`
+    switch (options?.code) {
+      case 'commander.excessArguments':
+        return super.error(`${this.#explainExcess()}\n${help}`, options)
+      case 'commander.unknownOption':
+        if (!this.#takesText) break
+        return super.error(
+          `${message}\nIf this is text, write -- before it: ${this.#path} [options] -- -x\n${help}`,
+          options,
+        )
+    }
+    return super.error(`${message}\n${help}`, options)
+  }
+
+  /** A subcommand with subcommands of its own passes on the words after their name as they are. */
+  get #takesText(): boolean {
+    return this.registeredArguments.length > 0 && this.commands.length === 0
+  }
+
+  #explainExcess(): string {
+    const word = this.args[this.registeredArguments.length]
+    const subcommands = this.commands.map((subcommand) => `${this.#path} ${subcommand.name()}`)
+    if (subcommands.length > 0 && this.registeredArguments.length === 0) {
+      return `error: unknown command '${this.#path} ${word}'. Known are: ${subcommands.join(', ')}.`
+    }
+    const count = this.registeredArguments.length
+    const expected =
+      count === 0 ? 'only options' : count === 1 ? 'one argument' : `${count} arguments`
+    return `error: ${this.#path} takes ${expected}. '${word}' is too much.`
+  }
+
+  #parseVariable(option: Option, text: string): unknown {
+    const variable = this.variableFor(option)
+    // A flag whose value is optional is also a switch.
+    const isOn = option.required ? undefined : readSwitch(text)
+    if (isOn !== undefined) return isOn
+    const parse = this.#lists.get(option) ?? option.parseArg
+    if (parse === undefined) {
+      return this.error(`error: the variable ${variable} has to be 1 or 0, not '${text}'.`)
+    }
+    try {
+      return parse(text, undefined)
+    } catch (error) {
+      const { message } = error as Error
+      return this.error(`error: the variable ${variable} has the value '${text}'. ${message}`)
+    }
+  }
+}
+
+function isOtherTarget({ flags }: Option, earlier: unknown, later: unknown): boolean {
+  return TARGET.test(flags) && earlier !== undefined && String(earlier) !== String(later)
+}
+
+/** Stands for the arguments of a subcommand in the sets of withChoice(). */
+export const ARGUMENTS = 'arguments'
+
+/** Sets of flags that exclude each other. If the command line has one of a set, variables for the other sets are ignored. */
+export function withChoice(subcommand: Command, ...sets: readonly (readonly string[])[]): Command {
+  const isFrom = (set: readonly string[], source: 'cli' | 'env') =>
+    set.some((flag) => subcommand.getOptionValueSource(flag) === source)
+  return subcommand.hook('preAction', (_, acting) => {
+    if (acting !== subcommand) return
+    const said = sets.filter(
+      (set) => isFrom(set, 'cli') || (set.includes(ARGUMENTS) && subcommand.args.length > 0),
+    )
+    if (said.length === 0) return
+    for (const flag of sets.filter((set) => !said.includes(set)).flat()) {
+      if (isFrom([flag], 'env')) subcommand.setOptionValue(flag, undefined)
+    }
+  })
+}
+
+/** LYRE_SIM_NODES, of the words `sim` and `nodes`. */
+export function variableOf(words: readonly string[]): string {
+  return `LYRE_${words.join('_').toUpperCase().replaceAll('-', '_')}`
+}

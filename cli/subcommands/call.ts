@@ -1,0 +1,329 @@
+// `lyre call`: calls a method of a service, prints what it returns, and leaves.
+
+import { isUtf8 } from 'node:buffer'
+import { createReadStream } from 'node:fs'
+import { addAbortSignal } from 'node:stream'
+import { parseArguments, parseTarget } from '../../json/calls.ts'
+import { valueToJson } from '../../json/data.ts'
+import { GrowingBytes } from '../../json/growing-bytes.ts'
+import type { JsonLine } from '../../json/json.ts'
+import { JSON_BYTES_MAX, LINE_BYTES_MAX, parseJson } from '../../json/json-reader.ts'
+import { encodeJson, piecesOf } from '../../json/json-writer.ts'
+import { parseData } from '../../json/typed-data.ts'
+import { type Peer, TimeoutError, UsageError } from '../../src/index.ts'
+import {
+  all,
+  CallError,
+  defineService,
+  methodOf,
+  type Reply,
+  type Server,
+  servers,
+  use,
+  watchServers,
+} from '../../src/libraries/services/index.ts'
+import {
+  formatDuration,
+  type NodeSettings,
+  parsePath,
+  parsePatience,
+  SCAN_WAIT_MS,
+  withJson,
+  withName,
+  withNetwork,
+} from '../shared/flags.ts'
+import { type JsonLimitSettings, limitsOf, withJsonLimit } from '../shared/json-limit.ts'
+import { describeMissing } from '../shared/missing.ts'
+import { findPeer, withPeer } from '../shared/peer-flags.ts'
+import { type Subcommand, withChoice } from '../shared/subcommand.ts'
+import type { Surroundings } from '../shared/surroundings.ts'
+import { unlessAborted, type Visit, visit } from '../shared/visit.ts'
+import { showValue } from '../shared/words.ts'
+import { clean } from '../terminal/controls.ts'
+import { decodeStream } from '../terminal/decoding.ts'
+import { withoutMark } from '../terminal/lines.ts'
+
+/** The flags of `lyre call`. */
+interface CallSettings extends NodeSettings, JsonLimitSettings {
+  /** A file with the arguments, or - for standard input. */
+  readonly args?: string
+  /** Name or uuid of the peer to call. */
+  readonly peer?: string
+  /** Call all peers that serve the service. */
+  readonly all?: true
+  /** Milliseconds, by default 30,000. */
+  readonly timeout?: number
+}
+
+/** What to call, and how long to wait. */
+interface Request {
+  readonly service: string
+  readonly method: string
+  readonly args: readonly unknown[]
+  readonly options: {
+    readonly timeoutMs: number
+    readonly findMs: number
+    readonly signal: AbortSignal
+  }
+}
+
+/** Prints a result, or a value of a stream. */
+type Print = (value: unknown, peer: Peer | undefined) => void
+
+/** The codes with which a peer leaves a call to another one. */
+const REFUSALS: readonly string[] = ['unserved', 'busy', 'forbidden']
+const TIMEOUT_MS = 30_000
+const FIND_MS = 5_000
+/** More than showValue() shows. */
+const SHOWN_LENGTH_MAX = 65_536
+
+/** Adds the flags of `lyre call`, and what it does. */
+export function declare(subcommand: Subcommand): void {
+  subcommand
+    .argument('<method>', 'the service and its method, such as lamp.set')
+    .argument('[arguments...]', 'JSON, or else text')
+    .option('--args <file>', 'read the arguments as a JSON array; - is standard input', parsePath)
+  withChoice(subcommand, ['peer'], ['all'])
+  withPeer(subcommand, 'call the peer with this name or uuid (default the first that is found)')
+    .option('--all', 'call all peers that serve the service')
+    .option(
+      '--timeout <duration>',
+      `how long to wait for the answer (default ${formatDuration(TIMEOUT_MS)})`,
+      parsePatience,
+    )
+  withJsonLimit(subcommand, 'the arguments or the result')
+  withNetwork(withJson(withName(subcommand))).addHelpText(
+    'after',
+    `
+If the method returns a stream, each value is a line, until Ctrl-C. The exit
+code is 1 if a call failed, or if --all could not reach a node that may serve
+it. lyre services lists what there is to call.
+An object needs single quotes around it in sh. cmd.exe and PowerShell remove its
+double quotes: use --args there. In that file, {"base64":"..."} is bytes.
+
+Examples:
+  lyre call lamp.set true
+  lyre call lamp.level --peer kitchen
+  lyre call door.lock --all
+  lyre call printer.print "a string" 2
+  lyre call printer.print --args job.json`,
+  )
+  subcommand.performs(callMethod)
+}
+
+async function callMethod(
+  settings: CallSettings,
+  surroundings: Surroundings,
+  target: string,
+  words: readonly string[],
+): Promise<number> {
+  const { service, method } = parseTarget(target)
+  if (settings.args !== undefined && words.length > 0) {
+    throw new UsageError('give the arguments either on the command line or with --args')
+  }
+  if (settings.all && settings.peer !== undefined) {
+    throw new UsageError('--peer and --all exclude each other: give one of them')
+  }
+  const { args: file, jsonBytesMax = JSON_BYTES_MAX } = settings
+  const args =
+    file === undefined
+      ? parseWords(words, jsonBytesMax, surroundings)
+      : await readArguments(file, jsonBytesMax, surroundings)
+  if (args === undefined) return Number(surroundings.signal.reason)
+  return visit({ ...settings, options: limitsOf(settings) }, surroundings, async (visit) => {
+    const { lyre, signal } = visit
+    const { timeout: timeoutMs = TIMEOUT_MS } = settings
+    const findMs = settings.scan ? SCAN_WAIT_MS : FIND_MS
+    const request = { service, method, args, options: { timeoutMs, findMs, signal } }
+    const { errors } = surroundings
+    const print = printer(visit, settings, 'isTTY' in errors && errors.isTTY === true)
+    // From this call on, the node takes part.
+    servers(lyre)
+    await lyre.start({ signal })
+    try {
+      if (settings.all) return await callAll(visit, settings, request, print)
+      if (settings.peer === undefined) await callAny(visit, request, print)
+      else await callOne(visit, request, await findPeer(visit, settings.peer, findMs), print)
+      return 0
+    } catch (error) {
+      if (!(error instanceof CallError || error instanceof TimeoutError)) throw error
+      reportFailure(visit, settings, error, error instanceof CallError ? error.peer : undefined)
+      return 1
+    }
+  })
+}
+
+/** Calls one server after the other until one takes the call. A result does not say who has sent it, so the command chooses the peer. */
+async function callAny(visit: Visit, request: Request, print: Print): Promise<void> {
+  const { network } = visit
+  const { findMs, timeoutMs } = request.options
+  const endAt = network.now + Math.min(findMs, timeoutMs)
+  const refusals = new Map<string, CallError>()
+  const fits = ({ peer, services }: Server): boolean =>
+    services.includes(request.service) && !refusals.has(peer.uuid)
+  for (;;) {
+    const peer = await findServer(visit, fits, Math.max(0, endAt - network.now))
+    if (peer === undefined && refusals.size > 0) throw [...refusals.values()].at(-1)
+    try {
+      // Without a peer, the call fails with the reason that the library knows.
+      const options = { ...request.options, findMs: 0 }
+      return await callOne(visit, { ...request, options }, peer, print)
+    } catch (error) {
+      if (peer === undefined || !isRefusal(error, peer)) throw error
+      refusals.set(peer.uuid, error)
+    }
+  }
+}
+
+/** Whether a peer has not run the call. The error of a handler may have the same code, but does not begin with the peer's name. */
+function isRefusal(error: unknown, { name }: Peer): error is CallError {
+  return (
+    error instanceof CallError &&
+    REFUSALS.includes(error.code) &&
+    error.reason.startsWith(`${name} `)
+  )
+}
+
+async function callOne(
+  { lyre, output }: Visit,
+  { service, method, args, options }: Request,
+  peer: Peer | undefined,
+  print: Print,
+): Promise<void> {
+  const remote = use(lyre, defineService(service), { ...options, peer })
+  for await (const value of methodOf(remote, method)(...args)) {
+    print(value, peer)
+    await output.ready()
+  }
+}
+
+/** Resolves with the first server that fits, or with undefined after `timeoutMs`. */
+async function findServer(
+  { lyre, network, signal }: Visit,
+  fits: (server: Server) => boolean,
+  timeoutMs: number,
+): Promise<Peer | undefined> {
+  const ends: (() => void)[] = []
+  const found = new Promise<Peer | undefined>((resolve) => {
+    const look = (known: readonly Server[]): void => {
+      const server = known.find(fits)
+      if (server !== undefined) resolve(server.peer)
+    }
+    ends.push(
+      watchServers(lyre, look),
+      network.schedule(timeoutMs, () => resolve(undefined)),
+    )
+    look(servers(lyre))
+  })
+  const peer = await unlessAborted(found, signal)
+  for (const end of ends) end()
+  signal.throwIfAborted()
+  return peer
+}
+
+/** @param isTerminal whether a person reads standard error. */
+function printer({ say, tell, warn }: Visit, settings: CallSettings, isTerminal: boolean): Print {
+  let isUnnamed = isTerminal && !settings.all
+  return (value, peer) => {
+    const name = clean(peer?.name ?? '')
+    if (isUnnamed && peer !== undefined) warn(`${name} answered`)
+    isUnnamed = false
+    if (settings.json) tell({ reply: 'value', value: valueToJson(value), ...fieldsOf(peer) })
+    else say(settings.all ? `${name}  ${showResult(value)}` : showResult(value))
+  }
+}
+
+/** @returns the exit code. */
+async function callAll(
+  visit: Visit,
+  settings: CallSettings,
+  request: Request,
+  print: Print,
+): Promise<number> {
+  const { lyre, signal, output, warn } = visit
+  const { service, method, args, options } = request
+  lyre.on('warning', ({ code }) => {
+    if (code === 'list-incomplete') warn(describeMissing({ isComplete: false, missing: [] }))
+  })
+  const replies = methodOf(all(lyre, defineService(service), options), method)(...args)
+  let code = 0
+  for await (const { peer, value, error } of replies as AsyncIterable<Reply<unknown>>) {
+    signal.throwIfAborted()
+    if (error !== undefined) {
+      reportFailure(visit, settings, error, peer)
+      code = 1
+    } else print(value, peer)
+    await output.ready()
+  }
+  return code
+}
+
+function reportFailure(
+  { complain }: Visit,
+  { json, all: isAll }: CallSettings,
+  error: Error,
+  peer: Pick<Peer, 'uuid' | 'name'> | undefined,
+): void {
+  // Programs compare the message in JSON with that of the handler.
+  const why = json && error instanceof CallError ? error.reason : error.message
+  const isUnnamed = isAll && !json && peer !== undefined && !why.includes(peer.name)
+  complain(clean(isUnnamed ? `${peer.name}: ${why}` : why), undefined, fieldsOf(peer))
+}
+
+/** The fields of a JSON line that name a peer. */
+function fieldsOf(peer: Pick<Peer, 'uuid' | 'name'> | undefined): JsonLine {
+  return peer === undefined ? {} : { uuid: peer.uuid, name: peer.name }
+}
+
+function parseWords(
+  words: readonly string[],
+  jsonBytesMax: number,
+  { errors }: Surroundings,
+): unknown[] {
+  return words.map((word, index) => {
+    const { value, warning } = parseData(word, jsonBytesMax)
+    if (warning !== undefined) errors.write(`lyre: argument ${index + 1} ${warning}\n`)
+    return value
+  })
+}
+
+/** @returns undefined after a signal. @throws UsageError if the file cannot be read, or has no array. */
+async function readArguments(
+  file: string,
+  jsonBytesMax: number,
+  { input, signal }: Surroundings,
+): Promise<unknown[] | undefined> {
+  const bytesMax = Math.max(LINE_BYTES_MAX, jsonBytesMax)
+  const json = new GrowingBytes()
+  try {
+    const stream = addAbortSignal(signal, file === '-' ? input : createReadStream(file))
+    for await (const chunk of decodeStream(stream, 'it')) {
+      json.add(chunk)
+      if (json.length > bytesMax) throw new UsageError(`it has more than ${bytesMax} bytes`)
+    }
+    return parseArguments(parseJson(asText(json.bytes), jsonBytesMax))
+  } catch (error) {
+    if (signal.aborted) return undefined
+    // The message of the system repeats the path, which may be a secret in the wrong place.
+    const { message, syscall, code } = error as NodeJS.ErrnoException
+    const why = error instanceof SyntaxError ? `it is not JSON: ${message}` : message
+    throw new UsageError(`the file of --args cannot be read: ${syscall ? code : clean(why)}`)
+  }
+}
+
+/** @throws UsageError unless it is UTF-8. */
+function asText(bytes: Uint8Array): Uint8Array {
+  if (!isUtf8(bytes)) throw new UsageError('it is not UTF-8: save it as UTF-8')
+  return withoutMark(bytes)
+}
+
+/** A result for a person. Only the beginning of a long one becomes text. */
+function showResult(value: unknown): string {
+  if (typeof value === 'string' || value instanceof Uint8Array) return showValue(value)
+  let text = ''
+  for (const piece of piecesOf(encodeJson(valueToJson(value) ?? null, '', ''))) {
+    text += piece
+    if (text.length > SHOWN_LENGTH_MAX) break
+  }
+  return showValue(text)
+}

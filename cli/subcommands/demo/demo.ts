@@ -1,0 +1,88 @@
+// `lyre demo`: a chat on this machine with two companions, each in a process of its own. They find each other by beacons and talk over
+// TCP, as on any network. Without a terminal, it plays a conversation.
+
+import { createSocket } from 'node:dgram'
+import { createLyre } from '../../../src/index.ts'
+import { parsePort } from '../../../src/node/text-options.ts'
+import {
+  type NodeSettings,
+  nodeOptions,
+  ownCommand,
+  withJson,
+  withName,
+} from '../../shared/flags.ts'
+import { withIdentity } from '../../shared/person.ts'
+import type { Subcommand } from '../../shared/subcommand.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { isInteractive } from '../../terminal/terminal.ts'
+import { converse } from '../chat/chat.ts'
+import { STAGE } from './companion.ts'
+import { CompanionProcesses } from './companion-processes.ts'
+import { perform } from './script.ts'
+
+const LOOPBACK = '127.0.0.1'
+
+/** Adds the flags of `lyre demo`, and what it does. */
+export function declare(subcommand: Subcommand): void {
+  withJson(withName(subcommand, 'your name (default guest)'))
+    .option('--port <port>', 'UDP port of the beacons (default any free one)', parsePort)
+    .addHelpText(
+      'after',
+      `
+Without a terminal, or with --json, it plays a conversation by itself. It ends
+with 1 if a line did not arrive.
+
+Examples:
+  lyre demo
+  lyre demo --name ada
+  echo play | lyre demo`,
+    )
+  subcommand.performs(demonstrate)
+}
+
+/** Without a terminal, it ends with 1 if a line of the conversation did not arrive. */
+async function demonstrate(settings: NodeSettings, { signal }: Surroundings): Promise<number> {
+  const port = settings.port ?? (await findPort())
+  const name = settings.name ?? 'guest'
+  const troupe = new CompanionProcesses({ address: LOOPBACK, port })
+  try {
+    const json = settings.json === true
+    if (json || !isInteractive()) {
+      const lyre = createLyre(nodeOptions({ name, interface: [LOOPBACK], port }))
+      return await perform({ lyre, troupe, port, signal, json })
+    }
+    const intro = [
+      `Two companions join you: ${troupe.names}.`,
+      'Say something to them. When you say goodbye, they leave.',
+      'To join from another terminal:',
+      `  ${ownCommand()} chat --interface ${LOOPBACK} --port ${port} --open`,
+      '',
+    ].join('\n')
+    const person = withIdentity({ interface: [LOOPBACK], port })
+    return await converse((nick = name) => createLyre(nodeOptions({ ...person, name: nick })), {
+      groups: [STAGE],
+      signal,
+      intro,
+      leave: () => troupe.end(),
+    })
+  } finally {
+    await troupe.end()
+  }
+}
+
+/** Finds a free beacon port. Systems only assign ports from 32,768 on by themselves, so it stays free. */
+async function findPort(): Promise<number> {
+  for (let attempt = 0; attempt < 100; attempt++) {
+    const port = 20_000 + Math.floor(Math.random() * 12_000)
+    if (await isFree(port)) return port
+  }
+  throw new Error('no UDP port from 20000 to 31999 could be opened')
+}
+
+function isFree(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = createSocket('udp4')
+    socket.once('error', () => resolve(false))
+    socket.bind({ port, exclusive: true }, () => socket.close(() => resolve(true)))
+  })
+}

@@ -1,0 +1,95 @@
+// `lyre allow`: gives a role of devices rights, or takes them back.
+
+import { existsSync } from 'node:fs'
+import type { DeviceListing, Right } from '../../../src/libraries/devices/index.ts'
+import { splitList } from '../../../src/node/text-options.ts'
+import type { Subcommand } from '../../shared/subcommand.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { type DecisionSettings, reviewAfterChange, withDecision } from '../map/stranded.ts'
+import { report, visitDevices } from './change.ts'
+import { type ListSettings, withList } from './flags.ts'
+
+/** The flags of `lyre allow`. */
+interface AllowSettings extends ListSettings, DecisionSettings {
+  readonly remove?: true
+}
+
+const BUILT_IN = ['everyone', 'key-only', 'tab', 'bridge']
+
+/** Adds the flags of `lyre allow`, and what it does. */
+export function declare(subcommand: Subcommand): void {
+  subcommand
+    .argument('<role>', 'a role of devices, or everyone, tab, bridge or key-only')
+    .argument('<right>', 'one of the rights below, or several with commas')
+    .argument('[pattern...]', 'the names for which it holds; * stands for any text')
+    .option('--remove', 'take the rule back')
+  withList(withDecision(subcommand)).addHelpText(
+    'after',
+    `
+Rights, and what their patterns name:
+  call             SERVICE.METHOD      serve            a service
+  set              the key of a value  shout            a group
+  append, keep     a feed              lead             a leader role
+  share, update    an offer of files   bind, connect    a socket
+  write            MAP/KEY
+  join             nothing; it lets in nodes with only the network key
+
+Only an owner can do this. Rules only allow. A new list lets everyone set, shout
+and append. Put quotes around a pattern with *.
+
+Examples:
+  lyre allow reader call 'door.open'
+  lyre allow controller lead,call 'pump*'
+  lyre allow everyone shout '*' --remove`,
+  )
+  subcommand.performs(allow)
+}
+
+function allow(
+  settings: AllowSettings,
+  surroundings: Surroundings,
+  role: string,
+  given: string,
+  words: string[],
+): Promise<number> {
+  const rights = splitList(given) as Right[]
+  const patterns = words.flatMap((word) => splitList(word))
+  return visitDevices(settings, surroundings, async (stage) => {
+    const { list, waiting, warn } = stage
+    const { remove } = settings
+    if (patterns.length > 1 && patterns.every((pattern) => existsSync(pattern))) {
+      warn('all patterns are names of files here: if you typed *, put quotes around it')
+    }
+    const changing = remove
+      ? list.disallow(role, rights, patterns, waiting)
+      : list.allow(role, rights, patterns, waiting)
+    const rule = [rights.join(', '), patterns.join(', ')].join(' ').trim()
+    const done = `The role ${role} ${remove ? 'has no rule any more to' : 'may'} ${rule}.`
+    const code = await report(stage, changing, { done, reply: 'allow' })
+    const doubt = remove
+      ? doubtOfRemoval(list.list(), role, rights)
+      : doubtOfRole(list.list(), role)
+    if (doubt !== undefined) warn(doubt)
+    if (!remove || !rights.includes('write')) return code
+    return Math.max(code, await reviewAfterChange(stage, settings, surroundings))
+  })
+}
+
+function doubtOfRole({ devices }: DeviceListing, role: string): string | undefined {
+  const isUsed = BUILT_IN.includes(role) || devices.some(({ roles }) => roles.includes(role))
+  if (isUsed || devices.length === 1) return undefined
+  const advice = devices.some(({ name }) => name === role)
+    ? `${role} is a device, and rules are for roles. `
+    : ''
+  return `no device has the role ${role} yet. ${advice}Give it with lyre devices set DEVICE --role ${role}`
+}
+
+function doubtOfRemoval(
+  { roles }: DeviceListing,
+  role: string,
+  rights: readonly string[],
+): string | undefined {
+  const rules = roles.find(({ name }) => name === 'everyone')?.rules ?? []
+  const wide = rules.find(({ right, pattern }) => rights.includes(right) && pattern === '*')
+  return wide && `${role} may still ${wide.right} everything, because the role everyone may`
+}

@@ -1,0 +1,262 @@
+// `lyre devices`: shows the list of devices. Its subcommands begin the list, change a device, and replace owners.
+
+import { hideSecrets, UsageError } from '../../../src/index.ts'
+import {
+  createInvitation,
+  type DeviceListing,
+  initDevices,
+  type ListedDevice,
+  type Spread,
+} from '../../../src/libraries/devices/index.ts'
+import { integer, ownCommand, parsePath, parseText, withJson } from '../../shared/flags.ts'
+import { KEY_FLAG, withKeyFile } from '../../shared/key-flags.ts'
+import { keyFileOf } from '../../shared/key-use.ts'
+import type { Subcommand } from '../../shared/subcommand.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { perform } from '../../shared/visit.ts'
+import { tableOf } from '../../terminal/table.ts'
+import { type DecisionSettings, reviewAfterChange, withDecision } from '../map/stranded.ts'
+import { report, visitDevices } from './change.ts'
+import { declareEnforce } from './enforce.ts'
+import {
+  type DescriptionSettings,
+  type ListSettings,
+  machineName,
+  withDescription,
+  withDeviceKey,
+  withList,
+} from './flags.ts'
+import { declareRecover } from './recover.ts'
+
+/** The flags of the subcommands that only write files. */
+interface FileSettings {
+  readonly key?: string
+  readonly deviceKey?: string
+  readonly json?: true
+}
+
+interface InitSettings extends FileSettings {
+  readonly name?: string
+  readonly enforce?: true
+}
+
+interface InviteSettings extends FileSettings, DescriptionSettings {
+  readonly count: number
+  readonly as?: string
+}
+
+interface SetSettings extends ListSettings, DescriptionSettings, DecisionSettings {
+  readonly rename?: string
+  readonly remove?: true
+}
+
+const STATES: Readonly<Record<keyof Spread, string>> = {
+  saved: 'up to date',
+  unsaved: 'cannot save the list',
+  behind: 'lacks the latest list',
+  absent: 'not here',
+}
+
+/** Adds the flags of `lyre devices`, and what it does. */
+export function declare(subcommand: Subcommand): void {
+  withList(subcommand).addHelpText(
+    'after',
+    `
+Each machine has a key of its own, and owners sign a list of who may do what.
+This also passes the list on, and says which devices lack it.
+
+Examples:
+  lyre devices init
+  lyre allow controller call 'pump.*'
+  lyre pair --as pi-1 --role controller
+  lyre devices
+  lyre revoke pi-1`,
+  )
+  subcommand.performs(show)
+  const init = subcommand
+    .command('init')
+    .description('begin a list, with this machine as its owner') as Subcommand
+  init
+    .option('--name <name>', 'name of this machine in the list (default its host name)', parseText)
+    .option('--enforce', 'enforce the list at once, although there is a network key already')
+  withDeviceKey(withKeyFile(withJson(init), KEY_FLAG))
+  init.performs(begin)
+  const set = subcommand
+    .command('set')
+    .description('give a device roles or names of nodes') as Subcommand
+  withDescription(set.argument('<device>', 'its name, or eight digits of its id'))
+    .option('--remove', 'take these roles and names away')
+    .option('--rename <name>', 'new name of the device', parseText)
+  withList(withDecision(set))
+  set.performs(change)
+  const invite = subcommand
+    .command('invite')
+    .description('write a file with which many machines pair') as Subcommand
+  withDescription(invite.argument('<file>', 'the new invitation', parsePath))
+    .option('--count <number>', 'how many machines it admits', integer(1, 1_000), 1)
+    .option(
+      '--as <name>',
+      'their name, with a number if it is taken (default their host names)',
+      parseText,
+    )
+  withDeviceKey(withKeyFile(withJson(invite), KEY_FLAG))
+  invite.performs(writeInvitation)
+  declareEnforce(
+    subcommand
+      .command('enforce')
+      .description('end the move from a shared key: refuse what no rule allows') as Subcommand,
+  )
+  declareRecover(
+    subcommand
+      .command('recover')
+      .description('become an owner with the recovery key, and remove lost ones') as Subcommand,
+  )
+}
+
+function show(settings: ListSettings, surroundings: Surroundings): Promise<number> {
+  return visitDevices(settings, surroundings, async ({ list, lyre, waiting, say, tell }) => {
+    const spread = await list.spread(waiting)
+    const listing = list.list()
+    const keyOnly = lyre.peers().flatMap(({ name, device }) => (device === undefined ? [name] : []))
+    tell({ reply: 'devices', ...listing, ...spread, keyOnly })
+    const stateOf = (name: string): string =>
+      Object.entries(STATES).findLast(([key]) => spread[key as keyof Spread].includes(name))?.[1] ??
+      'this machine'
+    const rows = listing.devices.map(({ id, name, roles, nodes }) => [
+      name,
+      id.slice(0, 8),
+      roles.join(', '),
+      nodes.join(', '),
+      stateOf(name),
+    ])
+    say(tableOf(['DEVICE', 'ID', 'ROLES', 'NODES', 'LIST'], rows).trimEnd())
+    say(`\n${tableOf(['ROLE', 'RIGHT', 'PATTERN'], rulesOf(listing)).trimEnd()}`)
+    const notes = notesOf(listing, keyOnly)
+    if (notes.length > 0) say(`\n${notes.join('\n')}`)
+    return lyre.device === undefined || spread.behind.length > 0 ? 1 : 0
+  })
+}
+
+function rulesOf({ roles }: DeviceListing): string[][] {
+  return roles.flatMap(({ name, rules }) =>
+    rules.map(({ right, pattern }) => [name, right, right === 'join' ? '' : pattern]),
+  )
+}
+
+function notesOf(listing: DeviceListing, keyOnly: readonly string[]): string[] {
+  const { devices, roles, revoked, isEnforced } = listing
+  const contested = [...devices, ...roles]
+    .filter(({ isContested }) => isContested)
+    .map(({ name }) => name)
+  const twice = new Set(
+    devices.map(({ name }) => name).filter((name, index, all) => all.indexOf(name) < index),
+  )
+  const notes = [
+    twice.size > 0 &&
+      `Several devices have the name ${[...twice].join(', ')}, and the table shows the worst state for all. Revoke or rename one by its id.`,
+    revoked.length > 0 &&
+      `Revoked: ${revoked.map(({ name }) => (devices.some((one) => one.name === name) ? `an earlier key of ${name}` : name)).join(', ')}.`,
+    keyOnly.length > 0 && `Here with only the network key: ${keyOnly.join(', ')}.`,
+    contested.length > 0 &&
+      `Two owners changed these without knowing of each other, so only what both allowed holds: ${contested.join(', ')}. Run ${ownCommand()} devices on an owner, which merges the changes.`,
+    !isEnforced &&
+      `Nothing is refused yet, except revoked devices. When all machines are devices, run ${ownCommand()} devices enforce.`,
+  ]
+  const doubts = new Set(devices.flatMap((device) => doubtsOf(listing, device)))
+  return [...notes.filter((note) => note !== false), ...doubts]
+}
+
+/** What may be a typing mistake in the roles and names of a device. */
+function doubtsOf(
+  { devices, roles }: DeviceListing,
+  own: Pick<ListedDevice, 'roles' | 'nodes'>,
+): string[] {
+  const isEmpty = (role: string): boolean =>
+    role !== 'owner' && !roles.some(({ name, rules }) => name === role && rules.length > 0)
+  const shared = own.nodes.flatMap((node) => {
+    const users = devices.filter(({ name, nodes }) => name === node || nodes.includes(node))
+    const names = users.map(({ name }) => name).join(', ')
+    return users.length > 1
+      ? [`Each of these devices can pass for the node ${node}: ${names}.`]
+      : []
+  })
+  return [...own.roles.filter(isEmpty).map((role) => `The role ${role} has no rules.`), ...shared]
+}
+
+function begin(settings: InitSettings, surroundings: Surroundings): Promise<number> {
+  return perform(settings, surroundings, async ({ say, tell }) => {
+    const { name = machineName(), enforce, deviceKey } = settings
+    const networkKey = keyFileOf(settings, surroundings)
+    const founded = await initDevices({ networkKey, deviceKey, name, enforce })
+    const lyre = ownCommand()
+    tell({ reply: 'init', name, file: networkKey, ...founded })
+    say(
+      `This machine is ${name}, the owner of the list. Its own key is in ${hideSecrets(founded.deviceKey)}.`,
+    )
+    say(
+      'Write this recovery key on paper. You need it if this machine is lost, and it is not shown again:',
+    )
+    say(`\n  ${founded.recoveryKey}\n`)
+    say(
+      `Give roles their rights with ${lyre} allow. Then admit each machine: ${lyre} pair --as NAME --role ROLE.`,
+    )
+    if (!founded.isEnforced) {
+      say(
+        `The network has a key already, so nothing is refused until you run ${lyre} devices enforce. Restart the programs of this machine.`,
+      )
+    }
+    return 0
+  })
+}
+
+function change(settings: SetSettings, surroundings: Surroundings, word: string): Promise<number> {
+  const { role, node, rename: name, remove } = settings
+  if (role === undefined && node === undefined && name === undefined) {
+    throw new UsageError('say what to change, with --role, --node or --rename')
+  }
+  return visitDevices(settings, surroundings, async (stage) => {
+    const { list, waiting } = stage
+    const before = list.device(word)
+    const edit = (present: readonly string[], given: readonly string[] = []): string[] => {
+      const absent = remove && given.find((one) => !present.includes(one))
+      if (absent)
+        throw new UsageError(
+          `${before.name} does not have ${absent}: ${ownCommand()} devices shows what it has`,
+        )
+      return remove
+        ? present.filter((one) => !given.includes(one))
+        : [...new Set([...present, ...given])]
+    }
+    const roles = edit(
+      before.roles.filter((one) => one !== 'owner'),
+      role,
+    )
+    const nodes = edit(before.nodes, node)
+    const done = `${name ?? before.name} has the roles: ${roles.join(', ') || 'none'}; and the names of nodes: ${nodes.join(', ') || 'none'}.`
+    const changing = list.set(before.id, { name, roles, nodes }, waiting)
+    const code = await report(stage, changing, { done, reply: 'set' })
+    for (const doubt of doubtsOf(list.list(), { roles, nodes })) stage.warn(doubt)
+    if (!remove || role === undefined) return code
+    return Math.max(code, await reviewAfterChange(stage, settings, surroundings))
+  })
+}
+
+function writeInvitation(
+  settings: InviteSettings,
+  surroundings: Surroundings,
+  file: string,
+): Promise<number> {
+  return perform(settings, surroundings, async ({ say, tell }) => {
+    const { count, as, role: roles, node: nodes, deviceKey } = settings
+    const networkKey = settings.key ?? keyFileOf(settings, surroundings)
+    await createInvitation(file, { networkKey, deviceKey, count, as, roles, nodes })
+    const lyre = ownCommand()
+    tell({ reply: 'invite', file, count })
+    say(
+      `${file} admits ${count === 1 ? 'one machine' : `${count} machines`}. Keep it secret, and keep this copy.`,
+    )
+    say(`Each machine runs with its own copy: ${lyre} pair --join --invitation FILE`)
+    say(`They wait until you run here: ${lyre} pair --invitation ${file}`)
+    return 0
+  })
+}

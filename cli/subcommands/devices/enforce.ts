@@ -1,0 +1,104 @@
+// `lyre devices enforce`: lists what would break, and then makes the list count.
+
+import type { PeerStatus } from '../../../src/index.ts'
+import type { Subcommand } from '../../shared/subcommand.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import type { Questions } from '../../terminal/questions.ts'
+import { type DecisionSettings, reviewMaps, withDecision, withQuestions } from '../map/stranded.ts'
+import { type ListVisit, report, visitDevices } from './change.ts'
+import { type ListSettings, withList } from './flags.ts'
+
+interface EnforceSettings extends ListSettings, DecisionSettings {
+  readonly force?: true
+}
+
+export function declareEnforce(subcommand: Subcommand): void {
+  subcommand.option('--force', 'do it although something would break')
+  withList(withDecision(subcommand)).addHelpText(
+    'after',
+    `
+This cannot be undone. It first lists what nodes would have refused in the last
+day, and the nodes of that day that it would lock out. So let your programs do
+all their work once before. Then it shows the entries of maps that no rule
+allows, and asks which to write again.`,
+  )
+  subcommand.performs(enforce)
+}
+
+function enforce(settings: EnforceSettings, surroundings: Surroundings): Promise<number> {
+  return visitDevices(settings, surroundings, (stage) =>
+    withQuestions(surroundings, stage.signal, (questions) =>
+      enforceList(stage, settings, questions),
+    ),
+  )
+}
+
+async function enforceList(
+  stage: ListVisit,
+  settings: EnforceSettings,
+  questions: Questions,
+): Promise<number> {
+  const { list, lyre, waiting, say, tell, complain } = stage
+  const isDue = !list.list().isEnforced && lyre.device?.roles.includes('owner')
+  const breaks = isDue ? await findBreaks(stage) : []
+  if (breaks.length > 0) {
+    tell({ event: 'would-break', time: Date.now(), texts: breaks })
+    say(
+      ['This would break, or could not be checked:', ...breaks.map((text) => `- ${text}`)].join(
+        '\n',
+      ),
+    )
+    if (!settings.force && !(await isWanted(questions))) {
+      complain('nothing has changed: mend this first, or add --force', [])
+      return 1
+    }
+  }
+  const done = 'The list is enforced: nodes refuse what no rule allows, and verify names.'
+  const code = await report(stage, list.enforce(waiting), { done, reply: 'enforce' })
+  return Math.max(code, await reviewMaps(stage, { ...settings, questions }))
+}
+
+async function findBreaks({ lyre, list, waiting }: ListVisit): Promise<string[]> {
+  const watch = lyre.watchStatus()
+  const { absent, behind, unsaved } = await list.spread(waiting)
+  const { missing } = await lyre.synced(waiting)
+  const statuses = watch.list()
+  const mayJoin = list
+    .list()
+    .roles.some(
+      ({ name, rules }) => name === 'key-only' && rules.some(({ right }) => right === 'join'),
+    )
+  const lines = [
+    ...statuses.flatMap((status) => linesOf(status, mayJoin)),
+    ...unsaved.map(
+      (name) =>
+        `${name} cannot save the list, and would forget revocations: give its programs a state folder`,
+    ),
+    ...[...behind, ...absent, ...missing.map(({ name }) => name)].map(
+      (name) => `${name} has not answered, so nothing is known about its programs`,
+    ),
+  ]
+  return [...new Set(lines)]
+}
+
+function linesOf({ peer, state, problems, omittedCount }: PeerStatus, mayJoin: boolean): string[] {
+  if (peer.device === undefined) {
+    return [
+      mayJoin
+        ? `${peer.name} has only the network key: devices will call it key-only/${peer.name}, and it obeys no rule itself`
+        : `${peer.name} has only the network key, and would be locked out: pair its machine and restart it, or run lyre allow key-only join`,
+    ]
+  }
+  const texts = problems
+    .filter(({ code, text }) => code === 'would-refuse' && !text.includes(' may not join.'))
+    .map(({ text }) => text.replace(/^after lyre devices enforce, /, ''))
+  const isPartial = state === 'pending' || omittedCount > 0
+  return isPartial ? [...texts, `${peer.name} has not told all its problems`] : texts
+}
+
+async function isWanted(questions: Questions): Promise<boolean> {
+  return (
+    questions.isPerson &&
+    /^y(es)?$/i.test(await questions.ask('Enforce the list all the same? (y/n) '))
+  )
+}

@@ -1,0 +1,189 @@
+// `lyre devices recover`: makes this machine an owner with the recovery key, and removes owners that are lost.
+
+import { TimeoutError, UsageError } from '../../../src/index.ts'
+import {
+  type LostChange,
+  openRecovery,
+  type Recovery,
+} from '../../../src/libraries/devices/index.ts'
+import { splitList } from '../../../src/node/text-options.ts'
+import { nodeOptions, ownCommand, parseText } from '../../shared/flags.ts'
+import { keyFileOf } from '../../shared/key-use.ts'
+import { commaSeparated, type Subcommand } from '../../shared/subcommand.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { perform, type VisitHooks } from '../../shared/visit.ts'
+import { asVisitor } from '../../shared/visitors.ts'
+import { Questions } from '../../terminal/questions.ts'
+import { type DecisionSettings, reviewMaps, withDecision } from '../map/stranded.ts'
+import { report, visitDevices } from './change.ts'
+import { type ListSettings, machineName, withList } from './flags.ts'
+
+interface RecoverSettings extends ListSettings, DecisionSettings {
+  readonly without?: readonly string[]
+  readonly drop?: readonly string[]
+  readonly keep?: readonly string[]
+}
+
+const GATHER_MS = 10_000
+const ID_DIGITS = 8
+/** Words that stand for several changes. */
+const KINDS: ReadonlyMap<string, readonly LostChange['kind'][]> = new Map([
+  ['none', []],
+  ['grants', ['grant']],
+  ['rules', ['rules']],
+  ['revocations', ['revocation']],
+  ['all', ['grant', 'rules', 'revocation', 'unknown']],
+])
+const CHOICES = `ids or names with commas, or ${[...KINDS.keys()].join(', ')}`
+
+export function declareRecover(subcommand: Subcommand): void {
+  subcommand
+    .option(
+      '--without <owner>',
+      'the owner to remove, or several with commas',
+      commaSeparated(parseText),
+    )
+    .option(
+      '--drop <change>',
+      `its changes that become void: ${CHOICES}`,
+      commaSeparated(parseText),
+    )
+    .option('--keep <change>', 'the exceptions from --drop', commaSeparated(parseText))
+    .option('--name <name>', 'name of this machine in the list (default its host name)', parseText)
+  withList(withDecision(subcommand), GATHER_MS).addHelpText(
+    'after',
+    `
+It asks for the recovery key, gathers the list from the devices, and shows all
+that the lost owner has signed. You say which of these changes are not yours.
+Without --without, it adds this machine as a further owner. Without a terminal,
+it reads the key from standard input. At the end, it shows the entries of maps
+that the lost owner has written, and asks which to write again.
+
+A new machine first needs the network key: run lyre pair on any device, and lyre
+pair --join here.
+
+Example:
+  lyre devices recover --without laptop`,
+  )
+  subcommand.performs(recover)
+}
+
+function recover(settings: RecoverSettings, surroundings: Surroundings): Promise<number> {
+  if (settings.without === undefined && (settings.drop ?? settings.keep) !== undefined) {
+    throw new UsageError(
+      '--drop and --keep are about the changes of an owner: name it with --without',
+    )
+  }
+  return perform(settings, surroundings, async (stage) => {
+    const { signal, say } = stage
+    const { name = machineName(), without = [], deviceKey, wait } = settings
+    const networkKey = keyFileOf(settings, surroundings)
+    const questions = new Questions(surroundings, signal)
+    let recovery: Recovery | undefined
+    try {
+      const recoveryKey = await questions.ask('Recovery key: ')
+      const node = asVisitor({ ...nodeOptions(settings), name: undefined })
+      say('Gathering the list from the devices.')
+      recovery = await openRecovery({
+        networkKey,
+        deviceKey,
+        recoveryKey,
+        name,
+        without,
+        node,
+        gatherMs: wait,
+        signal,
+      })
+      const drop = await decide(recovery, settings, { ...stage, questions })
+      if (drop === undefined) return 1
+      const removed = without.length === 0 ? '' : `, and ${without.join(', ')} is revoked`
+      const done = `This machine is an owner now${removed}.`
+      const code = await report(stage, recovery.commit({ drop, timeoutMs: wait, signal }), {
+        done,
+        reply: 'recover',
+      })
+      const back = recovery.changes.filter(
+        ({ id, kind }) => kind === 'revocation' && drop.includes(id),
+      )
+      if (back.length > 0) {
+        const names = [...new Set(back.map((change) => change.name))].join(', ')
+        say(
+          `No longer revoked: ${names}. If you have revoked one of them yourself, do that again now.`,
+        )
+      }
+      if (without.length === 0) return code
+      say(
+        `Publish your updates again from here: those of a removed owner stay installed, but spread no further.`,
+      )
+      await recovery.close()
+      const { name: _, ...unnamed } = settings
+      const reviewed = await visitDevices({ ...unnamed, key: networkKey }, surroundings, (visit) =>
+        reviewMaps(visit, { ...settings, questions }),
+      )
+      return Math.max(code, reviewed)
+    } catch (error) {
+      if (!(error instanceof TimeoutError)) throw error
+      stage.complain(error.message)
+      return 1
+    } finally {
+      questions.close()
+      await recovery?.close()
+    }
+  })
+}
+
+/** @returns the ids of the changes that become void, or undefined if nobody has decided. */
+async function decide(
+  { changes, absent }: Recovery,
+  { drop, keep = [], without = [] }: RecoverSettings,
+  { say, tell, complain, warn, questions }: VisitHooks & { readonly questions: Questions },
+): Promise<string[] | undefined> {
+  tell({ event: 'gathered', time: Date.now(), absent, changes })
+  if (absent.length > 0 && without.length > 0) {
+    say(
+      `Not reached: ${absent.join(', ')}. Changes of ${without.join(', ')} that only they have become void, also revocations.`,
+    )
+  }
+  if (changes.length === 0) return []
+  say(
+    [
+      `${without.join(', ')} has signed:`,
+      ...changes.map(({ id, text }) => `  ${id.slice(0, ID_DIGITS)}  ${text}`),
+    ].join('\n'),
+  )
+  const kept = idsOf(changes, keep)
+  if (drop !== undefined) return idsOf(changes, drop).filter((id) => !kept.includes(id))
+  if (!questions.isPerson) {
+    complain(
+      `nothing has changed: say which of these changes are not yours, as in ${ownCommand()} devices recover --drop none`,
+    )
+    return undefined
+  }
+  for (;;) {
+    const words = splitList(
+      await questions.ask(`Which of these are not yours? Type ${CHOICES}. "except" may follow: `),
+    ).flatMap((word) => word.split(/\s+/))
+    try {
+      const end = words.includes('except') ? words.indexOf('except') : words.length
+      const stay = [...kept, ...idsOf(changes, words.slice(end + 1))]
+      if (words.join('') !== '')
+        return idsOf(changes, words.slice(0, end)).filter((id) => !stay.includes(id))
+    } catch (error) {
+      warn((error as Error).message)
+    }
+  }
+}
+
+/** @throws UsageError if a word names no change, or several. */
+function idsOf(changes: readonly LostChange[], words: readonly string[]): string[] {
+  return words.flatMap((word) => {
+    const kinds = KINDS.get(word)
+    const found = changes.filter(
+      ({ id, kind }) => kinds?.includes(kind) ?? (word.length >= ID_DIGITS && id.startsWith(word)),
+    )
+    if (kinds !== undefined || found.length === 1) return found.map(({ id }) => id)
+    const named = changes.filter(({ name }) => name === word)
+    if (named.length > 0) return named.map(({ id }) => id)
+    throw new UsageError(`${word} is not the id or the name of a change: use ${CHOICES}`)
+  })
+}

@@ -1,0 +1,253 @@
+// `lyre doctor`: runs a node for some seconds, examines the machine meanwhile, and reports problems with their remedies.
+
+import {
+  hideSecrets,
+  type Lyre,
+  type LyreOptions,
+  NetworkError,
+  SEVERITIES,
+  type Severity,
+  UsageError,
+} from '../../../src/index.ts'
+import {
+  type NodeSettings,
+  nodeOptions,
+  type WaitSettings,
+  withJson,
+  withName,
+  withNetwork,
+  withWait,
+} from '../../shared/flags.ts'
+import { sealingCall } from '../../shared/key-use.ts'
+import type { Subcommand } from '../../shared/subcommand.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { type Visit, visit } from '../../shared/visit.ts'
+import { asVisitor } from '../../shared/visitors.ts'
+import { clean, styled } from '../../terminal/controls.ts'
+import { fill } from '../../terminal/table.ts'
+import { colourDepth } from '../../terminal/terminal.ts'
+import { type Diagnosis, type Examined, examine, type StartFailure } from './examination.ts'
+import { withIdentity } from './identity.ts'
+import { gatherFacts, hasInterface, holderOf, type Machine, systemMachine } from './machine.ts'
+
+/** The flags of `lyre doctor`. */
+type DoctorSettings = NodeSettings & WaitSettings
+
+const WAIT_MS = 5_000
+const BEACON_PORT = 5_670
+/** Shorter timeouts than usual, so that it soon knows which peers it cannot reach. */
+const IMPATIENT: LyreOptions = {
+  evasiveTimeoutMs: 2_000,
+  silentTimeoutMs: 2_500,
+  lonelyAfterMs: 0,
+  awaitInterface: false,
+}
+/** How often to measure whether the process gets enough processor time. */
+const TURN_MS = 100
+
+/** Adds the flags of `lyre doctor`, and what it does. */
+export function declare(subcommand: Subcommand): void {
+  withWait(withName(subcommand), 'how long to listen', { ms: WAIT_MS })
+  withNetwork(withJson(subcommand)).addHelpText(
+    'after',
+    `
+It runs a node for a moment and examines interfaces, beacons, hubs, peers,
+firewalls, WiFi and limits of the machine. It changes nothing. Give it the same
+flags as your node. Run it as root to include the rules of packet filters.
+
+Examples:
+  lyre doctor
+  lyre doctor --interface wlan0 --mailbox-port 49152-49160
+  lyre doctor --gossip-connect tcp://10.0.0.5:5671 --mdns --wait 10s
+  lyre doctor --json | jq -r ".findings[].remedy"
+
+Exit codes: 0: no problem, perhaps warnings; 1: a problem; 2: wrong usage.`,
+  )
+  subcommand.performs((settings: DoctorSettings, surroundings) => doctor(settings, surroundings))
+}
+
+/** Ends with 1 if there is a problem. Warnings do not count. */
+export function doctor(
+  given: DoctorSettings,
+  surroundings: Surroundings,
+  machine: Machine = systemMachine,
+): Promise<number> {
+  // Another node may be using the state folder, which also counts starts.
+  const { state, remember: _, ...settings } = given
+  const { port: beaconPort = BEACON_PORT, mailboxPort: mailboxPorts, wait } = settings
+  return visit({ ...settings, options: IMPATIENT }, surroundings, async (visit) => {
+    const { lyre, failures } = await open(visit, settings, machine)
+    try {
+      const facts = gatherFacts(machine)
+      const course = await watchTurns(() => (lyre === undefined ? undefined : listen(visit, wait)))
+      const node = lyre?.diagnostics()
+      const ports = { beaconPort, mailboxPorts }
+      const sealing = settings.key && sealingCall(settings.key, surroundings)
+      const examined: Examined = {
+        node: node && withIdentity(node, state, machine),
+        failures,
+        sealing,
+        facts: await facts,
+        ...ports,
+        ...course,
+      }
+      const findings = examine(examined).map((one) => ({ ...one, seen: hideSecrets(one.seen) }))
+      const problems = findings.filter(({ severity }) => severity === 'problem').length
+      const healthy = problems === 0
+      visit.tell({ reply: 'doctor', healthy, findings, facts: examined.facts, diagnostics: node })
+      visit.say(reportOf(findings, { waitMs: wait, beaconPort }))
+      return healthy ? 0 : 1
+    } finally {
+      await lyre?.stop()
+    }
+  })
+}
+
+/** Starts the node. If something is not available, it starts another node that does not need it. */
+async function open(
+  { lyre: first, signal, network }: Visit,
+  settings: DoctorSettings,
+  machine: Machine,
+): Promise<{ readonly lyre: Lyre | undefined; readonly failures: readonly StartFailure[] }> {
+  const failures: StartFailure[] = []
+  let options: LyreOptions | undefined = asVisitor({ ...nodeOptions(settings), ...IMPATIENT })
+  let lyre = first
+  while (options !== undefined) {
+    try {
+      await lyre.start({ signal })
+      return { lyre, failures }
+    } catch (error) {
+      if (!(error instanceof NetworkError || error instanceof UsageError)) throw error
+      // A wrong --interface is a usage error, as for any other subcommand.
+      const wanted = [settings.interface ?? []].flat()
+      const isThere = wanted.length === 0 || wanted.some((name) => hasInterface(machine, name))
+      if (error instanceof UsageError && !isThere) throw error
+      const failure = failureOf(error, options, machine)
+      const { port = BEACON_PORT } = settings
+      const isTaken =
+        failure.what === 'beacon-port' && ['EADDRINUSE', 'EACCES'].includes(failure.code)
+      const holder = isTaken ? await holderOf(machine, port) : undefined
+      failures.push({ ...failure, holder })
+      options = without(options, failure)
+      if (options !== undefined) lyre = network.createLyre(options)
+    }
+  }
+  return { lyre: undefined, failures }
+}
+
+function failureOf(error: Error, { gossipBind }: LyreOptions, { platform }: Machine): StartFailure {
+  const { message, cause } = error
+  const code = cause instanceof Error && 'code' in cause ? String(cause.code) : ''
+  const about = { message, code }
+  if (/^scan refuses /.test(message)) return { what: 'scan', ...about }
+  if (error instanceof UsageError) return { what: 'interface', ...about }
+  if (/^cannot list /.test(message)) return { what: 'interfaces', ...about }
+  if (/ UDP port /.test(message)) return { what: 'beacon-port', ...about }
+  const [, port, address = ''] = / TCP port (\d+) of ([^\s]+): /.exec(message) ?? []
+  if (port === undefined) return { what: 'other', ...about }
+  const isHub = gossipBind?.endsWith(`:${port}`) === true
+  const host = ANY.get(address) ?? (address.includes(':') ? `[${address}]` : address)
+  const isTaken = code === 'EADDRINUSE' || (code === 'EACCES' && platform === 'win32')
+  const holderAt = isTaken ? `tcp://${host}:${port}` : undefined
+  return { what: isHub ? 'gossip-port' : 'mailbox-port', ...about, holderAt }
+}
+
+/** How to reach a program that listens at all addresses. */
+const ANY: ReadonlyMap<string, string> = new Map([
+  ['0.0.0.0', '127.0.0.1'],
+  ['::', '[::1]'],
+])
+
+/**
+ * The options for the next attempt, or undefined if nothing more can be left out. A port in use may belong to the node that the user
+ * asks about, so the next attempt connects to it.
+ */
+function without(
+  options: LyreOptions,
+  { what, holderAt }: Pick<StartFailure, 'what' | 'holderAt'>,
+): LyreOptions | undefined {
+  const { mailboxPort, gossipBind, ...rest } = options
+  switch (what) {
+    case 'scan':
+      return { ...options, scan: false }
+    case 'beacon-port':
+      return options.beacon === false ? undefined : { ...options, beacon: false, scan: false }
+    case 'mailbox-port':
+      if (mailboxPort === undefined) return undefined
+      return {
+        ...rest,
+        ...(gossipBind !== undefined && { gossipBind }),
+        // This endpoint belongs to the program that has the port. Peers would confuse the two.
+        advertise: undefined,
+        seeds: [rest.seeds ?? [], holderAt ?? []].flat(),
+      }
+    case 'gossip-port':
+      return {
+        ...rest,
+        ...(mailboxPort !== undefined && { mailboxPort }),
+        gossipConnect: [rest.gossipConnect ?? [], holderAt ?? []].flat(),
+      }
+    case 'interface':
+    case 'interfaces':
+    case 'other':
+      return undefined
+  }
+}
+
+/** Waits in short steps, because a process receives nothing while it stands still, as when it starts a tool on a busy machine. */
+async function listen({ pause }: Visit, ms: number): Promise<void> {
+  for (let leftMs = ms; leftMs > 0; leftMs -= TURN_MS) await pause(Math.min(leftMs, TURN_MS))
+}
+
+/** Measures, while `act` runs, how late the process got its turns and how far the two clocks drifted apart. */
+async function watchTurns(
+  act: () => Promise<void> | undefined,
+): Promise<Pick<Examined, 'lateMs' | 'jumpedMs'>> {
+  const began = { wall: Date.now(), now: performance.now() }
+  let lateMs = 0
+  let dueAt = began.now + TURN_MS
+  const timer = setInterval(() => {
+    const now = performance.now()
+    lateMs = Math.max(lateMs, now - dueAt)
+    dueAt = now + TURN_MS
+  }, TURN_MS)
+  try {
+    await act()
+  } finally {
+    clearInterval(timer)
+  }
+  const jumpedMs = Date.now() - began.wall - (performance.now() - began.now)
+  return { lateMs, jumpedMs }
+}
+
+// Words.
+
+const LABELS: Readonly<Record<Severity, string>> = {
+  problem: 'PROBLEM',
+  warning: 'WARNING',
+  note: 'note',
+  ok: 'ok',
+}
+/** Of the 16: red, yellow, cyan, green. */
+const COLOURS: Readonly<Record<Severity, number>> = { problem: 31, warning: 33, note: 36, ok: 32 }
+const LABEL_WIDTH = 9
+
+function reportOf(
+  findings: readonly Diagnosis[],
+  { waitMs, beaconPort }: { readonly waitMs: number; readonly beaconPort: number },
+): string {
+  const isColoured = colourDepth() > 1
+  const lines = findings.flatMap(({ severity, code, seen, why, remedy }) => {
+    const label = fill(LABELS[severity], LABEL_WIDTH)
+    const painted = isColoured ? styled(label, COLOURS[severity], 39) : label
+    const indent = ' '.repeat(LABEL_WIDTH)
+    const more = [`why: ${why}`, `do:  ${remedy}`].map((line) => indent + clean(line))
+    return [`${painted}${clean(seen)} [${code}]`, ...(why === '' ? [] : more)]
+  })
+  const counts = SEVERITIES.map((severity) => {
+    const count = findings.filter((found) => found.severity === severity).length
+    return `${count} ${severity === 'ok' ? 'ok' : `${severity}${count === 1 ? '' : 's'}`}`
+  })
+  const head = `Result of ${waitMs / 1_000} s with a node on beacon port ${beaconPort}:`
+  return [head, '', ...lines, '', counts.join(', ')].join('\n')
+}

@@ -1,0 +1,266 @@
+// `lyre feed append`: adds a value, or each line of standard input, and then gives other nodes time to fetch the entries.
+
+import { parseData } from '../../../json/typed-data.ts'
+import { TimeoutError, UsageError } from '../../../src/index.ts'
+import { DeliveryError, type Feed, openFeed } from '../../../src/libraries/feeds/index.ts'
+import { formatDuration, parseDuration, SCAN_WAIT_MS } from '../../shared/flags.ts'
+import { findName, withPeer } from '../../shared/peer-flags.ts'
+import type { Subcommand } from '../../shared/subcommand.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { find, type Visit } from '../../shared/visit.ts'
+import { clean } from '../../terminal/controls.ts'
+import { type BadLine, isBlank, readLines } from '../../terminal/lines.ts'
+import { onQueue, startInTurn, visitInTurn } from './append-queue.ts'
+import {
+  type FeedSettings,
+  feedOptions,
+  isFolderInUse,
+  isForbidden,
+  KEEPER_FLAG,
+  parseWait,
+  visitFeeds,
+  withStore,
+} from './settings.ts'
+
+/** The flags of `lyre feed append`. */
+interface AppendSettings extends FeedSettings {
+  /** The only reader that gets the entries. */
+  readonly peer?: string
+  /** Milliseconds. */
+  readonly expires?: number
+  /** Milliseconds. */
+  readonly wait?: number
+  readonly confirm?: true
+}
+
+/** Appends the value that a word or a line stands for. */
+type Append = (line: string) => Promise<void>
+
+const WAIT_MS = 5_000
+/** A reader saves its position every few seconds, and only then confirms entries without --peer. */
+const CONFIRM_MS = 15_000
+/** The largest entry. */
+const LINE_BYTES_MAX = 262_144
+
+/** Adds the flags of `lyre feed append`, and what it does. */
+export function declareAppend(subcommand: Subcommand): void {
+  subcommand
+    .argument('<feed>', 'the name of the feed')
+    .argument('<value>', 'JSON, or else a string; - appends each line of input')
+  withPeer(subcommand, 'only the reader with this name or uuid gets it', {
+    alias: '--to <peer>',
+    prefix: ['feed'],
+  })
+  const [usual, long, scan] = [WAIT_MS, CONFIRM_MS, SCAN_WAIT_MS].map(formatDuration)
+  const wait = `time for other nodes (default ${usual}; ${long} with --confirm, ${scan} with --scan)`
+  withStore(subcommand, [
+    ['--expires <duration>', 'readers skip it after this time', parseDuration],
+    ['--confirm', 'fail unless a reader has finished it in time'],
+    ['--wait <duration>', wait, parseWait],
+    KEEPER_FLAG,
+  ]).addHelpText(
+    'after',
+    `
+The entry is safe as soon as it is in the folder of --state. Before it ends, the
+command lets readers and keepers fetch all that waits there. If none is here,
+the entries leave with a later call.
+
+Examples:
+  lyre feed append farm 21.5 --state sensor
+  vmstat 5 | lyre feed append load - --state server --sync 30s
+  lyre feed append farm open --peer valve --expires 10m --confirm --state panel
+
+Exit codes: 0: all is stored; 1: an entry is not stored, not confirmed, not
+allowed, or was deleted before it left; 2: wrong usage.`,
+  )
+  subcommand.performs(appendValues)
+}
+
+async function appendValues(
+  settings: AppendSettings,
+  surroundings: Surroundings,
+  name: string,
+  word: string,
+): Promise<number> {
+  const { confirm, memory, scan } = settings
+  const { wait = confirm ? CONFIRM_MS : scan ? SCAN_WAIT_MS : WAIT_MS } = settings
+  const act = async (visit: Visit, timeoutMs: number) => {
+    const { lyre, signal, tell, warn, complain } = visit
+    const reader = settings.peer && { peer: await findName(visit, settings.peer) }
+    const feed = await openFeed(lyre, name, feedOptions(settings))
+    try {
+      const appender = appenderOf(feed, visit, { ...settings, ...reader, wait: timeoutMs })
+      let isEmpty = true
+      const append: Append = (line) => {
+        isEmpty = false
+        return appender(line)
+      }
+      let isWhole = true
+      if (word === '-') isWhole = await appendLines(linesOf(surroundings, signal), append, visit)
+      else await append(word)
+      const outcome = await handOver(feed, visit, timeoutMs, memory)
+      const isFetched = outcome === true
+      tell({ reply: 'fetched', feed: name, isFetched })
+      if (outcome instanceof DeliveryError) {
+        complain(outcome.message)
+        return 1
+      }
+      if (!isFetched && memory) {
+        complain('no reader or keeper has fetched the entries, and --memory does not keep them')
+        return 1
+      }
+      if (!isFetched && isForbidden(lyre)) {
+        complain('the entries are stored in --state, and wait there for the missing right', [])
+        return 1
+      }
+      if (!isFetched && !signal.aborted) {
+        warn(
+          isEmpty
+            ? 'nothing was appended, because the input had no value; entries of earlier calls still wait in --state'
+            : 'no reader or keeper has fetched the entries yet; they wait in --state',
+        )
+      }
+      return isWhole ? 0 : 1
+    } finally {
+      await feed.close()
+    }
+  }
+  let isOffline = false
+  const code = await visitInTurn(settings, surroundings, async (visit) => {
+    try {
+      await startInTurn(visit, name, wait)
+    } catch (error) {
+      if (memory || visit.signal.aborted || isFolderInUse(error)) throw error
+      visit.warn(`the node cannot start, so entries are only stored: ${(error as Error).message}`)
+      isOffline = true
+      return 1
+    }
+    return act(visit, wait)
+  })
+  if (!isOffline) return code
+  // A missing WiFi adapter must not cost a reading.
+  return visitFeeds(withoutNetwork(settings), surroundings, async (visit) => {
+    await startInTurn(visit, name, wait)
+    return act(visit, 0)
+  })
+}
+
+/** The settings of a node that holds the state folder, and meets no other node. */
+function withoutNetwork(settings: FeedSettings): FeedSettings {
+  const isKept = ([flag]: [string, unknown]) => ['name', 'state', 'key', 'json'].includes(flag)
+  const kept = Object.fromEntries(Object.entries(settings).filter(isKept))
+  return { ...kept, options: { interface: '127.0.0.1', beacon: false } }
+}
+
+function appenderOf(
+  feed: Feed,
+  { lyre, signal, tell, warn }: Visit,
+  { peer: to, expires: expiresMs, confirm, wait: timeoutMs }: AppendSettings,
+): Append {
+  const warned = new Set<string>()
+  return async (line) => {
+    const { value, warning } = parseData(line, lyre.limits.jsonBytesMax)
+    if (warning !== undefined && !warned.has(warning)) {
+      warned.add(warning)
+      warn(`the value ${warning}`)
+    }
+    const id = await feed.append(value, { to, expiresMs })
+    tell({ reply: 'append', feed: feed.name, id })
+    if (!confirm) return
+    try {
+      await feed.delivered(id, { signal, timeoutMs })
+    } catch (error) {
+      if (!(error instanceof TimeoutError)) throw error
+      const reader = to === undefined ? 'no reader has' : `${clean(to)} has not`
+      throw new DeliveryError(`${reader} confirmed ${id} in time (--wait); it may still arrive`)
+    }
+    tell({ reply: 'delivered', feed: feed.name, id })
+  }
+}
+
+/** The lines of standard input, until it ends or a signal arrives. */
+async function* linesOf(
+  { input }: Surroundings,
+  signal: AbortSignal,
+): AsyncGenerator<(string | BadLine)[], void> {
+  const leave = () => input.destroy()
+  signal.addEventListener('abort', leave)
+  try {
+    if (!signal.aborted) yield* readLines(input, LINE_BYTES_MAX)
+  } catch (error) {
+    if (!signal.aborted) throw error
+  } finally {
+    signal.removeEventListener('abort', leave)
+  }
+}
+
+/**
+ * Lines that arrive together share one sync. A bad line or a full disk does not end the command, because the next reading may be
+ * stored again.
+ * @returns whether all lines were appended.
+ */
+async function appendLines(
+  chunks: AsyncIterable<(string | BadLine)[]>,
+  append: Append,
+  { output, signal, complain }: Visit,
+): Promise<boolean> {
+  let isWhole = true
+  let lineCount = 0
+  for await (const lines of chunks) {
+    const appending = lines.map(async (line) => {
+      try {
+        if (typeof line !== 'string') throw new UsageError(line.message)
+        if (!isBlank(line)) await append(line)
+      } catch (error) {
+        return error === signal.reason ? 'not confirmed' : clean((error as Error).message)
+      }
+      return undefined
+    })
+    const failures = new Map<string, number[]>()
+    for (const reason of await Promise.all(appending)) {
+      lineCount++
+      if (reason === undefined) continue
+      if (!failures.has(reason)) failures.set(reason, [])
+      failures.get(reason)?.push(lineCount)
+    }
+    for (const [reason, [first, ...others]] of failures) {
+      complain(
+        `line ${first}${others.length > 0 ? ` and ${others.length} more` : ''}: ${reason}`,
+        [],
+      )
+      isWhole = false
+    }
+    await output.ready()
+  }
+  return isWhole
+}
+
+/**
+ * Waits until the entries have left.
+ * @returns false if the time is up, a signal has arrived, or another call takes over; the error if entries were deleted first.
+ */
+async function handOver(
+  feed: Feed,
+  visit: Visit,
+  timeoutMs: number,
+  isInMemory = false,
+): Promise<boolean | DeliveryError> {
+  const { lyre, network } = visit
+  const leaving = new AbortController()
+  const signal = AbortSignal.any([visit.signal, leaving.signal])
+  const endWatch = isInMemory ? undefined : onQueue(visit, feed.name, () => leaving.abort())
+  try {
+    // The first reader must not end the command before the others have answered the beacon.
+    await Promise.all([
+      feed.fetched({ signal, timeoutMs }),
+      find(lyre, { network, timeoutMs, signal, poll: () => lyre.peers()[0] }).catch(() => {}),
+    ])
+    return true
+  } catch (error) {
+    if (error instanceof DeliveryError) return error
+    if (error instanceof TimeoutError || error === signal.reason) return false
+    throw error
+  } finally {
+    endWatch?.()
+  }
+}

@@ -1,0 +1,104 @@
+// `lyre feed forget`: removes a reader that will not return from the status of all present nodes.
+
+import {
+  type FeedStatus,
+  findFeeds,
+  listFeeds,
+  openFeed,
+} from '../../../src/libraries/feeds/index.ts'
+import {
+  type LookSettings,
+  type NodeSettings,
+  withJson,
+  withLook,
+  withName,
+  withNetwork,
+} from '../../shared/flags.ts'
+import { completenessOf } from '../../shared/missing.ts'
+import type { Subcommand } from '../../shared/subcommand.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { type Visit, visit } from '../../shared/visit.ts'
+import { clean } from '../../terminal/controls.ts'
+import { isFolderInUse, isForbidden } from './settings.ts'
+
+/** The flags of `lyre feed forget`. */
+type ForgetSettings = NodeSettings & LookSettings
+
+/** A node that still lists the reader after this time is named as a failure. It publishes its status within a second. */
+const CONFIRM_MS = 4_000
+const POLL_MS = 100
+
+/** Adds the flags of `lyre feed forget`, and what it does. */
+export function declareForget(subcommand: Subcommand): void {
+  subcommand
+    .argument('<feed>', 'the name of the feed')
+    .argument('<reader>', 'its name or id, as lyre feed status shows them')
+  withLook(subcommand)
+  withNetwork(withJson(withName(subcommand))).addHelpText(
+    'after',
+    `
+The running nodes forget the absent readers with this name, and keepers tell the
+other writers later. With --state, a folder whose node is not running also
+forgets them. A reader that returns counts again, and goes on where it was.
+
+Examples:
+  lyre feed forget farm old-logger
+  lyre feed forget farm 3fa85f64 --state sensor
+
+Exit codes: 0: it is forgotten; 1: no node knows it, or one still does;
+2: wrong usage.`,
+  )
+  subcommand.performs(forget)
+}
+
+async function forget(
+  settings: ForgetSettings,
+  surroundings: Surroundings,
+  name: string,
+  word: string,
+): Promise<number> {
+  try {
+    return await visit({ ...settings, options: { want: [] } }, surroundings, (visit) =>
+      forgetAt(visit, settings, name, word),
+    )
+  } catch (error) {
+    if (!isFolderInUse(error)) throw error
+    // The node that has the folder is among the peers.
+    const { state: _, remember: __, ...rest } = settings
+    return await forget(rest, surroundings, name, word)
+  }
+}
+
+async function forgetAt(
+  { lyre, network, signal, gather, pause, say, tell, complain }: Visit,
+  { state, wait }: ForgetSettings,
+  name: string,
+  word: string,
+): Promise<number> {
+  await lyre.start({ signal })
+  const feed = await openFeed(lyre, name, { memory: state === undefined })
+  const lists = ({ readers }: FeedStatus) =>
+    readers.some(({ name, id, isPresent }) => !isPresent && (name === word || id === word))
+  const listers = () => [
+    ...(lists(feed.status()) ? ['--state'] : []),
+    ...listFeeds(lyre).flatMap((it) => (it.name === name && lists(it) ? clean(it.peer.name) : [])),
+  ]
+  const answer = await gather((options) => findFeeds(lyre, options), wait)
+  const before = listers()
+  await feed.forgetReader(word)
+  const lateAt = network.now + CONFIRM_MS
+  while (listers().length > 0 && network.now < lateAt) await pause(POLL_MS)
+  const left = listers()
+  const nodes = before.filter((node) => !left.includes(node))
+  tell({ reply: 'forget', feed: name, reader: word, nodes, ...completenessOf(answer) })
+  if (nodes.length > 0) say(`${clean(word)} is forgotten by ${nodes.join(', ')}`)
+  if (before.length === 0) {
+    complain(
+      `no running node lists an absent reader ${clean(word)} of the feed ${clean(name)}: see lyre feed status, or add the --state of a writer`,
+    )
+  } else if (left.length > 0) {
+    const advice = isForbidden(lyre) ? 'this machine needs the right keep' : 'update Lyre there'
+    complain(`${clean(word)} is still listed by ${left.join(', ')}: ${advice}`, [])
+  }
+  return before.length > 0 && left.length === 0 ? 0 : 1
+}

@@ -1,0 +1,43 @@
+// `lyre feed keep`: stores copies of the entries of all writers, until a signal arrives.
+
+import { once } from 'node:events'
+import { openFeed } from '../../../src/libraries/feeds/index.ts'
+import type { Subcommand } from '../../shared/subcommand.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { clean } from '../../terminal/controls.ts'
+import { sizeOf } from '../../terminal/progress-bar.ts'
+import { type FeedSettings, feedOptions, visitFeeds, withStore } from './settings.ts'
+
+/** Adds the flags of `lyre feed keep`, and what it does. */
+export function declareKeep(subcommand: Subcommand): void {
+  subcommand.argument('<feed...>', 'the names of the feeds')
+  withStore(subcommand, []).addHelpText(
+    'after',
+    `
+Run it on a machine that is always on. Then writers and readers need not be on
+at the same time. --max is the limit for each feed.
+
+Examples:
+  lyre feed keep farm --state copies
+  lyre feed keep farm orders --state copies --max 1G --keep 720h`,
+  )
+  subcommand.performs(keep)
+}
+
+function keep(
+  settings: FeedSettings,
+  surroundings: Surroundings,
+  names: readonly string[],
+): Promise<number> {
+  return visitFeeds(settings, surroundings, async ({ lyre, signal, say, tell }) => {
+    await lyre.start({ signal })
+    for (const name of new Set(names)) {
+      const feed = await openFeed(lyre, name, { ...feedOptions(settings), keeper: true })
+      const { entries, bytes, bytesMax } = feed.status()
+      say(`keeping ${clean(name)}: ${sizeOf(bytes)} of ${sizeOf(bytesMax)}`)
+      tell({ reply: 'keep', feed: name, entries, bytes, bytesMax })
+    }
+    if (!signal.aborted) await once(signal, 'abort')
+    return 0
+  })
+}

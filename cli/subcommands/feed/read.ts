@@ -1,0 +1,133 @@
+// `lyre feed read`: prints entries. An entry is finished only when its line has been written.
+
+import type { Writable } from 'node:stream'
+import { valueToJson } from '../../../json/data.ts'
+import { formatLine } from '../../../json/json.ts'
+import { type FeedEntry, type FeedGap, openFeed } from '../../../src/libraries/feeds/index.ts'
+import { integer } from '../../shared/flags.ts'
+import type { Subcommand } from '../../shared/subcommand.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { clean } from '../../terminal/controls.ts'
+import { claimPosition } from './owner.ts'
+import {
+  type FeedSettings,
+  feedOptions,
+  KEEPER_FLAG,
+  parseWait,
+  visitFeeds,
+  withStore,
+} from './settings.ts'
+
+/** The flags of `lyre feed read`. */
+interface ReadSettings extends FeedSettings {
+  readonly count?: number
+  /** Milliseconds. */
+  readonly idle?: number
+  readonly from?: string
+  readonly peek?: true
+  /** Milliseconds. */
+  readonly orderWait?: number
+}
+
+/** Ends a reading before its first entry. */
+const ENOUGH = Symbol('enough')
+
+const CAUSES: Readonly<Record<FeedGap['cause'], string>> = {
+  retention: 'its limit of size or age has deleted them',
+  damage: 'its disk has lost them',
+}
+
+/** Adds the flags of `lyre feed read`, and what it does. */
+export function declareRead(subcommand: Subcommand): void {
+  subcommand.argument('<feed>', 'the name of the feed')
+  withStore(subcommand, [
+    ['--count <n>', 'end after this many entries', integer(0)],
+    ['--idle <duration>', 'end when all have answered and no entry came for this time', parseWait],
+    ['--from <place>', 'move the position to start, now, or the id of an entry', String],
+    ['--peek', 'only look, and leave the position as it is'],
+    ['--order-wait <duration>', 'then read on behind entries of absent nodes', parseWait],
+    KEEPER_FLAG,
+  ]).addHelpText(
+    'after',
+    `
+Each line has the writer's time, its name and the value. The next call with the
+same --state goes on behind the last line that was written. After a crash, some
+lines may come again: --json has an id by which you recognise them.
+
+Examples:
+  lyre feed read farm --state logger
+  lyre feed read farm --state logger --idle 5s --order-wait 10s --json
+  lyre feed read farm --state logger --peek --from start --count 10
+  lyre feed read farm --state logger --from now --count 0
+  lyre feed read farm --memory`,
+  )
+  subcommand.performs(read)
+}
+
+function read(settings: ReadSettings, surroundings: Surroundings, name: string): Promise<number> {
+  const { count, json, from, orderWait: orderWaitMs } = settings
+  const { idle: idleMs = count === 0 ? 1 : undefined } = settings
+  return visitFeeds(settings, surroundings, async ({ lyre, signal, tell, warn }) => {
+    await lyre.start({ signal })
+    const feed = await openFeed(lyre, name, feedOptions(settings))
+    feed.on('gap', ({ writer, count, cause }) => {
+      const entries = count === 1 ? '1 entry' : `${count} entries`
+      warn(`${entries} of ${clean(writer)} will never arrive: ${CAUSES[cause]}`)
+      tell({ event: 'gap', time: Date.now(), feed: name, writer, count, cause })
+    })
+    const ending = new AbortController()
+    const end = () => ending.abort()
+    const mayTake = settings.name === undefined && !settings.peek && !settings.memory
+    const owner = mayTake ? await claimPosition(lyre, feed) : undefined
+    if (owner !== undefined) {
+      warn(
+        `the position in --state belongs to ${clean(owner)}, so this call only looks; add --name ${clean(owner)} to move it`,
+      )
+    }
+    const options = { from, orderWaitMs, idleMs, peek: settings.peek ?? owner !== undefined }
+    let writtenCount = 0
+    const print = async (entry: FeedEntry) => {
+      if (count === 0) throw ENOUGH
+      await write(surroundings.output, json ? jsonOf(name, entry) : lineOf(entry), signal)
+      if (++writtenCount === count) end()
+    }
+    signal.addEventListener('abort', end)
+    try {
+      if (!signal.aborted) await feed.read(print, { ...options, signal: ending.signal })
+    } catch (error) {
+      if (error !== signal.reason && error !== ENOUGH) throw error
+    } finally {
+      await feed.close()
+    }
+    return count === 0 && owner !== undefined ? 1 : 0
+  })
+}
+
+/**
+ * Resolves when the system has taken the text.
+ * @param signal is also aborted when the output fails. @throws its reason.
+ */
+function write(output: Writable, text: string, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve, reject) => {
+    signal.throwIfAborted()
+    const abort = () => reject(signal.reason)
+    signal.addEventListener('abort', abort)
+    output.write(text, (error) => {
+      if (error) return
+      signal.removeEventListener('abort', abort)
+      resolve()
+    })
+  })
+}
+
+function jsonOf(feed: string, { id, writer, to, writtenAt, ageMs, value }: FeedEntry): string {
+  const entry = { feed, id, writer, to, writtenAt, ageMs, value: valueToJson(value) }
+  return formatLine({ event: 'entry', time: Date.now(), ...entry })
+}
+
+/** An entry is printed only once, so nothing of its value is cut or left out. */
+function lineOf({ writtenAt, writer, value }: FeedEntry): string {
+  const isPlain = typeof value === 'string' && !/[\n\r]/.test(value)
+  const shown = isPlain ? `${value}\n` : `${JSON.stringify(valueToJson(value))}\n`
+  return `${new Date(writtenAt).toJSON()}  ${clean(writer)}  ${shown}`
+}

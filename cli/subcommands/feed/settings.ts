@@ -1,0 +1,136 @@
+// The flags that the subcommands of `lyre feed` share, and the node and the feed that they describe.
+
+import type { Command } from 'commander'
+import { type Lyre, type LyreOptions, UsageError } from '../../../src/index.ts'
+import type { FeedOptions } from '../../../src/libraries/feeds/index.ts'
+import {
+  type NodeSettings,
+  parseDuration,
+  parsePatience,
+  USER_NAME,
+  withJson,
+  withMetrics,
+  withName,
+  withNetwork,
+} from '../../shared/flags.ts'
+import { defaultName } from '../../shared/person.ts'
+import { SharedFlag } from '../../shared/subcommand.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { type Visit, visit } from '../../shared/visit.ts'
+import { clean } from '../../terminal/controls.ts'
+import { parseSize } from '../log/settings.ts'
+
+/** The flags of the subcommands that open a feed. */
+export interface FeedSettings extends NodeSettings {
+  /** Bytes. */
+  readonly max?: number
+  /** Milliseconds. */
+  readonly keep?: number
+  readonly whenFull?: FeedOptions['whenFull']
+  /** Milliseconds. */
+  readonly sync?: number
+  readonly keeper?: true
+  readonly memory?: true
+  /** More options for the node. */
+  readonly options?: LyreOptions
+}
+
+/** A flag, what it does, and its parser if it takes a value. */
+export type FeedFlag = readonly [flags: string, what: string, parse?: (text: string) => unknown]
+
+/** For the subcommands that are not always keepers. */
+export const KEEPER_FLAG: FeedFlag = ['--keeper', 'also store copies for absent readers']
+
+const BYTES_MIN = 65_536
+/** The subcommands print these as a gap and as an error. */
+const SAID_BY_SUBCOMMANDS: readonly string[] = ['feed-gap', 'feed-full']
+
+const STORE_FLAGS: readonly FeedFlag[] = [
+  ['--max <size>', 'delete the oldest entries beyond this size (at first 64M)', parseMax],
+  ['--keep <duration>', 'delete entries after this time; forever ends that', parseKeep],
+  ['--when-full <action>', 'delete unread entries (at first), or refuse new ones', parseWhenFull],
+  ['--sync <duration>', 'spare an SD card: a crash may lose so much time', parseWait],
+  ['--memory', 'keep everything in memory, without --state'],
+]
+
+/** Also takes the units that the status prints, such as 64KiB. */
+function parseMax(text: string): number {
+  return parseSize(text.replace(/ ?K(iB)?$/, 'k').replace(/ ?([MG])iB$/, '$1'))
+}
+
+/** A time to wait, in milliseconds. 0 needs no unit. */
+export function parseWait(text: string): number {
+  return text === '0' ? 0 : parsePatience(text)
+}
+
+function parseKeep(text: string): number {
+  if (text === 'forever') return Number.POSITIVE_INFINITY
+  const ms = parseDuration(text)
+  if (ms >= 1) return ms
+  throw new UsageError('It has to be at least 1ms.')
+}
+
+function parseWhenFull(text: string): FeedOptions['whenFull'] {
+  if (text === 'delete' || text === 'refuse') return text
+  throw new UsageError('It has to be delete or refuse.')
+}
+
+/** Adds flags whose variables are the same for all subcommands of `lyre feed`, such as LYRE_FEED_MAX. */
+function withFeedFlags(command: Command, flags: readonly FeedFlag[]): Command {
+  for (const [flag, what, parse] of flags) {
+    const option = new SharedFlag(flag, what, ['feed'])
+    command.addOption(parse === undefined ? option : option.argParser(parse))
+  }
+  return command
+}
+
+/** Adds the flags of a subcommand that opens a feed, after its own. */
+export function withStore(command: Command, own: readonly FeedFlag[]): Command {
+  withFeedFlags(command, [...own, ...STORE_FLAGS])
+  return withNetwork(withMetrics(withJson(withName(command, USER_NAME))))
+}
+
+/** Converts flags into the options of a feed. */
+export function feedOptions({
+  max,
+  keep,
+  whenFull,
+  sync,
+  keeper,
+  memory,
+}: FeedSettings): FeedOptions {
+  return { bytesMax: max, keepMs: keep, whenFull, syncMs: sync, keeper, memory }
+}
+
+/** Runs a subcommand with a node that can open feeds, and shows their warnings. */
+export function visitFeeds(
+  settings: FeedSettings,
+  surroundings: Surroundings,
+  act: (visit: Visit) => Promise<number>,
+): Promise<number> {
+  const { name = defaultName(), state, memory, max } = settings
+  if (state === undefined && !memory) {
+    throw new UsageError('a feed needs a folder: add --state FOLDER, or --memory to keep nothing')
+  }
+  if (max !== undefined && max < BYTES_MIN) throw new UsageError('--max has to be at least 64k')
+  const options = { ...settings.options, want: [] }
+  return visit({ ...settings, name, options }, surroundings, (visit) => {
+    visit.lyre.on(
+      'warning',
+      ({ code, text }) =>
+        code.startsWith('feed-') && !SAID_BY_SUBCOMMANDS.includes(code) && visit.warn(clean(text)),
+    )
+    return act(visit)
+  })
+}
+
+/** Whether the list of devices has refused something that this node has tried. The warning has named the rule. */
+export function isForbidden(lyre: Lyre): boolean {
+  const own = lyre.device?.name
+  return lyre.problems().some(({ code, subject }) => code === 'forbidden' && subject === own)
+}
+
+/** Whether an error says that another process has the state folder. */
+export function isFolderInUse(error: unknown): error is UsageError {
+  return error instanceof UsageError && error.message.includes(' is in use by ')
+}

@@ -1,0 +1,101 @@
+// `lyre feed status`: lists the feeds that peers have open, with their sizes and the backlog of each reader.
+
+import { findFeeds, type PeerFeedStatus } from '../../../src/libraries/feeds/index.ts'
+import {
+  type LookSettings,
+  type NodeSettings,
+  withJson,
+  withLook,
+  withName,
+  withNetwork,
+} from '../../shared/flags.ts'
+import { completenessOf } from '../../shared/missing.ts'
+import { comparePeers, compareTexts, sorted } from '../../shared/order.ts'
+import {
+  isChosen,
+  isNameChosen,
+  type PeerFilterSettings,
+  reportEmpty,
+  withPeerFilter,
+} from '../../shared/peer-flags.ts'
+import type { Subcommand } from '../../shared/subcommand.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { visit } from '../../shared/visit.ts'
+import { clean } from '../../terminal/controls.ts'
+import { sizeOf } from '../../terminal/progress-bar.ts'
+import { tableOf } from '../../terminal/table.ts'
+
+/** The flags of `lyre feed status`. */
+type StatusSettings = NodeSettings & PeerFilterSettings & LookSettings
+
+/** Longer names are cut. */
+const CELL_LENGTH_MAX = 60
+const HEADS = ['FEED', 'NODE', 'ROLES', 'ENTRIES', 'SIZE', 'READER', 'BACKLOG']
+
+/** Adds the flags of `lyre feed status`, and what it does. */
+export function declareStatus(subcommand: Subcommand): void {
+  subcommand.argument('[feed]', 'show only this feed')
+  withLook(withPeerFilter(subcommand, 'feeds and backlogs of'))
+  withNetwork(withJson(withName(subcommand))).addHelpText(
+    'after',
+    `
+It shows the nodes that are running. BACKLOG counts the entries of a node that a
+reader has not finished. The command needs no --state, and leaves it alone.
+
+Examples:
+  lyre feed status
+  lyre feed status --peer sensor
+  lyre feed status farm --json`,
+  )
+  subcommand.performs(showStatus)
+}
+
+function showStatus(
+  { state: _, remember: __, wait, ...settings }: StatusSettings,
+  surroundings: Surroundings,
+  name: string | undefined,
+): Promise<number> {
+  return visit({ ...settings, options: { want: [] } }, surroundings, async (visit) => {
+    const { lyre, signal, say, tell } = visit
+    await lyre.start({ signal })
+    const answer = await visit.gather((options) => findFeeds(lyre, options), wait)
+    const found = answer.items
+      .filter((feed) => name === undefined || feed.name === name)
+      .map((feed) => ({
+        ...feed,
+        // The writers know the backlog of a reader.
+        readers: feed.readers
+          .filter(({ name }) => isChosen(feed.peer, settings) || isNameChosen(lyre, name, settings))
+          .sort((a, b) => compareTexts(a.name, b.name)),
+      }))
+      .filter(({ peer, readers }) => isChosen(peer, settings) || readers.length > 0)
+      .sort((a, b) => compareTexts(a.name, b.name) || comparePeers(a.peer, b.peer))
+    const feeds = found.map(({ peer, name: feed, ...status }) => ({
+      feed,
+      uuid: peer.uuid,
+      name: peer.name,
+      ...status,
+    }))
+    tell({ reply: 'feeds', feeds, ...completenessOf(answer) })
+    if (found.length > 0) say(tableOf(HEADS, found.flatMap(rowsOf), { right: [3, 4, 6] }))
+    else {
+      const what = name === undefined ? 'a feed' : `the feed ${clean(name)}`
+      reportEmpty(visit, settings, `has ${what} open`)
+    }
+    return 0
+  })
+}
+
+/** A row for each reader. */
+function rowsOf({ name, peer, roles, entries, bytes, readers }: PeerFeedStatus): string[][] {
+  const names = [name, peer.name].map((cell) => clean(cell, CELL_LENGTH_MAX))
+  const head = [...names, sorted(roles).join(', '), String(entries), sizeOf(bytes)]
+  if (readers.length === 0) return [[...head, '', '']]
+  const idOf = ({ name, id }: (typeof readers)[number]) =>
+    id && readers.some((other) => other.name === name && other.id !== id) ? ` ${clean(id)}` : ''
+  return readers.map((reader, index) => [
+    ...head.map((cell) => (index === 0 ? cell : '')),
+    `${clean(reader.name, CELL_LENGTH_MAX)}${idOf(reader)}${reader.isPresent ? '' : ' (absent)'}`,
+    String(reader.backlog),
+  ])
+}

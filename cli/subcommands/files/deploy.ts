@@ -1,0 +1,164 @@
+// `lyre deploy`: brings one version of a folder to the machines of a group, in stages.
+
+import { TimeoutError, UsageError } from '../../../src/index.ts'
+import { deploy, deployBack, RolloutError } from '../../../src/libraries/files/index.ts'
+import {
+  integer,
+  listed,
+  type NodeSettings,
+  parsePatience,
+  parseText,
+  USER_NAME,
+  withJson,
+  withName,
+  withNetwork,
+} from '../../shared/flags.ts'
+import { defaultName } from '../../shared/person.ts'
+import { commaSeparated, type Subcommand } from '../../shared/subcommand.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { visit } from '../../shared/visit.ts'
+import { PUBLISHER_HEADERS } from '../../shared/visitors.ts'
+import { clean } from '../../terminal/controls.ts'
+import { showReading } from './reading.ts'
+import { RolloutReport } from './rollout-report.ts'
+
+const BATCH_MAX = 64
+/** After this time without a machine, the user learns what the command waits for. */
+const SILENCE_MS = 5_000
+
+/** The flags of `lyre deploy`. */
+interface DeploySettings extends NodeSettings {
+  readonly back?: true
+  /** The name of the offer. */
+  readonly as?: string
+  /** Patterns as in .gitignore. */
+  readonly exclude?: readonly string[]
+  readonly data?: readonly string[]
+  readonly notData?: readonly string[]
+  /** Undefined: the machines decide. */
+  readonly packages?: boolean
+  readonly withoutPackages?: boolean
+  readonly expect?: readonly string[]
+  readonly batch?: number
+  /** In milliseconds. */
+  readonly probation?: number
+  /** In milliseconds. */
+  readonly wait?: number
+}
+
+/** Adds the flags of `lyre deploy`, and what it does. */
+export function declare(subcommand: Subcommand): void {
+  subcommand
+    .argument('[folder...]', 'the folder of the application')
+    .option('--group <group>', 'the group of the machines', (group: string) => [parseText(group)])
+    .option('--data <path>', 'a file or folder in it that all versions share', listed)
+    .option('--not-data <path>', 'one that an earlier --data has named by mistake', listed)
+    .option('--exclude <pattern>', 'leave out what matches, as in .gitignore', listed)
+    .option('--packages', 'also send its packages (default: if a machine asks for them)')
+    .option('--without-packages', 'send only the folder')
+    .option('--expect <peers>', 'machines that have to get it: pi1,pi2', commaSeparated(parseText))
+    .option(
+      '--probation <duration>',
+      'how long --check of each machine has to succeed (default 30s)',
+      parsePatience,
+    )
+    .option('--batch <n>', 'machines at once, after the first (default 5)', integer(1, BATCH_MAX))
+    .option('--back', 'publish the previous version again; the machines have its files')
+    .option('--as <name>', 'the name of the application (default: that of the folder)', parseText)
+    .option(
+      '--wait <duration>',
+      'give up after this time without progress (default 10m)',
+      parsePatience,
+    )
+  withNetwork(withJson(withName(subcommand, USER_NAME))).addHelpText(
+    'after',
+    `
+The machines run lyre fetch --watch with --then and --check, or with --atomic.
+One machine tries the version first. A failure stops the rollout.
+
+Examples:
+  lyre deploy shop --group FLEET --data shop.db --exclude .git
+  lyre deploy shop --group FLEET --expect pi1,pi2,pi3 --probation 2m
+  lyre deploy --back --group FLEET
+
+Exit codes: 0: done; 1: a machine failed or is missing; 2: wrong usage.`,
+  )
+  subcommand.performs(run)
+}
+
+function run(
+  settings: DeploySettings,
+  surroundings: Surroundings,
+  [folder, ...more]: readonly string[],
+): Promise<number> {
+  const { group: [group] = [], name = defaultName(), back, exclude, data, notData } = settings
+  if (group === undefined) throw new UsageError('name the group of the machines: --group GROUP')
+  if (more.length > 0)
+    throw new UsageError(
+      `deploy takes one folder, and ${more[0]} is a second: put all files into one`,
+    )
+  if (folder === undefined && !back)
+    throw new UsageError('name the folder to deploy, or add --back')
+  if (settings.packages && settings.withoutPackages)
+    throw new UsageError('leave out either --packages or --without-packages')
+  const forFiles = {
+    '--exclude': exclude,
+    '--data': data,
+    '--not-data': notData,
+    '--packages': settings.packages,
+    '--without-packages': settings.withoutPackages,
+  }
+  const [flag] = Object.entries(forFiles).find(([, value]) => value !== undefined) ?? []
+  if (back && flag !== undefined) throw new UsageError(`--back sends no files: leave out ${flag}`)
+  const options = { want: [], headers: PUBLISHER_HEADERS }
+  return visit({ ...settings, name, options }, surroundings, async (visit) => {
+    const { lyre, network, signal, say, warn, complain } = visit
+    lyre.on(
+      'warning',
+      ({ code, text }) => code === 'offer-failed' && !report.hasBegun && warn(clean(text)),
+    )
+    const report = new RolloutReport(visit)
+    const reading = showReading(visit)
+    const stages = {
+      signal,
+      expect: settings.expect,
+      batch: settings.batch,
+      probationMs: settings.probation,
+      waitMs: settings.wait,
+      onRollout: report.look.bind(report),
+    }
+    const cancel = network.schedule(SILENCE_MS, () => {
+      if (!report.hasBegun) say(`looking for the machines of ${clean(group)}. Ctrl-C ends this`)
+    })
+    try {
+      await lyre.start({ signal })
+      const rollout =
+        folder === undefined || back
+          ? await deployBack(lyre, group, {
+              ...stages,
+              name:
+                settings.as ?? (folder && lyre.disk.path.basename(lyre.disk.path.resolve(folder))),
+            })
+          : await deploy(lyre, group, folder, {
+              ...stages,
+              name: settings.as,
+              exclude,
+              data,
+              notData,
+              packages: settings.withoutPackages ? false : settings.packages,
+              onProgress: reading.onProgress,
+            })
+      report.end(rollout, true)
+      return 0
+    } catch (error) {
+      if (error instanceof RolloutError) report.end(error.rollout, false)
+      else if (signal.aborted) report.interrupt()
+      if (!(error instanceof RolloutError || error instanceof TimeoutError)) throw error
+      complain(clean(error.message), report.hasMachines ? [] : undefined)
+      return 1
+    } finally {
+      cancel()
+      reading.clear()
+    }
+  })
+}

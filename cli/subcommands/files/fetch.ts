@@ -1,0 +1,190 @@
+// `lyre fetch`: gets the files that peers offer to a group.
+
+import { InvalidArgumentError } from 'commander'
+import { type Peer, UsageError } from '../../../src/index.ts'
+import { findOffers, type Offer, offers } from '../../../src/libraries/files/index.ts'
+import {
+  parsePath,
+  parsePatience,
+  parseText,
+  USER_NAME,
+  withJson,
+  withName,
+  withNetwork,
+  withWait,
+} from '../../shared/flags.ts'
+import { describeMissing } from '../../shared/missing.ts'
+import { sortedOffers } from '../../shared/order.ts'
+import { findName, withPeer } from '../../shared/peer-flags.ts'
+import { defaultName } from '../../shared/person.ts'
+import type { Subcommand } from '../../shared/subcommand.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { type Visit, visit } from '../../shared/visit.ts'
+import { counted } from '../../shared/words.ts'
+import { clean } from '../../terminal/controls.ts'
+import { sizeOf } from '../../terminal/progress-bar.ts'
+import { parseSize } from '../log/settings.ts'
+import { Atomic } from './atomic.ts'
+import { Fetches, type FetchSettings } from './fetches.ts'
+
+const WAIT_MS = 10_000
+const POLL_MS = 50
+
+/** Adds the flags of `lyre fetch`, and what it does. */
+export function declare(subcommand: Subcommand): void {
+  subcommand
+    .argument('[name...]', 'only offers with these names')
+    .option('--group <group>', 'get the files for this group', (group: string) => [
+      parseText(group),
+    ])
+    .option('--to <folder>', 'write them into this folder', parsePath)
+    .option('--list', 'only show what is offered')
+  withPeer(subcommand, 'only what the peer with this name or uuid offers', {
+    alias: '--from <peer>',
+  })
+    .option('--watch', 'also get what is offered later, and serve it, until Ctrl-C')
+    .option('--overwrite', 'replace files that have other content')
+    .option('--delete', 'remove the files of earlier versions that the new one lacks')
+    .option('--atomic', 'all or nothing: show a version only when it is complete')
+    .option(
+      '--then <command>',
+      'all or nothing, and roll back if this command fails; needs a sealed network',
+      parseCommand,
+    )
+    .option('--check <command>', 'also roll back if this fails during the probation', parseCommand)
+    .option(
+      '--probation <duration>',
+      'how long that lasts, unless the deploy says it (default 30s)',
+      parsePatience,
+    )
+    .option('--trial <duration>', 'how long each command may take (default 60s)', parseTrial)
+    .option('--packages', 'ask lyre deploy to also send the packages of the application')
+    .option('--max <size>', 'refuse larger offers (default 16G)', parseSize)
+  withWait(subcommand, 'how long to look for an offer', { ms: WAIT_MS })
+  withNetwork(withJson(withName(subcommand, USER_NAME))).addHelpText(
+    'after',
+    `
+If it is interrupted, the same command goes on where it stopped. It ends when it
+has everything. The exit code is 1 if a member of the group does not answer.
+
+The commands of --then and --check run in a shell, with the variables
+LYRE_UPDATE_NAME, LYRE_UPDATE_FROM, LYRE_UPDATE_ID, LYRE_UPDATE_FOLDER,
+LYRE_UPDATE_ATTEMPT, and LYRE_UPDATE_STEP: trial, check, or return after a
+version has failed.
+
+Examples:
+  lyre fetch --group UPDATES --list
+  lyre fetch --group UPDATES --to inbox
+  lyre fetch photos --group UPDATES --to inbox --watch
+  lyre fetch app --group UPDATES --to /opt/shop --watch --then ./restart.sh`,
+  )
+  subcommand.performs(fetch)
+}
+
+function parseCommand(text: string): string {
+  if (text.trim() !== '') return text
+  throw new InvalidArgumentError('It has to be a command.')
+}
+
+function parseTrial(text: string): number {
+  const ms = parsePatience(text)
+  if (ms > 0) return ms
+  throw new InvalidArgumentError('It has to be at least 1ms.')
+}
+
+function fetch(
+  settings: FetchSettings,
+  surroundings: Surroundings,
+  names: readonly string[],
+): Promise<number> {
+  const { group: [group] = [], to, list, name = defaultName() } = settings
+  if (group === undefined) throw new UsageError('name the group that has the files: --group GROUP')
+  if (to === undefined && !list) throw new UsageError('name the folder for the files: --to FOLDER')
+  if (settings.trial !== undefined && (settings.then ?? settings.check) === undefined) {
+    throw new UsageError('--trial is the time limit of a command: add --then COMMAND')
+  }
+  if (settings.probation !== undefined && settings.check === undefined) {
+    throw new UsageError('--probation is how long a check has to succeed: add --check COMMAND')
+  }
+  const isAtomic = !list && (settings.atomic || (settings.then ?? settings.check) !== undefined)
+  if (settings.packages && !isAtomic) {
+    throw new UsageError('--packages is for updates: add --atomic, or --then COMMAND')
+  }
+  return visit({ ...settings, name, options: { want: [] } }, surroundings, async (visit) => {
+    const { lyre, network, signal, say, warn, complain, pause } = visit
+    lyre.on('warning', ({ code, text }) => code === 'offer-failed' && complain(clean(text), []))
+    lyre.on('warning', ({ code, text }) => code === 'update-put-aside' && warn(clean(text)))
+    const from = settings.peer && (await findName(visit, settings.peer))
+    const accept = (offer: Pick<Offer, 'name' | 'from'>) =>
+      (names.length === 0 || names.includes(offer.name)) &&
+      (from === undefined || from === offer.from)
+    const found: Offer[] = []
+    const fetches = new Fetches(visit, settings, to ?? '')
+    const { variables } = surroundings
+    const atomic = isAtomic
+      ? new Atomic(visit, fetches, { settings, group, names, accept, variables })
+      : undefined
+    const work = atomic ?? fetches
+    offers(lyre, group, (offer) => {
+      if (!accept(offer)) return
+      // Each offer would keep its manifest in memory for as long as the command watches.
+      if (!settings.watch) found.push(offer)
+      if (list !== true && atomic === undefined) fetches.add(offer)
+      else if (list && settings.watch) show(visit, offer)
+    })
+    try {
+      await lyre.start({ signal })
+      if (settings.watch) {
+        say(`waiting for files for ${clean(group)}. Ctrl-C ends this`)
+        await new Promise((resolve) => signal.addEventListener('abort', resolve))
+        await work.done()
+        return 0
+      }
+      const lateAt = network.now + settings.wait
+      let synced = await lyre.synced({ group, signal, timeoutMs: settings.wait })
+      const isFinal = found.length > 0 && network.now < lateAt
+      while (found.length === 0 && network.now < lateAt) await pause(POLL_MS)
+      // --wait limits only the search for the first offer.
+      if (found.length > 0 && !isFinal) synced = await lyre.synced({ group, signal })
+      const members = synced.missing.filter((peer) => from === undefined || peer.name === from)
+      const missing = await publishersAmong(visit, members)
+      const isDoubtful = missing.length > 0 || (found.length > 0 && synced.missing.length === 0)
+      if (!synced.isComplete && isDoubtful) warn(describeMissing({ isComplete: false, missing }))
+      // A trial that was interrupted is repeated also if no peer is there.
+      if (found.length === 0) await work.done()
+      signal.throwIfAborted()
+      const refusal = lyre.problems().findLast(({ code }) => code === 'forbidden')
+      if (found.length === 0 && refusal !== undefined) {
+        complain(`no offer to ${clean(group)} can be taken: ${clean(refusal.text)}`, [])
+        return 1
+      }
+      if (found.length === 0) {
+        const called = names.length === 0 ? '' : ` called ${clean(names.join(' or '))}`
+        const flag = settings.from === undefined ? '--peer' : '--from'
+        const by = from === undefined ? '' : ` by ${clean(from)} (${flag})`
+        const why = `nothing${called} is offered to ${clean(group)}${by}: start lyre share there`
+        complain(`${why}, or wait longer with --wait while it reads large files`)
+        return 1
+      }
+      if (list) for (const offer of sortedOffers(found)) show(visit, offer)
+      const isComplete = await work.done()
+      signal.throwIfAborted()
+      return isComplete && (list || missing.length === 0) ? 0 : 1
+    } finally {
+      await atomic?.close()
+    }
+  })
+}
+
+/** The missing members that may have an offer. `lyre watch`, for example, is in each group and has none. */
+async function publishersAmong({ lyre, signal }: Visit, members: readonly Peer[]): Promise<Peer[]> {
+  if (members.length === 0) return []
+  const { missing } = await findOffers(lyre, { signal })
+  return members.filter(({ uuid }) => missing.some((peer) => peer.uuid === uuid))
+}
+
+function show({ say, tell }: Visit, { id, name, from, files, bytes, peers }: Offer): void {
+  const size = `${counted(files, 'file')}, ${sizeOf(bytes)}`
+  say(`${clean(name)}: ${size}, from ${clean(from)}; ${counted(peers.length, 'peer')} can send it`)
+  tell({ event: 'offer', time: Date.now(), id, name, from, files, bytes, peers: peers.length })
+}

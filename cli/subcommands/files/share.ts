@@ -1,0 +1,189 @@
+// `lyre share`: offers files to a group, and shows who has them.
+
+import { UsageError } from '../../../src/index.ts'
+import { type FleetMember, publish, type Share } from '../../../src/libraries/files/index.ts'
+import {
+  formatDuration,
+  integer,
+  listed,
+  type NodeSettings,
+  parsePatience,
+  parseText,
+  USER_NAME,
+  withJson,
+  withName,
+  withNetwork,
+} from '../../shared/flags.ts'
+import { comparePeers } from '../../shared/order.ts'
+import { defaultName } from '../../shared/person.ts'
+import { commaSeparated, type Subcommand } from '../../shared/subcommand.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { type Visit, visit } from '../../shared/visit.ts'
+import { PUBLISHER_HEADERS } from '../../shared/visitors.ts'
+import { expandWildcards } from '../../shared/wildcards.ts'
+import { counted } from '../../shared/words.ts'
+import { clean } from '../../terminal/controls.ts'
+import { FleetReport } from './fleet-report.ts'
+import { type Goal, standingOf } from './goal.ts'
+import { showReading } from './reading.ts'
+import { listOf } from './words.ts'
+
+const NAME = `${USER_NAME}; a new version needs the same one`
+/** How often it looks for a new version. */
+const TICK_MS = 2_000
+/** The time limit of --expect. */
+const WAIT_MS = 600_000
+
+/** The flags of `lyre share`. */
+interface ShareSettings extends NodeSettings, Goal {
+  /** Patterns as in .gitignore. */
+  readonly exclude?: readonly string[]
+  /** The name of the offer. */
+  readonly as?: string
+}
+
+/** Adds the flags of `lyre share`, and what it does. */
+export function declare(subcommand: Subcommand): void {
+  subcommand
+    .argument('<file...>', 'files and folders; * and ? work in every shell')
+    .option('--group <group>', 'offer them to this group', (group: string) => [parseText(group)])
+    .option('--as <name>', 'its name; a later offer with this name replaces it', parseText)
+    .option('--exclude <pattern>', 'leave out what matches, as in .gitignore', listed)
+    .option('--count <n>', 'end when this many peers have everything', integer(1))
+    .option(
+      '--expect <peers>',
+      'end when the peers with these names or uuids have it: pi1,pi2',
+      commaSeparated(parseText),
+    )
+    .option(
+      '--wait <duration>',
+      `end after this time (default ${formatDuration(WAIT_MS)} with --expect, else never)`,
+      parsePatience,
+    )
+  withNetwork(withJson(withName(subcommand, NAME))).addHelpText(
+    'after',
+    `
+Peers get them with lyre fetch, now or later, until Ctrl-C. Those that have them
+serve them too. If a file changes, the new one is offered.
+
+Examples:
+  lyre share update-1.4.tgz photos/ --group UPDATES
+  lyre share *.pdf --group OPS --count 3
+  lyre share app --group UPDATES --exclude .git --expect pi1,pi2 --wait 5m
+
+Exit codes: 0: done; 1: a machine failed or is missing, or a file was left out;
+2: wrong usage.`,
+  )
+  subcommand.performs(share)
+}
+
+function share(
+  settings: ShareSettings,
+  surroundings: Surroundings,
+  patterns: readonly string[],
+): Promise<number> {
+  const { group: [group] = [], name = defaultName(), as, exclude } = settings
+  const { count, expect, wait = expect && WAIT_MS } = settings
+  const goal = { count, expect: expect && [...new Set(expect)], wait }
+  if (group === undefined) throw new UsageError('name the group that gets the files: --group GROUP')
+  const paths = patterns.flatMap(expandWildcards)
+  const options = { want: [], headers: PUBLISHER_HEADERS }
+  return visit({ ...settings, name, options }, surroundings, async (visit) => {
+    const { lyre, signal, complain } = visit
+    let share: Share | undefined
+    lyre.on('warning', ({ code, text }) => {
+      if (code !== 'offer-failed') return
+      // The report tells a person about each failed machine. A program gets both lines.
+      const isAbout = ({ peer, state }: FleetMember) =>
+        state === 'failed' && text.startsWith(`${peer.name} has not got `)
+      if (settings.json || !share?.fleet.some(isAbout)) complain(clean(text), [])
+    })
+    if (lyre.device !== undefined) await learnRules(visit)
+    const { onProgress, clear } = showReading(visit)
+    share = await publish(lyre, group, paths, { signal, name: as, exclude, onProgress }).finally(
+      clear,
+    )
+    await lyre.start({ signal })
+    const report = new FleetReport(visit, share)
+    const { fleet, isLate } = await follow(visit, { share, report, goal })
+    // Warnings come in a later turn, and belong before the result.
+    await new Promise<void>((resolve) => lyre.clock.defer(resolve))
+    const standing = standingOf(fleet, goal)
+    const { isSuccess, missing } = standing
+    report.end(fleet, missing)
+    if (!isSuccess) {
+      const why = shortfallOf(fleet, { missing, count })
+      complain(isLate ? `the time is up (--wait): ${why}` : why, fleet.length > 0 ? [] : undefined)
+    }
+    const { leftOut } = share
+    if (leftOut.length > 0) {
+      complain(`the version lacks ${listOf(leftOut)}: repair that, or exclude it (--exclude)`, [])
+    }
+    const isWhole = isSuccess && leftOut.length === 0
+    report.tellResult(fleet, { ...standing, isSuccess: isWhole })
+    return isWhole ? 0 : 1
+  })
+}
+
+/** The right may have been given while this machine was off. Its peers bring the latest list of devices. */
+async function learnRules({ lyre, signal }: Visit): Promise<void> {
+  await lyre.start({ signal })
+  await lyre.synced({ signal })
+}
+
+/**
+ * Reports changes until the goal is reached or lost, or a signal arrives.
+ * @returns the fleet of that moment, which the next event may change, and whether the time limit has ended it.
+ */
+function follow(
+  { lyre, network, signal }: Visit,
+  { share, report, goal }: { share: Share; report: FleetReport; goal: Goal },
+): Promise<{ fleet: readonly FleetMember[]; isLate: boolean }> {
+  return new Promise((resolve) => {
+    let cancelTick = () => {}
+    const end = (isLate: boolean) => {
+      cancelTick()
+      cancelLate?.()
+      lyre.off('value', look).off('warning', look)
+      resolve({ fleet: sortedFleet(share), isLate })
+    }
+    const look = () => {
+      cancelTick()
+      cancelTick = network.schedule(TICK_MS, look)
+      const fleet = sortedFleet(share)
+      report.look(fleet)
+      const { isReached, isLost } = standingOf(fleet, goal)
+      if (isReached || isLost || signal.aborted) end(false)
+    }
+    const { wait } = goal
+    const cancelLate = wait === undefined ? undefined : network.schedule(wait, () => end(true))
+    signal.addEventListener('abort', () => end(false))
+    lyre.on('value', look).on('warning', look)
+    look()
+  })
+}
+
+function sortedFleet({ fleet }: Share): FleetMember[] {
+  return fleet.toSorted((one, other) => comparePeers(one.peer, other.peer))
+}
+
+/** Names the machines that do not have the version. */
+function shortfallOf(
+  fleet: readonly FleetMember[],
+  { missing, count = 0 }: { missing: readonly string[]; count: number | undefined },
+): string {
+  const namesIn = (...states: FleetMember['state'][]) =>
+    fleet.filter(({ state }) => states.includes(state)).map(({ peer }) => peer.name)
+  const doneCount = namesIn('done').length
+  const lists = {
+    failed: namesIn('failed'),
+    'not finished': namesIn('behind', 'fetching', 'trying'),
+    missing,
+  }
+  return [
+    `${counted(doneCount, 'machine')} done${doneCount < count ? ` of ${count} (--count)` : ''}`,
+    ...Object.entries(lists).flatMap(([label, names]) =>
+      names.length === 0 ? [] : `${label}: ${listOf(names)}`,
+    ),
+  ].join('; ')
+}

@@ -1,0 +1,86 @@
+// The flags of `lyre install`.
+
+import {
+  listed,
+  type NodeSettings,
+  parsePath,
+  parsePatience,
+  parseText,
+  withJson,
+  withNetwork,
+} from '../../shared/flags.ts'
+import { repeated, type Subcommand } from '../../shared/subcommand.ts'
+import { type DescriptionSettings, withDescription } from '../devices/flags.ts'
+import {
+  DEFAULT_GROUP,
+  type Program,
+  parseCommand,
+  parseLine,
+  parsePrograms,
+  parseVariable,
+  type Variable,
+} from './settings.ts'
+
+/** The flags of `lyre install`. */
+export interface InstallFlags extends Omit<NodeSettings, 'group'>, DescriptionSettings {
+  readonly app?: string
+  readonly main?: readonly string[]
+  /** A list for each use of the flag. */
+  readonly program?: readonly (readonly Program[])[]
+  readonly env?: readonly Variable[]
+  readonly exclude?: readonly string[]
+  readonly group?: string
+  readonly as?: string
+  readonly replace?: true
+  readonly dryRun?: true
+  readonly remove?: true
+  readonly local?: true
+  readonly invitation?: string
+  /** Milliseconds. */
+  readonly wait?: number
+}
+
+export function withInstallFlags(subcommand: Subcommand): void {
+  const parseName = (text: string): string => parseLine(parseText(text))
+  subcommand
+    .argument('[host...]', 'the machines, as for ssh: pi-1.local, owner@10.0.0.7')
+    .option('--app <folder>', 'the folder of the application', parsePath)
+    .option(
+      '--main <command>',
+      'its file, with arguments (default main.mjs, main.js or index.js)',
+      parseCommand,
+    )
+    .option(
+      '--program <programs>',
+      'run several: NAME,NAME passes each name to the main file, and NAME="FILE ARGUMENTS" runs another file',
+      repeated(parsePrograms),
+    )
+    .option(
+      '--env <name=value>',
+      'a variable for the programs and updates; NAME= removes it',
+      repeated(parseVariable),
+    )
+    .option('--exclude <pattern>', 'leave out what matches, as in .gitignore', listed)
+    .option('--group <group>', `the group for lyre deploy (default ${DEFAULT_GROUP})`, parseName)
+    .option(
+      '--as <name>',
+      'the name of the machine in the network (default its host name)',
+      parseName,
+    )
+  withDescription(subcommand)
+    .option('--replace', 'replace the key of another network, or the broken device with this name')
+    .option('--dry-run', 'only show what would be done')
+    .option('--remove', 'remove the services; the application, its data and the keys stay')
+    .option('--local', 'install on this machine, or in the chroot of an image')
+    .option(
+      '--invitation <file>',
+      'with --local: each copy of the image joins as a device',
+      parsePath,
+    )
+    .option(
+      '--wait <duration>',
+      'how long a machine that has started may take to be ok (default 60s)',
+      parsePatience,
+    )
+  withNetwork(withJson(subcommand))
+}

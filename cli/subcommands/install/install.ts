@@ -1,0 +1,144 @@
+// `lyre install`: sets up machines with an application, its keys, its services and its updates.
+
+import { statSync } from 'node:fs'
+import { basename, resolve } from 'node:path'
+import { UsageError } from '../../../src/index.ts'
+import { ownCommand } from '../../shared/flags.ts'
+import type { Subcommand } from '../../shared/subcommand.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { perform } from '../../shared/visit.ts'
+import { clean } from '../../terminal/controls.ts'
+import { readMembership } from './admission.ts'
+import { packLyre } from './bootstrap.ts'
+import { type InstallFlags, withInstallFlags } from './flags.ts'
+import { createInstaller } from './machine/installer.ts'
+import { shellWord } from './machine/units.ts'
+import { packageOf } from './own-files.ts'
+import { Passwords } from './passwords.ts'
+import { PLAIN_NAME, PLAIN_NAME_RULE } from './settings.ts'
+import { compare, install, type Result, remove } from './setup.ts'
+import { connect, type Target } from './ssh.ts'
+
+const HERE = 'this machine'
+
+/** Adds the flags of `lyre install`, and what it does. */
+export function declare(subcommand: Subcommand): void {
+  withInstallFlags(subcommand)
+  subcommand.addHelpText(
+    'after',
+    `
+Each machine needs Linux with systemd, Node.js, and ssh as root or with sudo. It
+remembers its settings, so a later run needs only --app. Run it again to upgrade
+Lyre, or to finish after a power cut.
+
+Examples:
+  lyre install pi-1.local pi-2.local pi-3.local --app app
+  lyre install pi-1.local --app app --program door,light --env MODE=night
+  lyre install 10.0.0.7 --app app --as door --role door
+  lyre install pi-1.local --app app --remove
+
+Exit codes: 0: all machines are ok; 1: one is not; 2: wrong usage.`,
+  )
+  subcommand.performs(run)
+}
+
+async function run(
+  flags: InstallFlags,
+  surroundings: Surroundings,
+  given: readonly string[],
+): Promise<number> {
+  const hosts = [...new Set(given)]
+  const { app, folder } = checkUsage(flags, hosts)
+  const membership = flags.remove ? undefined : await readMembership(flags, surroundings)
+  const pack = flags.local ? undefined : packLyre(packageOf(surroundings.file))
+  const passwords = new Passwords(surroundings)
+  return perform(flags, surroundings, async ({ say, tell, warn, complain, signal }) => {
+    const names = new Set<string>()
+    const setUp = async (host: string): Promise<Result> => {
+      if (pack) say(clean(`${host}: connecting`))
+      const askPassword = (attempt: number) => passwords.ask(host, attempt)
+      const target: Target = pack
+        ? await connect(host, { app, pack, signal, askPassword, variables: surroundings.variables })
+        : createInstaller(app, surroundings)
+      const setup = {
+        target,
+        app,
+        folder,
+        flags,
+        names,
+        surroundings: { ...surroundings, signal },
+        say: (line: string) => say(clean(`${host}: ${line}`)),
+        warn: (line: string) => warn(clean(`${host}: ${line}`)),
+      }
+      return (membership ? install(setup, membership) : remove(setup)).finally(() => target.close())
+    }
+    const results = new Map<string, Result>()
+    try {
+      // One after the other, because ssh and sudo may ask questions, and a fleet should not restart all at once.
+      for (const host of flags.local ? [HERE] : hosts) {
+        try {
+          const result = await setUp(host)
+          results.set(host, result)
+          tell({ event: 'install', time: Date.now(), host, ...result })
+        } catch (error) {
+          signal.throwIfAborted()
+          const [why, ...details] = (error as Error).message.split('\n').map((line) => clean(line))
+          complain(`${host}: ${why}`, details, { host, details })
+        }
+      }
+    } finally {
+      passwords.close()
+    }
+    const failed = flags.local ? [] : hosts.filter((host) => !results.has(host))
+    if (hosts.length > 1 && failed.length > 0) {
+      warn(`${failed.length} of ${hosts.length} machines have failed: ${clean(failed.join(' '))}`)
+    }
+    if (failed.length > 0 || results.size === 0) return 1
+    const [{ state, group = '' }] = [...results.values()] as [Result]
+    if (state === 'ok' && !flags.local) {
+      const split = results.size > 1 && (await compare(flags, { ...surroundings, signal }, names))
+      if (split) warn(clean(split))
+      const words = [
+        folder,
+        '--group',
+        group,
+        ...(flags.exclude ?? []).flatMap((one) => ['--exclude', one]),
+      ].map((word) => (/^[\w./-]+$/.test(word) ? word : shellWord(word)))
+      say(`Send the next version with: ${ownCommand()} deploy ${clean(words.join(' '))}`)
+    }
+    return 0
+  })
+}
+
+/** @returns the name of the application, and its folder. @throws UsageError */
+function checkUsage(
+  flags: InstallFlags,
+  hosts: readonly string[],
+): { app: string; folder: string } {
+  const { app: folder, local = false } = flags
+  if (folder === undefined) throw new UsageError('name the folder of the application: --app FOLDER')
+  if (hosts.length > 0 === local) {
+    throw new UsageError(
+      local
+        ? '--local installs on this machine: leave out the hosts'
+        : 'name the machines, or add --local',
+    )
+  }
+  const wrong = hosts.find((host) => !/^[^\s-]\S*$/.test(host))
+  if (wrong !== undefined) throw new UsageError(`'${clean(wrong)}' is no destination for ssh`)
+  if (flags.as !== undefined && hosts.length > 1)
+    throw new UsageError('--as names one machine: install one at a time')
+  if (flags.invitation !== undefined && !local)
+    throw new UsageError('--invitation goes with --local')
+  if (flags.open) throw new UsageError('updates need a sealed network: leave out --open')
+  const app = basename(resolve(folder))
+  if (!PLAIN_NAME.test(app)) {
+    throw new UsageError(
+      `the folder of --app gives the services their name, so that has ${PLAIN_NAME_RULE}: rename '${clean(app)}'`,
+    )
+  }
+  if (!flags.remove && !statSync(folder, { throwIfNoEntry: false })?.isDirectory()) {
+    throw new UsageError(`${folder} is no folder: --app names the folder of the application`)
+  }
+  return { app, folder }
+}

@@ -1,0 +1,47 @@
+// The hidden `lyre installer APP`, which `lyre install` starts on a machine over ssh. It answers calls of the installer, a line of JSON each.
+
+import { createInterface } from 'node:readline'
+import type { Subcommand } from '../../shared/subcommand.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { createInstaller, type Installer } from './machine/installer.ts'
+
+/** Begins each line of ours, because the shell of the user may print others. */
+export const PREFIX = 'lyre-install '
+
+/** A call of a method. */
+export interface Request {
+  readonly method: keyof Installer
+  readonly args: readonly unknown[]
+}
+
+/** The answer to a call, or to a step of the bootstrap. */
+export interface Reply {
+  readonly result?: unknown
+  readonly error?: string
+}
+
+/** Adds the argument of `lyre installer`, and what it does. */
+export function declare(subcommand: Subcommand): void {
+  subcommand.argument('<app>').performs(serve)
+}
+
+async function serve(_: object, surroundings: Surroundings, app: string): Promise<number> {
+  const { input, output, signal } = surroundings
+  const installer = createInstaller(app, surroundings)
+  const reply = (line: Reply) => output.write(`${PREFIX}${JSON.stringify(line)}\n`)
+  reply({})
+  try {
+    // If the connection breaks, the call that has begun still runs to its end.
+    for await (const line of createInterface({ input, signal })) {
+      const { method, args }: Request = JSON.parse(line)
+      try {
+        reply({ result: await Reflect.apply(installer[method], installer, args) })
+      } catch (error) {
+        reply({ error: (error as Error).message })
+      }
+    }
+  } finally {
+    await installer.close()
+  }
+  return 0
+}

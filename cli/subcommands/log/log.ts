@@ -1,0 +1,314 @@
+// `lyre log`: collects the logs of all nodes that send theirs, and shows and saves them. Records are saved before they are shown.
+
+import { heapBytesOf } from '../../../json/saved-json.ts'
+import type { Collector, LoggingNodeDiagnostics, LogLine } from '../../../src/index.ts'
+import {
+  formatDuration,
+  type NodeSettings,
+  nodeOptions,
+  parseDuration,
+  withJson,
+  withName,
+  withNetwork,
+} from '../../shared/flags.ts'
+import { compareTexts, sorted } from '../../shared/order.ts'
+import type { Subcommand } from '../../shared/subcommand.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import {
+  OWN_WARNINGS,
+  perform,
+  REAL_NETWORK,
+  showOwnWarnings,
+  type VisitHooks,
+} from '../../shared/visit.ts'
+import { warningLines } from '../../shared/words.ts'
+import { clean } from '../../terminal/controls.ts'
+import { tableOf } from '../../terminal/table.ts'
+import { ROTATION } from './archive.ts'
+import { Repeats } from './duplicate-records.ts'
+import { importLogs, query } from './query.ts'
+import {
+  filterOf,
+  type LogSubscriptions,
+  logOption,
+  parseAge,
+  parseSize,
+  withNodes,
+  withTimes,
+  withTopics,
+} from './settings.ts'
+import { ALONE_MS, explainSilence } from './silence.ts'
+import { stats } from './stats.ts'
+import { type StoreSettings, Stores } from './stores.ts'
+import { clockOf, LogWords } from './words.ts'
+
+/** The flags of `lyre log`. */
+interface LogSettings extends NodeSettings, LogSubscriptions, StoreSettings {
+  readonly listen?: string
+  /** Milliseconds. */
+  readonly hold?: number
+}
+
+/** Lines that wait for a slow reader. More are only counted, but still saved. */
+const WAITING_MAX = 10_000
+const WAITING_BYTES_MAX = 33_554_432
+const NAME_LENGTH_MAX = 40
+
+/** Adds the flags of `lyre log` and of its subcommands, and what they do. */
+export function declare(subcommand: Subcommand): void {
+  subcommand.usage('[options] | show|stats|import [options] <path>')
+  withTopics(withNodes(withName(subcommand), 'info'))
+  logOption(subcommand, '--save <folder>', 'save all records in files in this folder')
+  logOption(
+    subcommand,
+    '--rotate-size <size>',
+    `begin a new file at this size (default ${ROTATION.bytesMax / 2 ** 20}M)`,
+    parseSize,
+  )
+  logOption(
+    subcommand,
+    '--rotate-time <duration>',
+    `begin a new file after this time (default ${formatDuration(ROTATION.ageMaxMs)})`,
+    parseAge,
+  )
+  logOption(subcommand, '--sqlite <file>', 'save all records in a database; needs Node.js 22.13')
+  logOption(
+    subcommand,
+    '--listen <endpoint>',
+    'where Zyre and earlier Lyre nodes connect to (default any free port)',
+  )
+  const hold = 'how long to wait for older records, to show all in order (default 200ms)'
+  logOption(subcommand, '--hold <duration>', hold, parseDuration)
+  withNetwork(withJson(subcommand, 'write lines of JSON, as they are saved')).addHelpText(
+    'after',
+    `
+Nodes send no logs unless you tell them to: start them with --log-level info, or
+with the option log: { level: 'info' } of createLyre().
+--peer, --event and --group choose what is shown. Everything is saved.
+
+Examples:
+  lyre log
+  lyre log --level debug --peer kitchen --event text
+  lyre log --save logs --rotate-size 16M
+  lyre log --json | jq -r .record.text
+  lyre log show logs --since 10m --level warning
+  lyre log stats logs
+  lyre log import logs --sqlite logs.db`,
+  )
+  subcommand.performs(collect)
+  declareReaders(subcommand)
+}
+
+/** The subcommands that read saved logs. */
+function declareReaders(log: Subcommand): void {
+  const subcommand = (name: string, what: string) =>
+    log
+      .command(`${name} <path>`)
+      .description(`${what}; <path> is a folder of logs, a file in it, or a database`) as Subcommand
+  const lookUp = subcommand('query', 'show saved logs').alias('show')
+  withTimes(withTopics(withNodes(lookUp)))
+  logOption(lookUp, '--text <text>', 'only records with this in their text or fields, in any case')
+  withJson(lookUp, 'write lines of JSON, as they are saved').addHelpText(
+    'after',
+    `
+Examples:
+  lyre log show logs
+  lyre log show logs --since 10m --level warning --peer kitchen
+  lyre log show logs --event exit --json | jq -r .record.fields.cause`,
+  )
+  lookUp.performs(query)
+  const summarize = subcommand('stats', 'count the records, gaps and lost peers of each node')
+  withJson(withTimes(withNodes(summarize))).addHelpText(
+    'after',
+    '\nExamples:\n  lyre log stats logs\n  lyre log stats logs --since 24h',
+  )
+  summarize.performs(stats)
+  const fill = subcommand('import', 'copy saved logs into a database')
+  logOption(fill, '--sqlite <file>', 'the database; it is created if it does not exist')
+  withJson(fill).addHelpText('after', '\nExamples:\n  lyre log import logs --sqlite logs.db')
+  fill.performs(importLogs)
+}
+
+/** Ends with 1 if records could not be saved. */
+async function collect(settings: LogSettings, surroundings: Surroundings): Promise<number> {
+  const { level, listen, hold } = settings
+  const { network = REAL_NETWORK } = surroundings
+  const saves = (settings.save ?? settings.sqlite) !== undefined
+  const collector = network.createCollector({
+    ...(level !== undefined && { level }),
+    ...(listen !== undefined && { listen }),
+    ...(hold !== undefined && { holdMs: hold }),
+    keeps: saves,
+    node: { lonelyAfterMs: ALONE_MS, ...nodeOptions(settings) },
+  })
+  let isSaved = false
+  const code = await perform(settings, surroundings, async (stage) => {
+    const { say, tell } = stage
+    // The signal of the stage is also aborted when the reader of the output goes away.
+    const { signal } = saves ? surroundings : stage
+    stage.signal.addEventListener('abort', () => {
+      if (!signal.aborted) stage.warn('the output is closed; saving continues')
+    })
+    const stores = new Stores(settings, collector, stage)
+    const board = new Board(stage, filterOf(settings))
+    const repeats = new Repeats()
+    let batch: LogLine[] = []
+    let known: ReturnType<typeof collector.diagnostics> = null
+    const count = () => {
+      known = collector.diagnostics() ?? known
+    }
+    const flush = () => {
+      const lines = batch
+      batch = []
+      stores.add(lines)
+      for (const line of lines) if (!saves || !repeats.isRepeat(line)) board.show(line)
+      // Records that arrive while it stops count, too. After that, the collector has no diagnostics.
+      if (signal.aborted) count()
+    }
+    // Records that arrive together are written together.
+    const take = (line: LogLine) => {
+      if (batch.push(line) === 1) queueMicrotask(flush)
+    }
+    collector.on('record', take).on('gap', take).on('restart', take)
+    collector.on('keep', () => {
+      flush()
+      stores.keep()
+    })
+    collector.on('starting', (lyre) => {
+      showOwnWarnings(lyre, stage)
+      for (const path of stores.paths) lyre.reportVolatile(path)
+    })
+    try {
+      await collector.start({ signal })
+      const { lyre } = collector
+      const { endpoints = [] } = collector.diagnostics() ?? {}
+      const { uuid = '', name = '', headers = {} } = lyre ?? {}
+      lyre?.on('warning', (warning) => {
+        tell({ event: 'warning', time: Date.now(), code: warning.code, text: warning.text })
+        if (OWN_WARNINGS.includes(warning.code)) return
+        for (const line of warningLines(warning)) say(board.notice(line))
+      })
+      tell({ event: 'start', time: Date.now(), uuid, name, headers, endpoints })
+      say(board.notice(`collecting as ${clean(name)} at ${endpoints.join(', ')}`))
+      const endWait = explainSilence(collector, network, (text) => {
+        tell({ event: 'notice', time: Date.now(), text })
+        say(board.notice(text))
+      })
+      await aborted(signal)
+      endWait()
+      count()
+      await collector.stop()
+      flush()
+      showSummary(known, repeats, stage)
+    } finally {
+      await collector.stop()
+      stores.close()
+    }
+    isSaved = saves && !stores.isIncomplete
+    if (isSaved) surroundings.succeeded?.()
+    return stores.isIncomplete ? 1 : 0
+  })
+  return isSaved ? 0 : code
+}
+
+/** Shows what each node has sent, and what was refused. */
+function showSummary(
+  known: ReturnType<Collector['diagnostics']>,
+  repeats: Repeats,
+  { say, tell }: VisitHooks,
+): void {
+  const { nodes: heard = [], refused = {}, counters = {} } = known ?? {}
+  const nodes: LoggingNodeDiagnostics[] = heard.map((node) => ({
+    ...node,
+    ...repeats.countsOf(node.uuid),
+  }))
+  nodes.sort((one, other) => compareTexts(one.name, other.name))
+  tell({ event: 'stop', time: Date.now(), nodes, refused, counters })
+  if (nodes.length > 0) say(tableOf(HEADS, nodes.map(cellsOf), { right: RIGHT }))
+  const strange = countsOf(refused, STRANGE)
+  if (strange !== '') say(`rejected messages: ${strange}`)
+  const closed = countsOf(counters)
+  if (closed !== '') say(`refused or closed connections: ${closed}`)
+}
+
+const HEADS = ['NAME', 'UUID', 'ADDRESS', 'RECORDS', 'LOST', 'RESTARTS', 'CLOCK']
+const RIGHT = [3, 4, 5]
+
+/** Reasons for rejecting a message that point to a problem. Duplicates are normal. */
+const STRANGE = ['malformed', 'foreign', 'later']
+
+/** Formats counts as `malformed 3, later 1`. Empty if all are 0. */
+function countsOf(counts: Readonly<Record<string, number>>, names = Object.keys(counts)): string {
+  const told = sorted(names).filter((name) => (counts[name] ?? 0) > 0)
+  return told.map((name) => `${name} ${counts[name]}`).join(', ')
+}
+
+function cellsOf(node: LoggingNodeDiagnostics): string[] {
+  const { name, uuid, hash, address, records, lost, restarts, offsetMs } = node
+  const counts = [records, lost, restarts].map(String)
+  const id = uuid ?? hash?.toString(16).padStart(4, '0') ?? ''
+  const clock = Number.isFinite(offsetMs) ? clockOf(offsetMs) : ''
+  return [clean(name, NAME_LENGTH_MAX), id, address, ...counts, clock]
+}
+
+/** Shows lines as fast as the reader takes them. */
+class Board {
+  readonly #stage: VisitHooks
+  readonly #isWanted: (line: LogLine) => boolean
+  readonly #words = new LogWords()
+  #waiting: LogLine[] = []
+  #waitingBytes = 0
+  #overrunCount = 0
+  #isBusy = false
+
+  constructor(stage: VisitHooks, isWanted: (line: LogLine) => boolean) {
+    this.#stage = stage
+    this.#isWanted = isWanted
+  }
+
+  show(line: LogLine): void {
+    // Other lines may name this node as a peer.
+    this.#words.nameOf(line.node)
+    if (!this.#isWanted(line)) return
+    if (!this.#isBusy) this.#write(line)
+    else if (this.#waiting.length < WAITING_MAX && this.#waitingBytes < WAITING_BYTES_MAX) {
+      this.#waiting.push(line)
+      this.#waitingBytes += heapBytesOf(line)
+    } else this.#overrunCount++
+  }
+
+  notice(text: string): string {
+    return this.#words.notice(text, Date.now())
+  }
+
+  #write(line: LogLine): void {
+    const { say, tell, output } = this.#stage
+    say(this.#words.describe(line))
+    tell(line)
+    const ready = output.ready()
+    if (ready === undefined) return
+    this.#isBusy = true
+    ready.then(() => this.#goOn()).catch(() => {})
+  }
+
+  #goOn(): void {
+    this.#isBusy = false
+    const lines = this.#waiting
+    const count = this.#overrunCount
+    this.#waiting = []
+    this.#waitingBytes = 0
+    this.#overrunCount = 0
+    for (const line of lines) this.show(line)
+    if (count === 0) return
+    const { say, tell } = this.#stage
+    say(this.notice(`too many records: ${count} are not shown`))
+    tell({ event: 'overrun', count })
+  }
+}
+
+function aborted(signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal.aborted) resolve()
+    else signal.addEventListener('abort', () => resolve(), { once: true })
+  })
+}

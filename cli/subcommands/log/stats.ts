@@ -1,0 +1,333 @@
+// `lyre log stats`: shows, for each node of saved logs, its records and their rate, gaps, lost peers with the reasons, and round-trip
+// times.
+
+import { type LogFields, type LogLine, UsageError } from '../../../src/index.ts'
+import { compareTexts } from '../../shared/order.ts'
+import { dropOldest, Recent } from '../../shared/recent.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { perform } from '../../shared/visit.ts'
+import { formatTime } from '../../shared/words.ts'
+import { Bar } from '../../terminal/bar.ts'
+import { clean } from '../../terminal/controls.ts'
+import { tableOf } from '../../terminal/table.ts'
+import { ClockDoubts } from './clock-doubts.ts'
+import { judged, recall } from './history.ts'
+import { stableIdOf } from './runs.ts'
+import { filterOf, type LogSubscriptions } from './settings.ts'
+import { clockOf, durationOf, idOf } from './words.ts'
+
+type RecordLine = Extract<LogLine, { event: 'record' }>
+
+const NAME_LENGTH_MAX = 40
+/** Causes are shorter, unless a node invents them. */
+const KEY_LENGTH_MAX = 64
+/** Further events or causes of a node are counted as `other`. */
+const KEYS_MAX = 256
+/** The figures of more nodes would not fit into a small heap. Each start without --state is a node. */
+const NODES_MAX = 50_000
+/** Earlier runs are joined while the logs are read, except for this many, which may get more lines. */
+const OPEN_RUNS = 4_096
+/** Limit for the remembered peers of a node. */
+const PEERS_MAX = 4_096
+
+/** The flags of `lyre log stats`. Choosing events or groups would look like gaps. */
+interface StatsSettings extends Pick<LogSubscriptions, 'peer' | 'level' | 'since' | 'until'> {
+  readonly json?: true
+}
+
+/** Shows figures about each node of saved logs. */
+export function stats(
+  settings: StatsSettings,
+  surroundings: Surroundings,
+  path: string,
+): Promise<number> {
+  return perform(settings, surroundings, async ({ say, tell, complain, warn, signal }) => {
+    const bar = new Bar({ shown: true })
+    const verdict = judged(complain)
+    const isWanted = filterOf(settings)
+    const doubts = new ClockDoubts(settings)
+    const nodes = new Map<string, NodeStats>()
+    const stableIds = new Recent<string, string>(NODES_MAX)
+    let lineCount = 0
+    let joinedSize = OPEN_RUNS
+    for await (const lines of recall(path, { bar, complain: verdict.complain, warn, signal })) {
+      for (const line of lines) {
+        const id = idOf(line.node)
+        // A record may contain the stable id of its node even if the flags exclude it.
+        const stableId = stableIdOf(line)
+        if (stableId !== undefined) stableIds.set(id, stableId)
+        if (!isWanted(line)) {
+          doubts.add(line)
+          continue
+        }
+        const known = nodes.get(id) ?? new NodeStats(id)
+        known.add(line)
+        known.lastLine = ++lineCount
+        if (nodes.set(id, known).size >= joinedSize + OPEN_RUNS) {
+          joinEarlierLives(nodes, stableIds)
+          joinedSize = nodes.size
+        }
+        if (nodes.size > NODES_MAX) {
+          throw new UsageError(
+            `${path} has more than ${NODES_MAX} nodes: choose some with --since, --until or --peer`,
+          )
+        }
+      }
+    }
+    doubts.report(warn)
+    const all = joinLives(nodes.values(), stableIds)
+    // Programs can rely on the order of the first records.
+    tell({ reply: 'stats', nodes: all.map((node) => node.toJson()) })
+    say(reportOf(all.toSorted((one, other) => compareTexts(one.name, other.name))))
+    return verdict.code()
+  })
+}
+
+/** Frees the memory of earlier runs, because cron may start a job each minute. */
+function joinEarlierLives(nodes: Map<string, NodeStats>, stableIds: Recent<string, string>): void {
+  const byAge = [...nodes.values()].sort((one, other) => one.lastLine - other.lastLine)
+  const earlier = byAge.slice(0, -OPEN_RUNS)
+  const joined = new Set(joinLives(earlier, stableIds))
+  for (const node of earlier) if (!joined.has(node)) nodes.delete(node.id)
+}
+
+/**
+ * Joins the figures of a node that was started again with the same stable id. If two nodes with that id ran at the same time, and
+ * the later one is no restart, they stay separate, because one is a copy of the other.
+ */
+function joinLives(nodes: Iterable<NodeStats>, stableIds: Recent<string, string>): NodeStats[] {
+  const latest = new Map<string, NodeStats>()
+  const joined: NodeStats[] = []
+  // The last records of a run may be saved long after those of the next run.
+  for (const node of [...nodes].sort((one, other) => one.fromMs - other.fromMs || 0)) {
+    node.stableId ??= stableIds.get(node.id)
+    const { stableId } = node
+    const former = stableId === undefined ? undefined : latest.get(stableId)
+    if (former !== undefined && (former.toMs <= node.fromMs || node.isRestart)) {
+      former.absorb(node)
+    } else {
+      joined.push(node)
+      if (stableId !== undefined) latest.set(stableId, node)
+    }
+  }
+  return joined
+}
+
+/** The lowest, highest and mean duration. */
+interface Durations {
+  count: number
+  sumMs: number
+  minMs: number
+  maxMs: number
+}
+
+/** The figures of one node. */
+class NodeStats {
+  readonly id: string
+  stableId: string | undefined
+  /** The place of its latest line among all lines. */
+  lastLine = 0
+  name = ''
+  readonly events = new Map<string, number>()
+  readonly levels = new Map<string, number>()
+  readonly causes = new Map<string, number>()
+  records = 0
+  /** The number of missing records. */
+  lost = 0
+  restarts = 0
+  /** Whether its first line is a restart. */
+  isRestart = false
+  flaps = 0
+  fromMs = Number.POSITIVE_INFINITY
+  toMs = Number.NEGATIVE_INFINITY
+  peak = 0
+  offsetMs = 0
+  readonly roundTrips: Durations = {
+    count: 0,
+    sumMs: 0,
+    minMs: Number.POSITIVE_INFINITY,
+    maxMs: 0,
+  }
+  /** The largest delay of its event loop, if it was recorded. */
+  lagMaxMs: number | undefined
+  /** Whether each peer is here. */
+  readonly #peers = new Map<string | number, boolean>()
+  #second = 0
+  #secondCount = 0
+
+  constructor(id: string) {
+    this.id = id
+  }
+
+  add(line: LogLine): void {
+    if (line.node.name !== '') this.name = line.node.name
+    if (line.event === 'restart') {
+      this.restarts++
+      this.isRestart ||= this.records === 0
+      // After a restart, the node finds all peers again. That does not count as flapping.
+      this.#peers.clear()
+    }
+    if (line.event === 'gap') this.lost += line.count
+    if (line.event === 'record') this.#add(line)
+  }
+
+  /** Adds the figures after its next start, under another uuid. */
+  absorb(next: NodeStats): void {
+    if (next.name !== '') this.name = next.name
+    this.records += next.records
+    this.lost += next.lost
+    this.restarts += next.restarts
+    this.flaps += next.flaps
+    this.fromMs = Math.min(this.fromMs, next.fromMs)
+    this.toMs = Math.max(this.toMs, next.toMs)
+    this.peak = Math.max(this.peak, next.peak)
+    if (next.records > 0) this.offsetMs = next.offsetMs
+    if (next.lagMaxMs !== undefined) this.lagMaxMs = Math.max(this.lagMaxMs ?? 0, next.lagMaxMs)
+    for (const kind of ['events', 'levels', 'causes'] as const) {
+      for (const [key, count] of next[kind]) add(this[kind], key, count)
+    }
+    const { roundTrips } = this
+    roundTrips.count += next.roundTrips.count
+    roundTrips.sumMs += next.roundTrips.sumMs
+    roundTrips.minMs = Math.min(roundTrips.minMs, next.roundTrips.minMs)
+    roundTrips.maxMs = Math.max(roundTrips.maxMs, next.roundTrips.maxMs)
+  }
+
+  /** Records per second. */
+  get rate(): number {
+    return this.records / Math.max(1, (this.toMs - this.fromMs) / 1_000)
+  }
+
+  toJson() {
+    const { name, fromMs, toMs, records, rate, peak, lost, restarts } = this
+    const { flaps, offsetMs, id, roundTrips, lagMaxMs = null } = this
+    const [levels, events, exits] = [this.levels, this.events, this.causes].map(Object.fromEntries)
+    const { count, sumMs, minMs, maxMs } = roundTrips
+    const measured = { count, minMs, meanMs: sumMs / Math.max(1, count), maxMs }
+    const shares = { records, perSecond: Math.round(100 * rate) / 100, perSecondMax: peak }
+    return {
+      id,
+      name,
+      fromMs,
+      toMs,
+      ...shares,
+      levels,
+      events,
+      lost,
+      restarts,
+      flaps,
+      exits,
+      offsetMs,
+      roundTrips: count === 0 ? null : measured,
+      lagMaxMs,
+    }
+  }
+
+  #add({ time, offsetMs, record }: RecordLine): void {
+    const { level, event, peer, fields = {} } = record
+    this.records++
+    this.offsetMs = offsetMs
+    this.fromMs = Math.min(this.fromMs, time)
+    this.toMs = Math.max(this.toMs, time)
+    this.#beat(time)
+    add(this.levels, level)
+    add(this.events, event)
+    const { cause } = fields
+    if (event === 'exit') add(this.causes, typeof cause === 'string' ? shortened(cause) : 'unknown')
+    this.#measure(fields, event)
+    if (peer !== undefined && (event === 'enter' || event === 'exit')) this.#see(peer, event)
+  }
+
+  #beat(time: number): void {
+    const second = Math.floor(time / 1_000)
+    if (second !== this.#second) this.#secondCount = 0
+    this.#second = second
+    this.peak = Math.max(this.peak, ++this.#secondCount)
+  }
+
+  /** A `status` has the figures of all round trips since the last one. Other records have one round trip. */
+  #measure(fields: LogFields, event: string): void {
+    const { roundTrips } = this
+    const ofSome = (key: string) => (typeof fields[key] === 'number' ? fields[key] : undefined)
+    const lateMs = ofSome(event === 'late' ? 'lateMs' : 'lagMaxMs')
+    const isOwn = event === 'status' || event === 'late'
+    if (isOwn && lateMs !== undefined) this.lagMaxMs = Math.max(this.lagMaxMs ?? 0, lateMs)
+    const meanMs = ofSome('roundTripMs')
+    const count = event === 'status' ? (ofSome('roundTrips') ?? 0) : 1
+    if (meanMs === undefined || !(count > 0)) return
+    const [minMs, maxMs] =
+      event === 'status' ? [ofSome('roundTripMinMs'), ofSome('roundTripMaxMs')] : []
+    roundTrips.count += count
+    roundTrips.sumMs += meanMs * count
+    roundTrips.minMs = Math.min(roundTrips.minMs, minMs ?? meanMs)
+    roundTrips.maxMs = Math.max(roundTrips.maxMs, maxMs ?? meanMs)
+  }
+
+  /** A peer that leaves and comes back has flapped. */
+  #see(peer: string | number, event: 'enter' | 'exit'): void {
+    if (event === 'enter' && this.#peers.get(peer) === false) this.flaps++
+    this.#peers.delete(peer)
+    this.#peers.set(peer, event === 'enter')
+    dropOldest(this.#peers, PEERS_MAX)
+  }
+}
+
+/** A copy of the beginning of a text, which does not keep the rest in memory. */
+function shortened(text: string): string {
+  return text.length <= KEY_LENGTH_MAX ? text : structuredClone(text.slice(0, KEY_LENGTH_MAX))
+}
+
+function add(counts: Map<string, number>, key: string, count = 1): void {
+  const name = counts.has(key) || counts.size < KEYS_MAX ? key : 'other'
+  counts.set(name, (counts.get(name) ?? 0) + count)
+}
+
+// Words.
+
+const HEADS = [
+  ...['NAME', 'NODE', 'FROM', 'TO', 'RECORDS', 'PER S', 'MOST', 'ERRORS', 'WARNINGS'],
+  ...['LOST', 'RESTARTS', 'FLAPS'],
+]
+const RIGHT = [4, 5, 6, 7, 8, 9, 10, 11]
+
+function reportOf(nodes: readonly NodeStats[]): string {
+  const now = Date.now()
+  const rows = nodes.map((node) => {
+    const { name, id, fromMs, toMs, records, rate, peak, levels, lost, restarts, flaps } = node
+    const times = [fromMs, toMs].map((at) => (Number.isFinite(at) ? formatTime({ at, now }) : ''))
+    const [error = 0, warning = 0] = [levels.get('error'), levels.get('warning')]
+    const counts = [peak, error, warning, lost, restarts, flaps].map(String)
+    return [labelOf(name) || shortOf(id), id, ...times, String(records), rate.toFixed(1), ...counts]
+  })
+  const details = nodes.flatMap((node) => {
+    const { name, id, events, causes, roundTrips, lagMaxMs, offsetMs } = node
+    const lines = [`events: ${countsOf(events) || 'none'}`]
+    if (causes.size > 0) lines.push(`exits: ${countsOf(causes)}`)
+    const { count, sumMs, minMs, maxMs } = roundTrips
+    if (count > 0) {
+      const figures = [minMs, sumMs / count, maxMs].map((ms) => durationOf(ms))
+      lines.push(`round trips: ${figures.join(', ')} (lowest, mean, highest of ${count})`)
+    }
+    if (lagMaxMs !== undefined)
+      lines.push(`longest delay of its event loop: ${durationOf(lagMaxMs)}`)
+    if (node.records > 0) lines.push(clockOf(offsetMs))
+    return [`${labelOf(name) || shortOf(id)}:`, ...lines.map((line) => `  ${line}`)]
+  })
+  return [tableOf(HEADS, rows, { right: RIGHT }), '', ...details].join('\n')
+}
+
+function labelOf(name: string): string {
+  return clean(name, NAME_LENGTH_MAX)
+}
+
+/** A short id, for nodes without a name. */
+function shortOf(id: string): string {
+  return id.includes('@') ? id : id.slice(0, 6)
+}
+
+function countsOf(counts: ReadonlyMap<string, number>): string {
+  const entries = [...counts].sort(
+    ([one, oneCount], [other, otherCount]) => otherCount - oneCount || compareTexts(one, other),
+  )
+  return entries.map(([name, count]) => `${clean(name, NAME_LENGTH_MAX)} ${count}`).join(', ')
+}

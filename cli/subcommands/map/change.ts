@@ -1,0 +1,182 @@
+// `lyre map set` and `lyre map delete`: change a key, and say which holders have saved that.
+
+import type { Command } from 'commander'
+import { valueToJson } from '../../../json/data.ts'
+import { valueFromJson } from '../../../json/json.ts'
+import { strandedOf } from '../../../json/maps.ts'
+import { parseData } from '../../../json/typed-data.ts'
+import { UsageError } from '../../../src/index.ts'
+import { formatDuration, parseDuration, parseText } from '../../shared/flags.ts'
+import { createFlag, type Subcommand } from '../../shared/subcommand.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import type { Visit } from '../../shared/visit.ts'
+import { formatAge, showValue } from '../../shared/words.ts'
+import { clean } from '../../terminal/controls.ts'
+import { entriesOfReply } from './backup.ts'
+import { PREFIX, reachMap } from './shared.ts'
+import {
+  confirm,
+  ENDING,
+  isAccepted,
+  readText,
+  visitAsWriter,
+  type WriteSettings,
+  withConfirmation,
+  withForce,
+  writeAll,
+} from './writing.ts'
+
+/** The flags of both subcommands. */
+interface ChangeSettings extends WriteSettings {
+  /** Milliseconds. Infinity: never. */
+  readonly expires?: number | undefined
+}
+
+/** The change of one key. */
+interface Change {
+  readonly map: string
+  readonly key: string
+  /** Undefined deletes the key. */
+  readonly value: unknown
+}
+
+/** A value has 64 KiB, and its JSON may be indented. */
+const INPUT_LENGTH_MAX = 1_048_576
+const SHOWN_LENGTH_MAX = 200
+
+/** Adds the flags of `lyre map set`, and what it does. */
+export function declareSet(subcommand: Subcommand): void {
+  withKey(subcommand).argument('<value>', 'JSON, or else a string; - reads it from standard input')
+  const expires = createFlag(
+    '--expires <duration>',
+    'delete the key after this time, or never',
+    PREFIX,
+  )
+  withConfirmation(withForce(subcommand.addOption(expires.argParser(parseExpiry)))).addHelpText(
+    'after',
+    `
+It first asks the holders whether their programs accept the value.
+${ENDING}
+cmd.exe and PowerShell remove the double quotes of JSON: pass it as input.
+
+Examples:
+  lyre map set greenhouse dry 40
+  lyre map set doors card/17 Ada --expires 24h --confirm door-1,door-2
+  lyre map set heating plan - < plan.json`,
+  )
+  subcommand.performs(set)
+}
+
+/** Adds the flags of `lyre map delete`, and what it does. */
+export function declareDelete(subcommand: Subcommand): void {
+  withConfirmation(withKey(subcommand)).addHelpText(
+    'after',
+    `\n${ENDING}\n\nExample:\n  lyre map delete doors card/9 --confirm door-1,door-2`,
+  )
+  subcommand.performs(remove)
+}
+
+function withKey(subcommand: Command): Command {
+  return subcommand
+    .argument('<map>', 'the name of the map', parseText)
+    .argument('<key>', 'such as card/17', parseKey)
+}
+
+function parseKey(text: string): string {
+  if (/[*\p{Cc}]/u.test(text)) {
+    throw new UsageError('It has to be one key, without * and control characters.')
+  }
+  return parseText(text)
+}
+
+function parseExpiry(text: string): number {
+  if (text === 'never') return Number.POSITIVE_INFINITY
+  const ms = parseDuration(text)
+  if (ms >= 1 && ms <= parseDuration('876000h')) return ms
+  throw new UsageError('It has to be from 1ms to 876000h, or never.')
+}
+
+function set(
+  settings: ChangeSettings,
+  surroundings: Surroundings,
+  map: string,
+  key: string,
+  word: string,
+): Promise<number> {
+  return visitAsWriter(settings, surroundings, async (stage) => {
+    const limits = { name: 'standard input', lengthMax: INPUT_LENGTH_MAX, signal: stage.signal }
+    const text = word === '-' ? await readText(surroundings.input, limits) : word
+    const { value, warning } = parseData(text, stage.lyre.limits.jsonBytesMax)
+    if (warning !== undefined) stage.warn(`the value ${warning}`)
+    const printed = entriesOfReply(value)
+    if (printed === undefined)
+      return change(stage, settings, { map, key, value: valueFromJson(value) })
+    const [copied, other] = printed
+    if (copied === undefined || other !== undefined) {
+      throw new UsageError('this output of lyre map get is not one key: use lyre map import')
+    }
+    const expires = settings.expires ?? copied.expiresInMs
+    return change(stage, { ...settings, expires }, { map, key, value: copied.value })
+  })
+}
+
+function remove(
+  settings: ChangeSettings,
+  surroundings: Surroundings,
+  map: string,
+  key: string,
+): Promise<number> {
+  return visitAsWriter(settings, surroundings, (stage) =>
+    change(stage, settings, { map, key, value: undefined }),
+  )
+}
+
+async function change(
+  stage: Visit,
+  settings: ChangeSettings,
+  { map: name, key, value }: Change,
+): Promise<number> {
+  const { signal, say, warn, complain } = stage
+  const { expires: expiresMs } = settings
+  const reached = await reachMap(stage, name, settings.wait)
+  const { map, unruled } = reached
+  const [[entry], [stranded]] = [map.entries(key), strandedOf(unruled, key)]
+  const previous = entry?.value
+  const leftMs = entry?.expiresInMs ?? stranded?.expiresInMs
+  if (value !== undefined && expiresMs === undefined && leftMs !== undefined) {
+    complain(clean(`${key} expires in ${formatAge(leftMs)}, so it was not changed`), [
+      `add --expires ${Math.ceil(leftMs / 1_000)}s to keep that, another duration, or --expires never`,
+    ])
+    return 1
+  }
+  const writes = [{ key, value, ...(expiresMs !== undefined && { expiresInMs: expiresMs }) }]
+  if (!(await isAccepted(stage, map, writes, settings))) return 1
+  await writeAll(map, writes, signal)
+  say(sentenceOf({ map: name, key, value }, previous, expiresMs))
+  if (stranded !== undefined) say('This replaces a stranded entry.')
+  const doubt = doubtOf(value, (entry ?? stranded)?.value)
+  if (doubt !== undefined) warn(`${clean(key)} ${doubt}`)
+  const values = { value: valueToJson(value), previous: valueToJson(previous) }
+  const reply = value === undefined ? 'delete' : 'set'
+  return confirm(stage, reached, settings, { reply, map: name, key, ...values })
+}
+
+function sentenceOf(
+  { key, value }: Change,
+  previous: unknown,
+  expiresMs = Number.POSITIVE_INFINITY,
+): string {
+  const shown = (some: unknown): string => clean(showValue(some), SHOWN_LENGTH_MAX)
+  const lasting = Number.isFinite(expiresMs) ? ` for ${formatDuration(expiresMs)}` : ''
+  const now = value === undefined ? 'deleted' : shown(value) + lasting
+  return `${clean(key)} is ${now}${previous === undefined ? '' : `, and was ${shown(previous)}`}.`
+}
+
+/** Many programs have no validators, so the command points out what is often a mistake. */
+function doubtOf(value: unknown, previous: unknown): string | undefined {
+  if (value === undefined) {
+    return previous === undefined ? 'had no value: check the key with lyre map get' : undefined
+  }
+  if (previous === undefined || typeof value === typeof previous) return undefined
+  return `has changed its type from ${typeof previous} to ${typeof value}, which programs may not expect`
+}

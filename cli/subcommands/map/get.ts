@@ -1,0 +1,148 @@
+// `lyre map get`: prints the entries of a map, or each change.
+
+import { conflictToJson, entryToJson, followMap, strandedOf } from '../../../json/maps.ts'
+import type { SharedMap } from '../../../src/libraries/maps/index.ts'
+import { parseText } from '../../shared/flags.ts'
+import { completenessOf } from '../../shared/missing.ts'
+import { createFlag, type Subcommand } from '../../shared/subcommand.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import type { Visit } from '../../shared/visit.ts'
+import { counted, listNames, showValue } from '../../shared/words.ts'
+import { clean } from '../../terminal/controls.ts'
+import { tableOfEntries } from './entries.ts'
+import {
+  PREFIX,
+  reachMap,
+  type SearchSettings,
+  visitMaps,
+  withoutState,
+  withSearch,
+} from './shared.ts'
+
+/** The flags of `lyre map get`. */
+interface GetSettings extends SearchSettings {
+  readonly watch?: true
+}
+
+/** How often --watch looks whether a holder is here. */
+const CHECK_MS = 1_000
+const STRANDED = 'Stranded entries, which a holder offers although their writers lack the right:'
+
+/** Adds the flags of `lyre map get`, and what it does. */
+export function declareGet(subcommand: Subcommand): void {
+  subcommand
+    .argument('<map>', 'the name of the map', parseText)
+    .argument('[key]', 'a key, or a pattern in which * stands for any text', parseText)
+    .addOption(createFlag('--watch', 'print each entry and then each change, until Ctrl-C', PREFIX))
+  withSearch(subcommand).addHelpText(
+    'after',
+    `
+For one key, it prints only the value, and ends with 1 if there is none. Put
+quotes around a pattern with *. The table cuts long values, and --json does not.
+lyre map import and lyre map set read the output of --json back.
+
+Examples:
+  lyre map get doors
+  lyre map get doors limit
+  lyre map get doors "card/*" --watch`,
+  )
+  subcommand.performs(get)
+}
+
+function get(
+  settings: GetSettings,
+  surroundings: Surroundings,
+  name: string,
+  pattern = '*',
+): Promise<number> {
+  return visitMaps(withoutState(settings), surroundings, async (stage) => {
+    const { output, say, tell, warn, complain } = stage
+    const { map, unruled, ...synced } = await reachMap(stage, name, settings.wait)
+    if (unruled.length > 0) {
+      const keys = clean(listNames(unruled.map(({ key }) => key)))
+      warn(
+        `no rule lets the writers of ${keys} write them, so holders may differ: run lyre map review`,
+      )
+    }
+    const stranded = strandedOf(unruled, pattern)
+    const sayStranded = () => stranded.length > 0 && say(`${STRANDED}\n${tableOfEntries(stranded)}`)
+    if (settings.watch) {
+      sayStranded()
+      const entries = stranded.map(entryToJson)
+      if (entries.length > 0) tell({ event: 'stranded', time: Date.now(), map: name, entries })
+      return watch(stage, map, pattern)
+    }
+    const entries = map.entries(pattern)
+    const { holders, keys } = map.status()
+    tell({
+      reply: 'get',
+      map: name,
+      entries: entries.map(entryToJson),
+      stranded: stranded.map(entryToJson),
+      holders,
+      ...completenessOf(synced),
+    })
+    const [first] = entries
+    const isKey = !pattern.includes('*')
+    if (!isKey && first !== undefined) say(tableOfEntries(entries))
+    if (!isKey && stranded.length > 0) {
+      sayStranded()
+      return 0
+    }
+    if (first === undefined && stranded.length > 0) {
+      complain(clean(`the entry of ${pattern} is stranded`), ['lyre map review shows it'])
+      return 1
+    }
+    if (first === undefined) {
+      const text = clean(`the map ${name} has ${counted(keys, 'key')}, and none is ${pattern}`)
+      if (isKey) complain(text, [])
+      else warn(keys === 0 ? `the map ${clean(name)} is empty` : text)
+      return isKey ? 1 : 0
+    }
+    if (!isKey || settings.json) return 0
+    output.write(`${wholeValue(first.value)}\n`)
+    if (typeof first.value === 'string' && isJson(first.value)) {
+      warn(`${clean(pattern)} is a string that looks like JSON: to copy it unchanged, use --json`)
+    }
+    return 0
+  })
+}
+
+/** Scripts read it, so it is neither cut nor wrapped. */
+function wholeValue(value: unknown): string {
+  if (value instanceof Uint8Array) return `{"base64":"${Buffer.from(value).toString('base64')}"}`
+  return typeof value === 'string' ? value : JSON.stringify(value)
+}
+
+function isJson(text: string): boolean {
+  try {
+    JSON.parse(text)
+    return true
+  } catch {
+    return false
+  }
+}
+
+/** It ends only with the signal. */
+async function watch(stage: Visit, map: SharedMap, pattern: string): Promise<never> {
+  const { output, say, tell, warn, pause } = stage
+  map.on('conflict', (conflict) => tell(conflictToJson(map.name, conflict, Date.now())))
+  const end = followMap(map, pattern, (entry) => {
+    say(`${clean(entry.key)}  ${showValue(entry.value)}`)
+    tell({ event: 'map', time: Date.now(), map: map.name, ...entryToJson(entry) })
+    return output.ready()
+  })
+  try {
+    for (let hadHolder = true; ; ) {
+      await pause(CHECK_MS)
+      const { holders } = map.status()
+      if (hadHolder === holders.length > 0) continue
+      hadHolder = !hadHolder
+      tell({ event: 'holders', time: Date.now(), map: map.name, holders })
+      const who = hadHolder ? listNames(holders) : 'no present node'
+      warn(clean(`${who} keeps the map ${map.name} now`))
+    }
+  } finally {
+    end()
+  }
+}

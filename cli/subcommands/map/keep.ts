@@ -1,0 +1,57 @@
+// `lyre map keep`: holds maps on this machine's disk, until a signal arrives.
+
+import { once } from 'node:events'
+import { UsageError } from '../../../src/index.ts'
+import { openMap } from '../../../src/libraries/maps/index.ts'
+import {
+  type NodeSettings,
+  parseText,
+  USER_NAME,
+  withJson,
+  withMetrics,
+  withName,
+  withNetwork,
+} from '../../shared/flags.ts'
+import { defaultName } from '../../shared/person.ts'
+import { repeated, type Subcommand } from '../../shared/subcommand.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { counted, listNames } from '../../shared/words.ts'
+import { clean } from '../../terminal/controls.ts'
+import { visitMaps } from './shared.ts'
+
+/** Adds the flags of `lyre map keep`, and what it does. */
+export function declareKeep(subcommand: Subcommand): void {
+  subcommand.argument('<map...>', 'the names of the maps', repeated(parseText))
+  withNetwork(withMetrics(withJson(withName(subcommand, USER_NAME)))).addHelpText(
+    'after',
+    `
+Run it on a machine that is always on. Then you can change a map while its
+programs are off. It needs --state, with a folder of its own.
+
+Example:
+  lyre map keep doors heating --state copies --name nas`,
+  )
+  subcommand.performs(keep)
+}
+
+function keep(
+  settings: NodeSettings,
+  surroundings: Surroundings,
+  names: readonly string[],
+): Promise<number> {
+  const { name = defaultName(), state } = settings
+  if (state === undefined) throw new UsageError('lyre map keep needs a folder: add --state FOLDER')
+  return visitMaps({ ...settings, name }, surroundings, async ({ lyre, signal, say, tell }) => {
+    const open = async (map: string): Promise<void> => {
+      const { name: _, ...status } = (await openMap(lyre, map, { signal })).status()
+      const { keys, holders } = status
+      const others =
+        holders.length > 0 ? `also on ${listNames(holders)}` : 'no other holder is here'
+      say(clean(`keeping ${map}: ${counted(keys, 'key')}, ${others}`))
+      tell({ reply: 'keep', map, ...status })
+    }
+    await Promise.all([...new Set(names)].map(open))
+    if (!signal.aborted) await once(signal, 'abort')
+    return 0
+  })
+}

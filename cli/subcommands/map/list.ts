@@ -1,0 +1,42 @@
+// `lyre map list`: lists the maps that peers have open.
+
+import { findMaps } from '../../../src/libraries/maps/index.ts'
+import {
+  type LookSettings,
+  type NodeSettings,
+  withJson,
+  withLook,
+  withName,
+  withNetwork,
+} from '../../shared/flags.ts'
+import { completenessOf } from '../../shared/missing.ts'
+import { reportEmpty } from '../../shared/peer-flags.ts'
+import type { Subcommand } from '../../shared/subcommand.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { listNames } from '../../shared/words.ts'
+import { clean } from '../../terminal/controls.ts'
+import { tableOf } from '../../terminal/table.ts'
+import { PREFIX, visitMaps, withoutState } from './shared.ts'
+
+/** Adds the flags of `lyre map list`, and what it does. */
+export function declareList(subcommand: Subcommand): void {
+  withLook(subcommand, PREFIX)
+  withNetwork(withJson(withName(subcommand))).addHelpText('after', '\nExample:\n  lyre map list')
+  subcommand.performs(list)
+}
+
+function list(settings: NodeSettings & LookSettings, surroundings: Surroundings): Promise<number> {
+  return visitMaps(withoutState(settings), surroundings, async (stage) => {
+    const answer = await stage.gather((options) => findMaps(stage.lyre, options), settings.wait)
+    const maps = answer.items
+    stage.tell({
+      reply: 'maps',
+      maps: maps.map(({ name, nodes }) => ({ map: name, nodes })),
+      ...completenessOf(answer),
+    })
+    const rows = maps.map(({ name, nodes }) => [clean(name), clean(listNames(nodes))])
+    if (rows.length > 0) stage.say(tableOf(['MAP', 'NODES'], rows))
+    else reportEmpty(stage, {}, 'has a map open')
+    return 0
+  })
+}

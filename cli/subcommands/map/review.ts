@@ -1,0 +1,49 @@
+// `lyre map review`: decides about the entries whose writers have lost the right, as `lyre revoke` does.
+
+import { listMaps } from '../../../src/libraries/maps/index.ts'
+import { parseText } from '../../shared/flags.ts'
+import { reportEmpty } from '../../shared/peer-flags.ts'
+import type { Subcommand } from '../../shared/subcommand.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { listNames } from '../../shared/words.ts'
+import { clean } from '../../terminal/controls.ts'
+import { visitDevices } from '../devices/change.ts'
+import { type ListSettings, withList } from '../devices/flags.ts'
+import { withoutState } from './shared.ts'
+import { type DecisionSettings, reviewMaps, withDecision, withQuestions } from './stranded.ts'
+
+/** Adds the flags of `lyre map review`, and what it does. */
+export function declareReview(subcommand: Subcommand): void {
+  subcommand.argument('[map]', 'review only this map', parseText)
+  withList(withDecision(subcommand)).addHelpText(
+    'after',
+    `
+If a device is revoked or loses the right write, holders keep its entries, but
+do not pass them on. This shows such entries of the present holders, and asks
+which to write again and which to delete. It ends with 1 while some remain.
+
+Examples:
+  lyre map review
+  lyre map review doors --keep-entries "doors/card/*" --drop-entries all`,
+  )
+  subcommand.performs(review)
+}
+
+function review(
+  settings: ListSettings & DecisionSettings,
+  surroundings: Surroundings,
+  name: string | undefined,
+): Promise<number> {
+  return visitDevices(withoutState(settings), surroundings, async (stage) => {
+    const maps = name === undefined ? listMaps(stage.lyre).map((map) => map.name) : [name]
+    if (maps.length === 0) {
+      reportEmpty(stage, {}, 'has a map open')
+      return 1
+    }
+    const code = await withQuestions(surroundings, stage.signal, (questions) =>
+      reviewMaps(stage, { ...settings, questions, maps, looksAhead: true }),
+    )
+    if (code === 0) stage.say(`A rule allows each entry of ${clean(listNames(maps))}.`)
+    return code
+  })
+}

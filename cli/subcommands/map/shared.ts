@@ -1,0 +1,101 @@
+// What the subcommands of `lyre map` share: their flags, their node, and the search for the holders of a map.
+
+import type { Command } from 'commander'
+import { type ViewedMap, viewMap } from '../../../json/maps.ts'
+import { type Synced, TimeoutError } from '../../../src/index.ts'
+import { listMaps, MapError } from '../../../src/libraries/maps/index.ts'
+import {
+  type NodeSettings,
+  type WaitSettings,
+  withJson,
+  withName,
+  withNetwork,
+  withWait,
+} from '../../shared/flags.ts'
+import { describeMissing } from '../../shared/missing.ts'
+import { hintsOfSearch } from '../../shared/peer-flags.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { type Visit, visit } from '../../shared/visit.ts'
+import { listNames } from '../../shared/words.ts'
+import { clean } from '../../terminal/controls.ts'
+
+/** The flags of withSearch(). */
+export type SearchSettings = NodeSettings & WaitSettings
+
+/** The variables of all subcommands begin with LYRE_MAP. */
+export const PREFIX: readonly string[] = ['map']
+
+const SEARCH_MS = 5_000
+
+/** Adds the flags of a subcommand that looks for holders, after its own. @param name what --name means. */
+export function withSearch(command: Command, name?: string): Command {
+  withWait(command, 'how long to look for holders', { ms: SEARCH_MS, prefix: PREFIX })
+  return withNetwork(withJson(withName(command, name)))
+}
+
+/** Runs a subcommand with a node that can open maps. It shows their warnings, and ends with 1 if a map refuses or a wait ends. */
+export function visitMaps(
+  settings: NodeSettings,
+  surroundings: Surroundings,
+  act: (visit: Visit) => Promise<number>,
+): Promise<number> {
+  return visit({ ...settings, options: { want: [] } }, surroundings, async (stage) => {
+    const { lyre, signal, warn, complain } = stage
+    lyre.on('warning', ({ code, text }) => code.startsWith('map-') && warn(clean(text)))
+    try {
+      await lyre.start({ signal })
+      return await act(stage)
+    } catch (error) {
+      signal.throwIfAborted()
+      if (!(error instanceof MapError || error instanceof TimeoutError)) throw error
+      const reason = error instanceof MapError ? error.reason : undefined
+      // The warning forbidden has the same text.
+      if (reason === 'forbidden' && !settings.json) return 1
+      complain(clean(error.message), reason === 'no-holder' ? hintsOfSearch(lyre) : [])
+      return 1
+    }
+  })
+}
+
+/** The nodes that have a map open are in the group of its channel (maps.md). */
+const MAP_GROUP_PREFIX = '~lyre/lyre/maps/'
+
+/** The flags without the state folder, which may belong to a running program. */
+export function withoutState<Settings extends NodeSettings>(settings: Settings): Settings {
+  return { ...settings, state: undefined, remember: undefined }
+}
+
+/** Opens a map without a disk, when all nodes have answered. It names those that have not. @throws MapError if there is none. */
+export async function reachMap(
+  stage: Visit,
+  name: string,
+  waitMs: number,
+): Promise<ViewedMap & Synced> {
+  const { lyre, signal } = stage
+  const names = (): string[] => listMaps(lyre).map((map) => map.name)
+  const poll = (): true | undefined => names().includes(name) || undefined
+  const group = MAP_GROUP_PREFIX + name
+  const { isComplete, missing } = await stage.search({
+    timeoutMs: waitMs,
+    poll,
+    group,
+    isPatient: true,
+  })
+  if (!isComplete) stage.warn(describeMissing({ isComplete, missing }))
+  const viewed = await viewMap(lyre, name, {
+    findMs: poll() ? Math.max(waitMs, SEARCH_MS) : 0,
+    signal,
+  })
+  const { holders, isCaughtUp } = viewed.map.status()
+  if (isCaughtUp) return { ...viewed, isComplete, missing }
+  const others = names().filter((other) => other !== name)
+  const advice =
+    others.length > 0
+      ? `. The maps here are: ${listNames(others)}`
+      : ': start a program that opens it, or lyre map keep'
+  const text =
+    holders.length > 0
+      ? `${listNames(holders)} did not send the map ${name}: try again with a longer --wait`
+      : `no present node keeps the map ${name}${advice}`
+  throw new MapError('no-holder', text, [])
+}

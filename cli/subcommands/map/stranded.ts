@@ -1,0 +1,233 @@
+// Shows the entries of maps whose signers lack the right `write`, and writes those again that a person confirms. Holders keep using such
+// entries, but do not pass them on, so a new or restored holder would differ from the others.
+
+import type { Command } from 'commander'
+import { entryToJson, isInherited, viewMap } from '../../../json/maps.ts'
+import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
+import { devices } from '../../../src/libraries/devices/index.ts'
+import {
+  listMaps,
+  MapError,
+  type ReviewedEntry,
+  type SharedMap,
+} from '../../../src/libraries/maps/index.ts'
+import { splitList } from '../../../src/node/text-options.ts'
+import { ownCommand } from '../../shared/flags.ts'
+import { commaSeparated } from '../../shared/subcommand.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import type { Visit } from '../../shared/visit.ts'
+import { counted, listNames } from '../../shared/words.ts'
+import { clean } from '../../terminal/controls.ts'
+import { Questions } from '../../terminal/questions.ts'
+import { tableOfEntries } from './entries.ts'
+import { writeAll } from './writing.ts'
+
+/** The flags of withDecision(). */
+export interface DecisionSettings {
+  readonly keepEntries?: readonly string[]
+  readonly dropEntries?: readonly string[]
+}
+
+/** What a review works with. */
+export interface Review extends DecisionSettings {
+  /** Undefined: only the entries of replaced devices are written again, and others are left alone. */
+  readonly questions: Questions | undefined
+  /** Default: all maps that peers have open. */
+  readonly maps?: readonly string[] | undefined
+  /** Whether it also shows the entries that will lose the right when the list is enforced. */
+  readonly looksAhead?: boolean
+}
+
+const CHOICES = 'all, or MAP/KEY with commas; a * may stand at the end'
+
+/** Adds --keep-entries and --drop-entries. */
+export function withDecision(command: Command): Command {
+  return command
+    .option(
+      '--keep-entries <keys>',
+      `entries of maps whose writer has lost the right, to write again: ${CHOICES}`,
+      commaSeparated(parseChoice),
+    )
+    .option('--drop-entries <keys>', 'those of the others to delete', commaSeparated(parseChoice))
+}
+
+function parseChoice(word: string): string {
+  if (word === 'all' || word === '*') return '*'
+  if (/^[^*]+\/([^*]+\*?|\*)$/.test(word)) return word
+  throw new UsageError(`It has to be ${CHOICES}.`)
+}
+
+/** Lets `act` ask a person, and then stops reading the input. */
+export async function withQuestions(
+  surroundings: Surroundings,
+  signal: AbortSignal,
+  act: (questions: Questions) => Promise<number>,
+): Promise<number> {
+  const questions = new Questions(surroundings, signal)
+  try {
+    return await act(questions)
+  } finally {
+    questions.close()
+  }
+}
+
+/** Reviews all maps after a change of the list. @returns the exit code. */
+export function reviewAfterChange(
+  stage: Visit,
+  settings: DecisionSettings,
+  surroundings: Surroundings,
+): Promise<number> {
+  return withQuestions(surroundings, stage.signal, (questions) =>
+    reviewMaps(stage, { ...settings, questions }),
+  )
+}
+
+/** Reviews one map after the other, because each may take much memory. @returns the exit code: 1 if such entries remain, or may. */
+export async function reviewMaps(stage: Visit, review: Review): Promise<number> {
+  const { lyre, signal, warn, complain } = stage
+  const names = review.maps ?? listMaps(lyre).map((map) => map.name)
+  if (names.length === 0) {
+    warn(
+      `no present node keeps a map, so no entries were reviewed. If you use maps, run ${ownCommand()} map review when their holders are on`,
+    )
+  }
+  let code = 0
+  for (const name of names) {
+    try {
+      const { map, unruled } = await viewMap(lyre, name, { signal })
+      if (!(await reviewMap(stage, review, map, unruled).finally(() => map.close()))) code = 1
+    } catch (error) {
+      signal.throwIfAborted()
+      if (!(error instanceof MapError || error instanceof TimeoutError)) throw error
+      complain(clean(`the review of the map ${name} is not complete: ${error.message}`), [
+        `repeat it with ${ownCommand()} map review`,
+      ])
+      code = 1
+    }
+  }
+  return code
+}
+
+/** @returns whether none remains. */
+async function reviewMap(
+  stage: Visit,
+  review: Review,
+  map: SharedMap,
+  found: readonly ReviewedEntry[],
+): Promise<boolean> {
+  const { lyre, signal, say, tell, complain } = stage
+  if (!map.status().isCaughtUp) throw new MapError('no-holder', 'no holder has sent it', [])
+  const list = devices(lyre).list()
+  const isRevoked = ({ signer }: ReviewedEntry) => list.revoked.some(({ id }) => id === signer?.id)
+  const name = clean(map.name)
+  const inherited = new Set(found.filter((entry) => isInherited(list, map.name, entry)))
+  if (inherited.size > 0) {
+    await writeAll(map, [...inherited], signal)
+    await map.synced({ signal })
+    say(`Signed again for a replaced device: ${counted(inherited.size, 'key')} of the map ${name}.`)
+    tell({ event: 'inherited', time: Date.now(), map: map.name, keys: keysOf([...inherited]) })
+  }
+  const others = found.filter((entry) => !inherited.has(entry))
+  const entries = list.isEnforced || review.looksAhead ? others : others.filter(isRevoked)
+  if (entries.length === 0 || review.questions === undefined) return true
+  tell({ event: 'stranded', time: Date.now(), map: map.name, entries: entries.map(entryToJson) })
+  say(`No rule lets their writers write these keys of the map ${name}:`)
+  say(tableOfEntries(entries))
+  const decision = await decide(stage, review, map.name, entries)
+  const { keepEntries = [], dropEntries = [] } = decision
+  // An allowed writer may have changed a key while the person was reading.
+  const shown = new Map(entries.map((entry) => [entry.key, versionOf(entry)]))
+  const all = await map.review({ signal })
+  const open = all.filter((entry) => !entry.isAllowed && shown.get(entry.key) === versionOf(entry))
+  const misspelt = keepEntries.find((choice) => isMisspelt(choice, lyre, map.name, all))
+  if (misspelt !== undefined) {
+    complain(clean(`--keep-entries ${misspelt} names no key, so the map ${name} is unchanged`), [
+      `correct it, and run ${ownCommand()} map review`,
+    ])
+    return false
+  }
+  // A deletion stays whatever was decided, and it reaches a holder that was off only if it is signed again.
+  const isDecided = (decision.keepEntries ?? decision.dropEntries) !== undefined
+  const isKept = ({ key, value }: ReviewedEntry) =>
+    value === undefined ? isDecided : isChosen(keepEntries, map.name, key)
+  const isDropped = (entry: ReviewedEntry) =>
+    !isKept(entry) && isChosen(dropEntries, map.name, entry.key)
+  const [kept, dropped] = [open.filter(isKept), open.filter(isDropped)]
+  const left = open.filter((entry) => !isKept(entry) && !isDropped(entry))
+  if (kept.length + dropped.length > 0) {
+    const deletions = dropped.map(({ key }) => ({ key, value: undefined }))
+    await writeAll(map, [...kept, ...deletions], signal)
+    await map.synced({ signal })
+    const holders = clean(listNames(map.status().holders))
+    say(`Written again: ${kept.length}. Deleted: ${dropped.length}. Saved on ${holders}.`)
+  }
+  const keys = { kept: keysOf(kept), dropped: keysOf(dropped), left: keysOf(left) }
+  tell({ reply: 'review', map: map.name, ...keys })
+  if (left.length === 0) return true
+  const hasDeletions = left.some(({ value }) => value === undefined)
+  complain(
+    `the map ${name} still has ${counted(left.length, 'such key')}. Holders use them, and do not pass them on`,
+    [
+      `decide with ${ownCommand()} map review, and its --keep-entries and --drop-entries`,
+      ...(hasDeletions ? [`undo a deletion with ${ownCommand()} map set`] : []),
+    ],
+  )
+  return false
+}
+
+/** The flags decide, or else a person. */
+async function decide(
+  { warn }: Visit,
+  review: Review,
+  map: string,
+  entries: readonly ReviewedEntry[],
+): Promise<DecisionSettings> {
+  const { keepEntries, dropEntries, questions } = review
+  if (keepEntries !== undefined || dropEntries !== undefined || !questions?.isPerson) return review
+  for (;;) {
+    const answer = await questions.ask(
+      'Which do you confirm? Type all, none, or keys with commas: ',
+    )
+    const words = answer === 'none' ? [] : splitList(answer === 'all' ? '*' : answer)
+    const choices = words.map((word) => `${map}/${word}`)
+    const isUnknown = (choice: string) => !entries.some(({ key }) => isChosen([choice], map, key))
+    const unknown = choices.findIndex(isUnknown)
+    if (unknown >= 0) {
+      warn(`"${clean(words[unknown] ?? '')}" is none of these keys`)
+      continue
+    }
+    const hasOthers = entries.some(
+      ({ key, value }) => value !== undefined && !isChosen(choices, map, key),
+    )
+    const drops = hasOthers && /^y(es)?$/i.test(await questions.ask('Delete the others? (y/n) '))
+    return { keepEntries: choices, dropEntries: drops ? ['*'] : [] }
+  }
+}
+
+function keysOf(entries: readonly ReviewedEntry[]): string[] {
+  return entries.map(({ key }) => key)
+}
+
+function isChosen(choices: readonly string[], map: string, key: string): boolean {
+  const path = `${map}/${key}`
+  return choices.some((one) =>
+    one.endsWith('*') ? path.startsWith(one.slice(0, -1)) : one === path,
+  )
+}
+
+/** With --drop-entries, such a mistake would delete the entry that it was meant to keep. */
+function isMisspelt(
+  choice: string,
+  lyre: Lyre,
+  map: string,
+  entries: readonly ReviewedEntry[],
+): boolean {
+  if (entries.some(({ key }) => isChosen([choice], map, key))) return false
+  return !listMaps(lyre).some(({ name }) => name !== map && choice.startsWith(`${name}/`))
+}
+
+/** Differs if the key has changed. The writer chooses its time, so the value counts too. */
+function versionOf({ signer, writtenAt, value }: ReviewedEntry): string {
+  const data = value instanceof Uint8Array ? Buffer.from(value).toString('base64') : [value]
+  return JSON.stringify([signer?.id, writtenAt, data])
+}

@@ -1,0 +1,113 @@
+// `lyre peers`: lists the peers in a table, and leaves.
+
+import type { Peer } from '../../src/index.ts'
+import {
+  integer,
+  type LookSettings,
+  type NodeSettings,
+  parseText,
+  SCAN_WAIT_MS,
+  withJson,
+  withLook,
+  withName,
+  withNetwork,
+} from '../shared/flags.ts'
+import { completenessOf, describeMissing } from '../shared/missing.ts'
+import { comparePeers, sorted } from '../shared/order.ts'
+import {
+  hintsOfSearch,
+  isChosen,
+  type PeerFilterSettings,
+  withPeerFilter,
+} from '../shared/peer-flags.ts'
+import type { Subcommand } from '../shared/subcommand.ts'
+import type { Surroundings } from '../shared/surroundings.ts'
+import { visit } from '../shared/visit.ts'
+import { headersOf } from '../shared/words.ts'
+import { clean } from '../terminal/controls.ts'
+import { tableOf } from '../terminal/table.ts'
+
+/** The flags of `lyre peers`. */
+interface PeersSettings extends NodeSettings, PeerFilterSettings, LookSettings {
+  /** Wait until this many peers are here. */
+  readonly count?: number
+}
+
+/** Longer names, lists of groups and headers are cut. */
+const CELL_LENGTH_MAX = 40
+/** How long --count waits for nodes that have not started yet. */
+const COUNT_WAIT_MS = 2_000
+
+/** Adds the flags of `lyre peers`, and what it does. */
+export function declare(subcommand: Subcommand): void {
+  subcommand
+    .option('--count <n>', 'wait for this many peers; exit with 1 if there are fewer', integer(1))
+    .option('--group <group>', 'only peers in this group', (group: string) => [parseText(group)])
+  withLook(withPeerFilter(subcommand, 'the line of'))
+  withNetwork(withJson(withName(subcommand))).addHelpText(
+    'after',
+    `
+With --count, --wait is how long to wait for peers to start (default 2s; 15s
+with --scan).
+
+Examples:
+  lyre peers
+  lyre peers --group CHAT --interface wlan0
+  lyre peers --count 3 --wait 30s
+  lyre peers --peer pump --count 1
+  lyre peers --json | jq -r ".peers[].name"`,
+  )
+  subcommand.performs(listPeers)
+}
+
+function listPeers(settings: PeersSettings, surroundings: Surroundings): Promise<number> {
+  const { wait, count } = settings
+  const timeoutMs = wait ?? (settings.scan ? SCAN_WAIT_MS : COUNT_WAIT_MS)
+  const [group] = settings.group ?? []
+  // A node can see the members of a group without joining it.
+  return visit({ ...settings, group: [] }, surroundings, async (visit) => {
+    const { lyre, say, tell, warn, complain } = visit
+    await lyre.start({ signal: visit.signal })
+    const all = () => (group === undefined ? lyre.peers() : lyre.peersInGroup(group))
+    const look = () => all().filter((peer) => isChosen(peer, settings))
+    const poll = () => look().length >= (count ?? 0) || undefined
+    const synced =
+      count === undefined
+        ? await visit.gather((options) => lyre.synced({ ...options, group }), wait)
+        : await visit.search({ timeoutMs, poll, group, isPatient: true })
+    if (count !== undefined && !synced.isComplete) warn(describeMissing(synced))
+    const peers = look()
+      .map((peer) => ({ ...peer, groups: sorted(peer.groups) }))
+      .sort(comparePeers)
+    tell({ reply: 'peers', peers, ...completenessOf(synced) })
+    if (peers.length > 0) say(tableOfPeers(peers))
+    if (peers.length >= (count ?? 1)) return 0
+    const called = settings.peer === undefined ? '' : ` called ${clean(settings.peer.join(' or '))}`
+    complain(
+      count === undefined
+        ? `no peer${called} answered`
+        : `${peers.length} of ${count} peers${called} answered within ${timeoutMs / 1_000} s`,
+      hintsOfSearch(lyre),
+    )
+    return count === undefined ? 0 : 1
+  })
+}
+
+const HEADS = ['NAME', 'DEVICE', 'ROLES', 'UUID', 'STATE', 'ENDPOINT', 'GROUPS', 'HEADERS']
+
+function tableOfPeers(peers: readonly Peer[]): string {
+  const hasDevices = peers.some(({ device }) => device !== undefined)
+  const shown = (cells: readonly string[]) => (hasDevices ? [...cells] : cells.toSpliced(1, 2))
+  return tableOf(shown(HEADS), peers.map(cellsOf).map(shown))
+}
+
+function cellsOf(peer: Peer): string[] {
+  const { name, device, uuid, state, endpoint, groups } = peer
+  const who = [name, device?.name ?? '-', device?.roles.join(', ') || '-'].map((cell) =>
+    clean(cell, CELL_LENGTH_MAX),
+  )
+  const shown = [groups.join(', '), headersOf(peer).join(', ')].map((cell) =>
+    clean(cell, CELL_LENGTH_MAX),
+  )
+  return [...who, uuid, state, clean(endpoint), ...shown]
+}

@@ -1,0 +1,100 @@
+// `lyre secure`: draws the key of a sealed network, and replaces it.
+
+import {
+  createNetworkKey,
+  hideSecrets,
+  readNetworkKey,
+  replaceNetworkKey,
+  saveNetworkKey,
+  UsageError,
+} from '../../src/index.ts'
+import { ownCommand, withJson } from '../shared/flags.ts'
+import { KEY_FLAG, withKeyFile } from '../shared/key-flags.ts'
+import { keyFileOf, sealingAdvice } from '../shared/key-use.ts'
+import type { Subcommand } from '../shared/subcommand.ts'
+import type { Surroundings } from '../shared/surroundings.ts'
+import { perform } from '../shared/visit.ts'
+
+/** The flags of `lyre secure`. */
+interface SecureSettings {
+  readonly key?: string
+  readonly json?: true
+}
+
+/** The flags of `lyre secure rotate`. */
+interface RotateSettings extends SecureSettings {
+  readonly now?: true
+}
+
+const DAY_MS = 86_400_000
+/** How long members have to get a new key. */
+const FORMER_DAYS = 7
+
+/** Adds the flags of `lyre secure`, and what it does. */
+export function declare(subcommand: Subcommand): void {
+  withKeyFile(withJson(subcommand), KEY_FLAG).addHelpText(
+    'after',
+    `
+Everybody with the key can read and say everything in the network, and be
+anybody there, as with the password of a WiFi. All lyre commands of this user
+use it from then on.
+
+Run lyre secure on the first machine. To let another one in, run lyre pair there
+and lyre pair --join on the other one. If a machine was lost, rotate the key.
+
+Examples:
+  lyre secure
+  lyre pair
+  lyre pair --join
+  lyre secure rotate --now`,
+  )
+  subcommand.performs(secure)
+  const rotate = subcommand
+    .command('rotate')
+    .description('replace the key; machines that stay have to be paired again')
+    .option('--now', `end the old key at once, and not after ${FORMER_DAYS} days`) as Subcommand
+  withKeyFile(withJson(rotate), KEY_FLAG)
+  rotate.performs(replace)
+}
+
+function secure(settings: SecureSettings, surroundings: Surroundings): Promise<number> {
+  return perform(settings, surroundings, async ({ say, tell }) => {
+    const file = keyFileOf(settings, surroundings)
+    const there = readNetworkKey(file)
+    const key = there ?? (await createNetworkKey())
+    if (there === undefined) saveNetworkKey(file, key)
+    tell({ reply: 'secure', file, publicKey: key.publicKey, isNew: there === undefined })
+    const lyre = ownCommand()
+    say(
+      there === undefined
+        ? `Your network is sealed now. Its key is in ${hideSecrets(file)}.`
+        : `Your network is sealed already, with the key in ${hideSecrets(file)}.`,
+    )
+    say(sealingAdvice(file, surroundings))
+    say(`Let another machine in: ${lyre} pair here, and ${lyre} pair --join there.`)
+    return 0
+  })
+}
+
+function replace(settings: RotateSettings, surroundings: Surroundings): Promise<number> {
+  return perform(settings, surroundings, async ({ say, tell }) => {
+    const file = keyFileOf(settings, surroundings)
+    const former = readNetworkKey(file)
+    if (former === undefined) {
+      throw new UsageError(`there is no key in ${file}: create one with ${ownCommand()} secure`)
+    }
+    const days = settings.now ? 0 : FORMER_DAYS
+    const key = await replaceNetworkKey(former, { acceptFormerMs: days * DAY_MS })
+    saveNetworkKey(file, key)
+    tell({ reply: 'rotate', file, publicKey: key.publicKey, formerDays: days })
+    say(
+      `There is a new key in ${hideSecrets(file)}. Restart the programs of this machine that use it.`,
+    )
+    say(
+      settings.now
+        ? 'Restarted programs do not accept the old key any more. Pair the machines that stay.'
+        : `They accept the old key for ${days} days. Until then, pair the machines that stay.`,
+    )
+    return 0
+  })
+}

@@ -1,0 +1,250 @@
+// `lyre send`: sends one whisper or one shout, and leaves. Its exit code says whether the message arrived.
+
+import type { JsonLine } from '../../json/json.ts'
+import {
+  type Diagnostics,
+  type Lyre,
+  type Peer,
+  type Synced,
+  TimeoutError,
+  UsageError,
+} from '../../src/index.ts'
+import {
+  integer,
+  type NodeSettings,
+  parseText,
+  USER_NAME,
+  type WaitSettings,
+  withHeaders,
+  withJson,
+  withName,
+  withNetwork,
+  withWait,
+} from '../shared/flags.ts'
+import { completenessOf, describeMissing } from '../shared/missing.ts'
+import { comparePeers, sorted } from '../shared/order.ts'
+import { findPeer, withPeer } from '../shared/peer-flags.ts'
+import { defaultName } from '../shared/person.ts'
+import { type Subcommand, withChoice } from '../shared/subcommand.ts'
+import type { Surroundings } from '../shared/surroundings.ts'
+import { type Visit, visit } from '../shared/visit.ts'
+import { isVisitor } from '../shared/visitors.ts'
+import { listNames } from '../shared/words.ts'
+import { clean } from '../terminal/controls.ts'
+
+/** The flags of `lyre send`. */
+interface SendSettings extends NodeSettings, WaitSettings {
+  /** Name or uuid of the recipient, if it is a whisper. */
+  readonly peer?: string
+  /** The same, if it was given as --to. */
+  readonly to?: string
+  /** Wait until this many peers are in the group, by default 1. */
+  readonly count?: number
+}
+
+const WAIT_MS = 5_000
+/** It gives up on a peer after this time of silence, or if the peer has got everything but does not confirm. */
+const PATIENCE_MS = 10_000
+const POLL_MS = 20
+/** The limit of a node for a message, without its header. */
+const CONTENT_BYTES_MAX = 67_108_864 - 262
+
+/** Adds the flags of `lyre send`, and what it does. */
+export function declare(subcommand: Subcommand): void {
+  subcommand.argument('[text...]', 'the message; - reads it from standard input')
+  withChoice(subcommand, ['peer', 'to'], ['group', 'count'])
+  withPeer(subcommand, 'send it to the peer with this name or uuid', { alias: '--to <peer>' })
+    .option('--group <group>', 'send it to this group', (group: string) => [parseText(group)])
+    .option('--count <n>', 'with --group: wait for this many peers in it (default 1)', integer(1))
+  withWait(subcommand, 'how long to wait for them to start', { ms: WAIT_MS })
+  withNetwork(withJson(withHeaders(withName(subcommand, USER_NAME)))).addHelpText(
+    'after',
+    `
+The exit code is 0 when all recipients have confirmed the message. Lyre, C Zyre,
+pyre and zyre.js do so. For a node that never does, it is 0 after 10 seconds.
+If a member of the group cannot be reached, the others still get the message,
+and the exit code is 1.
+
+Examples:
+  lyre send --peer ada "the soup is ready"
+  lyre send --group CHAT --count 3 good morning
+  hostname | lyre send --group OPS -`,
+  )
+  subcommand.performs(send)
+}
+
+async function send(
+  settings: SendSettings,
+  surroundings: Surroundings,
+  words: readonly string[],
+): Promise<number> {
+  const { peer: to, group: groups = [], count = 1 } = settings
+  const flag = settings.to === undefined ? '--peer' : '--to'
+  const [group] = groups
+  if (to === undefined && group === undefined) {
+    throw new UsageError(
+      'name the recipient: --peer NAME for one peer, or --group GROUP for a group',
+    )
+  }
+  if (to !== undefined && group !== undefined) {
+    throw new UsageError(`${flag} and --group exclude each other: give one of them`)
+  }
+  if (to !== undefined && settings.count !== undefined) {
+    throw new UsageError(`--count goes with --group, not with ${flag}`)
+  }
+  if (words.length === 0) {
+    throw new UsageError('the message is missing; - reads it from standard input')
+  }
+  const isInput = words.length === 1 && words[0] === '-'
+  const content = isInput ? await readInput(surroundings) : words.join(' ')
+  // A node need not be in a group to send to it.
+  const { name = defaultName() } = settings
+  return visit({ ...settings, name, group: [] }, surroundings, async (visit) => {
+    const { lyre, tell, say, warn, complain } = visit
+    await lyre.start({ signal: visit.signal })
+    const { peers, ...synced } = await recipients(visit, settings)
+    if (peers.length < count) return 1
+    // Send in the same turn, so that no peer can leave in between.
+    const members = group === undefined ? peers : lyre.peersInGroup(group)
+    const said = deliver(lyre, { to, group, peers, content })
+    // A shout without the right goes to no member.
+    const { confirmed, lost, missing } = await arrival(visit, said.count === 0 ? [] : members)
+    tell({ ...said, confirmed, lost, ...(group !== undefined && completenessOf(synced)) })
+    if (!synced.isComplete && synced.missing.length === 0) warn(describeMissing(synced))
+    const names = peers.map(({ name, uuid }) => clean(name) || uuid).join(', ')
+    if (said.count < peers.length || lost > 0 || missing) {
+      complain(`${confirmed} of ${peers.length} recipients confirmed the message: ${names}`)
+      return leftOut(visit, synced, 1)
+    }
+    const open = said.count - confirmed
+    if (open === 0) say(`${names} ${peers.length === 1 ? 'has' : 'have'} read it`)
+    else say(`sent to ${names}; ${open} of ${said.count} do not confirm messages`)
+    return leftOut(visit, synced, 0)
+  })
+}
+
+/** Names the members that did not get the message. @returns `code` if there are none, or else 1. */
+function leftOut({ complain }: Visit, { missing }: Synced, code: number): number {
+  if (missing.length === 0) return code
+  const names = clean(listNames(sorted(missing.map(({ name }) => name))))
+  complain(`the message was not sent to ${names}, which cannot be reached`)
+  return 1
+}
+
+/** Finds the recipients, and the members that cannot be reached. If there are too few, it reports that and returns none. */
+async function recipients(
+  visit: Visit,
+  { peer, group = [], count = 1, wait }: SendSettings,
+): Promise<Synced & { readonly peers: readonly Peer[] }> {
+  const { lyre, search, warn, complain } = visit
+  if (peer !== undefined) {
+    const peers = await findPeer(visit, peer, wait).then(
+      (found) => [found],
+      (error: unknown) => {
+        if (!(error instanceof TimeoutError)) throw error
+        complain(error.message)
+        return []
+      },
+    )
+    return { peers, isComplete: true, missing: [] }
+  }
+  const [room = ''] = group
+  // Any member can read a message. A larger --count waits for certain nodes, and a visitor must not take the place of one.
+  const fitting = () => lyre.peersInGroup(room).filter((peer) => count === 1 || !isVisitor(peer))
+  const poll = () => (fitting().length >= count ? fitting() : undefined)
+  const { found, ...synced } = await search({ timeoutMs: wait, poll, group: room, isPatient: true })
+  if (found === undefined) {
+    if (!synced.isComplete) warn(describeMissing(synced))
+    complain(`group ${clean(room)} has ${fitting().length} of ${count} peers`)
+    return { peers: [], ...synced }
+  }
+  // A connected member gets the message also if it is slow, and its confirmation decides.
+  const members = new Set(lyre.peersInGroup(room).map(({ uuid }) => uuid))
+  const missing = synced.missing.filter(({ uuid }) => !members.has(uuid))
+  const isComplete = synced.missing.length > 0 ? missing.length === 0 : synced.isComplete
+  return { peers: found.sort(comparePeers), isComplete, missing }
+}
+
+function deliver(
+  lyre: Lyre,
+  message: {
+    readonly to: string | undefined
+    readonly group: string | undefined
+    readonly peers: readonly Peer[]
+    readonly content: string | Uint8Array
+  },
+): JsonLine & { readonly count: number } {
+  const { to, group = '', peers, content } = message
+  const [peer] = peers
+  if (to === undefined || peer === undefined) {
+    return { reply: 'shout', group, count: lyre.shout(group, content) }
+  }
+  return { reply: 'whisper', to, uuid: peer.uuid, count: lyre.whisper(peer, content) }
+}
+
+/**
+ * Waits until each message was confirmed or lost, or no more confirmations can come. A slow link can take long, so it waits for
+ * every peer that still gives a sign of life.
+ * @returns `missing`: whether a message was not written, or not confirmed by a peer that confirms or has left.
+ */
+async function arrival(
+  { lyre, network, pause }: Visit,
+  recipients: readonly Peer[],
+): Promise<{ readonly confirmed: number; readonly lost: number; readonly missing: boolean }> {
+  // The counters of the node also have its answers to other peers, such as `lyre status`.
+  const awaited = new Set(recipients.map(({ uuid }) => uuid))
+  let [confirmed, lost] = [0, 0]
+  const isOpen = ({ uuid, waiting, unconfirmed }: Diagnostics['peers'][number]): boolean =>
+    awaited.has(uuid) && waiting + unconfirmed > 0
+  lyre.on('exit', ({ peer, lost: lostCount }) => {
+    if (lostCount > 0 && awaited.delete(peer.uuid)) lost++
+  })
+  let hopelessAt = Number.POSITIVE_INFINITY
+  /** The recipients that have exited while the message still waited for them. */
+  const absent = new Set([...awaited].filter((uuid) => lyre.peer(uuid) === undefined))
+  for (;;) {
+    const open = lyre.diagnostics().peers.filter(isOpen)
+    for (const uuid of awaited) {
+      const isHere = lyre.peer(uuid) !== undefined
+      if (open.some((peer) => peer.uuid === uuid)) {
+        if (!isHere) absent.add(uuid)
+        continue
+      }
+      awaited.delete(uuid)
+      if (isHere || !absent.has(uuid)) confirmed++
+      else lost++
+    }
+    if (awaited.size === 0) return { confirmed, lost, missing: false }
+    const missing = open.some((peer) => isOwed(peer) || peer.state !== 'entered')
+    const hopeful = open.some((peer) => isOwed(peer) && peer.state !== 'silent')
+    hopelessAt = hopeful ? Number.POSITIVE_INFINITY : Math.min(hopelessAt, network.now)
+    if (network.now - hopelessAt > PATIENCE_MS) return { confirmed, lost, missing }
+    await pause(POLL_MS)
+  }
+}
+
+/** Whether something still has to be written to a peer, or the peer has to confirm it. */
+function isOwed({ waiting, backlogBytes, confirms }: Diagnostics['peers'][number]): boolean {
+  return waiting > 0 || backlogBytes > 0 || confirms
+}
+
+/** Reads standard input to its end, or until a signal arrives. */
+async function readInput({ input, signal }: Surroundings): Promise<Uint8Array> {
+  const parts: Uint8Array[] = []
+  let bytes = 0
+  const leave = () => input.destroy()
+  signal.addEventListener('abort', leave)
+  try {
+    for await (const part of input) {
+      bytes += part.length
+      if (bytes > CONTENT_BYTES_MAX) {
+        throw new UsageError(`standard input is too long: the limit is ${CONTENT_BYTES_MAX} bytes`)
+      }
+      parts.push(part)
+    }
+  } catch (error) {
+    if (!signal.aborted) throw error
+  }
+  signal.removeEventListener('abort', leave)
+  return Buffer.concat(parts)
+}

@@ -1,0 +1,98 @@
+// `lyre services`: lists which peers serve what, and leaves.
+
+import { serverToJson } from '../../json/calls.ts'
+import { findServers, type Server } from '../../src/libraries/services/index.ts'
+import {
+  type LookSettings,
+  type NodeSettings,
+  withJson,
+  withLook,
+  withName,
+  withNetwork,
+} from '../shared/flags.ts'
+import { completenessOf } from '../shared/missing.ts'
+import { comparePeers, sorted } from '../shared/order.ts'
+import {
+  isChosen,
+  type PeerFilterSettings,
+  reportEmpty,
+  withPeerFilter,
+} from '../shared/peer-flags.ts'
+import type { Subcommand } from '../shared/subcommand.ts'
+import type { Surroundings } from '../shared/surroundings.ts'
+import { visit } from '../shared/visit.ts'
+import { clean } from '../terminal/controls.ts'
+import { tableOf } from '../terminal/table.ts'
+
+/** The flags of `lyre services`. */
+type ServicesSettings = NodeSettings & PeerFilterSettings & LookSettings
+
+/** Longer names are cut. */
+const CELL_LENGTH_MAX = 60
+/** A longer list of methods goes on in the next row. */
+const METHODS_LENGTH = 40
+const HEADS = ['NAME', 'UUID', 'SERVICES', 'METHODS']
+
+/** Adds the flags of `lyre services`, and what it does. */
+export function declare(subcommand: Subcommand): void {
+  withLook(withPeerFilter(subcommand, 'services of'))
+  withNetwork(withJson(withName(subcommand))).addHelpText(
+    'after',
+    `
+Programs serve with serve() of lyre/services. Call their methods with lyre call.
+A ? stands for methods that a peer does not list.
+
+Examples:
+  lyre services
+  lyre services --peer kitchen
+  lyre services --json | jq -r ".servers[].name"`,
+  )
+  subcommand.performs(listServices)
+}
+
+function listServices(settings: ServicesSettings, surroundings: Surroundings): Promise<number> {
+  return visit(settings, surroundings, async (visit) => {
+    const { lyre, say, tell } = visit
+    await lyre.start({ signal: visit.signal })
+    const answer = await visit.gather((options) => findServers(lyre, options), settings.wait)
+    const found = answer.items
+      .filter(({ peer }) => isChosen(peer, settings))
+      .map(sortServices)
+      .sort((one, other) => comparePeers(one.peer, other.peer))
+    tell({ reply: 'services', servers: found.map(serverToJson), ...completenessOf(answer) })
+    if (found.length === 0) reportEmpty(visit, settings, 'serves anything')
+    else say(tableOf(HEADS, found.flatMap(rowsOf)))
+    return 0
+  })
+}
+
+function sortServices({ peer, services, methods }: Server): Server {
+  const lists = Object.entries(methods).map(([service, names]) => [service, sorted(names)])
+  return { peer, services: sorted(services), methods: Object.fromEntries(lists) }
+}
+
+/** A row for each service. */
+function rowsOf({ peer, services, methods }: Server): string[][] {
+  return services.flatMap((service) => {
+    const head = [clean(peer.name, CELL_LENGTH_MAX), peer.uuid, clean(service, CELL_LENGTH_MAX)]
+    const names = (Object.hasOwn(methods, service) && methods[service]) || ['?']
+    return listsOf(names).map((list, index) => [
+      ...head.map((cell) => (index === 0 ? cell : '')),
+      list,
+    ])
+  })
+}
+
+/** Joins names into lines of about METHODS_LENGTH characters. */
+function listsOf(names: readonly string[]): string[] {
+  const lists: string[] = []
+  let list = ''
+  for (const name of names) {
+    if (list.length > 0 && list.length + name.length > METHODS_LENGTH) {
+      lists.push(`${list},`)
+      list = ''
+    }
+    list += `${list === '' ? '' : ', '}${clean(name, CELL_LENGTH_MAX)}`
+  }
+  return [...lists, list]
+}

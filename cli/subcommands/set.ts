@@ -1,0 +1,119 @@
+// `lyre set`: says a live value to all peers. The value lives as long as its node, so the command runs until a signal arrives.
+
+import { parseData } from '../../json/typed-data.ts'
+import { UsageError } from '../../src/index.ts'
+import {
+  type NodeSettings,
+  parseDuration,
+  parseText,
+  USER_NAME,
+  withHeaders,
+  withJson,
+  withName,
+  withNetwork,
+} from '../shared/flags.ts'
+import { defaultName } from '../shared/person.ts'
+import type { Subcommand } from '../shared/subcommand.ts'
+import type { Surroundings } from '../shared/surroundings.ts'
+import { type Visit, visit } from '../shared/visit.ts'
+import { showValue } from '../shared/words.ts'
+import { clean } from '../terminal/controls.ts'
+import { readLines } from '../terminal/lines.ts'
+
+/** The flags of `lyre set`. */
+interface SetSettings extends NodeSettings {
+  /** How long others keep the value after this node is gone, in milliseconds. */
+  readonly keep?: number
+}
+
+/** A node can say 64 KiB. */
+const LINE_BYTES_MAX = 65_536
+
+/** Adds the flags of `lyre set`, and what it does. */
+export function declare(subcommand: Subcommand): void {
+  subcommand
+    .argument('<key>', 'what the value is about, such as temperature')
+    .argument('<value>', 'JSON, or else a string; - reads a new value from each line of input')
+    .option('--group <group>', 'only members of this group get it', (group: string) => [
+      parseText(group),
+    ])
+    .option('--keep <duration>', 'others keep it for so long after this ends', parseDuration)
+  withNetwork(withJson(withHeaders(withName(subcommand, USER_NAME)))).addHelpText(
+    'after',
+    `
+Peers that come later get the value, too. It is gone when this command ends:
+press Ctrl-C. cmd.exe and PowerShell remove the double quotes of JSON: pass it
+as a line of input.
+
+Examples:
+  lyre set door open
+  lyre set battery 80 --keep 10m
+  vmstat 5 | lyre set load - --name server`,
+  )
+  subcommand.performs(setValue)
+}
+
+function setValue(
+  settings: SetSettings,
+  surroundings: Surroundings,
+  key: string,
+  said: string,
+): Promise<number> {
+  const { name = defaultName(), keep: keepMs, group: [group] = [] } = settings
+  // A node need not be in the group.
+  return visit(
+    { ...settings, name, group: [], options: { want: [] } },
+    surroundings,
+    async (visit) => {
+      const { lyre, signal, say, tell, warn } = visit
+      const warned = new Set<string>()
+      const set = (line: string) => {
+        const { value, warning } = parseData(line, lyre.limits.jsonBytesMax)
+        lyre.set(key, value, { group, keepMs })
+        // A stream of such lines gets each warning once.
+        if (warning !== undefined && !warned.has(warning)) {
+          warned.add(warning)
+          warn(`the value ${warning}`)
+        }
+        say(`${clean(key)}  ${showValue(value)}`)
+        tell({ reply: 'set', key, value })
+      }
+      // A wrong key or flag ends the command before any line is read.
+      if (said === '-') lyre.set(key, undefined, { group, keepMs })
+      else set(said)
+      const events = lyre.events({ signal })
+      await lyre.start({ signal })
+      if (said === '-') await readValues(surroundings, visit, set)
+      for await (const _ of events);
+      return 0
+    },
+  )
+}
+
+/** Sets each line of standard input, until it ends or a signal arrives. After a bad line, the last value stays. */
+async function readValues(
+  { input, errors }: Surroundings,
+  { signal, output, complain }: Visit,
+  set: (line: string) => void,
+): Promise<void> {
+  const leave = () => input.destroy()
+  signal.addEventListener('abort', leave)
+  try {
+    for await (const lines of readLines(input, LINE_BYTES_MAX)) {
+      for (const line of lines) {
+        try {
+          if (typeof line !== 'string') throw new UsageError(line.message)
+          set(line)
+        } catch (error) {
+          if (!(error instanceof UsageError)) throw error
+          // Complaints that nobody reads would fill the memory.
+          if (!errors.writableNeedDrain) complain(clean(error.message), [])
+        }
+        await output.ready()
+      }
+    }
+  } catch (error) {
+    if (!signal.aborted) throw error
+  }
+  signal.removeEventListener('abort', leave)
+}

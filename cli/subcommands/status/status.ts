@@ -1,0 +1,260 @@
+// `lyre status`: what is wrong in the whole installation, in one table and in the exit code.
+
+import {
+  describeNoticers,
+  findingsOf,
+  isSharedProblem,
+  type Problem,
+  type SharedCause,
+  type StatusWatch,
+  UsageError,
+} from '../../../src/index.ts'
+import {
+  type NodeSettings,
+  parseText,
+  type WaitSettings,
+  withJson,
+  withName,
+  withNetwork,
+  withWait,
+} from '../../shared/flags.ts'
+import { hintsOfSearch } from '../../shared/peer-flags.ts'
+import type { Subcommand } from '../../shared/subcommand.ts'
+import { commaSeparated } from '../../shared/subcommand.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { type Visit, visit } from '../../shared/visit.ts'
+import { clean } from '../../terminal/controls.ts'
+import { tableOf } from '../../terminal/table.ts'
+import { type DeviceRow, listingOf } from './roll-call.ts'
+import { type Row, type Survey, surveyOf } from './survey.ts'
+
+/** The flags of `lyre status`. */
+interface StatusSettings extends NodeSettings, WaitSettings {
+  readonly expect?: readonly string[]
+  /** Devices and roles that may be missing. */
+  readonly optional?: readonly string[]
+  /** Show each change until a signal arrives. */
+  readonly watch?: true
+  /** End the reports of losses. */
+  readonly acknowledge?: true
+  /** --wait, if it was typed. Otherwise the search takes as long as a slow network needs. */
+  readonly searchMs?: number
+}
+
+const WAIT_MS = 4_000
+const POLL_MS = 100
+const WATCH_MS = 1_000
+const NAME_LENGTH_MAX = 40
+const HEADS = ['NODE', 'DEVICE', 'UP', 'VERSION', 'STATE']
+const WORDS: Readonly<Partial<Record<Row['state'], string>>> = {
+  ok: 'ok',
+  missing: 'missing',
+  pending: 'no answer',
+  unknown: 'unknown: a Zyre node or an earlier Lyre',
+}
+const UNITS = [
+  ['d', 86_400_000],
+  ['h', 3_600_000],
+  ['min', 60_000],
+] as const
+
+/** Adds the flags of `lyre status`, and what it does. */
+export function declare(subcommand: Subcommand): void {
+  subcommand
+    .option(
+      '--expect <peers>',
+      'fail if one of these names or uuids is not here: pi1,pi2',
+      commaSeparated(parseText),
+    )
+    .option(
+      '--optional <devices>',
+      'listed devices, or their roles, that may be missing: tablet,guest',
+      commaSeparated(parseText),
+    )
+    .option('--acknowledge', 'show the table, and then end the reports of lost data in it')
+    .option('--watch', 'show the table again after each change, until Ctrl-C')
+  // Before withWait() puts in its default.
+  subcommand.hook(
+    'preAction',
+    () => void subcommand.setOptionValue('searchMs', subcommand.getOptionValue('wait')),
+  )
+  withWait(subcommand, 'how long to wait for missing nodes and answers', { ms: WAIT_MS })
+  withNetwork(withJson(withName(subcommand))).addHelpText(
+    'after',
+    `
+The exit code is 0 if all is well. It is 1 if a node has a problem or is
+missing, or if the answer may be incomplete. Warnings and unknown nodes fail
+nothing.
+
+With a list of devices, each device except the owners has to be here. Once that
+list is enforced, --expect takes only names and whole uuids.
+
+Examples:
+  lyre status
+  lyre status --expect bed-1,bed-2,pump
+  lyre status --json | jq ".nodes[].problems[]"`,
+  )
+  subcommand.performs(showStatus)
+}
+
+function showStatus(settings: StatusSettings, surroundings: Surroundings): Promise<number> {
+  return visit(settings, surroundings, async (visit) => {
+    const { lyre, network, pause } = visit
+    const { expect = [], optional = [], wait, searchMs: timeoutMs } = settings
+    const watch = lyre.watchStatus()
+    const isFinal = ({ doubts, nodes, devices = [] }: Survey) =>
+      doubts.length === 0 &&
+      !devices.some(isMissing) &&
+      !nodes.some(({ uuid, name }) => uuid === null && expect.includes(name))
+    if (optional.length > 0 && listingOf(lyre) === undefined) {
+      throw new UsageError('--optional needs a list of devices, and this machine has no device key')
+    }
+    await lyre.start({ signal: visit.signal })
+    const endAt = network.now + wait
+    const search = () => lyre.synced({ signal: visit.signal, timeoutMs })
+    let synced = await search()
+    const look = () => surveyOf(lyre, watch.list(), expect, optional, synced)
+    while (!isFinal(look()) && network.now < endAt) await pause(POLL_MS)
+    let survey = look()
+    const known = survey.devices?.flatMap(({ name, roles }) => [name, ...roles]) ?? []
+    for (const word of optional.filter((one) => !known.includes(one)))
+      visit.warn(`--optional names ${clean(word)}, but no device has that name or role`)
+    if (survey.nodes.some(({ name, uuid }) => uuid === null && name.includes('*')))
+      visit.warn(
+        '--expect takes no pattern, because that cannot say who is missing: list the names',
+      )
+    show(visit, survey)
+    if (settings.acknowledge) {
+      if (!(await acknowledge(visit, watch, wait))) return 1
+      survey = look()
+    }
+    while (settings.watch) {
+      await pause(WATCH_MS).catch(() => {})
+      if (!synced.isComplete) synced = await search().catch(() => synced)
+      if (visit.signal.aborted) return 0
+      const before = survey
+      survey = look()
+      if (essenceOf(survey) === essenceOf(before)) continue
+      visit.say('')
+      show(visit, survey)
+      await visit.output.ready()
+    }
+    return survey.isWell ? 0 : 1
+  })
+}
+
+/** @returns whether no node reports a loss any more. */
+async function acknowledge(visit: Visit, watch: StatusWatch, waitMs: number): Promise<boolean> {
+  const { network, pause, say, complain } = visit
+  const losers = (): string[] =>
+    watch
+      .list()
+      .filter(({ problems }) => problems.some(({ count }) => count !== null))
+      .map(({ peer }) => clean(peer.name))
+  const before = losers()
+  watch.acknowledge()
+  const endAt = network.now + waitMs
+  while (losers().length > 0 && network.now < endAt) await pause(POLL_MS)
+  const [left, done] = [losers(), before.filter((name) => !losers().includes(name))]
+  if (before.length === 0) say('No node reports a loss.')
+  if (done.length > 0) say(`Acknowledged the losses of ${done.join(', ')}.`)
+  if (left.length === 0) return true
+  complain(`the losses of ${left.join(', ')} are still reported`, [
+    'a node keeps them if it has lost more meanwhile, or has an earlier Lyre',
+    'with an enforced list of devices, only an owner can acknowledge them',
+  ])
+  return false
+}
+
+function show({ lyre, say, tell, warn }: Visit, survey: Survey): void {
+  const { nodes, causes, devices, doubts } = survey
+  tell({ reply: 'status', ...survey })
+  // The table is not divided: the terminal breaks the long texts of its last column.
+  const layout = { widthMax: Number.POSITIVE_INFINITY }
+  const hasHeard = nodes.some(({ uuid }) => uuid !== null)
+  const missing = lyre.peers().length > 0 ? (devices ?? []).filter(isMissing) : []
+  const isCutOff = findingsOf(lyre.diagnostics()).some(({ code }) => code === 'only-local-peers')
+  const isCertain = hasHeard && !isCutOff && doubts.length === 0
+  // A machine that is off is one fault, however many programs it had. The row of a single one says more than that of its device.
+  const goneWith = ({ id }: DeviceRow): Row[] =>
+    nodes.filter(({ state, device }) => state === 'missing' && device?.id === id)
+  const off = missing.filter((row) => goneWith(row).length !== 1)
+  const folded = new Set(off.flatMap(goneWith))
+  const lines = [
+    ...nodes.filter((row) => !folded.has(row)).flatMap(linesOf),
+    ...off.map((row) => lineOfMissing(row, goneWith(row), isCertain)),
+    ...causes.map(lineOfCause),
+  ]
+  const shown = (cells: readonly string[]) =>
+    cells.filter((_, index) => devices !== undefined || HEADS[index] !== 'DEVICE')
+  if (lines.length > 0) say(tableOf(shown(HEADS), lines.map(shown), layout))
+  if (doubts.length === 0) return
+  const hints = lyre.peers().length === 0 ? hintsOfSearch(lyre) : ['give it more time: --wait 30s']
+  warn([`this may be incomplete: ${clean(doubts.join('; '))}`, ...hints].join('\n  '))
+}
+
+/** What has to change for a new table. Times do not. */
+function essenceOf({ nodes, devices }: Survey): string {
+  return JSON.stringify([
+    devices?.filter(isMissing),
+    nodes.map(({ name, uuid, device, state, version, problems }) => [
+      ...[name, uuid, device?.name, state, version],
+      problems.map(({ code, subject, severity, count, text }) => [
+        ...[code, subject, severity, count],
+        text,
+      ]),
+    ]),
+  ])
+}
+
+function isMissing({ state }: DeviceRow): boolean {
+  return state === 'missing'
+}
+
+/** @param isCertain whether this machine hears the network, and all nodes in it have answered. */
+function lineOfMissing({ name }: DeviceRow, nodes: readonly Row[], isCertain: boolean): string[] {
+  const advice = isCertain ? `. If it is gone for good: lyre revoke ${name}` : ''
+  const names = nodes.length === 0 ? '' : ` (${nodes.map((row) => row.name).join(', ')})`
+  const text = `missing: no node of this device is here${names}${advice}`
+  return ['-', clean(name, NAME_LENGTH_MAX), '-', '-', clean(text)]
+}
+
+function lineOfCause(cause: SharedCause<Problem>): string[] {
+  const { problem } = cause
+  const text = `${describe({ ...problem, subject: '' })}, ${clean(describeNoticers(cause))}`
+  return [clean(problem.subject, NAME_LENGTH_MAX), '-', '-', '-', text]
+}
+
+function linesOf(row: Row): string[][] {
+  const { name, device, state, uptimeMs, version, problems, omittedCount } = row
+  const told = problems.filter((problem) => !isSharedProblem(problem)).map(describe)
+  const isSound = told.length + omittedCount === 0 && (state === 'warning' || state === 'problem')
+  const word = WORDS[isSound ? 'ok' : state]
+  const states = [
+    ...(word === undefined || (state === 'missing' && told.length > 0) ? [] : [word]),
+    ...told.map((line) => (state === 'missing' ? `missing: ${line}` : line)),
+    ...(omittedCount > 0 ? [`and ${omittedCount} more`] : []),
+  ]
+  const up = uptimeMs === null ? '-' : durationOf(uptimeMs)
+  const node = [name, device?.name ?? '-', up, version ?? '-'].map((cell) =>
+    clean(cell, NAME_LENGTH_MAX),
+  )
+  return states.map((line, index) => [...(index === 0 ? node : node.map(() => '')), line])
+}
+
+function describe({ code, subject, text, severity, ageMs, count }: Problem): string {
+  const about = subject === '' || wordsOf(text).includes(wordsOf(subject)) ? '' : `${subject}: `
+  const age = count === null ? `for ${durationOf(ageMs)}` : `${durationOf(ageMs)} ago`
+  const line = clean(`${about}${text} (${age}) [${code}]`.replaceAll('\n', ' '))
+  return severity === 'warning' ? `warning: ${line}` : line
+}
+
+/** So that `2` is not found in `I2C`. */
+function wordsOf(text: string): string {
+  return ` ${text.replace(/[\s:,;]+/g, ' ')} `
+}
+
+function durationOf(ms: number): string {
+  const [unit, unitMs] = UNITS.find(([, unitMs]) => ms >= 2 * unitMs) ?? ['s', 1_000]
+  return `${Math.floor(ms / unitMs)} ${unit}`
+}

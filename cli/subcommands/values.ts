@@ -1,0 +1,116 @@
+// `lyre values`: lists the live values of all peers, or shows each change.
+
+import { eventToJson, peerValueToJson } from '../../json/json.ts'
+import type { PeerValue } from '../../src/index.ts'
+import {
+  type LookSettings,
+  type NodeSettings,
+  parseText,
+  withGroups,
+  withJson,
+  withLook,
+  withName,
+  withNetwork,
+} from '../shared/flags.ts'
+import { completenessOf } from '../shared/missing.ts'
+import { comparePeers, compareTexts } from '../shared/order.ts'
+import {
+  isChosen,
+  type PeerFilterSettings,
+  reportEmpty,
+  withPeerFilter,
+} from '../shared/peer-flags.ts'
+import type { Subcommand } from '../shared/subcommand.ts'
+import type { Surroundings } from '../shared/surroundings.ts'
+import { type Visit, visit } from '../shared/visit.ts'
+import { isInternal, showValue } from '../shared/words.ts'
+import { clean } from '../terminal/controls.ts'
+import { tableOf } from '../terminal/table.ts'
+
+/** The flags of `lyre values`. */
+interface ValuesSettings extends NodeSettings, PeerFilterSettings, LookSettings {
+  /** Show changes until a signal arrives. */
+  readonly watch?: true
+}
+
+/** Longer names, keys and values are cut. */
+const CELL_LENGTH_MAX = 60
+const HEADS = ['NAME', 'KEY', 'VALUE', 'AGE']
+
+/** Adds the flags of `lyre values`, and what it does. */
+export function declare(subcommand: Subcommand): void {
+  subcommand
+    .argument('[key]', 'show only the values of this key or pattern: "room/*"', parseText)
+    .option('--watch', 'show each change instead, until Ctrl-C')
+  withLook(withPeerFilter(subcommand, 'values of'))
+  withNetwork(withJson(withGroups(withName(subcommand)))).addHelpText(
+    'after',
+    `
+A node sets its values with lyre set, or with lyre.set() in a program. Some
+are only for members of a group: join it with --group. Lyre's own keys begin
+with lyre/, and are shown only if you name one, or with --json.
+
+Examples:
+  lyre values
+  lyre values --peer kitchen
+  lyre values temperature --watch
+  lyre values --json | jq ".values[].value"`,
+  )
+  subcommand.performs(showValues)
+}
+
+function showValues(
+  settings: ValuesSettings,
+  surroundings: Surroundings,
+  key: string | undefined,
+): Promise<number> {
+  const want = key ?? '*'
+  return visit({ ...settings, options: { want } }, surroundings, async (visit) => {
+    const { lyre, say, tell } = visit
+    if (settings.watch) return watchValues(visit, settings, key)
+    await lyre.start({ signal: visit.signal })
+    const answer = await visit.gather((options) => lyre.findValues(key, options), settings.wait)
+    const values = answer.items
+      .filter(({ peer }) => isChosen(peer, settings))
+      .sort((one, other) => comparePeers(one.peer, other.peer) || compareTexts(one.key, other.key))
+    tell({ reply: 'values', values: values.map(peerValueToJson), ...completenessOf(answer) })
+    const shown = values.filter((value) => settings.json || isShown(value.key, key))
+    if (shown.length > 0) say(tableOf(HEADS, shown.map(cellsOf), { right: [3] }))
+    else {
+      const what = key === undefined ? 'a value' : `a value of ${clean(key)}`
+      reportEmpty(visit, settings, `has ${what}`)
+    }
+    return 0
+  })
+}
+
+async function watchValues(
+  { lyre, signal, output, say, tell }: Visit,
+  settings: PeerFilterSettings,
+  key: string | undefined,
+): Promise<number> {
+  const events = lyre.events({ signal })
+  await lyre.start({ signal })
+  for await (const event of events) {
+    if (event.type !== 'value' || !isChosen(event.peer, settings)) continue
+    if (isShown(event.key, key)) {
+      say(`${clean(event.peer.name)}  ${clean(event.key)}  ${showValue(event.value)}`)
+    }
+    tell(eventToJson(event, Date.now()))
+    await output.ready()
+  }
+  return 0
+}
+
+function isShown(key: string, named: string | undefined): boolean {
+  return !isInternal(key) || (named !== undefined && isInternal(named))
+}
+
+function cellsOf({ peer, key, value, ageMs, isOld }: PeerValue): string[] {
+  const cells = [peer.name, key, showValue(value)].map((cell) => clean(cell, CELL_LENGTH_MAX))
+  const seconds = Math.round(ageMs / 1_000)
+  const known = seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`
+  // The largest age on the wire also stands for an unknown one, as of a retained MQTT message.
+  const age = ageMs >= 2 ** 32 - 1 ? 'unknown' : known
+  return [...cells, isOld ? `${age}, its node is gone` : age]
+}

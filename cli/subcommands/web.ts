@@ -1,0 +1,155 @@
+// `lyre web`: serves a page that shows the network, and lets browsers take part.
+
+import type { Lyre, Peer } from '../../src/index.ts'
+import { serveWeb, type WebServer } from '../../web/server/index.ts'
+import {
+  integer,
+  listed,
+  type NodeSettings,
+  parseHostAndPort,
+  parsePath,
+  withGroups,
+  withJson,
+  withName,
+  withNetwork,
+} from '../shared/flags.ts'
+import { type JsonLimitSettings, limitsOf, withJsonLimit } from '../shared/json-limit.ts'
+import { defaultName } from '../shared/person.ts'
+import type { Subcommand } from '../shared/subcommand.ts'
+import type { Surroundings } from '../shared/surroundings.ts'
+import { follow, OWN_WARNINGS, visit } from '../shared/visit.ts'
+import { isOnlooker } from '../shared/visitors.ts'
+import { warningLines } from '../shared/words.ts'
+import { styled } from '../terminal/controls.ts'
+import { isColoured } from '../terminal/terminal.ts'
+
+/** The flags of `lyre web`. */
+interface WebSettings extends NodeSettings, JsonLimitSettings {
+  readonly lan?: true
+  readonly listen?: ReturnType<typeof parseHostAndPort>
+  readonly app?: string
+  readonly token?: string
+  readonly alias?: readonly string[]
+  readonly cert?: string
+  readonly certKey?: string
+  readonly peersMax?: number
+  readonly readOnly?: true
+}
+
+/** Adds the flags of `lyre web`, and what it does. */
+export function declare(subcommand: Subcommand): void {
+  subcommand
+    .option('--lan', 'let phones and other machines open the dashboard')
+    .option(
+      '--listen <place>',
+      '[HOST:]PORT of the dashboard (default 127.0.0.1, or 0.0.0.0 with --lan; port 5680, or any if that is taken)',
+      parseHostAndPort,
+    )
+    .option('--app <path>', 'also serve a page or a folder of your own, at /app/', parsePath)
+    .option(
+      '--token <secret>',
+      'the secret in the link (default random; none if the network is open and only this machine has the dashboard)',
+    )
+    .option(
+      '--alias <url>',
+      'URL of the dashboard at a proxy, or another name of this machine',
+      listed,
+    )
+    .option('--cert <file>', 'serve HTTPS with this certificate, as PEM', parsePath)
+    .option('--cert-key <file>', 'private key of --cert, as PEM (default: in that file)', parsePath)
+    .option(
+      '--peers-max <n>',
+      'how many tabs can join; 0 also forbids calls and downloads (default 32)',
+      integer(0, 500),
+    )
+    .option('--read-only', 'tabs can read, but cannot send, set, call, serve or download')
+    .option(
+      '--in-the-clear',
+      'let other machines open the dashboard of a sealed network without HTTPS',
+    )
+  withJsonLimit(subcommand, 'the arguments or the result of a call')
+  withNetwork(
+    withJson(withGroups(withName(subcommand, 'public name (default web@host)'))),
+  ).addHelpText(
+    'after',
+    `
+The dashboard shows the shouts of each --group, by default of all groups. Its
+chat begins in the first one, by default in CHAT. Everybody who has the link can
+do what a node can do, except with --read-only.
+
+Examples:
+  lyre web
+  lyre web --lan
+  lyre web --lan --app page.html
+  lyre web --lan --app wall.html --read-only
+  lyre web --lan --cert cert.pem --cert-key key.pem
+  lyre web --alias https://home.example/lyre/`,
+  )
+  subcommand.performs(web)
+}
+
+function web(settings: WebSettings, surroundings: Surroundings): Promise<number> {
+  const { name = defaultName('web'), lan, listen, group, alias: aliases } = settings
+  const { app, token, peersMax, readOnly, inTheClear, cert, certKey } = settings
+  const host = listen?.host ?? (lan && '0.0.0.0')
+  const own = { ...settings, name, options: limitsOf(settings), isObserver: group === undefined }
+  return visit(own, surroundings, async ({ lyre, signal, output, say, tell }) => {
+    const place = { host, port: listen?.port, aliases, token, inTheClear, cert, certKey }
+    const server = await serveWeb(lyre, { ...place, app, peersMax, readOnly, room: group?.[0] })
+    try {
+      if (group === undefined)
+        lyre.on('join', (event) => followOrMakeRoom(lyre, event.peer, event.group))
+      lyre.on('warning', (warning) => {
+        if (warning.afterGoodbye || OWN_WARNINGS.includes(warning.code)) return
+        say(warningLines(warning).join('\n'))
+      })
+      await lyre.start({ signal })
+      tell({ event: 'web', time: Date.now(), url: server.url, joinUrl: server.joinUrl })
+      // say() would break the lines of links and of the code.
+      if (!settings.json) output.write(`${describe(server, settings).join('\n')}\n`)
+      if (!signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve))
+      return 0
+    } finally {
+      await server.close()
+    }
+  })
+}
+
+/** A node can be in a limited number of groups. At the limit, it leaves those that have only onlookers. */
+function followOrMakeRoom(lyre: Lyre, peer: Peer, group: string): void {
+  // Two nodes that followed each other would join and leave without end.
+  if (isOnlooker(peer)) return
+  follow(lyre, group)
+  const own = lyre.ownGroups()
+  if (own.includes(group)) return
+  // The page joins the groups of Lyre's libraries only once.
+  const followed = own.filter((each) => !each.startsWith('lyre/'))
+  for (const each of followed) if (lyre.peersInGroup(each).every(isOnlooker)) lyre.leave(each)
+  follow(lyre, group)
+}
+
+function describe({ url, joinUrl, code }: WebServer, { app, lan, alias }: WebSettings): string[] {
+  const links = [`the network is at ${url}`, ...(app ? [`your page is at ${joinUrl}`] : [])]
+  if (lan && (code === undefined || url.startsWith('http://127.')))
+    return [
+      ...links,
+      'phones cannot reach this address: check the network and --listen. Ctrl-C ends this',
+    ]
+  if (code === undefined && alias !== undefined)
+    return [...links, 'for a link through your proxy, give --alias its whole URL. Ctrl-C ends this']
+  if (code === undefined)
+    return [...links, 'only this machine can open it; --lan lets phones in. Ctrl-C ends this']
+  return [...drawCode(code), ...links, 'scan the code with a phone to join. Ctrl-C ends this']
+}
+
+/** Two rows in each line. Without colours, the code is right on a dark terminal. */
+function drawCode(rows: readonly string[]): string[] {
+  return rows.flatMap((row, index) => {
+    if (index % 2 === 1) return []
+    const cells = Array.from(
+      row,
+      (top, at) => '█▀▄ '[2 * Number(top) + Number(rows[index + 1]?.[at] ?? 0)],
+    )
+    return isColoured() ? styled(cells.join(''), '97;40', 0) : cells.join('')
+  })
+}

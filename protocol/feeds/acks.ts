@@ -1,0 +1,186 @@
+// Stores the acknowledgements (acknowledgements) that show how far each reader is, also an absent one.
+// Spec: feeds.md.
+
+import type { Ack } from './feeds.ts'
+import { finishedIn, handledIn, presumedIn, sharedUpTo, weightOf } from './history.ts'
+import type { Mark } from './marks.ts'
+import { isSurelyPassed } from './position.ts'
+import { countOf, intersect, type Range, rangeAt, unite } from './ranges.ts'
+
+/** The most items in the acknowledgements of other readers. */
+export const ACKS_WEIGHT_MAX = 65_536
+/** The size of an acknowledgement without its branch positions, in items. */
+const ACK_WEIGHT = 8
+
+/** The entries of a log, for backlogs. */
+interface Holding {
+  readonly origin: string
+  readonly marks: readonly Mark[]
+  readonly ranges: readonly Range[]
+}
+
+/** The latest acknowledgement of each reader for each origin. A transient one replaces only its own kind (feeds.md 7.5). */
+export class Acks {
+  readonly #acks = new Map<string, Ack>()
+  /** By origin and name, the oldest first. */
+  readonly #named = new Map<string, Set<Ack>>()
+  /** The keys of the acknowledgements that protect no entry from deletion, oldest first. They are evicted first (feeds.md 7.1). */
+  readonly #spare = new Set<string>()
+  readonly #dropped: ((ack: Ack) => void) | undefined
+  readonly #ownerOf: ((ack: Ack) => string) | undefined
+  #watcher: ((ack: Ack) => void) | undefined
+  #weight = 0
+
+  /**
+   * @param dropped called when the acknowledgement of an expected reader is evicted.
+   * @param ownerOf returns the device of an acknowledgement. Eviction starts with the device that takes the most space (feeds.md 9.6).
+   */
+  constructor(dropped?: (ack: Ack) => void, ownerOf?: (ack: Ack) => string) {
+    this.#dropped = dropped
+    this.#ownerOf = ownerOf
+  }
+
+  /** The oldest first. An acknowledgement is the same object until it is replaced. */
+  get all(): Iterable<Ack> {
+    return this.#acks.values()
+  }
+
+  /** Calls back with each acknowledgement that comes or goes. There is one watcher. */
+  watch(watcher: (ack: Ack) => void): void {
+    this.#watcher = watcher
+  }
+
+  /** An acknowledgement that a keeper relayed may be stale, so it must show more progress (feeds.md 7.2). @returns whether it was stored. */
+  put(ack: Ack, isCarried: boolean): boolean {
+    const key = keyOf(ack)
+    const known = this.#acks.get(key)
+    if (known !== undefined && isCarried && progressOf(ack) <= progressOf(known)) return false
+    this.#remove(key)
+    this.#remove(keyOf({ ...ack, isTransient: true }))
+    this.#acks.set(key, ack)
+    const named = `${ack.origin} ${ack.name}`
+    this.#named.set(named, (this.#named.get(named) ?? new Set<Ack>()).add(ack))
+    this.#watcher?.(ack)
+    this.#weight += ACK_WEIGHT + weightOf(ack.branchPositions)
+    if (ack.isTransient || ack.isForgotten) this.#spare.add(key)
+    this.#makeRoom(key)
+    return true
+  }
+
+  /** The acknowledgements for an origin: of the reader `to`, or of all. */
+  of(origin: string, to?: string): Ack[] {
+    if (to !== undefined) return [...(this.#named.get(`${origin} ${to}`) ?? [])]
+    return [...this.all].filter((it) => it.origin === origin)
+  }
+
+  /**
+   * For each reader, its name and how many entries of these logs it has not finished.
+   * @param present the keys of the readers that are here. A transient reader counts only then (feeds.md 7.4).
+   */
+  backlogs(
+    logs: readonly Holding[],
+    present: ReadonlySet<string> = new Set(),
+  ): Map<string, { name: string; backlog: number }> {
+    const backlogs = new Map<string, { name: string; backlog: number }>()
+    const total = logs.reduce((sum, { ranges }) => sum + countOf(ranges), 0)
+    const counted = [...this.all].filter((it) => !it.isTransient || present.has(it.reader))
+    for (const { reader, name, origin, branchPositions } of latestOf(counted)) {
+      let backlog = backlogs.get(reader)?.backlog ?? total
+      for (const log of logs) {
+        if (log.origin !== origin) continue
+        backlog -= countOf(intersect(log.ranges, presumedIn(branchPositions, log.marks)))
+      }
+      backlogs.set(reader, { name, backlog })
+    }
+    return backlogs
+  }
+
+  /** Evicts acknowledgements until they fit the limit. @param newest is spared, because delivered() may wait for it. */
+  #makeRoom(newest: string): void {
+    for (const key of this.#spare) {
+      if (this.#weight <= ACKS_WEIGHT_MAX) return
+      if (key !== newest) this.#remove(key)
+    }
+    while (this.#weight > ACKS_WEIGHT_MAX) {
+      const victim = this.#chooseVictim()
+      this.#remove(keyOf(victim))
+      this.#dropped?.(victim)
+    }
+  }
+
+  #chooseVictim(): Ack {
+    if (this.#ownerOf === undefined) return this.#acks.values().next().value as Ack
+    const shares = new Map<string, { readonly oldest: Ack; weight: number }>()
+    for (const ack of this.all) {
+      const owner = this.#ownerOf(ack)
+      const share = shares.get(owner) ?? { oldest: ack, weight: 0 }
+      share.weight += ACK_WEIGHT + weightOf(ack.branchPositions)
+      shares.set(owner, share)
+    }
+    return [...shares.values()].reduce((most, it) => (it.weight > most.weight ? it : most)).oldest
+  }
+
+  #remove(key: string): void {
+    const known = this.#acks.get(key)
+    if (known === undefined) return
+    this.#acks.delete(key)
+    this.#spare.delete(key)
+    const named = `${known.origin} ${known.name}`
+    const others = this.#named.get(named) as Set<Ack>
+    others.delete(known)
+    if (others.size === 0) this.#named.delete(named)
+    this.#watcher?.(known)
+    this.#weight -= ACK_WEIGHT + weightOf(known.branchPositions)
+  }
+}
+
+/**
+ * `handled` if a handler got the entry. `passed` if all these readers finished it without their handlers, and `unknown` if one of them no
+ * longer knows which of the two happened (feeds.md 7.3).
+ */
+export function outcomeOf(
+  acks: readonly Ack[],
+  marks: readonly Mark[],
+  number: number,
+): 'handled' | 'passed' | 'unknown' | undefined {
+  if (acks.some(({ branchPositions }) => rangeAt(handledIn(branchPositions, marks), number)))
+    return 'handled'
+  const isFinished = ({ branchPositions }: Ack) =>
+    rangeAt(finishedIn(branchPositions, marks), number)
+  const judges = judgesOf(acks)
+  if (judges.length === 0 || !judges.every(isFinished)) return undefined
+  const isSure = ({ branchPositions }: Ack) =>
+    branchPositions.some(
+      (branchPosition) =>
+        isSurelyPassed(branchPosition, number) && sharedUpTo(branchPosition.marks, marks) >= number,
+    )
+  return judges.every(isSure) ? 'passed' : 'unknown'
+}
+
+/** The numbers for which outcomeOf() has an outcome. */
+export function decidedIn(acks: readonly Ack[], marks: readonly Mark[]): Range[] {
+  const [first = [], ...others] = judgesOf(acks).map(({ branchPositions }) =>
+    finishedIn(branchPositions, marks),
+  )
+  const handled = acks.flatMap(({ branchPositions }) => handledIn(branchPositions, marks))
+  return unite([...handled, ...others.reduce((all, each) => intersect(all, each), first)])
+}
+
+function keyOf({ origin, reader, isTransient = false }: Ack): string {
+  return `${origin} ${isTransient} ${reader}`
+}
+
+/** The last acknowledgement of each reader for each origin. */
+function latestOf(acks: readonly Ack[]): Ack[] {
+  return [...new Map(acks.map((it) => [`${it.origin} ${it.reader}`, it])).values()]
+}
+
+/** The acknowledgements of the readers that can still handle an entry, or else those of the forgotten ones. */
+function judgesOf(acks: readonly Ack[]): Ack[] {
+  const expected = acks.filter(({ isForgotten }) => !isForgotten)
+  return latestOf(expected.length > 0 ? expected : acks)
+}
+
+function progressOf({ branchPositions }: Ack): number {
+  return branchPositions.reduce((sum, { ranges }) => sum + countOf(ranges), 0)
+}

@@ -1,0 +1,210 @@
+// The checker ("check") of a run. It compares the events that nodes emit with the history. During a storm (a period with faults), it checks
+// what must always be true. After the calm (the recovery period), it also checks that all nodes agree.
+
+import type { Synced } from '../../protocol/peers/sync.ts'
+import type { LogLine } from '../../src/node/log/lines.ts'
+import type { Simulation } from '../simulation.ts'
+import type { SimulatedNode } from '../world/history.ts'
+import { AnswerChecks } from './answers.ts'
+import { type Conditions, ContactChecks } from './contacts.ts'
+import type { Finding, Report } from './findings.ts'
+import { Journal, nameOf } from './journal.ts'
+import { LimitChecks } from './limits.ts'
+import { LogChecks } from './logs.ts'
+import { MessageTracer } from './message-tracer.ts'
+import { MessageChecks } from './messages.ts'
+import type { RunNetwork } from './nodes.ts'
+import { JudgedNodes } from './nodes.ts'
+import { ProblemChecks } from './problems.ts'
+import { SealChecks } from './seals.ts'
+import { Troubles } from './troubles.ts'
+
+/** The faults that change what the checker expects. runs/faults/faults.ts describes them. */
+type JudgedFault =
+  | ('latencyMs' | 'jitterMs' | 'windowBytes' | 'bandwidthBytes' | 'chunkBytes')
+  | ('loss' | 'burstMs' | 'reorder' | 'damage' | 'deaf' | 'powerSaveMs')
+  | 'driftPpm'
+
+/** The properties of a run that the checker needs in advance. */
+export interface CheckerOptions {
+  readonly faults: Readonly<Record<JudgedFault, number>>
+  readonly nodeCount: number
+  /** Whether queues are so short that peers may exceed them. */
+  readonly hasShortQueues: boolean
+  /** Whether nodes share a WiFi channel, so that their traffic delays each other. */
+  readonly hasWifi?: boolean
+  /** The network of each machine. */
+  readonly networks?: ReadonlyMap<string, RunNetwork>
+  /** Receives the history without beacons, as lines of JSON. */
+  readonly trace?: ((line: string) => void) | undefined
+}
+
+/** The first finding fails the run. The others may help to explain it. */
+const FINDINGS_MAX = 8
+/** With a smaller window, messages may take any time. */
+const WINDOW_BYTES_MIN = 65_536
+
+/** Checks a simulation from its beginning. */
+export class Checker {
+  readonly findings: Finding[] = []
+  readonly #simulation: Simulation
+  readonly #nodes: JudgedNodes
+  readonly #journal: Journal
+  readonly #contacts: ContactChecks
+  readonly #messages: MessageChecks
+  readonly #limits: LimitChecks
+  readonly #problems: ProblemChecks
+  readonly #logs: LogChecks
+  readonly #answers: AnswerChecks
+  #endQuiet: (() => void) | undefined
+
+  constructor(simulation: Simulation, { trace, ...options }: CheckerOptions) {
+    const nodes = new JudgedNodes(simulation, options.networks)
+    const troubles = new Troubles(simulation, options)
+    const run = { clock: simulation, nodes, troubles }
+    const report: Report = (invariant, about) => this.#find(invariant, about)
+    const conditions = conditionsOf(options)
+    const contacts = new ContactChecks(run, conditions, report)
+    const messages = new MessageChecks(run, conditions, report)
+    const limits = new LimitChecks(run, options.faults, report)
+    const problems = new ProblemChecks(run, conditions, report)
+    const seals = new SealChecks(nodes, report)
+    this.#simulation = simulation
+    this.#nodes = nodes
+    this.#journal = new Journal(trace)
+    this.#contacts = contacts
+    this.#messages = messages
+    this.#limits = limits
+    this.#problems = problems
+    this.#logs = new LogChecks(simulation, nodes, report)
+    this.#answers = new AnswerChecks(run, conditions, report)
+    simulation.observe(this.#journal)
+    if (trace !== undefined) simulation.observe(new MessageTracer(this.#journal))
+    // Only runs with a sealed network need this observer, which scans every byte.
+    const networks = [...(options.networks?.values() ?? [])]
+    if (networks.some(({ keys }) => keys.length > 0)) simulation.observe(seals.observer())
+    simulation.observe({
+      fault: ({ fault }) => {
+        troubles.fault(fault)
+        nodes.fault(fault)
+      },
+      connection: (record) => {
+        troubles.connection(record)
+        limits.connection(record)
+      },
+      action: ({ node: simulated, action }) => {
+        const node = nodes.get(simulated)
+        if (node === undefined) return
+        if (action.type === 'start' || action.type === 'stop') troubles.add(action.type, simulated)
+        messages.action(node, action)
+        nodes.action(node, action)
+      },
+      event: ({ node: simulated, event }) => {
+        const node = nodes.get(simulated)
+        if (node === undefined) return
+        seals.event(node, event)
+        contacts.event(node, event)
+        messages.event(node, event)
+        this.#logs.event(node)
+        problems.event(node, event)
+        if (event.type === 'stop') limits.stop(node)
+        nodes.event(node, event, event.type === 'enter' && contacts.isForged(node, event.peer))
+      },
+    })
+  }
+
+  /** Whether an invariant broke. */
+  get failed(): boolean {
+    return this.findings.length > 0
+  }
+
+  /** Events that nodes have emitted. */
+  get eventCount(): number {
+    return this.#nodes.eventCount
+  }
+
+  /** Current peers, summed over all nodes. */
+  get pairCount(): number {
+    return this.#nodes.pairCount
+  }
+
+  /** Call this at the end of a storm, before its faults are repaired. */
+  checkStorm(): void {
+    this.#problems.checkStorm(this.#messages)
+  }
+
+  /** Call this after a calm that is long enough for all nodes to agree. */
+  checkCalm(): void {
+    this.#contacts.checkCalm()
+    this.#messages.checkCalm()
+    this.#logs.checkCalm()
+    this.#endQuiet = this.#simulation.observe(this.#limits.beginQuiet())
+  }
+
+  /** Call this some seconds after checkCalm(), when nodes have forgotten all former peers. */
+  checkSettled(): void {
+    this.#endQuiet?.()
+    this.#limits.checkQuiet()
+    this.#problems.checkSettled()
+    this.#logs.checkSettled()
+    this.#nodes.forget(this.#simulation.now)
+  }
+
+  /** Checks an event of the collector. */
+  handleLine(line: LogLine): void {
+    this.#logs.line(line)
+  }
+
+  /** Checks the result of synced(). */
+  handleSynced(simulated: SimulatedNode, synced: Synced, begunAt: number): void {
+    const node = this.#nodes.get(simulated)
+    if (node?.state === 'started') this.#answers.answer(node, synced, begunAt)
+  }
+
+  /** Reports that an application did not get the events that it should. */
+  blame(node: SimulatedNode, about: { readonly expected: string; readonly seen: string }): void {
+    this.#find('I12', { node: { simulated: node }, ...about })
+  }
+
+  /** Reports an error that a node or a handler threw. */
+  handleThrown(error: unknown): void {
+    const seen = error instanceof Error ? (error.stack ?? error.message) : String(error)
+    this.#find('I14', { expected: 'nothing is thrown', seen })
+  }
+
+  #find(invariant: Finding['invariant'], about: Parameters<Report>[1]): void {
+    if (this.findings.length >= FINDINGS_MAX) return
+    const { expected, seen } = about
+    const [node, peer] = [about.node?.simulated, about.peer?.simulated]
+    const nodes = [node, peer].filter((one) => one !== undefined)
+    this.findings.push({
+      invariant,
+      at: this.#simulation.now,
+      node: nameOf(node) ?? '',
+      peer: nameOf(peer) ?? '',
+      machines: nodes.map(({ machine }) => machine),
+      expected,
+      seen,
+      chain: this.#journal.chain(nodes),
+    })
+  }
+}
+
+function conditionsOf({
+  faults,
+  nodeCount,
+  hasShortQueues,
+  hasWifi = false,
+}: CheckerOptions): Conditions {
+  const { latencyMs, jitterMs, windowBytes, bandwidthBytes, chunkBytes } = faults
+  const { loss, burstMs, reorder, damage, deaf, powerSaveMs } = faults
+  const isSlow = hasWifi || windowBytes < WINDOW_BYTES_MIN || bandwidthBytes > 0 || chunkBytes < 16
+  return {
+    // An exponential distribution exceeds 16 times its mean once in ten million times.
+    travelMs: latencyMs + 16 * jitterMs,
+    losesBeacons: isSlow || loss + burstMs + reorder + damage + deaf + powerSaveMs > 0,
+    isSlow,
+    hasShortQueues,
+    nodeCount,
+  }
+}

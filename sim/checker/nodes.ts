@@ -1,0 +1,193 @@
+// The nodes of a run, and what their applications know about each other. All of this comes from the history, not from the nodes
+// themselves.
+
+import type { Uuid } from '../../protocol/base/bytes.ts'
+import type { ExitCause } from '../../protocol/peers/peer-record.ts'
+import type { LyreEvent } from '../../src/node/reporting/events.ts'
+import type { NetworkKey } from '../../src/node/security/network-key.ts'
+import type { Action } from '../../src/node/simulation-hooks.ts'
+import type { Fault, SimulatedNode } from '../world/history.ts'
+
+/** A network. Its nodes meet only each other. */
+export interface RunNetwork {
+  readonly name: string
+  /** Each node has one of these keys. They accept each other. Empty: the network is open. */
+  readonly keys: readonly NetworkKey[]
+}
+
+/** The network of all nodes in most workloads. */
+export const OPEN_NETWORK: RunNetwork = { name: 'open', keys: [] }
+
+const NOT_YET = Number.NEGATIVE_INFINITY
+const NO_GROUPS: ReadonlySet<string> = new Set()
+
+/** A session ("contact"): what an application knows about a peer between its `enter` and its `exit`. */
+export interface KnownPeer {
+  readonly uuid: Uuid
+  readonly at: number
+  /** Empty until the first `join`, because most peers of a large mesh have no groups. */
+  groups: ReadonlySet<string>
+  wasEvasive: boolean
+  /** Whether a hostile program entered under the uuid of another node. */
+  readonly isForged: boolean
+}
+
+/** One node, from its creation to its stop or crash. */
+export class CheckedNode {
+  readonly simulated: SimulatedNode
+  readonly uuid: Uuid
+  readonly network: RunNetwork
+  state: 'created' | 'started' | 'stopping' | 'stopped' | 'crashed' = 'created'
+  startedAt = NOT_YET
+  stoppingAt = NOT_YET
+  endedAt = NOT_YET
+  /** When it last emitted an event. */
+  eventAt = NOT_YET
+  readonly contacts = new Map<Uuid, KnownPeer>()
+  /** The last `exit` of each peer that its application got. */
+  readonly exits = new Map<Uuid, { readonly at: number; readonly cause: ExitCause }>()
+  /** The groups that it is in, and since when. */
+  readonly groups = new Map<string, number>()
+
+  constructor(simulated: SimulatedNode, network: RunNetwork) {
+    this.simulated = simulated
+    this.network = network
+    this.uuid = simulated.uuid
+  }
+
+  /** Whether only nodes with a key are in its network. */
+  get isSealed(): boolean {
+    return this.network.keys.length > 0
+  }
+
+  /** Whether it is started and not paused. */
+  get isAwake(): boolean {
+    return this.state === 'started' && this.simulated.state === 'running'
+  }
+}
+
+/** All nodes of a run that use Lyre. */
+export class JudgedNodes {
+  /** Whether there are programs that break the protocol. */
+  isHostile = false
+  eventCount = 0
+  /** Current peers, summed over all nodes. */
+  pairCount = 0
+  readonly #clock: { readonly now: number }
+  readonly #networks: ReadonlyMap<string, RunNetwork>
+  readonly #all = new Map<SimulatedNode, CheckedNode>()
+  readonly #byUuid = new Map<Uuid, CheckedNode>()
+
+  /** @param networks the network of each machine. Nodes on other machines are in the open network. */
+  constructor(
+    clock: { readonly now: number },
+    networks: ReadonlyMap<string, RunNetwork> = new Map(),
+  ) {
+    this.#clock = clock
+    this.#networks = networks
+  }
+
+  [Symbol.iterator](): Iterator<CheckedNode> {
+    return this.#all.values()
+  }
+
+  /** Undefined for a program that does not use Lyre. */
+  get(simulated: SimulatedNode): CheckedNode | undefined {
+    return this.#all.get(simulated)
+  }
+
+  /** The network of a node, or undefined for a program that does not use Lyre. */
+  networkOf({ lyre, machine }: SimulatedNode): RunNetwork | undefined {
+    return lyre && (this.#networks.get(machine) ?? OPEN_NETWORK)
+  }
+
+  /** Whether a hostile program can pose as a peer of a node. */
+  isExposed(node: CheckedNode): boolean {
+    return this.isHostile && !node.isSealed
+  }
+
+  /** The newest node that has this uuid. */
+  withUuid(uuid: Uuid): CheckedNode | undefined {
+    return this.#byUuid.get(uuid)
+  }
+
+  fault(fault: Fault): void {
+    if (fault.type === 'create') {
+      const network = this.networkOf(fault.node)
+      if (network === undefined) {
+        this.isHostile = true
+        return
+      }
+      const node = new CheckedNode(fault.node, network)
+      this.#all.set(fault.node, node)
+      this.#byUuid.set(node.uuid, node)
+    } else if (fault.type === 'crash') {
+      const node = this.#all.get(fault.node)
+      if (node !== undefined) this.#end(node, 'crashed')
+    }
+  }
+
+  action(node: CheckedNode, action: Action): void {
+    const { now } = this.#clock
+    if (action.type === 'start') {
+      node.state = 'started'
+      node.startedAt = now
+    } else if (action.type === 'stop') {
+      node.state = 'stopping'
+      node.stoppingAt = now
+    } else if (action.type === 'join') node.groups.set(action.group, now)
+    else if (action.type === 'leave') node.groups.delete(action.group)
+  }
+
+  /** Updates the data of a node after an event. Checks have to run before this. */
+  event(node: CheckedNode, event: LyreEvent, isForged: boolean): void {
+    this.eventCount++
+    node.eventAt = this.#clock.now
+    if (event.type === 'stop') {
+      this.#end(node, 'stopped')
+      return
+    }
+    if (event.type === 'warning') return
+    const { uuid } = event.peer
+    if (event.type === 'enter') {
+      const contact = { uuid, at: this.#clock.now, groups: NO_GROUPS, wasEvasive: false, isForged }
+      node.contacts.set(uuid, contact)
+      this.pairCount++
+      return
+    }
+    const contact = node.contacts.get(uuid)
+    if (contact === undefined) return
+    if (event.type === 'exit') {
+      node.contacts.delete(uuid)
+      node.exits.set(uuid, { at: this.#clock.now, cause: event.cause })
+      this.pairCount--
+    } else if (event.type === 'join') {
+      if (contact.groups === NO_GROUPS) contact.groups = new Set()
+      ;(contact.groups as Set<string>).add(event.group)
+    } else if (event.type === 'leave') {
+      ;(contact.groups as Set<string>).delete(event.group)
+    } else if (event.type === 'evasive') contact.wasEvasive = true
+  }
+
+  /** Forgets nodes that ended before an instant. */
+  forget(before: number): void {
+    for (const [simulated, node] of this.#all) {
+      if (node.state !== 'crashed' && node.state !== 'stopped') continue
+      if (node.endedAt >= before) continue
+      // A stopped node may start again.
+      if (node.state === 'stopped' && simulated.state === 'running') continue
+      this.#all.delete(simulated)
+      if (this.#byUuid.get(node.uuid) === node) this.#byUuid.delete(node.uuid)
+    }
+    for (const { exits } of this) {
+      for (const [uuid, { at }] of exits) if (at < before) exits.delete(uuid)
+    }
+  }
+
+  #end(node: CheckedNode, state: 'stopped' | 'crashed'): void {
+    node.state = state
+    node.endedAt = this.#clock.now
+    this.pairCount -= node.contacts.size
+    node.contacts.clear()
+  }
+}

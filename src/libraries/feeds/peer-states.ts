@@ -1,0 +1,239 @@
+// Saves what a node knows of others: the acknowledgements of readers, its keepers, and what writers have declared gone.
+// Spec: feeds.md.
+
+import { NEVER } from '../../../protocol/base/time.ts'
+import { Acks } from '../../../protocol/feeds/acks.ts'
+import { admit, ExpectedReaders, NO_ORIGIN } from '../../../protocol/feeds/expected-readers.ts'
+import type { Ack, Done, Have } from '../../../protocol/feeds/feeds.ts'
+import { Losses } from '../../../protocol/feeds/losses.ts'
+import { isCalled, readerKeyOf } from '../../../protocol/feeds/reader-keys.ts'
+import {
+  decodePeers,
+  decodeReplaced,
+  encodePeers,
+  encodeReplaced,
+  type SavedPeers,
+} from '../../../protocol/feeds/saved-state.ts'
+import { ID_HEADER } from '../../../protocol/zre/zre.ts'
+import type { Lyre, ResettableTimer } from '../kit.ts'
+import type { Authority } from './authority.ts'
+import type { FeedBase } from './feed-base.ts'
+import { keyOf, type Member } from './links.ts'
+import type { FeedSettings } from './options.ts'
+import type { Reports } from './reports.ts'
+import { loadState } from './store/journal.ts'
+import type { Store } from './store/types.ts'
+
+/** Peers resend all of this when they connect, so it is saved rarely, and even less often if `syncMs` is set to spare an SD card. */
+const [SOON_MS, SAVE_MS, SPARING_MS] = [2_000, 30_000, 300_000]
+/** The byte budget for state that may be dropped. The acknowledgements of persistent readers are always saved. */
+const SPARE_BYTES_MAX = 262_144
+
+/** What a peer state has saved. */
+export interface SavedPeerStates {
+  readonly peers: SavedPeers | undefined
+  readonly replaced: readonly string[]
+}
+
+/** What one feed remembers of other nodes. */
+export class PeerStates {
+  readonly acks: Acks
+  readonly losses: Losses
+  /** Called when somebody asks to forget a reader, which may be that of this folder. */
+  onForget: (word: string) => void = () => {}
+  /** The acknowledgements of this node's reader, by ownKeyOf(). Its position saves them. */
+  readonly #own = new Map<string, Ack>()
+  readonly #store: Store
+  readonly #settings: FeedSettings
+  readonly #reports: Reports
+  readonly #authority: Authority
+  readonly #timer: ResettableTimer
+  readonly #lyre: Lyre
+  /** The folder's clock (`Store.time`) minus clock.now(). */
+  readonly #timeOffset: number
+  /** The replaced devices whose readers were retired. Later readers with their names are those of their successors. */
+  readonly #replaced: Set<string>
+  #savedReplacedCount: number
+  #expectedReaders: ExpectedReaders | undefined
+  #isChanged = false
+
+  /** @throws as loadState(). */
+  static async load(store: Store, feed: string, authority: Authority): Promise<SavedPeerStates> {
+    const peers = await loadState(store.journal('peers'), decodePeers, feed)
+    if (!authority.rights.hasDevices) return { peers, replaced: [] }
+    const replaced = await loadState(store.journal('replaced'), decodeReplaced, feed)
+    return { peers, replaced: replaced ?? [] }
+  }
+
+  constructor(
+    context: Pick<FeedBase, 'scope' | 'store' | 'settings' | 'reports' | 'authority'>,
+    { peers: saved, replaced }: SavedPeerStates,
+  ) {
+    const { hasDevices } = context.authority.rights
+    this.acks = new Acks((it) => this.#handleDrop(it), hasDevices ? deviceOf : undefined)
+    this.#lyre = context.scope.lyre
+    this.#store = context.store
+    this.#settings = context.settings
+    this.#reports = context.reports
+    this.#authority = context.authority
+    this.#timer = context.scope.timer(() => void this.save())
+    this.#timeOffset = this.#store.time - this.#lyre.clock.now()
+    const waitEndsAt = (saved?.waitEndsAt ?? NEVER) - this.#timeOffset
+    this.losses = new Losses(waitEndsAt, () => this.#saveLater(true))
+    for (const keeper of saved?.keepers ?? []) this.losses.handleKeeper(keeper)
+    for (const log of saved?.words ?? []) this.losses.handleLog(log)
+    for (const ack of saved?.acks ?? []) this.acks.put(ack, false)
+    this.#replaced = new Set(replaced)
+    this.#savedReplacedCount = replaced.length
+    this.retireRevoked()
+  }
+
+  get own(): Iterable<Ack> {
+    return this.#own.values()
+  }
+
+  get others(): Ack[] {
+    return [...this.acks.all].filter((ack) => !this.isOwn(ack))
+  }
+
+  get expectedReaders(): ExpectedReaders {
+    this.#expectedReaders ??= new ExpectedReaders(this.acks.all)
+    return this.#expectedReaders
+  }
+
+  /** Whether an acknowledgement is from the reader of this node. */
+  isOwn(ack: Ack): boolean {
+    return this.#own.get(ownKeyOf(ack)) === ack
+  }
+
+  /** An acknowledgement without branch positions withdraws the previous one, unless it announces the reader. */
+  handleOwn(ack: Ack): void {
+    if (ack.branchPositions.length === 0 && ack.origin !== NO_ORIGIN)
+      this.#own.delete(ownKeyOf(ack))
+    else this.#own.set(ownKeyOf(ack), ack)
+    this.#put(ack, false)
+  }
+
+  handleHello({ uuid, key, isKeeper }: Member): void {
+    if (!isKeeper) return
+    if (!this.#authority.isKeeper(uuid)) this.losses.handleExit(uuid)
+    else if (this.losses.handleKeeper(key, uuid)) this.#saveLater(true)
+  }
+
+  /** Records, on a keeper, the entries that are declared gone. @returns whether there were any. */
+  handleHave({ logs }: Have): boolean {
+    const isNews = logs.filter((log) => this.losses.handleLog(log)).length > 0
+    if (isNews) this.#saveLater(false)
+    return isNews
+  }
+
+  /** @returns whether the acknowledgement counts. */
+  handleDone({ ack, isCarried }: Done): boolean {
+    const { origin, reader, name, isForgotten } = ack
+    if (isForgotten && reader === '') return this.forget(name)
+    const isBare = origin !== NO_ORIGIN && ack.branchPositions.length === 0
+    // From an acknowledgement for a former name, accept only that the reader is forgotten (feeds.md 9.5).
+    if (isForgotten && isBare && this.#authority.rights.isEnforced) {
+      return this.#retire(this.acks.of(origin).filter((it) => it.reader === reader))
+    }
+    const isHeld = origin === NO_ORIGIN || this.#store.logs().some((log) => log.origin === origin)
+    const own = this.#own.get(ownKeyOf(ack))
+    if (!isHeld || (own !== undefined && !own.isForgotten)) return false
+    const known = this.acks.of(origin, name).find((it) => it.reader === reader)
+    // A reader announces itself on every connection. Saving that each time would wear out an SD card.
+    if (origin === NO_ORIGIN && known && !known.isForgotten === !isForgotten) return false
+    if (!this.#put(ack, isCarried)) return false
+    this.#saveLater(known === undefined || isForgotten === true)
+    // A keeper with an earlier Lyre still expects the readers of revoked devices.
+    if (isCarried && known === undefined) this.retireRevoked()
+    return true
+  }
+
+  /** Forgets the absent readers with this name or id. @returns whether there was one. */
+  forget(word: string): boolean {
+    const keys = this.#lyre.peers().map((peer) => readerKeyOf(keyOf(peer), peer.headers[ID_HEADER]))
+    const hasForgotten = this.#retire(
+      this.others.filter((it) => isCalled(it, word) && !keys.includes(it.reader)),
+    )
+    this.onForget(word)
+    return hasForgotten
+  }
+
+  /** No longer expects the readers of revoked devices. @returns whether there was one. */
+  retireRevoked(): boolean {
+    const { rights } = this.#authority
+    const formers = [...rights.formers.values()].filter(({ id }) => !this.#replaced.has(id))
+    if (formers.length === 0) return false
+    for (const { id } of formers.filter(({ isReplaced }) => isReplaced)) {
+      this.#replaced.add(id)
+      this.#saveLater(true)
+    }
+    return this.#retire(
+      this.others.filter(({ name }) => formers.some((one) => rights.wasOf(one, name))),
+    )
+  }
+
+  /** Saves what has changed, with the next sync if there is `syncMs`. It never rejects. */
+  async save(): Promise<void> {
+    this.#timer.clear()
+    if (!this.#isChanged) return
+    this.#isChanged = false
+    const { keepers, words, waitEndsAt: at } = this.losses
+    const waitEndsAt = at === NEVER ? undefined : Math.max(0, Math.round(at + this.#timeOffset))
+    const bytesMax = Math.min(SPARE_BYTES_MAX, this.#store.bytesMax / 16)
+    const state = encodePeers({ keepers, words, acks: this.others, waitEndsAt }, bytesMax)
+    try {
+      const journal = this.#store.journal('peers')
+      const replaced = [...this.#replaced]
+      const hasReplaced = replaced.length > this.#savedReplacedCount
+      if (this.#settings.syncMs === 0 || hasReplaced) await journal.save(state)
+      else journal.saveLater(state)
+      if (hasReplaced) {
+        await this.#store.journal('replaced').save(encodeReplaced(replaced))
+        this.#savedReplacedCount = replaced.length
+      }
+      this.#reports.handleSuccess('save how far its readers are')
+    } catch (error) {
+      this.#isChanged = true
+      this.#reports.handleFailure('save how far its readers are', error)
+    }
+  }
+
+  /** The readers of these acknowledgements are no longer expected. @returns whether one was. */
+  #retire(acks: readonly Ack[]): boolean {
+    const expected = acks.filter((it) => !it.isForgotten && !this.isOwn(it))
+    for (const ack of expected) this.#put({ ...ack, isForgotten: true }, false)
+    if (expected.length > 0) this.#saveLater(true)
+    return expected.length > 0
+  }
+
+  #put(ack: Ack, isCarried: boolean): boolean {
+    const known = this.acks
+      .of(ack.origin, ack.name)
+      .find((it) => it.reader === ack.reader && !it.isTransient === !ack.isTransient)
+    const results = admit(ack, isCarried, known).map((each) => this.acks.put(...each))
+    this.#expectedReaders = undefined
+    return results.includes(true)
+  }
+
+  /** Reports an evicted acknowledgement only for own logs, because acknowledgements do not protect copies from deletion. */
+  #handleDrop({ name, origin }: Ack): void {
+    const isForOwn = this.#store.logs().some((log) => log.isOwn && log.origin === origin)
+    if (isForOwn) this.#reports.handleDroppedReader(name)
+  }
+
+  #saveLater(isSoon: boolean): void {
+    const { syncMs } = this.#settings
+    this.#isChanged = true
+    this.#timer.within(isSoon ? SOON_MS : syncMs > 0 ? SPARING_MS : SAVE_MS)
+  }
+}
+
+/** A device can invent any number of names, but all of them have its prefix. */
+function deviceOf({ name }: Ack): string {
+  return name.split('/', 1)[0] as string
+}
+
+function ownKeyOf({ origin, reader }: Ack): string {
+  return `${origin} ${reader}`
+}

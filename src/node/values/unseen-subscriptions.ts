@@ -1,0 +1,19 @@
+// Lets a library want values without the program seeing them. A program may take each event `value` for one of the keys that it wants.
+
+import type { ValueChange } from '../../../protocol/values/peer-values.ts'
+import { internalsOf } from '../../base/internals.ts'
+import type { Values } from './values.ts'
+
+/** What a node has for wantUnseen(). */
+export interface WithValues {
+  openValues(): Values
+}
+
+/** The listener gets the values of these keys that peers have now, and each change. @returns a function that ends this. @throws UsageError if a limit is exceeded. */
+export function wantUnseen(
+  node: object,
+  subscriptions: readonly string[],
+  listener: (change: ValueChange) => void,
+): () => void {
+  return (internalsOf(node) as WithValues).openValues().wantUnseen(subscriptions, listener)
+}

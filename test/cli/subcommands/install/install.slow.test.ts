@@ -1,0 +1,202 @@
+/** `lyre install` as a user runs it. Its machines are folders, with stand-ins for ssh, sudo and systemd, and real programs. */
+
+import { execFileSync, spawn, spawnSync } from 'node:child_process'
+import * as fs from 'node:fs'
+import { dirname } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import t, { type Test } from 'tap'
+import { ownFiles } from '../../../../cli/subcommands/install/own-files.ts'
+import { Command, MAIN } from '../../../support/command.ts'
+import { newFolder } from '../../../support/folders.ts'
+import { freePort } from '../../../support/nodes.ts'
+
+const ROOT = fileURLToPath(new URL('../../../..', import.meta.url))
+const FIXTURES = `${ROOT}/test/fixtures/install`
+const NEEDS_MOUNTS = {
+  skip:
+    spawnSync('unshare', ['--mount', '--uts', 'true']).status !== 0 &&
+    'only root on Linux can mount',
+}
+const PROGRAM = `import { hostname } from 'node:os'
+import { startLyre } from 'lyre'
+const lyre = await startLyre({ name: process.argv[2] ?? hostname() + '/app' })
+lyre.set('mode', process.env.MODE ?? 'none')
+`
+
+function write(path: string, content: string | Uint8Array, mode = 0o644): void {
+  fs.mkdirSync(dirname(path), { recursive: true })
+  fs.writeFileSync(path, content, { mode })
+}
+
+/** A laptop with a project. */
+async function begin(t: Test) {
+  const top = newFolder(t)
+  const project = `${top}/project`
+  write(`${project}/package.json`, '{ "dependencies": { "lyre": "*" } }')
+  write(`${project}/app/main.mjs`, PROGRAM, 0o600)
+  for (const [name, path] of ownFiles(ROOT))
+    write(`${project}/node_modules/lyre/${name}`, fs.readFileSync(path))
+  const env = {
+    PATH: `${FIXTURES}:${process.env.PATH}`,
+    HOME: top,
+    MACHINES: top,
+    NODE: process.execPath,
+    LYRE_INTERFACE: '127.0.0.1',
+    LYRE_PORT: String(await freePort()),
+    LYRE_INSTALL_ENV: 'LYRE_INTERFACE=127.0.0.1',
+  }
+  const run = async (command: string, args: readonly string[], input = '') => {
+    const child = new Command(spawn(command, args, { cwd: project, env }))
+    const lines: string[] = []
+    child.process.stdout?.on('data', (chunk) => lines.push(String(chunk)))
+    child.process.stdin?.end(input)
+    return { code: await child.exited, text: lines.join(''), errors: child.errors }
+  }
+  const addMachine = (host: string, hostName: string, password?: string): string => {
+    const root = `${top}/${host}`
+    for (const name of ['usr', 'proc', 'dev', 'tmp', 'run', 'opt', 'var/lib'])
+      fs.mkdirSync(`${root}/${name}`, { recursive: true })
+    for (const name of ['bin', 'lib', 'lib64']) fs.symlinkSync(`usr/${name}`, `${root}/${name}`)
+    write(`${root}/home/owner/.nvm/versions/node/v20/bin/node`, '')
+    write(`${root}/etc/hostname`, hostName)
+    write(
+      `${root}/etc/passwd`,
+      'root:x:0:0::/root:/bin/sh\nowner:x:1000:1000::/home/owner:/bin/sh\n',
+    )
+    write(`${root}/etc/group`, 'root:x:0:\ndialout:x:20:\nowner:x:1000:\n')
+    for (const name of ['systemctl', 'journalctl', 'sudo'])
+      write(`${root}/local/bin/${name}`, fs.readFileSync(`${FIXTURES}/${name}`), 0o755)
+    if (password !== undefined) {
+      write(`${root}/etc/password`, password)
+      write(
+        `${root}/local/bin/id`,
+        '#!/bin/sh\n[ "$1" = -u ] && echo 1000 || exec /usr/bin/id "$@"',
+        0o755,
+      )
+    }
+    t.teardown(() => {
+      const units = fs
+        .readdirSync(`${root}/run`)
+        .flatMap((name) => /(.*)\.pid$/.exec(name)?.[1] ?? [])
+      execFileSync(`${FIXTURES}/ssh`, ['--', host, `systemctl stop ${units.join(' ')}`], { env })
+    })
+    return root
+  }
+  return {
+    top,
+    project,
+    addMachine,
+    lyre: (line: string, input?: string) =>
+      run(process.execPath, [MAIN, ...line.split(' ')], input),
+    on: (host: string, command: string) => run('ssh', ['--', host, command]),
+  }
+}
+
+t.test('two commands give sealed machines that take updates', NEEDS_MOUNTS, async (t) => {
+  const { project, addMachine, lyre, on } = await begin(t)
+  const first = addMachine('pi-1.local', 'pi-1', 'open sesame')
+  const second = addMachine('second', 'pi-2')
+  await lyre('secure')
+  const planned = await lyre('install second --app app --dry-run')
+  t.match(planned, { code: 0, text: /would run main.mjs as app.service/ })
+  t.same(
+    [...fs.readdirSync(`${second}/opt`), ...fs.readdirSync(`${second}/tmp`)],
+    [],
+    'a dry run leaves nothing',
+  )
+
+  const installed = await lyre('install pi-1.local absent second --app app', 'wrong\nopen sesame\n')
+  t.match(installed, {
+    code: 1,
+    text: /pi-1.local: ok, as pi-1\n.*second: ok, as pi-2\n/s,
+    errors: /absent: cannot start.*No route to host.*1 of 3 machines have failed: absent/s,
+  })
+  t.equal(fs.statSync(`${first}/etc/lyre/network.key`).mode & 0o777, 0o640)
+  const status = await on(
+    'pi-1.local',
+    'setpriv --reuid 1000 --regid 1000 --init-groups lyre status',
+  )
+  t.match(
+    status,
+    { code: 0, text: /pi-1\/app .* ok.*pi-2\/app .* ok/s },
+    'the user has lyre status',
+  )
+
+  write(`${project}/app/main.mjs`, `${PROGRAM}lyre.set('mode', 'deployed')`)
+  fs.chmodSync(`${project}/app/main.mjs`, 0o644)
+  t.match(await lyre('deploy app --group FLEET --expect pi-1,pi-2 --probation 3s'), { code: 0 })
+  t.match((await lyre('values mode')).text, /pi-1\/app.*deployed.*pi-2\/app.*deployed/s)
+
+  write(`${project}/app/main.mjs`, 'throw new Error("no sensor")')
+  t.match(await lyre('deploy app --group FLEET --probation 20s'), { code: 1 })
+  t.match(await lyre('install second --app app'), {
+    code: 1,
+    errors: /app.service does not keep running.*Error: no sensor/s,
+  })
+
+  t.match(await lyre('install second --app app --remove'), { code: 0 })
+  t.same(fs.readdirSync(`${second}/etc/systemd/system`), ['multi-user.target.wants'])
+  t.ok(fs.existsSync(`${second}/var/lib/private/app/lyre-identity.json`), 'the state stays')
+})
+
+t.test(
+  'a machine becomes a device, and keeps what the flags have said',
+  NEEDS_MOUNTS,
+  async (t) => {
+    const { addMachine, lyre } = await begin(t)
+    const root = addMachine('pi', 'raspberrypi')
+    await lyre('devices init --name laptop')
+    const flags =
+      '--as door --role guard --node lock --program lock,bell --env LYRE_INTERFACE=127.0.0.1 --env MODE=$x"%i'
+    const first = await lyre(`install pi --app app ${flags}`)
+    t.match(first, { code: 0, text: /ok, as door/ })
+    t.notMatch(first.text, /signature/, 'the laptop has signed the files as the machine has them')
+    const home = fs.readlinkSync(`${root}/opt/lyre/app`).split('/')[0]
+    t.match(fs.readFileSync(`${root}/opt/lyre/${home}/state.json`, 'utf8'), /"proof"/)
+    const key = fs.readFileSync(`${root}/etc/lyre/network.key.device`, 'utf8')
+    t.match(await lyre('install pi --app app'), { code: 0, text: /keep the keys.*ok, as door/s })
+    t.match((await lyre('values mode')).text, /^door\/bell .*\$x\\?"%i.*^lock .*\$x\\?"%i/ms)
+    t.match(await lyre('install pi --app app --role guard,light'), { code: 0 })
+    t.match((await lyre('devices')).text, /door .*guard, ?light.*lock/)
+    t.equal(fs.readFileSync(`${root}/etc/lyre/network.key.device`, 'utf8'), key)
+  },
+)
+
+t.test('each copy of an image becomes a device of its own', NEEDS_MOUNTS, async (t) => {
+  const { project, addMachine, lyre, on } = await begin(t)
+  const root = addMachine('image', 'card')
+  await lyre('devices init --name laptop')
+  await lyre('devices invite cards.invite --count 1')
+  fs.cpSync(project, `${root}/tmp/project`, { recursive: true })
+  write(`${root}/run/offline`, '')
+  const command =
+    '~/.nvm/versions/node/v20/bin/node node_modules/lyre/dist/src/cli/main.js install --local --app app'
+  const built = await on(
+    'image',
+    `cd /tmp/project; ${command} --invitation cards.invite --env LYRE_INTERFACE=127.0.0.1`,
+  )
+  t.match(built, { code: 0, text: /start at the next boot/ })
+  t.same(
+    [...fs.readdirSync(`${root}/etc/lyre`), ...fs.readdirSync(`${root}/var/lib`)],
+    ['invitation'],
+  )
+
+  await on('image', 'systemctl start app-updates.service')
+  t.match(await lyre('pair --invitation cards.invite --wait 2m'), {
+    code: 0,
+    text: /card .*is a device now/,
+  })
+})
+
+t.test('a machine says what it lacks', NEEDS_MOUNTS, async (t) => {
+  const { top, addMachine, lyre } = await begin(t)
+  const root = addMachine('pi', 'pi', 'secret')
+  await lyre('secure')
+  t.match(await lyre('install pi --app app'), { code: 1, errors: /sudo needs a password/ })
+  await lyre(`secure --key ${root}/etc/lyre/network.key`)
+  t.match(await lyre('install pi --app app', 'secret\n'), {
+    code: 1,
+    errors: /another network: --replace/,
+  })
+  t.same(fs.readdirSync(`${top}/pi/opt`), [])
+})

@@ -1,0 +1,88 @@
+/** What `lyre install` refuses before it changes a machine. */
+
+import { mkdirSync, writeFileSync } from 'node:fs'
+import t from 'tap'
+import { planAdmission } from '../../../../cli/subcommands/install/admission.ts'
+import type { Findings } from '../../../../cli/subcommands/install/machine/installer.ts'
+import { install, type Setup } from '../../../../cli/subcommands/install/setup.ts'
+import { createNetworkKey, replaceNetworkKey } from '../../../../src/index.ts'
+import { lyre } from '../../../support/command.ts'
+import { newFolder } from '../../../support/folders.ts'
+
+t.test('wrong flags are named', async (t) => {
+  const app = `${t.testdir({ app: {} })}/app`
+  for (const [message, ...args] of [
+    [/--app FOLDER/, 'pi'],
+    [/name the machines/, '--app', app],
+    [/leave out the hosts/, 'pi', '--local', '--app', app],
+    [/no destination/, '--app', app, '--', '-oProxyCommand=x'],
+    [/--as names one machine/, 'pi-1', 'pi-2', '--app', app, '--as', 'door'],
+    [/is no folder/, 'pi', '--app', `${app}/absent`],
+    [/rename 'my app'/, 'pi', '--app', 'my app'],
+    [/name of a program/, 'pi', '--app', app, '--program', 'a,b/c'],
+    [/line breaks/, 'pi', '--app', app, '--env', 'A=1\nExecStart=x'],
+    [/sets LYRE_OPEN itself/, 'pi', '--app', app, '--env', 'LYRE_OPEN=1'],
+    [/sealed network: first run .* secure/, 'pi', '--app', app],
+  ] as const) {
+    t.match(await lyre(['install', ...args]), { code: 2, errors: message }, args.join(' '))
+  }
+})
+
+t.test('a machine is refused with the cause', async (t) => {
+  const folder = `${newFolder(t)}/app`
+  mkdirSync(folder)
+  writeFileSync(`${folder}/main.js`, '')
+  const former = await createNetworkKey()
+  const key = await replaceNetworkKey(former, { acceptFormerMs: 60_000 })
+  const plan = (changes: Partial<Findings>, names: readonly string[] = []) => {
+    const findings: Findings = {
+      hostName: 'pi',
+      node: { path: '/usr/bin/node', needsCopy: false },
+      isBooted: true,
+      whyVolatile: undefined,
+      keys: { network: former.publicKey, device: undefined },
+      settings: {},
+      units: [],
+      ...changes,
+    }
+    const setup = {
+      target: { look: async () => findings },
+      app: 'app',
+      folder,
+      flags: { dryRun: true },
+      surroundings: { signal: new AbortController().signal },
+      names: new Set(names),
+      say: () => {},
+    }
+    return install(setup as unknown as Setup, { key, devices: undefined })
+  }
+  t.match(
+    await plan({}),
+    { state: 'planned', name: 'pi' },
+    'the key before a rotation is no foreign one',
+  )
+  await t.rejects(plan({ whyVolatile: '/opt is a tmpfs' }), /is a tmpfs.*disable_overlayfs/s)
+  t.match(
+    await plan({
+      whyVolatile: '/opt is a tmpfs',
+      settings: { variables: [['LYRE_ALLOW_VOLATILE', '1']] },
+    }),
+    { state: 'planned' },
+  )
+  await t.rejects(plan({ isBooted: false }), /systemd does not run/)
+  await t.rejects(plan({}, ['pi']), /also called pi/)
+  await t.rejects(plan({ settings: { main: ['gone.js'] } }), /has no gone.js.*--main/)
+})
+
+t.test('an interrupted admission goes on, and another machine does not get its name', async (t) => {
+  const key = await createNetworkKey()
+  const devices = [{ id: 'ab', name: 'pi', roles: ['door'], nodes: [], isContested: false }]
+  const plan = (keys: Findings['keys']) =>
+    planAdmission({}, { key, devices }, { keys } as Findings, 'pi').what
+  t.match(plan({ network: key.publicKey, device: 'ab' }), 'keep the keys')
+  t.match(
+    plan({ network: key.publicKey, device: undefined, offered: 'ab' }),
+    'admit it as the device pi (door)',
+  )
+  t.throws(() => plan({ network: undefined, device: undefined }), /first run lyre revoke pi/)
+})

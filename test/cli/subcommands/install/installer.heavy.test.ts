@@ -1,0 +1,250 @@
+/** The steps on a machine, in a folder that stands for its root. */
+
+import * as fs from 'node:fs'
+import { basename, dirname } from 'node:path'
+import t, { type Test } from 'tap'
+import { Installer } from '../../../../cli/subcommands/install/machine/installer.ts'
+import { ENABLED, Machine, UNITS } from '../../../../cli/subcommands/install/machine/machine.ts'
+import { type Changes, merge } from '../../../../cli/subcommands/install/settings.ts'
+import { createNetworkKey } from '../../../../src/index.ts'
+import { newFolder } from '../../../support/folders.ts'
+import { NEEDS_PROC } from '../../../support/platform.ts'
+
+const KEY = (await createNetworkKey()).format()
+const named = (...names: string[]): Changes => ({ programs: names.map((name) => ({ name })) })
+
+/** A machine whose power fails after a number of changes. */
+class FailingMachine extends Machine {
+  leftCount = Number.POSITIVE_INFINITY
+
+  override at(path: string): string {
+    if (this.leftCount < 0) throw new Error('the power has failed')
+    return super.at(path)
+  }
+
+  override write(path: string, text: string, mode?: number): Promise<void> {
+    this.leftCount--
+    return super.write(path, text, mode)
+  }
+
+  override move(from: string, to: string): Promise<void> {
+    this.leftCount--
+    return super.move(from, to)
+  }
+
+  override remove(path: string): Promise<void> {
+    this.leftCount--
+    return super.remove(path)
+  }
+}
+
+/** @param byHand the units that a person has enabled. */
+function begin(t: Test, app: string, byHand: readonly string[] = []) {
+  const root = newFolder(t)
+  const put = (path: string, text: string) => {
+    fs.mkdirSync(dirname(root + path), { recursive: true })
+    fs.writeFileSync(root + path, text)
+  }
+  put('/etc/group', `dialout:x:20:\ngpio:x:21:\nlyre:x:${process.getgid?.()}:\n`)
+  for (const path of ['/lyre/package.json', '/lyre/dist/main.js', '/node']) put(path, '{}')
+  for (const unit of byHand) {
+    const file = unit.replace(/@.*\./, '@.')
+    put(
+      `${UNITS}/${file}`,
+      fs.readFileSync(
+        new URL(`../../../fixtures/install/by-hand/${file}`, import.meta.url),
+        'utf8',
+      ),
+    )
+    put(`/opt/lyre/${app}/main.js`, 'by hand')
+    fs.mkdirSync(root + ENABLED, { recursive: true })
+    fs.symlinkSync(`${UNITS}/${file}`, `${root}${ENABLED}/${unit}`)
+  }
+  const machine = new FailingMachine({
+    root,
+    node: `${root}/node`,
+    lyre: `${root}/lyre`,
+    user: 'owner',
+    hostName: 'pi',
+    run: async () => ({ isOk: true, output: 'running', errors: '' }),
+  })
+  const receive = async (installer: Installer) => {
+    const entry = {
+      name: 'main.js',
+      kind: 'file',
+      path: '',
+      bytes: 3,
+      mode: 0o600,
+      modifiedAt: 1e12,
+    } as const
+    await installer.receive([{ entry, content: btoa('new') }])
+  }
+  const install = async (changes: Changes = {}) => {
+    const installer = new Installer(machine, app)
+    const settings = merge({ main: ['main.js'] }, (await installer.look()).settings, changes)
+    await receive(installer)
+    await installer.saveKey(KEY, false)
+    await installer.install(settings)
+    await installer.close()
+  }
+  /** The units that systemd would start at a boot. */
+  const starting = () =>
+    machine.list(ENABLED).filter((unit) => {
+      const text = machine.read(`${UNITS}/${unit}`) ?? machine.read(`${UNITS}/${app}@.service`)
+      const [, condition = ''] = /^ConditionPathExists=(.*)/m.exec(text ?? '') ?? []
+      return unit.endsWith('.service') && text !== undefined && fs.existsSync(root + condition)
+    })
+  return { root, machine, put, receive, install, starting }
+}
+
+const GREENHOUSE = [
+  'greenhouse-updates.service',
+  'greenhouse@pump.service',
+  'greenhouse@voter.service',
+]
+
+for (const [what, byHand, before, changes] of [
+  ['a first installation', [], undefined, named('pump', 'voter')],
+  ['a change of the programs', [], named('logger', 'pump'), named('pump', 'voter')],
+  ['a takeover', GREENHOUSE, undefined, {}],
+] as const) {
+  t.test(
+    `a cut during ${what} leaves the old services or the new ones, and a second run finishes it`,
+    NEEDS_PROC,
+    async (t) => {
+      for (let count = 0, isDone = false; !isDone; count++) {
+        const { machine, install, starting } = begin(t, 'greenhouse', byHand)
+        if (before) await install(before)
+        const old = starting().join()
+        machine.leftCount = count
+        await install(changes).catch((error) => t.match(error.message, 'power'))
+        isDone = machine.leftCount >= 0
+        machine.leftCount = Number.POSITIVE_INFINITY
+        t.ok([old, GREENHOUSE.join()].includes(starting().join()), `after ${count} changes`)
+        if (starting().length > 0) t.ok(machine.read('/opt/lyre/greenhouse/main.js'))
+        await install(changes)
+        t.same(
+          [starting(), machine.list(UNITS).filter((name) => name.endsWith('.service'))],
+          [GREENHOUSE, GREENHOUSE],
+        )
+        t.equal(machine.read('/opt/lyre/greenhouse/main.js'), 'new')
+        t.equal(
+          machine.list('/opt/lyre/.install/greenhouse').filter((name) => /^[\da-f]{12}/.test(name))
+            .length,
+          1,
+        )
+      }
+    },
+  )
+}
+
+t.test(
+  'a takeover keeps the arguments, the group and the other settings of the units',
+  NEEDS_PROC,
+  async (t) => {
+    const { machine, put, install } = begin(t, 'app', ['app.service', 'app-updates.service'])
+    const edit = (unit: string, from: string, to: string) =>
+      put(`${UNITS}/${unit}`, machine.read(`${UNITS}/${unit}`)?.replace(from, to) ?? '')
+    edit('app.service', 'main.mjs', 'main.js "bed 7"\nEnvironment=MODE=night')
+    edit('app-updates.service', 'FLEET', 'BEDS --interface wlan0')
+    await install()
+    t.match(machine.read(`${UNITS}/app.service`), '"./main.js" "bed 7"\n')
+    t.match(machine.read(`${UNITS}/app.service`), /^StateDirectory=app$/m)
+    t.match(machine.read(`${UNITS}/app.service`), /^SupplementaryGroups=lyre gpio dialout$/m)
+    t.match(machine.read(`${UNITS}/app.service.d/00-replaced.conf`), 'MODE=night')
+    t.match(machine.read(`${UNITS}/app-updates.service`), '"--group=BEDS" --name=%H')
+    t.match(machine.read('/opt/lyre/.install/app/current/variables'), 'LYRE_INTERFACE="wlan0"')
+    t.same(machine.list('/opt/lyre/.install/app/replaced'), ['app-updates.service', 'app.service'])
+  },
+)
+
+t.test('a unit that a power cut has emptied is written again', NEEDS_PROC, async (t) => {
+  const { machine, put, install } = begin(t, 'app', ['app.service', 'app-updates.service'])
+  put(`${UNITS}/app-updates.service`, '')
+  await install({ main: ['main.js'] })
+  t.match(machine.read(`${UNITS}/app-updates.service`), '--group=FLEET')
+})
+
+t.test('settings stay until a flag changes them', NEEDS_PROC, async (t) => {
+  const { machine, install } = begin(t, 'app')
+  await install({
+    ...named('door'),
+    group: 'DOORS',
+    name: 'front',
+    variables: [
+      ['A', '1'],
+      ['B', '2'],
+    ],
+  })
+  await install({
+    variables: [
+      ['A', ''],
+      ['C', '3'],
+    ],
+  })
+  t.same((await new Installer(machine, 'app').look()).settings, {
+    ...named('door'),
+    group: 'DOORS',
+    name: 'front',
+    main: ['main.js'],
+    variables: [
+      ['B', '2'],
+      ['C', '3'],
+    ],
+    exclude: [],
+  })
+})
+
+t.test('a name that another program has is refused', NEEDS_PROC, async (t) => {
+  for (const path of [
+    `${UNITS}/cron.service`,
+    '/usr/lib/systemd/system/cron.service',
+    '/var/lib/cron/file',
+  ]) {
+    const { machine, put } = begin(t, 'cron')
+    put(path, '[Service]')
+    await t.rejects(new Installer(machine, 'cron').look(), /belongs to another program/, path)
+  }
+})
+
+t.test('a run does not install files that a later run has removed', NEEDS_PROC, async (t) => {
+  const { machine, receive, install } = begin(t, 'app')
+  const overtaken = new Installer(machine, 'app')
+  await receive(overtaken)
+  await install()
+  await receive(overtaken)
+  await t.rejects(overtaken.install(merge()), /another lyre install/)
+})
+
+t.test(
+  'named programs replace the link to the state of a single one, and the state stays',
+  NEEDS_PROC,
+  async (t) => {
+    const { root, machine, put, install } = begin(t, 'app')
+    put('/var/lib/private/app/data', 'kept')
+    fs.symlinkSync('private/app', `${root}/var/lib/app`)
+    await install()
+    t.same(machine.list('/var/lib'), ['app', 'private'])
+    await install(named('door'))
+    t.same(
+      [machine.list('/var/lib'), machine.read('/var/lib/private/app/data')],
+      [['private'], 'kept'],
+    )
+  },
+)
+
+t.test('machines that get the same files have the same version', NEEDS_PROC, async (t) => {
+  const idAfterInstall = async () => {
+    const { root, machine, receive } = begin(t, 'app')
+    const installer = new Installer(machine, 'app')
+    await receive(installer)
+    await installer.receive([
+      { entry: { name: 'bin', kind: 'folder' } },
+      { entry: { name: 'bin/start', kind: 'link', target: '../main.js' } },
+    ])
+    await installer.saveKey(KEY, false)
+    await installer.install(merge({ main: ['main.js'] }))
+    return basename(dirname(fs.realpathSync(`${root}/opt/lyre/app`)))
+  }
+  t.equal(await idAfterInstall(), await idAfterInstall())
+})

@@ -1,0 +1,127 @@
+/** `lyre map`, in virtual time. */
+
+import t from 'tap'
+import { z } from 'zod'
+import { Simulation } from '../../../sim/index.ts'
+import { openMap } from '../../../src/libraries/maps/index.ts'
+import { callCommand, lyre } from '../../support/command.ts'
+
+async function simulate(t) {
+  const simulation = new Simulation({ seed: 1 })
+  t.teardown(() => simulation.stop())
+  const run = (promise) => simulation.runUntil(promise)
+  const hold = async (name, options = {}, map = 'doors') => {
+    const node = simulation.createLyre({ name, state: '/state' })
+    return { node, map: await run(openMap(node, map, options)) }
+  }
+  const map = (words, input = '') => lyre(['map', ...words.split(' ')], { simulation, input })
+  return { simulation, run, hold, map, door: await hold('door-1') }
+}
+
+t.test('a person sets, reads and deletes keys, and learns who has saved them', async (t) => {
+  const { hold, map, door } = await simulate(t)
+  await hold('door-2')
+  t.match(await map('set doors card/17 Ada --expires 24h --name laptop --state /unused'), {
+    code: 0,
+    lines: ['card/17 is Ada for 24h.', 'Saved on door-1, door-2.'],
+  })
+  t.match(await map('set doors plan -', '{\r\n "from": 8\r\n}\r\n'), { code: 0 })
+  t.same(door.map.get('plan'), { from: 8 })
+  t.match(await map('get doors card/*'), { lines: [/^KEY/, /^card\/17 +Ada +laptop .* in 23 h$/] })
+  t.match(await map('get doors plan'), { code: 0, text: /^{"from":8}$/ })
+  t.match(await map('set doors plan 1,5'), { errors: /not JSON.*\n.*from object to string/ })
+  t.match(JSON.parse((await map('delete doors card/17 --json')).text), {
+    ...{ reply: 'delete', key: 'card/17', previous: 'Ada' },
+    ...{ saved: ['door-1', 'door-2'], missing: { length: 0 }, isComplete: true },
+  })
+  t.match(await map('get doors card/17'), { code: 1, errors: 'has 1 key, and none is card/17' })
+  t.match(await map('delete doors card/71'), { code: 0, errors: 'card/71 had no value' })
+  t.match(await map('list'), { lines: [/^MAP/, /^doors +door-1, door-2$/] })
+})
+
+t.test('a key that expires becomes permanent only with --expires never', async (t) => {
+  const { run, map, door } = await simulate(t)
+  await run(door.map.set('card/17', 'Ada', { expiresMs: 86_400_000 }))
+  t.match(await map('set doors card/17 Eve'), { code: 1, errors: /in 23 h.*--expires never/s })
+  t.equal(door.map.get('card/17'), 'Ada')
+  t.match(await map('set doors card/17 Eve --expires never'), { code: 0, text: 'is Eve, and was' })
+  t.match(door.map.entries(), [{ value: 'Eve', expiresInMs: undefined }])
+})
+
+t.test('a verb fails unless all of it has worked', async (t) => {
+  const { simulation, map, door } = await simulate(t)
+  const failures = [
+    ['get dors', 1, 'no present node keeps the map dors. The maps here are: doors'],
+    ['set doors a 1 --confirm door-1,door-9', 1, /door-9 did not confirm.*holders are: door-1/s],
+    [`set doors a ${'x'.repeat(70_000)}`, 1, 'the limit is 65536'],
+    ['set doors a -', 2, 'standard input is empty'],
+    ['set doors a 1 --expires 0s', 2, 'from 1ms'],
+    ['delete doors card/*', 2, 'one key, without *'],
+    ['keep doors', 2, 'add --state FOLDER'],
+  ]
+  for (const [words, code, errors] of failures) t.match(await map(words), { code, errors })
+  simulation.disk(door.node).isReadOnly = true
+  t.match(await map('set doors b 1'), { code: 1, text: /^$/, errors: 'door-1 has not confirmed' })
+})
+
+t.test('keep serves a map while its programs are off, and --watch follows it', async (t) => {
+  const { simulation, run, map, door } = await simulate(t)
+  await run(door.map.set('limit', 20))
+  const lines = []
+  // The subcommand is loaded in real time, so virtual time waits for its node.
+  const start = (words) =>
+    new Promise((resolve) => {
+      const network = {
+        get now() {
+          return simulation.now
+        },
+        schedule: (ms, callback) => simulation.schedule(ms, callback),
+        createLyre(options) {
+          resolve(command)
+          return simulation.createLyre(options)
+        },
+      }
+      const command = callCommand(t, ['map', ...words.split(' ')], { network })
+      command.process.stdout.on('data', (text) => lines.push(String(text).trim()))
+    })
+  const keeper = await start('keep doors --state /copies --name nas')
+  await run(() => lines.includes('keeping doors: 1 key, also on door-1'))
+  await run(door.node.stop())
+  const watcher = await start('get doors --watch')
+  await run(() => lines.includes('limit  20'))
+  t.match(await map('delete doors limit'), { code: 0, text: 'Saved on nas.' })
+  await run(() => lines.includes('limit  is gone'))
+  keeper.process.kill('SIGINT')
+  await run(() => watcher.errors.includes('no present node keeps the map doors now'))
+})
+
+t.test('a value that a holder would hide is written only with --force', async (t) => {
+  const { hold, map, door } = await simulate(t)
+  await hold('door-2', { keys: { mode: z.enum(['normal', 'locked']) } })
+  t.match(await map('set doors mode locked'), { code: 0, errors: /^$/ })
+  t.match(await map('set doors mode Locked'), {
+    code: 1,
+    errors: /door-2 would ignore this, because the value of mode is invalid.*--force/s,
+  })
+  t.equal(door.map.get('mode'), 'locked')
+  t.match(await map('set doors mode Locked --force'), { code: 0, errors: 'door-2 would ignore' })
+})
+
+t.test('the JSON of get is read back unchanged, for one key and for a whole map', async (t) => {
+  const { run, hold, map, door } = await simulate(t)
+  const copy = await hold('nas', {}, 'copy')
+  const values = { text: '1.10', bytes: Uint8Array.of(1), like: { base64: 'AQ==' }, none: null }
+  for (const [key, value] of Object.entries(values)) await run(door.map.set(key, value))
+  await run(door.map.set('guest', 'Eve', { expiresMs: 3_600_000 }))
+  const backup = (await map('get doors --json')).text
+  t.match(await map('import copy -', backup), { code: 0, text: /5 keys.*Saved on nas/s })
+  const contentOf = ({ key, value, expiresInMs }) => [key, value, expiresInMs > 3_500_000]
+  t.strictSame(copy.map.entries().map(contentOf), door.map.entries().map(contentOf))
+  t.match(await map('import copy -', backup), { code: 0, text: '0 keys. Already the same: 5' })
+  await map('set doors second -', (await map('get doors text --json')).text)
+  t.equal(door.map.get('second'), '1.10')
+  t.match(await map('get doors text'), { text: '1.10', errors: 'use --json' })
+  t.match(await map('set doors all -', backup), { code: 2, errors: 'use lyre map import' })
+  t.match(await map('import copy -', '{}'), { code: 2, errors: 'not the output of lyre map get' })
+  t.match(await map('import copy -', backup.slice(0, 50)), { code: 2, errors: 'cannot read' })
+})

@@ -1,0 +1,136 @@
+// Lets the node of a tab call services for it, and serve its services.
+
+import { utf8 } from '../../../protocol/base/bytes.ts'
+import { measureJson } from '../../../protocol/base/json-size.ts'
+import type { Lyre } from '../../../src/index.ts'
+import { listsOf } from '../../../src/libraries/kit.ts'
+import {
+  type AnyService,
+  all,
+  type CallContext,
+  CallError,
+  callContext,
+  defineService,
+  methodOf,
+  type Reply,
+  type Serving,
+  serve,
+  servers,
+  service,
+  use,
+} from '../../../src/libraries/services/index.ts'
+import { excessOf } from '../../../src/libraries/services/json-guard.ts'
+import { type BridgedCall, CallBridge, type CallStep } from '../../shared/call-bridge.ts'
+import { errorToData } from '../../shared/data.ts'
+import type { TabLine } from '../../shared/exchange.ts'
+
+type AnyMethods = Record<string, (...args: readonly unknown[]) => unknown>
+
+/** A handler of service() gets the context only if it has more parameters than the call has arguments. */
+const PARAMETERS = 256
+/** The memory of the open calls of a tab. It may make one more call while they take less. */
+const MEMORY_BYTES_MAX = 33_554_432
+/** About what an open call takes beside its data, and what a parsed value of JSON takes. */
+const CALL_BYTES = 4_096
+const VALUE_BYTES = 64
+
+/** The calls of one tab. */
+export class TabNodeCalls {
+  readonly #lyre: Lyre
+  readonly #bridge: CallBridge
+  readonly #served = new Map<unknown, Serving>()
+  #memoryBytes = 0
+
+  constructor(lyre: Lyre, send: (line: TabLine) => void) {
+    this.#lyre = lyre
+    this.#bridge = new CallBridge({
+      send: (call) => send({ call }),
+      run: (call, signal) => this.#call(call, signal),
+    })
+    // From this call on, the node learns what peers serve.
+    listsOf(lyre).peek(() => servers(lyre))
+  }
+
+  /** @returns whether the command is about calls. */
+  run({ call, serve: served, withdraw }: TabLine): boolean {
+    if (call !== undefined) this.#handleStep(call as CallStep)
+    else if (served !== undefined) this.#serve(served as AnyService)
+    else if (withdraw !== undefined) {
+      this.#served.get(withdraw)?.stop()
+      this.#served.delete(withdraw)
+    } else return false
+    return true
+  }
+
+  close(): void {
+    this.#bridge.reset(new CallError('exit', `${this.#lyre.name} exited before it answered`))
+  }
+
+  /** Parses the data of a step only if its size allows that. */
+  #handleStep(step: CallStep): void {
+    const { name, limits } = this.#lyre
+    const json = measureJson(utf8(step.data))
+    // The bytes include binary data. The node counts them when it sends the call.
+    const excess = excessOf({ ...json, bytes: 0 }, limits.jsonBytesMax, name)
+    const isCall = step.step === 'call'
+    if (excess !== undefined) {
+      const [code, part] = isCall ? ['arguments', 'arguments have'] : ['result', 'result has']
+      this.#bridge.refuse(step, new CallError(code, `the ${part} ${excess}`))
+    } else if (isCall && this.#memoryBytes >= MEMORY_BYTES_MAX) {
+      this.#bridge.refuse(step, new CallError('busy', 'this tab has too many open calls'))
+    } else {
+      const bytes = CALL_BYTES + json.bytes + json.values * VALUE_BYTES
+      this.#memoryBytes += bytes
+      this.#bridge.handleStep(step, () => {
+        this.#memoryBytes -= bytes
+      })
+    }
+  }
+
+  #call(call: BridgedCall, signal: AbortSignal): unknown {
+    const { method, args, idempotent } = call
+    if (typeof method !== 'string' || !Array.isArray(args)) {
+      throw new CallError('arguments', 'a call has the name of a method and an array of arguments')
+    }
+    const define = call.isExact === true ? defineService : service
+    const definition = define<AnyMethods>(call.service, { [method]: { idempotent } })
+    const options = { ...call.options, signal }
+    if (!call.isForAll) return methodOf(use(this.#lyre, definition, options), method)(...args)
+    const replies = methodOf(all(this.#lyre, definition, options), method)(...args)
+    return withPlainErrors(replies as AsyncIterable<Reply<unknown>>)
+  }
+
+  #serve({ name, methods, isExact }: AnyService): void {
+    const forward = (method: string, args: unknown[], { peer, signal }: CallContext): unknown => {
+      const call: BridgedCall = { service: name, method, args, options: { peer }, isExact }
+      return this.#bridge.call(() => call, { signal })
+    }
+    const get = (_: object, method: string): unknown => {
+      if (isExact) return (...args: unknown[]) => forward(method, args, callContext())
+      const handler = (...given: unknown[]): unknown => {
+        const context = given.pop() as CallContext
+        if (!(context?.signal instanceof AbortSignal)) {
+          throw new CallError('arguments', 'too many arguments')
+        }
+        return forward(
+          method,
+          given.filter((argument) => argument !== undefined),
+          context,
+        )
+      }
+      return Object.defineProperty(handler, 'length', { value: PARAMETERS })
+    }
+    const handlers = new Proxy({}, { get })
+    // The tab learns of its errors itself.
+    const options = { onError: (): void => {} }
+    const serving = isExact
+      ? serve(this.#lyre, defineService<object>(name, methods), handlers, options)
+      : serve(this.#lyre, service<object>(name, methods), handlers, options)
+    this.#served.set(name, serving)
+  }
+}
+
+async function* withPlainErrors(replies: AsyncIterable<Reply<unknown>>): AsyncIterable<unknown> {
+  for await (const reply of replies)
+    yield reply.error === undefined ? reply : { ...reply, error: errorToData(reply.error) }
+}

@@ -1,0 +1,56 @@
+// Decides which reports of missing nodes the page shows: all, except those that it shows as nodes, and those that a person has dismissed.
+
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import type { ViewProblem } from '../../shared/view-model.ts'
+
+/** The code with which peers report an absence. */
+export const MISSING = 'peer-missing'
+const DISMISSED_MAX = 4_096
+/** Of one subject. */
+const SPANS_MAX = 16
+/** Peers do not hear a node for the last time at the same instant. */
+const SLACK_MS = 5_000
+
+/** Tells the absence of a node from that of a namesake. */
+export interface Absence {
+  /** What peers call the node: its name, and its tagged name if it has a twin. */
+  readonly subjects: readonly string[]
+  /** An absence that began earlier is another one. */
+  readonly enteredAt: number
+}
+
+interface Span {
+  readonly fromAt: number
+  readonly toAt: number
+}
+
+/** Times are on `clock.uptime()`. */
+export class Absences {
+  /** By subject: the absences that began in these times. */
+  readonly #dismissed = new RecentMap<string, readonly Span[]>(DISMISSED_MAX)
+
+  /** A later absence of the same node is shown again. */
+  dismiss({ subjects, enteredAt }: Absence, now: number): void {
+    for (const subject of subjects) {
+      const spans = [...(this.#dismissed.get(subject) ?? []), { fromAt: enteredAt, toAt: now }]
+      this.#dismissed.set(subject, spans.slice(-SPANS_MAX))
+    }
+  }
+
+  /** One report for each code and subject. @param shown the nodes that the page shows as silent or dead. */
+  select(reports: readonly ViewProblem[], shown: readonly Absence[]): ViewProblem[] {
+    const enteredAts = new Map<string, number>()
+    for (const { subjects, enteredAt } of shown) {
+      for (const subject of subjects)
+        enteredAts.set(subject, Math.min(enteredAt, enteredAts.get(subject) ?? enteredAt))
+    }
+    const isHidden = ({ code, subject, beganAt }: ViewProblem): boolean =>
+      code === MISSING &&
+      (beganAt + SLACK_MS >= (enteredAts.get(subject) ?? Number.POSITIVE_INFINITY) ||
+        (this.#dismissed.get(subject) ?? []).some(
+          ({ fromAt, toAt }) => beganAt + SLACK_MS >= fromAt && beganAt - SLACK_MS <= toAt,
+        ))
+    const left = reports.filter((report) => !isHidden(report))
+    return [...new Map(left.map((report) => [`${report.code} ${report.subject}`, report])).values()]
+  }
+}

@@ -1,0 +1,122 @@
+// What the nodes report as wrong. The server asks its peers only while a page is open.
+
+import {
+  type Lyre,
+  type PeerStatus,
+  type Problem,
+  type StatusWatch,
+  UsageError,
+} from '../../../src/index.ts'
+import { listen } from '../../../src/node/reporting/library-listeners.ts'
+import { Problems } from '../../../src/node/reporting/problems.ts'
+import type { NodeStatus, ViewProblem } from '../../shared/view-model.ts'
+import { MISSING } from './absences.ts'
+
+/** A page that is visible asks several times a second. */
+const IDLE_MS = 10_000
+/** All tabs get the same list for this long. */
+const FRESH_MS = 500
+/** Ages are rounded. A smaller difference must not make each view model differ from the last one. */
+const NOISE_MS = 1_000
+/** Each peer of a node that has crashed reports these. */
+const CRASH_CODES = [MISSING, 'peer-restarting']
+
+interface Report {
+  readonly statuses: readonly NodeStatus[]
+  /** What each node says about the crashes of others. */
+  readonly crashes: readonly ViewProblem[]
+}
+
+type Told = Pick<PeerStatus, 'state' | 'uptimeMs' | 'version' | 'problems' | 'omittedCount'> & {
+  readonly node: string
+}
+
+/** Times are on `clock.uptime()`. */
+export class Statuses {
+  readonly #lyre: Lyre
+  readonly #unlisten: () => void
+  /** On `clock.now()`. Null unless the node has started since this object exists. */
+  #startedAt: number | null = null
+  #watch: StatusWatch | undefined
+  #cancelIdle = (): void => {}
+  #last: { readonly at: number; readonly report: Report } | undefined
+  /** The times in the last report. */
+  #times = new Map<string, number>()
+
+  constructor(lyre: Lyre) {
+    this.#lyre = lyre
+    this.#unlisten = listen(lyre, 'start', () => {
+      this.#startedAt = lyre.clock.now()
+    })
+  }
+
+  get(now: number): Report {
+    if (this.#last !== undefined && now - this.#last.at < FRESH_MS) return this.#last.report
+    this.#cancelIdle()
+    this.#cancelIdle = this.#lyre.clock.schedule(IDLE_MS, () => this.#rest())
+    this.#last = { at: now, report: this.#reportOf(this.#ask(), now) }
+    return this.#last.report
+  }
+
+  close(): void {
+    this.#unlisten()
+    this.#rest()
+  }
+
+  /** Stops asking, until the next get(). */
+  #rest(): void {
+    this.#cancelIdle()
+    this.#watch?.close()
+    this.#watch = undefined
+  }
+
+  #ask(): Told[] {
+    const lyre = this.#lyre
+    const problems = lyre.problems()
+    try {
+      this.#watch ??= lyre.watchStatus()
+    } catch (error) {
+      if (!(error instanceof UsageError)) throw error
+      const text = `cannot ask its peers for their problems: ${error.message}`
+      problems.push({
+        code: 'status-unasked',
+        subject: '',
+        text,
+        severity: 'warning',
+        ageMs: 0,
+        count: null,
+      })
+    }
+    const uptimeMs = this.#startedAt === null ? null : lyre.clock.now() - this.#startedAt
+    const version = Problems.of(lyre)?.version ?? null
+    return [
+      { node: lyre.uuid, state: 'known', uptimeMs, version, problems, omittedCount: 0 },
+      ...(this.#watch?.list() ?? []).map(({ peer, ...status }) => ({ ...status, node: peer.uuid })),
+    ]
+  }
+
+  #reportOf(all: readonly Told[], now: number): Report {
+    const former = this.#times
+    this.#times = new Map()
+    const steady = (key: string, ageMs: number): number => {
+      const [exact, last = Number.NaN] = [Math.round(now - ageMs), former.get(key)]
+      const at = Math.abs(exact - last) < NOISE_MS ? last : exact
+      this.#times.set(key, at)
+      return at
+    }
+    const crashes: ViewProblem[] = []
+    const statuses = all.map(
+      ({ node, state, uptimeMs, version, problems, omittedCount }): NodeStatus => {
+        const dated = problems.map(({ ageMs, ...problem }: Problem, index) => ({
+          ...problem,
+          beganAt: steady(`${node} ${index}`, ageMs),
+        }))
+        crashes.push(...dated.filter(({ code }) => CRASH_CODES.includes(code)))
+        const own = dated.filter(({ code }) => !CRASH_CODES.includes(code))
+        const startedAt = uptimeMs === null ? null : steady(node, uptimeMs)
+        return { node, state, startedAt, version, problems: own, omittedCount }
+      },
+    )
+    return { statuses, crashes }
+  }
+}

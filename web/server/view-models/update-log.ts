@@ -1,0 +1,79 @@
+// Follows the updates of peers. A failure outlasts its offer, which ends when the publisher gives up.
+
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import { groupOfOffer, readOffer } from '../../../protocol/files/files.ts'
+import { FLEET_SUBSCRIPTION, readStatus, statusKey } from '../../../protocol/files/fleet.ts'
+import type { ValueEvent } from '../../../src/index.ts'
+import type { FailedUpdate, ViewNews } from '../../shared/view-model.ts'
+
+const STATUS_PREFIX = FLEET_SUBSCRIPTION.slice(0, -1)
+const OFFERS_MAX = 1_024
+const FAILURES_MAX = 1_024
+
+/** What is remembered of an offer. */
+interface KnownOffer {
+  readonly name: string
+  /** The last version that its publisher had. */
+  readonly id: string | undefined
+}
+
+/** Reads the live values of `lyre/files`. */
+export class UpdateLog {
+  readonly #tell: (news: ViewNews) => void
+  /** By the key of their statuses. */
+  readonly #offers = new RecentMap<string, KnownOffer>(OFFERS_MAX)
+  /** By node and key. */
+  readonly #failures = new RecentMap<string, Omit<FailedUpdate, 'name'> & { key: string }>(
+    FAILURES_MAX,
+  )
+
+  constructor(tell: (news: ViewNews) => void) {
+    this.#tell = tell
+  }
+
+  /** Leaves out failures of versions that their publisher has replaced. */
+  failures(): FailedUpdate[] {
+    return [...this.#failures.values()]
+      .filter(({ key, id }) => (this.#offers.get(key)?.id ?? id) === id)
+      .map(({ key, ...failure }) => ({ ...failure, name: this.#nameOf(key) }))
+  }
+
+  /** Any node, also that of the page, has this value. */
+  handleOffer(key: string, value: unknown): void {
+    const offer = groupOfOffer(key) === undefined ? undefined : readOffer(value)
+    if (offer === undefined) return
+    const id = offer.source ? offer.id : this.#offers.get(statusKey(key))?.id
+    this.#offers.set(statusKey(key), { name: offer.name, id })
+  }
+
+  /** @param at when the peer set the value. */
+  handleStatus(
+    news: Pick<ValueEvent, 'peer' | 'key' | 'value'> & { readonly previous?: unknown },
+    at: number,
+  ): void {
+    const { peer, key } = news
+    if (!key.startsWith(STATUS_PREFIX)) return
+    const [status, former] = [readStatus(news.value), readStatus(news.previous)]
+    const place = `${peer.uuid} ${key}`
+    if (status?.state !== 'failed') this.#failures.delete(place)
+    if (status === undefined || (status.state === former?.state && status.id === former.id)) return
+    const { state, id, reason = '' } = status
+    const about = { node: peer.uuid, who: peer.name }
+    const update = `${this.#nameOf(key)} to version ${id.slice(0, 8)}`
+    if (state === 'failed') {
+      this.#failures.set(place, { node: peer.uuid, key, id, reason, at })
+      this.#tell({
+        ...about,
+        kind: 'fault',
+        text: `failed to update ${update}${reason && `: ${reason}`}`,
+      })
+    } else if (state === 'done' && former?.state === 'trying') {
+      this.#tell({ ...about, kind: 'change', text: `updated ${update}` })
+    }
+  }
+
+  #nameOf(key: string): string {
+    const group = key.slice(key.indexOf('/', STATUS_PREFIX.length) + 1)
+    return this.#offers.get(key)?.name ?? `the files of ${group}`
+  }
+}

@@ -1,0 +1,220 @@
+// What the page shows. A real network and a recorded run both answer its questions with a view model.
+
+import type { Moment, MomentKind, NodeCondition } from '../../src/node/status/moments.ts'
+import type { LinePart, LineQuery, TableChanges, TableCursor } from './values.ts'
+
+/** How many bars a timeline has. */
+export const BARS = 100
+
+/** What a person looks at. */
+export interface ViewQuery {
+  /** The id of the chosen node. */
+  readonly node?: string | undefined
+  /** Only members of this group. */
+  readonly group?: string | undefined
+  /** Asks for the changes of the table of values. */
+  readonly table?: TableCursor | undefined
+  /** Asks for the history of values. */
+  readonly lines?: readonly LineQuery[] | undefined
+  /** In a run: the virtual time to show. */
+  readonly at?: number | undefined
+  /** In a run, in place of `at`: how many moments have passed. */
+  readonly step?: number | undefined
+  /** In a run: go from there to the next event, or back to the previous one. */
+  readonly move?: 1 | -1 | undefined
+  /** Whether `move` stops at messages. */
+  readonly withMessages?: boolean | undefined
+}
+
+/** A machine in the list of devices. */
+export interface ViewDevice {
+  readonly id: string
+  readonly name: string
+  readonly roles: readonly string[]
+}
+
+/** A node in the picture. */
+export interface ViewNode {
+  readonly id: string
+  readonly name: string
+  readonly condition: NodeCondition
+  /** `host` serves the page. */
+  readonly kind: 'program' | 'browser' | 'host'
+  readonly groups: readonly string[]
+  readonly device?: ViewDevice
+  /** In a real network, a dead node stays until it returns or is dismissed. `hasLeft`: it said goodbye. */
+  readonly death?: { readonly at: number; readonly hasLeft: boolean }
+}
+
+/** Something that a node reports as wrong. */
+export interface ViewProblem {
+  readonly code: string
+  readonly subject: string
+  readonly text: string
+  readonly severity: 'problem' | 'warning'
+  /** For a loss, when the last thing was lost. */
+  readonly beganAt: number
+  /** How many things were lost. Null unless it is a loss. */
+  readonly count: number | null
+}
+
+/** What a node says about itself. */
+export interface NodeStatus {
+  /** The id of the node. */
+  readonly node: string
+  /** `pending`: its answer is on its way. `unknown`: it runs an earlier Lyre, or Zyre. */
+  readonly state: 'known' | 'pending' | 'unknown'
+  readonly startedAt: number | null
+  readonly version: string | null
+  readonly problems: readonly ViewProblem[]
+  /** How many further problems it has. */
+  readonly omittedCount: number
+}
+
+/** A running node has failed with the latest version of an offer. */
+export interface FailedUpdate {
+  /** The id of the node. */
+  readonly node: string
+  /** The id of the version. */
+  readonly id: string
+  /** The name of the offer, or else that of its group. */
+  readonly name: string
+  readonly reason: string
+  readonly at: number
+}
+
+/** The contact between two nodes. `weak`: one does not hear the other. `cut`: a fault separates them. */
+export type ViewLink = readonly [one: string, other: string, state: 'up' | 'weak' | 'cut']
+
+/** A line in the list of events. */
+export interface ViewEvent
+  extends Pick<Moment, 'at' | 'kind' | 'who' | 'text' | 'node' | 'peer' | 'group'> {
+  /** Grows with each event. */
+  readonly id: number
+  /** The beginning of a message. */
+  readonly quote?: string
+}
+
+/** An event that has just happened. */
+export type ViewNews = Omit<ViewEvent, 'id' | 'at'>
+
+/** The details of a node: tables of names and texts, by heading. */
+export type ViewDetails = Readonly<Record<string, readonly (readonly [string, string])[]>>
+
+/** How much happened when. */
+export interface Timeline {
+  readonly fromAt: number
+  readonly toAt: number
+  /** For each part of the time: all events, and the problems among them. */
+  readonly bars: readonly (readonly [number, number])[]
+}
+
+/** How a run ended. A `Verdict` of `lyre/sim` is one. */
+export interface RunResult {
+  readonly verdict: string
+  readonly virtualSeconds?: number
+  readonly finding?: {
+    readonly invariant: string
+    readonly at: number
+    readonly node: string
+    readonly peer: string
+    readonly expected: string
+    readonly seen: string
+  }
+  /** The check of a scenario that failed. */
+  readonly check?: {
+    readonly name: string
+    readonly at: number
+    /** More about the failure, such as the error that the check threw. */
+    readonly seen?: string
+  }
+  /** The faults of the run in words, and when each began. */
+  readonly faults?: readonly { readonly at: number; readonly text: string }[]
+}
+
+/** The place in a recorded run. */
+export interface RunPosition {
+  readonly title: string
+  readonly at: number
+  readonly step: number
+  /** The faults at this time. */
+  readonly faults: readonly string[]
+  /** The ids of the nodes on each side of the partitions at this time. Nodes that reach all others are on no side. */
+  readonly sides: readonly (readonly string[])[]
+  /** Null while the run is being computed. */
+  readonly result: RunResult | null
+  /** The id of the node in the finding. */
+  readonly failedNode: string | undefined
+}
+
+/** Whether the server has heard all nodes. */
+export interface Answers {
+  /** Whether the server still waits for their first answers, so that an empty list means nothing yet. */
+  readonly isEarly: boolean
+  /** The nodes that are known to be there, and have not answered. */
+  readonly missing: readonly Pick<ViewNode, 'id' | 'name'>[]
+}
+
+/** Everything on the page, except the chat. */
+export interface ViewModel {
+  /** The time of values, problems and deaths. It never jumps back, and has nothing to do with the time of day. */
+  readonly now: number
+  readonly table?: TableChanges
+  readonly lines?: readonly LinePart[]
+  /** A run has none. */
+  readonly statuses?: readonly NodeStatus[]
+  /** What peers say about nodes that have crashed, once for each. It has no absence of a node that is listed as silent or dead. The subject is the name of the node. A run has none. */
+  readonly crashes?: readonly ViewProblem[]
+  /** A run has none. */
+  readonly failedUpdates?: readonly FailedUpdate[]
+  /** The listed devices without a node, except owners and dismissed ones. The id dismisses one. */
+  readonly missingDevices?: readonly ViewDevice[]
+  /** A run has none. */
+  readonly answers?: Answers
+  readonly nodes: readonly ViewNode[]
+  readonly links: readonly ViewLink[]
+  /** The latest first. */
+  readonly events: readonly ViewEvent[]
+  readonly details: ViewDetails | null
+  readonly timeline: Timeline
+  /** Null in a real network. */
+  readonly run: RunPosition | null
+}
+
+/** The address for phones, and its QR code as rows of 0 and 1. */
+export interface Invitation {
+  readonly url: string
+  readonly code: readonly string[]
+}
+
+/** What does not depend on the query. */
+export interface PageFacts {
+  /** Null if only this machine can open the page. */
+  readonly invitation: Invitation | null
+  /** The group in which the chat begins. Null if tabs cannot be peers. */
+  readonly room: string | null
+  readonly isSealed: boolean
+  /** False for a page that only shows, and for a run. */
+  readonly canAct: boolean
+}
+
+/** Whether an event is about the chosen node, or else about the chosen group. @param members the ids in that group. */
+export function concerns(
+  event: Pick<Moment, 'node' | 'peer' | 'group'>,
+  { node, group }: ViewQuery,
+  members: ReadonlySet<unknown>,
+): boolean {
+  if (node !== undefined) return event.node === node || event.peer === node
+  if (group === undefined) return true
+  return event.group === undefined ? members.has(event.node) : event.group === group
+}
+
+/** The nodes in a group, or all. */
+export function membersOf(nodes: readonly ViewNode[], group: string | undefined): ViewNode[] {
+  return nodes.filter(({ groups }) => group === undefined || groups.includes(group))
+}
+
+/** Whether the timeline marks an event. */
+export function isProblem(kind: MomentKind): boolean {
+  return kind === 'trouble' || kind === 'fault'
+}
