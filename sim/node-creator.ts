@@ -149,7 +149,7 @@ export class NodeCreator {
         if (event.type === 'stop') record.isStarted = false
         if (process.state !== 'crashed') history.event(record, event)
       },
-      handleTold: (event) => {
+      handleEmitted: (event) => {
         if (process.state === 'crashed') return
         for (const program of this.programs) program(record, event)
       },

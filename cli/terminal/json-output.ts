@@ -3,7 +3,7 @@
 import { setImmediate } from 'node:timers/promises'
 import { encodeLine, type JsonLine } from '../../json/json.ts'
 import type { LongJson } from '../../json/json-writer.ts'
-import type { Room } from '../../json/room.ts'
+import type { MemoryLimit } from '../../json/memory-limit.ts'
 import { Output } from './output.ts'
 
 /** What a waiting line takes beside its bytes, about. */
@@ -15,7 +15,7 @@ const TURN_PIECES = 256
 interface WaitingLine {
   readonly text: Buffer | LongJson
   readonly bytes: number
-  readonly room: Room | undefined
+  readonly room: MemoryLimit | undefined
 }
 
 /** Keeps texts and lines in their order. */
@@ -24,11 +24,11 @@ export class JsonOutput extends Output {
   #flushed: Promise<void> | undefined
 
   /** Writes a line at once, or queues it. @param room counts the line while it waits. */
-  writeLine(line: JsonLine, room?: Room): void {
+  writeLine(line: JsonLine, room?: MemoryLimit): void {
     this.write(encodeLine(line), room)
   }
 
-  override write(given: string | LongJson, room?: Room): void {
+  override write(given: string | LongJson, room?: MemoryLimit): void {
     if (this.broken) return
     if (typeof given === 'string' && this.ready() === undefined) {
       super.write(given)

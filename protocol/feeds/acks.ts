@@ -1,9 +1,9 @@
 // Stores the acknowledgements (acknowledgements) that show how far each reader is, also an absent one.
 // Spec: feeds.md.
 
+import type { EpochRange } from './epoch-ranges.ts'
 import type { Ack } from './feeds.ts'
 import { finishedIn, handledIn, presumedIn, sharedUpTo, weightOf } from './history.ts'
-import type { Mark } from './marks.ts'
 import { isSurelyPassed } from './position.ts'
 import { countOf, intersect, type Range, rangeAt, unite } from './ranges.ts'
 
@@ -15,7 +15,7 @@ const ACK_WEIGHT = 8
 /** The entries of a log, for backlogs. */
 interface Holding {
   readonly origin: string
-  readonly marks: readonly Mark[]
+  readonly marks: readonly EpochRange[]
   readonly ranges: readonly Range[]
 }
 
@@ -140,7 +140,7 @@ export class Acks {
  */
 export function outcomeOf(
   acks: readonly Ack[],
-  marks: readonly Mark[],
+  marks: readonly EpochRange[],
   number: number,
 ): 'handled' | 'passed' | 'unknown' | undefined {
   if (acks.some(({ branchPositions }) => rangeAt(handledIn(branchPositions, marks), number)))
@@ -158,7 +158,7 @@ export function outcomeOf(
 }
 
 /** The numbers for which outcomeOf() has an outcome. */
-export function decidedIn(acks: readonly Ack[], marks: readonly Mark[]): Range[] {
+export function decidedIn(acks: readonly Ack[], marks: readonly EpochRange[]): Range[] {
   const [first = [], ...others] = judgesOf(acks).map(({ branchPositions }) =>
     finishedIn(branchPositions, marks),
   )

@@ -1,6 +1,6 @@
 // Entries and batches, as both the disk and the wire have them.
 
-import type { Mark } from './marks.ts'
+import type { EpochRange } from './epoch-ranges.ts'
 
 /** The most bytes in the value of an entry. */
 export const ENTRY_BYTES_MAX = 256 * 1_024
@@ -43,7 +43,7 @@ export interface Batch {
 }
 
 /** The mark of a log that ends with this batch. */
-export function markOf({ epoch, epochFirst, first, entries }: Batch): Mark {
+export function markOf({ epoch, epochFirst, first, entries }: Batch): EpochRange {
   return { epoch, first: epochFirst, last: first + entries.length - 1 }
 }
 

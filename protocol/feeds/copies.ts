@@ -2,9 +2,9 @@
 // Spec: feeds.md.
 
 import { RecentMap } from '../base/recent-map.ts'
+import type { EpochRange } from './epoch-ranges.ts'
 import { type BranchPosition, finishedIn, tipOf } from './history.ts'
 import type { StoredLog } from './losses.ts'
-import type { Mark } from './marks.ts'
 import { countOf, type Range, subtract } from './ranges.ts'
 
 const ENDED_MAX = 1_024
@@ -34,7 +34,7 @@ export class Copies {
   }
 
   /** The numbers of a history that the keeper has now. */
-  heldOf(origin: string, marks: readonly Mark[]): Range[] {
+  heldOf(origin: string, marks: readonly EpochRange[]): Range[] {
     const logs = this.#logs.filter((log) => log.origin === origin)
     return finishedIn(
       logs.map((log) => ({ ...log, passed: [] })),

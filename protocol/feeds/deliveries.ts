@@ -2,9 +2,9 @@
 // Spec: feeds.md.
 
 import { type Batch, markOf } from './batch.ts'
+import type { EpochRange } from './epoch-ranges.ts'
 import type { Gap } from './gaps.ts'
 import { withMarks } from './history.ts'
-import type { Mark } from './marks.ts'
 import type { RemoteLog } from './remote-log.ts'
 
 /** The high-water mark of the buffer. */
@@ -24,10 +24,10 @@ export interface Delivery {
 
 /** Batches of one epoch that follow each other. */
 export interface Run {
-  readonly mark: Mark
+  readonly mark: EpochRange
   readonly batches: readonly Batch[]
   /** What is known of the history, with this epoch and its parent. */
-  readonly marks: readonly Mark[]
+  readonly marks: readonly EpochRange[]
 }
 
 /** The batches of a delivery, by epoch. */

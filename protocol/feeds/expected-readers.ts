@@ -1,9 +1,9 @@
 // Decides which acknowledgements count, and which readers a holder waits for.
 // Spec: feeds.md.
 
+import type { EpochRange } from './epoch-ranges.ts'
 import type { Ack } from './feeds.ts'
 import { type BranchPosition, finishedIn } from './history.ts'
-import type { Mark } from './marks.ts'
 import { intersect, type Range, subtract, unite } from './ranges.ts'
 import { readerKeyOf, splitReaderKey } from './reader-keys.ts'
 
@@ -42,7 +42,13 @@ export class ExpectedReaders {
   }
 
   /** The numbers of a log that all readers have finished. Without a reader, there are none. */
-  readOf({ origin, marks }: { readonly origin: string; readonly marks: readonly Mark[] }): Range[] {
+  readOf({
+    origin,
+    marks,
+  }: {
+    readonly origin: string
+    readonly marks: readonly EpochRange[]
+  }): Range[] {
     const each = [...this.#readers.values()].map((it) => finishedIn(it.get(origin) ?? [], marks))
     return each.length === 0 ? [] : each.reduce(intersect)
   }

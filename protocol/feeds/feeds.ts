@@ -4,6 +4,7 @@
 import { bytesToUuid, Reader, type Uuid, uuidToBytes, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 import { type Batch, ENTRY_BYTES_MAX, type Entry, markOf } from './batch.ts'
+import type { EpochRange } from './epoch-ranges.ts'
 import {
   GRAMMAR,
   NUMBER_MAX,
@@ -22,7 +23,6 @@ import {
   writeRanges,
 } from './fields.ts'
 import type { BranchPosition } from './history.ts'
-import type { Mark } from './marks.ts'
 import type { Range } from './ranges.ts'
 import { readerKeyOf, splitReaderKey } from './reader-keys.ts'
 
@@ -44,7 +44,7 @@ export interface HeldLog {
   readonly writer: string
   /** Whether the holder is its writer. */
   readonly isOwn: boolean
-  readonly marks: readonly Mark[]
+  readonly marks: readonly EpochRange[]
   /** The numbers that the holder can send. */
   readonly ranges: readonly Range[]
   /** The numbers that the writer has deleted. */
@@ -102,7 +102,7 @@ export interface Answer {
   readonly id: number
   /** How long the holder had the WANT before it measured the ages. */
   readonly heldMs: number
-  readonly mark: Mark | undefined
+  readonly mark: EpochRange | undefined
   /** Without holes. */
   readonly batches: readonly Batch[]
 }

@@ -3,8 +3,8 @@
 
 import type { Reader, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
+import { bytesToName, type EpochRange, MARKS_MAX, NAME_BYTES, nameToBytes } from './epoch-ranges.ts'
 import type { BranchPosition } from './history.ts'
-import { bytesToName, MARKS_MAX, type Mark, NAME_BYTES, nameToBytes } from './marks.ts'
 import { type Range, unite } from './ranges.ts'
 
 /** The rule that unreadable bytes break. */
@@ -104,7 +104,7 @@ export function readRanges(reader: Reader): Range[] {
 }
 
 /** Writes ascending marks. */
-export function writeMarks(writer: Writer, marks: readonly Mark[]): void {
+export function writeMarks(writer: Writer, marks: readonly EpochRange[]): void {
   const writeRange = rangeWriter()
   writeList(writer, marks, (_, mark) => {
     writeName(writer, mark.epoch)
@@ -113,7 +113,7 @@ export function writeMarks(writer: Writer, marks: readonly Mark[]): void {
 }
 
 /** Reads ascending marks of different epochs, at least `countMin`. */
-export function readMarks(reader: Reader, countMin = 1): Mark[] {
+export function readMarks(reader: Reader, countMin = 1): EpochRange[] {
   const readRange = rangeReader()
   const marks = readList(reader, MARKS_MAX, () => ({
     epoch: readName(reader),

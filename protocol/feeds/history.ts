@@ -2,13 +2,13 @@
 // epoch at a number agree in everything before it.
 // Spec: feeds.md.
 
-import type { Mark } from './marks.ts'
+import type { EpochRange } from './epoch-ranges.ts'
 import { intersect, type Range, subtract, unite } from './ranges.ts'
 
 /** A read position: the entry numbers that a node has finished in one history. */
 export interface BranchPosition {
   /** Ascending, and never empty. */
-  readonly marks: readonly Mark[]
+  readonly marks: readonly EpochRange[]
   readonly ranges: readonly Range[]
   /** The subset of `ranges` that a reader may have skipped without calling its handler. */
   readonly passed: readonly Range[]
@@ -20,14 +20,14 @@ export function upTo(last: number): Range[] {
 }
 
 /** The highest number of a history. */
-export function tipOf(marks: readonly Mark[]): number {
-  return (marks.at(-1) as Mark).last
+export function tipOf(marks: readonly EpochRange[]): number {
+  return (marks.at(-1) as EpochRange).last
 }
 
 /** The highest number up to which two histories are known to agree, or 0. */
-export function sharedUpTo(one: readonly Mark[], other: readonly Mark[]): number {
+export function sharedUpTo(one: readonly EpochRange[], other: readonly EpochRange[]): number {
   for (let [i, j] = [one.length - 1, other.length - 1]; i >= 0 && j >= 0; ) {
-    const [mine, theirs] = [one[i] as Mark, other[j] as Mark]
+    const [mine, theirs] = [one[i] as EpochRange, other[j] as EpochRange]
     if (mine.epoch === theirs.epoch) return Math.min(mine.last, theirs.last)
     if (mine.first > theirs.first) i--
     else j--
@@ -36,9 +36,9 @@ export function sharedUpTo(one: readonly Mark[], other: readonly Mark[]): number
 }
 
 /** The highest number up to which two histories are not known to differ. It can be Infinity. */
-export function undisputedUpTo(one: readonly Mark[], other: readonly Mark[]): number {
+export function undisputedUpTo(one: readonly EpochRange[], other: readonly EpochRange[]): number {
   for (let [i, j] = [0, 0]; i < one.length && j < other.length; ) {
-    const [mine, theirs] = [one[i] as Mark, other[j] as Mark]
+    const [mine, theirs] = [one[i] as EpochRange, other[j] as EpochRange]
     const first = Math.max(mine.first, theirs.first)
     if (mine.epoch !== theirs.epoch && first <= Math.min(mine.last, theirs.last)) return first - 1
     if (mine.last < theirs.last) i++
@@ -50,7 +50,7 @@ export function undisputedUpTo(one: readonly Mark[], other: readonly Mark[]): nu
 /** The numbers of a history that the branch positions have finished for certain (feeds.md 4.1). */
 export function finishedIn(
   branchPositions: readonly BranchPosition[],
-  marks: readonly Mark[],
+  marks: readonly EpochRange[],
 ): Range[] {
   return unite(
     branchPositions.flatMap((branchPosition) =>
@@ -62,7 +62,7 @@ export function finishedIn(
 /** The subset of finishedIn() that certainly reached a handler. */
 export function handledIn(
   branchPositions: readonly BranchPosition[],
-  marks: readonly Mark[],
+  marks: readonly EpochRange[],
 ): Range[] {
   const handled = branchPositions.map((branchPosition) => ({
     ...branchPosition,
@@ -74,7 +74,7 @@ export function handledIn(
 /** Like finishedIn(), but optimistic: it assumes that the histories agree wherever their marks were thinned out. */
 export function presumedIn(
   branchPositions: readonly BranchPosition[],
-  marks: readonly Mark[],
+  marks: readonly EpochRange[],
 ): Range[] {
   return unite(
     branchPositions.flatMap((branchPosition) =>
@@ -84,7 +84,10 @@ export function presumedIn(
 }
 
 /** Merges `more` into the marks of a history. A new mark replaces those of other epochs that it overlaps. */
-export function withMarks(marks: readonly Mark[], more: Iterable<Mark>): readonly Mark[] {
+export function withMarks(
+  marks: readonly EpochRange[],
+  more: Iterable<EpochRange>,
+): readonly EpochRange[] {
   let all = marks
   for (const mark of more) {
     const same = all.find(({ epoch }) => epoch === mark.epoch) ?? mark

@@ -2,7 +2,7 @@
 // Spec: feeds.md.
 
 import { concatenate, fromHex, toHex, utf8 } from '../base/bytes.ts'
-import { NAME_BYTES } from './marks.ts'
+import { NAME_BYTES } from './epoch-ranges.ts'
 
 /** HMAC-SHA256. */
 type Prove = (key: Uint8Array, data: Uint8Array) => Uint8Array

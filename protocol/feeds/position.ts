@@ -2,6 +2,7 @@
 // restarts. "Passed" entries are finished, but never reached the handler.
 // Spec: feeds.md.
 
+import { type EpochRange, thin } from './epoch-ranges.ts'
 import { BRANCH_POSITIONS_MAX, RANGES_MAX } from './fields.ts'
 import {
   type BranchPosition,
@@ -13,7 +14,6 @@ import {
   weightOf,
   withMarks,
 } from './history.ts'
-import { type Mark, thin } from './marks.ts'
 import { coarsen, intersect, type Range, rangeAt, subtract, unite } from './ranges.ts'
 
 /** The most items of all branch positions together. */
@@ -103,7 +103,7 @@ export class Position {
    * Prepares to finish numbers up to `mark.last` of a history.
    * @param marks what is known of the history, also beyond `mark`.
    */
-  open(origin: string, marks: readonly Mark[], mark: Mark): Finish {
+  open(origin: string, marks: readonly EpochRange[], mark: EpochRange): Finish {
     const branchPositions = this.#branchPositions.get(origin) ?? []
     const fitting = branchPositions.filter((branchPosition) => {
       return (
@@ -153,7 +153,7 @@ export class Position {
    * branch (feeds.md 4.4).
    * @returns whether the position knows the tip for good.
    */
-  anchor(origin: string, tip: Mark, finished: readonly Range[]): boolean {
+  anchor(origin: string, tip: EpochRange, finished: readonly Range[]): boolean {
     const branchPositions = this.#branchPositions.get(origin) ?? []
     const knows = ({ marks }: BranchPosition) =>
       sharedUpTo(marks.slice(-SAFE_MARKS), [tip]) === tip.last
@@ -242,7 +242,7 @@ export function isSurelyPassed({ passed }: BranchPosition, number: number): bool
 function inherit(
   branchPosition: OpenBranchPosition,
   others: readonly BranchPosition[],
-  marks: readonly Mark[],
+  marks: readonly EpochRange[],
   last: number,
 ): void {
   const inherited = subtract(

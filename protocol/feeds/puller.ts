@@ -6,10 +6,10 @@ import { RecentMap } from '../base/recent-map.ts'
 import { NEVER } from '../base/time.ts'
 import { type Batch, isOlder, markOf } from './batch.ts'
 import { Deliveries, type Delivery } from './deliveries.ts'
+import type { EpochRange } from './epoch-ranges.ts'
 import { type Answer, CREDIT_BYTES, type Have, type HeldLog, type Want } from './feeds.ts'
 import { gapOf, missingOf } from './gaps.ts'
 import { type BranchPosition, tipOf } from './history.ts'
-import type { Mark } from './marks.ts'
 import { type Range, rangeAt } from './ranges.ts'
 import type { RemoteLog, Step } from './remote-log.ts'
 import { type Question, type Source, Sources } from './sources.ts'
@@ -38,7 +38,7 @@ export interface PullerOptions {
   /** See `Want.held`. */
   readonly heldOf?: (remote: RemoteLog) => readonly Range[]
   /** See `Position.anchor()`. */
-  readonly anchor?: (origin: string, tip: Mark, finished: readonly Range[]) => boolean
+  readonly anchor?: (origin: string, tip: EpochRange, finished: readonly Range[]) => boolean
   /** How long a reader waits for missing entries before it takes later ones (feeds.md 5.5). Default: for ever. */
   readonly orderWaitMs?: number | undefined
   /** An entry that the puller has to find before it fetches anything (feeds.md 4.8). */
@@ -52,7 +52,7 @@ export interface Sought {
   readonly epoch: string
   readonly number: number
   /** Called once, with a log that has it. It may change the branch positions. */
-  readonly found: (remote: RemoteLog, mark: Mark) => void
+  readonly found: (remote: RemoteLog, mark: EpochRange) => void
 }
 
 /** A delivery, and when it arrived. The holder measured the ages of its batches between `measuredAt` and `arrivedAt`. */
@@ -371,7 +371,8 @@ export class Puller {
     const { log, marks, finished } = source.remote
     const tip = tipOf(marks)
     if (log.isOwn || source.anchoredTip === tip || !rangeAt(finished, tip)) return
-    if (this.#options.anchor?.(log.origin, marks.at(-1) as Mark, finished)) source.anchoredTip = tip
+    if (this.#options.anchor?.(log.origin, marks.at(-1) as EpochRange, finished))
+      source.anchoredTip = tip
   }
 
   #rank({ peer, remote, failures }: Source): number {

@@ -2,10 +2,10 @@
 // Spec: feeds.md.
 
 import { RecentMap } from '../base/recent-map.ts'
+import type { EpochRange } from './epoch-ranges.ts'
 import type { HeldLog } from './feeds.ts'
 import { RANGES_MAX } from './fields.ts'
 import { type BranchPosition, finishedIn, presumedIn, tipOf, upTo, withMarks } from './history.ts'
-import type { Mark } from './marks.ts'
 import { coarsen, intersect, type Range, rangeAt, subtract, unite } from './ranges.ts'
 
 /** The grace period: how long a reader waits for keepers to connect before it reports a gap or reads past a hole. */
@@ -31,8 +31,8 @@ export interface Grace {
 /** One log of a holder, compared with the branch positions of a puller. */
 export class RemoteLog {
   #log: HeldLog
-  #marks: readonly Mark[]
-  readonly #learnt = new RecentMap<string, Mark>(LEARNT_MARKS_MAX)
+  #marks: readonly EpochRange[]
+  readonly #learnt = new RecentMap<string, EpochRange>(LEARNT_MARKS_MAX)
   /** It only grows, or a long series of probes would begin again before its end. */
   #probed: readonly Range[] = []
   /** It only grows, so that a present log is read once even if the position forgets it. */
@@ -54,7 +54,7 @@ export class RemoteLog {
   }
 
   /** The marks that the holder announced, plus those that probes found. */
-  get marks(): readonly Mark[] {
+  get marks(): readonly EpochRange[] {
     return this.#marks
   }
 
@@ -103,7 +103,7 @@ export class RemoteLog {
   }
 
   /** The holder has answered a probe. */
-  handleMark(number: number, mark: Mark | undefined): void {
+  handleMark(number: number, mark: EpochRange | undefined): void {
     this.#probed = coarsen(unite([...this.#probed, { first: number, last: number }]), PROBED_MAX)
     if (mark === undefined || rangeAt([mark], number) === undefined) return
     this.#learnt.set(mark.epoch, mark)
@@ -111,7 +111,7 @@ export class RemoteLog {
   }
 
   /** The holder has sent the entries from `first` to the end of `mark`. */
-  handleEntries(first: number, mark: Mark): void {
+  handleEntries(first: number, mark: EpochRange): void {
     if (mark.last <= tipOf(this.#marks)) return
     const marks = withMarks(this.#log.marks, [mark]).slice(-RANGES_MAX)
     const ranges = unite([...this.#log.ranges, { first, last: mark.last }])

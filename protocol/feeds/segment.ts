@@ -4,7 +4,7 @@ import { Reader, utf8, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 import type { Stamp } from './ages.ts'
 import { type Batch, type Entry, markOf, predecessorOf } from './batch.ts'
-import { bytesToName, type Mark, NAME_BYTES, nameToBytes } from './marks.ts'
+import { bytesToName, type EpochRange, NAME_BYTES, nameToBytes } from './epoch-ranges.ts'
 
 const RULE = 'storage.md 3.1'
 const HEADER = 1
@@ -28,7 +28,7 @@ export interface Provenance {
 /** All that a log knows of the numbers before a segment. */
 export interface Header extends Provenance {
   readonly since: number
-  readonly marks: readonly Mark[]
+  readonly marks: readonly EpochRange[]
 }
 
 /** A batch, with the age that it had at its stamp. */
@@ -85,7 +85,7 @@ export function decodeBody(body: Uint8Array): Header | StoredBatch | undefined {
     if (kind === BATCH) return { origin, writer, stamp, batch: readBatch(reader) }
     if (kind !== HEADER) return undefined
     const since = reader.u64()
-    const marks: Mark[] = []
+    const marks: EpochRange[] = []
     while (reader.left > 0) {
       marks.push({ epoch: readName(reader), first: reader.u64(), last: reader.u64() })
     }
@@ -146,7 +146,7 @@ export function splitBatch(batch: Batch, bytesMax: number): Batch[] {
 }
 
 /** Whether a batch can stand after this tip in one log, perhaps after a hole. */
-export function isAfter(batch: Batch, tip: Mark): boolean {
+export function isAfter(batch: Batch, tip: EpochRange): boolean {
   if (batch.first <= tip.last) return false
   if (batch.epoch === tip.epoch) return batch.epochFirst === tip.first
   return (
@@ -155,12 +155,12 @@ export function isAfter(batch: Batch, tip: Mark): boolean {
 }
 
 /** Whether a batch continues this tip without a hole. */
-export function isNext(batch: Batch, tip: Mark): boolean {
+export function isNext(batch: Batch, tip: EpochRange): boolean {
   return batch.first === tip.last + 1 && predecessorOf(batch) === tip.epoch && isAfter(batch, tip)
 }
 
 /** The marks that a batch after this tip implies. There are two if damage destroyed the end of its parent epoch. */
-export function marksAfter(batch: Batch, tip: Mark | undefined): Mark[] {
+export function marksAfter(batch: Batch, tip: EpochRange | undefined): EpochRange[] {
   const { parent, epochFirst } = batch
   const last = epochFirst - 1
   if (tip === undefined || parent === undefined || last <= tip.last) return [markOf(batch)]

@@ -1,6 +1,7 @@
 // The two states that a store saves for itself: its limits, and where its logs end. storage.md, sections 8 and 9.
 
 import { Writer } from '../base/bytes.ts'
+import type { EpochRange } from './epoch-ranges.ts'
 import {
   readList,
   readMarks,
@@ -12,7 +13,6 @@ import {
   writeName,
   writeNumber,
 } from './fields.ts'
-import type { Mark } from './marks.ts'
 import { LOGS_MAX } from './retention.ts'
 import { readerOfState } from './saved-state.ts'
 
@@ -36,7 +36,7 @@ export interface OwnTip {
   readonly since: number
   /** The first number of its oldest segment. */
   readonly first: number
-  readonly marks: readonly Mark[]
+  readonly marks: readonly EpochRange[]
 }
 
 /** Where each log ended, counting only fsynced entries. */

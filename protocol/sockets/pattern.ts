@@ -5,10 +5,10 @@
 import { NO_BYTES } from '../base/bytes.ts'
 import type { Subscription } from '../zmtp/subscriptions.ts'
 import { FairQueue } from './fair-queue.ts'
-import { type Frames, type Marks, Pipe } from './pipe.ts'
+import { type Frames, type HighWaterMarks, Pipe } from './pipe.ts'
 
 /** The options that patterns read, with their names in the package `zeromq`. They may change at any time. */
-export interface PatternOptions extends Marks {
+export interface PatternOptions extends HighWaterMarks {
   readonly conflate: boolean
   readonly correlate: boolean
   readonly handover: boolean
@@ -64,7 +64,7 @@ export class Pattern {
     return 'EAGAIN'
   }
 
-  protected get marks(): Marks {
+  protected get marks(): HighWaterMarks {
     return this.options
   }
 

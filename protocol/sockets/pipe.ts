@@ -21,7 +21,7 @@ export interface Carrier {
 }
 
 /** The most messages in each queue, or 0 for no limit. They may change at any time. */
-export interface Marks {
+export interface HighWaterMarks {
   readonly sendHighWaterMark: number
   readonly receiveHighWaterMark: number
 }
@@ -65,7 +65,7 @@ export class Pipe {
   isWithdrawn = false
   /** The routing id that the program gave in `connect()`. */
   readonly fixedId: Uint8Array | undefined
-  readonly #marks: Marks
+  readonly #marks: HighWaterMarks
   readonly #conflates: boolean
   readonly #handleRoom: () => void
   #inbox = new Queue<Frames>()
@@ -73,7 +73,12 @@ export class Pipe {
   #isPaused = false
 
   /** @param handleRoom is called when waiting messages have left. */
-  constructor(marks: Marks, conflates: boolean, handleRoom: () => void, fixedId?: Uint8Array) {
+  constructor(
+    marks: HighWaterMarks,
+    conflates: boolean,
+    handleRoom: () => void,
+    fixedId?: Uint8Array,
+  ) {
     this.#marks = marks
     this.#conflates = conflates
     this.#handleRoom = handleRoom

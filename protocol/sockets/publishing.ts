@@ -4,7 +4,7 @@
 import { Queue } from '../base/queue.ts'
 import { encodeSubscription, type Subscription } from '../zmtp/subscriptions.ts'
 import { Pattern, type SendResult } from './pattern.ts'
-import type { Frames, Marks, Pipe } from './pipe.ts'
+import type { Frames, HighWaterMarks, Pipe } from './pipe.ts'
 import { TopicTree } from './topics.ts'
 
 /** The most memory for the topics of one peer (sockets.md 6.8). */
@@ -134,7 +134,7 @@ export class XPublisherPattern extends PublisherPattern {
     return this.#order.length > 0
   }
 
-  protected override get marks(): Marks {
+  protected override get marks(): HighWaterMarks {
     const { options } = this
     return {
       get sendHighWaterMark(): number {

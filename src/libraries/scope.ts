@@ -207,8 +207,8 @@ export class Scope {
   }
 
   /** Only the warning, for a thing that has a problem of another kind, or is none. */
-  tell(code: WarningCode, text: string, options?: WarningOptions): void {
-    this.#warnings.tell(code, text, options)
+  emitWarning(code: WarningCode, text: string, options?: WarningOptions): void {
+    this.#warnings.emit(code, text, options)
   }
 
   /** The cause of a problem is gone, and the next warning about it is no repetition. */

@@ -41,7 +41,7 @@ import { createSocketNode } from './socket-node.ts'
 import { State } from './state.ts'
 import type { MetricSource } from './status/library-metrics.ts'
 import { QuietPeers } from './status/quiet-peers.ts'
-import { StatusTeller } from './status/status-teller.ts'
+import { StatusReporter } from './status/status-reporter.ts'
 import { StatusWatches } from './status/status-watch.ts'
 import { VolatileFolders } from './status/volatile-folders.ts'
 import { awaitStart, awaitSync } from './syncing.ts'
@@ -81,7 +81,7 @@ export class NodeAssembly
   readonly membership: Membership
   readonly rights: Rights
   readonly problems: Problems
-  readonly teller: StatusTeller
+  readonly statusReporter: StatusReporter
   readonly quietPeers: QuietPeers
   readonly logExchange: LogExchange
   readonly metricSources = new Set<MetricSource>()
@@ -162,7 +162,7 @@ export class NodeAssembly
     this.shutdown = this.driver.shutdown
     this.commands = new Commands(this)
     this.metricSources.add(this.driver.status.samples)
-    this.teller = this.#createTeller()
+    this.statusReporter = this.#createStatusReporter()
   }
 
   openChannels(): Channels {
@@ -205,7 +205,7 @@ export class NodeAssembly
         this.hooks?.handleEvent(event)
         this.events.emit(event)
       },
-      tellOwn: (change) => this.listeners.tell(OWN_CHANGE, change),
+      tellOwn: (change) => this.listeners.emit(OWN_CHANGE, change),
       warn: (warning) => this.#lyre.clock.defer(() => this.#lyre.emit('warning', warning)),
       count: (reason) => this.harmony.count(reason),
       beforeStop: (hook) => this.#lyre.beforeStop(hook),
@@ -274,7 +274,7 @@ export class NodeAssembly
       started: () => events.emitToHandlers({ type: 'start' }),
       checked: () => this.quietPeers.look(),
       problemsChanged: (changes) => {
-        this.teller.handleChange()
+        this.statusReporter.handleChange()
         for (const change of changes) events.emitToHandlers(change)
       },
     })
@@ -292,8 +292,8 @@ export class NodeAssembly
     })
   }
 
-  #createTeller(): StatusTeller {
-    return new StatusTeller({
+  #createStatusReporter(): StatusReporter {
+    return new StatusReporter({
       clock: this.#lyre.clock,
       messageBytesMax: this.settings.limits.messageBytesMax,
       statusFor: (uuid) => this.driver.status.of(uuid),

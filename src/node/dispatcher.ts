@@ -13,7 +13,7 @@ import type { Settings } from './settings.ts'
 import type { Siblings } from './siblings.ts'
 import type { SimulationHooks } from './simulation-hooks.ts'
 import type { QuietPeers } from './status/quiet-peers.ts'
-import type { StatusTeller } from './status/status-teller.ts'
+import type { StatusReporter } from './status/status-reporter.ts'
 import type { StatusWatches } from './status/status-watch.ts'
 import type { Values } from './values/values.ts'
 
@@ -26,7 +26,7 @@ interface DispatchingNode {
   readonly driver: Driver
   readonly rights: Rights
   readonly quietPeers: QuietPeers
-  readonly teller: StatusTeller
+  readonly statusReporter: StatusReporter
   readonly siblings: Siblings | undefined
   readonly channels: Channels | undefined
   readonly values: Values | undefined
@@ -73,7 +73,7 @@ export class Dispatcher {
     driver.log.handleWarning(warning)
     for (const stream of this.#streams) stream.push(warning)
     hooks?.handleWake()
-    hooks?.handleTold(warning)
+    hooks?.handleEmitted(warning)
   }
 
   /** An event of the driver goes to the features first, which keep those that are only theirs. */
@@ -84,7 +84,7 @@ export class Dispatcher {
     const event = this.#node.channels === undefined ? given : this.#node.channels.take(given)
     this.#node.values?.handleEvent(given)
     if (given.type !== 'whisper' && given.type !== 'shout') {
-      this.#node.teller.handleEvent(given)
+      this.#node.statusReporter.handleEvent(given)
       this.#node.watches?.handleEvent(given)
     }
     if (event === undefined || this.#isHidden(event)) {
@@ -128,7 +128,7 @@ export class Dispatcher {
       this.#node.host.surface(error)
     }
     if (heard) this.#node.hooks?.handleWake()
-    this.#node.hooks?.handleTold(event)
+    this.#node.hooks?.handleEmitted(event)
     this.#node.waiters.settle()
     if (ending !== undefined) for (const stream of ending) stream.end()
   }

@@ -484,7 +484,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     ...args: EventEmitter.EventArgs<LyreEvents, Type>
   ): boolean {
     if (type === 'warning') this.#events.handleWarning(args[0] as WarningEvent)
-    const isHeard = this.#node.listeners.tell(type, args[0])
+    const isHeard = this.#node.listeners.emit(type, args[0])
     return super.emit(type, ...args) || isHeard
   }
 

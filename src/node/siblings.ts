@@ -180,6 +180,6 @@ export function hooksOfSibling(parent: SimulationHooks): SimulationHooks {
     handleWake: () => parent.handleWake(),
     handleAction() {},
     handleEvent() {},
-    handleTold() {},
+    handleEmitted() {},
   }
 }

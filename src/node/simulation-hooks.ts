@@ -35,7 +35,7 @@ export interface SimulationHooks {
   /** Called before the application gets the event. */
   handleEvent(event: LyreEvent): void
   /** Called after the application got the event. */
-  handleTold(event: LyreEvent): void
+  handleEmitted(event: LyreEvent): void
   /** The application has something to do: it handles an event, or a promise for which it waits is settled. */
   handleWake(): void
 }

@@ -68,7 +68,7 @@ export function createSocketNode(lyre: PublicNode, parts: SocketNodeParts): Sock
       const topic = `${++problemCount}`
       const severity = code === 'socket-unbound' ? 'warning' : 'problem'
       warnings.note(code, text, { subject, topic, severity })
-      warnings.tell(code, text)
+      warnings.emit(code, text)
       return () => warnings.end(code, topic)
     },
   }

@@ -2,7 +2,7 @@
 
 import { PipeSession } from '../../cli/subcommands/pipe/session.ts'
 import { formatLine, type JsonLine } from '../../json/json.ts'
-import { Room } from '../../json/room.ts'
+import { MemoryLimit } from '../../json/memory-limit.ts'
 import { Simulation } from '../../sim/index.ts'
 import type { Lyre } from '../../src/index.ts'
 import { defineService, serve, use } from '../../src/libraries/services/index.ts'
@@ -147,7 +147,7 @@ async function playPipe(
     else if (reply === 'call') streams.add(id)
   }
   const leaving = new AbortController()
-  const session = new PipeSession(lyre, { replies: new Room(1), write }, leaving.signal)
+  const session = new PipeSession(lyre, { replies: new MemoryLimit(1), write }, leaving.signal)
   const outcomes: unknown[] = []
   for (const line of lines) {
     outcomes.push(session.handleLine(Buffer.from(line)))

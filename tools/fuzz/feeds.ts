@@ -10,6 +10,7 @@ import {
 import { Acks } from '../../protocol/feeds/acks.ts'
 import { type Batch, markOf } from '../../protocol/feeds/batch.ts'
 import { runsOf } from '../../protocol/feeds/deliveries.ts'
+import type { EpochRange } from '../../protocol/feeds/epoch-ranges.ts'
 import {
   type Ack,
   decodeFeedMessage,
@@ -19,7 +20,6 @@ import {
   type Want,
 } from '../../protocol/feeds/feeds.ts'
 import { Losses } from '../../protocol/feeds/losses.ts'
-import type { Mark } from '../../protocol/feeds/marks.ts'
 import { Assembler, splitMessage } from '../../protocol/feeds/parts.ts'
 import { Position } from '../../protocol/feeds/position.ts'
 import { Puller } from '../../protocol/feeds/puller.ts'
@@ -188,7 +188,7 @@ function rangesOf(random: Random, base: number): Range[] {
 }
 
 /** Few names, so that histories meet and contradict each other. */
-function marksOf(random: Random, base: number): Mark[] {
+function marksOf(random: Random, base: number): EpochRange[] {
   let last = base
   return some(1 + random.below(3), () => {
     const first = last + 1 + Number(random.once(3))

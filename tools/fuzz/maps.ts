@@ -2,7 +2,6 @@
 
 import { concatenate, Writer } from '../../protocol/base/bytes.ts'
 import { recordsIn, writeRecord } from '../../protocol/base/checksummed-records.ts'
-import { Drafts } from '../../protocol/maps/drafts.ts'
 import {
   createEntry,
   DELETES_MAX,
@@ -20,6 +19,7 @@ import {
   type MapMessage,
   type Request,
 } from '../../protocol/maps/maps.ts'
+import { PendingWrites } from '../../protocol/maps/pending-writes.ts'
 import { answerOf } from '../../protocol/maps/pull.ts'
 import { Replica } from '../../protocol/maps/replica.ts'
 import { encodeBatch, encodeSeal, Log } from '../../protocol/maps/storage.ts'
@@ -68,7 +68,7 @@ class MapsTrial implements Trial {
   readonly over = false
   readonly #tally: Tally
   readonly #table: Table
-  readonly #drafts: Drafts
+  readonly #drafts: PendingWrites
   readonly #replica: Replica
   /** The entries that all peers have. */
   readonly #theirs = new Table(sha256, TRUSTING)
@@ -82,7 +82,7 @@ class MapsTrial implements Trial {
     const options = { uuid: 'b'.repeat(32), isHolder: !random.once(4), findMs: 3_000 }
     this.#tally = tally
     this.#table = new Table(sha256, { isGenuine, allows, admits: allows })
-    this.#drafts = new Drafts(this.#table, runOf(99), sign)
+    this.#drafts = new PendingWrites(this.#table, runOf(99), sign)
     this.#replica = new Replica(this.#table, { ...options, peerCount: () => 2, random: () => 0 }, 0)
     for (const peer of PEERS) this.#replica.handleEnter(peer)
   }

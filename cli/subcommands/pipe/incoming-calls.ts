@@ -3,7 +3,7 @@
 
 import { bytesOfData, dataFromJson, valueToJson } from '../../../json/data.ts'
 import { identityOf, type JsonLine } from '../../../json/json.ts'
-import { Room, STALL_MS } from '../../../json/room.ts'
+import { MemoryLimit, STALL_MS } from '../../../json/memory-limit.ts'
 import {
   ANY,
   BOOLEAN,
@@ -86,8 +86,8 @@ export class IncomingCalls {
   readonly #served = new Map<string, Serving>()
   readonly #open = new Map<number, ServedCall>()
   readonly #cancelled: CancelledCalls
-  readonly #unread = new Room(UNREAD_BYTES_MAX)
-  readonly #unsent = new Room(UNSENT_BYTES_MAX)
+  readonly #unread = new MemoryLimit(UNREAD_BYTES_MAX)
+  readonly #unsent = new MemoryLimit(UNSENT_BYTES_MAX)
   #count = 0
   #handleEnd = (): void => {}
 

@@ -12,7 +12,7 @@ import {
   MAP_CHANGES,
   strandedOf,
 } from '../../../json/maps.ts'
-import { Room } from '../../../json/room.ts'
+import { MemoryLimit } from '../../../json/memory-limit.ts'
 import { type Command, NAME, TEXT } from '../../../json/shapes.ts'
 import type { Lyre } from '../../../src/index.ts'
 import {
@@ -49,7 +49,7 @@ export class PipeMaps {
   readonly #lyre: Lyre
   readonly #output: ProgramOutput
   readonly #open = new Map<string, OpenMap>()
-  readonly #unread = new Room(UNREAD_BYTES_MAX)
+  readonly #unread = new MemoryLimit(UNREAD_BYTES_MAX)
 
   constructor(lyre: Lyre, output: ProgramOutput) {
     this.#lyre = lyre

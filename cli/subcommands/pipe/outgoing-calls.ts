@@ -4,7 +4,7 @@
 import { type CallTarget, parseArguments, parseTarget } from '../../../json/calls.ts'
 import { bytesOfData, valueToJson } from '../../../json/data.ts'
 import type { JsonLine } from '../../../json/json.ts'
-import { Room } from '../../../json/room.ts'
+import { MemoryLimit } from '../../../json/memory-limit.ts'
 import {
   BOOLEAN,
   DURATION,
@@ -28,9 +28,9 @@ const UNREAD_BYTES_MAX = 268_435_456
 /** The way to the program. */
 export interface ProgramOutput {
   /** The memory of the replies that the program has not read. Commands wait while it is full. */
-  readonly replies: Room
+  readonly replies: MemoryLimit
   /** @param room counts the line until it is written. */
-  write(line: JsonLine, room: Room): void
+  write(line: JsonLine, room: MemoryLimit): void
 }
 
 interface CallFields {
@@ -69,9 +69,9 @@ export class OutgoingCalls {
   readonly #output: ProgramOutput
   /** A call without an id has a symbol. */
   readonly #open = new Map<CallId | symbol, AbortController>()
-  readonly #room = new Room(OPEN_BYTES_MAX)
+  readonly #room = new MemoryLimit(OPEN_BYTES_MAX)
   /** Full while any call is open. */
-  readonly #busy = new Room(1)
+  readonly #busy = new MemoryLimit(1)
   /** Whether a call has waited for room in vain. The next ones do not wait. */
   #isStalled = false
 

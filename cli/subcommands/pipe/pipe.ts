@@ -6,7 +6,7 @@
 import type { Readable, Writable } from 'node:stream'
 import { eventToJson, identityOf } from '../../../json/json.ts'
 import { LINE_BYTES_MAX } from '../../../json/json-reader.ts'
-import { Room } from '../../../json/room.ts'
+import { MemoryLimit } from '../../../json/memory-limit.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
 import { serveMetrics } from '../../shared/exporter.ts'
 import {
@@ -47,7 +47,7 @@ interface PipeSettings extends NodeSettings, JsonLimitSettings {
 interface Pipe {
   readonly lyre: Lyre
   readonly session: PipeSession
-  readonly replies: Room
+  readonly replies: MemoryLimit
   /** Aborted when the subcommand has to leave. */
   readonly signal: AbortSignal
 }
@@ -114,7 +114,7 @@ async function pipe(settings: PipeSettings, surroundings: Surroundings): Promise
     output.writeLine(line, room)
   }
   const written = writeEvents(events, write)
-  const replies = new Room(UNREAD_BYTES_MAX)
+  const replies = new MemoryLimit(UNREAD_BYTES_MAX)
   const session = new PipeSession(lyre, { replies, write }, leaving.signal)
   try {
     const isStopped = await obey(input, { lyre, session, replies, signal: leaving.signal })
@@ -144,7 +144,7 @@ async function writeEvents(
   events: ReturnType<Lyre['events']>,
   write: ProgramOutput['write'],
 ): Promise<void> {
-  const unread = new Room(UNREAD_BYTES_MAX)
+  const unread = new MemoryLimit(UNREAD_BYTES_MAX)
   for await (const event of events) {
     write(eventToJson(event, Date.now()), unread)
     await unread.ready()

@@ -1,6 +1,6 @@
 // One call that the program behind `lyre pipe` answers: it turns the program's answers into what a handler returns.
 
-import type { Room } from '../../../json/room.ts'
+import type { MemoryLimit } from '../../../json/memory-limit.ts'
 
 /** What happens to a call. */
 export interface ServedCallHandlers {
@@ -25,7 +25,7 @@ interface Unsent {
 export class ServedCall {
   /** What the handler returns. */
   readonly result: Promise<unknown>
-  readonly #room: Room
+  readonly #room: MemoryLimit
   readonly #handlers: ServedCallHandlers
   #resolve = (_: unknown): void => {}
   #reject = (_: unknown): void => {}
@@ -37,7 +37,7 @@ export class ServedCall {
   #end: { readonly error?: unknown } | undefined
 
   /** @param room counts the unsent values. */
-  constructor(room: Room, handlers: ServedCallHandlers) {
+  constructor(room: MemoryLimit, handlers: ServedCallHandlers) {
     this.#room = room
     this.#handlers = handlers
     this.result = new Promise((resolve, reject) => {

@@ -4,7 +4,7 @@
 import { serverToJson } from '../../../json/calls.ts'
 import { type CommandReply, NODE_COMMANDS, runCommand } from '../../../json/commands.ts'
 import { hasOtherKey, parseJson, salvageFields } from '../../../json/json-reader.ts'
-import { Room } from '../../../json/room.ts'
+import { MemoryLimit } from '../../../json/memory-limit.ts'
 import { type Command, checkCommand } from '../../../json/shapes.ts'
 import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
 import { servers, watchServers } from '../../../src/libraries/services/index.ts'
@@ -136,7 +136,7 @@ export class PipeSession {
 
   /** While one of these events waits for the program, later changes become one event. */
   #watchServers(): () => void {
-    const unread = new Room(1)
+    const unread = new MemoryLimit(1)
     let state: 'idle' | 'due' | 'ended' = 'idle'
     const tell = async (): Promise<void> => {
       if (state !== 'idle') return

@@ -187,7 +187,7 @@ class Archive {
     const text = `saveFeed() reads its feed again, and deletes the oldest files in ${subject} to make room for old entries; their lines are lost unless the feed still has them: raise bytesMax, or move the files away first`
     this.#savedUntil = Number.NEGATIVE_INFINITY
     const scope = new Scope(this.#lyre)
-    scope.tell('feed-dropped', text, { topic: subject })
+    scope.emitWarning('feed-dropped', text, { topic: subject })
     scope.lose('feed-dropped', 1, () => text, { subject, topic: subject, severity: 'warning' })
     scope.close()
   }

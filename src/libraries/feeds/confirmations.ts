@@ -4,8 +4,8 @@
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import { decidedIn, outcomeOf } from '../../../protocol/feeds/acks.ts'
+import type { EpochRange } from '../../../protocol/feeds/epoch-ranges.ts'
 import { tipOf, upTo, withMarks } from '../../../protocol/feeds/history.ts'
-import type { Mark } from '../../../protocol/feeds/marks.ts'
 import type { FetchProgress } from '../../../protocol/feeds/pending-wants.ts'
 import {
   countOf,
@@ -35,7 +35,7 @@ const LOOKUPS_MAX = 16
 interface Found {
   readonly logId: string
   /** Marks that the summary of the log may lack. */
-  readonly marks: readonly Mark[]
+  readonly marks: readonly EpochRange[]
   readonly expiresAt: number
 }
 
@@ -47,7 +47,7 @@ export class FeedConfirmations {
   readonly #expiries: Expiries
   readonly #fetches = new Lines()
   /** The waits of delivered(). Each group keeps the marks that its waits have looked up. */
-  readonly #orders = new Lines<readonly Mark[]>()
+  readonly #orders = new Lines<readonly EpochRange[]>()
   /** The waits for expired entries. They continue only while their reader is present. */
   readonly #overdue = new Lines()
   /** The values of `to` for which acknowledgements have changed. */
@@ -59,7 +59,7 @@ export class FeedConfirmations {
   /** The first number since the feed was opened. */
   #firstAppended = Number.POSITIVE_INFINITY
   /** The entries appended since fetched() last checked for losses, with the epoch of the newest. */
-  #unjudged: Mark | undefined
+  #unjudged: EpochRange | undefined
 
   constructor(context: FeedContext, progress: FetchProgress, waiters: Waiters) {
     this.#context = context
@@ -120,9 +120,9 @@ export class FeedConfirmations {
   }
 
   /** @returns how many of these entries are gone, although no other node has got them (feeds.md 7.12). */
-  #judge(appended: Mark): number {
+  #judge(appended: EpochRange): number {
     const { peerStates } = this.#context
-    const newest = this.#unjudged as Mark
+    const newest = this.#unjudged as EpochRange
     this.#unjudged = { ...newest, first: Math.max(newest.first, appended.last + 1) }
     const log = this.#ownLogs().find(({ marks }) => marks.some((it) => it.epoch === appended.epoch))
     if (log === undefined || appended.first > appended.last) return 0
@@ -232,7 +232,7 @@ export class FeedConfirmations {
   }
 
   /** The deleted entries that present readers have gone past. A reader whose SD card was replaced never acknowledges more. */
-  #missedIn(log: LogSummary, to: string | undefined, marks: readonly Mark[]): Range[] {
+  #missedIn(log: LogSummary, to: string | undefined, marks: readonly EpochRange[]): Range[] {
     if (to === undefined) return []
     const { peerStates, links } = this.#context
     const keys = this.#readersOf(to).flatMap((member) => [member.key, links.readerKeyOf(member)])

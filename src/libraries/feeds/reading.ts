@@ -7,6 +7,7 @@ import { groupOfChannel } from '../../../protocol/channels/channels.ts'
 import { type Batch, type Entry, isOlder } from '../../../protocol/feeds/batch.ts'
 import { Bookmark } from '../../../protocol/feeds/bookmark.ts'
 import { type Delivery, runsOf } from '../../../protocol/feeds/deliveries.ts'
+import type { EpochRange } from '../../../protocol/feeds/epoch-ranges.ts'
 import { FEED_PREFIX } from '../../../protocol/feeds/feeds.ts'
 import { RANGES_MAX } from '../../../protocol/feeds/fields.ts'
 import type { Gap } from '../../../protocol/feeds/gaps.ts'
@@ -16,7 +17,6 @@ import {
   handledIn,
   upTo,
 } from '../../../protocol/feeds/history.ts'
-import type { Mark } from '../../../protocol/feeds/marks.ts'
 import type { Position } from '../../../protocol/feeds/position.ts'
 import type { Arrival } from '../../../protocol/feeds/puller.ts'
 import { countOf, intersect, type Range, rangeAt, unite } from '../../../protocol/feeds/ranges.ts'
@@ -204,7 +204,8 @@ export class Reading {
     const count = gap.count - seenCount + Number(seenCount > 0 && this.#bookmark.hasSkippedOwn)
     if (count > 0) this.#handlers.gap({ writer, count, cause })
     await bulkOf(this.#handlers.entry)?.([])
-    const mark = remote.marks.find(({ last }) => last >= gap.last) ?? (remote.marks.at(-1) as Mark)
+    const mark =
+      remote.marks.find(({ last }) => last >= gap.last) ?? (remote.marks.at(-1) as EpochRange)
     const last = Math.max(mark.first, Math.min(mark.last, gap.last))
     this.#position.open(origin, remote.marks, { ...mark, last })(gap, true)
     if (count > 0 && this.#file) this.#context.reports.handleGap({ writer, count, cause })

@@ -81,23 +81,23 @@ export class Reports {
     const [subject, scope] = [this.feed, this.#scope]
     if (problem.kind === 'damage') this.handleDamage(problem.text, '')
     else if (problem.kind === 'disk') {
-      scope.tell('feed-unwritten', problem.text, { topic: '' })
+      scope.emitWarning('feed-unwritten', problem.text, { topic: '' })
       scope.note('feed-unwritten', problem.text, { subject, topic: problem.action })
     } else if (problem.kind === 'shrunk') {
       const text = `the disk is full at ${problem.bytes} bytes of the feed ${subject}, which has deleted its oldest entries: free the disk, or lower bytesMax (--max)`
-      scope.tell('feed-shrunk', text, { topic: subject, quietMs: DAY_MS })
+      scope.emitWarning('feed-shrunk', text, { topic: subject, quietMs: DAY_MS })
       scope.lose('feed-shrunk', 1, () => text, { subject, severity: 'warning' })
     } else if (problem.kind === 'dropped') {
       const textOf = (sum: number) =>
         `the feed ${subject} has no room for more writers, and has deleted ${sum} unread entries, the last of ${problem.writer}: start its readers, raise bytesMax (--max), or give each writer a state folder`
-      scope.tell('feed-dropped', textOf(problem.count), { topic: subject })
+      scope.emitWarning('feed-dropped', textOf(problem.count), { topic: subject })
       scope.lose('feed-dropped', problem.count, textOf, { subject })
     } else this.handleSuccess(problem.action)
   }
 
   handleDroppedReader(name: string): void {
     const text = `the feed ${this.feed} knows too many readers, and no longer keeps entries for ${name}: forget the readers that will not return`
-    this.#scope.tell('feed-dropped', text, { topic: `${this.feed} readers` })
+    this.#scope.emitWarning('feed-dropped', text, { topic: `${this.feed} readers` })
     this.#scope.lose('feed-dropped', 1, () => text, { subject: this.feed, topic: 'readers' })
   }
 
@@ -106,7 +106,7 @@ export class Reports {
     const textOf = (sum: number): string =>
       `the reader of the feed ${this.feed} knows too many writers, and has forgotten ${sum}, whose entries may come again: give each writer a state folder, and keep it`
     const topic = `${this.feed} writers`
-    this.#scope.tell('feed-dropped', textOf(1), { topic, quietMs: DAY_MS })
+    this.#scope.emitWarning('feed-dropped', textOf(1), { topic, quietMs: DAY_MS })
     this.#scope.lose('feed-dropped', 1, textOf, { subject: this.feed, topic, severity: 'warning' })
   }
 
@@ -119,17 +119,17 @@ export class Reports {
   /** A reader ends after `idleMs`, without knowing what some nodes have. */
   handleUnanswered(doubt: string): void {
     const text = `entries of the feed ${this.feed} may remain unread, because ${doubt}: read again later`
-    this.#scope.tell('feed-waiting', text, { quietMs: 0 })
+    this.#scope.emitWarning('feed-waiting', text, { quietMs: 0 })
   }
 
   /** The node stops while the handler runs. */
   handleCutOff(): void {
     const text = `the node stops before the reader of the feed ${this.feed} has finished its entry, which will come again: give stop() a longer lingerMs, and do not await it in the handler`
-    this.#scope.tell('stop-hook-failed', text)
+    this.#scope.emitWarning('stop-hook-failed', text)
   }
 
   handleDamage(text: string, topic: string): void {
-    this.#scope.tell('feed-damaged', text, { topic })
+    this.#scope.emitWarning('feed-damaged', text, { topic })
     this.#scope.lose('feed-damaged', 1, () => text, { subject: this.feed })
   }
 
@@ -142,7 +142,7 @@ export class Reports {
     const textOf = (sum: number) => `${sum} entries of ${writer} in the feed ${this.feed} ${fate}`
     const topic = `${this.feed} ${writer} ${cause}`
     this.entries.missed += count
-    this.#scope.tell('feed-gap', textOf(count), { topic })
+    this.#scope.emitWarning('feed-gap', textOf(count), { topic })
     this.#scope.lose('feed-gap', count, textOf, { subject: this.feed, topic })
   }
 
@@ -151,7 +151,7 @@ export class Reports {
     const textOf = (sum: number): string =>
       `the reader of the feed ${this.feed} skips the entries of ${device}, because that device is revoked: ${sum} so far. If a device has only broken, use lyre pair --as NAME --replace`
     const topic = `${this.feed} ${device}`
-    this.#scope.tell('feed-withheld', textOf(1), { topic })
+    this.#scope.emitWarning('feed-withheld', textOf(1), { topic })
     this.#scope.lose('feed-withheld', 1, textOf, { subject: this.feed, topic, severity: 'warning' })
   }
 
@@ -161,14 +161,14 @@ export class Reports {
       `the reader of the feed ${this.feed} skips entries of ${writer} that its schema refuses, ${sum} so far: ${failure}`
     const topic = `${this.feed} ${writer}`
     this.entries.missed++
-    this.#scope.tell('feed-invalid', textOf(1), { topic })
+    this.#scope.emitWarning('feed-invalid', textOf(1), { topic })
     this.#scope.lose('feed-invalid', 1, textOf, { subject: this.feed, topic })
   }
 
   /** Only a node with this name would get the entry. */
   handleUuidAsName(to: string): void {
     const text = `no present peer has the uuid ${to}, so the entry of the feed ${this.feed} waits for a node with that name: for an absent node, give its name`
-    this.#scope.tell('feed-waiting', text, { topic: `${this.feed} ${to}` })
+    this.#scope.emitWarning('feed-waiting', text, { topic: `${this.feed} ${to}` })
   }
 
   /** A peer has sent something unreadable, or too much. */

@@ -2,9 +2,9 @@
 // Spec: feeds.md.
 
 import type { Bookmark } from '../../../protocol/feeds/bookmark.ts'
+import type { EpochRange } from '../../../protocol/feeds/epoch-ranges.ts'
 import type { Have } from '../../../protocol/feeds/feeds.ts'
 import { upTo } from '../../../protocol/feeds/history.ts'
-import type { Mark } from '../../../protocol/feeds/marks.ts'
 import type { Position } from '../../../protocol/feeds/position.ts'
 import type { Sought } from '../../../protocol/feeds/puller.ts'
 import { GRACE_MS } from '../../../protocol/feeds/remote-log.ts'
@@ -60,7 +60,7 @@ export class Seeking {
       const isOld = ranges.length === 0 && !this.#seen.has(id)
       this.#seen.add(id)
       if (!isOld) continue
-      const tip = marks.at(-1) as Mark
+      const tip = marks.at(-1) as EpochRange
       const finish = this.#position.open(origin, marks, tip)
       for (const range of upTo(tip.last)) finish(range, true)
     }

@@ -126,13 +126,13 @@ export class OfferSignatures {
     const text = `${name} of ${from} is refused, because ${why}: publish it again on a machine with a device key and the right ${right}`
     const topic = `unsigned ${name}`
     if (this.isEnforced) {
-      this.#scope.tell('forbidden', text, { topic })
+      this.#scope.emitWarning('forbidden', text, { topic })
       return text
     }
     const future = `after lyre devices enforce, ${text}`
     const options = { subject: name, topic, severity: 'warning' } as const
     this.#scope.note('would-refuse', future, { ...options, lastsMs: DAY_MS })
-    this.#scope.tell('would-refuse', future, { topic, quietMs: DAY_MS })
+    this.#scope.emitWarning('would-refuse', future, { topic, quietMs: DAY_MS })
     return undefined
   }
 

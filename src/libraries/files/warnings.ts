@@ -33,7 +33,7 @@ export function warnOfOffer(scope: Scope, text: string, options?: WarningOptions
 
 /** Emits only the warning, for a failure that should not also be listed as the problem `offer-failed`. */
 export function tellOfOffer(scope: Scope, text: string): void {
-  scope.tell('offer-failed', text, { perMinuteMax: PER_MINUTE_MAX })
+  scope.emitWarning('offer-failed', text, { perMinuteMax: PER_MINUTE_MAX })
 }
 
 /** The problems that the peers of one node report. */

@@ -186,7 +186,7 @@ class Fence {
     this.#refuseBelow(term)
     if (isLost && !this.#isLost) {
       const text = `the saved term of the fence of ${this.#role} on ${this.#lyre.name} was damaged, so a former leader may pass: check the disk`
-      this.#scope.tell('vote-unsaved', text, { quietMs: 0 })
+      this.#scope.emitWarning('vote-unsaved', text, { quietMs: 0 })
       this.#scope.lose('votes-damaged', 1, () => text, {
         subject: this.#role,
         topic: `fence ${this.#role}`,

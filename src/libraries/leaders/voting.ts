@@ -90,7 +90,7 @@ export class Voting {
       this.#role.changed()
       if (!isLost) return
       const text = `the saved votes of ${lyre.name} for ${name} were damaged, so a term may repeat: check its disk`
-      this.#scope.tell('vote-unsaved', text, { quietMs: 0 })
+      this.#scope.emitWarning('vote-unsaved', text, { quietMs: 0 })
       this.#scope.lose('votes-damaged', 1, () => text, { subject: name, severity: 'warning' })
     } catch (error) {
       this.#fail(error)

@@ -1,6 +1,6 @@
 // What the parts of one open map share.
 
-import type { Drafts } from '../../../protocol/maps/drafts.ts'
+import type { PendingWrites } from '../../../protocol/maps/pending-writes.ts'
 import type { Table } from '../../../protocol/maps/table.ts'
 import type { Scope } from '../kit.ts'
 import type { Authority } from './authority.ts'
@@ -12,7 +12,7 @@ export interface MapContext {
   readonly scope: Scope
   readonly name: string
   readonly table: Table
-  readonly drafts: Drafts
+  readonly drafts: PendingWrites
   readonly clock: MapClock
   readonly authority: Authority
   readonly reports: Reports

@@ -1,8 +1,8 @@
 // Opens a map: starts the node, reads the file, and waits until the map has caught up.
 
 import { toHex } from '../../../protocol/base/bytes.ts'
-import { Drafts } from '../../../protocol/maps/drafts.ts'
 import { type Hash, RUN_BYTES } from '../../../protocol/maps/entry.ts'
+import { PendingWrites } from '../../../protocol/maps/pending-writes.ts'
 import { Table } from '../../../protocol/maps/table.ts'
 import { type Lyre, onAbort, pause, perNode, Scope, UsageError } from '../kit.ts'
 import { Authority } from './authority.ts'
@@ -91,7 +91,7 @@ async function load(
   }
   if (log !== undefined && log.damageCount > 0) reports.handleDamage(log.damageCount)
   const run = toHex(lyre.randomBytes(RUN_BYTES))
-  const drafts = new Drafts(table, run, (digest) => authority.sign(digest))
+  const drafts = new PendingWrites(table, run, (digest) => authority.sign(digest))
   return new OpenMap(
     { scope, name, table, drafts, clock, authority, reports, lobby },
     settings,

@@ -73,17 +73,17 @@ export class Reports {
     const what = [hidden, hadExpiry && 'its expiry'].filter(Boolean).join(', and ')
     const more = hadExpiry ? ', or pass expiresMs, which may be Infinity' : ''
     const text = `set() of ${key} in the map ${this.#name} has removed ${what}: use update() to keep the rest of an entry${more}`
-    this.#scope.tell('map-overwritten', text)
+    this.#scope.emitWarning('map-overwritten', text)
   }
 
   handleUnanswered(doubt: string): void {
     const text = `the map ${this.#name} may lack entries or show old ones, because ${doubt}: check the connections with lyre status`
-    this.#scope.tell('map-behind', text)
+    this.#scope.emitWarning('map-behind', text)
   }
 
   handleNoHolder(): void {
     const text = `the map ${this.#name} looks empty, because no present node keeps it: start a program that opens it without memory, or lyre map keep`
-    this.#scope.tell('map-behind', text)
+    this.#scope.emitWarning('map-behind', text)
   }
 
   /** @param state the state folder, if it has a map that is held back. */
@@ -102,7 +102,7 @@ export class Reports {
     const text = isSealed
       ? `the map ${this.#name} was saved with another network key. Unless that key was rotated, entries from another network spread now: check them with lyre map get`
       : `the map ${this.#name} belongs to a sealed network, and this node shares it in an open one: set networkKey (--key)`
-    this.#scope.tell('map-foreign', text)
+    this.#scope.emitWarning('map-foreign', text)
   }
 
   handleUnwritten(error: unknown): void {
@@ -117,7 +117,7 @@ export class Reports {
 
   handleDamage(count: number): void {
     const text = `the file of the map ${this.#name} was damaged, so this node may show old entries until it meets another holder: check the disk`
-    this.#scope.tell('map-damaged', text)
+    this.#scope.emitWarning('map-damaged', text)
     this.#scope.lose('map-damaged', count, () => text, { subject: this.#name, severity: 'warning' })
   }
 
@@ -126,7 +126,7 @@ export class Reports {
     const text = isSure
       ? `${kept.writer} and ${lost.writer} changed ${key} in the map ${this.#name} without knowing of each other, and the change of ${lost.writer} is lost: check the key`
       : `${key} in the map ${this.#name} has had many writers since ${lost.writer} changed it, and they may not have known that change: check the key`
-    this.#scope.tell('map-conflict', text)
+    this.#scope.emitWarning('map-conflict', text)
     this.#scope.lose('map-conflict', 1, () => text, { subject: this.#name, severity: 'warning' })
   }
 
@@ -135,7 +135,7 @@ export class Reports {
     if (failure !== undefined) {
       this.#invalid.add(key)
       const text = `the map ${this.#name} hides a value, because ${failure}`
-      this.#scope.tell('map-invalid', text)
+      this.#scope.emitWarning('map-invalid', text)
     } else if (!this.#invalid.delete(key)) return
     const [first] = this.#invalid
     const about = this.#about('values')

@@ -2,8 +2,8 @@
 // Spec: maps.md 2 and 6.
 
 import { NEVER } from '../../../protocol/base/time.ts'
-import type { Change, Excess } from '../../../protocol/maps/drafts.ts'
 import { type Entry, headOf } from '../../../protocol/maps/entry.ts'
+import type { Change, Excess } from '../../../protocol/maps/pending-writes.ts'
 import type { Replica } from '../../../protocol/maps/replica.ts'
 import { UsageError } from '../kit.ts'
 import { Batches } from './batches.ts'

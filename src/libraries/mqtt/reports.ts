@@ -28,7 +28,7 @@ export class Reports {
     const options = { subject: this.#site, topic, ...THROTTLE }
     const short = cut(text, TEXT_BYTES_MAX)
     if (code === 'mqtt-disconnected') {
-      this.#scope.tell(code, short, options)
+      this.#scope.emitWarning(code, short, options)
       this.#scope.note(code, short, { subject: this.#site, afterMs: RECONNECT_MS })
     } else if (code === 'mqtt-skipped' || code === 'mqtt-limit') {
       // The cause lasts until the user fixes it, so this is a standing problem. The next connection checks again.

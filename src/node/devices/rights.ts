@@ -235,7 +235,7 @@ export class Rights {
     const said = code === 'forbidden' ? text : `after lyre devices enforce, ${text}`
     this.#warnings ??= new Warnings(this.#node)
     this.#warnings.note(code, said, { subject, topic, severity, lastsMs: LASTS_MS[code] })
-    this.#warnings.tell(code, said, { topic, quietMs: LASTS_MS[code] })
+    this.#warnings.emit(code, said, { topic, quietMs: LASTS_MS[code] })
   }
 }
 

@@ -49,7 +49,7 @@ export class LibraryListeners {
   }
 
   /** @returns whether the event has a listener. */
-  tell(type: unknown, event: unknown): boolean {
+  emit(type: unknown, event: unknown): boolean {
     // Most nodes have no library, and a lookup for each message would cost a hundredth of it.
     const entries = this.#byType.size > 0 ? this.#byType.get(type) : undefined
     if (entries === undefined) return false

@@ -55,13 +55,13 @@ export class Warnings {
   warn(code: WarningCode, text: string, options: WarningOptions = {}): void {
     const passing = { ...options, topic: `passing ${options.subject}`, lastsMs: PASSING_MS }
     this.note(code, text, passing)
-    this.tell(code, text, options)
+    this.emit(code, text, options)
   }
 
   /** A state has begun, or goes on. It is a problem until clear() or close(). */
   raise(code: WarningCode, text: string, options: WarningOptions = {}): void {
     this.note(code, text, options)
-    this.tell(code, text, options)
+    this.emit(code, text, options)
   }
 
   /** The same without a warning. */
@@ -88,7 +88,7 @@ export class Warnings {
   }
 
   /** Only emits a warning. That happens in a turn of its own, so that a handler that throws cannot break off the work of the caller. */
-  tell(code: WarningCode, text: string, options: WarningOptions = {}): void {
+  emit(code: WarningCode, text: string, options: WarningOptions = {}): void {
     if (!this.#admit(code, options.topic ?? text, options)) return
     const error = 'error' in options ? { error: options.error } : undefined
     const warning: WarningEvent = { type: 'warning', code, text, causes: [], ...error }

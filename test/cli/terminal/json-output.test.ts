@@ -6,7 +6,7 @@ import { setImmediate } from 'node:timers/promises'
 import t from 'tap'
 import { JsonOutput } from '../../../cli/terminal/json-output.ts'
 import { eventToJson } from '../../../json/json.ts'
-import { Room } from '../../../json/room.ts'
+import { MemoryLimit } from '../../../json/memory-limit.ts'
 
 t.test('a long line is written as the reader takes it, and later lines wait', async (t) => {
   const stream = new PassThrough()
@@ -15,7 +15,7 @@ t.test('a long line is written as the reader takes it, and later lines wait', as
   const bytes = Buffer.alloc(1_000_000, 0xff)
   const content = [Buffer.from(words), bytes]
   output.writeLine(eventToJson({ type: 'whisper', peer: {}, content }, 7))
-  const room = new Room(1)
+  const room = new MemoryLimit(1)
   output.writeLine({ words }, room)
   output.write('{}\n')
   await setImmediate()

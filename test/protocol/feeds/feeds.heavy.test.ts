@@ -6,6 +6,7 @@ import { Announcer } from '../../../protocol/feeds/announcer.ts'
 import { Bookmark } from '../../../protocol/feeds/bookmark.ts'
 import { Copies } from '../../../protocol/feeds/copies.ts'
 import { Deliveries, runsOf } from '../../../protocol/feeds/deliveries.ts'
+import { extendMarks } from '../../../protocol/feeds/epoch-ranges.ts'
 import {
   decodeFeedMessage,
   encodeFeedMessage,
@@ -13,7 +14,6 @@ import {
 } from '../../../protocol/feeds/feeds.ts'
 import { finishedIn } from '../../../protocol/feeds/history.ts'
 import { Losses } from '../../../protocol/feeds/losses.ts'
-import { extendMarks } from '../../../protocol/feeds/marks.ts'
 import { Assembler, splitMessage } from '../../../protocol/feeds/parts.ts'
 import { FetchProgress, Wants } from '../../../protocol/feeds/pending-wants.ts'
 import { Position } from '../../../protocol/feeds/position.ts'

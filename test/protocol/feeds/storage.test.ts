@@ -11,7 +11,7 @@ import {
 } from '../../../protocol/base/checksummed-records.ts'
 import { ageAt, timeOffsetOf } from '../../../protocol/feeds/ages.ts'
 import { batchFrom, markOf } from '../../../protocol/feeds/batch.ts'
-import { extendMarks, MARKS_MAX } from '../../../protocol/feeds/marks.ts'
+import { extendMarks, MARKS_MAX } from '../../../protocol/feeds/epoch-ranges.ts'
 import {
   coarsen,
   countOf,

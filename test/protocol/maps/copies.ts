@@ -1,9 +1,9 @@
 /** Copies of one map, and a network that carries their messages by hand. */
 
 import { createHash } from 'node:crypto'
-import { Drafts } from '../../../protocol/maps/drafts.ts'
 import { createEntry, decodedOf, hasValue, headOf } from '../../../protocol/maps/entry.ts'
 import { decodeMapMessage, encodeMapMessage } from '../../../protocol/maps/maps.ts'
+import { PendingWrites } from '../../../protocol/maps/pending-writes.ts'
 import { Replica } from '../../../protocol/maps/replica.ts'
 import { Table } from '../../../protocol/maps/table.ts'
 import { encodeValue } from '../../../protocol/values/values.ts'
@@ -32,7 +32,7 @@ export class Copy {
     const isGenuine = (entry) => headOf(entry).writer !== 'forger'
     this.name = name
     this.table = new Table(hash, { isGenuine, allows, admits: allows })
-    this.drafts = new Drafts(this.table, runOf(runCount++), sign)
+    this.drafts = new PendingWrites(this.table, runOf(runCount++), sign)
   }
 
   draft(key, value, { expiresMs = 0, now = 0 } = {}) {

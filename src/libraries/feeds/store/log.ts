@@ -4,7 +4,7 @@ import { concatenate, Writer } from '../../../../protocol/base/bytes.ts'
 import { FRAME_BYTES, writeRecord } from '../../../../protocol/base/checksummed-records.ts'
 import { ageAt, type Stamp, type StampedAge } from '../../../../protocol/feeds/ages.ts'
 import { type Batch, markOf } from '../../../../protocol/feeds/batch.ts'
-import { extendMarks, type Mark } from '../../../../protocol/feeds/marks.ts'
+import { type EpochRange, extendMarks } from '../../../../protocol/feeds/epoch-ranges.ts'
 import { intersect, type Range, subtract, unite } from '../../../../protocol/feeds/ranges.ts'
 import {
   BLOCK_BYTES,
@@ -69,7 +69,7 @@ export class Log implements Usage {
   readonly #context: LogContext
   readonly #since: number
   #writer: string
-  #marks: readonly Mark[]
+  #marks: readonly EpochRange[]
   #stamp: Stamp
   /** In the order of their discovery. */
   #holes: readonly Range[]
@@ -102,12 +102,12 @@ export class Log implements Usage {
     for (const { size } of state.segments) this.#count(0, size)
   }
 
-  get marks(): readonly Mark[] {
+  get marks(): readonly EpochRange[] {
     return this.#marks
   }
 
   /** The mark that the next batch has to continue. Undefined if damage has taken it. */
-  get tip(): Mark | undefined {
+  get tip(): EpochRange | undefined {
     const mark = this.#marks.at(-1)
     return mark?.last === this.#next - 1 ? mark : undefined
   }

@@ -3,7 +3,7 @@
 import { recordsIn } from '../../../../protocol/base/checksummed-records.ts'
 import { ageAt, type Stamp, type StampedAge } from '../../../../protocol/feeds/ages.ts'
 import { type Batch, batchFrom } from '../../../../protocol/feeds/batch.ts'
-import type { Mark } from '../../../../protocol/feeds/marks.ts'
+import type { EpochRange } from '../../../../protocol/feeds/epoch-ranges.ts'
 import { rangeAt } from '../../../../protocol/feeds/ranges.ts'
 import {
   BATCH_OVERHEAD_BYTES,
@@ -94,12 +94,12 @@ export async function readBatches(
 }
 
 /** The mark at a number, from the files if the log has forgotten it. */
-export async function findMark(log: Log, number: number): Promise<Mark | undefined> {
+export async function findMark(log: Log, number: number): Promise<EpochRange | undefined> {
   const known = rangeAt(log.marks, number)
   if (known !== undefined || number > log.span.last) return known
   const index = log.segments.findLastIndex(({ first }) => first <= number)
-  let found: Mark | undefined
-  let tip: Mark | undefined
+  let found: EpochRange | undefined
+  let tip: EpochRange | undefined
   for (const segment of log.segments.slice(Math.max(0, index))) {
     for await (const piece of piecesOf(log, segment, 0)) {
       for (const { content } of piece) {

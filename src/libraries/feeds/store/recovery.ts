@@ -1,7 +1,7 @@
 // Finds the logs in the files of a feed. It changes no file that has a whole record. storage.md, section 4.
 
 import { recordsIn } from '../../../../protocol/base/checksummed-records.ts'
-import { extendMarks } from '../../../../protocol/feeds/marks.ts'
+import { extendMarks } from '../../../../protocol/feeds/epoch-ranges.ts'
 import type { Range } from '../../../../protocol/feeds/ranges.ts'
 import { decodeBody, isAfter, marksAfter } from '../../../../protocol/feeds/segment.ts'
 import {

@@ -3,7 +3,11 @@
 import { Reader, Writer } from '../../../../protocol/base/bytes.ts'
 import { type Stamp, timeOffsetOf } from '../../../../protocol/feeds/ages.ts'
 import { type Batch, type Entry, markOf } from '../../../../protocol/feeds/batch.ts'
-import { bytesToName, type Mark, NAME_BYTES } from '../../../../protocol/feeds/marks.ts'
+import {
+  bytesToName,
+  type EpochRange,
+  NAME_BYTES,
+} from '../../../../protocol/feeds/epoch-ranges.ts'
 import { rangeAt } from '../../../../protocol/feeds/ranges.ts'
 import { SEGMENTS_PER_LIMIT, segmentBytesOf } from '../../../../protocol/feeds/retention.ts'
 import { readStamp, writeStamp } from '../../../../protocol/feeds/segment.ts'
@@ -161,7 +165,7 @@ class FileStore implements Store {
     return excerpt ?? { mark: undefined, batches: [] }
   }
 
-  markAt(logId: string, number: number): Promise<Mark | undefined> {
+  markAt(logId: string, number: number): Promise<EpochRange | undefined> {
     return this.#look(logId, (log) => findMark(log, number))
   }
 

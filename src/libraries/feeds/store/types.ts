@@ -1,7 +1,7 @@
 // What the rest of a feed sees of its store.
 
 import type { Batch, Entry } from '../../../../protocol/feeds/batch.ts'
-import type { Mark } from '../../../../protocol/feeds/marks.ts'
+import type { EpochRange } from '../../../../protocol/feeds/epoch-ranges.ts'
 import type { Range } from '../../../../protocol/feeds/ranges.ts'
 
 /** A problem that the store survived, but that the user should know about. */
@@ -58,7 +58,7 @@ export interface LogSummary {
   /** Whether this folder wrote the entries. Damage can leave more than one own log. */
   readonly isOwn: boolean
   /** Thinned, ascending, and never empty. The last one ends at the tip. */
-  readonly marks: readonly Mark[]
+  readonly marks: readonly EpochRange[]
   /** The numbers that can be read, as far as is known. At most 33 ranges. */
   readonly ranges: readonly Range[]
   /** The numbers that were found damaged. At most 32 ranges. */
@@ -71,7 +71,7 @@ export interface LogSummary {
 /** What a log has from one number on. */
 export interface Excerpt {
   /** The mark at that number, if it is known. It may end before its epoch does. */
-  readonly mark: Mark | undefined
+  readonly mark: EpochRange | undefined
   /** Without holes, and the first begins at that number. Empty if the log does not have the number, or no longer. */
   readonly batches: readonly Batch[]
 }
@@ -109,7 +109,7 @@ export interface Store {
   /** Reads at least one entry, and more while they fit into `bytesMax` as they lie on the disk. Rejects with the error of the disk. */
   read(logId: string, from: number, bytesMax: number): Promise<Excerpt>
   /** The mark at a number, also if it was thinned. It ends where the epoch ends in this log. Undefined if it is no longer known. */
-  markAt(logId: string, number: number): Promise<Mark | undefined>
+  markAt(logId: string, number: number): Promise<EpochRange | undefined>
   /** @param name lower-case letters, and not `clock`, `settings` or `tips`. The same name gives the same object. */
   journal(name: string): Journal
   /** Resolves when all earlier entries and states are synced. */

@@ -74,7 +74,7 @@ export class FolderStatus {
       .slice(0, NAMES_MAX)
       .map((one) => `${one.name} to ${one.path} (${one.reason})`)
     const more = putAside.length > NAMES_MAX ? `, and ${putAside.length - NAMES_MAX} more` : ''
-    scope.tell('update-put-aside', `${text} has put aside ${places.join(', ')}${more}`, {
+    scope.emitWarning('update-put-aside', `${text} has put aside ${places.join(', ')}${more}`, {
       topic: topic + id,
     })
   }

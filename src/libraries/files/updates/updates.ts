@@ -121,7 +121,7 @@ export class Updates {
     const doubt = synced && doubtOf(synced)
     if (doubt === undefined) return
     const text = `settled() may have missed a version for ${this.#group}, because ${doubt}: call it again later`
-    scope.tell('list-incomplete', text)
+    scope.emitWarning('list-incomplete', text)
   }
 
   #askForPackages(): void {

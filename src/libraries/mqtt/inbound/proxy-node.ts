@@ -47,7 +47,7 @@ export class ProxyNode {
     })
     // Forward these warnings, because the program has no access to the proxy's node.
     this.lyre.on('warning', ({ code, text }) => {
-      if (code === 'forbidden' || code === 'would-refuse') session.scope.tell(code, text)
+      if (code === 'forbidden' || code === 'would-refuse') session.scope.emitWarning(code, text)
     })
     this.#session = session
     this.#place = place

@@ -3,7 +3,7 @@
 import t from 'tap'
 import { PipeSession } from '../../../../cli/subcommands/pipe/session.ts'
 import { formatLine } from '../../../../json/json.ts'
-import { Room } from '../../../../json/room.ts'
+import { MemoryLimit } from '../../../../json/memory-limit.ts'
 import { openMap } from '../../../../src/libraries/maps/index.ts'
 import {
   callContext,
@@ -33,7 +33,7 @@ async function start(t) {
     },
   })
   const program = { isReading: true, lines: [] }
-  const replies = new Room(1e6)
+  const replies = new MemoryLimit(1e6)
   const write = (line, room) => {
     const text = formatLine(line)
     if (!program.isReading) room.take(text.length)

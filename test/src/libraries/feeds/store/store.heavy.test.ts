@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { utf8 } from '../../../../../protocol/base/bytes.ts'
-import { MARKS_MAX } from '../../../../../protocol/feeds/marks.ts'
+import { MARKS_MAX } from '../../../../../protocol/feeds/epoch-ranges.ts'
 import { countOf } from '../../../../../protocol/feeds/ranges.ts'
 import { batchOf, entryOf, Machine, nameOf } from './machine.ts'
 

@@ -27,7 +27,7 @@ export type Excess = 'keys' | 'bytes' | 'counters'
 const FIRST = { deletes: 0, writes: 0, seen: [] } as const
 
 /** Makes the entries of one run. */
-export class Drafts {
+export class PendingWrites {
   readonly run: string
   readonly #table: Table
   readonly #sign: (digest: Uint8Array) => Uint8Array

@@ -6,7 +6,7 @@ import type { Lyre } from '../src/index.ts'
 export const STALL_MS = 5_000
 
 /** Counts bytes. It takes one more thing of any size until it is full. */
-export class Room {
+export class MemoryLimit {
   readonly #bytesMax: number
   readonly #waiters = new Set<() => void>()
   #bytes = 0

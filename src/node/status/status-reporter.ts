@@ -16,7 +16,7 @@ import { type Queues, SlowPeers } from '../channels/slow-peers.ts'
 import type { LyreEvent } from '../reporting/events.ts'
 
 /** What the teller needs of its node. */
-export interface TellerNode extends Queues {
+export interface ReporterNode extends Queues {
   readonly clock: NodeClock
   readonly messageBytesMax: number
   statusFor(uuid: Uuid): NodeStatus
@@ -35,8 +35,8 @@ const CLOCK_CHECK_MS = 10_000
 const HEADER_BYTES = 64
 
 /** The peers that ask one node. */
-export class StatusTeller {
-  readonly #node: TellerNode
+export class StatusReporter {
+  readonly #node: ReporterNode
   readonly #askers = new Set<Uuid>()
   readonly #slowPeers: SlowPeers
   readonly #timer: ResettableTimer
@@ -45,7 +45,7 @@ export class StatusTeller {
   /** The wall clock minus the monotonic one, at the last check. */
   #offsetMs = 0
 
-  constructor(node: TellerNode) {
+  constructor(node: ReporterNode) {
     this.#node = node
     this.#slowPeers = new SlowPeers(node, (uuid) => this.#tell(uuid))
     this.#timer = new ResettableTimer(node.clock, () => {

@@ -11,7 +11,7 @@ export const MARKS_MAX = 96
 const RECENT_MARKS = 32
 
 /** The numbers from `first` to `last` of a log belong to this epoch. The epoch begins at `first`. */
-export interface Mark extends Range {
+export interface EpochRange extends Range {
   readonly epoch: string
 }
 
@@ -32,7 +32,7 @@ export function nameToBytes(name: string): Uint8Array {
 }
 
 /** The marks of a log whose tip has moved on to `mark.last`. */
-export function extendMarks(marks: readonly Mark[], mark: Mark): readonly Mark[] {
+export function extendMarks(marks: readonly EpochRange[], mark: EpochRange): readonly EpochRange[] {
   return thin([...marks.filter(({ epoch }) => epoch !== mark.epoch), mark])
 }
 
