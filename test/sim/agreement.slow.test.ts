@@ -15,7 +15,7 @@ const PORT = 49_152
 const BEACON_PORT = 5_670
 const NOTICES = ['both', 'this end', 'other end', 'nobody'] as const
 const LINKS = { latencyMs: 1, jitterMs: 8 }
-const HOOKS = { handleAction() {}, handleEvent() {}, handleTold() {}, handleWake() {} }
+const HOOKS = { handleAction() {}, handleEvent() {}, handleEmitted() {}, handleWake() {} }
 
 type Member = Awaited<ReturnType<Network['add']>>
 
