@@ -12,7 +12,7 @@ const LINK_LOCAL = /^fe[89ab]/
 /** `::ffff:10.0.0.1` means 10.0.0.1. */
 const MAPPED = '::ffff:'
 const GROUPS = 8
-/** The owner of an IPv6 network can choose all later bits (RFC 4291, 2.5.4). */
+/** The prefix length of one IPv6 network. Its owner can choose all later bits (RFC 4291, 2.5.4). */
 const OWNED_BITS = 64
 
 /** Whether the text is an IPv4 address: four numbers from 0 to 255. */
@@ -25,7 +25,7 @@ export function isAddress(host: string): boolean {
   return isIpv4(host) || canonicalIpv6(host) !== undefined
 }
 
-/** Whether only this machine can reach the address. True also for an empty text. */
+/** Whether only this machine can reach the address. True also for an empty string. */
 export function isLoopback(address: string): boolean {
   return LOOPBACK.test(address)
 }
@@ -35,7 +35,7 @@ export function isLinkLocal(address: string): boolean {
   return address.includes(':') && LINK_LOCAL.test(address)
 }
 
-/** The zone behind the `%`, or an empty text. Each machine has its own names for links (RFC 4007, 6). */
+/** The zone after the `%`, or an empty string. Each machine has its own names for links (RFC 4007, 6). */
 export function zoneOf(address: string): string {
   const percent = address.indexOf('%')
   return percent < 0 ? '' : address.slice(percent + 1)
@@ -92,10 +92,10 @@ export function bitsOf(netmask: string): number {
 }
 
 /**
- * The key by which limits for strangers are shared (harmony.md 7.10): the address itself or, for IPv6, its first 64 bits, because
- * the owner of a network can use all 2^64 addresses in it.
+ * The key under which an address counts toward per-address limits (harmony.md 7.10): the address itself or, for IPv6, its first 64 bits,
+ * because the owner of a network can use all 2^64 addresses in it.
  */
-export function holderOf(address: string): string {
+export function quotaKeyOf(address: string): string {
   if (!address.includes(':') || isLoopback(address)) return address
   if (address.startsWith(MAPPED)) return address.slice(MAPPED.length)
   return formatNetwork(address, OWNED_BITS)

@@ -1,4 +1,4 @@
-// Checks for our own mistakes.
+// Assertions, which detect bugs in Lyre itself.
 
 /**
  * Stops the program if Lyre itself is broken. Never used for data from the network or from the caller.

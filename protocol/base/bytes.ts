@@ -18,7 +18,7 @@ const UUID_TEXT = /^[0-9a-f]{32}$/
 const START_BYTES = 64
 /** Texts up to this length are converted character by character, which is faster than TextEncoder and TextDecoder. */
 const SHORT_TEXT = 32
-/** V8 keeps a longer text that grows by characters as a chain of its parts, which takes 32 bytes for each. */
+/** Above this length, V8 stores a string that is built by appending as a rope, which takes 32 bytes for each part. */
 const FLAT_TEXT = 12
 
 /** Whether `text` is a uuid in the form that Lyre uses. */
@@ -31,7 +31,7 @@ export function uuidToBytes(uuid: Uuid): Uint8Array {
   return fromHex(uuid)
 }
 
-/** The text of 16 bytes. */
+/** The uuid string of 16 bytes. */
 export function bytesToUuid(bytes: Uint8Array): Uuid {
   const units = new Array<number>(32)
   for (let index = 0; index < 16; index++) {
@@ -39,7 +39,7 @@ export function bytesToUuid(bytes: Uint8Array): Uuid {
     units[2 * index] = HEX_DIGITS.charCodeAt(octet >> 4)
     units[2 * index + 1] = HEX_DIGITS.charCodeAt(octet & 0xf)
   }
-  // A string that is joined from parts would be flattened again at each lookup in a map, for each beacon.
+  // Build a flat string. V8 would flatten a concatenated one at map lookups, which happen for each beacon.
   return String.fromCharCode(...units)
 }
 
@@ -114,13 +114,13 @@ export function cut(text: string, bytesMax: number): string {
   return fromUtf8(bytes.subarray(0, end))
 }
 
-// Messages repeat the names of groups. A new string has to be hashed for each lookup in a map, and the string from last time
-// already has its hash. This saves half a microsecond and 300 bytes of garbage for each JOIN.
+// A cache that interns short strings, because messages repeat group names. A new string has to be hashed for each map lookup, while the
+// cached one already has its hash. This saves half a microsecond and 300 bytes of garbage for each JOIN.
 const TEXTS = 256
 const texts: string[] = new Array(TEXTS).fill('')
 
-/** The string that these bytes gave last time, or a new one. Undefined if they are not short ASCII. */
-function knownText(octets: Uint8Array, start: number, size: number): string | undefined {
+/** The interned string for these bytes. Undefined if they are not short ASCII. */
+function internedText(octets: Uint8Array, start: number, size: number): string | undefined {
   if (size > SHORT_TEXT) return undefined
   let hash = size
   for (let index = start; index < start + size; index++) {
@@ -231,7 +231,7 @@ export class Reader {
     const size = this.u8()
     const start = this.#take(size)
     return (
-      knownText(this.#bytes, start, size) ?? fromUtf8(this.#bytes.subarray(start, start + size))
+      internedText(this.#bytes, start, size) ?? fromUtf8(this.#bytes.subarray(start, start + size))
     )
   }
 

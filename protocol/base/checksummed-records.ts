@@ -14,7 +14,7 @@ export interface StoredRecord {
   readonly offset: number
   /** Where the next one begins. */
   readonly end: number
-  /** A view. */
+  /** A view into the bytes that were read, not a copy. */
   readonly body: Uint8Array
 }
 

@@ -91,17 +91,17 @@ export interface OwnEndpoint {
  */
 export function ownEndpointFor(
   address: string,
-  homes: readonly OwnEndpoint[],
+  ownEndpoints: readonly OwnEndpoint[],
   localAddress = '',
 ): string | undefined {
   let best: OwnEndpoint | undefined
   let first: OwnEndpoint | undefined
-  for (const home of homes) {
-    const { host } = parseEndpoint(home.endpoint) as { readonly host: string }
-    if (host === localAddress) return home.endpoint
-    if (isNear(address, host, home.bits) && home.bits >= (best?.bits ?? 0)) best = home
+  for (const own of ownEndpoints) {
+    const { host } = parseEndpoint(own.endpoint) as { readonly host: string }
+    if (host === localAddress) return own.endpoint
+    if (isNear(address, host, own.bits) && own.bits >= (best?.bits ?? 0)) best = own
     const isAlike = host.includes(':') === address.includes(':') && !isLinkLocal(host)
-    if (isAlike) first ??= home
+    if (isAlike) first ??= own
   }
   return (best ?? first)?.endpoint
 }

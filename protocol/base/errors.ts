@@ -17,5 +17,5 @@ export class WireError extends Error {
   }
 }
 
-/** Encrypted data arrived changed, or not in its place. The peer is not to blame, because anybody on the way can cause this. */
+/** Encrypted data was modified or reordered in transit. The peer is not to blame, because anybody on the path can cause this. */
 export class TamperError extends WireError {}

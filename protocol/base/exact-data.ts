@@ -1,31 +1,31 @@
-// Data that arrives as what it is, also where JSON has no such type. A Date travels as `{"~Date":0}`.
+// Encodes values that JSON has no type for as tagged objects, so that they arrive with their type. A Date becomes `{"~Date":0}`.
 // Spec: calls.md 5.
 
 import {
+  applyToJson,
   defineField,
   enter,
   fieldsOfError,
+  hasCustomToJson,
   hasMembers,
-  hasOwnView,
   isError,
   isObject,
   mapFields,
   mapItems,
   nameOf,
   placeOf,
-  shownOf,
   tagOf,
 } from './plain-data.ts'
 
 /** Node.js has this class, and browsers do not. A Buffer has to arrive as one, because its toString() differs. */
 declare const Buffer: { from(buffer: ArrayBufferLike, at: number, length: number): Uint8Array }
 
-/** Begins the key of a tag. Keys of the application that begin with it get a second one. */
-const MARK = '~'
+/** The prefix of a tag's key. Application keys that begin with it are escaped by doubling it. */
+const TAG_PREFIX = '~'
 /** Longer integers take too long to read and to print. */
 const DIGITS_MAX = 10_000
 const INTEGER = new RegExp(`^-?\\d{1,${DIGITS_MAX}}$`)
-/** Creating an error takes long, and numbers can be chosen so that each one takes longer to add to a Map or a Set (calls.md 5.3). */
+/** Limits items that are slow to decode: errors, and numeric keys, which can be chosen to collide in a Map or Set (calls.md 5.3). */
 const SLOW_ITEMS_MAX = 10_000
 
 /** Built-in types whose subclasses would arrive without their members. */
@@ -46,19 +46,19 @@ const ERRORS: ReadonlyMap<unknown, ErrorConstructor> = new Map(
 /** Data for JSON.stringify(), with tags. */
 export interface ExactData {
   readonly tree: unknown
-  /** The first thing in it that would not arrive in plain JSON, and its place. Undefined if there is none. */
+  /** Describes the first value that plain JSON would lose, and its path. Undefined if there is none. */
   readonly beyondJson: string | undefined
 }
 
 /**
  * Encodes data.
- * @param placeBytes returns what stands in JSON for binary data.
- * @throws TypeError that names what cannot travel, and its place.
+ * @param placeBytes returns the JSON placeholder for binary data.
+ * @throws TypeError that names the value that cannot be encoded, and its path.
  */
 export function toExactData(data: unknown, placeBytes: (bytes: Uint8Array) => unknown): ExactData {
   const encoder = new Encoder(placeBytes)
-  const tree = encoder.encode(data)
-  return { tree, beyondJson: encoder.beyondJson }
+  const json = encoder.encode(data)
+  return { tree: json, beyondJson: encoder.beyondJson }
 }
 
 class Encoder {
@@ -71,7 +71,7 @@ class Encoder {
     this.#placeBytes = placeBytes
   }
 
-  encode(value: unknown, isShown = false): unknown {
+  encode(value: unknown, isConverted = false): unknown {
     switch (typeof value) {
       case 'string':
       case 'boolean':
@@ -80,14 +80,14 @@ class Encoder {
         if (Object.is(value, -0)) return tagged('number', '-0')
         return Number.isFinite(value) ? value : this.#beyond(`${value}`, 'number', `${value}`)
       case 'undefined':
-        // A field that JSON leaves out is undefined as well.
+        // JSON omits an undefined field, which then reads as undefined too, so nothing is lost.
         if (typeof this.#path.at(-1) === 'string') return tagged('undefined', 0)
         return this.#beyond('undefined', 'undefined', 0)
       case 'bigint':
         if (INTEGER.test(`${value}`)) return this.#beyond('a bigint', 'bigint', `${value}`)
         throw this.#refuse(`a bigint of more than ${DIGITS_MAX} digits`, 'pass it as bytes')
       case 'object':
-        return value === null ? null : this.#encodeObject(value, isShown)
+        return value === null ? null : this.#encodeObject(value, isConverted)
       default:
         throw this.#refuse(`a ${typeof value}`, 'leave it out')
     }
@@ -100,9 +100,10 @@ class Encoder {
     return encoded
   }
 
-  /** @param isShown whether toJSON() has returned it. */
-  #encodeObject(value: object, isShown: boolean): unknown {
-    if (!isShown && hasOwnView(value)) return this.encode(shownOf(value, this.#path), true)
+  /** @param isConverted whether the value is the result of toJSON(). */
+  #encodeObject(value: object, isConverted: boolean): unknown {
+    if (!isConverted && hasCustomToJson(value))
+      return this.encode(applyToJson(value, this.#path), true)
     const tag = tagOf(value)
     if (EXTENSIBLE.has(tag) && isOfSubclass(value)) {
       throw this.#refuse(nameOf(value), `convert it to a plain ${tag}, or add toJSON()`)
@@ -158,7 +159,7 @@ class Encoder {
   }
 }
 
-/** The prototype of a built-in type is followed only by that of all objects. */
+/** An instance of a built-in type has a chain of three: itself, the type's prototype, and Object.prototype. */
 function isOfSubclass(value: object): boolean {
   let count = 0
   for (let at: object | null = value; at !== null; at = Object.getPrototypeOf(at)) count++
@@ -173,11 +174,11 @@ function slowItemsOf(tag: string, content: unknown): number {
 }
 
 function tagged(tag: string, content: unknown): unknown {
-  return { [MARK + tag]: content }
+  return { [TAG_PREFIX + tag]: content }
 }
 
 function escapeKey(key: string): string {
-  return key.startsWith(MARK) ? MARK + key : key
+  return key.startsWith(TAG_PREFIX) ? TAG_PREFIX + key : key
 }
 
 /**
@@ -185,7 +186,7 @@ function escapeKey(key: string): string {
  * @param takeBytes returns the binary data for what placeBytes() returned, or throws.
  * @throws TypeError or RangeError if a tag is unknown or has wrong content.
  */
-export function fromExactData(tree: unknown, takeBytes: (place: unknown) => Uint8Array): unknown {
+export function fromExactData(json: unknown, takeBytes: (place: unknown) => Uint8Array): unknown {
   let slowCount = 0
   const decode = (value: unknown): unknown => {
     if (!isObject(value)) return value
@@ -196,17 +197,17 @@ export function fromExactData(tree: unknown, takeBytes: (place: unknown) => Uint
     const fields = value as Record<string, unknown>
     const keys = Object.keys(fields)
     for (const key of keys) if (isObject(fields[key])) fields[key] = decode(fields[key])
-    const marked = keys.find((key) => key.startsWith(MARK))
-    if (marked === undefined) return fields
-    if (keys.length === 1 && !marked.startsWith(MARK, 1)) {
-      const tag = marked.slice(1)
-      slowCount += slowItemsOf(tag, fields[marked])
+    const prefixed = keys.find((key) => key.startsWith(TAG_PREFIX))
+    if (prefixed === undefined) return fields
+    if (keys.length === 1 && !prefixed.startsWith(TAG_PREFIX, 1)) {
+      const tag = prefixed.slice(1)
+      slowCount += slowItemsOf(tag, fields[prefixed])
       if (slowCount > SLOW_ITEMS_MAX) throw new RangeError('too many errors and numeric keys')
-      return revive(tag, fields[marked], takeBytes)
+      return revive(tag, fields[prefixed], takeBytes)
     }
-    return Object.fromEntries(keys.map((key) => [key.replace(/^~~/, MARK), fields[key]]))
+    return Object.fromEntries(keys.map((key) => [key.replace(/^~~/, TAG_PREFIX), fields[key]]))
   }
-  return decode(tree)
+  return decode(json)
 }
 
 function revive(tag: string, content: unknown, takeBytes: (place: unknown) => Uint8Array): unknown {
@@ -242,7 +243,7 @@ function reviveError({ name, message, ...fields }: Partial<Error>): Error {
   for (const [key, value] of Object.entries(fields)) {
     defineField(error, key, value, key !== 'cause' && key !== 'errors')
   }
-  // The lines of this decoder would mislead.
+  // Replace the stack, because the frames of this decoder would mislead.
   error.stack = `${name}: ${message}`
   return error
 }

@@ -3,14 +3,14 @@
 // cannot keep others out.
 // Spec: harmony.md 7.1, 7.4 and 7.10.
 
-import { holderOf } from './addresses.ts'
+import { quotaKeyOf } from './addresses.ts'
 
 /** Remembers which keys have a slot, and because of which address. */
 export class FairSlots<Key> {
   readonly #max: number
-  /** The holder of each slot (see holderOf()), the oldest slot first. */
-  readonly #holders = new Map<Key, string>()
-  /** How many slots each holder has. */
+  /** The quota key (see quotaKeyOf()) of each slot, the oldest slot first. */
+  readonly #quotaKeys = new Map<Key, string>()
+  /** How many slots each quota key has. */
   readonly #counts = new Map<string, number>()
 
   constructor(max: number) {
@@ -18,13 +18,13 @@ export class FairSlots<Key> {
   }
 
   get count(): number {
-    return this.#holders.size
+    return this.#quotaKeys.size
   }
 
   /**
    * Takes a slot.
-   * @returns the key that has to go: undefined while there is room. Otherwise it is the oldest key of the address with the most
-   * slots, which has lost its slot, or the newcomer itself if no address has more than the newcomer's would have.
+   * @returns the key that is evicted: undefined if a slot was free. Otherwise it is the oldest key of the address with the most slots, or
+   * the newcomer itself if no address has more slots than the newcomer's would have.
    */
   take(newcomer: Key, address: string): Key | undefined {
     let evicted: Key | undefined
@@ -33,30 +33,30 @@ export class FairSlots<Key> {
       if (evicted === undefined) return newcomer
       this.free(evicted)
     }
-    const holder = holderOf(address)
-    this.#holders.set(newcomer, holder)
-    this.#counts.set(holder, (this.#counts.get(holder) ?? 0) + 1)
+    const quotaKey = quotaKeyOf(address)
+    this.#quotaKeys.set(newcomer, quotaKey)
+    this.#counts.set(quotaKey, (this.#counts.get(quotaKey) ?? 0) + 1)
     return evicted
   }
 
   /** Frees the slot of a key, if it has one. */
   free(key: Key): void {
-    const holder = this.#holders.get(key)
-    if (holder === undefined) return
-    this.#holders.delete(key)
-    const count = this.#counts.get(holder) as number
-    if (count > 1) this.#counts.set(holder, count - 1)
-    else this.#counts.delete(holder)
+    const quotaKey = this.#quotaKeys.get(key)
+    if (quotaKey === undefined) return
+    this.#quotaKeys.delete(key)
+    const count = this.#counts.get(quotaKey) as number
+    if (count > 1) this.#counts.set(quotaKey, count - 1)
+    else this.#counts.delete(quotaKey)
   }
 
   clear(): void {
-    this.#holders.clear()
+    this.#quotaKeys.clear()
     this.#counts.clear()
   }
 
   /** The key that has had its slot for longest, of all keys or of those for which `isOne` is true. */
   oldest(isOne: (key: Key) => boolean = () => true): Key | undefined {
-    for (const key of this.#holders.keys()) if (isOne(key)) return key
+    for (const key of this.#quotaKeys.keys()) if (isOne(key)) return key
     return undefined
   }
 
@@ -64,7 +64,7 @@ export class FairSlots<Key> {
   rival(address: string): Key | undefined {
     // If each address has one slot, none has more than its share.
     if (this.#counts.size === this.count) return undefined
-    const ownCount = this.#counts.get(holderOf(address)) ?? 0
+    const ownCount = this.#counts.get(quotaKeyOf(address)) ?? 0
     // A shortcut for the usual flood from one address: without it, each connection would search all slots.
     if (ownCount * this.#counts.size >= this.count) return undefined
     let most = ''
@@ -74,7 +74,7 @@ export class FairSlots<Key> {
       most = other
       mostCount = count
     }
-    for (const [key, other] of this.#holders) if (other === most) return key
+    for (const [key, other] of this.#quotaKeys) if (other === most) return key
     return undefined
   }
 }

@@ -1,19 +1,19 @@
-// Parses JSON that cannot be sent back to its writer, such as log records. Nothing is rounded, and nothing fills the heap.
+// Parses JSON that cannot be rejected back to its writer, such as log records. Large integers are not rounded, and memory is limited.
 
 import { utf8 } from './bytes.ts'
 import { JSON_DEPTH_MAX, jsonExcess, measureJson } from './json-size.ts'
 
-/** A number keeps every integer with fewer digits. */
+/** Integers with fewer than 16 digits are exact as numbers. */
 const LONG_DIGITS = /\d{16}/
-/** The parts of valid JSON that tell numbers from digits in texts. */
+/** Just enough tokens to distinguish numbers from digits inside strings. */
 const TOKEN = /\\.|"|[\d.eE+-]+/g
-/** The memory of a value beside its characters, and that of an empty object, about. */
+/** Approximate memory overhead of a value, and of an empty object. */
 const VALUE_BYTES = 32
 const OBJECT_BYTES = 80
 
 /**
- * Like JSON.parse(), but an integer that a number would round becomes a text with all its digits.
- * @throws SyntaxError if it is no JSON, RangeError if it exceeds the limits of jsonExcess().
+ * Like JSON.parse(), but an integer that a number would round becomes a string with all its digits.
+ * @throws SyntaxError if it is not JSON, RangeError if it exceeds the limits of jsonExcess().
  */
 export function parseForeignJson(json: string, bytesMax: number): unknown {
   if (json.length > JSON_DEPTH_MAX) {

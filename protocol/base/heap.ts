@@ -25,7 +25,7 @@ export class Heap<Item extends Heaped> {
   }
 
   push(item: Item): void {
-    this.#rise(item, this.#items.length)
+    this.#siftUp(item, this.#items.length)
   }
 
   /** Removes an item if it is in the heap. */
@@ -35,12 +35,12 @@ export class Heap<Item extends Heaped> {
     item.place = -1
     const last = this.#items.pop() as Item
     if (last === item) return
-    this.#rise(last, place)
-    this.#sink(last)
+    this.#siftUp(last, place)
+    this.#siftDown(last)
   }
 
-  /** Puts an item at its place, on the way from `from` to the root. */
-  #rise(item: Item, from: number): void {
+  /** Sifts an item up from the index `from`. */
+  #siftUp(item: Item, from: number): void {
     let place = from
     while (place > 0) {
       const parentPlace = (place - 1) >> 1
@@ -52,7 +52,7 @@ export class Heap<Item extends Heaped> {
     this.#put(item, place)
   }
 
-  #sink(item: Item): void {
+  #siftDown(item: Item): void {
     for (;;) {
       const { place } = item
       const left = this.#items[2 * place + 1]

@@ -1,10 +1,10 @@
 // Measures JSON without parsing it. Parsed JSON can take thirty times its bytes, so foreign JSON is measured first.
 
-/** The limit for JSON that reaches no node. It equals the default of `limits.jsonBytesMax`. */
+/** The limit for JSON that is parsed outside of a node. It equals the default of `limits.jsonBytesMax`. */
 export const JSON_BYTES_MAX = 16_777_216
 /** Deeper JSON would exceed the stack of programs that walk through it. */
 export const JSON_DEPTH_MAX = 1_000
-/** A limit in bytes allows one value for this many bytes. */
+/** A limit in bytes also limits the number of values, to one for this many bytes. */
 const BYTES_PER_VALUE = 16
 /** An object with unusual keys takes up to 450 bytes, so it counts as several values. */
 const OBJECT_VALUES = 4

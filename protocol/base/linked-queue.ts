@@ -1,4 +1,4 @@
-// A queue from which any item can leave at once. A Set does that too, but finding its first item takes longer with each removal.
+// A doubly linked queue, from which any item can be removed in O(1). In a Set, finding the first item gets slower with each removal.
 
 interface Link<Item> {
   readonly item: Item
@@ -6,13 +6,13 @@ interface Link<Item> {
   after: Link<Item> | undefined
 }
 
-/** First in, first out. An item stands in it at most once. */
+/** First in, first out. It holds an item at most once. */
 export class LinkedQueue<Item> {
   readonly #links = new Map<Item, Link<Item>>()
   #first: Link<Item> | undefined
   #last: Link<Item> | undefined
 
-  /** The oldest item, which stays. */
+  /** The oldest item, without removing it. */
   get first(): Item | undefined {
     return this.#first?.item
   }
@@ -25,7 +25,7 @@ export class LinkedQueue<Item> {
     this.#links.set(item, link)
   }
 
-  /** @returns whether the item was in the line. */
+  /** @returns whether the item was in the queue. */
   delete(item: Item): boolean {
     const link = this.#links.get(item)
     if (link === undefined) return false

@@ -1,4 +1,4 @@
-// Patterns in which * stands for any text, as in rules and for the keys of maps.
+// Glob patterns in which * matches any string, as in rules and for the keys of maps.
 
 /** Whether a name matches a pattern. It takes linear time for each `*`. */
 export function matches(pattern: string, name: string): boolean {

@@ -5,7 +5,7 @@ import { JSON_DEPTH_MAX } from './json-size.ts'
 /** The keys that lead to a place in data. */
 export type Path = readonly (string | number)[]
 
-/** Returns what stands in JSON for bytes. `path` changes after the call. */
+/** Returns the JSON placeholder for bytes. `path` changes after the call. */
 export type PlaceBytes = (bytes: Uint8Array, path: Path) => unknown
 
 /** Objects that JSON writes as the primitive in them. */
@@ -35,7 +35,7 @@ export function toPlainData(data: unknown, placeBytes: PlaceBytes): unknown {
     return copied
   }
   const copy = (given: unknown, isField: boolean): unknown => {
-    const value = isObject(given) && !isPlainBytes(given) ? shownOf(given, path) : given
+    const value = isObject(given) && !isPlainBytes(given) ? applyToJson(given, path) : given
     if (typeof value === 'number' && !Number.isFinite(value)) throw refuse(String(value))
     if (typeof value === 'bigint') throw refuse('a bigint')
     if (typeof value === 'function' || typeof value === 'symbol') {
@@ -72,13 +72,13 @@ export function isBytes(value: object): value is Uint8Array {
   return ArrayBuffer.isView(value) && tagOf(value) === 'Uint8Array'
 }
 
-/** Whether it is bytes that show themselves as they are. */
+/** Whether it is a Uint8Array without a custom toJSON(). */
 export function isPlainBytes(value: object): value is Uint8Array {
-  return isBytes(value) && !hasOwnView(value)
+  return isBytes(value) && !hasCustomToJson(value)
 }
 
-/** Whether a program has given an object a toJSON(). That of a Date, a Buffer or a URL only suits JSON. */
-export function hasOwnView(value: object): boolean {
+/** Whether an object has a custom toJSON(). The built-in ones of Date, Buffer and URL do not count. */
+export function hasCustomToJson(value: object): boolean {
   if (typeof (value as { readonly toJSON?: unknown }).toJSON !== 'function') return false
   let owner: object | null = value
   while (owner !== null && !Object.hasOwn(owner, 'toJSON')) owner = Object.getPrototypeOf(owner)
@@ -102,8 +102,8 @@ export function tagOf(value: object): string {
   return text === '[object Object]' ? 'Object' : text.slice(8, -1)
 }
 
-/** What an object shows of itself: the result of its toJSON(), if it has one. */
-export function shownOf(value: object, path: Path): unknown {
+/** The result of an object's toJSON(), or the object itself if it has none. */
+export function applyToJson(value: object, path: Path): unknown {
   const { toJSON } = value as { readonly toJSON?: unknown }
   return typeof toJSON === 'function' ? toJSON.call(value, String(path.at(-1) ?? '')) : value
 }
@@ -116,7 +116,7 @@ export function hasMembers(value: object): boolean {
   return Object.getOwnPropertyNames(prototype).some(isOwnName) || hasMembers(prototype)
 }
 
-/** What crosses the network of an error. Its stack does not. */
+/** The fields of an error that are sent over the network: all except its stack. */
 export function fieldsOfError(error: Error): Record<string, unknown> {
   const { stack: _, ...fields } = error
   return { ...fields, name: String(error.name), message: String(error.message) }

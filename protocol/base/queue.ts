@@ -16,7 +16,7 @@ export class Queue<Item> {
     return this.#end - this.#first
   }
 
-  /** The oldest item, which stays. */
+  /** The oldest item, without removing it. */
   get first(): Item | undefined {
     return this.#first === this.#end ? undefined : this.#items[this.#first]
   }

@@ -1,6 +1,6 @@
-// A map for things that peers can invent without end.
+// A size-limited map, for keys of which peers can invent any number.
 
-/** Forgets the entry that was set longest ago when it has too many. */
+/** When full, evicts the entry that was set longest ago. */
 export class RecentMap<Key, Value> extends Map<Key, Value> {
   readonly #sizeMax: number
 

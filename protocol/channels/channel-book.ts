@@ -20,7 +20,7 @@ export interface ChannelEvent {
   readonly content: Frames
 }
 
-/** The callbacks of a book. */
+/** The callbacks of a ChannelBook. */
 export interface ChannelBookHandlers {
   /** Sends a whisper to a peer. */
   whisper(uuid: Uuid, content: Frames): void
@@ -28,10 +28,10 @@ export interface ChannelBookHandlers {
 }
 
 /** The channels between this node and one peer. */
-interface Line {
-  /** Channels that we opened to the peer. While there is one, our own whispers need a mark if they look like one. */
+interface PeerChannels {
+  /** Channels that we opened to the peer. While there is one, plain whispers that look like channel messages have to be escaped. */
   readonly ours: Set<string>
-  /** Channels that the peer opened to us. Its whispers with their marks are no content of the application. */
+  /** Channels that the peer opened to us. Its whispers with their marks are not delivered to the application. */
   readonly theirs: Set<string>
 }
 
@@ -44,7 +44,7 @@ export class ChannelBook {
   readonly #uuid: Uuid
   readonly #handlers: ChannelBookHandlers
   readonly #open = new Set<string>()
-  readonly #lines = new Map<Uuid, Line>()
+  readonly #byPeer = new Map<Uuid, PeerChannels>()
 
   constructor(uuid: Uuid, handlers: ChannelBookHandlers) {
     this.#uuid = uuid
@@ -56,26 +56,26 @@ export class ChannelBook {
     this.#open.add(name)
     for (const uuid of members) this.#greet(uuid, name)
     // These peers opened it to us before, and did not close it since.
-    for (const uuid of this.members(name)) this.#tell('enter', name, uuid)
+    for (const uuid of this.members(name)) this.#emit('enter', name, uuid)
   }
 
   /** This node is about to leave the group of a channel. */
   close(name: string): void {
     if (!this.#open.delete(name)) return
-    for (const [uuid, { ours, theirs }] of this.#lines) {
-      if (ours.delete(name)) this.#say(uuid, encodeMark({ type: 'close', name }))
-      if (theirs.has(name)) this.#tell('exit', name, uuid)
+    for (const [uuid, { ours, theirs }] of this.#byPeer) {
+      if (ours.delete(name)) this.#sendMark(uuid, encodeMark({ type: 'close', name }))
+      if (theirs.has(name)) this.#emit('exit', name, uuid)
     }
   }
 
   /** The peers in an open channel. */
   members(name: string): Uuid[] {
     if (!this.#open.has(name)) return []
-    return [...this.#lines].flatMap(([uuid, { theirs }]) => (theirs.has(name) ? [uuid] : []))
+    return [...this.#byPeer].flatMap(([uuid, { theirs }]) => (theirs.has(name) ? [uuid] : []))
   }
 
   isMember(name: string, uuid: Uuid): boolean {
-    return this.#open.has(name) && this.#lines.get(uuid)?.theirs.has(name) === true
+    return this.#open.has(name) && this.#byPeer.get(uuid)?.theirs.has(name) === true
   }
 
   /** Opens a channel to one peer in its group, without joining that (channels.md 2.6). */
@@ -85,8 +85,8 @@ export class ChannelBook {
 
   /** @returns the frames for a whisper of the application itself. */
   wrap(uuid: Uuid, content: Frames): Frames {
-    const isPlain = this.#lines.size === 0 || !hasChannelPrefix(content)
-    if (isPlain || !this.#lines.get(uuid)?.ours.size) return content
+    const isPlain = this.#byPeer.size === 0 || !hasChannelPrefix(content)
+    if (isPlain || !this.#byPeer.get(uuid)?.ours.size) return content
     return [encodeMark({ type: 'plain' }), ...content]
   }
 
@@ -108,32 +108,32 @@ export class ChannelBook {
 
   /** A peer has exited. */
   handleExit(uuid: Uuid): void {
-    const line = this.#lines.get(uuid)
-    if (line === undefined) return
-    this.#lines.delete(uuid)
-    for (const name of line.theirs) if (this.#open.has(name)) this.#tell('exit', name, uuid)
+    const channels = this.#byPeer.get(uuid)
+    if (channels === undefined) return
+    this.#byPeer.delete(uuid)
+    for (const name of channels.theirs) if (this.#open.has(name)) this.#emit('exit', name, uuid)
   }
 
   /** A whisper arrived. @returns the content for the application, or undefined if it belongs to a channel. */
   handleWhisper(uuid: Uuid, content: Frames): Frames | undefined {
     const mark = decodeMark(content)
     if (mark === undefined) return content
-    const theirs = this.#lines.get(uuid)?.theirs
+    const theirs = this.#byPeer.get(uuid)?.theirs
     if (mark.type === 'plain') return theirs?.size ? content.slice(1) : content
     const { name } = mark
     if (mark.type === 'open') {
       if (mark.uuid !== this.#uuid) return content
       if (theirs !== undefined && theirs.size >= CHANNELS_MAX) return undefined
-      this.#lineOf(uuid).theirs.add(name)
+      this.#channelsOf(uuid).theirs.add(name)
       if (!this.#open.has(name)) return undefined
       // The peer may not be in the group (channels.md 2.7).
       this.#greet(uuid, name)
-      this.#tell('enter', name, uuid)
+      this.#emit('enter', name, uuid)
       return undefined
     }
     if (!theirs?.has(name)) return content
     if (mark.type === 'close') this.#handleClose(uuid, name)
-    else if (this.#open.has(name)) this.#tell('message', name, uuid, content.slice(1))
+    else if (this.#open.has(name)) this.#emit('message', name, uuid, content.slice(1))
     return undefined
   }
 
@@ -141,37 +141,37 @@ export class ChannelBook {
   handleShout(uuid: Uuid, group: string, content: Frames): boolean {
     const name = channelOfGroup(group)
     if (name === undefined) return false
-    if (this.isMember(name, uuid)) this.#tell('message', name, uuid, content)
+    if (this.isMember(name, uuid)) this.#emit('message', name, uuid, content)
     return true
   }
 
   #greet(uuid: Uuid, name: string): void {
-    const { ours } = this.#lineOf(uuid)
+    const { ours } = this.#channelsOf(uuid)
     if (ours.has(name)) return
     ours.add(name)
-    this.#say(uuid, encodeOpening(name, uuid))
+    this.#sendMark(uuid, encodeOpening(name, uuid))
   }
 
   /** A peer closed a channel. Ours stays open to it, so that it can come back. */
   #handleClose(uuid: Uuid, name: string): void {
-    const isMember = this.#lines.get(uuid)?.theirs.delete(name)
-    if (isMember && this.#open.has(name)) this.#tell('exit', name, uuid)
+    const isMember = this.#byPeer.get(uuid)?.theirs.delete(name)
+    if (isMember && this.#open.has(name)) this.#emit('exit', name, uuid)
   }
 
-  #lineOf(uuid: Uuid): Line {
-    let line = this.#lines.get(uuid)
-    if (line === undefined) {
-      line = { ours: new Set(), theirs: new Set() }
-      this.#lines.set(uuid, line)
+  #channelsOf(uuid: Uuid): PeerChannels {
+    let channels = this.#byPeer.get(uuid)
+    if (channels === undefined) {
+      channels = { ours: new Set(), theirs: new Set() }
+      this.#byPeer.set(uuid, channels)
     }
-    return line
+    return channels
   }
 
-  #say(uuid: Uuid, mark: Uint8Array): void {
+  #sendMark(uuid: Uuid, mark: Uint8Array): void {
     this.#handlers.whisper(uuid, [mark])
   }
 
-  #tell(type: ChannelEvent['type'], name: string, uuid: Uuid, content = NOTHING): void {
+  #emit(type: ChannelEvent['type'], name: string, uuid: Uuid, content = NOTHING): void {
     this.#handlers.event({ type, name, uuid, content })
   }
 }

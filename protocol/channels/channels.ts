@@ -1,4 +1,4 @@
-// The frames with which nodes say whispers in a channel, and the groups behind channels.
+// The "mark", a first frame that assigns a whisper to a channel, and the names of the groups behind channels.
 // Spec: channels.md.
 
 import { fromUtf8, type Uuid, utf8 } from '../base/bytes.ts'
@@ -10,7 +10,7 @@ const PREFIX = '~lyre/'
 const TILDE = 0x7e
 /** The longest name of a channel, in bytes. The group and the uuid of an opening have to fit into one frame beside it. */
 export const CHANNEL_BYTES_MAX = 200
-/** The longest mark: an opening, with the uuid of its receiver. */
+/** The size of the longest mark, which opens a channel and has the uuid of its receiver. */
 const MARK_BYTES_MAX = PREFIX.length + CHANNEL_BYTES_MAX + 2 + 32
 
 /** The channel that a collector of logs opens. */
@@ -31,7 +31,7 @@ export function groupOfChannel(name: string): string {
   return PREFIX + name
 }
 
-/** The group of those members of another group that only ask there, and have no answers for others (members.md 2.6). */
+/** The companion group for members of `group` that only send requests there, and answer none (members.md 2.6). */
 export function idleGroupOf(group: string): string {
   return `${PREFIX}lyre/idle/${group}`
 }
@@ -56,7 +56,7 @@ export function isOfLog(first: Uint8Array | undefined): boolean {
   return first?.[0] === TILDE && isSame(first, LOG_MARK)
 }
 
-/** The mark of the last message. Most messages repeat it, and reading it again would take longer than all the rest. */
+/** Caches the mark of the last message. Most messages repeat it, and decoding it would be the slowest part of handling them. */
 let last: { readonly bytes: Uint8Array; readonly mark: ChannelMark } | undefined
 
 /** Reads the mark of a whisper. @returns undefined if it has none. */

@@ -22,7 +22,7 @@ import { ID_BYTES, type Notary, SIGNATURE_BYTES, type SigningPair } from './sign
 /** The side of a connection: the client dialled. */
 export type Side = 'client' | 'server'
 
-/** What a node says about itself in each handshake. */
+/** The keys and data with which a node proves its device in each handshake. */
 export interface Prover {
   readonly prove: Prove
   readonly notary: Notary
@@ -49,7 +49,7 @@ export interface DeviceMechanismOptions {
    * @param claim undefined if the other side has no device key of this network.
    * @throws WireError to refuse the other side.
    */
-  judge(claim: Claim | undefined): void
+  authorize(claim: Claim | undefined): void
 }
 
 const PROPERTY = 'X-LYRE-DEVICE'
@@ -94,8 +94,8 @@ export class DeviceMechanism implements Mechanism {
     if (!this.#hasReadReady) {
       this.#hasReadReady = true
       this.#readProof(decodeMetadata(command.data))
-      // Without an exchange, a refusal takes the place of READY, so that every kind of peer understands it.
-      if (this.#exchange === undefined) this.#judge()
+      // If no lists are exchanged, decide now, so that a refusal is sent instead of READY and every kind of peer understands it.
+      if (this.#exchange === undefined) this.#authorize()
       inner.handleCommand(command)
     } else if (command.name === 'LIST' && this.#exchange && ++this.#commandCount < COMMANDS_MAX) {
       this.#exchange.handleMessage(command.data)
@@ -125,13 +125,13 @@ export class DeviceMechanism implements Mechanism {
     if (message !== undefined) return concatenate([LIST, message])
     if (exchange?.hasAnswered && !exchange.isPulling) {
       this.#exchange = undefined
-      this.#judge()
+      this.#authorize()
     }
     return undefined
   }
 
-  #judge(): void {
-    this.#options.judge(this.#claim)
+  #authorize(): void {
+    this.#options.authorize(this.#claim)
     this.#isAccepted = true
   }
 

@@ -4,7 +4,7 @@
 import { toHex, type Uuid } from '../base/bytes.ts'
 import type { Prove } from '../zmtp/contact-mechanism.ts'
 
-/** What a node stands for, if it has less rights than its machine: a tab of a browser, or something behind an MQTT bridge. */
+/** What a proxy node represents: a browser tab, or something behind an MQTT bridge. It has fewer rights than its machine. */
 export type Via = 'tab' | 'bridge'
 
 /** In the order of their numbers on the wire, from 1. */
@@ -17,7 +17,7 @@ export interface Device {
   readonly name: string
   /** Owners have the role `owner`. With `via`, that is the only role. */
   readonly roles: readonly string[]
-  /** Set if the node stands for something else, and has only some rights of the machine. */
+  /** Set if the node is a proxy for something else, and has only some rights of the machine. */
   readonly via: Via | undefined
 }
 
@@ -28,7 +28,7 @@ export interface Claim {
   readonly via: Via | undefined
   /** The same for all nodes of a machine until it boots again. */
   readonly boot: string
-  /** The hash of our own list that we told it. */
+  /** The hash of our own list, as we sent it in the handshake. */
   readonly toldHash: string
   /** Whether its list may lack a revocation that it once had. */
   readonly isInDoubt: boolean
@@ -41,12 +41,12 @@ export interface Identity {
 }
 
 /** The last four bytes of each uuid that belongs to a device: `LYRE`. */
-const MARK = '4c595245'
-const UNMARKED_BYTES = 12
+const UUID_SUFFIX = '4c595245'
+const HASH_BYTES = 12
 
 /** Whether a uuid is valid only with the proof of its device. */
 export function isDeviceUuid(uuid: Uuid): boolean {
-  return uuid.endsWith(MARK)
+  return uuid.endsWith(UUID_SUFFIX)
 }
 
 /** The number of `via` on the wire. */
@@ -62,6 +62,6 @@ export function uuidOfDevice(
   via: Via | undefined,
 ): Uuid {
   const hash = prove(publicKey, Uint8Array.of(...salt, numberOfVia(via)))
-  // A joined string would be flattened again at each lookup in a map.
-  return [toHex(hash.subarray(0, UNMARKED_BYTES)), MARK].join('')
+  // join() gives a flat string. V8 would flatten a concatenated one at map lookups.
+  return [toHex(hash.subarray(0, HASH_BYTES)), UUID_SUFFIX].join('')
 }

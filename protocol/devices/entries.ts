@@ -13,13 +13,13 @@ import {
   type SigningPair,
 } from './signatures.ts'
 
-/** Says who the owners are. The recovery key signs it. */
+/** The root entry of the list, which names the owners. The recovery key signs it. */
 export interface Base {
   readonly type: 'base'
   readonly generation: number
   readonly isEnforced: boolean
   readonly owners: readonly string[]
-  /** The ids of entries that count whoever has signed them. */
+  /** The ids of entries that stay valid even if their signer is no longer an owner. */
   readonly kept: readonly string[]
 }
 
@@ -31,7 +31,7 @@ export interface Grant {
   readonly roles: readonly string[]
   /** The names that its nodes may have without a prefix. */
   readonly nodes: readonly string[]
-  /** The id of the invitation whose place it has taken. Empty if there is none. */
+  /** The id of the invitation that admitted it. Empty if there is none. */
   readonly invitation: string
   readonly replaces: readonly string[]
 }
@@ -61,7 +61,7 @@ export interface Entry<Content extends Statement = Statement> {
   readonly bytes: Uint8Array
 }
 
-/** The largest entry that is no base. It fits into one command of a handshake. */
+/** The size limit for all entries except a base. Such an entry fits into one command of a handshake. */
 export const ENTRY_BYTES_MAX = 15_000
 /** The most entries that a base keeps. */
 export const KEPT_MAX = 15_000
@@ -70,7 +70,7 @@ export const KEPT_BYTES_MAX = 12_582_912
 /** The largest base. */
 export const BASE_BYTES_MAX = ENTRY_BYTES_MAX + KEPT_MAX * ID_BYTES
 
-/** Ends the name in the revocation of a device that has broken, and was not stolen. No name of a device has a space. */
+/** A suffix for the name in a revocation: the device was broken, not stolen. Device names have no spaces, so it is unambiguous. */
 export const REPLACED = ' (replaced)'
 
 const LABEL = 'ENTRY'
@@ -122,8 +122,8 @@ export function decodeEntry(prove: Prove, network: string, given: Uint8Array): E
   return { id: toHex(prove(fromHex(network), signed)), signer, content, bytes }
 }
 
-/** What an entry says about its role or device, in a form that can be compared. */
-export function wordsOf(content: Grant | RoleRules): string[] {
+/** The rules, or the name, roles and nodes of an entry, as strings that can be compared. */
+export function itemsOf(content: Grant | RoleRules): string[] {
   if (content.type === 'role') {
     return content.rules.map(({ right, pattern }) => `rule ${right} ${pattern}`)
   }

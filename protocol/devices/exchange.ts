@@ -9,7 +9,7 @@ import { BASE_BYTES_MAX, groupEntries, packEntries, unpackEntries } from './entr
 import { type DeviceList, Intake } from './list.ts'
 import { ID_BYTES, type Notary } from './signatures.ts'
 
-/** The channel in which peers tell each other about changes. */
+/** The channel in which peers announce changes of the list. */
 export const DEVICES_CHANNEL = 'lyre/devices'
 
 /** The first byte of each message. The second one is a flag. */
@@ -61,9 +61,9 @@ export class ListExchange {
   readonly #notary: Notary
   readonly #output = new Queue<Uint8Array>()
   readonly #pieces: RecentMap<ListExchange, Uint8Array>
-  /** While ids arrive: those of ours that were among them. */
+  /** The ids that both sides have, collected while the other side's ids arrive. */
   readonly #common = new Set<string>()
-  /** Set from our ids until the end of the answer. */
+  /** Set from when we send our ids until the answer is complete. */
   #intake: Intake | undefined
 
   constructor(list: DeviceList, notary: Notary) {

@@ -1,4 +1,4 @@
-// The list of devices: the entries that count.
+// The list of devices: the set of valid signed entries.
 // Spec: device.md 3.2, 3.3 and 3.7.
 
 import { concatenate, fromHex, toHex } from '../base/bytes.ts'
@@ -8,21 +8,21 @@ import { type Base, decodeEntry, type Entry, isGenuine } from './entries.ts'
 import type { Notary } from './signatures.ts'
 import { Standing } from './standing.ts'
 
-/** The most entries of one owner that the base does not keep, and how many of them may be anything but revocations. */
+/** Limits per owner for entries that the base does not keep: in total, and for entries other than revocations. */
 const SIGNED_MAX = 4_096
 const CHANGES_MAX = 3_072
-/** The most bytes of those that are no revocations. A whole list has to fit into the send queue of a peer. */
+/** The byte limit per owner for entries other than revocations. A whole list has to fit into the send queue of a peer. */
 const CHANGE_BYTES_MAX = 4_194_304
 
-/** Decides which entries count under a base. */
-class Jury {
+/** Decides which entries are valid under a base. */
+class EntryFilter {
   readonly base: Entry<Base> | undefined
   readonly owners: ReadonlySet<string>
   readonly #kept: ReadonlySet<string>
   /** By signer. */
   readonly #counts = new Map<string, { all: number; changes: number; bytes: number }>()
 
-  /** @param entries of these, the revocations by the recovery key remove owners. */
+  /** @param entries are searched for revocations by the recovery key, which remove owners. */
   constructor(base: Entry<Base> | undefined, entries: Iterable<Entry> = []) {
     this.base = base
     const owners = new Set(base?.content.owners)
@@ -33,7 +33,7 @@ class Jury {
     this.#kept = new Set(base?.content.kept)
   }
 
-  /** Whether an entry counts. If so, it takes one of the places of its signer. */
+  /** Whether an entry is valid. If so, it counts toward its signer's limits. */
   take({ id, signer, content, bytes }: Entry): boolean {
     if (content.type === 'base') return id === this.base?.id
     if (this.#kept.has(id) || (content.type === 'revoke' && signer === this.base?.signer))
@@ -52,7 +52,7 @@ class Jury {
   }
 }
 
-/** The entries of one network that count. */
+/** The valid entries of one network. */
 export class DeviceList {
   /** The public half of the recovery key. */
   readonly network: string
@@ -103,31 +103,31 @@ export class DeviceList {
     )
     // The entries that we have come first, so that none is evicted.
     const all = [...this.#entries.values(), ...fresh]
-    const jury = new Jury(base, all)
+    const filter = new EntryFilter(base, all)
     const entries = new Map<string, Entry>(base && [[base.id, base]])
     for (const entry of all) {
-      if (!entries.has(entry.id) && jury.take(entry)) entries.set(entry.id, entry)
+      if (!entries.has(entry.id) && filter.take(entry)) entries.set(entry.id, entry)
     }
     if (!fresh.some(({ id }) => entries.has(id))) return false
     const sorted = [...entries.values()].sort((one, other) => (one.id < other.id ? -1 : 1))
     this.#entries = entries
     this.#base = base
-    this.#standing = new Standing(base && { ...base.content, owners: [...jury.owners] }, sorted)
+    this.#standing = new Standing(base && { ...base.content, owners: [...filter.owners] }, sorted)
     this.#hash = this.#hashOf(sorted)
     this.onChange()
     return true
   }
 
-  /** Whether an entry that is no base counts, or would if it were added. */
+  /** Whether an entry other than a base is valid, or would be if it were added. */
   hasRoomFor(entry: Entry): boolean {
-    const jury = new Jury(this.#base, this.#entries.values())
+    const filter = new EntryFilter(this.#base, this.#entries.values())
     return (
       this.#entries.has(entry.id) ||
-      [...this.#entries.values(), entry].every((one) => jury.take(one))
+      [...this.#entries.values(), entry].every((one) => filter.take(one))
     )
   }
 
-  /** Whether an entry is a base of this network that counts in place of another one. */
+  /** Whether an entry is a base of this network that supersedes `base`. */
   outranks(entry: Entry, base: Entry<Base> | undefined): entry is Entry<Base> {
     if (entry.content.type !== 'base' || entry.signer !== this.network) return false
     const lead = entry.content.generation - (base?.content.generation ?? -1)
@@ -148,24 +148,26 @@ export class Intake {
   readonly #list: DeviceList
   readonly #notary: Notary
   readonly #taken = new Map<string, Entry>()
-  #jury: Jury
+  #filter: EntryFilter
 
   constructor(list: DeviceList, notary: Notary) {
     this.#list = list
     this.#notary = notary
-    this.#jury = new Jury(list.base)
+    this.#filter = new EntryFilter(list.base)
   }
 
   /** @throws WireError if the bytes are no entry, or the signature is wrong. */
   take(bytes: Uint8Array): void {
     const entry = this.#list.decode(bytes)
     if (this.#list.entries.has(entry.id) || this.#taken.has(entry.id)) return
-    const jury = this.#list.outranks(entry, this.#jury.base) ? new Jury(entry) : this.#jury
-    if (!jury.take(entry)) return
+    const filter = this.#list.outranks(entry, this.#filter.base)
+      ? new EntryFilter(entry)
+      : this.#filter
+    if (!filter.take(entry)) return
     if (!isGenuine(this.#notary, entry)) {
       throw new WireError('device.md 5.4', 'an entry of the list of devices has a wrong signature')
     }
-    this.#jury = jury
+    this.#filter = filter
     this.#taken.set(entry.id, entry)
   }
 

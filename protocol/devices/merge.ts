@@ -1,7 +1,7 @@
 // The three-way merge of entries about one role or device that do not replace each other.
 // Spec: device.md 3.8.
 
-import { type Entry, type Grant, type RoleRules, wordsOf } from './entries.ts'
+import { type Entry, type Grant, itemsOf, type RoleRules } from './entries.ts'
 import type { DeviceList } from './list.ts'
 
 type Change = Entry<Grant | RoleRules>
@@ -21,7 +21,7 @@ export function mergesOf({ entries, standing }: DeviceList): (Grant | RoleRules)
     )
     const all = contentsOf<RoleRules>(heads).flatMap(({ rules }) => rules)
     const unique = new Map(all.map((rule) => [`rule ${rule.right} ${rule.pattern}`, rule]))
-    const rules = [...unique].flatMap(([word, rule]) => (history.holds(word) ? rule : []))
+    const rules = [...unique].flatMap(([item, rule]) => (history.holds(item) ? rule : []))
     merges.push({ type: 'role', name, rules, replaces: heads })
   }
   for (const { id, heads, isContested, invitation, ...present } of standing.devices.values()) {
@@ -31,8 +31,8 @@ export function mergesOf({ entries, standing }: DeviceList): (Grant | RoleRules)
       heads,
     )
     const grants = contentsOf<Grant>(heads)
-    const keep = (kind: string, words: readonly string[]): string[] =>
-      [...new Set(words)].filter((word) => history.holds(`${kind} ${word}`))
+    const keep = (kind: string, items: readonly string[]): string[] =>
+      [...new Set(items)].filter((item) => history.holds(`${kind} ${item}`))
     const [name = present.name] = keep(
       'name',
       grants.map((one) => one.name),
@@ -53,8 +53,8 @@ export function mergesOf({ entries, standing }: DeviceList): (Grant | RoleRules)
 /** All entries about one role or device. */
 class History {
   readonly #heads: readonly string[]
-  readonly #words = new Map<string, ReadonlySet<string>>()
-  /** By id, the entries that the signer of each knew directly. */
+  readonly #items = new Map<string, ReadonlySet<string>>()
+  /** By id, the entries that each one directly replaces. */
   readonly #parents = new Map<string, readonly string[]>()
   /** The entries that replace one that a recovery has dropped. */
   readonly #orphans = new Set<string>()
@@ -63,12 +63,12 @@ class History {
     this.#heads = heads
     const children = new Map<string, string[]>(changes.map(({ id }) => [id, []]))
     for (const { id, content } of changes) {
-      this.#words.set(id, new Set(wordsOf(content)))
+      this.#items.set(id, new Set(itemsOf(content)))
       this.#parents.set(id, content.replaces)
       for (const parent of content.replaces) children.get(parent)?.push(id)
       if (content.replaces.some((parent) => !children.has(parent))) this.#orphans.add(id)
     }
-    // Nothing tells what an orphan has added or known. So it adds nothing, and counts as having known all except what follows it.
+    // An orphan's ancestry is unknown. So it adds nothing, and all entries except its descendants count as its ancestors.
     for (const id of this.#orphans) {
       const later = reach([id], children)
       this.#parents.set(
@@ -78,11 +78,11 @@ class History {
     }
   }
 
-  /** Whether some entry has added a word, and no entry that knew that one lacks it. */
-  holds(word: string): boolean {
-    const has = (id: string): boolean => this.#words.get(id)?.has(word) ?? false
+  /** Whether an item survives the merge: some entry has added it, and no descendant of that entry lacks it. */
+  holds(item: string): boolean {
+    const has = (id: string): boolean => this.#items.get(id)?.has(item) ?? false
     if (this.#heads.every(has)) return true
-    const ids = [...this.#words.keys()]
+    const ids = [...this.#items.keys()]
     const undone = reach(
       ids.filter((id) => !has(id)),
       this.#parents,
@@ -93,7 +93,7 @@ class History {
   }
 }
 
-/** These ids, and all to which their links lead. */
+/** These ids, and all that are reachable from them. */
 function reach(ids: readonly string[], links: ReadonlyMap<string, readonly string[]>): Set<string> {
   const reached = new Set(ids)
   for (const id of reached) for (const next of links.get(id) ?? []) reached.add(next)

@@ -1,4 +1,4 @@
-// The rights that a role can have, and the roles that no grant gives.
+// The rights that a role can have, and the built-in roles, which cannot be granted.
 // Spec: device.md 7.
 
 import { matches } from '../base/patterns.ts'

@@ -1,9 +1,9 @@
-// What a set of entries means: the devices, their names and their rights. The same set always gives the same result.
+// Evaluates a set of entries to the effective devices, names and rights ("standing"). The same set always gives the same result.
 // Spec: device.md 3.4 to 3.6, 6 and 7.
 
 import { cut } from '../base/bytes.ts'
 import type { Device, Via } from './device.ts'
-import { type Base, type Entry, type Grant, REPLACED, type RoleRules, wordsOf } from './entries.ts'
+import { type Base, type Entry, type Grant, itemsOf, REPLACED, type RoleRules } from './entries.ts'
 import { covers, EVERYONE, KEY_ONLY, OWNER, type Right, type Rule } from './rights.ts'
 
 /** A node, by the key that it has proved. Undefined stands for a node without a device key. */
@@ -13,7 +13,7 @@ export type KeyHolder = Pick<Device, 'id' | 'via'> | undefined
 export interface Granted extends Omit<Grant, 'type' | 'device' | 'replaces'> {
   readonly id: string
   readonly isOwner: boolean
-  /** The ids of its grants that no other one replaces. Of several, only what all allow holds. */
+  /** The ids of its grants that no other grant replaces. If there are several, only their intersection holds. */
   readonly heads: readonly string[]
   /** Whether these grants differ, and no owner has merged them yet. */
   readonly isContested: boolean
@@ -33,24 +33,24 @@ export interface Role {
 }
 
 const NAME_BYTES_MAX = 255
-/** So many digits of a key tell devices apart for people. */
+/** The length of the abbreviated key that is shown to people. */
 export const SHORT_ID_DIGITS = 8
 
-/** The meaning of the entries that count. It does not change. */
+/** The effective devices and rights under the valid entries. It is immutable. */
 export class Standing {
   /** Also true without a base, so that a node without a list accepts nobody. */
   readonly isEnforced: boolean
   readonly devices = new Map<string, Granted>()
-  /** With the last name of each. */
+  /** The last name of each revoked device, by id. */
   readonly revoked = new Map<string, string>()
-  /** Those of them that were listed. */
+  /** The revoked devices that were listed before. */
   readonly formers = new Map<string, Former>()
   readonly roles = new Map<string, Role>()
   /** How many devices each invitation has admitted, revoked ones too. */
   readonly invited = new Map<string, number>()
   readonly #views = new Map<string, Device>()
 
-  /** @param entries all that count, sorted by their ids. */
+  /** @param entries all valid entries, sorted by their ids. */
   constructor(base: Base | undefined, entries: readonly Entry[]) {
     const owners = new Set(base?.owners)
     const grants = new Map<string, Entry<Grant>[]>([...owners].map((id) => [id, []]))
@@ -170,7 +170,7 @@ function roleOf(heads: readonly Entry<RoleRules>[]): Role {
 /** Owners that merge at the same time sign equal entries, which need no further merge. */
 function differ(heads: readonly Entry<Grant | RoleRules>[]): boolean {
   if (heads.length < 2) return false
-  return new Set(heads.map(({ content }) => wordsOf(content).sort().join('\n'))).size > 1
+  return new Set(heads.map(({ content }) => itemsOf(content).sort().join('\n'))).size > 1
 }
 
 function viewOf({ id, name, roles, isOwner }: Granted, via: Via | undefined): Device {

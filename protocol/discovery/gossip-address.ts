@@ -1,5 +1,5 @@
-// Chooses the addresses that a node publishes by gossip in place of the host name that it advertises. Other nodes look up no name
-// that they are told.
+// Chooses the addresses that a node publishes by gossip in place of the host name that it advertises, because other nodes do not resolve
+// host names from gossip.
 // Spec: gossip.md 3.13.
 
 import { isIpv4, isLinkLocal, isLoopback } from '../base/addresses.ts'

@@ -17,7 +17,7 @@ import {
   parseLocation,
 } from './gossip.ts'
 
-/** How the node judged a gossip entry: a uuid with an endpoint. Only `told` leads to a peer. */
+/** How the node classified a gossip entry: a uuid with an endpoint. Only `told` (accepted) leads to a peer. */
 export type GossipKind =
   /** It is new, or renews a lease. */
   | 'told'
@@ -95,8 +95,8 @@ const OWN_HUB_REST_MS = 30_000
 const NAME_HUBS_MAX = 16
 
 /**
- * Which of the addresses of a host name to connect to. All nodes choose the same ones, so that a crowd in which every node is a
- * hub hears of everybody without a connection between each two (gossip.md 3.12).
+ * Which of the addresses of a host name to connect to. All nodes choose the same ones, so that if every node is a hub, all learn of each
+ * other without a full mesh of connections (gossip.md 3.12).
  */
 export function chooseHubs(addresses: readonly string[]): string[] {
   return [...addresses].sort().slice(0, NAME_HUBS_MAX)
@@ -119,7 +119,7 @@ export type GossipEffect =
       readonly isNews: boolean
       /** Set once, if the entry is not dialled because of its host name, and its node has had time to dial us (gossip.md 3.14). */
       readonly isOverdue?: true
-      /** Set once, if another side has told that the node said goodbye (gossip.md 4.9). */
+      /** Set once, if a hub or client has reported that the node said goodbye (gossip.md 4.9). */
       readonly hasLeft?: true
     }
 
@@ -131,7 +131,7 @@ export interface GossipTableOptions {
   readonly tuplesMax: number
   /** How long a hub may take to answer. Default: 5 s. */
   readonly answerMs?: number | undefined
-  /** The key that a sealed network tells, in Z85. Undefined in an open one. */
+  /** The public key of a sealed network, in Z85. Undefined in an open one. */
   readonly publicKey?: string | undefined
   /** Whether a node with this key is in our network. Default: only nodes without a key. */
   readonly accepts?: ((publicKey: string | undefined) => boolean) | undefined
@@ -161,8 +161,8 @@ interface Published {
   readonly named: string | undefined
 }
 
-/** A tuple in a message. */
-interface Told extends Location {
+/** An entry as it arrives in a message. */
+interface ReceivedEntry extends Location {
   readonly uuid: Uuid
   readonly key: string
   readonly value: string
@@ -171,20 +171,20 @@ interface Told extends Location {
 
 interface GossipLink extends Contact {
   readonly connection: number
-  /** Whether the HELLO of this connection was said. */
+  /** Whether the HELLO of this connection was sent or received. */
   greeted: boolean
-  /** It said INVALID, so it gets another HELLO instead of the next PING. */
+  /** The hub sent INVALID, so it gets another HELLO instead of the next PING. */
   invalid: boolean
   pingAt: number
   pingCount: number
-  /** When it was asked a question that it has not answered, or Infinity. */
+  /** When we sent the oldest unanswered PING, or Infinity. */
   askedAt: number
-  /** How many new entries it may still send. */
+  /** A token bucket: how many new entries the other side may still send. */
   credit: number
   readonly openedAt: number
   /** When `credit` was last updated. */
   creditAt: number
-  /** When it was last corrected. */
+  /** When we last sent it a correction of a wrong entry. */
   correctedAt: number
 }
 
@@ -196,9 +196,9 @@ const PING_LYRE_MS = 2_000
 const PROBE_EACH = 4
 const ANSWER_MS = 5_000
 const CORRECT_MS = 1_000
-/** A lease that comes back over other connections seems to end later, by the time of its way. */
+/** A lease that loops back over other connections seems longer by its transit time. This is the tolerance for that. */
 const ECHO_MS = 1_000
-/** How many HELLOs in a row a client may send. Each is answered by the whole table, so it counts like much news. */
+/** How many HELLOs in a row a client may send. Each is answered with the whole table, so it costs as much credit as many entries. */
 const HELLOS_MAX = 16
 /** Nodes that are gone are tried again at the latest after this time, and then forgotten (gossip.md 4.7). */
 const RETRY_MAX_MS = 600_000
@@ -208,7 +208,7 @@ const GONE_MAX_MS = 3_600_000
 /** How long a node with a host name has to dial us (gossip.md 3.14). */
 const OVERDUE_MS = 15_000
 
-const NOTHING_TOLD: Readonly<Record<GossipKind, number>> = {
+const ZERO_COUNTS: Readonly<Record<GossipKind, number>> = {
   told: 0,
   known: 0,
   impostor: 0,
@@ -223,12 +223,12 @@ const NOTHING_TOLD: Readonly<Record<GossipKind, number>> = {
 /** The gossip entries of one node, and its side of each connection. */
 export class GossipTable {
   readonly #options: GossipTableOptions
-  readonly #lines = new Map<number, GossipLink>()
+  readonly #links = new Map<number, GossipLink>()
   readonly #tuples = new Map<Uuid, Tuple>()
   /** The renewals that are passed on together at the next sweep, and where each came from. */
   readonly #renewed = new Map<Tuple, GossipLink>()
-  readonly #places: FairSlots<Uuid>
-  readonly #told = { ...NOTHING_TOLD }
+  readonly #slots: FairSlots<Uuid>
+  readonly #kindCounts = { ...ZERO_COUNTS }
   readonly #last = new Map<GossipKind, Omit<HeardTuple, 'msAgo'> & { readonly at: number }>()
   readonly #effects = new Queue<GossipEffect>()
   /** Our own endpoints, and when our lease is renewed. Undefined before publish(). */
@@ -237,21 +237,21 @@ export class GossipTable {
 
   constructor(options: GossipTableOptions) {
     this.#options = options
-    this.#places = new FairSlots(options.tuplesMax)
+    this.#slots = new FairSlots(options.tuplesMax)
   }
 
   // Inputs and commands.
 
   /**
-   * Tells others the endpoint of our inbox: the one of `homes` that their connection uses, or `endpoint`.
+   * Publishes the endpoint of our inbox: the one of `homes` (our endpoints on each network) that a connection uses, or `endpoint`.
    * @param named an endpoint with a host name, which sides without leases get in place of these (gossip.md 3.13).
    */
   publish(endpoint: string, now: number, homes: readonly OwnEndpoint[] = [], named?: string): void {
     const isNews = endpoint !== this.#own?.endpoint || named !== this.#own.named
     this.#own = { endpoint, homes, named, renewAt: now }
     this.#renewOwn(this.#own, now)
-    for (const line of this.#lines.values()) {
-      if (isNews && line.greeted && !line.leases) this.#tellOwn(line)
+    for (const link of this.#links.values()) {
+      if (isNews && link.greeted && !link.leases) this.#sendOwn(link)
     }
     this.#sweepAt = now + SWEEP_MS
   }
@@ -266,7 +266,7 @@ export class GossipTable {
       }
       return
     }
-    const line: GossipLink = {
+    const link: GossipLink = {
       ...contact,
       connection,
       openedAt: now,
@@ -279,32 +279,32 @@ export class GossipTable {
       creditAt: now,
       correctedAt: Number.NEGATIVE_INFINITY,
     }
-    this.#lines.set(connection, line)
-    if (line.role === 'hub') this.#greet(line, now)
+    this.#links.set(connection, link)
+    if (link.role === 'hub') this.#greet(link, now)
   }
 
   /** A connection is over. Its entries stay until their leases end. */
   handleClose(connection: number): void {
-    this.#lines.delete(connection)
+    this.#links.delete(connection)
   }
 
   /** A message arrived. */
   handleMessage(connection: number, message: GossipMessage, now: number): void {
-    const line = this.#lines.get(connection)
-    if (line === undefined) return
-    line.askedAt = NEVER
-    if (line.role === 'client' && message.type === 'hello') {
-      if (!this.#spend(line, { cost: this.#options.tuplesMax / HELLOS_MAX, now })) return
-      line.greeted = true
-      this.#tellAll(line, now)
-    } else if (line.role === 'client' && message.type === 'ping') {
-      this.#send(line, { type: 'pong' })
-    } else if (message.type === 'publish' && line.greeted) {
-      this.#handleTuple(line, message, now)
-    } else if (!line.greeted) {
-      this.#send(line, { type: 'invalid' })
-    } else if (line.role === 'hub' && message.type === 'invalid') {
-      line.invalid = true
+    const link = this.#links.get(connection)
+    if (link === undefined) return
+    link.askedAt = NEVER
+    if (link.role === 'client' && message.type === 'hello') {
+      if (!this.#spend(link, { cost: this.#options.tuplesMax / HELLOS_MAX, now })) return
+      link.greeted = true
+      this.#sendAll(link, now)
+    } else if (link.role === 'client' && message.type === 'ping') {
+      this.#send(link, { type: 'pong' })
+    } else if (message.type === 'publish' && link.greeted) {
+      this.#handleTuple(link, message, now)
+    } else if (!link.greeted) {
+      this.#send(link, { type: 'invalid' })
+    } else if (link.role === 'hub' && message.type === 'invalid') {
+      link.invalid = true
     }
   }
 
@@ -324,7 +324,7 @@ export class GossipTable {
     tuple.state = 'leased'
     tuple.until = until
     // Nodes without leases already have the entry, unless its node was gone.
-    this.#tell(tuple, { now, toAll: wasGone })
+    this.#forward(tuple, { now, toAll: wasGone })
   }
 
   /** A node has said GOODBYE (gossip.md 4.8). */
@@ -335,20 +335,20 @@ export class GossipTable {
 
   /** This node stops. Nodes that it has not met get no GOODBYE, so they hear it from the hubs (gossip.md 4.9). */
   leave(): void {
-    for (const line of this.#lines.values()) {
-      if (line.greeted && line.goodbyes) this.#tellOwn(line, GOODBYE_TTL)
+    for (const link of this.#links.values()) {
+      if (link.greeted && link.goodbyes) this.#sendOwn(link, GOODBYE_TTL)
     }
   }
 
   /** Does everything that is due. Calling it too early is harmless. */
   handleTimeout(now: number): void {
-    for (const line of this.#lines.values()) if (now >= line.pingAt) this.#ask(line, now)
+    for (const link of this.#links.values()) if (now >= link.pingAt) this.#ping(link, now)
     if (now < this.#sweepAt) return
     this.#sweepAt = now + SWEEP_MS
     if (this.#own !== undefined && now >= this.#own.renewAt) this.#renewOwn(this.#own, now)
     for (const [tuple, except] of this.#renewed) {
       const holds = tuple.state === 'leased' && this.#tuples.get(tuple.uuid) === tuple
-      if (holds) this.#tell(tuple, { now, toAll: false, except })
+      if (holds) this.#forward(tuple, { now, toAll: false, except })
     }
     this.#renewed.clear()
     for (const tuple of this.#tuples.values()) this.#sweep(tuple, now)
@@ -363,16 +363,16 @@ export class GossipTable {
   /** When to call handleTimeout(). */
   pollTimeout(): number {
     let at = this.#sweepAt
-    for (const { pingAt } of this.#lines.values()) at = Math.min(at, pingAt)
+    for (const { pingAt } of this.#links.values()) at = Math.min(at, pingAt)
     return at
   }
 
   /** Whether both sides of a connection understand leases; null before the handshake. */
   leases(connection: number): boolean | null {
-    return this.#lines.get(connection)?.leases ?? null
+    return this.#links.get(connection)?.leases ?? null
   }
 
-  /** All entries, and how received ones were judged. */
+  /** All entries, and how received ones were classified. */
   diagnostics(now: number): {
     readonly tuples: readonly TupleDiagnostics[]
     readonly told: Readonly<Record<GossipKind, number>>
@@ -385,64 +385,67 @@ export class GossipTable {
     const tuples = [...this.#tuples.values()].map(({ uuid, endpoint, state, until }) => {
       return { uuid, endpoint, state, msLeft: Math.max(0, Math.round(until - now)) }
     })
-    return { tuples, told: { ...this.#told }, last }
+    return { tuples, told: { ...this.#kindCounts }, last }
   }
 
   // Entries that arrive.
 
-  #handleTuple(line: GossipLink, message: GossipMessage & { type: 'publish' }, now: number): void {
+  #handleTuple(link: GossipLink, message: GossipMessage & { type: 'publish' }, now: number): void {
     const text = message.key.toLowerCase()
     const uuid = isUuid(text) ? text : null
     const location = parseLocation(message.value)
     const isTuple = uuid !== null && location !== undefined
-    const kind = isTuple ? this.#judge(line, { ...message, ...location, uuid }, now) : 'noise'
+    const kind = isTuple ? this.#applyEntry(link, { ...message, ...location, uuid }, now) : 'noise'
     if (kind === undefined) return
-    this.#told[kind]++
-    this.#last.set(kind, { address: line.address, uuid, reason: GOSSIP_REASONS[kind], at: now })
+    this.#kindCounts[kind]++
+    this.#last.set(kind, { address: link.address, uuid, reason: GOSSIP_REASONS[kind], at: now })
   }
 
-  /** @returns how it was judged, or undefined if its connection is closed because of it. */
-  #judge(line: GossipLink, told: Told, now: number): GossipKind | undefined {
-    const { uuid, value } = told
-    if (line.goodbyes && told.ttlMs === GOODBYE_TTL) return this.#judgeGoodbye(line, told, now)
+  /** @returns the kind of the entry, or undefined if its connection is closed because of it. */
+  #applyEntry(link: GossipLink, entry: ReceivedEntry, now: number): GossipKind | undefined {
+    const { uuid, value } = entry
+    if (link.goodbyes && entry.ttlMs === GOODBYE_TTL) return this.#applyGoodbye(link, entry, now)
     if (uuid === this.#options.uuid) {
       if (this.#isOwn(value)) return 'known'
       // An entry with a long lease would otherwise be believed for that long.
-      const leaseMs = Math.min(LEASE_MAX_MS, Math.max(this.#options.ttlMs, told.ttlMs + CORRECT_MS))
-      if (this.#mayCorrect(line, now)) this.#tellOwn(line, leaseMs)
+      const leaseMs = Math.min(
+        LEASE_MAX_MS,
+        Math.max(this.#options.ttlMs, entry.ttlMs + CORRECT_MS),
+      )
+      if (this.#mayCorrect(link, now)) this.#sendOwn(link, leaseMs)
       return 'impostor'
     }
-    const leaseMs = line.leases ? Math.min(told.ttlMs, LEASE_MAX_MS) : 0
+    const leaseMs = link.leases ? Math.min(entry.ttlMs, LEASE_MAX_MS) : 0
     const known = this.#tuples.get(uuid)
     if (known?.value === value) {
       // A lease from before the goodbye may still be on its way (gossip.md 4.8).
-      const isRenewed = line.uuid === uuid || now + leaseMs > known.until + ECHO_MS
+      const isRenewed = link.uuid === uuid || now + leaseMs > known.until + ECHO_MS
       if (hasLeft(known) && !(leaseMs > 0 && isRenewed)) return 'gone'
       // The connection was down, so perhaps it was this node that was away (gossip.md 4.7).
-      const isFresh = now - line.openedAt < ANSWER_MS
+      const isFresh = now - link.openedAt < ANSWER_MS
       if (known.state === 'gone' && isFresh) known.until = Math.min(known.until, now)
       if (leaseMs === 0) return known.state === 'gone' ? 'gone' : 'known'
-      this.#prolong(known, { line, leaseMs, now })
+      this.#prolong(known, { link, leaseMs, now })
       return 'known'
     }
-    // The value whose lease ends later wins. Hearsay only replaces hearsay (gossip.md 4.5).
+    // The value whose lease ends later wins. An entry without a lease replaces only another one without a lease (gossip.md 4.5).
     if (known?.state === 'leased' && known.until >= now + leaseMs) {
-      if (!line.leases && this.#mayCorrect(line, now)) this.#tellOne(line, known, now)
+      if (!link.leases && this.#mayCorrect(link, now)) this.#sendEntry(link, known, now)
       return 'outdated'
     }
-    return this.#spend(line, { cost: 1, now })
-      ? this.#learn(line, told, { leaseMs, now })
+    return this.#spend(link, { cost: 1, now })
+      ? this.#learn(link, entry, { leaseMs, now })
       : undefined
   }
 
-  #judgeGoodbye(line: GossipLink, { uuid, value }: Told, now: number): GossipKind {
+  #applyGoodbye(link: GossipLink, { uuid, value }: ReceivedEntry, now: number): GossipKind {
     if (uuid === this.#options.uuid) {
       // This node has started again.
-      if (this.#mayCorrect(line, now)) this.#tellOwn(line)
+      if (this.#mayCorrect(link, now)) this.#sendOwn(link)
       return 'known'
     }
     const tuple = this.#tuples.get(uuid)
-    if (tuple?.value === value && this.#dismiss(tuple, { now, except: line })) {
+    if (tuple?.value === value && this.#dismiss(tuple, { now, except: link })) {
       const { endpoint } = tuple
       this.#effects.push({ type: 'ask', uuid, endpoint, isNews: false, hasLeft: true })
     }
@@ -453,10 +456,10 @@ export class GossipTable {
   #prolong(
     tuple: Tuple,
     {
-      line,
+      link,
       leaseMs,
       now,
-    }: { readonly line: GossipLink; readonly leaseMs: number; readonly now: number },
+    }: { readonly link: GossipLink; readonly leaseMs: number; readonly now: number },
   ): void {
     const wasGone = tuple.state === 'gone'
     const leftMs = tuple.state === 'leased' ? tuple.until - now : 0
@@ -466,8 +469,8 @@ export class GossipTable {
     // A smaller extension is an echo, and would circulate for ever (gossip.md 4.4).
     if (leaseMs - leftMs >= leaseMs / 4) {
       const canWait = leftMs - (this.#sweepAt - now) >= leaseMs / 2
-      if (canWait && !wasGone) this.#renewed.set(tuple, line)
-      else this.#tell(tuple, { now, toAll: wasGone, except: line })
+      if (canWait && !wasGone) this.#renewed.set(tuple, link)
+      else this.#forward(tuple, { now, toAll: wasGone, except: link })
     }
     if (!wasGone) return
     if (tuple.overdueAt !== NEVER) tuple.overdueAt = now + OVERDUE_MS
@@ -475,13 +478,13 @@ export class GossipTable {
   }
 
   #learn(
-    line: GossipLink,
-    { uuid, key, value, endpoint, publicKey }: Told,
+    link: GossipLink,
+    { uuid, key, value, endpoint, publicKey }: ReceivedEntry,
     { leaseMs, now }: { readonly leaseMs: number; readonly now: number },
   ): GossipKind {
     const { ttlMs, accepts = (key) => key === undefined } = this.#options
     const isOurs = accepts(publicKey)
-    const there = reachable(endpoint, line.address)
+    const there = reachable(endpoint, link.address)
     const isReachable = publicEndpoint(there) === endpoint
     const isLeased = leaseMs > 0
     const tuple: Tuple = {
@@ -497,11 +500,11 @@ export class GossipTable {
       goneAt: NEVER,
       hasLeft: false,
     }
-    const isRemembered = this.#takePlace(uuid, line.address)
+    const isRemembered = this.#takeSlot(uuid, link.address)
     // Only pass on remembered entries. Others would circulate for ever.
     if (isRemembered) {
       this.#tuples.set(uuid, tuple)
-      this.#tell(tuple, { now, toAll: true, except: line })
+      this.#forward(tuple, { now, toAll: true, except: link })
     }
     this.#announce(tuple, true)
     if (!isRemembered) return 'full'
@@ -509,17 +512,17 @@ export class GossipTable {
     return isReachable ? 'told' : 'unreachable'
   }
 
-  /** @returns false if there is no room for a tuple from this address (gossip.md 6.1). */
-  #takePlace(uuid: Uuid, address: string): boolean {
-    this.#places.free(uuid)
+  /** @returns false if there is no slot for a tuple from this address (gossip.md 6.1). */
+  #takeSlot(uuid: Uuid, address: string): boolean {
+    this.#slots.free(uuid)
     this.#tuples.delete(uuid)
-    let evicted = this.#places.take(uuid, address)
+    let evicted = this.#slots.take(uuid, address)
     if (evicted === uuid) {
       // Entries of nodes that are gone are the first to go.
-      evicted = this.#places.oldest((key) => this.#tuples.get(key)?.state === 'gone')
+      evicted = this.#slots.oldest((key) => this.#tuples.get(key)?.state === 'gone')
       if (evicted === undefined) return false
-      this.#places.free(evicted)
-      this.#places.take(uuid, address)
+      this.#slots.free(evicted)
+      this.#slots.take(uuid, address)
     }
     if (evicted !== undefined) this.#tuples.delete(evicted)
     return true
@@ -527,26 +530,26 @@ export class GossipTable {
 
   /** @returns false if the peer sent too many new entries and its connection was closed (gossip.md 6.2). */
   #spend(
-    line: GossipLink,
+    link: GossipLink,
     { cost, now }: { readonly cost: number; readonly now: number },
   ): boolean {
     const { tuplesMax } = this.#options
-    const earned = ((now - line.creditAt) / 1_000) * (tuplesMax / 100)
-    line.credit = Math.min(tuplesMax, line.credit + earned) - cost
-    line.creditAt = now
-    if (line.credit >= 0) return true
-    this.#close(line, 'it sent too many new entries or HELLOs')
+    const earned = ((now - link.creditAt) / 1_000) * (tuplesMax / 100)
+    link.credit = Math.min(tuplesMax, link.credit + earned) - cost
+    link.creditAt = now
+    if (link.credit >= 0) return true
+    this.#close(link, 'it sent too many new entries or HELLOs')
     return false
   }
 
   #sweep(tuple: Tuple, now: number): void {
     if (tuple.state !== 'gone') {
-      if (now >= tuple.until) this.#bury(tuple, now)
+      if (now >= tuple.until) this.#markGone(tuple, now)
       else if (tuple.state === 'leased' && now >= tuple.overdueAt) this.#reportOverdue(tuple)
       else this.#announce(tuple, false)
     } else if (now - tuple.goneAt >= GONE_MAX_MS) {
       this.#tuples.delete(tuple.uuid)
-      this.#places.free(tuple.uuid)
+      this.#slots.free(tuple.uuid)
     } else if (now >= tuple.until && !tuple.hasLeft) {
       const retryMs = Math.max(this.#options.ttlMs, RETRY_SHARE * (now - tuple.goneAt))
       tuple.until = now + Math.min(RETRY_MAX_MS, retryMs)
@@ -563,7 +566,7 @@ export class GossipTable {
     this.#effects.push({ type: 'ask', uuid, endpoint, isNews: false, isOverdue: true })
   }
 
-  #bury(tuple: Tuple, now: number): void {
+  #markGone(tuple: Tuple, now: number): void {
     tuple.state = 'gone'
     tuple.goneAt = now
     tuple.until = now + this.#options.ttlMs
@@ -580,8 +583,8 @@ export class GossipTable {
     tuple.state = 'gone'
     tuple.goneAt = now
     tuple.hasLeft = true
-    for (const line of this.#lines.values()) {
-      if (line !== except && line.greeted && line.goodbyes) this.#publish(line, tuple, GOODBYE_TTL)
+    for (const link of this.#links.values()) {
+      if (link !== except && link.greeted && link.goodbyes) this.#publish(link, tuple, GOODBYE_TTL)
     }
     return true
   }
@@ -593,45 +596,45 @@ export class GossipTable {
 
   // Entries that are sent.
 
-  #greet(line: GossipLink, now: number): void {
-    line.greeted = true
-    line.invalid = false
-    this.#send(line, { type: 'hello' })
-    this.#tellAll(line, now)
-    line.pingAt = now + pingMs(line)
+  #greet(link: GossipLink, now: number): void {
+    link.greeted = true
+    link.invalid = false
+    this.#send(link, { type: 'hello' })
+    this.#sendAll(link, now)
+    link.pingAt = now + pingMs(link)
   }
 
-  #ask(line: GossipLink, now: number): void {
-    if (now - line.askedAt >= (this.#options.answerMs ?? ANSWER_MS)) {
-      this.#close(line, 'the hub does not answer')
-    } else if (line.invalid) {
-      this.#greet(line, now)
+  #ping(link: GossipLink, now: number): void {
+    if (now - link.askedAt >= (this.#options.answerMs ?? ANSWER_MS)) {
+      this.#close(link, 'the hub does not answer')
+    } else if (link.invalid) {
+      this.#greet(link, now)
     } else {
-      if (line.askedAt === NEVER) line.askedAt = now
+      if (link.askedAt === NEVER) link.askedAt = now
       // czmq answers PING even after it forgot us. Only a PUBLISH makes it send INVALID then.
-      const isProbe = !line.leases && ++line.pingCount % PROBE_EACH === 0
-      if (isProbe) this.#tellOwn(line)
-      this.#send(line, { type: 'ping' })
-      line.pingAt = now + pingMs(line)
+      const isProbe = !link.leases && ++link.pingCount % PROBE_EACH === 0
+      if (isProbe) this.#sendOwn(link)
+      this.#send(link, { type: 'ping' })
+      link.pingAt = now + pingMs(link)
     }
   }
 
   #renewOwn(own: { renewAt: number }, now: number): void {
     own.renewAt = now + this.#options.ttlMs / 3
-    for (const line of this.#lines.values()) {
-      if (line.greeted && line.leases) this.#tellOwn(line)
+    for (const link of this.#links.values()) {
+      if (link.greeted && link.leases) this.#sendOwn(link)
     }
   }
 
-  #tellAll(line: GossipLink, now: number): void {
-    this.#tellOwn(line)
+  #sendAll(link: GossipLink, now: number): void {
+    this.#sendOwn(link)
     for (const tuple of this.#tuples.values()) {
-      if (tuple.state !== 'gone') this.#tellOne(line, tuple, now)
+      if (tuple.state !== 'gone') this.#sendEntry(link, tuple, now)
     }
   }
 
   /** @param scope `toAll`: includes peers without leases; `except`: the peer that sent the entry. */
-  #tell(
+  #forward(
     tuple: Tuple,
     {
       now,
@@ -639,20 +642,21 @@ export class GossipTable {
       except,
     }: { readonly now: number; readonly toAll: boolean; readonly except?: GossipLink },
   ): void {
-    for (const line of this.#lines.values()) {
-      if (line !== except && line.greeted && (toAll || line.leases)) this.#tellOne(line, tuple, now)
+    for (const link of this.#links.values()) {
+      if (link !== except && link.greeted && (toAll || link.leases))
+        this.#sendEntry(link, tuple, now)
     }
   }
 
-  #tellOne(line: GossipLink, tuple: Tuple, now: number): void {
-    this.#publish(line, tuple, tuple.state === 'leased' ? tuple.until - now : 0)
+  #sendEntry(link: GossipLink, tuple: Tuple, now: number): void {
+    this.#publish(link, tuple, tuple.state === 'leased' ? tuple.until - now : 0)
   }
 
-  /** Tells one node our endpoint, if it is published. */
-  #tellOwn(line: GossipLink, leaseMs = this.#options.ttlMs): void {
+  /** Sends our endpoint over one connection, if it is published. */
+  #sendOwn(link: GossipLink, leaseMs = this.#options.ttlMs): void {
     if (this.#own === undefined) return
-    const value = formatLocation(ownEndpointFor(line, this.#own), this.#options.publicKey)
-    this.#publish(line, { key: this.#options.uuid.toUpperCase(), value }, leaseMs)
+    const value = formatLocation(ownEndpointFor(link, this.#own), this.#options.publicKey)
+    this.#publish(link, { key: this.#options.uuid.toUpperCase(), value }, leaseMs)
   }
 
   /** Whether a location is our own, or nothing is published yet. */
@@ -660,23 +664,23 @@ export class GossipTable {
     if (this.#own === undefined) return true
     const { publicKey } = this.#options
     const { endpoint, named = endpoint } = this.#own
-    const homes = this.#own.homes.map((home) => publicEndpoint(home.endpoint))
+    const homes = this.#own.homes.map((match) => publicEndpoint(match.endpoint))
     return [endpoint, named, ...homes].some((own) => formatLocation(own, publicKey) === value)
   }
 
   #publish(
-    line: GossipLink,
+    link: GossipLink,
     { key, value }: { readonly key: string; readonly value: string },
     leftMs: number,
   ): void {
-    const ttlMs = line.leases ? Math.max(0, Math.floor(leftMs)) : 0
-    this.#send(line, { type: 'publish', key, value, ttlMs })
+    const ttlMs = link.leases ? Math.max(0, Math.floor(leftMs)) : 0
+    this.#send(link, { type: 'publish', key, value, ttlMs })
   }
 
   /** Whether a wrong entry may be corrected now. The interval is limited. */
-  #mayCorrect(line: GossipLink, now: number): boolean {
-    if (now - line.correctedAt < CORRECT_MS) return false
-    line.correctedAt = now
+  #mayCorrect(link: GossipLink, now: number): boolean {
+    if (now - link.correctedAt < CORRECT_MS) return false
+    link.correctedAt = now
     return true
   }
 
@@ -685,7 +689,7 @@ export class GossipTable {
   }
 
   #close({ connection }: GossipLink, reason: string): void {
-    this.#lines.delete(connection)
+    this.#links.delete(connection)
     this.#effects.push({ type: 'close', connection, reason })
   }
 }
@@ -702,8 +706,8 @@ function ownEndpointFor(
   if (address === localAddress || isLoopback(localAddress) || isLinkLocal(localAddress)) {
     return endpoint
   }
-  const home = homes.find((home) => parseEndpoint(home.endpoint)?.host === localAddress)
-  return home?.endpoint ?? endpoint
+  const match = homes.find((match) => parseEndpoint(match.endpoint)?.host === localAddress)
+  return match?.endpoint ?? endpoint
 }
 
 function hasLeft(tuple: Tuple): boolean {

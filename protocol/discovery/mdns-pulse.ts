@@ -1,5 +1,5 @@
-// Decides whether this node keeps the pulse of its link. A switch that begins to forward tells no machine, so somebody has to speak
-// at short intervals. One node does that for all.
+// Elects the node ("keeper") that multicasts a periodic heartbeat ("pulse") on its link. No machine is notified when a switch begins to
+// forward, so one node has to send at short intervals for all.
 // Spec: mdns.md 8.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -9,16 +9,16 @@ import { PULSE_TTL } from './mdns.ts'
 
 /** The record is asked for again at 80 % of its time to live. */
 const INTERVAL_MS = 800 * PULSE_TTL
-/** A node that starts has heard the keeper by then, if there is one. */
+/** A starting node listens this long, which is enough to hear an existing keeper. */
 const LISTEN_MS = INTERVAL_MS + 500
-/** Two lost pulses in a row change nothing. */
+/** The timeout for the keeper's pulse. It tolerates two lost pulses in a row. */
 const SILENCE_MS = 3 * INTERVAL_MS + 500
-/** The first node that takes over makes it unnecessary for the others. */
+/** Takeovers are spread over this time, so that the first new keeper suppresses the others. */
 const SPREAD_MS = 2_000
-/** The other keepers have answered our first question by then. */
+/** How long competing keepers have to answer our first query. */
 const CONTEST_MS = 1_000
 
-/** The part of one node in the pulse of one link. */
+/** One node's state in the election of the keeper of one link. */
 export class MdnsPulse {
   readonly #uuid: Uuid
   readonly #jitter: Jitter

@@ -22,7 +22,7 @@ export interface Repeated {
 }
 
 /**
- * Why a node behind a repeater is not dialled. `own-subnet`: it could speak for itself. `not-private`: its address may be anywhere.
+ * Why a node behind a repeater is not dialled. `own-subnet`: it could announce itself directly. `not-private`: its address may be anywhere.
  * `unproven`: another node has to dial first.
  */
 export type MdnsObstacle = 'own-subnet' | 'not-private' | 'unproven'
@@ -44,12 +44,12 @@ const MET_MAX = 1_024
 export class MdnsRepeaters {
   readonly #address: string
   readonly #surroundings: MdnsSurroundings
-  /** Nodes that have entered at the address that a repeater told. */
+  /** Nodes that have entered at the address that a repeater reported. */
   readonly #met = new RecentMap<Uuid, Repeated>(MET_MAX)
   /** For each repeater with peers behind it, since when it has some. */
   #peersSince = new Map<string, number>()
 
-  /** @param address that of this node on the link. */
+  /** @param address the address of this node on the link. */
   constructor(address: string, surroundings: MdnsSurroundings) {
     this.#address = address
     this.#surroundings = surroundings

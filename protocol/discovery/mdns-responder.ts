@@ -38,7 +38,7 @@ export type MdnsEffect =
     }
   /** A node said goodbye. */
   | { readonly type: 'goodbye'; readonly uuid: Uuid }
-  /** A repeater reports a node that must not be dialled (mdns.md 9.4). Only a table with surroundings says this. */
+  /** A repeater reports a node that must not be dialled (mdns.md 9.4). Only a table with `surroundings` emits this. */
   | {
       readonly type: 'withheld'
       readonly uuid: Uuid
@@ -55,7 +55,7 @@ const KINDS: readonly RecordKind[] = ['services', 'pointer', 'srv', 'txt', 'addr
 const KEEPER_KINDS: readonly RecordKind[] = [...KINDS, 'pulse']
 
 /** Records that are added to an answer, because the receiver would ask for them next (mdns.md 4.2). */
-const FOLLOWERS: Readonly<Record<RecordKind, readonly RecordKind[]>> = {
+const ADDITIONALS: Readonly<Record<RecordKind, readonly RecordKind[]>> = {
   services: [],
   pointer: ['srv', 'txt', 'address'],
   srv: ['address'],
@@ -85,7 +85,7 @@ export class MdnsResponder {
   readonly #jitter: Jitter
   readonly #planned = new Map<RecordKind, Planned>()
   /** When each record was last sent to everybody. */
-  readonly #saidAt = new Map<RecordKind, number>()
+  readonly #sentAt = new Map<RecordKind, number>()
   readonly #isKeeper: () => boolean
   #records: AllRecords
   #renameCount = 0
@@ -137,7 +137,7 @@ export class MdnsResponder {
     if (digits === undefined) return
     this.#renameCount++
     this.#records = allRecordsOf(this.#node, digits)
-    for (const kind of ['pointer', 'srv', 'txt'] as const) this.#saidAt.delete(kind)
+    for (const kind of ['pointer', 'srv', 'txt'] as const) this.#sentAt.delete(kind)
     this.announce(now)
   }
 
@@ -164,7 +164,7 @@ export class MdnsResponder {
   }
 
   handleTimeout(now: number): void {
-    if (now >= this.#announceAt) this.#sayAll(now)
+    if (now >= this.#announceAt) this.#sendAnnouncement(now)
     this.#answer(now)
   }
 
@@ -177,7 +177,7 @@ export class MdnsResponder {
   /** Withdraws all records except the one that other nodes share (mdns.md 4.7). */
   stop(): void {
     const { pointer, srv, txt, address } = this.#records
-    this.#say([pointer, srv, txt, address].map((record) => ({ ...record, ttl: 0 })))
+    this.#multicast([pointer, srv, txt, address].map((record) => ({ ...record, ttl: 0 })))
   }
 
   get #kinds(): readonly RecordKind[] {
@@ -185,7 +185,7 @@ export class MdnsResponder {
   }
 
   /** Sends an announcement. The pause before the next one doubles each time. */
-  #sayAll(now: number): void {
+  #sendAnnouncement(now: number): void {
     if (now < this.#quietUntil('srv')) {
       this.#announceAt = this.#quietUntil('srv')
       return
@@ -197,7 +197,7 @@ export class MdnsResponder {
     if (kinds.length === 0) return
     this.sent.announcements++
     this.#note(kinds, now)
-    this.#say(kinds.map((kind) => this.#records[kind]))
+    this.#multicast(kinds.map((kind) => this.#records[kind]))
   }
 
   #plan(kind: RecordKind, { at, askedBy }: Planned): void {
@@ -223,10 +223,10 @@ export class MdnsResponder {
     if (!this.#isKeeper()) this.#planned.delete('pulse')
     const asked = this.#kinds.filter((kind) => now >= (this.#planned.get(kind)?.at ?? NEVER))
     if (asked.length === 0) return
-    const others = followersOf(asked).filter((kind) => now >= this.#quietUntil(kind))
+    const others = additionalsOf(asked).filter((kind) => now >= this.#quietUntil(kind))
     this.sent.answers++
     this.#note([...asked, ...others], now)
-    this.#say(
+    this.#multicast(
       asked.map((kind) => this.#records[kind]),
       others.map((kind) => this.#records[kind]),
     )
@@ -235,13 +235,13 @@ export class MdnsResponder {
   #note(kinds: readonly RecordKind[], now: number): void {
     for (const kind of kinds) {
       this.#planned.delete(kind)
-      this.#saidAt.set(kind, now)
+      this.#sentAt.set(kind, now)
     }
   }
 
   /** When a record may be sent to everybody again: once a second at most (mdns.md 4.3). */
   #quietUntil(kind: RecordKind): number {
-    return (this.#saidAt.get(kind) ?? -NEVER) + SECOND_MS
+    return (this.#sentAt.get(kind) ?? -NEVER) + SECOND_MS
   }
 
   /** Answers a resolver that knows only plain DNS. Only it gets the answer, with its own number and question (mdns.md 4.6). */
@@ -262,12 +262,12 @@ export class MdnsResponder {
       id,
       questions: questions.filter(isAnswered).slice(0, 1),
       answers: asked.map(brief),
-      additionals: followersOf(asked).map(brief),
+      additionals: additionalsOf(asked).map(brief),
     }
     this.#effects.push({ type: 'send', packet, to: from })
   }
 
-  #say(answers: readonly MdnsRecord[], additionals: readonly MdnsRecord[] = []): void {
+  #multicast(answers: readonly MdnsRecord[], additionals: readonly MdnsRecord[] = []): void {
     const packet: MdnsPacket = { type: 'response', id: 0, questions: [], answers, additionals }
     this.#effects.push({ type: 'send', packet, to: undefined })
   }
@@ -286,7 +286,7 @@ function allRecordsOf(node: MdnsNode, digits: number): AllRecords {
   return { ...recordsOf(node, instance), pulse: pulseOf(node.network, instance) }
 }
 
-function followersOf(asked: readonly RecordKind[]): RecordKind[] {
-  const followers = new Set(asked.flatMap((kind) => FOLLOWERS[kind]))
+function additionalsOf(asked: readonly RecordKind[]): RecordKind[] {
+  const followers = new Set(asked.flatMap((kind) => ADDITIONALS[kind]))
   return [...followers].filter((kind) => !asked.includes(kind))
 }

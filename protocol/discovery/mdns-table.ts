@@ -93,7 +93,7 @@ interface Instance {
   readonly name: string
   /** The address that sent its records. */
   source: string
-  /** The target of its SRV. Empty until that is known. */
+  /** The target of its SRV record. Empty until that is known. */
   host: string
   /** The address of its host. */
   address: string | undefined
@@ -102,13 +102,13 @@ interface Instance {
   text: MdnsText | undefined
   /** When it became complete, moved, or answered after it was lost. */
   foundAt: number
-  /** When its port was last received. */
+  /** When its SRV record was last received. */
   heardAt: number
-  /** When its port expires. */
+  /** When the TTL of its SRV record ends. */
   expiresAt: number
-  /** When its pointer was last received. */
+  /** When its PTR record was last received. */
   pointerAt: number
-  /** When its pointer expires. */
+  /** When the TTL of its PTR record ends. */
   pointerUntil: number
   /** When to ask for its records. */
   askAt: number
@@ -124,7 +124,7 @@ interface Instance {
 type Complete = Instance & { readonly text: MdnsText; readonly address: string }
 
 /** The records of one instance in a packet. */
-interface Told {
+interface InstanceRecords {
   readonly name: string
   pointer: MdnsRecord | undefined
   srv: Extract<MdnsRecord, { type: 'SRV' }> | undefined
@@ -156,7 +156,7 @@ const GOODBYE_MS = 1_000
 /** After an unanswered question, an instance is kept for this time. */
 const LOOKUP_MS = 10_000
 const LOOKUPS_MAX = 4
-/** When records are asked for again, as parts of their time to live. */
+/** When records are refreshed, as fractions of their TTL. */
 const REFRESHES = [0.8, 0.85, 0.9, 0.95]
 /** How many questions for all instances a node asks after its start without being the keeper (mdns.md 5.1). */
 const FIRST_QUESTIONS = 3
@@ -166,7 +166,7 @@ const LOST_MAX = 12
 const JOIN_SPREAD_MS = 1_500
 /** For how long after its SRV a node that has not entered is reported again (mdns.md 3.7). */
 const REPORT_MS = 120_000
-/** How long a node behind a repeater has to dial us before the owner is told that we do not dial it (mdns.md 9.4). */
+/** How long a node behind a repeater has to dial us before the effect `withheld` is emitted (mdns.md 9.4). */
 const WITHHELD_MS = 15_000
 
 /** The DNS-SD of one node on one interface, from start() to stop(). */
@@ -365,9 +365,7 @@ export class MdnsTable {
     this.#responder.handleQuery(query, { address, port: this.#port }, now)
   }
 
-  /**
-   * Pointers with more than half of their time left. Questions name them, so that others need not send them again (mdns.md 5.2).
-   */
+  /** The known-answer list: PTR records with more than half of their TTL left, which others need not send again (mdns.md 5.2). */
   #knownInstances(now: number): Pointer[] {
     const known: Pointer[] = []
     for (const { name, pointerAt, pointerUntil, isLost } of this.#instances.values()) {
@@ -395,7 +393,7 @@ export class MdnsTable {
     this.#wake(instance.askAt)
   }
 
-  /** Whether the network has failed, and not some peers (mdns.md 5.5). */
+  /** Whether so many peers are lost that the network has probably failed (mdns.md 5.5). */
   #hasLostMany(): boolean {
     let count = 0
     for (const { isLost } of this.#instances.values()) if (isLost) count++
@@ -490,19 +488,24 @@ export class MdnsTable {
   // Packets that arrive.
 
   #handleResponse(records: readonly MdnsRecord[], from: string, now: number): void {
-    const told = new Map<string, Told>()
+    const received = new Map<string, InstanceRecords>()
     for (const record of records) {
       const isPointer = record.type === 'PTR' && isName(record.name, MDNS_SERVICE)
       const name = isPointer ? record.target : record.name
       if (!isInstance(name)) continue
       const key = name.toLowerCase()
-      const about = told.get(key) ?? { name, pointer: undefined, srv: undefined, txt: undefined }
-      told.set(key, about)
+      const about = received.get(key) ?? {
+        name,
+        pointer: undefined,
+        srv: undefined,
+        txt: undefined,
+      }
+      received.set(key, about)
       if (isPointer) about.pointer = record
       else if (record.type === 'SRV') about.srv = record
       else if (record.type === 'TXT') about.txt = record
     }
-    for (const [key, about] of told) {
+    for (const [key, about] of received) {
       const { name, pointer, srv, txt } = about
       if (isName(name, this.#responder.records.srv.name)) this.#handleOwn(srv, now)
       else if ((srv ?? pointer ?? txt)?.ttl === 0) this.#handleGone(key, from, now)
@@ -520,7 +523,7 @@ export class MdnsTable {
   /** Whether a SRV is believed (mdns.md 3.3, 9.2). */
   #admits(
     key: string,
-    { srv, from, records }: { readonly srv: NonNullable<Told['srv']> } & Origin,
+    { srv, from, records }: { readonly srv: NonNullable<InstanceRecords['srv']> } & Origin,
   ): boolean {
     if (isAt(from, srv, records)) return true
     if (!isPort(srv.port) || this.#repeaters === undefined) {
@@ -542,7 +545,7 @@ export class MdnsTable {
   }
 
   /** A record of our instance name arrived: our own, or a conflict with another node (mdns.md 2.7). */
-  #handleOwn(srv: Told['srv'], now: number): void {
+  #handleOwn(srv: InstanceRecords['srv'], now: number): void {
     if (srv === undefined || srv.ttl === 0 || isName(srv.target, hostOf(this.#node.uuid))) {
       this.#heard.own++
       return
@@ -575,7 +578,7 @@ export class MdnsTable {
 
   #learn(
     key: string,
-    { about, from, records }: { readonly about: Told } & Origin,
+    { about, from, records }: { readonly about: InstanceRecords } & Origin,
     now: number,
   ): void {
     const { pointer, srv, txt } = about
@@ -617,10 +620,10 @@ export class MdnsTable {
     { host, source, address }: Instance,
     records: readonly MdnsRecord[],
   ): string | undefined {
-    const told = host === '' ? [] : addressesOf(host, records)
-    if (told.includes(source)) return source
-    if (this.#repeaters === undefined || told.length === 0) return address
-    return told.find((one) => one === address) ?? told[0]
+    const received = host === '' ? [] : addressesOf(host, records)
+    if (received.includes(source)) return source
+    if (this.#repeaters === undefined || received.length === 0) return address
+    return received.find((one) => one === address) ?? received[0]
   }
 
   /** Reports a complete instance. Asks for the missing records of others. */
@@ -638,13 +641,13 @@ export class MdnsTable {
       instance.askCount = 0
       this.#planQuestion(instance, now)
       if (!isAskable(instance.name)) instance.askAt = NEVER
-      // Right after an outage all nodes are keepers, so a keeper dials only at a review.
+      // Right after an outage, all nodes are keepers. So a keeper uses its right to dial only later, in #review().
       this.#report(instance, { isKeeper: false, now })
     }
     this.#wake(Math.min(instance.askAt, instance.expiresAt))
   }
 
-  #read({ texts }: NonNullable<Told['txt']>): MdnsText | undefined {
+  #read({ texts }: NonNullable<InstanceRecords['txt']>): MdnsText | undefined {
     try {
       return readTexts(texts)
     } catch {
@@ -658,7 +661,7 @@ export class MdnsTable {
     key: string,
     { name, from, now }: { readonly name: string; readonly from: string; readonly now: number },
   ): Instance {
-    if (this.#instances.size === INSTANCES_MAX) this.#makePlace()
+    if (this.#instances.size === INSTANCES_MAX) this.#evictOne()
     const instance: Instance = {
       name,
       source: from,
@@ -681,7 +684,7 @@ export class MdnsTable {
   }
 
   /** Removes an instance of the address that has the most: the one that expires first (mdns.md 6.1). */
-  #makePlace(): void {
+  #evictOne(): void {
     const counts = new Map<string, number>()
     for (const { source } of this.#instances.values()) {
       counts.set(source, (counts.get(source) ?? 0) + 1)

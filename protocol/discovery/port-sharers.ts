@@ -14,7 +14,7 @@ interface SharedBeacon {
 const SHARERS_MAX = 64
 /** A little more than the longest interval of beacons. */
 const FRESH_MS = 65_000
-/** Limits what a scan with a forged sender can cause. */
+/** A rate limit against amplification by scans with a forged source address. */
 const ANSWERS_PER_S_MAX = 256
 
 /** The last beacons of the other nodes at the addresses of this node. */

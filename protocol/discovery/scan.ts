@@ -23,9 +23,9 @@ const RETRY_MAX_MS = 256_000
 const LONE_ROUND_MS = 4_000
 /** The mean time between two probes of lost addresses, for each node that shares that work. */
 const PROBE_MS = 1_000
-/** A peer that returns sooner shows no outage. */
+/** If a peer returns sooner than this, its absence does not count as a network outage. */
 const OUTAGE_MS = 4_000
-/** An address is not hurried again within this time. A crowd on WiFi may need that long to meet. */
+/** Minimum time between two immediate ("hurried") beacons to one address. Many nodes on WiFi may need that long to connect. */
 const HURRY_REST_MS = 60_000
 /** The time between two hurried beacons, for each lost address. Nodes that have lost each other send 500 a second together. */
 const HURRY_GAP_MS = 2
@@ -60,7 +60,7 @@ export interface ScanOptions {
   /** The length of the prefix, from SCAN_BITS_MIN. */
   readonly bits: number
   /** A random integer of 24 bits, which chooses the order. */
-  readonly seed: number
+  readonly shuffleKey: number
 }
 
 /** How far a scan has come. */
@@ -84,7 +84,7 @@ export class Scan {
   readonly #jitter: Jitter
   /** The index of the next address. */
   #next = 0
-  /** How many addresses have got no beacon since the first peer entered (scan.md 2.11). */
+  /** How many addresses have not had a beacon since the first peer entered (scan.md 2.11). */
   #owedCount = 0
   #reached = 0
   #rounds = 0
@@ -101,7 +101,7 @@ export class Scan {
     this.#options = options
     this.#addresses = addressesOf(options)
     this.#freeAt = now
-    this.#jitter = createJitter(options.seed.toString(16))
+    this.#jitter = createJitter(options.shuffleKey.toString(16))
   }
 
   get progress(): ScanProgress {
@@ -199,7 +199,7 @@ export class Scan {
       if (lost.retryAt > now) continue
       lost.retryAt = lost.waitMs < RETRY_MAX_MS ? now + 2 * lost.waitMs : NEVER
       lost.waitMs *= 2
-      // To the end of the map, so that all addresses get their turn.
+      // Move it to the end of the map, for round-robin order.
       this.#lost.delete(address)
       this.#lost.set(address, lost)
       return address
@@ -242,14 +242,14 @@ function numberOf(address: string): number {
 }
 
 /** The addresses of a round. An odd step reaches each once, because their number is a power of two. */
-function addressesOf({ address, bits, seed }: ScanOptions): string[] {
+function addressesOf({ address, bits, shuffleKey }: ScanOptions): string[] {
   const size = 2 ** (32 - bits)
   const own = numberOf(address)
   const first = own - (own % size)
-  const step = (seed >>> 12) | 1
+  const step = (shuffleKey >>> 12) | 1
   const addresses: string[] = []
   for (let index = 0; index < size; index++) {
-    const host = (seed + index * step) % size
+    const host = (shuffleKey + index * step) % size
     // A network of two addresses uses both for hosts (RFC 3021).
     const isReserved = size > 2 && (host === 0 || host === size - 1)
     if (isReserved || first + host === own) continue

@@ -177,7 +177,7 @@ export class Seeds {
       else address.stage = { type: 'found', until: now + ENTER_TIMEOUT_MS }
     } else {
       address.lastReason = reason
-      // A Zyre that knows us at another address may start again with us after each HELLO, so wait longer.
+      // C Zyre may restart its session after each HELLO if it knows us at another address, so wait longer.
       address.isResting = greeted
       this.#fail(address, now)
     }
@@ -199,14 +199,14 @@ export class Seeds {
       address.lastReason = `its peer left: ${cause}`
       address.isLost = cause !== 'goodbye'
       if (cause === 'goodbye') address.failureCount = FAILURES_MAX
-      // Its machine may come back with another address.
+      // Look up host names again, because its machine may come back with another address.
       else this.#names.hurry(now)
       this.#wait(address, now)
     }
     this.#settle()
   }
 
-  /** A peer has moved to another address, so another node may come to that of its seed (seeds.md 2.5). */
+  /** A peer has moved to another address, so another node may appear at the seed's address (seeds.md 2.5). */
   handleMove(uuid: Uuid, now: number): void {
     for (const address of this.#addresses.values()) {
       if (address.uuid !== uuid || address.stage.type !== 'entered') continue

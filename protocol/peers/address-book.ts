@@ -1,7 +1,7 @@
-// Knows where a peer may be, and chooses the endpoint of its next dial. Others only report what they have heard and what has happened.
+// Tracks the known endpoints of a peer, and chooses the one for its next dial. Callers only report discoveries and dial results.
 // Spec: harmony.md 2.6, 4.4, 5.5, 5.7, 5.12 and 5.15.
 
-import { holderOf } from '../base/addresses.ts'
+import { quotaKeyOf } from '../base/addresses.ts'
 import { formatEndpoint, parseEndpoint } from '../base/endpoints.ts'
 import { NEVER } from '../base/time.ts'
 
@@ -9,7 +9,7 @@ import { NEVER } from '../base/time.ts'
 const OTHER_ENDPOINTS_MAX = 7
 /** If beacons come only from other endpoints for this long, the peer has probably left its endpoint. */
 const ELSEWHERE_MS = 2_500
-/** Minimum time between two probes of a peer because its beacons come from another endpoint. */
+/** Minimum time between two probes that are caused by beacons from another endpoint. */
 const ELSEWHERE_REST_MS = 30_000
 /** A peer is missing after this many dials that did not find it. */
 const ABSENT_MAX = 2
@@ -27,7 +27,7 @@ export class AddressBook {
   /** Other endpoints at which the peer was reported. The first is tried next. */
   #others: string[] | undefined = undefined
   #reportedBy: string
-  #reporterHolder: string
+  #reporterKey: string
   /** When the last beacon arrived from the endpoint that we dial. */
   #hereAt: number
   /** When beacons from another endpoint last caused a probe of the peer. */
@@ -39,17 +39,17 @@ export class AddressBook {
   /** When the first of them failed. */
   #absentAt = -NEVER
   /** How our dials failed while the peer could connect to us. `refused`: the refusals may come from a firewall, not a closed port. */
-  #barrier: 'none' | 'unanswered' | 'refused' = 'none'
+  #dialFailure: 'none' | 'unanswered' | 'refused' = 'none'
   #hasShared = false
   /** The guessed endpoint of a peer that moved. A reported endpoint on the same host takes precedence. */
   #guessed: string | undefined = undefined
-  /** The endpoint at which a node with the uuid of the peer did not know the contact, since our last link. */
+  /** The endpoint at which a node with this peer's uuid did not recognize our session. Cleared when we have a link again. */
   #denied: string | undefined = undefined
 
   constructor(endpoint: string, now: number) {
     this.#endpoint = endpoint
     this.#reportedBy = parseEndpoint(endpoint)?.host ?? ''
-    this.#reporterHolder = holderOf(this.#reportedBy)
+    this.#reporterKey = quotaKeyOf(this.#reportedBy)
     this.#hereAt = now
   }
 
@@ -63,14 +63,14 @@ export class AddressBook {
     return this.#reportedBy
   }
 
-  /** The key under which that address is counted for per-address limits; see holderOf() (harmony.md 7.10). */
-  get reporterHolder(): string {
-    return this.#reporterHolder
+  /** The key under which that address is counted for per-address limits; see quotaKeyOf() (harmony.md 7.10). */
+  get reporterKey(): string {
+    return this.#reporterKey
   }
 
   /** Whether our dials have failed although the peer could connect to us. */
-  get isBarred(): boolean {
-    return this.#barrier !== 'none'
+  get isUndialable(): boolean {
+    return this.#dialFailure !== 'none'
   }
 
   /** Whether we last sent over a connection that the peer dialled. */
@@ -88,16 +88,16 @@ export class AddressBook {
   }
 
   /** Whether an endpoint is on the host that reported the peer. */
-  isReporters(endpoint: string): boolean {
+  isOnReporterHost(endpoint: string): boolean {
     return this.#reportedBy === parseEndpoint(endpoint)?.host
   }
 
-  /** Whether the node at an endpoint has said that it does not know the contact. */
+  /** Whether the node at this endpoint has answered that it does not know our session. */
   isDenied(endpoint: string): boolean {
     return endpoint === this.#denied
   }
 
-  // Reports.
+  // Reports from discovery and from the peer.
 
   /** The peer was reported at an endpoint, which is tried next. */
   handleReport(endpoint: string): void {
@@ -126,23 +126,23 @@ export class AddressBook {
   /** The peer has connected to us from an address. @param isResumed whether it continues its contact. */
   handleAccepted(address: string, { isResumed = false } = {}): void {
     const former = this.#reached || this.#endpoint
-    if (isResumed && address !== this.#reportedBy && this.isReporters(former)) {
+    if (isResumed && address !== this.#reportedBy && this.isOnReporterHost(former)) {
       // A node keeps its port when it moves. Another machine may get its former address, and refuse our dials.
       this.#guessed = formatEndpoint(address, parseEndpoint(former)?.port ?? 0)
       this.handleReport(this.#guessed)
       this.#reached = ''
     }
     this.#reportedBy = address
-    this.#reporterHolder = holderOf(address)
+    this.#reporterKey = quotaKeyOf(address)
   }
 
-  // Outcomes.
+  // Results of dials.
 
   /** A dial has reached the peer. */
   handleReached(): void {
     this.#reached = this.#endpoint
     this.#absentCount = 0
-    this.#barrier = 'none'
+    this.#dialFailure = 'none'
     this.#hasShared = false
     this.#denied = undefined
   }
@@ -156,12 +156,12 @@ export class AddressBook {
     // Anybody can report a present peer at an endpoint where it never was.
     const isUnverified = isPresent && (this.#reached ?? this.#endpoint) !== this.#endpoint
     const isMissed =
-      outcome === 'forgotten' || (outcome === 'absent' && this.#barrier !== 'refused')
+      outcome === 'forgotten' || (outcome === 'absent' && this.#dialFailure !== 'refused')
     const isAbsent = isMissed && !isUnverified
     if (isAbsent && this.#absentCount++ === 0) this.#absentAt = now
     if (outcome === 'forgotten') this.#denied = this.#endpoint
     if (outcome === 'moved') this.#absentCount = 0
-    if (!isAbsent || !isPresent || this.#absentCount >= ABSENT_MAX) this.#turnPage()
+    if (!isAbsent || !isPresent || this.#absentCount >= ABSENT_MAX) this.#rotate()
     return isAbsent
   }
 
@@ -171,39 +171,39 @@ export class AddressBook {
     this.#leaveIfQuiet(now)
   }
 
-  /** We send over the connection of the peer from now on. @param isNew whether that connection has just come. */
+  /** From now on we send over the connection that the peer dialled. @param isNew whether that connection was just accepted. */
   handleShared(now: number, { isNew }: { readonly isNew: boolean }): void {
     this.follow(now)
     this.#hasShared = true
     this.#denied = undefined
-    if (this.#absentCount > 0 && this.#reached === undefined) this.#barrier = 'refused'
-    // Not barred after a new connection: if both nodes then shared each new connection, they would close all their connections.
-    else if (this.#barrier !== 'refused') this.#barrier = isNew ? 'none' : 'unanswered'
+    if (this.#absentCount > 0 && this.#reached === undefined) this.#dialFailure = 'refused'
+    // A new connection clears the flag. Otherwise both nodes might share each other's new connection, and so close all of them.
+    else if (this.#dialFailure !== 'refused') this.#dialFailure = isNew ? 'none' : 'unanswered'
     this.#absentCount = 0
   }
 
   /** While we send over the peer's connection, prefers an endpoint on the host that the connection comes from (harmony.md 5.15). */
   follow(now: number): void {
-    const isHome = this.isReporters(this.#endpoint)
-    if (isHome && this.#endpoint !== this.#guessed) return
-    const home = this.#others?.find((endpoint) => this.isReporters(endpoint))
-    if (home === undefined) {
-      if (!isHome) this.#leaveIfQuiet(now)
+    const isOnReporter = this.isOnReporterHost(this.#endpoint)
+    if (isOnReporter && this.#endpoint !== this.#guessed) return
+    const preferred = this.#others?.find((endpoint) => this.isOnReporterHost(endpoint))
+    if (preferred === undefined) {
+      if (!isOnReporter) this.#leaveIfQuiet(now)
       return
     }
-    this.handleReport(home)
-    this.#turnPage()
+    this.handleReport(preferred)
+    this.#rotate()
   }
 
   /** Switches to the endpoint that was reported last, unless beacons still come from the present one. */
   #leaveIfQuiet(now: number): void {
     if (now - this.#hereAt < ELSEWHERE_MS) return
     this.#hereAt = now
-    this.#turnPage()
+    this.#rotate()
   }
 
   /** Switches to the endpoint that was reported last. The present one becomes the last choice. */
-  #turnPage(): void {
+  #rotate(): void {
     const next = this.#others?.shift()
     if (next === undefined) return
     this.#others?.push(this.#endpoint)

@@ -1,5 +1,5 @@
-// Pending inbound connections ("arrivals"), whose peer is not known yet. Anybody can open them, so their number is limited and each has to
-// send a HELLO soon. This module picks the ones to close, and Harmony closes them.
+// Pending inbound connections, whose peer is not known yet. Anybody can open them, so their number is limited and each has to send a HELLO
+// soon. This module picks the ones to close, and Harmony closes them.
 // Spec: harmony.md 2.2, 5.14 and 7.4.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -12,7 +12,7 @@ import type { Hello, ZreMessage } from '../zre/zre.ts'
 import type { ConnectionId } from './link-state.ts'
 
 /** An accepted connection and the identity that it claims. */
-export interface Visitor {
+export interface InboundIdentity {
   readonly uuid: Uuid
   readonly address: string
   /** Proves later that another connection comes from the same node. Only nodes that can continue a contact have one. */
@@ -24,7 +24,7 @@ export interface Visitor {
 }
 
 /** An accepted connection without a HELLO, or one that is held while the existing peer with its uuid is probed. */
-export interface Arrival extends Visitor {
+export interface PendingConnection extends InboundIdentity {
   readonly connection: ConnectionId
   readonly deadline: number
   /** Messages that arrived before the HELLO. */
@@ -34,7 +34,7 @@ export interface Arrival extends Visitor {
 }
 
 /** The session token of a connection whose HELLO has not arrived. The node's next connection can resume that session. */
-interface Unheard {
+interface PendingSession {
   readonly token: ContactToken
   /** Infinity while the connection exists. */
   readonly until: number
@@ -44,108 +44,111 @@ interface Unheard {
 const IGNORED_MAX = 64
 
 /** The accepted connections that wait for their HELLO or for the result of a probe. */
-export class Arrivals {
-  readonly #arrivals = new Map<ConnectionId, Arrival>()
-  readonly #places: FairSlots<ConnectionId>
+export class PendingConnections {
+  readonly #byConnection = new Map<ConnectionId, PendingConnection>()
+  readonly #slots: FairSlots<ConnectionId>
   readonly #helloMs: number
   /** By uuid, the oldest first (harmony.md 5.14). */
-  readonly #unheard: RecentMap<Uuid, Unheard>
+  readonly #pendingSessions: RecentMap<Uuid, PendingSession>
 
   /** @param helloMs how long a connection may take to send its HELLO. */
   constructor(arrivalsMax: number, helloMs: number) {
     this.#helloMs = helloMs
-    this.#unheard = new RecentMap(arrivalsMax)
-    this.#places = new FairSlots(arrivalsMax)
+    this.#pendingSessions = new RecentMap(arrivalsMax)
+    this.#slots = new FairSlots(arrivalsMax)
   }
 
   get count(): number {
-    return this.#arrivals.size
+    return this.#byConnection.size
   }
 
   get connections(): Iterable<ConnectionId> {
-    return this.#arrivals.keys()
+    return this.#byConnection.keys()
   }
 
-  at(connection: ConnectionId): Arrival | undefined {
-    return this.#arrivals.get(connection)
+  at(connection: ConnectionId): PendingConnection | undefined {
+    return this.#byConnection.get(connection)
   }
 
   /**
    * A connection was accepted.
-   * @returns `arrival`: undefined if there is no room for it. `evicted`: the connection that has to be closed for it.
+   * @returns `pending`: undefined if the limit rejects it. `evicted`: the connection that has to be closed to free a slot.
    */
   add(
     connection: ConnectionId,
-    visitor: Visitor,
+    identity: InboundIdentity,
     now: number,
-  ): { readonly arrival: Arrival | undefined; readonly evicted: Arrival | undefined } {
-    const loser = this.#places.take(connection, visitor.address)
-    if (loser === connection) return { arrival: undefined, evicted: undefined }
-    const evicted = loser === undefined ? undefined : this.#arrivals.get(loser)
+  ): {
+    readonly pending: PendingConnection | undefined
+    readonly evicted: PendingConnection | undefined
+  } {
+    const loser = this.#slots.take(connection, identity.address)
+    if (loser === connection) return { pending: undefined, evicted: undefined }
+    const evicted = loser === undefined ? undefined : this.#byConnection.get(loser)
     const deadline = now + this.#helloMs
-    const arrival = { connection, deadline, ignoredCount: 0, hello: undefined, ...visitor }
-    this.#arrivals.set(connection, arrival)
-    this.#remember(arrival, Number.POSITIVE_INFINITY)
-    return { arrival, evicted }
+    const pending = { connection, deadline, ignoredCount: 0, hello: undefined, ...identity }
+    this.#byConnection.set(connection, pending)
+    this.#remember(pending, Number.POSITIVE_INFINITY)
+    return { pending, evicted }
   }
 
   /** A connection was closed, or now belongs to its peer. */
-  remove({ connection, uuid, token }: Arrival): void {
-    this.#arrivals.delete(connection)
-    this.#places.free(connection)
-    if (this.#unheard.get(uuid)?.token === token) this.#unheard.delete(uuid)
+  remove({ connection, uuid, token }: PendingConnection): void {
+    this.#byConnection.delete(connection)
+    this.#slots.free(connection)
+    if (this.#pendingSessions.get(uuid)?.token === token) this.#pendingSessions.delete(uuid)
   }
 
   /**
    * A connection ended before its HELLO arrived. Its node may have sent further messages already, so its next connection can resume the
    * session until `until`.
    */
-  interrupt(arrival: Arrival, until: number): void {
-    this.remove(arrival)
-    this.#remember(arrival, until)
+  interrupt(pending: PendingConnection, until: number): void {
+    this.remove(pending)
+    this.#remember(pending, until)
   }
 
-  #remember({ uuid, token }: Arrival, until: number): void {
+  #remember({ uuid, token }: PendingConnection, until: number): void {
     if (token === undefined) return
-    this.#unheard.set(uuid, { token, until })
+    this.#pendingSessions.set(uuid, { token, until })
   }
 
   /** The token of a node whose last connection has not sent its HELLO. */
   tokenOf(uuid: Uuid): ContactToken | undefined {
-    return this.#unheard.get(uuid)?.token
+    return this.#pendingSessions.get(uuid)?.token
   }
 
   /** The connection with this token. If another connection resumes its session, the node has abandoned this one. */
-  withToken(token: ContactToken | undefined): Arrival | undefined {
+  withToken(token: ContactToken | undefined): PendingConnection | undefined {
     if (token === undefined) return undefined
-    for (const arrival of this.#arrivals.values()) if (arrival.token === token) return arrival
+    for (const pending of this.#byConnection.values()) if (pending.token === token) return pending
     return undefined
   }
 
   /** Whether no connection waits and no token is remembered. */
   get idle(): boolean {
-    return this.#arrivals.size === 0 && this.#unheard.size === 0
+    return this.#byConnection.size === 0 && this.#pendingSessions.size === 0
   }
 
   clear(): void {
-    this.#arrivals.clear()
-    this.#places.clear()
-    this.#unheard.clear()
+    this.#byConnection.clear()
+    this.#slots.clear()
+    this.#pendingSessions.clear()
   }
 
   /** Something other than a HELLO arrived first. @returns whether that happened too often. */
-  ignore(arrival: Arrival): boolean {
-    return ++arrival.ignoredCount > IGNORED_MAX
+  ignore(pending: PendingConnection): boolean {
+    return ++pending.ignoredCount > IGNORED_MAX
   }
 
   /** The connections whose HELLO is late. */
-  late(now: number): Arrival[] {
-    for (const [uuid, { until }] of this.#unheard) {
-      if (now >= until) this.#unheard.delete(uuid)
+  late(now: number): PendingConnection[] {
+    for (const [uuid, { until }] of this.#pendingSessions) {
+      if (now >= until) this.#pendingSessions.delete(uuid)
     }
-    const late: Arrival[] = []
-    for (const arrival of this.#arrivals.values()) {
-      if (arrival.hello === undefined && now >= arrival.deadline) late.push(arrival)
+    const late: PendingConnection[] = []
+    for (const pending of this.#byConnection.values()) {
+      if (pending.hello === undefined && now >= pending.deadline) late.push(pending)
     }
     return late
   }

@@ -1,5 +1,5 @@
-// The time of the peer machine. It stops while the node does not run, because a node that sleeps hears nothing, and that says nothing
-// about its peers. All instants in this folder are on this clock, so no rule has to know about sleep.
+// The clock of the peer machine. It stops while the process is suspended, because silence during that time says nothing about the peers.
+// All times in this folder are on this clock, so no other rule has to know about sleep.
 // Spec: harmony.md 4.7.
 
 import { NEVER } from '../base/time.ts'
@@ -27,8 +27,8 @@ export class AwakeClock {
   }
 
   /**
-   * An input has arrived.
-   * @param dueAt when the node has to run at the latest. If it is far too late for that, the clock stopped there.
+   * Advances the clock for a new input.
+   * @param dueAt the latest time at which the node was due to run. If that is long past, the clock is treated as having stopped there.
    * @returns whether the node has slept.
    */
   advance(callerNow: number, dueAt: number): boolean {

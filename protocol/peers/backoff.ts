@@ -32,13 +32,13 @@ export class Backoff {
 
   /**
    * A dial failed, or a connection was lost.
-   * @param share the jitter, from 0 to 1. Both sides lose a connection at the same time, so each pair of nodes waits a different time.
+   * @param jitter from 0 to 1. Both sides lose a connection at the same time, so each pair of nodes waits a different time.
    * @returns when to dial next.
    */
-  handleFailure(now: number, share: number): number {
+  handleFailure(now: number, jitter: number): number {
     const pauseMs = Math.min(PAUSE_MAX_MS, PAUSE_MIN_MS * 2 ** this.#failureCount++)
     this.#failedAt = now
-    return now + Math.round(pauseMs * (0.5 + share / 2))
+    return now + Math.round(pauseMs * (0.5 + jitter / 2))
   }
 
   /** The peer has resumed its session. */

@@ -1,5 +1,5 @@
-// Finds out whether peers have answered everything that this node sent them. A PING-OK of ZRE queues behind the replies of its
-// sender. The PONG of ZMTP would not do, because it returns over the other connection.
+// Barriers: find out whether peers have answered everything that this node sent them. A ZRE PING-OK queues behind the peer's replies, so it
+// proves that. A ZMTP PONG would not, because it returns over the other connection.
 // Spec: members.md 4.
 
 import type { Core } from './core.ts'
@@ -17,10 +17,10 @@ interface Barrier {
   roundCount: number
 }
 
-/** If this node reacts to the replies of a peer, it waits for the replies to that too. Steady traffic must not prolong this. */
+/** If this node reacts to a peer's replies, another round waits for the replies to that. Limited, because traffic may never stop. */
 const ROUNDS_MAX = 3
 
-/** The barriers of one Sync (sync.ts). */
+/** The barriers of one Sync. */
 export class Barriers {
   readonly #core: Core
   readonly #open = new Map<PeerRecord, Barrier>()

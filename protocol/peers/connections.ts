@@ -25,7 +25,7 @@ export function isAccepted(connection: ConnectionId): boolean {
   return connection < 0
 }
 
-/** The connections whose peer is known. Arrivals has the others. */
+/** The connections whose peer is known. PendingConnections has the others. */
 export class Connections {
   readonly #listeners: Listeners
   readonly #peers = new Map<ConnectionId, PeerRecord>()
@@ -50,7 +50,7 @@ export class Connections {
     return this.#owners.get(endpoint)
   }
 
-  // Links.
+  // Outbound connections (links).
 
   /** Begins a dial to the endpoint of a peer. @returns its connection. */
   dial(peer: PeerRecord): ConnectionId {
@@ -114,7 +114,7 @@ export class Connections {
     peer.inbound = connection
   }
 
-  // Ends.
+  // Closing.
 
   /** Closes the link of a peer, or ends its dial. */
   closeOutbound(peer: PeerRecord, reason: string): void {

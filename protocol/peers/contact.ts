@@ -17,7 +17,7 @@ export type ContactEvent = 'greet' | 'hello' | 'lose-ours' | 'lose-theirs' | 'en
 /** The next state, and the event for the application. */
 export interface ContactChange {
   readonly to: ContactState
-  readonly tell?: 'enter' | 'exit'
+  readonly emit?: 'enter' | 'exit'
 }
 
 const STRANGE: ContactChange = { to: 'strange' }
@@ -31,19 +31,19 @@ export const CONTACT_CHANGES: Readonly<
     hello: { to: 'heard' },
   },
   greeted: {
-    hello: { to: 'entered', tell: 'enter' },
+    hello: { to: 'entered', emit: 'enter' },
     'lose-ours': STRANGE,
     end: STRANGE,
   },
   heard: {
-    greet: { to: 'entered', tell: 'enter' },
+    greet: { to: 'entered', emit: 'enter' },
     'lose-theirs': STRANGE,
     end: STRANGE,
   },
   entered: {
-    'lose-ours': { to: 'heard', tell: 'exit' },
-    'lose-theirs': { to: 'greeted', tell: 'exit' },
-    end: { to: 'strange', tell: 'exit' },
+    'lose-ours': { to: 'heard', emit: 'exit' },
+    'lose-theirs': { to: 'greeted', emit: 'exit' },
+    end: { to: 'strange', emit: 'exit' },
   },
 }
 
@@ -56,8 +56,8 @@ export function changeOf(state: ContactState, event: ContactEvent): ContactChang
 export function contactDiagram(): string {
   const lines = ['stateDiagram-v2', '  [*] --> strange']
   for (const [from, changes] of Object.entries(CONTACT_CHANGES)) {
-    for (const [event, { to, tell }] of Object.entries(changes)) {
-      lines.push(`  ${from} --> ${to}: ${event}${tell === undefined ? '' : ` / ${tell}`}`)
+    for (const [event, { to, emit }] of Object.entries(changes)) {
+      lines.push(`  ${from} --> ${to}: ${event}${emit === undefined ? '' : ` / ${emit}`}`)
     }
   }
   return lines.join('\n')

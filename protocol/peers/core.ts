@@ -1,5 +1,5 @@
-// The state that all parts of the peer machine share. A part changes records and adds effects. It does not end a contact or let a
-// peer enter itself: it notes that decision here, and harmony.ts carries out all decisions in order.
+// The state that all parts of the peer machine share. A part changes records and adds effects. It does not end a session or let a peer
+// enter itself: it records that decision here, and harmony.ts carries out all decisions in order.
 
 import { isLoopback } from '../base/addresses.ts'
 import type { Uuid } from '../base/bytes.ts'
@@ -7,7 +7,7 @@ import { type OwnEndpoint, parseEndpoint } from '../base/endpoints.ts'
 import { Queue } from '../base/queue.ts'
 import { NEVER } from '../base/time.ts'
 import type { Headers } from '../zre/zre.ts'
-import { Arrivals } from './arrivals.ts'
+import { PendingConnections } from './arrivals.ts'
 import { AwakeClock } from './awake-clock.ts'
 import { Confirmations } from './confirmations.ts'
 import { Connections } from './connections.ts'
@@ -43,7 +43,7 @@ export interface Ending {
   readonly isReplaced?: boolean
 }
 
-/** A running Sync, which waits until this node has met all nodes (sync.ts). */
+/** A running Sync, which waits until this node has met all nodes. */
 export interface SyncListener {
   handleList(witness: PeerRecord, list: MemberList): void
   handleGoodbye(uuid: Uuid): void
@@ -55,7 +55,7 @@ export class Core {
   readonly clock = new AwakeClock()
   readonly peers = new Map<Uuid, PeerRecord>()
   readonly connections: Connections
-  readonly arrivals: Arrivals
+  readonly pendingConnections: PendingConnections
   readonly confirmations = new Confirmations()
   readonly dials: Dials
   readonly greeted = new Greeted()
@@ -93,7 +93,7 @@ export class Core {
     const { uuid, limits, overflow } = options
     this.options = options
     this.headers = options.headers
-    this.arrivals = new Arrivals(limits.arrivalsMax, handshakeMs(options))
+    this.pendingConnections = new PendingConnections(limits.arrivalsMax, handshakeMs(options))
     this.dials = new Dials(this.clock, { uuid, dialsMax: limits.dialsMax }, this)
     this.suspects = new Suspects(this)
     this.connections = new Connections(this)
@@ -107,7 +107,7 @@ export class Core {
     return this.clock.now
   }
 
-  /** How many nodes may dial and ping when this one does. Seeds do not know of this node. */
+  /** How many nodes may be dialling and pinging at the same time as this one. Seeds do not count, because they do not know this node. */
   get crowdCount(): number {
     return this.peers.size - this.seedCount
   }
@@ -118,10 +118,10 @@ export class Core {
   }
 
   /** The node has started or moved. */
-  handleEndpoints(endpoint: string, homes: readonly OwnEndpoint[]): void {
+  handleEndpoints(endpoint: string, ownEndpoints: readonly OwnEndpoint[]): void {
     this.endpoint = endpoint
-    this.ownEndpoints = homes
-    const endpoints = [endpoint, ...homes.map((own) => own.endpoint)]
+    this.ownEndpoints = ownEndpoints
+    const endpoints = [endpoint, ...ownEndpoints.map((own) => own.endpoint)]
     this.#ownHosts = new Set(endpoints.map((own) => parseEndpoint(own)?.host))
   }
 
@@ -137,9 +137,9 @@ export class Core {
 
   /** Applies an event to a session. @returns whether the caller has to emit `exit`. An `enter` is emitted later, through `entering`. */
   change(peer: PeerRecord, event: ContactEvent): boolean {
-    const tell = peer.change(event)
-    if (tell === 'enter') this.entering.add(peer)
-    return tell === 'exit' && !this.entering.delete(peer)
+    const emit = peer.change(event)
+    if (emit === 'enter') this.entering.add(peer)
+    return emit === 'exit' && !this.entering.delete(peer)
   }
 
   /** The earliest deadline of all parts. */
@@ -159,7 +159,7 @@ export class Core {
 
   /** Forgets everything except the groups of this node, and the nodes that may still have its HELLO. */
   clear(): void {
-    for (const part of [this.strangers, this.arrivals, this.confirmations, this.dials]) {
+    for (const part of [this.strangers, this.pendingConnections, this.confirmations, this.dials]) {
       part.clear()
     }
     this.peers.clear()

@@ -7,7 +7,7 @@ import { NEVER } from '../base/time.ts'
 import { isDeviceUuid } from '../devices/device.ts'
 import type { Outcome } from './address-book.ts'
 import type { Core } from './core.ts'
-import { DIAL, shareOf } from './dials.ts'
+import { DIAL, jitterOf } from './dials.ts'
 import { forget } from './disconnecting.ts'
 import { isQuiet, sweepIntervalMs } from './liveness.ts'
 import { PeerRecord, type Source } from './peer-record.ts'
@@ -29,7 +29,7 @@ export interface DialFailure {
 const UNANSWERED_MS = 1_000
 /** Time between two dials to a present peer if nobody listens at its endpoint. */
 const ABSENT_WAIT_MS = 250
-/** The same, once the peer is missing. */
+/** The same, once several dials have not found the peer. */
 const MISSING_WAIT_MS = 500
 /** How long a missing peer is kept at most without a sign of life, so that long timeouts do not hide a crash. */
 const MISSING_MS_MAX = 3_000
@@ -37,13 +37,13 @@ const MISSING_MS_MAX = 3_000
 const UNREPORTED_MS = 3_000
 
 /** Adds a node. @returns undefined if there are too many. */
-export function know(
+export function addPeer(
   core: Core,
   node: { readonly uuid: Uuid; readonly endpoint: string; readonly source: Source },
 ): PeerRecord | undefined {
   const { peers, dials, now } = core
   const reporter = parseEndpoint(node.endpoint)?.host ?? ''
-  if (peers.size >= core.options.limits.peersMax && !makePlace(core, node.source, reporter)) {
+  if (peers.size >= core.options.limits.peersMax && !evictStranger(core, node.source, reporter)) {
     core.count('peers-limit')
     return undefined
   }
@@ -62,10 +62,10 @@ export function know(
 export function sweepLater(core: Core): void {
   if (core.sweepAt !== Number.POSITIVE_INFINITY) return
   const { options, now } = core
-  core.sweepAt = now + Math.ceil(sweepIntervalMs(options) * (1 - shareOf(options.uuid)))
+  core.sweepAt = now + Math.ceil(sweepIntervalMs(options) * (1 - jitterOf(options.uuid)))
 }
 
-/** Dials a peer whose turn has come. */
+/** Dials a peer when the dial scheduler says that it is due. */
 export function dial(core: Core, peer: PeerRecord): void {
   const { connections, dials, refusals, now } = core
   if (peer.isUp && !closeForRenewal(core, peer)) {
@@ -73,15 +73,15 @@ export function dial(core: Core, peer: PeerRecord): void {
     return
   }
   const owner = connections.ownerOf(peer.endpoint)
-  if (inherit(core, peer)) return
-  if (owner !== undefined && !givesWay(core, owner, peer)) {
+  if (inheritConnection(core, peer)) return
+  if (owner !== undefined && !yieldsEndpoint(core, owner, peer)) {
     if (!peer.isSeed) waitForEndpoint(core, peer, owner)
     else if (owner.present) forget(core, peer, 'its node is a peer', owner.uuid)
     else forget(core, peer, 'another node is dialled there')
     return
   }
   if (!peer.isSeed && !peer.present) {
-    const until = dials.desertedUntil(peer)
+    const until = dials.vacantUntil(peer)
     const refusal = refusals.at(peer.endpoint, now)
     if (refusal !== undefined) markUnreachable(core, peer, refusal.reason)
     const dialAt = Math.max(until, refusal?.until ?? until)
@@ -199,14 +199,14 @@ function hasSuccessor({ peers }: Core, { link, liveness, addressBook }: PeerReco
 }
 
 /** Dials a peer at the endpoint that was reported last. */
-export function goElsewhere(core: Core, peer: PeerRecord): void {
+export function redialElsewhere(core: Core, peer: PeerRecord): void {
   peer.addressBook.handleOutcome('moved', core.now)
   peer.backoff.hasTimedOut = false
   core.dials.retrySoon(peer)
 }
 
 /** Ends a dial or connection. The peer is dialled again later. */
-export function takeBack(core: Core, peer: PeerRecord, reason: string): void {
+export function abortOutbound(core: Core, peer: PeerRecord, reason: string): void {
   core.connections.closeOutbound(peer, reason)
   core.probes.withdraw(peer)
   // The contact with a present peer continues without connections.
@@ -220,8 +220,8 @@ export function isUnanswered({ now, roundTrips }: Core, { link, backoff }: PeerR
 }
 
 /** Whether a peer's inbound connection comes from the host in its endpoint. */
-export function isAtHome({ inbound, addressBook, endpoint }: PeerRecord): boolean {
-  return inbound !== undefined && addressBook.isReporters(endpoint)
+export function connectsFromItsEndpoint({ inbound, addressBook, endpoint }: PeerRecord): boolean {
+  return inbound !== undefined && addressBook.isOnReporterHost(endpoint)
 }
 
 /** Records why a peer cannot enter. */
@@ -233,13 +233,13 @@ export function markUnreachable(core: Core, peer: PeerRecord, reason: string): v
 }
 
 /**
- * Two peers have the same endpoint: we dialled the other one there, and the inbox got our HELLO but did not say who it is. Now
- * this peer sends a HELLO from that endpoint, so the connection leads to it. A second HELLO would make the peer start again
- * (harmony.md 2.15).
+ * Hands our connection over from one peer record to another with the same endpoint. We dialled the other peer there, and the inbox got our
+ * HELLO without identifying itself. Now this peer sends a HELLO from that endpoint, so the connection leads to it. A second HELLO would
+ * make the peer restart its session (harmony.md 2.15).
  */
-export function inherit(core: Core, peer: PeerRecord): boolean {
+export function inheritConnection(core: Core, peer: PeerRecord): boolean {
   const owner = core.connections.ownerOf(peer.endpoint)
-  if (owner === undefined || !isAtHome(peer) || !isUnclaimed(owner)) return false
+  if (owner === undefined || !connectsFromItsEndpoint(peer) || !isUnclaimed(owner)) return false
   // That connection is not authenticated with a device key (device.md 4.5).
   if (isDeviceUuid(peer.uuid)) return false
   if (owner.mailbox.waiting.messages + peer.mailbox.waiting.messages > 0) return false
@@ -250,7 +250,7 @@ export function inherit(core: Core, peer: PeerRecord): boolean {
   return true
 }
 
-/** Whether an inbox got our HELLO for this peer, and did not say that it belongs to this peer. */
+/** Whether we sent our HELLO to this peer's endpoint, but the inbox there never identified itself. */
 function isUnclaimed({ contact, link, named, isSeed }: PeerRecord): boolean {
   return contact === 'greeted' && link.state === 'own' && !named && !isSeed
 }
@@ -260,9 +260,10 @@ function isUnclaimed({ contact, link, named, isSeed }: PeerRecord): boolean {
  * sent a HELLO or does not answer a dial. An owner may exist only because of a corrupt beacon, so an unverified owner never keeps the
  * endpoint from a present peer (harmony.md 2.10).
  */
-function givesWay(core: Core, owner: PeerRecord, peer: PeerRecord): boolean {
+function yieldsEndpoint(core: Core, owner: PeerRecord, peer: PeerRecord): boolean {
   const isAbsent = owner.inbound === undefined || isUnanswered(core, owner)
-  const isAtItsPlace = isAtHome(peer) || (peer.present && !owner.proven && !owner.isUp)
+  const isAtItsPlace =
+    connectsFromItsEndpoint(peer) || (peer.present && !owner.proven && !owner.isUp)
   if (!isAtItsPlace || owner.present || !isAbsent) return false
   const reason = 'another peer sent a HELLO from its endpoint'
   core.connections.closeOutbound(owner, reason)
@@ -293,10 +294,10 @@ function waitForEndpoint(core: Core, peer: PeerRecord, owner: PeerRecord): void 
   }
 }
 
-/** Removes a peer that never entered to make room, because anybody can invent nodes (harmony.md 7.1). */
-function makePlace(core: Core, source: Source, reporter: string): boolean {
-  const isDoubted = core.dials.isDoubted(source)
-  const evicted = core.strangers.leastProven({ source, reporter, isDoubted })
+/** Evicts a peer that never entered to free a slot, because anybody can invent nodes (harmony.md 7.1). */
+function evictStranger(core: Core, source: Source, reporter: string): boolean {
+  const isUnreliable = core.dials.isUnreliable(source)
+  const evicted = core.strangers.chooseEviction({ source, reporter, isUnreliable })
   if (evicted === undefined) return false
   core.count('stranger-evicted')
   forget(core, evicted, 'it never entered, and a new peer needed its place')

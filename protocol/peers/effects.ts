@@ -124,14 +124,14 @@ export type Effect =
     }
   /**
    * `write`: the mailbox has messages. `hold`, `resume`: stop and restart reading. `measure`: send a PING. `share`: write the mailbox to
-   * this accepted connection from now on, after what the peer already has.
+   * this accepted connection from now on, skipping the messages that the peer already has.
    */
   | {
       readonly type: 'write' | 'hold' | 'resume' | 'measure' | 'share'
       readonly connection: ConnectionId
     }
   | { readonly type: 'close'; readonly connection: ConnectionId; readonly reason: string }
-  /** Send this ZMTP command for indirect heartbeats (rolls.ts). Emitted only for peers with `keepsRoll`. */
+  /** Send this ZMTP command for indirect heartbeats. Emitted only for peers with `keepsRoll`. */
   | { readonly type: 'roll'; readonly connection: ConnectionId; readonly command: RollCall | Roll }
   | PeerEvent
   | ({ readonly type: 'seed' } & SeedOutcome)

@@ -1,10 +1,10 @@
 // Handles connections that break, and sessions ("contacts") that end.
 // Spec: harmony.md 5.2, 5.7, 5.9 and 6.
 
-import type { Arrival } from './arrivals.ts'
+import type { PendingConnection } from './arrivals.ts'
 import type { Core, Ending } from './core.ts'
 import { handleDialFailure } from './dialling.ts'
-import { abandon, forget } from './disconnecting.ts'
+import { discardMessages, forget } from './disconnecting.ts'
 import type { LinkChange } from './effects.ts'
 import type { ConnectionId, Link } from './link-state.ts'
 import type { ExitCause, PeerRecord } from './peer-record.ts'
@@ -13,11 +13,11 @@ import { expectAnswer } from './probing.ts'
 import { measure } from './sending.ts'
 
 /** How long to wait for the last messages of a peer after a connection broke. */
-const LAST_WORDS_MS = 250
+const LAST_MESSAGES_MS = 250
 /** Our HELLO makes some nodes close their connection and greet again. That takes no longer than this. */
 const GREET_AGAIN_MS = 1_500
 /** A connection that breaks this soon after its dial counts as a failed dial. */
-const FLEETING_MS = 50
+const SHORT_LIVED_MS = 50
 /** After these causes, unsent messages wait for the peer to come back. */
 const KEEPING: ReadonlySet<ExitCause> = new Set(['link', 'restart', 'sequence', 'stop'])
 
@@ -46,16 +46,16 @@ function handleOutboundLoss(core: Core, peer: PeerRecord, { state }: Link, loss:
       core.refusals.add(endpoint, loss.reason, core.now)
     }
     handleDialFailure(core, peer, loss)
-    if (state === 'dialling') core.dials.desert(endpoint, peer)
+    if (state === 'dialling') core.dials.markVacant(endpoint, peer)
   } else if (peer.resumable) {
     core.trace({ type: 'link-lost', uuid: peer.uuid, reason: loss.reason })
     // A peer that closes each connection at once must not keep us busy.
-    if (core.now - peer.backoff.dialledAt < FLEETING_MS) core.dials.retry(peer)
+    if (core.now - peer.backoff.dialledAt < SHORT_LIVED_MS) core.dials.retry(peer)
     else core.dials.retrySoon(peer)
   } else if (peer.inbound === undefined) {
     core.end(peer, { cause: causeOf(core, peer), reason: loss.reason })
   } else {
-    expectAnswer(core, peer, { cause: causeOf(core, peer), ms: LAST_WORDS_MS })
+    expectAnswer(core, peer, { cause: causeOf(core, peer), ms: LAST_MESSAGES_MS })
   }
 }
 
@@ -86,7 +86,7 @@ function causeOf(core: Core, peer: PeerRecord): ExitCause {
  * Ends a contact. The node is dialled again, unless it said goodbye or was away for too long.
  * @returns a connection with a HELLO of the same node that waited for this.
  */
-export function end(core: Core, peer: PeerRecord, ending: Ending): Arrival | undefined {
+export function end(core: Core, peer: PeerRecord, ending: Ending): PendingConnection | undefined {
   const { cause, reason, keepsOutbound = false } = ending
   core.trace({ type: 'drop', uuid: peer.uuid, endpoint: peer.endpoint, reason })
   const probe = core.probes.close(peer)
@@ -98,7 +98,7 @@ export function end(core: Core, peer: PeerRecord, ending: Ending): Arrival | und
   if (core.change(peer, keepsOutbound ? 'lose-theirs' : 'end')) {
     leave(core, peer, cause, { isReplaced, isRead })
   } else if (cause === 'limit') {
-    abandon(core, peer)
+    discardMessages(core, peer)
   }
   if (!keepsOutbound) core.connections.closeOutbound(peer, reason)
   core.connections.closeInbound(peer, reason)
@@ -116,7 +116,7 @@ export function end(core: Core, peer: PeerRecord, ending: Ending): Arrival | und
   return undefined
 }
 
-/** Tells the application that a peer has exited. */
+/** Removes a peer from its groups, and emits `exit`. */
 export function leave(
   core: Core,
   peer: PeerRecord,

@@ -15,7 +15,7 @@ export function greet(core: Core, peer: PeerRecord): void {
   peer.handleGreeted(core.now)
   peer.mailbox.begin({
     type: 'hello',
-    endpoint: toldEndpoint(core, peer),
+    endpoint: advertisedEndpoint(core, peer),
     groups: [...core.groups.own],
     status: core.groups.ownStatus,
     name: core.options.name,
@@ -28,7 +28,7 @@ export function greet(core: Core, peer: PeerRecord): void {
 }
 
 /** The endpoint of this node that a peer gets in our HELLO (harmony.md 2.11 and 2.12). */
-export function toldEndpoint(core: Core, { endpoint, link }: PeerRecord): string {
+export function advertisedEndpoint(core: Core, { endpoint, link }: PeerRecord): string {
   const localAddress = link.state === 'own' ? link.localAddress : undefined
   const { host } = parseEndpoint(endpoint) as { readonly host: string }
   return helloEndpoint(
@@ -37,7 +37,7 @@ export function toldEndpoint(core: Core, { endpoint, link }: PeerRecord): string
 }
 
 /** Stores the data of a peer's valid HELLO, and checks its identity. */
-export function learn(core: Core, peer: PeerRecord, hello: Hello): void {
+export function applyHello(core: Core, peer: PeerRecord, hello: Hello): void {
   core.strangers.handleHello(peer)
   peer.handleHello(hello)
   identifyPeer(core, peer)

@@ -95,13 +95,13 @@ export class Groups {
   }
 
   /** The peer in the most groups, if all peers together are in too many. `newest` wins a tie. */
-  greediest(newest: PeerRecord, peers: Iterable<PeerRecord>): PeerRecord | undefined {
+  inMostGroups(newest: PeerRecord, peers: Iterable<PeerRecord>): PeerRecord | undefined {
     if (this.#membershipCount <= this.#limits.peerGroupsTotalMax) return undefined
-    let greediest = newest
+    let inMostGroups = newest
     for (const peer of peers) {
-      if (peer.present && peer.groups.size > greediest.groups.size) greediest = peer
+      if (peer.present && peer.groups.size > inMostGroups.groups.size) inMostGroups = peer
     }
-    return greediest
+    return inMostGroups
   }
 
   // Leaders.

@@ -1,7 +1,6 @@
-// The peer machine: one node's view of its peers and groups. Its inputs are events of connections and the messages on them; its
-// outputs are effects. It has no clock, no randomness and no socket: the same inputs give the same effects. This file has the
-// inputs, the commands of the application and the outputs. The rules are in the files beside it: dialling, meeting, greeting, sharing,
-// receiving, sending, watching, suspecting, indirect-heartbeats, probing, identifying, exits, witnessing.
+// The peer machine: one node's view of its peers and groups. Its inputs are events of connections and the messages on them; its outputs are
+// effects. It has no clock, no randomness and no socket: the same inputs give the same effects. This file has the inputs, the commands of
+// the application and the outputs. The rules are in the files beside it.
 // Spec: harmony.md, after 36/ZRE and the Harmony pattern of the ZeroMQ guide, chapter 8.
 
 import { isAddress } from '../base/addresses.ts'
@@ -13,11 +12,11 @@ import type { Roll, RollCall } from '../zmtp/rolls.ts'
 import type { Frames, ZreMessage } from '../zre/zre.ts'
 import { isAccepted } from './connections.ts'
 import { Core } from './core.ts'
-import { dial, takeBack } from './dialling.ts'
-import { abandon, forget } from './disconnecting.ts'
+import { abortOutbound, dial } from './dialling.ts'
+import { discardMessages, forget } from './disconnecting.ts'
 import type { Effect, LinkChange } from './effects.ts'
 import { end, handleLoss, leave } from './exits.ts'
-import { toldEndpoint } from './greeting.ts'
+import { advertisedEndpoint } from './greeting.ts'
 import { reconsider } from './identifying.ts'
 import { handleRollCommand } from './indirect-heartbeats.ts'
 import type { Jam } from './jams.ts'
@@ -27,10 +26,10 @@ import type { Mailbox, MessageCounts, Withdrawal } from './mailbox.ts'
 import {
   accept,
   enter,
-  handleArrival,
+  handleInbound,
+  handlePendingMessage,
   handleReached,
   handleRestart,
-  handleStranger,
 } from './meeting.ts'
 import type { HarmonyOptions } from './options.ts'
 import {
@@ -42,8 +41,8 @@ import {
 } from './peer-record.ts'
 import { handleAnswer, startProbe } from './probing.ts'
 import { handleCommand } from './receiving.ts'
-import { askRead, measure, ping, shout, tellStatus, whisper, write } from './sending.ts'
-import { hearOverOurs } from './sharing.ts'
+import { askRead, measure, ping, sendGroupChange, shout, whisper, write } from './sending.ts'
+import { receiveOverOutbound } from './sharing.ts'
 import { pingSuspects } from './suspecting.ts'
 import { Sync, type SyncContacts, type SyncOptions, type SyncState } from './sync.ts'
 import { handleNoAnswer, handleReport, sweep } from './watching.ts'
@@ -83,12 +82,12 @@ export class Harmony {
   move(endpoint: string, homes: readonly OwnEndpoint[], now: number): void {
     const core = this.#core
     const greeted = [...core.peers.values()].filter(({ contact }) => contact === 'greeted')
-    const before = greeted.map((peer) => toldEndpoint(core, peer))
+    const before = greeted.map((peer) => advertisedEndpoint(core, peer))
     this.#begin(now)
     core.handleEndpoints(endpoint, homes)
     for (const [index, peer] of greeted.entries()) {
-      if (toldEndpoint(core, peer) === before[index]) continue
-      takeBack(core, peer, 'it knows only an old endpoint of this node')
+      if (advertisedEndpoint(core, peer) === before[index]) continue
+      abortOutbound(core, peer, 'it knows only an old endpoint of this node')
       peer.mailbox.forsake()
       core.dials.retrySoon(peer)
     }
@@ -103,7 +102,7 @@ export class Harmony {
       if (peer.isUp && !peer.answers) ping(core, peer)
       else if (peer.isUp) measure(core, peer)
       else if (peer.link.state === 'dialling') {
-        takeBack(core, peer, 'this node slept, and a new dial is faster than the old one')
+        abortOutbound(core, peer, 'this node slept, and a new dial is faster than the old one')
         core.dials.retrySoon(peer)
       } else {
         core.dials.hurry(peer)
@@ -140,7 +139,7 @@ export class Harmony {
     for (const { inbound: connection } of core.peers.values()) {
       if (connection !== undefined) core.effects.push({ type: 'hold', connection })
     }
-    for (const connection of core.arrivals.connections)
+    for (const connection of core.pendingConnections.connections)
       core.effects.push({ type: 'hold', connection })
     core.connections.stop()
     for (const peer of core.peers.values()) {
@@ -151,7 +150,7 @@ export class Harmony {
         peer.mailbox.push({ type: 'goodbye', bytes: 0, holders: 0 })
         write(core, peer)
       } else {
-        abandon(core, peer)
+        discardMessages(core, peer)
       }
       if (core.change(peer, 'end')) leave(core, peer, 'stop')
     }
@@ -160,7 +159,7 @@ export class Harmony {
 
   /** All connections were closed after stop(). Counts the messages that were not sent as lost. */
   finish(): void {
-    for (const peer of this.#core.connections.finish()) abandon(this.#core, peer)
+    for (const peer of this.#core.connections.finish()) discardMessages(this.#core, peer)
   }
 
   // Inputs.
@@ -211,7 +210,7 @@ export class Harmony {
     const peer = this.#core.peers.get(uuid)
     if (!peer?.present) return undefined
     const { link, endpoint, addressBook } = peer
-    const isAway = link.state === 'shared' && !addressBook.isReporters(endpoint)
+    const isAway = link.state === 'shared' && !addressBook.isOnReporterHost(endpoint)
     return isAway ? addressBook.reportedBy : endpoint
   }
 
@@ -220,7 +219,7 @@ export class Harmony {
     const core = this.#begin(now)
     const peer = core.peers.get(uuid)
     if (peer === undefined) return
-    // A forged datagram must not discard the messages that wait for a peer.
+    // Keep a peer that has waiting messages, because the datagram may be forged.
     if (peer.present) startProbe(core, peer, 'goodbye')
     else if (!peer.heard && peer.mailbox.waiting.messages === 0) forget(core, peer, 'said goodbye')
     this.#finish()
@@ -242,9 +241,9 @@ export class Harmony {
     }
     const peer = core.connections.peerAt(connection)
     if (peer !== undefined) this.#handlePeerLink(peer, connection, change)
-    else if (change.type === 'up' && isAccepted(connection)) handleArrival(core, connection, change)
+    else if (change.type === 'up' && isAccepted(connection)) handleInbound(core, connection, change)
     else if (change.type !== 'up' && change.type !== 'measured')
-      this.#handleArrivalLoss(connection, change)
+      this.#handlePendingLoss(connection, change)
     this.#finish()
   }
 
@@ -259,17 +258,17 @@ export class Harmony {
     }
   }
 
-  #handleArrivalLoss(
+  #handlePendingLoss(
     connection: ConnectionId,
     change: LinkChange & { readonly type: 'lost' | 'refused' },
   ): void {
     const core = this.#core
-    const arrival = core.arrivals.at(connection)
-    if (arrival !== undefined) {
+    const pending = core.pendingConnections.at(connection)
+    if (pending !== undefined) {
       core.count(`arrival-${change.type}`)
-      core.trace({ type: 'arrival-ended', uuid: arrival.uuid, reason: change.reason })
-      core.arrivals.interrupt(arrival, core.now + core.options.expiredTimeoutMs)
-      core.probes.dismiss(arrival)
+      core.trace({ type: 'arrival-ended', uuid: pending.uuid, reason: change.reason })
+      core.pendingConnections.interrupt(pending, core.now + core.options.expiredTimeoutMs)
+      core.probes.dismiss(pending)
     } else if (change.type === 'refused') {
       core.trace({ type: 'refused', reason: change.reason })
     }
@@ -296,10 +295,10 @@ export class Harmony {
     const peer = core.connections.peerAt(connection)
     if (peer === undefined) return
     if (connection === peer.link.connection) core.confirmations.handleProgress(peer, core.now)
-    if (connection === peer.inbound || peer.isWatchful) peer.liveness.handleData(core.now)
+    if (connection === peer.inbound || peer.detectsDeadLinks) peer.liveness.handleData(core.now)
   }
 
-  /** A request for our roll (the nodes that we recently heard; see rolls.ts) arrived over a connection, or the roll of a peer. */
+  /** A request for our roll (the list of nodes that we recently heard) arrived over a connection, or the roll of a peer. */
   handleRoll(connection: ConnectionId, command: RollCall | Roll, now: number): void {
     const core = this.#begin(now)
     const peer = core.connections.peerAt(connection)
@@ -312,9 +311,12 @@ export class Harmony {
     const core = this.#begin(now)
     const peer = core.connections.peerAt(connection)
     if (peer === undefined) {
-      const arrival = core.arrivals.at(connection)
-      if (arrival !== undefined) handleStranger(core, arrival, message)
-    } else if (connection === peer.inbound || hearOverOurs(core, peer, connection, message)) {
+      const pending = core.pendingConnections.at(connection)
+      if (pending !== undefined) handlePendingMessage(core, pending, message)
+    } else if (
+      connection === peer.inbound ||
+      receiveOverOutbound(core, peer, connection, message)
+    ) {
       this.#handlePeer(peer, connection, message)
     }
     this.#finish()
@@ -374,10 +376,7 @@ export class Harmony {
     return core
   }
 
-  /**
-   * Carries out the decisions of an input: contacts end first, then connections that waited for that are accepted, then peers
-   * enter.
-   */
+  /** Carries out the decisions of an input in order: ends sessions, accepts the connections that waited for that, and lets peers enter. */
   #finish(): void {
     const core = this.#core
     while (core.endings.size + core.entering.size > 0) {
@@ -400,7 +399,7 @@ export class Harmony {
   join(group: string, now: number): boolean {
     const core = this.#begin(now)
     if (!core.groups.join(group)) return false
-    tellStatus(core, 'join', group)
+    sendGroupChange(core, 'join', group)
     this.#finish()
     return true
   }
@@ -409,12 +408,12 @@ export class Harmony {
   leave(group: string, now: number): boolean {
     const core = this.#begin(now)
     if (!core.groups.leave(group)) return false
-    tellStatus(core, 'leave', group)
+    sendGroupChange(core, 'leave', group)
     this.#finish()
     return true
   }
 
-  /** @returns how many peers get the message: 1, or 0 if there is no such peer or no room in its queue. */
+  /** @returns how many peers get the message: 1, or 0 if there is no such peer or its queue is full. */
   whisper(uuid: Uuid, content: Frames, now: number, signal?: Withdrawal): number {
     const core = this.#begin(now)
     const count = whisper(core, core.peers.get(uuid), content, signal)
@@ -453,7 +452,7 @@ export class Harmony {
     return clock.peek(now, sweepAt) < search.endAt
   }
 
-  /** Whether a node was heard that has not entered yet. */
+  /** Whether a discovered node has not entered yet. */
   get isMeeting(): boolean {
     return [...this.#core.peers.values()].some(isEntering)
   }
@@ -597,13 +596,13 @@ export class Harmony {
     readonly messages: MessageCounts
     readonly counters: Readonly<Record<string, number>>
   } {
-    const { peers, connections, dials, arrivals, counters, clock, sweepAt } = this.#core
+    const { peers, connections, dials, pendingConnections, counters, clock, sweepAt } = this.#core
     const at = clock.peek(now, sweepAt)
     return {
       peers: [...peers.values()].filter((peer) => !peer.isSeed).map((peer) => diagnose(peer, at)),
-      connections: connections.count + arrivals.count,
+      connections: connections.count + pendingConnections.count,
       dials: dials.count,
-      arrivals: arrivals.count,
+      arrivals: pendingConnections.count,
       messages: this.messages(),
       counters: Object.fromEntries(counters),
     }
@@ -611,8 +610,8 @@ export class Harmony {
 
   /** The uuid of the node at the other end of a connection, if known. */
   uuidAt(connection: ConnectionId): Uuid | undefined {
-    const { connections, arrivals } = this.#core
-    return (connections.peerAt(connection) ?? arrivals.at(connection))?.uuid
+    const { connections, pendingConnections } = this.#core
+    return (connections.peerAt(connection) ?? pendingConnections.at(connection))?.uuid
   }
 
   /** The sequence up to which the peer at a connection has read our messages, and the connection over which they were sent. */
@@ -626,7 +625,7 @@ export class Harmony {
 
   /** The token that a node needs to resume its session, and how many of its messages arrived here. */
   contactWith(uuid: Uuid): KnownContact | undefined {
-    const { peers, arrivals, jams, now } = this.#core
+    const { peers, pendingConnections, jams, now } = this.#core
     const peer = peers.get(uuid)
     // A peer that never connected to this node knows the token of our own connection.
     const token = peer?.resumption.token ?? (peer?.heard ? peer.mailbox.kept?.token : undefined)
@@ -634,7 +633,7 @@ export class Harmony {
       const jam = jams.claimFor(peer, now)
       return { token, received: peer.resumption.received, ...(jam && { jam }) }
     }
-    const unheard = arrivals.tokenOf(uuid)
+    const unheard = pendingConnections.tokenOf(uuid)
     return unheard === undefined ? undefined : { token: unheard, received: 0 }
   }
 

@@ -7,17 +7,17 @@ import { sweepIntervalMs } from './liveness.ts'
 import type { PeerRecord } from './peer-record.ts'
 import { measure } from './sending.ts'
 
-/** Pings one idle peer with `isWatchful` per call, round-robin. If this node seems firewalled, also pings all such remote peers. */
-export function pingInTurn(core: Core): void {
+/** Pings one idle peer with `detectsDeadLinks` per call, round-robin. If this node seems firewalled, pings all such remote peers. */
+export function pingIdlePeers(core: Core): void {
   const { now, options } = core
-  // One peer may send over our connection just because of a slow start or an outage. Only behind a firewall do all of them.
+  // A single peer may use our connection just because of a slow start or an outage. If all of them do, we are behind a firewall.
   const isFirewalled = !isDialledFromOutside(core)
   // A peer that sends over our connection may be unable to replace it if it dies, so that peer gets a head start of one round.
   const roundMs = core.presentCount * sweepIntervalMs(options)
   let next: PeerRecord | undefined
   let longestMs = 0
   for (const peer of core.peers.values()) {
-    if (!peer.liveness.isUntested(options, now) || !peer.present || !peer.isWatchful) continue
+    if (!peer.liveness.isUntested(options, now) || !peer.present || !peer.detectsDeadLinks) continue
     if (core.confirmations.requestTo(peer) !== undefined) continue
     const waitedMs = now - peer.liveness.answeredAt + (hasDialled(peer) ? 0 : roundMs)
     if (isFirewalled && core.isRemote(peer)) {

@@ -15,7 +15,7 @@ const WATCHER_COUNT = 2
 /** The polling interval, as a fraction of the time for which a watcher lists a caller. Also the assumed age of a roll's entries. */
 const INTERVAL_SHARE = 2 / 3
 
-/** Asks the watchers whose turn it is, if the beacons of many peers do not arrive. */
+/** Polls the watchers that are due, if the beacons of many peers do not arrive. */
 export function callRolls(core: Core): void {
   const { now, options, rolls, suspects } = core
   rolls.sweep(now - options.expiredTimeoutMs)
@@ -56,7 +56,7 @@ function watchersAmong(core: Core, peers: readonly PeerRecord[]): PeerRecord[] {
     )
   const watchers: PeerRecord[] = []
   for (const peer of peers) {
-    if (!peer.isWatchful || isLate(peer)) continue
+    if (!peer.detectsDeadLinks || isLate(peer)) continue
     watchers.push(peer)
     watchers.sort((one, other) => isNew(one) - isNew(other) || (one.uuid < other.uuid ? -1 : 1))
     if (watchers.length > WATCHER_COUNT) watchers.pop()

@@ -19,7 +19,7 @@ const ATTEMPTS_APART_MS = 7_000
 /** How long the last attempt may take before the session counts as stalled. */
 const GRACE_MS = 3_000
 
-/** The message after the first `count` ones has not arrived. */
+/** A possible stall: the message after the first `count` ones has not arrived. */
 interface Blockage {
   readonly count: number
   readonly since: number
@@ -30,7 +30,7 @@ interface Blockage {
   jamAt: number
 }
 
-/** The jams of one node. Few peers have one, so records of peers have no fields for them. */
+/** The stalled sessions of one node. They are rare, so PeerRecord has no fields for them. */
 export class Jams {
   readonly #out = new Map<PeerRecord, Blockage>()
   readonly #in = new Map<PeerRecord, Blockage>()

@@ -1,4 +1,4 @@
-// Remembers the signs of life of a peer, and judges its silence. Harmony checks all peers at regular intervals.
+// Records the signs of life of a peer, and classifies its silence. Harmony checks all peers at regular intervals.
 // Spec: harmony.md 4.4 to 4.6, 4.11 to 4.13 and 5.16.
 
 import { NEVER } from '../base/time.ts'
@@ -47,8 +47,8 @@ export function isQuiet(ms: number, timeouts: SilenceTimeouts): boolean {
   return ms >= quietMs(timeouts)
 }
 
-/** Judges a silence of this length. */
-export function judgeSilence(ms: number, timeouts: SilenceTimeouts): Silence {
+/** Classifies a silence of this length. */
+export function classifySilence(ms: number, timeouts: SilenceTimeouts): Silence {
   if (!isQuiet(ms, timeouts)) return 'none'
   if (ms < timeouts.evasiveTimeoutMs) return 'quiet'
   if (ms < timeouts.silentTimeoutMs) return 'evasive'
@@ -68,7 +68,7 @@ export class Liveness {
   /** Since when a long message of the peer has been arriving. */
   #partAt = NEVER
   #answeredAt = -NEVER
-  /** Until when beacons count even without data. */
+  /** Until when beacons alone keep the peer alive. */
   #trustedUntil = -NEVER
   /** Backoff exponent of the stall timeout. At -1, the timeout is halved. */
   #doublings = 0
@@ -107,7 +107,7 @@ export class Liveness {
     return this.#answeredAt
   }
 
-  /** What the application was last told about the silence of the peer. */
+  /** The state that was last reported to the application. */
   get state(): 'entered' | 'evasive' | 'silent' {
     return this.#state
   }
@@ -152,7 +152,7 @@ export class Liveness {
     this.handleReport(now, timeouts, now)
   }
 
-  /** A beacon or a roll says that the peer was running at an instant. */
+  /** A beacon or an indirect heartbeat shows that the peer was running at the time `at`. */
   handleReport(at: number, timeouts: SilenceTimeouts, now: number): void {
     if (at <= this.#reportedAt) return
     // After an outage, TCP needs time to recover. Allow that only once, so that intermittent beacons cannot keep a dead peer alive.
@@ -188,7 +188,7 @@ export class Liveness {
   }
 
   /**
-   * Whether the peer runs, and our data does not arrive there.
+   * Whether the peer is alive, but our data does not reach it.
    * @param progressAt since when we have been waiting for an answer without any data over that connection.
    */
   isStalled(progressAt: number, timeouts: SilenceTimeouts, now: number): boolean {
@@ -219,7 +219,7 @@ export class Liveness {
   }
 
   /** Whether the peer has been sending one message for so long that we have to send it a keepalive now (harmony.md 4.11). */
-  takeAssurance(timeouts: SilenceTimeouts, now: number): boolean {
+  takeKeepalive(timeouts: SilenceTimeouts, now: number): boolean {
     if (!isQuiet(this.#heardAt - this.#wholeAt, timeouts)) return false
     this.#wholeAt = now
     this.#partAt = Math.min(this.#partAt, now)

@@ -78,14 +78,14 @@ export interface Mark {
 }
 
 /** A written ZRE PING: its number in the epoch, and the position just after it. */
-interface Pinged {
+interface WrittenPing {
   readonly number: number
   readonly mark: Mark
 }
 
 /** Sent messages are removed from the array in batches, because each removal moves all other elements. */
 const GAPS_MAX = 1_024
-/** After this many new bytes, push() asks for another write within the same turn. They fill about one chunk. */
+/** After this many new bytes, push() asks for another write within the same event loop turn. They fill about one chunk. */
 const NEW_BYTES_MAX = 60_000
 /** A message is encoded at once while the wire holds less than this, and less than a sixteenth of `queueBytesMax`. */
 const WIRE_BYTES_MAX = 1_048_576
@@ -146,7 +146,7 @@ export class Mailbox {
   #writtenMessages = 0
   /** How many of them came from the application. */
   #writtenContents = 0
-  /** The position up to which messages are confirmed or lost. */
+  /** The position up to which messages are known to be confirmed or lost. */
   #known = START
   /** How many PINGs of ZRE wait. */
   #waitingPingCount = 0
@@ -154,10 +154,10 @@ export class Mailbox {
   #pingCount = 0
   /** How many of them were answered. */
   #answerCount = 0
-  /** The next PING whose answer confirms something. */
-  #pinged: Pinged | undefined
+  /** The oldest tracked PING. Its answer confirms the messages before it. */
+  #pinged: WrittenPing | undefined
   /** The last PING that was written. */
-  #lastPinged: Pinged | undefined
+  #lastPinged: WrittenPing | undefined
   /** Whether content was queued since ask(). */
   #isUnasked = false
   /** After this many answers, the peer has read all content that was queued before ask(). */
@@ -211,7 +211,7 @@ export class Mailbox {
     return this.#waitingAnswerCount >= ANSWERS_MAX
   }
 
-  /** Whether a list of members can be queued. Half of the room stays for PING-OK, which a barrier must not miss (members.md 1.4). */
+  /** Whether a member list can be queued. Half of the capacity is reserved for PING-OK, which barriers rely on (members.md 1.4). */
   get hasRoomForList(): boolean {
     return this.#waitingAnswerCount < ANSWERS_MAX / 2
   }
@@ -468,7 +468,7 @@ export class Mailbox {
     return true
   }
 
-  /** Counts a message that was left out because there is no room. */
+  /** Counts a message that was dropped because the queue is full. */
   refuse(): void {
     this.#counts.sent++
     this.#counts.dropped++

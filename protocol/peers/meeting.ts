@@ -1,4 +1,4 @@
-// How nodes meet: connections that are ready, the peer to which each of them belongs, and the moment at which a peer enters.
+// Connection setup: handles connections whose handshake is done, assigns each to its peer, and lets the peer enter.
 // Spec: harmony.md 2.1 to 2.7, 2.13, 3.2, 3.3, 5.1, 5.4, 5.7, 5.14, 8.2, 8.3 and 9.
 
 import { isLoopback } from '../base/addresses.ts'
@@ -13,25 +13,25 @@ import {
   INCARNATION_HEADER,
   type ZreMessage,
 } from '../zre/zre.ts'
-import { type Arrival, refusalOf } from './arrivals.ts'
+import { type PendingConnection, refusalOf } from './arrivals.ts'
 import { isAccepted } from './connections.ts'
 import type { Core } from './core.ts'
 import {
+  abortOutbound,
+  addPeer,
+  connectsFromItsEndpoint,
   type DialFailure,
   endIfGone,
-  goElsewhere,
   handleDialFailure,
-  inherit,
-  isAtHome,
+  inheritConnection,
   isUnanswered,
-  know,
+  redialElsewhere,
   sweepLater,
-  takeBack,
 } from './dialling.ts'
-import { closeArrival, forget } from './disconnecting.ts'
+import { closePending, forget } from './disconnecting.ts'
 import type { Up } from './effects.ts'
 import { leave } from './exits.ts'
-import { greet, learn } from './greeting.ts'
+import { applyHello, greet } from './greeting.ts'
 import type { ConnectionId } from './link-state.ts'
 import type { PeerRecord } from './peer-record.ts'
 import { ANSWER_TIMEOUT_MS } from './probes.ts'
@@ -100,13 +100,13 @@ function leaveEndpoint(core: Core, peer: PeerRecord, failure: DialFailure): void
   const { endpoint } = peer
   core.connections.closeOutbound(peer, failure.reason)
   handleDialFailure(core, peer, failure)
-  core.dials.desert(endpoint, peer)
+  core.dials.markVacant(endpoint, peer)
 }
 
 // Connections that we accepted.
 
 /** A connection was accepted. */
-export function handleArrival(core: Core, connection: ConnectionId, up: Up): void {
+export function handleInbound(core: Core, connection: ConnectionId, up: Up): void {
   const { uuid, address, contact, claim } = up
   if (uuid === undefined || uuid === core.options.uuid) {
     core.count('arrival-identity')
@@ -128,18 +128,18 @@ export function handleArrival(core: Core, connection: ConnectionId, up: Up): voi
     return
   }
   const token = contact?.token
-  const former = contact?.continues ? core.arrivals.withToken(token) : undefined
-  if (former !== undefined) closeArrival(core, former, 'its node continues over a new connection')
+  const former = contact?.continues ? core.pendingConnections.withToken(token) : undefined
+  if (former !== undefined) closePending(core, former, 'its node continues over a new connection')
   const { reportsProgress = false, keepsRoll = false, tellsStatus = false } = contact ?? {}
-  const visitor = { uuid, address, token, reportsProgress, keepsRoll, tellsStatus, claim }
-  const { arrival, evicted } = core.arrivals.add(connection, visitor, core.now)
-  if (arrival === undefined || evicted !== undefined) {
+  const identity = { uuid, address, token, reportsProgress, keepsRoll, tellsStatus, claim }
+  const { pending, evicted } = core.pendingConnections.add(connection, identity, core.now)
+  if (pending === undefined || evicted !== undefined) {
     const reason = 'too many connections without a HELLO, and most come from its address'
     core.count('arrivals-limit')
-    if (evicted !== undefined) closeArrival(core, evicted, reason)
+    if (evicted !== undefined) closePending(core, evicted, reason)
     else core.connections.close(connection, reason)
   }
-  if (arrival !== undefined) sweepLater(core)
+  if (pending !== undefined) sweepLater(core)
 }
 
 /** A peer proved its identity and resumes its session over a new connection. */
@@ -169,58 +169,67 @@ function handleContinued(
   core.effects.push({ type: 'hold', connection })
   shareResumed(core, peer, { wasShared })
   if (peer.present && peer.inbound === connection) core.effects.push({ type: 'resume', connection })
-  if (inbound !== undefined && !wasShared && peer.isWatchful) {
+  if (inbound !== undefined && !wasShared && peer.detectsDeadLinks) {
     peer.liveness.suspectStall()
     measure(core, peer)
   }
 }
 
 /** A message arrived over a connection that has not sent its HELLO. */
-export function handleStranger(core: Core, arrival: Arrival, message: ZreMessage): void {
-  if (arrival.hello !== undefined) {
+export function handlePendingMessage(
+  core: Core,
+  pending: PendingConnection,
+  message: ZreMessage,
+): void {
+  if (pending.hello !== undefined) {
     core.count('message-while-held')
     return
   }
-  const peer = core.peers.get(arrival.uuid)
+  const peer = core.peers.get(pending.uuid)
   if (message.type !== 'hello') {
     core.count('before-hello')
     // libzmq connects again by itself and continues as if nothing had happened. Our next HELLO makes its node greet again.
     if (peer?.contact === 'greeted' && !core.probes.isProbed(peer)) {
       expectAnswer(core, peer, { cause: 'link', ms: ANSWER_TIMEOUT_MS })
     }
-    if (core.arrivals.ignore(arrival)) closeArrival(core, arrival, 'no HELLO came first')
+    if (core.pendingConnections.ignore(pending)) closePending(core, pending, 'no HELLO came first')
     return
   }
   const refusal = refusalOf(message, core.options.limits.peerGroupsMax)
   if (refusal !== undefined) {
     core.count('hello-refused')
-    closeArrival(core, arrival, refusal)
+    closePending(core, pending, refusal)
     return
   }
-  const seed = seedOf(core, arrival, message)
-  if (seed !== undefined) identify(core, seed, arrival.uuid)
-  if (peer?.heard) handleNewcomer(core, peer, arrival, message)
-  else accept(core, arrival, message)
+  const seed = seedOf(core, pending, message)
+  if (seed !== undefined) identify(core, seed, pending.uuid)
+  if (peer?.heard) handleNewcomer(core, peer, pending, message)
+  else accept(core, pending, message)
 }
 
 /** Another connection sends a HELLO with the uuid of a peer. It is held while we probe the peer (harmony.md 5.4). */
-function handleNewcomer(core: Core, peer: PeerRecord, arrival: Arrival, hello: Hello): void {
+function handleNewcomer(
+  core: Core,
+  peer: PeerRecord,
+  pending: PendingConnection,
+  hello: Hello,
+): void {
   const { probes } = core
   const probe = probes.about(peer)
   if (probe?.newcomer !== undefined) {
     core.count('second-connection')
-    closeArrival(core, arrival, 'another connection claims to be this peer already')
+    closePending(core, pending, 'another connection claims to be this peer already')
     return
   }
-  arrival.hello = hello
-  if (probe === undefined) probes.open(peer, { cause: 'restart', until: NEVER, newcomer: arrival })
-  else probe.newcomer = arrival
-  core.effects.push({ type: 'hold', connection: arrival.connection })
+  pending.hello = hello
+  if (probe === undefined) probes.open(peer, { cause: 'restart', until: NEVER, newcomer: pending })
+  else probe.newcomer = pending
+  core.effects.push({ type: 'hold', connection: pending.connection })
   if (!peer.present) {
-    peer.addressBook.handleReport(reachable(hello.endpoint, arrival.address))
+    peer.addressBook.handleReport(reachable(hello.endpoint, pending.address))
   }
   if (!peer.present && peer.inbound === undefined) {
-    // No connection is left that could belong to another node.
+    // The old session has no connection left that we could probe, so it ends at once.
     core.end(peer, { cause: 'restart', reason: 'it greets this node again' })
   } else if (isSuccessor(hello.headers, peer.headers) && isLost(peer)) {
     endReplaced(core, peer, false)
@@ -230,27 +239,27 @@ function handleNewcomer(core: Core, peer: PeerRecord, arrival: Arrival, hello: H
 }
 
 /** A connection now belongs to its peer. Reading stops until our own connection is ready. */
-export function accept(core: Core, arrival: Arrival, hello: Hello): void {
-  const { connection, uuid, address } = arrival
+export function accept(core: Core, pending: PendingConnection, hello: Hello): void {
+  const { connection, uuid, address } = pending
   const endpoint = reachable(hello.endpoint, address)
-  core.arrivals.remove(arrival)
-  const peer = core.peers.get(uuid) ?? know(core, { uuid, endpoint, source: 'hello' })
+  core.pendingConnections.remove(pending)
+  const peer = core.peers.get(uuid) ?? addPeer(core, { uuid, endpoint, source: 'hello' })
   if (peer === undefined) {
     core.connections.close(connection, 'we know too many peers')
     return
   }
   core.connections.accept(peer, connection)
-  peer.handleClaim(arrival.claim)
+  peer.handleClaim(pending.claim)
   peer.backoff.hasTimedOut = false
   peer.liveness.handleData(core.now)
   peer.addressBook.handleAccepted(address)
-  const waitMs = goWhereItSays(core, peer, { endpoint, address })
-  learn(core, peer, hello)
-  peer.resumption.handleAccepted(arrival)
-  endFormer(core, peer)
+  const waitMs = adoptHelloEndpoint(core, peer, { endpoint, address })
+  applyHello(core, peer, hello)
+  peer.resumption.handleAccepted(pending)
+  endPreviousIncarnation(core, peer)
   core.change(peer, 'hello')
-  if (peer.present || (peer.link.state === 'down' && inherit(core, peer))) return
-  if (isAtHome(peer)) core.refusals.excuse(peer.endpoint)
+  if (peer.present || (peer.link.state === 'down' && inheritConnection(core, peer))) return
+  if (connectsFromItsEndpoint(peer)) core.refusals.excuse(peer.endpoint)
   core.effects.push({ type: 'hold', connection })
   if (peer.link.state !== 'down') return
   // The peer is there, so its dial can be soon. A minimum pause remains, so that a peer cannot keep us busy.
@@ -262,7 +271,7 @@ export function accept(core: Core, arrival: Arrival, hello: Hello): void {
  * Adopts the endpoint of a HELLO, which takes precedence over reports from others (harmony.md 2.6).
  * @returns how long to wait before the next dial.
  */
-function goWhereItSays(
+function adoptHelloEndpoint(
   core: Core,
   peer: PeerRecord,
   { endpoint, address }: { readonly endpoint: string; readonly address: string },
@@ -276,7 +285,7 @@ function goWhereItSays(
     if (peer.link.state !== 'down' && isDoubtful) {
       // Only unverified discovery says that the node we dialled has this uuid, and anybody can claim any uuid.
       core.count('greeted-elsewhere')
-      takeBack(core, peer, 'its HELLO names another endpoint')
+      abortOutbound(core, peer, 'its HELLO names another endpoint')
       // Both nodes may have dialled each other at different addresses. Only one of them must change its connection (harmony.md
       // 2.13).
       if (isElsewhere && core.options.uuid < peer.uuid) waitMs *= CROSSED_WAITS
@@ -284,7 +293,7 @@ function goWhereItSays(
   }
   if (isUnanswered(core, peer)) {
     // The peer was probably not there when that dial began. TCP retransmits with exponential backoff, so a new dial is faster.
-    takeBack(core, peer, 'its HELLO arrived, but the dial had no answer')
+    abortOutbound(core, peer, 'its HELLO arrived, but the dial had no answer')
   }
   if (isNew && peer.link.state === 'down') peer.addressBook.handleOutcome('moved', core.now)
   return waitMs
@@ -340,7 +349,7 @@ export function handleRestart(
   core.connections.closeOutbound(peer, 'the peer has started again')
   core.probes.withdraw(peer)
   peer.reset(core.now)
-  learn(core, peer, hello)
+  applyHello(core, peer, hello)
   core.effects.push({ type: 'hold', connection })
   core.dials.retry(peer)
 }
@@ -362,8 +371,8 @@ function identify(core: Core, seed: PeerRecord, uuid: Uuid): boolean {
     if (peer === undefined) return false
     peer.addressBook.handleReport(endpoint)
     if (isReached) return false
-    takeBack(core, peer, 'it is reached elsewhere')
-    goElsewhere(core, peer)
+    abortOutbound(core, peer, 'it is reached elsewhere')
+    redialElsewhere(core, peer)
     return false
   }
   if (peer !== undefined) forget(core, peer, 'it is reached as a seed')
@@ -382,7 +391,7 @@ function identify(core: Core, seed: PeerRecord, uuid: Uuid): boolean {
  */
 function seedOf(
   core: Core,
-  { address, uuid }: Arrival,
+  { address, uuid }: PendingConnection,
   { endpoint }: Hello,
 ): PeerRecord | undefined {
   const { port } = parseEndpoint(endpoint) as { readonly port: number }
@@ -407,7 +416,7 @@ function leadsTo(core: Core, address: string, { endpoint }: PeerRecord): boolean
 /**
  * Removes the previous incarnation of a node that restarted. Anybody can claim any id, so the old peer is probed first (harmony.md 9.2).
  */
-function endFormer(core: Core, successor: PeerRecord): void {
+function endPreviousIncarnation(core: Core, successor: PeerRecord): void {
   if (successor.headers[ID_HEADER] === undefined) return
   for (const peer of core.peers.values()) {
     if (peer === successor || !peer.present) continue

@@ -42,12 +42,12 @@ export interface MemberList {
   readonly ways: readonly string[]
   /** Whether these mechanisms have had time to find all nodes. */
   readonly hasSearched: boolean
-  /** False if the peers of the witness have just changed, or if a machine that it knew has gone silent. */
+  /** False if the witness's set of peers has just changed, or if a machine that it knew has gone silent. */
   readonly isSettled: boolean
   readonly members: readonly Member[]
 }
 
-/** The largest list. It has room for more than 2,000 nodes. */
+/** The size limit of a list, enough for more than 2,000 nodes. */
 export const LIST_BYTES_MAX = 262_144
 
 /** The index is the value on the wire. If two witnesses disagree, the standing with the higher index wins. */

@@ -1,5 +1,5 @@
-// The limits of all mailboxes together. Before sending.ts queues a message, it asks the outbox whether a peer reads too slowly, and
-// drops that peer.
+// The limits of all mailboxes together. Before a message is queued, the outbox is asked whether a peer reads too slowly and has to be
+// dropped.
 // Spec: harmony.md 7.6 to 7.8.
 
 import type { Frames } from '../zre/zre.ts'
@@ -12,7 +12,7 @@ import {
 } from './mailbox.ts'
 import type { PeerRecord } from './peer-record.ts'
 
-/** Which shout to leave out if there is no room: the new one, or the oldest one of the same group. */
+/** Which shout to drop if the queue is full: the new one, or the oldest one of the same group. */
 export type OverflowPolicy = 'drop-newest' | 'drop-oldest'
 
 /** The limits of the waiting messages. */
@@ -54,14 +54,14 @@ export class Outbox {
     return this.#policies.get(group)
   }
 
-  /** The peer that reads too slowly and has to be dropped before a message can be queued for `peer`. Undefined if there is room. */
+  /** The peer that reads too slowly and has to be dropped before a message can be queued for `peer`. Undefined if the message fits. */
   slowest(
     peer: PeerRecord,
     message: QueuedMessage,
     peers: ReadonlyMap<unknown, PeerRecord>,
   ): PeerRecord | undefined {
     if (peer.mailbox.full()) return peer
-    return this.#hasRoom(message) ? undefined : this.#fullest(peers)
+    return this.#fitsTotalLimit(message) ? undefined : this.#fullest(peers)
   }
 
   /**
@@ -77,8 +77,8 @@ export class Outbox {
     return 'refused'
   }
 
-  /** Whether all mailboxes together have room. A message that already waits in one of them takes no more memory in another. */
-  #hasRoom({ bytes, holders }: QueuedMessage): boolean {
+  /** Whether a message fits the total limit. A message that already waits in one mailbox takes no more memory in another. */
+  #fitsTotalLimit({ bytes, holders }: QueuedMessage): boolean {
     if (holders > 0 || bytes === 0) return true
     return this.#counts.waitingBytes + bytes <= this.#limits.queueTotalBytesMax
   }

@@ -1,6 +1,6 @@
 // Congestion control for dials and PINGs. A hundred nodes that start together on one access point need half a minute of airtime to connect.
-// If each dials as fast as it can, handshakes time out in full queues and restart, and the network never recovers. The "room" is the
-// congestion window: how many attempts may be in progress.
+// If each dials as fast as it can, handshakes time out in full queues and restart, and the network never recovers. The congestion window
+// says how many attempts may be in progress.
 // Spec: harmony.md 7.12, 7.13 and 7.15.
 
 import { NEVER } from '../base/time.ts'
@@ -12,21 +12,21 @@ export const FEW_PEERS = 12
 export const TIMED_OUT_MS = 2_000
 
 /** The initial window: how many attempts may be in progress before one is answered. */
-const ROOM_FIRST = 2
+const INITIAL_WINDOW = 2
 /** Caps the windows of all nodes together. If all start on a congested network, none of them ever measures the base delay. */
-const CROWD_ROOM = 250
+const CROWD_WINDOW_MAX = 250
 /** The window grows only until attempts follow each other at this interval. */
 const SPACING_MS = 25
 /** Multiplicative decrease: a late answer shrinks the window by this factor. */
-const ROOM_SHARE = 0.7
+const DECREASE_FACTOR = 0.7
 /** A round trip is late if it exceeds the base delay by GROWTH_MS, and is also longer than HARMLESS_MS. */
 const [GROWTH_MS, HARMLESS_MS] = [50, 125]
 /** TCP retransmits its SYN after this time, so a longer round trip is never taken as the path's base delay. */
-const WAY_MS_MAX = 1_000
+const BASE_DELAY_MS_MAX = 1_000
 /** An answer that takes this much longer than the last ones has lost a packet. */
 const LOSS_MS = 400
 /** After a loss, a round trip longer than this is attributed to queueing. */
-const LOSSY_WAY_MS_MAX = 250
+const LOSSY_BASE_DELAY_MS_MAX = 250
 /** If the window is 1, a late answer causes a pause of this multiple of its excess delay. */
 const PAUSE_FACTOR = 4
 const PAUSE_MS_MAX = 4_000
@@ -49,9 +49,9 @@ export interface Attempt {
   readonly patienceMs: number
 }
 
-/** What a node knows of its network. */
+/** The network conditions that pacing depends on. */
 export interface Surroundings {
-  /** How many nodes may be doing the same. */
+  /** How many nodes may be dialling or pinging at the same time. */
   readonly crowdCount: number
   readonly roundTrips: RoundTrips
 }
@@ -62,9 +62,9 @@ export class Pace {
   readonly #surroundings: Surroundings
   /** When each attempt in progress began, the oldest first. */
   #beganAts: number[] = []
-  #room = 1
+  #window = 1
   /** Window growth from timely answers. Deferred while older attempts are open, because near peers say nothing about far ones. */
-  #earnedRoom = 0
+  #windowGrowth = 0
   #leastMs = NEVER
   /** The delays of the last three answers. */
   #lastMs: number[] = []
@@ -86,14 +86,14 @@ export class Pace {
 
   /** When the next attempt may begin. */
   get nextAt(): number {
-    const beganAt = this.#beganAts.at(-this.#roomNow)
+    const beganAt = this.#beganAts.at(-this.#effectiveWindow)
     return Math.max(this.#pausedUntil, beganAt === undefined ? -NEVER : beganAt + this.#patienceMs)
   }
 
   handleBegin(now: number): void {
     if (now - this.#activeAt > MEMORY_MS) {
-      this.#room = this.#attempt.kind === 'retry' ? 1 : ROOM_FIRST
-      this.#earnedRoom = 0
+      this.#window = this.#attempt.kind === 'retry' ? 1 : INITIAL_WINDOW
+      this.#windowGrowth = 0
       this.#leastMs = NEVER
       this.#lastMs = []
       this.#isMeasured = false
@@ -108,33 +108,33 @@ export class Pace {
     if (now - beganAt < TIMED_OUT_MS) return
     this.#isMeasured = true
     if (this.#attempt.kind !== 'retry') return
-    this.#room = 1
+    this.#window = 1
     this.#pausedUntil = now + PAUSE_MS_MAX
   }
 
   handleAnswer(beganAt: number, now: number): void {
-    const [ms, room] = [now - beganAt, this.#roomNow]
-    const wasFull = this.#beganAts.length >= room
+    const [ms, windowSize] = [now - beganAt, this.#effectiveWindow]
+    const wasFull = this.#beganAts.length >= windowSize
     const isOldest = !this.#beganAts.some((at) => at < beganAt && now - at < this.#patienceMs)
     this.#remove(beganAt, now)
     this.#answeredAt = now
     this.#isMeasured = true
-    const { isLate, excessMs } = this.#judge(ms)
+    const { isLate, excessMs } = this.#recordDelay(ms)
     if (!isLate) {
       // Grow only a window that was full, because unused capacity says nothing about the network.
-      if (wasFull) this.#earnedRoom++
+      if (wasFull) this.#windowGrowth++
       if (!isOldest) return
-      const usefulRoom = Math.floor(ms / SPACING_MS)
-      this.#room = Math.max(room, Math.min(room + this.#earnedRoom, usefulRoom))
-    } else if (room === 1 || excessMs > WAY_MS_MAX) {
-      this.#room = 1
+      const usefulWindow = Math.floor(ms / SPACING_MS)
+      this.#window = Math.max(windowSize, Math.min(windowSize + this.#windowGrowth, usefulWindow))
+    } else if (windowSize === 1 || excessMs > BASE_DELAY_MS_MAX) {
+      this.#window = 1
       this.#pausedUntil = now + Math.min(PAUSE_MS_MAX, PAUSE_FACTOR * excessMs)
     } else if (beganAt >= this.#lateAt) {
       // Shrink only once per congestion event: attempts that began before the last decrease met the same queue.
       this.#lateAt = now
-      this.#room = Math.floor(room * ROOM_SHARE)
+      this.#window = Math.floor(windowSize * DECREASE_FACTOR)
     }
-    this.#earnedRoom = 0
+    this.#windowGrowth = 0
   }
 
   clear(): void {
@@ -148,8 +148,11 @@ export class Pace {
     this.#activeAt = now
   }
 
-  get #roomNow(): number {
-    return Math.max(1, Math.min(this.#room, Math.floor(CROWD_ROOM / this.#surroundings.crowdCount)))
+  get #effectiveWindow(): number {
+    return Math.max(
+      1,
+      Math.min(this.#window, Math.floor(CROWD_WINDOW_MAX / this.#surroundings.crowdCount)),
+    )
   }
 
   get #patienceMs(): number {
@@ -163,16 +166,16 @@ export class Pace {
   }
 
   /** Records a delay. @returns `excessMs`: by how much the last answers are late. One lost packet hardly changes that. */
-  #judge(ms: number): { readonly isLate: boolean; readonly excessMs: number } {
+  #recordDelay(ms: number): { readonly isLate: boolean; readonly excessMs: number } {
     this.#lastMs = [...this.#lastMs.slice(-2), ms]
     const sorted = this.#lastMs.toSorted((one, other) => one - other)
     const { roundTripCount } = this.#attempt
     const [shortestMs = ms, medianMs = ms] = [sorted[0], sorted[sorted.length >> 1]]
     const isLoss = ms - shortestMs >= LOSS_MS
     if (this.#lateCount >= LATE_COUNT_MAX) this.#leastMs = shortestMs
-    // The median, so that one near peer does not make all far ones late.
-    const wayMsMax = roundTripCount * (isLoss ? LOSSY_WAY_MS_MAX : WAY_MS_MAX)
-    const leastMs = Math.min(this.#leastMs, medianMs, wayMsMax)
+    // Use the median, so that one nearby peer does not make the answers of all distant peers look late.
+    const baseDelayMsMax = roundTripCount * (isLoss ? LOSSY_BASE_DELAY_MS_MAX : BASE_DELAY_MS_MAX)
+    const leastMs = Math.min(this.#leastMs, medianMs, baseDelayMsMax)
     const timelyMs = Math.max(leastMs + roundTripCount * GROWTH_MS, roundTripCount * HARMLESS_MS)
     this.#leastMs = leastMs
     this.#lateCount = ms > timelyMs && !isLoss ? this.#lateCount + 1 : 0

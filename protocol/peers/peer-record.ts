@@ -172,7 +172,7 @@ export class PeerRecord {
   }
 
   /** Whether the peer notices by itself if its connection is dead (harmony.md 4.12). */
-  get isWatchful(): boolean {
+  get detectsDeadLinks(): boolean {
     return this.resumption.reportsProgress && this.whole
   }
 
@@ -212,7 +212,7 @@ export class PeerRecord {
     return this.#view
   }
 
-  // The contact.
+  // Session state.
 
   /** A seed has said who it is. */
   identify(uuid: Uuid): void {
@@ -221,10 +221,10 @@ export class PeerRecord {
   }
 
   /** @returns the event to emit to the application, if any. */
-  change(event: ContactEvent): ContactChange['tell'] {
-    const { to, tell } = changeOf(this.contact, event)
+  change(event: ContactEvent): ContactChange['emit'] {
+    const { to, emit } = changeOf(this.contact, event)
     this.contact = to
-    return tell
+    return emit
   }
 
   /** Our HELLO is sent. */
@@ -274,7 +274,7 @@ export class PeerRecord {
     this.resumption.reset()
   }
 
-  // What the peer says about itself.
+  // Stores the data of the peer's HELLO.
 
   handleHello({ name, headers, groups, status }: Hello): void {
     this.proven = true
@@ -293,7 +293,7 @@ export class PeerRecord {
     this.claim = claim
   }
 
-  /** The list of devices says who the peer is. */
+  /** Sets the name and device that the list of devices gives the peer. */
   handleIdentity(name: string, device: Device | undefined): void {
     this.name = name
     this.device = device

@@ -3,7 +3,7 @@
 // Spec: harmony.md 5.3 to 5.6.
 
 import { NEVER } from '../base/time.ts'
-import type { Arrival } from './arrivals.ts'
+import type { PendingConnection } from './arrivals.ts'
 import type { ExitCause, PeerRecord } from './peer-record.ts'
 
 /** How long a peer may take to answer. */
@@ -16,7 +16,7 @@ export interface Probe {
   /** The deadline for the answer; Infinity if the peer could not be probed. */
   until: number
   /** Another connection that sent a HELLO with the uuid of the peer. It waits for the answer. */
-  newcomer: Arrival | undefined
+  newcomer: PendingConnection | undefined
   /** Whether another peer claims to be this node after a restart. */
   readonly isReplaced: boolean
 }
@@ -60,9 +60,9 @@ export class Probes {
   }
 
   /** Removes a pending connection from the probe whose `newcomer` it is. */
-  dismiss(arrival: Arrival): void {
+  dismiss(pending: PendingConnection): void {
     for (const [peer, probe] of this.#probes) {
-      if (probe.newcomer !== arrival) continue
+      if (probe.newcomer !== pending) continue
       probe.newcomer = undefined
       if (probe.until === NEVER) this.#probes.delete(peer)
     }

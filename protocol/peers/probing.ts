@@ -2,7 +2,7 @@
 // Spec: harmony.md 5.3 to 5.6.
 
 import type { Core } from './core.ts'
-import { closeArrival } from './disconnecting.ts'
+import { closePending } from './disconnecting.ts'
 import type { ExitCause, PeerRecord } from './peer-record.ts'
 import { ANSWER_TIMEOUT_MS } from './probes.ts'
 import { measure, ping } from './sending.ts'
@@ -43,10 +43,10 @@ export function expectAnswer(
 
 /** A peer is still there. Another connection that claims to be it is closed. */
 export function handleAnswer(core: Core, peer: PeerRecord): void {
-  // An answer means little unless both connections work.
+  // Ignore the answer unless the connections in both directions are up.
   if (!peer.whole) return
   const newcomer = core.probes.close(peer)?.newcomer
   if (newcomer === undefined) return
   core.count('second-connection')
-  closeArrival(core, newcomer, 'the peer it claims to be is alive')
+  closePending(core, newcomer, 'the peer it claims to be is alive')
 }

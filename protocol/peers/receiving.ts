@@ -10,7 +10,7 @@ import { post } from './sending.ts'
 import { renew } from './suspecting.ts'
 import { handleMembers } from './witnessing.ts'
 
-/** How late a confirmation may be when a peer asks whether this node is still there. */
+/** How late a confirmation may be, when a PING of the peer arrives, before our connection counts as dead. */
 const UNHEARD_MS = 1_000
 
 /** Handles all messages except HELLO and answers to probes. */
@@ -69,7 +69,7 @@ function isUnheard({ confirmations, now }: Core, peer: PeerRecord): boolean {
 
 /** If all peers together are in too many groups, the peer in the most groups has to go (harmony.md 7.2). */
 export function limitGroups(core: Core, newest: PeerRecord): void {
-  const peer = core.groups.greediest(newest, core.peers.values())
+  const peer = core.groups.inMostGroups(newest, core.peers.values())
   if (peer === undefined) return
   core.count('peer-groups-limit')
   const reason = 'all peers together are in too many groups, and this one is in the most'

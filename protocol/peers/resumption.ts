@@ -4,7 +4,7 @@
 
 import type { ContactToken } from '../zmtp/contact-mechanism.ts'
 import type { JamClaim } from '../zmtp/jam-claim.ts'
-import type { Visitor } from './arrivals.ts'
+import type { InboundIdentity } from './arrivals.ts'
 import type { Mailbox } from './mailbox.ts'
 
 /** What the handshake of a connection negotiated about the session. Only nodes that can resume a session have this. */
@@ -37,9 +37,9 @@ export class Resumption {
   #received = 0
   /** How many of the next messages are duplicates to skip. */
   #repeated = 0
-  /** How many of its messages we reported in the handshake of our connection, if that continued the contact. */
-  #told: number | undefined = undefined
-  /** How many of our messages it reported in the handshake of its connection, if that continued the contact. */
+  /** The received count that we sent in the handshake of our own connection, if that resumed the session. */
+  #reportedCount: number | undefined = undefined
+  /** The received count that the peer sent in the handshake of its connection, if that resumed the session. */
   #read: number | undefined = undefined
 
   /** Whether the contact can continue over another connection. */
@@ -78,11 +78,11 @@ export class Resumption {
     this.#reportsProgress = offer?.reportsProgress === true
     this.#keepsRoll = offer?.keepsRoll === true
     this.#tellsStatus = offer?.tellsStatus === true
-    this.#told = offer?.continues ? offer.told : undefined
+    this.#reportedCount = offer?.continues ? offer.told : undefined
   }
 
   /** A connection of the peer begins a contact. */
-  handleAccepted({ token, reportsProgress, keepsRoll, tellsStatus }: Visitor): void {
+  handleAccepted({ token, reportsProgress, keepsRoll, tellsStatus }: InboundIdentity): void {
     this.#reportsProgress = reportsProgress
     this.#keepsRoll = keepsRoll
     this.#tellsStatus = tellsStatus
@@ -105,8 +105,8 @@ export class Resumption {
   handleShared({ isHello }: { readonly isHello: boolean }): boolean {
     // The token of the connection that brings the HELLO is used from now on.
     if (isHello) this.#token = undefined
-    if (isHello && (this.#received === 0 || this.#told !== 0)) return false
-    this.#repeated = this.#received - (this.#told ?? 0)
+    if (isHello && (this.#received === 0 || this.#reportedCount !== 0)) return false
+    this.#repeated = this.#received - (this.#reportedCount ?? 0)
     return true
   }
 
@@ -132,10 +132,14 @@ export class Resumption {
    * @param epoch how many HELLO messages we have sent.
    * @param isNew whether that handshake has just ended.
    */
-  hasSaidRead(mailbox: Mailbox, epoch: number, { isNew }: { readonly isNew: boolean }): boolean {
+  hasReportedCount(
+    mailbox: Mailbox,
+    epoch: number,
+    { isNew }: { readonly isNew: boolean },
+  ): boolean {
     const read = this.#read
     if (read === undefined) return false
-    // A peer without a token of its own has proved that it knows the token of our last HELLO.
+    // If we have no token from the peer, its handshake has proved that it knows the token of our last HELLO.
     const isProved = isNew && this.#token === undefined
     const isAboutLast = isProved || read === 0 || epoch <= 1 || (mailbox.kept?.confirmed ?? 0) > 0
     return isAboutLast && canHaveRead(mailbox, read)

@@ -20,7 +20,7 @@ const NO_IDS: ReadonlySet<number> = new Set()
 
 /** The roll of this node, and its copies of its watchers' rolls. */
 export class Rolls {
-  /** When each node has last asked, the earliest first. */
+  /** When each node last polled us, the earliest first. */
   readonly #callers = new Map<number, number>()
   #digest = 0
   readonly #copies = new Map<PeerRecord, Copy>()

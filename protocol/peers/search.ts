@@ -1,4 +1,4 @@
-// How far the discovery of this node has come, and which machines the node has lost. Both decide whether others can rely on its peers.
+// Tracks the progress of this node's discovery, and the machines that it has lost. Both decide whether others can rely on its member list.
 // Spec: members.md 2.
 
 import { isLoopback } from '../base/addresses.ts'
@@ -29,7 +29,7 @@ export class Search {
   #expiredAt: RecentMap<string, number> | undefined
   /** The endpoints that this node has dialled as seeds. Undefined until it does. */
   #seeds: RecentMap<string, true> | undefined
-  /** The nodes on which a Sync (sync.ts) has timed out. Undefined until that happens. */
+  /** The nodes on which a Sync has timed out. Undefined until that happens. */
   #givenUp: RecentMap<Uuid, true> | undefined
 
   /** A Sync has given up on a node. Its record expires soon, and the next member list would otherwise make it look new. */

@@ -8,7 +8,7 @@ import type { QueuedMessage, Withdrawal } from './mailbox.ts'
 import { type OverflowPolicy, sizeOf } from './outbox.ts'
 import type { PeerRecord } from './peer-record.ts'
 
-/** @returns how many peers get the message: 1, or 0 if there is no such peer or no room in its queue. */
+/** @returns how many peers get the message: 1, or 0 if there is no such peer or its queue is full. */
 export function whisper(
   core: Core,
   peer: PeerRecord | undefined,
@@ -36,14 +36,14 @@ export function shout(core: Core, group: string, content: Frames): number {
   const policy = core.outbox.policyOf(group)
   let count = 0
   for (const peer of peers) {
-    if (policy === undefined || makeRoom(core, peer, { group, policy }))
+    if (policy === undefined || applyOverflowPolicy(core, peer, { group, policy }))
       count += post(core, peer, message)
   }
   return count
 }
 
-/** Tells all peers that have our HELLO that this node joined or left a group. */
-export function tellStatus(core: Core, type: 'join' | 'leave', group: string): void {
+/** Sends JOIN or LEAVE to all peers that have our HELLO. */
+export function sendGroupChange(core: Core, type: 'join' | 'leave', group: string): void {
   const message: QueuedMessage = {
     type,
     group,
@@ -54,7 +54,7 @@ export function tellStatus(core: Core, type: 'join' | 'leave', group: string): v
   for (const peer of core.peers.values()) post(core, peer, message)
 }
 
-/** @returns how many peers get the message: 1, or 0 if the peer does not have our HELLO or there is no room. */
+/** @returns how many peers get the message: 1, or 0 if the peer does not have our HELLO or its queue is full. */
 export function post(core: Core, peer: PeerRecord, message: QueuedMessage): number {
   // A peer that has our HELLO but no connection gets the message over its next connection.
   if (!peer.isUp && peer.mailbox.kept === undefined && !peer.present) return 0
@@ -98,7 +98,7 @@ function endSlowest(core: Core, peer: PeerRecord): void {
 }
 
 /** @returns false if the shout has to be left out (harmony.md 7.8). */
-function makeRoom(
+function applyOverflowPolicy(
   core: Core,
   { mailbox }: PeerRecord,
   { group, policy }: { readonly group: string; readonly policy: OverflowPolicy },

@@ -4,9 +4,9 @@
 import type { ZreMessage } from '../zre/zre.ts'
 import { refusalOf } from './arrivals.ts'
 import type { Core } from './core.ts'
-import { takeBack } from './dialling.ts'
+import { abortOutbound } from './dialling.ts'
 import { leave } from './exits.ts'
-import { greet, learn } from './greeting.ts'
+import { applyHello, greet } from './greeting.ts'
 import type { ConnectionId } from './link-state.ts'
 import { isQuiet } from './liveness.ts'
 import type { PeerRecord } from './peer-record.ts'
@@ -38,7 +38,7 @@ export function shareResumed(
   peer: PeerRecord,
   { wasShared }: { readonly wasShared: boolean },
 ): void {
-  if (wasShared || peer.addressBook.isBarred || isOneWay(peer, core.now))
+  if (wasShared || peer.addressBook.isUndialable || isOneWay(peer, core.now))
     share(core, peer, { isNew: true })
 }
 
@@ -46,14 +46,14 @@ function isOneWay({ link }: PeerRecord, now: number): boolean {
   return 'downAt' in link && now - link.downAt >= SHARE_AFTER_MS
 }
 
-/** @param isNew whether the handshake has just said how many messages the peer has. */
+/** @param isNew whether the peer's received count is fresh from a handshake. */
 function share(core: Core, peer: PeerRecord, { isNew }: { readonly isNew: boolean }): void {
   const { inbound } = peer
   if (inbound === undefined || !mayShare(peer)) return
   core.connections.closeOutbound(peer, 'its own connection is used in both directions')
   const { kept } = peer.mailbox
   const epoch = peer.epoch + (core.greeted.has(peer.uuid) ? 1 : 0)
-  if (kept !== undefined && !peer.resumption.hasSaidRead(peer.mailbox, epoch, { isNew })) {
+  if (kept !== undefined && !peer.resumption.hasReportedCount(peer.mailbox, epoch, { isNew })) {
     const reason = 'it has to say what it has read'
     if (isNew) {
       core.end(peer, { cause: 'link', reason: 'it does not know this contact' })
@@ -79,7 +79,7 @@ function share(core: Core, peer: PeerRecord, { isNew }: { readonly isNew: boolea
  * A peer that cannot connect to this node sends over our connection.
  * @returns whether the message still has to be handled.
  */
-export function hearOverOurs(
+export function receiveOverOutbound(
   core: Core,
   peer: PeerRecord,
   connection: ConnectionId,
@@ -108,7 +108,7 @@ export function hearOverOurs(
     if (core.change(peer, 'lose-theirs')) leave(core, peer, 'restart', { isRead: true })
     peer.reset()
   }
-  learn(core, peer, message)
+  applyHello(core, peer, message)
   core.change(peer, 'hello')
   return false
 }
@@ -126,7 +126,7 @@ export function checkGreeted(core: Core, peer: PeerRecord): void {
     // If the peer sends over a dead connection, this PING makes it open another one.
     ping(core, peer)
   } else if (isQuiet(now - request.at - core.roundTrips.longestMs, options)) {
-    takeBack(core, peer, 'it does not answer')
+    abortOutbound(core, peer, 'it does not answer')
     core.dials.retrySoon(peer)
   }
 }

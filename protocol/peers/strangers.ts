@@ -40,20 +40,20 @@ export class Strangers {
 
   /**
    * The peer to evict for a new one, if there is one.
-   * @param isDoubted whether most nodes from the newcomer's source do not answer. Only then does one unverified node replace another,
+   * @param isUnreliable whether most nodes from the newcomer's source do not answer. Only then does one unverified node replace another,
    * because otherwise the oldest one is about to be dialled.
    */
-  leastProven(newcomer: {
+  chooseEviction(newcomer: {
     readonly source: Source
     readonly reporter: string
-    readonly isDoubted: boolean
+    readonly isUnreliable: boolean
   }): PeerRecord | undefined {
-    const { source, reporter, isDoubted } = newcomer
+    const { source, reporter, isUnreliable } = newcomer
     const rival = this.#strangers.rival(reporter)
     const [unreached] = this.#unreached
     if (rival !== undefined || unreached !== undefined) return rival ?? unreached
     if (!isUnverified(source)) return this.#strangers.oldest()
-    if (!isDoubted) return undefined
+    if (!isUnreliable) return undefined
     return this.#strangers.oldest((stranger) => stranger.source === source)
   }
 }

@@ -10,7 +10,7 @@ import { measure } from './sending.ts'
 import type { Renewal } from './suspects.ts'
 
 /** If more than FEW_PEERS peers are silent, only this many of them are dialled at a time. */
-const SCOUT_COUNT = 2
+const TRIAL_DIALS_MAX = 2
 /** After an outage, beacons and indirect heartbeats get this many sweep intervals to arrive before all quiet peers are pinged. */
 const HOLD_STEPS = 2
 
@@ -52,7 +52,8 @@ export function pingSuspects(core: Core): void {
 
 function needsPing(core: Core, peer: PeerRecord): boolean {
   const { options, now, confirmations } = core
-  if (!peer.present || !peer.isWatchful || confirmations.requestTo(peer) !== undefined) return false
+  if (!peer.present || !peer.detectsDeadLinks || confirmations.requestTo(peer) !== undefined)
+    return false
   return isQuiet(peer.liveness.silenceMs(options, now), options) && !isListed(core, peer)
 }
 
@@ -64,9 +65,9 @@ export function reconnectSilent(core: Core): void {
   )
   const isMany = silent.length > FEW_PEERS
   const isBusy = (peer: PeerRecord) => !peer.isUp || suspects.renewalOf(peer) !== undefined
-  let count = isMany ? SCOUT_COUNT - silent.filter(isBusy).length : silent.length
+  let count = isMany ? TRIAL_DIALS_MAX - silent.filter(isBusy).length : silent.length
   const hasWaited = (peer: PeerRecord) =>
-    !peer.isWatchful ||
+    !peer.detectsDeadLinks ||
     now - (confirmations.requestTo(peer)?.at ?? now) >= sweepIntervalMs(options) / 2
   const candidates = silent.filter(
     (peer) => !isBusy(peer) && hasWaited(peer) && !hasGrace(core, peer),
@@ -105,7 +106,7 @@ export function isLate({ options, now }: Core, { liveness }: PeerRecord): boolea
   return liveness.silenceMs(options, now) >= options.silentTimeoutMs + liveness.travelMs
 }
 
-/** Plans a new connection to a resumable peer. The old one stays until the dial has its turn, because it may answer meanwhile. */
+/** Plans a new connection to a resumable peer. The old one stays open until the dial is due, because it may still answer. */
 export function renew(core: Core, peer: PeerRecord, of: Renewal['of'], reason: string): void {
   if (core.suspects.renewalOf(peer)?.of === 'both') return
   core.suspects.planRenewal(peer, { of, reason, at: core.now })

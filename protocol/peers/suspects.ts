@@ -49,7 +49,7 @@ export class Suspects {
     return this.#isDeaf
   }
 
-  /** Whether it has been deaf for so long that its peers are evasive. */
+  /** Whether it has heard no peer for so long that its peers are evasive. */
   get isCutOff(): boolean {
     return this.#isCutOff
   }

@@ -11,7 +11,7 @@ import { isLocated, type Member, type MemberList, NAME_BYTES_MAX } from './membe
 import type { Peer, PeerRecord } from './peer-record.ts'
 import { LISTEN_MS } from './search.ts'
 import { Witnesses } from './witnesses.ts'
-import { isRumour, standingOf } from './witnessing.ts'
+import { isSecondHand, standingOf } from './witnessing.ts'
 
 /** The result of `lyre.synced()`. */
 export interface Synced {
@@ -28,8 +28,8 @@ export interface SyncOptions {
   /** Only the nodes with this name or uuid matter. Default: any name. */
   readonly name?: string | undefined
   /**
-   * How long to listen if no peer vouches for its list. `now`: from the beginning of this wait, because a broken network may just have
-   * healed. `start`: from the start of the node. `never`: only nodes that are known or listed matter.
+   * How long to listen for nodes if no peer has a complete member list. `now`: from the beginning of this wait, because a broken network
+   * may just have healed. `start`: from the start of the node. `never`: only nodes that are known or listed matter.
    */
   readonly listens: 'now' | 'start' | 'never'
 }
@@ -54,7 +54,7 @@ export class Sync {
   readonly #witnesses: Witnesses
   /** Nodes that had failed before this wait. They are reported as missing, but not awaited. */
   readonly #failed = new Set<Uuid>()
-  /** Each state that each awaited node has reached. A new one is progress. */
+  /** The states that each awaited node has reached so far. Reaching a new state counts as progress. */
   readonly #reached = new Map<Uuid, Set<string>>()
   readonly #begunAt: number
   #steppedAt: number
@@ -179,7 +179,7 @@ export class Sync {
     if (member?.standing === 'unreachable') return false
     if (member?.standing === 'entering') return true
     const isUntried = peer.unreachable === undefined && !peer.met
-    if (isRumour(peer)) return isUntried && !isVouched
+    if (isSecondHand(peer)) return isUntried && !isVouched
     const isRequired = peer.source === 'manual' && !peer.met
     return isUntried || isRequired || now - peer.liveness.beaconAt < options.evasiveTimeoutMs / 2
   }
@@ -199,7 +199,7 @@ export class Sync {
     reached ??= new Set()
     this.#reached.set(uuid, reached)
     const isSending = peer?.present && this.#core.now - peer.liveness.heardAt < STANDSTILL_MS
-    // A dial is no progress until it is answered.
+    // A dial counts as progress only when it is answered.
     const stage = state === 'dialling' ? 'discovered' : state
     if (isSending || !reached.has(stage)) this.#progressAt = now
     reached.add(stage)

@@ -5,18 +5,18 @@ import type { Uuid } from '../base/bytes.ts'
 import { NEVER } from '../base/time.ts'
 import type { Core } from './core.ts'
 import {
+  abortOutbound,
+  addPeer,
   endIfGone,
-  goElsewhere,
   handleDialFailure,
   isUnanswered,
-  know,
   markUnreachable,
-  takeBack,
+  redialElsewhere,
 } from './dialling.ts'
-import { closeArrival, forget } from './disconnecting.ts'
-import { pingInTurn } from './idle-pings.ts'
+import { closePending, forget } from './disconnecting.ts'
+import { pingIdlePeers } from './idle-pings.ts'
 import { callRolls } from './indirect-heartbeats.ts'
-import { graceMs, handshakeMs, judgeSilence, sweepIntervalMs } from './liveness.ts'
+import { classifySilence, graceMs, handshakeMs, sweepIntervalMs } from './liveness.ts'
 import type { PeerRecord, Source } from './peer-record.ts'
 import { handleAnswer, startProbe } from './probing.ts'
 import { ping } from './sending.ts'
@@ -40,15 +40,15 @@ interface Report {
 export function handleReport(core: Core, report: Report): void {
   const peer = core.peers.get(report.uuid)
   if (peer === undefined) {
-    know(core, report)
+    addPeer(core, report)
     return
   }
   peer.handleReport(core.now)
-  if (peer.addressBook.has(report.endpoint)) handleKnownPlace(core, peer, report)
-  else handleNewPlace(core, peer, report.endpoint)
+  if (peer.addressBook.has(report.endpoint)) handleKnownEndpoint(core, peer, report)
+  else handleNewEndpoint(core, peer, report.endpoint)
 }
 
-function handleKnownPlace(core: Core, peer: PeerRecord, { endpoint, source }: Report): void {
+function handleKnownEndpoint(core: Core, peer: PeerRecord, { endpoint, source }: Report): void {
   // A gossip hub may not have heard from the peer for a long time (gossip.md 5.2).
   if (source === 'gossip') return
   const { now, dials } = core
@@ -61,7 +61,7 @@ function handleKnownPlace(core: Core, peer: PeerRecord, { endpoint, source }: Re
       peer.addressBook.handleReport(endpoint)
       peer.addressBook.follow(now)
     } else if (peer.addressBook.handleElsewhere(peer.liveness.heardAt, now)) {
-      handleNewPlace(core, peer, endpoint)
+      handleNewEndpoint(core, peer, endpoint)
       return
     }
   }
@@ -70,7 +70,7 @@ function handleKnownPlace(core: Core, peer: PeerRecord, { endpoint, source }: Re
   if (!isDenied) peer.liveness.handleBeacon(core.options, now)
   if (!peer.isUp) {
     peer.addressBook.handleReport(endpoint)
-    if (!peer.present) comeAfter(core, peer, endpoint)
+    if (!peer.present) followMoveAfterHello(core, peer, endpoint)
     else if (endpoint !== peer.endpoint) follow(core, peer)
   }
   dials.hurry(peer)
@@ -79,7 +79,7 @@ function handleKnownPlace(core: Core, peer: PeerRecord, { endpoint, source }: Re
 /**
  * A peer was reported at a new endpoint. It is asked at the known one first, and dialled at the new one if it does not answer.
  */
-function handleNewPlace(core: Core, peer: PeerRecord, endpoint: string): void {
+function handleNewEndpoint(core: Core, peer: PeerRecord, endpoint: string): void {
   core.count('endpoint-changed')
   if (peer.present) {
     peer.addressBook.handleReport(endpoint)
@@ -89,8 +89,9 @@ function handleNewPlace(core: Core, peer: PeerRecord, endpoint: string): void {
     return
   }
   // A HELLO takes precedence over other reports, unless they name the same host.
-  if (!peer.heard || peer.addressBook.isReporters(endpoint)) peer.addressBook.handleReport(endpoint)
-  if (peer.heard) comeAfter(core, peer, endpoint)
+  if (!peer.heard || peer.addressBook.isOnReporterHost(endpoint))
+    peer.addressBook.handleReport(endpoint)
+  if (peer.heard) followMoveAfterHello(core, peer, endpoint)
   else startProbe(core, peer, 'expired')
 }
 
@@ -101,27 +102,28 @@ function handleNewPlace(core: Core, peer: PeerRecord, endpoint: string): void {
 function follow(core: Core, peer: PeerRecord): void {
   if (peer.link.state === 'dialling' && !isUnanswered(core, peer)) return
   core.connections.closeOutbound(peer, 'it was reported at another endpoint')
-  goElsewhere(core, peer)
+  redialElsewhere(core, peer)
 }
 
 /**
  * A peer has moved since its HELLO: the endpoint of the HELLO does not answer, and its beacons come from the host that sent the
  * HELLO.
  */
-function comeAfter(core: Core, peer: PeerRecord, endpoint: string): void {
-  const isNews = peer.heard && endpoint !== peer.endpoint && peer.addressBook.isReporters(endpoint)
+function followMoveAfterHello(core: Core, peer: PeerRecord, endpoint: string): void {
+  const isNews =
+    peer.heard && endpoint !== peer.endpoint && peer.addressBook.isOnReporterHost(endpoint)
   if (!isNews || !isUnanswered(core, peer)) return
-  takeBack(core, peer, 'no answer from the endpoint in its HELLO')
-  goElsewhere(core, peer)
+  abortOutbound(core, peer, 'no answer from the endpoint in its HELLO')
+  redialElsewhere(core, peer)
 }
 
 /** Checks all peers. Called at regular intervals. */
 export function sweep(core: Core): void {
-  const { now, options, arrivals, dials, peers } = core
-  for (const arrival of arrivals.late(now)) {
+  const { now, options, pendingConnections, dials, peers } = core
+  for (const pending of pendingConnections.late(now)) {
     core.count('hello-timeout')
-    closeArrival(core, arrival, `no HELLO within ${handshakeMs(options)} ms`)
-    arrivals.interrupt(arrival, now + options.expiredTimeoutMs)
+    closePending(core, pending, `no HELLO within ${handshakeMs(options)} ms`)
+    pendingConnections.interrupt(pending, now + options.expiredTimeoutMs)
   }
   dials.sweep()
   core.jams.sweep()
@@ -137,8 +139,9 @@ export function sweep(core: Core): void {
   planPings(core, quiet)
   if (quiet.some((peer) => isLate(core, peer))) reconnectSilent(core)
   callRolls(core)
-  if (!core.suspects.isDeaf) pingInTurn(core)
-  core.sweepAt = peers.size === 0 && arrivals.idle ? NEVER : now + sweepIntervalMs(options)
+  if (!core.suspects.isDeaf) pingIdlePeers(core)
+  core.sweepAt =
+    peers.size === 0 && pendingConnections.idle ? NEVER : now + sweepIntervalMs(options)
 }
 
 /** Beacons say that a peer runs, but only its answers say that our connection works (harmony.md 4.12 and 5.16). */
@@ -149,7 +152,7 @@ function watchLink(core: Core, peer: PeerRecord): 'stalled' | undefined {
   if (!peer.resumption.reportsProgress) return undefined
   const request = core.confirmations.requestTo(peer)
   if (request === undefined) {
-    if (peer.isWatchful) liveness.trustBeacons(options, now)
+    if (peer.detectsDeadLinks) liveness.trustBeacons(options, now)
     return undefined
   }
   const isIdle = mailbox.waiting.messages + mailbox.unconfirmed === 0
@@ -163,16 +166,16 @@ function watch(core: Core, peer: PeerRecord): 'quiet' | undefined {
   const { now, options } = core
   if (!peer.isUp && endIfGone(core, peer)) return undefined
   const ms = peer.liveness.silenceMs(options, now)
-  const silence = judgeSilence(ms, options)
+  const silence = classifySilence(ms, options)
   if (silence === 'none') {
-    if (!peer.isWatchful) assure(core, peer)
+    if (!peer.detectsDeadLinks) sendKeepalive(core, peer)
     return undefined
   }
-  if (silence === 'expired' && !isSpared(core, ms)) {
+  if (silence === 'expired' && !hasOutageGrace(core, ms)) {
     core.end(peer, { cause: 'expired', reason: `nothing came for ${Math.round(ms)} ms` })
     return undefined
   }
-  if (!peer.isWatchful) ping(core, peer)
+  if (!peer.detectsDeadLinks) ping(core, peer)
   if (isUnasked(core, peer)) return 'quiet'
   for (let type = peer.liveness.fall(silence); type; type = peer.liveness.fall(silence)) {
     core.effects.push({ type, peer: peer.view() })
@@ -181,7 +184,7 @@ function watch(core: Core, peer: PeerRecord): 'quiet' | undefined {
 }
 
 /** After a network outage, peers get extra time before they expire, but at most twice the timeout in all (harmony.md 4.16). */
-function isSpared({ now, options, suspects }: Core, silenceMs: number): boolean {
+function hasOutageGrace({ now, options, suspects }: Core, silenceMs: number): boolean {
   const { expiredTimeoutMs } = options
   return now - suspects.backAt < expiredTimeoutMs / 2 && silenceMs < 2 * expiredTimeoutMs
 }
@@ -189,18 +192,18 @@ function isSpared({ now, options, suspects }: Core, silenceMs: number): boolean 
 /** Whether a peer has had no chance to answer a PING yet, while this node's own link may still work (harmony.md 4.14). */
 function isUnasked(core: Core, peer: PeerRecord): boolean {
   const { confirmations, suspects, roundTrips, options, now } = core
-  if (!peer.isWatchful || suspects.isCutOff) return false
+  if (!peer.detectsDeadLinks || suspects.isCutOff) return false
   // The last round trip to the peer may have included an outage.
   const travelMs = Math.min(peer.liveness.travelMs, roundTrips.longestMs)
   return now - (confirmations.requestTo(peer)?.at ?? now) < sweepIntervalMs(options) / 2 + travelMs
 }
 
 /**
- * Tells a peer that this node is still there. A peer that sends a long message over a slow network gets no answer until the
- * message has arrived. This has to be a PING of ZMTP, because a PING of ZRE means that this node does not hear the peer.
+ * Sends a keepalive to a peer that is sending a long message over a slow network, and so gets no answer until that has arrived. This has to
+ * be a ZMTP PING, because a ZRE PING means that this node does not hear the peer.
  */
-function assure(core: Core, peer: PeerRecord): void {
-  if (!peer.liveness.takeAssurance(core.options, core.now)) return
+function sendKeepalive(core: Core, peer: PeerRecord): void {
+  if (!peer.liveness.takeKeepalive(core.options, core.now)) return
   const { outbound: connection, answers } = peer
   if (connection !== undefined && answers) core.effects.push({ type: 'measure', connection })
 }

@@ -5,12 +5,12 @@ import { isAddress, isLoopback, isNear } from '../base/addresses.ts'
 import type { Uuid } from '../base/bytes.ts'
 import type { OwnEndpoint } from '../base/endpoints.ts'
 import type { Core } from './core.ts'
-import { know } from './dialling.ts'
+import { addPeer } from './dialling.ts'
 import { forget } from './disconnecting.ts'
 import { isLocated, type Member, type MemberList, STANDINGS } from './members.ts'
 import type { PeerRecord } from './peer-record.ts'
 import { hostOf } from './search.ts'
-import { askMembers, isRumour } from './witnessing.ts'
+import { askMembers, isSecondHand } from './witnessing.ts'
 
 /** A node on a list. */
 export interface ListedMember extends Member {
@@ -43,7 +43,7 @@ export class Witnesses {
   readonly #asked = new Map<PeerRecord, Witness>()
   /** The union of the lists, without the nodes of other networks. */
   #listed = new Map<Uuid, ListedMember>()
-  /** Whether a list has a node that gossip may bring, although this node cannot be sure. */
+  /** Whether a list has a node that gossip may or may not report to us later. */
   #hasUnexplained = false
   readonly #dialled = new Set<Uuid>()
   /** Nodes that said goodbye during this wait. A list may be older than that. */
@@ -58,7 +58,7 @@ export class Witnesses {
     return this.#listed
   }
 
-  /** Whether the lists have all nodes that the discovery of this node could find. */
+  /** Whether the lists are complete: they have all nodes that the discovery of this node could find. */
   get vouch(): boolean {
     const { search, presentCount, ownEndpoints } = this.#core
     const searched = [...this.#asked].flatMap(([peer, { list }]) =>
@@ -92,14 +92,14 @@ export class Witnesses {
       peer.resumable && peer.state === 'entered' && peer.mailbox.hasRoomForList && !this.has(peer)
     const canFind = this.#core.search.ways.length > 0 || peer.source === 'seed'
     if (!isFit || !canFind || this.#asked.size >= ASKED_MAX) return false
-    const isHopeful = (other: PeerRecord): boolean =>
+    const mayStillHelp = (other: PeerRecord): boolean =>
       other.state === 'entered' && (this.#asked.get(other)?.list?.hasSearched ?? !hasPassed(other))
     const asked = [...this.#asked.keys()]
     const network = this.#networkOf(peer.endpoint)
     const near = asked.filter(({ endpoint }) => this.#networkOf(endpoint) === network)
-    if (near.filter(isHopeful).length >= WITNESS_COUNT) return false
+    if (near.filter(mayStillHelp).length >= WITNESS_COUNT) return false
     const beside = asked.filter(({ endpoint }) => hostOf(endpoint) === hostOf(peer.endpoint))
-    if (beside.length >= ASKED_PER_MACHINE_MAX || beside.some(isHopeful)) return false
+    if (beside.length >= ASKED_PER_MACHINE_MAX || beside.some(mayStillHelp)) return false
     this.#asked.set(peer, { askedAt: this.#core.now, isAsked: true, list: undefined })
     askMembers(this.#core, peer, this.#group)
     return true
@@ -143,8 +143,8 @@ export class Witnesses {
         const { uuid } = member
         if (uuid === options.uuid || this.#left.has(uuid)) continue
         const isNews = rankOf(member) > rankOf(listed.get(uuid))
-        const hasRoom = listed.has(uuid) || listed.size < options.limits.peersMax
-        if (!isNews || !hasRoom) continue
+        const fitsLimit = listed.has(uuid) || listed.size < options.limits.peersMax
+        if (!isNews || !fitsLimit) continue
         const isAwaited = this.#expects(member, witness, list)
         if (isAwaited || this.#isBeyondSeed(member, witness))
           listed.set(uuid, { ...member, isAwaited })
@@ -152,8 +152,8 @@ export class Witnesses {
     }
     for (const uuid of before.keys()) {
       const peer = listed.has(uuid) ? undefined : peers.get(uuid)
-      const isVain = peer?.source === 'list' && isRumour(peer) && !peer.isUp
-      if (isVain) forget(this.#core, peer, 'it is no longer listed')
+      const isObsolete = peer?.source === 'list' && isSecondHand(peer) && !peer.isUp
+      if (isObsolete) forget(this.#core, peer, 'it is no longer listed')
     }
   }
 
@@ -198,7 +198,7 @@ export class Witnesses {
   #dial({ uuid, endpoint }: Member): void {
     if (this.#dialled.has(uuid) || this.#dialled.size >= DIALS_MAX) return
     this.#dialled.add(uuid)
-    know(this.#core, { uuid, endpoint, source: 'list' })
+    addPeer(this.#core, { uuid, endpoint, source: 'list' })
   }
 }
 

@@ -1,4 +1,4 @@
-// Answers requests for this node's member list, and passes the lists of peers to the running Syncs (sync.ts).
+// Answers requests for this node's member list, and passes the lists of peers to the running Syncs.
 // Spec: members.md 1 and 2.
 
 import { isLoopback } from '../base/addresses.ts'
@@ -62,13 +62,13 @@ function answersIn({ groups, headers }: PeerRecord, group: string): boolean {
 }
 
 /** Whether a node is known only second-hand, from a hub or a witness, and so may be long gone. */
-export function isRumour({ source, proven }: PeerRecord): boolean {
+export function isSecondHand({ source, proven }: PeerRecord): boolean {
   return !proven && (source === 'gossip' || source === 'list')
 }
 
 /** Whether this node has discovered a node first-hand, and that node has not entered yet. */
 export function isEntering(peer: PeerRecord): boolean {
-  return !peer.isSeed && !isRumour(peer) && standingOf(peer, '') === 'entering'
+  return !peer.isSeed && !isSecondHand(peer) && standingOf(peer, '') === 'entering'
 }
 
 function isOnOwnMachine({ ownEndpoints }: Core, { endpoint }: PeerRecord): boolean {
@@ -99,7 +99,7 @@ function listFor(core: Core, asker: PeerRecord, group: string): MemberList {
     isOnOwnMachine(core, asker) &&
     others.some((peer) => peer.present && !isOnOwnMachine(core, peer))
   // Listing a node that is known only second-hand would keep a stale entry alive.
-  const known = others.filter((peer) => !isRumour(peer) || peer.unreachable !== undefined)
+  const known = others.filter((peer) => !isSecondHand(peer) || peer.unreachable !== undefined)
   return {
     type: 'list',
     group,

@@ -64,7 +64,7 @@ export class CurveMessages implements Seal {
       const message = this.#sealFrame(reader.flags, reader.body())
       writeHeader(sealed, 0, message.length).bytes(message)
     }
-    // The connection uses the memory of `frames` again.
+    // Copy the unread rest, because the connection reuses the memory of `frames`.
     const rest = reader.unread.slice()
     reader.skip(rest.length)
     reader.add(rest)

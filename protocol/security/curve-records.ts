@@ -49,7 +49,7 @@ export class CurveRecords implements Seal {
   readonly #input: Direction
   readonly #reader: FrameReader
 
-  /** @param cipher that of `Ciphers.record`. */
+  /** @param cipher the value of `Ciphers.record`. */
   constructor(cipher: Cipher, prove: Prove, session: RecordSession, allocate?: Allocate) {
     this.#cipher = cipher
     this.#reader = new FrameReader(allocate)
@@ -105,7 +105,7 @@ export class CurveRecords implements Seal {
     return frames
   }
 
-  /** The size of a record is not encrypted. */
+  /** The size of a record is not authenticated, so an invalid one counts as tampering. */
   #next(): boolean {
     try {
       return this.#reader.next(RECORD_BYTES_MAX + TAG_BYTES)

@@ -101,7 +101,7 @@ class LateSeal implements Seal {
     return this.traffic?.unreadBytes ?? 0
   }
 
-  /** It stays so, because frames that were left out would be a gap. */
+  /** Once true, it stays true, because the dropped frames would leave a gap in the stream. */
   get hasLapsed(): boolean {
     this.#hasLapsed ||= this.#isValid?.() === false
     return this.#hasLapsed
@@ -235,7 +235,7 @@ export class CurveClient extends CurveMechanism {
   readonly #transient: KeyPair
   /** The key for HELLO and WELCOME. */
   #helloKey: Uint8Array | undefined
-  /** What we know since WELCOME. */
+  /** The keys and counters, known after WELCOME. */
   #session: Session | undefined
 
   constructor(options: CurveClientOptions) {

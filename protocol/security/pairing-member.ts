@@ -23,7 +23,7 @@ export interface PairingMemberOptions {
   readonly keyText: string
   /** When the pairing ends if no machine joined. */
   readonly until: number
-  /** Whether the newcomer becomes a device. The effect `proved` then takes the place of the key. Default: false. */
+  /** Whether the newcomer becomes a device. If so, the effect `proved` is emitted instead of sending the key. Default: false. */
   readonly admits?: boolean | undefined
 }
 
@@ -41,7 +41,7 @@ export type PairingMemberEffect =
   | { readonly type: 'guessed' }
 
 /** A peer that we invited. */
-interface Guest {
+interface Invitee {
   readonly invited: Uint8Array
   /** Known after its offer, for the current code only. */
   secrets: PairingSecrets | undefined
@@ -57,10 +57,10 @@ const CODE_DIGITS = 6
 export class PairingMember {
   readonly #options: PairingMemberOptions
   readonly #effects = new Queue<PairingMemberEffect>()
-  readonly #guests = new Map<Uuid, Guest>()
+  readonly #invitees = new Map<Uuid, Invitee>()
   #code: string
   #failureCount = 0
-  /** With the current code. */
+  /** The exchanges with the current code. */
   #exchangeCount = 0
   /** The newcomer to which we sent the key. */
   #served: Uuid | undefined
@@ -68,7 +68,7 @@ export class PairingMember {
 
   constructor(options: PairingMemberOptions) {
     this.#options = options
-    this.#code = drawCode(options.ciphers)
+    this.#code = randomCode(options.ciphers)
   }
 
   /** Six digits. */
@@ -80,13 +80,13 @@ export class PairingMember {
   handleEnter(uuid: Uuid): void {
     if (this.#isOver) return
     const invited = this.#options.ciphers.random(RANDOM_BYTES)
-    this.#guests.set(uuid, { invited, secrets: undefined })
+    this.#invitees.set(uuid, { invited, secrets: undefined })
     this.#whisper(uuid, encodePairing('invite', invited))
   }
 
   /** A peer exited. */
   handleExit(uuid: Uuid): void {
-    this.#guests.delete(uuid)
+    this.#invitees.delete(uuid)
     if (uuid !== this.#served || this.#isOver) return
     // It may not have got the key.
     this.#served = undefined
@@ -96,16 +96,16 @@ export class PairingMember {
 
   /** A peer whispered. */
   handleWhisper({ uuid }: { readonly uuid: Uuid }, content: readonly Uint8Array[]): void {
-    const guest = this.#guests.get(uuid)
+    const invitee = this.#invitees.get(uuid)
     const message = decodePairing(content)
-    if (guest === undefined || message === undefined || this.#isOver) return
+    if (invitee === undefined || message === undefined || this.#isOver) return
     const [first, second] = message.parts as [Uint8Array, Uint8Array]
     if (this.#served !== undefined) {
-      if (uuid === this.#served && message.type === 'joined') this.#handleJoined(guest, first)
+      if (uuid === this.#served && message.type === 'joined') this.#handleJoined(invitee, first)
     } else if (message.type === 'offer') {
-      this.#handleOffer(uuid, guest, { offered: first, share: second })
+      this.#handleOffer(uuid, invitee, { offered: first, share: second })
     } else if (message.type === 'proof') {
-      this.#handleProof(uuid, guest, first)
+      this.#handleProof(uuid, invitee, first)
     }
   }
 
@@ -124,29 +124,29 @@ export class PairingMember {
 
   #handleOffer(
     newcomer: Uuid,
-    guest: Guest,
+    invitee: Invitee,
     { offered, share }: { readonly offered: Uint8Array; readonly share: Uint8Array },
   ): void {
-    // A second offer would cost us time, and the newcomer knows nothing new.
-    if (guest.secrets !== undefined) return
+    // Ignore a repeated offer: it would cost CPU time, and the code has not changed.
+    if (invitee.secrets !== undefined) return
     if (this.#exchangeCount === EXCHANGES_MAX) {
       this.#fail()
       if (this.#isOver) return
     }
     this.#exchangeCount++
     const { ciphers, uuid: member } = this.#options
-    const inputs = { code: this.#code, newcomer, member, invited: guest.invited, offered }
+    const inputs = { code: this.#code, newcomer, member, invited: invitee.invited, offered }
     const exchange = new PairingExchange(ciphers, inputs)
     const secrets = exchange.finish(share, 'member')
     if (secrets === undefined) {
-      this.#guests.delete(newcomer)
+      this.#invitees.delete(newcomer)
       return
     }
-    guest.secrets = secrets
+    invitee.secrets = secrets
     this.#whisper(newcomer, encodePairing('answer', exchange.share))
   }
 
-  #handleProof(uuid: Uuid, { secrets }: Guest, tag: Uint8Array): void {
+  #handleProof(uuid: Uuid, { secrets }: Invitee, tag: Uint8Array): void {
     if (secrets === undefined) return
     if (!isEqual(secrets.newcomerTag, tag)) {
       this.#fail()
@@ -162,7 +162,7 @@ export class PairingMember {
     }
   }
 
-  /** Gives up the code. */
+  /** Invalidates the code, and counts a failure. */
   #fail(): void {
     this.#failureCount++
     this.#refuseAll()
@@ -170,24 +170,24 @@ export class PairingMember {
     else this.#replaceCode()
   }
 
-  #handleJoined({ secrets }: Guest, sealed: Uint8Array): void {
+  #handleJoined({ secrets }: Invitee, sealed: Uint8Array): void {
     const name = secrets?.nameBox.open(sealed)
     if (name !== undefined) this.#end({ type: 'joined', name: fromUtf8(name) })
   }
 
-  /** Tells all newcomers that took part with the old code. */
+  /** Sends a refusal to all newcomers that used the old code. */
   #refuseAll(): void {
     const refusal = encodePairing('refusal', Uint8Array.of(FAILURES_MAX - this.#failureCount))
-    for (const [uuid, guest] of this.#guests) {
-      if (guest.secrets === undefined) continue
-      guest.secrets = undefined
+    for (const [uuid, invitee] of this.#invitees) {
+      if (invitee.secrets === undefined) continue
+      invitee.secrets = undefined
       this.#whisper(uuid, refusal)
     }
   }
 
   #replaceCode(): void {
     this.#exchangeCount = 0
-    this.#code = drawCode(this.#options.ciphers)
+    this.#code = randomCode(this.#options.ciphers)
     this.#effects.push({ type: 'code', code: this.#code })
   }
 
@@ -201,8 +201,8 @@ export class PairingMember {
   }
 }
 
-/** Draws again above the last multiple of the number of codes, so that all codes are equally likely. */
-function drawCode({ random }: Pick<Ciphers, 'random'>): string {
+/** Rejection sampling, so that all codes are equally likely. */
+function randomCode({ random }: Pick<Ciphers, 'random'>): string {
   const end = 2 ** 32 - (2 ** 32 % CODES)
   for (;;) {
     const { buffer, byteOffset } = random(4)

@@ -1,4 +1,4 @@
-// The NULL mechanism, extended for Lyre: both sides agree whether a connection continues their contact. They prove that they know
+// The NULL mechanism, extended for Lyre: both sides agree whether a connection resumes their session ("contact"). They prove that they know
 // its token, which was sent only on the first connection. Other nodes see plain NULL.
 // Spec: zmtp.md 8.
 
@@ -19,9 +19,9 @@ import {
 export const CONTACT_PROPERTY = 'X-Lyre-Contact'
 /** The property by which a side promises to report progress (zmtp.md 8.7). */
 const PROGRESS_PROPERTY = 'X-Lyre-Progress'
-/** The property by which a side promises to answer a call for its roll (zmtp.md 9.1). */
+/** The property by which a side offers to answer indirect-heartbeat polls ("roll calls", zmtp.md 9.1). */
 const ROLL_PROPERTY = 'X-Lyre-Roll'
-/** The property by which a side promises to tell its status, and says that its messages are jammed (zmtp.md 10). */
+/** The property by which a side offers to answer status requests, and reports a stalled session (zmtp.md 10). */
 const STATUS_PROPERTY = 'X-Lyre-Status'
 /** The size of a token. */
 export const TOKEN_BYTES = 32
@@ -33,7 +33,7 @@ export type Prove = (key: Uint8Array, data: Uint8Array) => Uint8Array
 /** The bytes of a token as characters, because a short string takes a fifth of the memory of an array, and each peer has two. */
 export type ContactToken = string
 
-/** The knowledge of one side about a contact. */
+/** One side's state of a session. */
 export interface KnownContact {
   readonly token: ContactToken
   /** How many messages of the other side arrived. */
@@ -59,7 +59,7 @@ const COUNT_BYTES = 8
 const PROOF_BYTES = 32
 const OFFER_BYTES = NONCE_BYTES + COUNT_BYTES
 
-/** Our data for connections that we dial. */
+/** The options for connections that we dial. */
 export interface DiallingOptions {
   readonly identity: Uint8Array
   readonly prove: Prove
@@ -122,7 +122,7 @@ export class DiallingMechanism implements Mechanism {
   }
 }
 
-/** Our data for connections that others dial. */
+/** The options for connections that others dial. */
 export interface AcceptingOptions extends DiallingOptions {
   readonly contactWith: (uuid: Uuid) => KnownContact | undefined
 }
@@ -198,7 +198,7 @@ export class AcceptingMechanism implements Mechanism {
   }
 }
 
-/** What the other side of a handshake promises and claims beside the contact. */
+/** The capabilities that the other side announces in its handshake, and the stall that it reports. */
 export function promisesOf(metadata: Metadata): {
   readonly reportsProgress: boolean
   readonly keepsRoll: boolean

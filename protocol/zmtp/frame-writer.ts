@@ -117,12 +117,12 @@ export class FrameWriter {
 
   /** Makes room for this many bytes, so that they leave in one write. */
   reserve(bytes: number): void {
-    this.#room(bytes)
+    this.#ensureCapacity(bytes)
   }
 
   /** Queues bytes as they are: encoded frames, or the greeting. */
   raw(bytes: Uint8Array): void {
-    this.#room(bytes.length)
+    this.#ensureCapacity(bytes.length)
     this.#chunk.set(bytes, this.#end)
     this.#end += bytes.length
     this.#size += bytes.length
@@ -134,7 +134,7 @@ export class FrameWriter {
     const size = body.length
     const headerBytes = size > 0xff ? LONG_HEADER_BYTES : SHORT_HEADER_BYTES
     const copied = size <= COPY_BYTES_MAX
-    this.#room(copied ? headerBytes + size : headerBytes)
+    this.#ensureCapacity(copied ? headerBytes + size : headerBytes)
     const chunk = this.#chunk
     const start = this.#end
     if (size > 0xff) {
@@ -209,7 +209,7 @@ export class FrameWriter {
    * @param isTaken whether the stream no longer needs that memory. Otherwise, call drained() later.
    */
   release(isTaken: boolean): void {
-    // A chunk that is kept anyway takes more data behind what was written.
+    // A chunk that is retained for resending stays in use, and later frames are appended to it.
     if (this.#kept === undefined) this.#leaveChunk()
     this.#lentCount = this.#lent.length
     if (isTaken) this.drained()
@@ -234,7 +234,7 @@ export class FrameWriter {
 
   /** Begins a frame of at most 255 bytes and makes room for its body. */
   #open(flags: number, size: number): void {
-    this.#room(SHORT_HEADER_BYTES + size)
+    this.#ensureCapacity(SHORT_HEADER_BYTES + size)
     this.#chunk[this.#end++] = flags
     this.#chunk[this.#end++] = size
     this.#size += SHORT_HEADER_BYTES + size
@@ -250,7 +250,7 @@ export class FrameWriter {
   }
 
   /** Makes room for `count` bytes in #chunk, which may have to be a new one. */
-  #room(count: number): void {
+  #ensureCapacity(count: number): void {
     if (this.#chunk.length - this.#end >= count) return
     this.#cut()
     this.#lend()

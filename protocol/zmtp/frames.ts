@@ -27,12 +27,12 @@ export const LONG_HEADER_BYTES = 9
 const WINDOW_BYTES_MIN = 4_096
 const WINDOW_BYTES_MAX = 131_072
 /**
- * After a frame of this size the window is small again, so that the next one is read to its final place and not copied there. That
- * takes one more read, so it pays off sooner for a program that would copy a view anyway.
+ * After a frame of this size, the read window shrinks, so that the next frame is read directly into its own buffer without a copy. That
+ * costs one more read, so the threshold is lower for a program that would copy a view anyway.
  */
 const LARGE_BYTES = WINDOW_BYTES_MAX
 const LARGE_COPIED_BYTES = 32_768
-/** A read that brings no more than this leaves the link quiet. */
+/** After a read of at most this size, the link counts as quiet and frees its buffer. */
 const QUIET_BYTES_MAX = 512
 /** An incomplete body of at least this size gets memory of its own. A smaller one stays in the input until the rest arrives. */
 const GATHER_BYTES_MIN = 512
@@ -50,7 +50,7 @@ interface Gathered {
   readonly size: number
   body: Uint8Array
   have: number
-  /** Its part of the budget. */
+  /** The bytes that it has taken from the MemoryBudget. */
   aheadBytes: number
 }
 
@@ -68,7 +68,7 @@ export class FrameReader {
   end = 0
   /** Bytes that arrived. Those from #from to before #to are unread. */
   #memory: Uint8Array = NO_BYTES
-  /** The buffer of #memory, because to ask #memory for it takes as long as to make a view of it. */
+  /** The cached `buffer` of #memory, because that getter is as slow as creating a view. */
   #buffer: ArrayBufferLike = NO_BUFFER
   #offset = 0
   #from = 0
@@ -149,7 +149,7 @@ export class FrameReader {
     return new Uint8Array(this.#memory.buffer, this.#to)
   }
 
-  /** So many bytes arrived in the memory that room() returned. */
+  /** `count` bytes were read into the memory that room() returned. */
   filled(count: number): void {
     this.#isLent = false
     this.#isQuiet = count <= QUIET_BYTES_MAX

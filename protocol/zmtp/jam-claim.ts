@@ -1,12 +1,13 @@
-// How a side says in its handshake that its messages do not get through. A handshake is small, so it passes where they do not.
+// The handshake property with which a side reports a stalled session ("jam"). A handshake is small, so it gets through where messages do
+// not.
 // Spec: zmtp.md 10.
 
 import { NO_BYTES } from '../base/bytes.ts'
 
-/** `stalls`: connections stay up and move nothing. `breaks`: they end before a message does. */
+/** `stalls`: connections stay up but transfer nothing. `breaks`: they end in the middle of a message. */
 export type JamCause = 'stalls' | 'breaks'
 
-/** A side has tried several connections for the same message. */
+/** A report that one message has failed to get through over several connections. */
 export interface JamClaim {
   /** How many of its messages have arrived before that one. */
   readonly count: number

@@ -1,12 +1,12 @@
-// Limits the memory that frames get before their bytes have arrived, over all connections.
+// Limits the memory that is preallocated for announced frames before their bytes have arrived, over all connections.
 // Spec: zmtp.md 3.11.
 
-/** The most memory that all incomplete frames together get ahead of their bytes. */
+/** The most memory that is preallocated for all incomplete frames together. */
 export const AHEAD_BYTES_MAX = 67_108_864
 
 const budgets = new WeakMap<object, MemoryBudget>()
 
-/** The memory that frames can still get ahead of their bytes. */
+/** The memory that is still available for preallocating frames. */
 export class MemoryBudget {
   #freeBytes = AHEAD_BYTES_MAX
 

@@ -1,4 +1,4 @@
-// The commands with which a Lyre node asks another one which nodes are alive.
+// The ZMTP commands of indirect heartbeats: a node asks another one for its "roll", the list of nodes that it knows to be alive.
 // Spec: zmtp.md 9.
 
 import { Reader, Writer } from '../base/bytes.ts'
@@ -6,7 +6,7 @@ import { Reader, Writer } from '../base/bytes.ts'
 /** Asks for the roll, and puts the sender on it. */
 export interface RollCall {
   readonly type: 'roll-call'
-  /** That of the last roll from the receiver, or 0. */
+  /** The digest of the last roll that the receiver sent, or 0. */
   readonly digest: number
 }
 
@@ -21,7 +21,7 @@ export interface Roll {
   readonly ids: readonly number[]
 }
 
-/** So many fit into a command (zmtp.md 3.3). */
+/** The most ids that fit into a command (zmtp.md 3.3). */
 export const ROLL_IDS_MAX = 4_000
 
 /** The data of the command, without its name. */

@@ -83,7 +83,7 @@ export class SealedTraffic {
     return this.#isHandshake ? undefined : this.#seal.room?.()
   }
 
-  /** So many bytes arrived in the memory that room() returned. */
+  /** `count` bytes were read into the memory that room() returned. */
   filled(count: number): void {
     this.#seal.filled?.(count)
   }

@@ -105,7 +105,7 @@ export const REFUSED = 'zmtp.md 4.6'
 const NO_FRAMES: Uint8Array[] = []
 // Encoded once, because large networks send PING and PONG more often than anything else.
 const ERROR = commandName('ERROR')
-/** A refusal of PLAIN in libzmq: an escape in its source swallows the length and the E (zmtp.md 6.2, 6.4). */
+/** The malformed ERROR that libzmq sends for PLAIN: an escape sequence in its source swallows the length and the E (zmtp.md 6.2, 6.4). */
 const MISSPELT_ERROR = utf8('\x5eRROR')
 const PING = commandName('PING')
 /** A PING with a TTL of 0 (zmtp.md 5.1). */
@@ -427,7 +427,7 @@ export class ZmtpConnection {
     this.#output?.drained()
   }
 
-  /** Allows longer messages, because the peer is no stranger any more (zmtp.md 3.8). */
+  /** Raises the size limit for messages, because the peer is known now (zmtp.md 3.8). */
   allowMessages(messageBytesMax: number): void {
     this.#messageBytesMax = messageBytesMax
     this.#isTrusted = true

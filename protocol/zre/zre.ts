@@ -15,7 +15,7 @@ export const HELLO_GROUPS_MAX = 1_024
 export const HELLO_HEADERS_MAX = 64
 /** The header with the id that a node keeps when it restarts (harmony.md 9.1). */
 export const ID_HEADER = 'X-LYRE-ID'
-/** The header of a command such as `lyre peers`, which is no program of an installation. */
+/** The header of a short-lived command such as `lyre peers`, which is not part of an installation. */
 export const VISITOR_HEADER = 'lyre-visitor'
 /** The header of the node of a tab, with the uuid of the node that serves the page. */
 export const BROWSER_HEADER = 'lyre-browser'

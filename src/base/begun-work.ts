@@ -1,11 +1,11 @@
-// Tells a simulation which appends and calls a program begins, so that it can name those that a crash has cut off.
+// Reports to a simulation which appends and calls a program begins, so that it can name those that a crash has interrupted.
 
-/** Learns of work. It has the arguments of noteWork(). */
+/** Observes work that begins. It has the arguments of noteWork(). */
 export type WorkWatcher = (result: unknown, method: unknown, describe: () => string) => void
 
 let watcher: WorkWatcher | undefined
 
-/** Lets a simulation learn of all later work. */
+/** Installs the simulation's observer for all later work. */
 export function watchWorkWith(watch: WorkWatcher): void {
   watcher = watch
 }

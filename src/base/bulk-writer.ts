@@ -10,7 +10,7 @@ export interface WholeFile {
   readonly seconds: number | undefined
 }
 
-/** It does only the usual case, and never rejects. After `false`, the calls of the disk do the work, or report the error. */
+/** Handles only the common case, and never rejects. After `false`, the caller falls back to the normal calls of the disk. */
 export interface BulkWriter {
   /** Creates a file where nothing is, not even a link. Only its owner can read it until it is whole. A failure may leave a part of it. */
   create(path: string, file: WholeFile): Promise<boolean>

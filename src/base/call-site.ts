@@ -1,6 +1,6 @@
-// Where a program began something that fails later. An error from a timer or a socket has no line of the program in its stack.
+// Captures the caller's stack for errors that occur later. An error from a timer or a socket has no frame of the program in its stack.
 
-/** The stack at the beginning. Its text is only made if something fails. */
+/** The stack at the time of the call. It is formatted only if something fails. */
 export interface CallSite {
   readonly stack?: string | undefined
 }

@@ -1,4 +1,4 @@
-// The one way to end what a library has opened.
+// The common interface for closing what a library has opened.
 
 /** Something that is open until close(), or until the end of an `await using` block. */
 export interface Closable extends AsyncDisposable {

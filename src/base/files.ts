@@ -33,7 +33,7 @@ export async function closeAfter<Result>(
   }
 }
 
-/** So many calls keep a disk busy, and take few descriptors. */
+/** This concurrency keeps a disk busy, and needs few file descriptors. */
 const AT_ONCE = 8
 
 /** Calls `act` for several items at a time. After an error it begins no more, and rejects when the others have ended. */

@@ -1,6 +1,6 @@
 // The one way from a node to its internals, which its public class hides from programs. src/node/assembly.ts has them.
 
-/** By the clock of each node, which a wrapper or a proxy of the node passes on. */
+/** Keyed by the node's clock, because a wrapper or proxy of the node exposes the same clock object. */
 const internalsByClock = new WeakMap<object, object>()
 
 /** A node calls this once. */

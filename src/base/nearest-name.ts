@@ -1,6 +1,6 @@
-// Finds the name that somebody has probably meant.
+// Suggests the intended name for a misspelt one.
 
-/** Without a near name, a message lists so many. */
+/** If no name is similar, a message lists all names if there are at most this many. */
 const LISTED_MAX = 8
 
 /** The end of a message about an unknown name. @param noun such as `option`. */

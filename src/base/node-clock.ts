@@ -1,4 +1,4 @@
-// The clock that a node lends to programs. In a simulation it is virtual, so programs that use it can be tested there as they are.
+// The clock that a node offers to programs. In a simulation it is virtual, so programs that use it can be tested there unchanged.
 
 import { bytesToUuid } from '../../protocol/base/bytes.ts'
 import type { Clock, Host } from '../host/host.ts'
@@ -33,7 +33,7 @@ export function stampOf(clock: NodeClock): Stamp {
   return { bootId: clock.bootId(), uptimeMs: Math.round(clock.uptime()) }
 }
 
-/** The time that has surely passed since an instant. The clock may be wrong after a boot, so only the time since then counts. */
+/** A lower bound for the time since a stamp. The wall clock may be wrong, so after a reboot only the uptime counts. */
 export function msSince({ bootId, uptimeMs }: Stamp, clock: NodeClock): number {
   return Math.max(0, clock.uptime() - (bootId === clock.bootId() ? uptimeMs : 0))
 }

@@ -18,7 +18,7 @@ export function peerNamed(peers: readonly Peer[], name: unknown): Peer {
   throw new UsageError(`${uuids.length} peers are called ${name}: use a uuid, ${listOf(uuids)}`)
 }
 
-/** For what knows nodes by their names, so that they may be absent: the name of a peer, or of the uuid of a present one. */
+/** The name of a node that is given as a peer, as the uuid of a present peer, or by name. A node given by name may be absent. */
 export function nameOfNode(
   lyre: { peer(uuid: string): Peer | undefined },
   node: string | Peer,

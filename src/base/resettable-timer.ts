@@ -1,9 +1,9 @@
-// A timer that can be set again and again, on the clock that a node lends.
+// A resettable timer on a NodeClock.
 
 import { NEVER } from '../../protocol/base/time.ts'
 import type { NodeClock } from './node-clock.ts'
 
-/** The clock on which the instants of an alarm are. `uptime` also counts the time that the machine slept. */
+/** The clock to which a timer's deadlines refer. `uptime` also counts the time that the machine slept. */
 export type TimeBase = 'now' | 'uptime'
 
 /** Calls back at one instant. */
@@ -30,7 +30,7 @@ export class ResettableTimer {
     if (at === this.#at || this.#isClosed) return
     this.#cancel?.()
     this.#at = at
-    this.#cancel = at === NEVER ? undefined : this.#clock.schedule(this.#msUntil(at), this.#ring)
+    this.#cancel = at === NEVER ? undefined : this.#clock.schedule(this.#msUntil(at), this.#fire)
   }
 
   /** Calls back at this instant, unless it is due earlier. It is cheap enough for each message. */
@@ -59,7 +59,7 @@ export class ResettableTimer {
     return this.#base === 'now' ? ms : Math.ceil(ms)
   }
 
-  readonly #ring = (): void => {
+  readonly #fire = (): void => {
     this.#at = NEVER
     this.#callback()
   }

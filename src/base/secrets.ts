@@ -1,5 +1,5 @@
-// Finds keys and tokens in the text of a message. People put them where a path or another argument belongs, and errors repeat
-// arguments. Secrets have no marks, so this goes by their look: they are random, and names and paths are made of words.
+// Redacts keys and tokens in messages. People put them where a path or another argument belongs, and errors repeat arguments. Secrets have
+// no fixed prefix, so this is a heuristic: they look random, while names and paths are made of words.
 
 const HIDDEN = '[hidden: may be a secret]'
 
@@ -13,19 +13,19 @@ const WRAPPED =
 const HEX = /[\da-f]{64}[\da-f]*/gi
 /** The characters of Z85 and of both kinds of base64, and the backslash by which shells escape them. */
 const RUN = /[\w.:+=^!/*?&<>()[\]{}@%$#\\-]+/g
-/** A word, a part of a path or an address in one case, or the marks between such parts. */
+/** A word, a single-case part of a path or an address, or the punctuation between such parts. */
 const READABLE =
   /(?<![^-_./\\:])(?:[a-z\d]+|[A-Z\d]+)(?![^-_./\\:])|[A-Z]?[a-z]{3}[a-z]*|[-_./\\:]/g
-/** The tokens that the web server draws: 16 bytes as base64url. */
+/** The tokens that the web server generates: 16 bytes as base64url. */
 const TOKEN = /(?<![\w-])[\w-]{21}[AQgw](?![\w-])/
 
-/** The form of a secret that stands alone: a token, or 32 bytes as Z85 or base64. A message may add a mark. */
+/** The form of a secret that stands alone: a token, or 32 bytes as Z85 or base64. A message may add a full stop or colon. */
 const ALONE = /^(?:[\w-]+|.{40}|.{43}=)[.:]?$/
 /** Few paths have these. */
 const SYMBOL = /[+=^!*?&<>()[\]{}@%$#]/
 
 const RUN_LENGTH_MIN = 16
-/** How much noise makes a secret. The random part of the name of a temporary folder has up to 6. */
+/** The noise score from which a string counts as a secret. The random part of a temporary folder's name scores up to 6. */
 const NOISE_MIN = { anywhere: 13, alone: 7, token: 2 }
 
 /**
@@ -37,7 +37,7 @@ export function hideSecrets(text: string, known: readonly string[] = []): string
     .reduce((rest, secret) => (secret === '' ? rest : rest.replaceAll(secret, HIDDEN)), text)
     .replace(LABELLED, `$1${HIDDEN}`)
     .replace(WRAPPED, HIDDEN)
-    .replace(RUN, (run) => (isRandom(run) ? HIDDEN + markAfter(run) : run))
+    .replace(RUN, (run) => (isRandom(run) ? HIDDEN + punctuationAfter(run) : run))
     .replace(HEX, HIDDEN)
 }
 
@@ -50,7 +50,7 @@ export function isRandom(run: string): boolean {
 }
 
 /** The full stop or colon of the message. The 40 characters of a key can end with one, too. */
-function markAfter(run: string): string {
+function punctuationAfter(run: string): string {
   return run.length !== 40 && /[.:]$/.test(run) ? run.slice(-1) : ''
 }
 

@@ -1,6 +1,6 @@
 // Runs asynchronous jobs one after the other.
 
-/** A line of jobs. A job that fails does not stop the next one. */
+/** A queue of jobs. A job that fails does not stop the next one. */
 export class SerialQueue {
   #last: Promise<void> = Promise.resolve()
   #count = 0

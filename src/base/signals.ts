@@ -1,4 +1,4 @@
-// Listens to AbortSignals that many waits share. A signal searches all its listeners for each new one, and warns above ten.
+// Shares one listener per AbortSignal among many waits. A signal searches all its listeners for each new one, and warns above ten.
 
 import type { NodeClock } from './node-clock.ts'
 

@@ -11,7 +11,7 @@ export interface SocketNode {
   readonly host: Host
   readonly isSealed: boolean
   readonly timeouts: { readonly evasiveTimeoutMs: number; readonly expiredTimeoutMs: number }
-  /** Tells a simulation that a promise may have been settled. */
+  /** Notifies a simulation that a promise may have been settled. */
   woke(): void
   /** The addresses at which peers reach the node now. Undefined unless it is started. */
   addresses(): readonly string[] | undefined
@@ -50,7 +50,7 @@ export interface FollowedValue {
   readonly value: unknown
 }
 
-/** What a node has for socketNodeOf(). */
+/** The internal interface of a node that socketNodeOf() uses. */
 export interface WithSocketNode {
   openSocketNode(): SocketNode
 }

@@ -32,7 +32,7 @@ export type SchemaInput<Schema> =
 export type SchemaOutput<Schema> =
   Schema extends StandardSchema<unknown, infer Output> ? Output : unknown
 
-/** A message names no more of them. */
+/** The most issues that a message lists. */
 const ISSUES_MAX = 10
 
 /** Such as "arguments[0].colour: Required; arguments[1]: Too small". */

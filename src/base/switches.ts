@@ -1,6 +1,6 @@
-// Reads switches. Programs pass them on from variables, and the string 'false' is truthy.
+// Parses boolean settings. Programs pass them on from environment variables, and the string 'false' is truthy.
 
-/** Whether the variable of a switch turns it on. Undefined if the text is no word for on or off. */
+/** Parses a string such as `1`, `no` or `on`. Undefined if it means neither on nor off. */
 export function readSwitch(text: string): boolean | undefined {
   if (/^(1|true|yes|on)$/i.test(text)) return true
   return /^(0|false|no|off)$/i.test(text) ? false : undefined

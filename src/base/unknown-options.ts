@@ -12,7 +12,7 @@ export type OptionNames<Options> = Readonly<Record<keyof NonNullable<Options>, u
 /** The same as an argument, from which `Options` is not inferred. TypeScript 5.3 has no NoInfer. */
 export type NamesFor<Options> = [OptionNames<Options>][Options extends unknown ? 0 : never]
 
-/** A node, as far as it can emit the warning. */
+/** The part of a node that is needed to emit the warning. */
 interface WarnedNode {
   readonly clock: { defer(callback: () => void): void }
   emit(
@@ -21,10 +21,10 @@ interface WarnedNode {
   ): boolean
 }
 
-const TOLD_MAX = 256
-/** Stands for the calls that have no node. */
+const REPORTED_MAX = 256
+/** The map key for calls that have no node. */
 const NO_NODE = {}
-const toldOf = new WeakMap<object, RecentMap<string, true>>()
+const reportedOf = new WeakMap<object, RecentMap<string, true>>()
 
 /** @param call such as `openFeed()`. @throws UsageError if `options` is no object, or has an unknown key. */
 export function refuseUnknownOptions<Options extends object>(
@@ -54,7 +54,7 @@ export function warnOfUnknownOptions<Options extends object | undefined>(
   let isRight = Object.getPrototypeOf(options) === Object.prototype
   for (const key in options) isRight &&= Object.hasOwn(names, key)
   if (isRight) return
-  for (const mistake of mistakesIn(options, names)) tell(node, `${call} ignores ${mistake}`)
+  for (const mistake of mistakesIn(options, names)) report(node, `${call} ignores ${mistake}`)
 }
 
 /** For a handler that would never be called. A program may emit events of its own, so it is no error. @param owner such as `a map`. */
@@ -66,14 +66,14 @@ export function warnOfUnknownEvent(
 ): void {
   if (typeof type !== 'string' || Object.hasOwn(names, type)) return
   const advice = suggestName(type, Object.keys(names), 'event')
-  tell(node, `${owner} never emits the event ${type}; ${advice}`)
+  report(node, `${owner} never emits the event ${type}; ${advice}`)
 }
 
 /** For a pattern with the wildcards of MQTT, which are ordinary characters here. */
 export function warnOfMqttPattern(node: WarnedNode | undefined, pattern: string): void {
   const meant = pattern.replace(/(?<=^|\/)[#+](?=\/|$)/g, '*')
   if (meant === pattern) return
-  tell(node, `# and + are no wildcards in the pattern ${pattern}; did you mean ${meant}?`)
+  report(node, `# and + are no wildcards in the pattern ${pattern}; did you mean ${meant}?`)
 }
 
 /** Whether a text is one that this file prints. */
@@ -108,11 +108,11 @@ function adviceFor(key: string, names: object): string {
   return suggestName(key, Object.keys(names), 'option')
 }
 
-function tell(node: WarnedNode | undefined, mistake: string): void {
+function report(node: WarnedNode | undefined, mistake: string): void {
   const text = hideSecrets(mistake)
-  const told = toldOf.get(node ?? NO_NODE) ?? new RecentMap<string, true>(TOLD_MAX)
-  if (told.has(text)) return
-  toldOf.set(node ?? NO_NODE, told.set(text, true))
+  const reported = reportedOf.get(node ?? NO_NODE) ?? new RecentMap<string, true>(REPORTED_MAX)
+  if (reported.has(text)) return
+  reportedOf.set(node ?? NO_NODE, reported.set(text, true))
   // biome-ignore lint/style/noRestrictedGlobals: programs that listen to no warning have to learn of their mistakes, too.
   const print = (): void => console.warn(`lyre: ${text}`)
   if (node === undefined) print()

@@ -26,7 +26,7 @@ export interface WaitLimits {
 interface Condition<Found> {
   readonly poll: () => Found | undefined
   readonly late: () => string | Error
-  /** Called in the moment in which a wait that had to begin ends, for whatever reason. */
+  /** Called when the wait ends for any reason, unless the condition was met at once. */
   readonly ended?: () => void
 }
 

@@ -84,9 +84,9 @@ export interface Clock {
   /** Calls back soon, after everything that can be read now has been read. */
   defer(callback: () => void): void
   /**
-   * Like defer(), for work that is cheaper in larger amounts. If such calls follow each other closely, the callback may come some
-   * turns of the event loop later, as long as `amount` grows in each turn. If a handler of a stream calls this and waiting has
-   * gained nothing lately, the callback may come as soon as that handler has returned.
+   * Like defer(), for work that is cheaper in batches. If such calls follow each other closely, the callback may come some turns of the
+   * event loop later, as long as `amount` grows in each turn. If a handler of a stream calls this and waiting has gained nothing lately,
+   * the callback may come as soon as that handler has returned.
    */
   gather(callback: () => void, amount: () => number): void
 }
@@ -233,9 +233,9 @@ export interface Folder {
    * @returns undefined if the file is absent, and an empty text if it is larger than 1 MiB. A link that leads nowhere is an error.
    */
   read(name: string): string | undefined
-  /** The names in the folder: none if it is absent. Hosts of users may lack it. */
+  /** The names in the folder: none if it is absent. Custom hosts may lack it. */
   list?(): readonly string[]
-  /** The path of a file without links. Undefined if it is absent. Hosts of users may lack it. */
+  /** The path of a file with all links resolved. Undefined if it is absent. Custom hosts may lack it. */
   realPathOf?(name: string): string | undefined
   /** When a file was written, in milliseconds since 1970. Undefined if it is absent or no regular file. */
   writtenAt(name: string): number | undefined
@@ -380,15 +380,15 @@ export interface Disk {
   /** Sets when a file was read and changed. Numbers are seconds since 1970. */
   // biome-ignore lint/style/noRestrictedGlobals: this is only the type of an argument.
   utimes(path: string, atime: number | Date, mtime: number | Date): Promise<void>
-  /** Like utimes(), but for a symbolic link and not its target. Hosts of users may lack it. */
+  /** Like utimes(), but for a symbolic link and not its target. Custom hosts may lack it. */
   lutimes?: Disk['utimes']
-  /** Like sync() for each path, but faster for many. It may also sync other files. Hosts of users may lack it. */
+  /** Like sync() for each path, but faster for many. It may also sync other files. Custom hosts may lack it. */
   syncAll?(paths: readonly string[]): Promise<void>
-  /** Copies a file with its mode. Both share their blocks until one changes, if the disk can do that. Simulated disks and hosts of users may lack it. */
+  /** Copies a file with its mode, copy-on-write if the disk supports that. Simulated disks and custom hosts may lack it. */
   cloneFile?(from: string, to: string): Promise<void>
   /**
    * Says why a reboot loses even the synced files at a path, which need not exist: it is in a tmpfs, on a RAM disk, or under an overlay
-   * that writes to one. Undefined if it is not, or if the system does not tell: only Linux does. Simulated disks and hosts of users may lack it.
+   * that writes to one. Undefined if it is not, or if that is unknown: only Linux reports it. Simulated disks and custom hosts may lack it.
    */
   whyVolatile?(path: string): Promise<string | undefined>
   /**
@@ -432,7 +432,7 @@ export interface DiskFile extends AsyncDisposable {
   /** Cuts the file, or extends it with zeros. Default: 0 bytes. */
   truncate(bytes?: number): Promise<void>
   chmod(mode: number): Promise<void>
-  /** Hosts of users may lack it. */
+  /** Custom hosts may lack it. */
   chown?(uid: number, gid: number): Promise<void>
   stat(): Promise<DiskStats>
   /** Resolves when the content would survive a power cut. The name of a new file needs a sync of its folder. */

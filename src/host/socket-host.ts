@@ -9,7 +9,7 @@ export type StreamAddress = Address | { readonly path: string }
 export interface SocketHost
   extends Pick<Host, 'resolve' | 'interfaces' | 'allocate' | 'random' | 'ciphers'> {
   readonly clock: Pick<Clock, 'now' | 'timer' | 'defer'>
-  /** How long the event loop has not been waiting so far. A host without it never blocks, as in a simulation. */
+  /** The total time for which the event loop has been busy. A host without it never blocks, as in a simulation. */
   readonly busyMs?: () => number
   /** Returns a path for `ipc://*`. A host without this function has no paths as addresses. */
   readonly freePath?: () => string
@@ -30,7 +30,7 @@ export interface SocketHost
   release(): void
   /** @returns a function that ends the calls. */
   watchProgram(handlers: ProgramHandlers): () => void
-  /** Tells the person who runs the program. @param isUrgent whether the event loop may never run again. */
+  /** Prints a warning for the user. @param isUrgent whether the event loop may never run again. */
   warn(message: string, isUrgent?: boolean): void
 }
 
@@ -73,7 +73,7 @@ export interface SocketThreads {
    * @returns a function that ends the calls.
    */
   seek(name: string, find: (dial: ThreadDial | undefined) => void): () => void
-  /** Says that this thread has a ZAP handler. @returns a function that takes it back. */
+  /** Registers that this thread has a ZAP handler. @returns a function that unregisters it. */
   claimHandler(): () => void
   /** Whether another thread has a ZAP handler. It may wait for a busy thread. */
   hasHandler(): Promise<boolean>

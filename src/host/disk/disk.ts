@@ -6,12 +6,12 @@ import { bytesOf, closeAfter, codeOf, forEachAtOnce, isMissing } from '../../bas
 import { isOn } from '../../base/switches.ts'
 import { UsageError } from '../../errors.ts'
 import type { Disk, DiskEncoding, DiskFlags, DiskOpenOptions, DiskWriteOptions } from '../host.ts'
-import { drawOf } from '../saving/save-file.ts'
+import { randomNameOf } from '../saving/save-file.ts'
 import { checkFlags, checkMode, checkPath, isText, secondsOf, warnOfIgnored } from './arguments.ts'
 import { type FileCalls, type FileSystem, UNSYNCABLE } from './file-system.ts'
 import { OpenFile, writeWhole } from './open-file.ts'
 
-/** From so many paths on, one sync of their file system takes less time than a sync of each. */
+/** From this many paths on, syncing their whole file system is faster than an fsync of each. */
 const MANY = 64
 
 /** Its functions do not need `this`, so programs can import them by name as from node:fs/promises. */
@@ -97,7 +97,7 @@ export function createDisk(fs: FileSystem): Disk {
       return fs.watch(checkPath(folder), callback)
     },
   }
-  drawOf.set(disk, () => fs.draw())
+  randomNameOf.set(disk, () => fs.draw())
   if (fs.startBulkWriter !== undefined) bulkWritersOf.set(disk, fs.startBulkWriter)
   return disk
 }
@@ -159,7 +159,9 @@ function atPath<Name extends 'stat' | 'lstat' | 'rmdir' | 'readlink' | 'realpath
   }
 }
 
-/** Goes up only once, because the recursive mkdir() of Node.js never ends where no folder can be created, as in /proc. */
+/**
+ * Retries only once after creating the parent. The recursive mkdir() of Node.js loops for ever where no folder can be created, as in /proc.
+ */
 async function makeFolders(fs: FileSystem, path: string, mode: number): Promise<void> {
   const make = async () => {
     try {

@@ -62,29 +62,29 @@ export interface FileSystem {
   home(): string
   /** The clock that gives files their dates, in milliseconds since 1970. */
   date(): number
-  /** 12 random hexadecimal digits, for the name of a draft. */
+  /** 12 random hexadecimal digits, for the name of a temporary file. */
   draw(): string
-  /** This process as a lock describes it. The first word is its number. */
+  /** Describes this process for a lock file. The first word is its pid. */
   describeProcess(): string
   /** Whether the process that wrote such a description at `writtenAt` is running. */
   isRunning(description: string, writtenAt: number): boolean
   /**
-   * Locks a folder by a means that needs no room on its disk, and also holds for processes that isRunning() cannot see.
-   * @returns undefined if the disk has no such means.
+   * Takes an OS-level lock on a folder. It needs no free disk space, and also works between processes that isRunning() cannot see.
+   * @returns undefined if the disk does not support it.
    */
-  occupy?(folder: string): Occupation | 'taken' | undefined
+  occupy?(folder: string): SystemLock | 'taken' | undefined
 }
 
 /** A lock of `FileSystem.occupy()`. */
-export interface Occupation {
+export interface SystemLock {
   /** False if it was removed, or another folder has taken the path. */
   isIntact(): boolean
-  /** Why another process may have the folder too, and what to do. */
+  /** A warning with advice if the lock may not be exclusive. */
   doubt(): string | undefined
-  vacate(): void
+  release(): void
 }
 
-/** What flags allow and do. */
+/** Decodes the flags of open(). */
 export function meaningOf(
   flags: DiskFlags,
 ): Record<'reads' | 'writes' | 'creates' | 'isExclusive' | 'empties' | 'appends', boolean> {

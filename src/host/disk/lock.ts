@@ -1,10 +1,10 @@
-// The lock of a folder: a file that describes the process that has it, and the lock of the system where there is one. Released
-// versions of Lyre know only the file.
+// Locks a folder with a lock file that describes the owning process, and with an OS-level lock where there is one. Released versions of
+// Lyre know only the file.
 
 import { codeOf } from '../../base/files.ts'
 import { UsageError } from '../../errors.ts'
-import { draftName } from '../saving/replacing.ts'
-import type { FileSystem, Occupation } from './file-system.ts'
+import { temporaryName } from '../saving/replacing.ts'
+import type { FileSystem, SystemLock } from './file-system.ts'
 import {
   exists,
   makeFolder,
@@ -43,11 +43,11 @@ export interface Claim {
  */
 export function claimFolder(fs: FileSystem, folder: string): Claim {
   const path = pathIn(fs, folder, LOCK)
-  let occupation: Occupation | undefined
+  let systemLock: SystemLock | undefined
   /** The text of the lock file, once this process has written it. */
   let text: string | undefined
   const hasFile = () => text !== undefined && !isForbidden(fs, path) && readText(fs, path) === text
-  const checkFile = () => hasFile() || isForbidden(fs, path) || checkHolder(fs, folder, path)
+  const checkFile = () => hasFile() || isForbidden(fs, path) || checkOwner(fs, folder, path)
   const occupy = () => {
     checkFile()
     const next = fs.occupy?.(folder)
@@ -59,8 +59,8 @@ export function claimFolder(fs: FileSystem, folder: string): Claim {
         `${folder} is in use by another process, perhaps in a container: ${rest}`,
       )
     }
-    occupation?.vacate()
-    occupation = next
+    systemLock?.release()
+    systemLock = next
   }
   const write = () => {
     claimFile(fs, folder, path)
@@ -71,8 +71,8 @@ export function claimFolder(fs: FileSystem, folder: string): Claim {
   try {
     write()
   } catch (error) {
-    if (occupation === undefined || !(FULL.includes(codeOf(error)) || isForbidden(fs, path))) {
-      occupation?.vacate()
+    if (systemLock === undefined || !(FULL.includes(codeOf(error)) || isForbidden(fs, path))) {
+      systemLock?.release()
       throw error
     }
   }
@@ -81,7 +81,7 @@ export function claimFolder(fs: FileSystem, folder: string): Claim {
       try {
         if (text !== undefined) releaseFile(fs, path, text)
       } finally {
-        occupation?.vacate()
+        systemLock?.release()
       }
     },
     renew() {
@@ -89,13 +89,13 @@ export function claimFolder(fs: FileSystem, folder: string): Claim {
         if (statOf(fs, folder) === undefined) {
           throw new UsageError(`${folder} was moved or removed while it was in use: put it back`)
         }
-        if (occupation?.isIntact() === false) occupy()
+        if (systemLock?.isIntact() === false) occupy()
         if (!hasFile()) write()
       } catch (error) {
         // Other errors are those of the disk, which the write that follows reports.
         if (error instanceof UsageError) throw error
       }
-      if (!isForbidden(fs, path)) return occupation?.doubt()
+      if (!isForbidden(fs, path)) return systemLock?.doubt()
       return `this process may not read ${path}, so a node of an earlier Lyre may share the folder: remove that file if no other node runs`
     },
   }
@@ -112,19 +112,19 @@ function isForbidden(fs: FileSystem, path: string): boolean {
 }
 
 /** @returns whether a process that has ended left the lock file. @throws UsageError if a running one has it. */
-function checkHolder(fs: FileSystem, folder: string, path: string): boolean {
-  const holder = holderOf(fs, path)
-  if (!holder?.isRunning) return holder !== undefined
+function checkOwner(fs: FileSystem, folder: string, path: string): boolean {
+  const owner = ownerOf(fs, path)
+  if (!owner?.isRunning) return owner !== undefined
   const rest = `give each node its own state folder, or remove ${path} if the folder is a copy or that process is no node`
-  throw new UsageError(`${folder} is in use by process ${holder.pid}: ${rest}`)
+  throw new UsageError(`${folder} is in use by process ${owner.pid}: ${rest}`)
 }
 
 function claimFile(fs: FileSystem, folder: string, path: string): void {
-  while (!lock(fs, path)) if (checkHolder(fs, folder, path)) clear(fs, path)
+  while (!lock(fs, path)) if (checkOwner(fs, folder, path)) clear(fs, path)
   released.get(fs)?.delete(path)
 }
 
-/** A lock file with another text is in a folder that has taken the place of the locked one. */
+/** If the lock file has other content, the folder was replaced and the lock is not ours. */
 function releaseFile(fs: FileSystem, path: string, text: string): void {
   try {
     if (readText(fs, path) === text) remove(fs, path)
@@ -135,7 +135,7 @@ function releaseFile(fs: FileSystem, path: string, text: string): void {
 }
 
 /** The process that has a lock, or had it when it died. */
-function holderOf(
+function ownerOf(
   fs: FileSystem,
   path: string,
 ): { readonly pid: string; readonly isRunning: boolean; readonly ageMs: number } | undefined {
@@ -155,36 +155,36 @@ function holderOf(
  * a new lock while the old one exists.
  */
 function clear(fs: FileSystem, path: string): void {
-  const turn = `${path}.clear`
-  if (lock(fs, turn)) {
+  const clearLock = `${path}.clear`
+  if (lock(fs, clearLock)) {
     try {
-      if (holderOf(fs, path)?.isRunning === false) remove(fs, path)
+      if (ownerOf(fs, path)?.isRunning === false) remove(fs, path)
     } finally {
-      remove(fs, turn)
+      remove(fs, clearLock)
     }
     return
   }
-  // The process that was removing the lock may have died, or a power cut has brought its turn back.
-  const holder = holderOf(fs, turn)
-  if (holder !== undefined && (!holder.isRunning || holder.ageMs > CLEAR_MS)) remove(fs, turn)
+  // The process that was removing the lock may have died, or a power cut may have restored its `.clear` file.
+  const owner = ownerOf(fs, clearLock)
+  if (owner !== undefined && (!owner.isRunning || owner.ageMs > CLEAR_MS)) remove(fs, clearLock)
 }
 
 /**
- * Creates the lock file as a link, so that it is never empty: another process would take an empty one for that of a dead process.
+ * Creates the lock file as a hard link, so that it is never empty: another process would take an empty one for a stale lock.
  * @returns false if the file exists.
  */
 function lock(fs: FileSystem, path: string): boolean {
-  // The draft needs a new name: one that a power cut left is still the same file as the old lock.
-  const draft = pathIn(fs, fs.path.dirname(path), draftName(fs.draw()))
+  // The temporary file needs a new name: one that a power cut left behind is still a hard link to the old lock.
+  const temporary = pathIn(fs, fs.path.dirname(path), temporaryName(fs.draw()))
   try {
-    describeIn(fs, draft)
-    fs.call('link', draft, path)
+    describeIn(fs, temporary)
+    fs.call('link', temporary, path)
     return true
   } catch (error) {
     if (codeOf(error) === 'EEXIST') return false
     // FAT, Android and others refuse links, each with its own code. Any other problem also occurs at the next attempt.
   } finally {
-    if (exists(fs, draft)) remove(fs, draft)
+    if (exists(fs, temporary)) remove(fs, temporary)
   }
   try {
     describeIn(fs, path)
@@ -205,7 +205,7 @@ function describeIn(fs: FileSystem, path: string): void {
       letAllRead(fs, file)
     })
   } catch (error) {
-    // A full disk may have room for the name, but not for the text.
+    // A full disk may allow creating the file, but not writing it.
     remove(fs, path)
     throw error
   }

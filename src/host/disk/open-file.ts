@@ -35,7 +35,7 @@ export class OpenFile implements DiskFile {
     if (!ArrayBuffer.isView(buffer)) throw new UsageError('read() needs a Uint8Array to fill')
     const part = partOf(bytesOf(buffer), offset, length)
     const at = checkPosition(position)
-    return { bytesRead: await this.#inTurn((file) => this.#fill(file, part, at)), buffer }
+    return { bytesRead: await this.#enqueue((file) => this.#fill(file, part, at)), buffer }
   }
 
   write(
@@ -58,7 +58,7 @@ export class OpenFile implements DiskFile {
     if (isString) isText(length as DiskEncoding | undefined)
     const bytes = isString ? bytesOf(data) : partOf(bytesOf(data), offset ?? 0, length)
     const at = checkPosition((isString ? offset : position) ?? null)
-    await this.#inTurn((file) => writeWhole(this.#fs, file, bytes, at))
+    await this.#enqueue((file) => writeWhole(this.#fs, file, bytes, at))
     return { bytesWritten: bytes.length }
   }
 
@@ -67,7 +67,7 @@ export class OpenFile implements DiskFile {
   async readFile(encoding?: DiskEncoding): Promise<Uint8Array | string> {
     const wantsText = isText(encoding)
     warnOfIgnored('readFile()', encoding)
-    return await this.#inTurn(async (file) => {
+    return await this.#enqueue(async (file) => {
       // One more byte shows whether the file ends there: it may grow, and files in /proc have no size.
       let bytes: Uint8Array = new Uint8Array((await this.#fs.request('fstat', file)).size + 1)
       let done = await this.#fill(file, bytes, null)
@@ -87,7 +87,7 @@ export class OpenFile implements DiskFile {
     isText(options)
     warnOfIgnored('an open file', options)
     const written = this.#write(data)
-    // The sync takes its turn now, before a close() that the program does not delay.
+    // Queue the sync now, so that it runs before a close() that the program calls without awaiting this write.
     await Promise.all([written, typeof options === 'object' && isOn(options?.flush) && this.sync()])
   }
 
@@ -97,24 +97,24 @@ export class OpenFile implements DiskFile {
 
   async truncate(bytes = 0): Promise<void> {
     checkCount('the size', bytes)
-    await this.#inTurn((file) =>
+    await this.#enqueue((file) =>
       this.#change(file, (to) => this.#fs.request('ftruncate', to, bytes)),
     )
   }
 
   async chmod(mode: number): Promise<void> {
     const checked = checkMode(mode)
-    await this.#inTurn((file) => this.#fs.request('fchmod', file, checked))
+    await this.#enqueue((file) => this.#fs.request('fchmod', file, checked))
   }
 
   async chown(uid: number, gid: number): Promise<void> {
     const ids = [checkCount('uid', uid), checkCount('gid', gid)] as const
-    await this.#inTurn((file) => this.#fs.request('fchown', file, ...ids))
+    await this.#enqueue((file) => this.#fs.request('fchown', file, ...ids))
   }
 
   stat(options?: unknown): Promise<DiskStats> {
     warnOfIgnored('stat()', options)
-    return this.#inTurn((file) => this.#fs.request('fstat', file))
+    return this.#enqueue((file) => this.#fs.request('fstat', file))
   }
 
   sync(): Promise<void> {
@@ -127,7 +127,7 @@ export class OpenFile implements DiskFile {
 
   async close(): Promise<void> {
     if (this.#descriptor === undefined) return await this.#jobs.idle()
-    const closed = this.#inTurn((file) => this.#fs.request('close', file))
+    const closed = this.#enqueue((file) => this.#fs.request('close', file))
     this.#descriptor = undefined
     await closed
   }
@@ -141,7 +141,7 @@ export class OpenFile implements DiskFile {
   }
 
   #sync(how: 'fsync' | 'fdatasync'): Promise<void> {
-    return this.#inTurn(async (file) => {
+    return this.#enqueue(async (file) => {
       try {
         await this.#change(file, (to) => this.#fs.request(how, to))
       } catch (error) {
@@ -183,7 +183,7 @@ export class OpenFile implements DiskFile {
     return done
   }
 
-  async #inTurn<Result>(act: (file: number) => Promise<Result>): Promise<Result> {
+  async #enqueue<Result>(act: (file: number) => Promise<Result>): Promise<Result> {
     const file = this.#descriptor
     if (file === undefined) {
       throw Object.assign(new Error(`EBADF: ${this.#path} is closed`), { code: 'EBADF' })

@@ -63,7 +63,7 @@ export async function replaceFileSoon(
   await awaitSteps(replace({ ...disk, sync }, path, contentOf(fs, text, options)))
 }
 
-/** A public file is of no use in a folder that the umask has closed. */
+/** Creates the parent folder. For a public file it makes the folder readable for all, whatever the umask is. */
 function makeFolderOf(fs: FileSystem, path: string, { isPublic }: WriteOptions): void {
   const folder = fs.path.dirname(path)
   if (exists(fs, folder)) return

@@ -54,7 +54,7 @@ export function textOf(bytes: Uint8Array): string {
   return new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes)
 }
 
-/** Reads until the end, because pipes and devices do not tell their size. */
+/** Reads until the end, because pipes and devices do not report their size. */
 export function readUpTo(fs: FileSystem, file: number, bytesMax: number): Uint8Array {
   let bytes: Uint8Array = new Uint8Array(Math.min(FIRST_READ_BYTES, bytesMax))
   let done = 0
@@ -74,7 +74,7 @@ export function extended(bytes: Uint8Array, length: number): Uint8Array {
   return longer
 }
 
-/** A write that reaches a limit is short. Only the next one fails. */
+/** Loops, because a write that reaches a limit is partial, and only the next one fails. */
 export function writeAll(fs: FileSystem, file: number, bytes: Uint8Array): void {
   for (let done = 0; done < bytes.length; ) {
     done += checkWritten(fs.call('write', file, bytes, done, bytes.length - done, done))
@@ -100,7 +100,7 @@ export function makeFolder(fs: FileSystem, path: string): void {
   }
 }
 
-/** Until its folder is synced, a power failure can take a new name back. */
+/** Fsyncs a folder. Until then, a power failure can undo the creation or renaming of its entries. */
 export function syncFolder(fs: FileSystem, path: string): void {
   try {
     withFile(fs, fs.call('open', path, { flags: 'r' }), (folder) => fs.call('fsync', folder))

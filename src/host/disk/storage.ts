@@ -90,7 +90,7 @@ function attempt<Result>(what: string, act: () => Result): Result {
 
 function explained(what: string, error: unknown): UsageError {
   if (error instanceof UsageError) return error
-  // The system adds its call and a path, which may be that of a draft, or part of a secret.
+  // Strip the syscall and path that Node.js appends. The path may be that of a temporary file, or contain a secret.
   const { message, syscall, code } = error as Error & { syscall?: string; code?: string }
   const [reason] = message.split(`, ${syscall}`)
   const cause = Object.assign(new Error(reason), { code })

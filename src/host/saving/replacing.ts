@@ -1,39 +1,39 @@
-// Replaces a file as a whole, so that a power failure leaves the old or the new content. Normally a draft is renamed. If a new file
-// cannot take the place of the old one, as with a file that is mounted into a container, the old one is rewritten.
-// The steps are generators, because saveFile() awaits each call, and the state of a node and its keys cannot wait.
+// Replaces a file atomically, so that a power failure leaves the old or the new content. Normally a temporary file is renamed over it. If
+// that is impossible, as for a file that is bind-mounted into a container, the old file is rewritten in place.
+// The steps are generators, so that saveFile() can run them asynchronously, and the state and keys of a node synchronously.
 
 import { codeOf, isMissing } from '../../base/files.ts'
 import type { DiskPaths, DiskStats } from '../host.ts'
 
-type Soon<Result> = Result | Promise<Result>
+type MaybePromise<Result> = Result | Promise<Result>
 
-/** Yields the result of each call, and gets it back once it is there. */
+/** Yields the result of each call, which may be a promise, and is resumed with its value. */
 export type Steps<Result = void> = Generator<unknown, Result, unknown>
 
 /** A part of `Disk`, whose calls may also block. */
 export interface StepDisk {
   readonly path: DiskPaths
-  stat(path: string): Soon<DiskStats>
-  lstat(path: string): Soon<DiskStats>
-  realpath(path: string): Soon<string>
-  readlink(path: string): Soon<string>
-  readdir(path: string): Soon<string[]>
-  open(path: string, flags: 'wx' | 'r+', mode?: number): Soon<StepFile>
-  rename(from: string, to: string): Soon<void>
-  unlink(path: string): Soon<void>
-  sync(folder: string): Soon<void>
+  stat(path: string): MaybePromise<DiskStats>
+  lstat(path: string): MaybePromise<DiskStats>
+  realpath(path: string): MaybePromise<string>
+  readlink(path: string): MaybePromise<string>
+  readdir(path: string): MaybePromise<string[]>
+  open(path: string, flags: 'wx' | 'r+', mode?: number): MaybePromise<StepFile>
+  rename(from: string, to: string): MaybePromise<void>
+  unlink(path: string): MaybePromise<void>
+  sync(folder: string): MaybePromise<void>
 }
 
 /** A part of `DiskFile`. */
 export interface StepFile {
-  stat(): Soon<DiskStats>
-  readFile(): Soon<Uint8Array>
-  write(bytes: Uint8Array, offset: 0, length: number, position: 0): Soon<unknown>
-  truncate(bytes: number): Soon<void>
-  chmod(mode: number): Soon<void>
-  chown?(uid: number, gid: number): Soon<void>
-  sync(): Soon<void>
-  close(): Soon<void>
+  stat(): MaybePromise<DiskStats>
+  readFile(): MaybePromise<Uint8Array>
+  write(bytes: Uint8Array, offset: 0, length: number, position: 0): MaybePromise<unknown>
+  truncate(bytes: number): MaybePromise<void>
+  chmod(mode: number): MaybePromise<void>
+  chown?(uid: number, gid: number): MaybePromise<void>
+  sync(): MaybePromise<void>
+  close(): MaybePromise<void>
 }
 
 /** What is written. */
@@ -41,33 +41,33 @@ export interface Replacement {
   readonly bytes: Uint8Array
   /** The permissions of a new file, before the umask. */
   readonly mode: number
-  /** Whether an existing file loses the permissions of everybody. */
+  /** Whether an existing file loses its permissions for "others". */
   readonly isSecret: boolean
   /** Whether a new file gets `mode` whatever the umask is. */
   readonly isPublic?: boolean
   /** As in `WriteOptions`. */
   readonly like?: string | undefined
-  /** 12 hexadecimal digits for the name of a draft. They differ at each call. */
+  /** Returns 12 hexadecimal digits for the name of a temporary file. They differ at each call. */
   draw(): string
-  /** By folder: when it was last searched for old drafts. Without it, each replacement lists its folder. */
+  /** By folder: when it was last searched for stale temporary files. Without it, each replacement lists its folder. */
   readonly sweptAt?: {
     get(folder: string): number | undefined
     set(folder: string, at: number): unknown
   }
 }
 
-const DRAFT = /^\.lyre-[\da-f]{12}\.draft$/
-/** Writing a draft never takes this long. */
-const DRAFT_MS = 60_000
-/** A disk overwrites so many bytes in one step. */
+const TEMPORARY_NAME = /^\.lyre-[\da-f]{12}\.draft$/
+/** A temporary file that is older than this is stale. */
+const STALE_MS = 60_000
+/** A disk overwrites this many bytes atomically. */
 const SECTOR_BYTES = 512
 /** The permissions of users other than the owner and the group. */
 const EVERYBODY = 0o007
-/** The folder, the owner or a mount does not allow a new file. */
+/** Errors that mean that the folder, the owner or a mount does not allow replacing the file. */
 const IRREPLACEABLE: readonly unknown[] = ['EACCES', 'EPERM', 'EROFS', 'EBUSY', 'EXDEV', 'EINVAL']
 
-/** The name of a draft. It is short, because the name of the target may already have the greatest length. */
-export function draftName(digits: string): string {
+/** The name of a temporary file. It does not contain the target's name, because that may already have the maximum length. */
+export function temporaryName(digits: string): string {
   return `.lyre-${digits}.draft`
 }
 
@@ -76,17 +76,17 @@ export function draftName(digits: string): string {
  * @throws the error of the system. The file has its old content then.
  */
 export function* replace(disk: StepDisk, path: string, content: Replacement): Steps {
-  // This also refuses a circle of links.
+  // This also rejects a loop of symbolic links.
   const old = yield* unlessMissing(() => disk.stat(path))
   if (old?.isFile() === false) {
     throw Object.assign(new Error('it is not a file'), { code: 'EISDIR', path })
   }
   const target = yield* follow(disk, path)
-  // After a rename, other names of the file have the old content. That is better than a mixture of both.
+  // A rename breaks hard links. So a hard-linked file is rewritten in place, but only if it fits one sector and cannot be torn.
   const isShared =
     old !== undefined && old.nlink > 1 && Math.max(old.size, content.bytes.length) <= SECTOR_BYTES
   try {
-    if (!isShared) return yield* renameDraft(disk, target, content, old)
+    if (!isShared) return yield* writeAndRename(disk, target, content, old)
   } catch (error) {
     if (old === undefined) throw error
     if (!IRREPLACEABLE.includes(codeOf(error)) && !(yield* isMounted(disk, target, old)))
@@ -120,13 +120,13 @@ export async function awaitSteps(steps: Steps<unknown>): Promise<void> {
   }
 }
 
-/** A file on another device than its folder does not depend on that folder, which may be full. Only real disks name devices. */
+/** Whether a file is a mount point. If so, it can be rewritten even if its folder is full. Only real disks report `dev`. */
 function* isMounted(disk: StepDisk, target: string, stats: DiskStats): Steps<boolean> {
   const folder = yield* attempt(() => disk.stat(disk.path.dirname(target)))
   return folder !== undefined && Reflect.get(folder, 'dev') !== Reflect.get(stats, 'dev')
 }
 
-function* renameDraft(
+function* writeAndRename(
   disk: StepDisk,
   target: string,
   content: Replacement,
@@ -135,29 +135,29 @@ function* renameDraft(
 ): Steps {
   const { bytes, mode, isSecret, like } = content
   const folder = disk.path.dirname(target)
-  const draft = disk.path.join(folder, draftName(content.draw()))
+  const temporary = disk.path.join(folder, temporaryName(content.draw()))
   let opened: StepFile
   try {
-    opened = yield* call(disk.open(draft, 'wx', old ? 0o600 : mode))
+    opened = yield* call(disk.open(temporary, 'wx', old ? 0o600 : mode))
   } catch (error) {
     if (codeOf(error) !== 'EEXIST') throw error
-    return yield* renameDraft(disk, target, content, old, isRetry)
+    return yield* writeAndRename(disk, target, content, old, isRetry)
   }
   try {
     yield* withFile(opened, function* (file) {
       const stats = yield* call(file.stat())
-      yield* removeOldDrafts(disk, folder, stats.mtimeMs, content)
+      yield* removeStaleFiles(disk, folder, stats.mtimeMs, content)
       if (old !== undefined) yield* inherit(file, stats, old, isSecret)
       else if (content.isPublic) yield* attempt(() => file.chmod(mode))
-      else if (like !== undefined) yield* imitate(disk, file, like, isSecret)
+      else if (like !== undefined) yield* copyPermissions(disk, file, like, isSecret)
       yield file.write(bytes, 0, bytes.length, 0)
       yield file.sync()
     })
-    yield disk.rename(draft, target)
+    yield disk.rename(temporary, target)
   } catch (error) {
-    // After a jump of the clock, another writer takes the draft for an old one.
-    if (isMissing(error) && !isRetry) return yield* renameDraft(disk, target, content, old, true)
-    yield* attempt(() => disk.unlink(draft))
+    // After a jump of the clock, another writer may have removed the temporary file as stale.
+    if (isMissing(error) && !isRetry) return yield* writeAndRename(disk, target, content, old, true)
+    yield* attempt(() => disk.unlink(temporary))
     throw error
   }
   yield disk.sync(folder)
@@ -173,8 +173,8 @@ function* inherit(file: StepFile, stats: DiskStats, old: DiskStats, isSecret: bo
   }
 }
 
-/** The file keeps its own mode if it cannot get the owner and group of the model, because that mode would open it to others. */
-function* imitate(disk: StepDisk, file: StepFile, path: string, isSecret: boolean): Steps {
+/** Copies the owner, group and mode of another file. If chown fails, the mode is not copied, because it could expose the file. */
+function* copyPermissions(disk: StepDisk, file: StepFile, path: string, isSecret: boolean): Steps {
   try {
     yield* inherit(file, yield* call(file.stat()), yield* call(disk.stat(path)), isSecret)
   } catch (error) {
@@ -182,21 +182,21 @@ function* imitate(disk: StepDisk, file: StepFile, path: string, isSecret: boolea
   }
 }
 
-/** A power failure leaves its draft behind, which may have a key. */
-function* removeOldDrafts(
+/** A power failure leaves its temporary file behind, which may contain a key. */
+function* removeStaleFiles(
   disk: StepDisk,
   folder: string,
   nowMs: number,
   { sweptAt }: Replacement,
 ): Steps {
   const lastMs = sweptAt?.get(folder)
-  if (lastMs !== undefined && Math.abs(nowMs - lastMs) <= DRAFT_MS) return
+  if (lastMs !== undefined && Math.abs(nowMs - lastMs) <= STALE_MS) return
   sweptAt?.set(folder, nowMs)
   const names = (yield* attempt(() => disk.readdir(folder))) ?? []
-  for (const name of names.filter((one) => DRAFT.test(one))) {
+  for (const name of names.filter((one) => TEMPORARY_NAME.test(one))) {
     const path = disk.path.join(folder, name)
     const { mtimeMs = nowMs } = (yield* attempt(() => disk.lstat(path))) ?? {}
-    if (Math.abs(nowMs - mtimeMs) > DRAFT_MS) yield* attempt(() => disk.unlink(path))
+    if (Math.abs(nowMs - mtimeMs) > STALE_MS) yield* attempt(() => disk.unlink(path))
   }
 }
 
@@ -204,7 +204,7 @@ function* rewrite(file: StepFile, { bytes, isSecret }: Replacement): Steps {
   const { mode } = yield* call(file.stat())
   if (isSecret && (mode & EVERYBODY) !== 0) yield file.chmod(mode & 0o777 & ~EVERYBODY)
   const before = yield* call(file.readFile())
-  // Empty lines give both contents the same length, so that the size never changes together with the content.
+  // Pad with line feeds to one length, so that no write changes both the size and the content.
   const size = Math.max(bytes.length, before.length)
   try {
     for (const content of before.length < size ? [before, bytes] : [bytes]) {
@@ -230,16 +230,16 @@ function* withFile(file: StepFile, act: (file: StepFile) => Steps): Steps {
   }
 }
 
-function* call<Result>(result: Soon<Result>): Steps<Result> {
+function* call<Result>(result: MaybePromise<Result>): Steps<Result> {
   return (yield result) as Result
 }
 
-function* unlessMissing<Result>(act: () => Soon<Result>): Steps<Result | undefined> {
+function* unlessMissing<Result>(act: () => MaybePromise<Result>): Steps<Result | undefined> {
   return yield* attempt(act, isMissing)
 }
 
 function* attempt<Result>(
-  act: () => Soon<Result>,
+  act: () => MaybePromise<Result>,
   isHarmless: (error: unknown) => boolean = () => true,
 ): Steps<Result | undefined> {
   try {

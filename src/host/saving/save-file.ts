@@ -10,8 +10,8 @@ import type { Disk, DiskData, DiskEncoding } from '../host.ts'
 import { awaitSteps, follow } from './replacing.ts'
 import { SaveQueue } from './save-queue.ts'
 
-/** The random names that a disk gives its drafts. Other disks, such as those that a program wraps, count instead. */
-export const drawOf = new WeakMap<Disk, () => string>()
+/** Each disk's generator of random names for temporary files. Other disks, such as those that a program wraps, use a counter. */
+export const randomNameOf = new WeakMap<Disk, () => string>()
 const FOLDERS_MAX = 256
 
 /** What the calls for one disk share. */
@@ -40,7 +40,7 @@ export function saveFile(
     warnOfUnknownOptions(undefined, 'saveFile()', options, { mode: true })
     const mode = checkInteger('mode', options?.mode ?? 0o666, { min: 0, max: 0o7777 })
     let count = 0
-    const draw = drawOf.get(disk) ?? (() => (count++).toString(16).padStart(12, '0'))
+    const draw = randomNameOf.get(disk) ?? (() => (count++).toString(16).padStart(12, '0'))
     const { queue, sweptAt } = sharedOf(disk)
     // The program may change its buffer while the call waits.
     const content = { bytes: bytesOf(data).slice(), mode, isSecret: false, draw, sweptAt }
@@ -52,7 +52,7 @@ export function saveFile(
   })
 }
 
-/** A promise whose failure is reported if the program does not ask for it. A full SD card must not end such a program. */
+/** A promise that reports its failure if it has no handler. An unhandled rejection, as for a full SD card, would end the program. */
 class Outcome extends Promise<undefined> {
   #isAsked = false
 

@@ -30,13 +30,13 @@ export class SaveQueue {
   async save(path: string, content: Replacement): Promise<void> {
     const last = this.#last
     if (last?.path === path) {
-      // The earlier call would have created the file.
+      // Keep the earlier call's mode, because that call would have created the file.
       last.content = { ...content, mode: last.content.mode }
       return await last.ended
     }
     const file = this.#disk.path.resolve(path)
     const ended = this.#saveJobs.take(() =>
-      this.#inTurn(file, () => {
+      this.#enqueue(file, () => {
         if (this.#last === save) this.#last = undefined
         return awaitSteps(replace(this.#disk, path, save.content))
       }),
@@ -55,10 +55,10 @@ export class SaveQueue {
   async load<Content>(path: string, read: () => Promise<Content>): Promise<Content> {
     const file = this.#disk.path.resolve(path)
     await this.#latest.get(file)?.catch(() => undefined)
-    return await this.#inTurn(file, read)
+    return await this.#enqueue(file, read)
   }
 
-  async #inTurn<Result>(file: string, act: () => Promise<Result>): Promise<Result> {
+  async #enqueue<Result>(file: string, act: () => Promise<Result>): Promise<Result> {
     const jobs = this.#fileJobs.get(file) ?? new SerialQueue()
     this.#fileJobs.set(file, jobs)
     try {

@@ -1,4 +1,4 @@
-// A value that follows a function through its awaits and callbacks.
+// Async-local storage: a value that follows a function through its awaits and callbacks.
 
 import { AsyncLocalStorage } from 'node:async_hooks'
 

@@ -9,7 +9,7 @@ import { run, startOf } from './processes.ts'
 const STEP_MS = ['linux', 'android', 'win32'].includes(process.platform) ? 20 : 1_000
 const WINDOWS_KEY =
   'HKLM\\SYSTEM\\CurrentControlSet\\Control\\Session Manager\\Memory Management\\PrefetchParameters'
-/** The type of file systems that programs provide, as LXC does for /proc/uptime. */
+/** The statfs() type of FUSE, with which LXC provides /proc/uptime. */
 const FUSE = 0x65735546
 
 let knownId: string | undefined
@@ -28,7 +28,7 @@ export function createUptime(now: () => number): () => number {
   }
 }
 
-/** 32 hexadecimal digits. If the system does not tell its boot, each process has its own id: that never joins two boots. */
+/** 32 hexadecimal digits. If the system has no boot id, each process gets its own, so that two boots are never confused. */
 export function bootId(): string {
   knownId ??= createHash('sha256')
     .update(describeBoot() || randomUUID())

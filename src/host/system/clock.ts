@@ -8,7 +8,7 @@ import { systemTimers } from './timers.ts'
 /** The clock of this process. It starts with the process. */
 export const systemClock: Required<Clock> = {
   ...systemTimers,
-  // Test frameworks may replace it later, as timers.ts explains.
+  // Captured now, because test frameworks may replace it later (see timers.ts).
   wall: Date.now,
   uptime: createUptime(systemTimers.now),
   bootId,

@@ -13,15 +13,19 @@ const ANY_IPV6 = '::'
 export const systemDatagrams: Datagrams = {
   async open({ address, port, shared, broadcast, multicast = null }, handlers) {
     const isIpv6 = address.includes(':')
-    const isEar = address === ANY_IPV6 && multicast !== null
+    const isListener = address === ANY_IPV6 && multicast !== null
     const socket = isIpv6
       ? createSocket({ type: 'udp6', reuseAddr: shared, ipv6Only: true })
       : createSocket({ type: 'udp4', reuseAddr: shared })
     try {
-      socket.bind({ address: isEar ? earOf(multicast) : address, port, exclusive: true })
+      socket.bind({
+        address: isListener ? listenAddressOf(multicast) : address,
+        port,
+        exclusive: true,
+      })
       await once(socket, 'listening')
       if (broadcast) socket.setBroadcast(true)
-      if (multicast !== null && isIpv6) useLink(socket, { group: multicast, isEar })
+      if (multicast !== null && isIpv6) useLink(socket, { group: multicast, isListener })
       else if (multicast !== null) joinOnLoopback(socket, multicast)
     } catch (cause) {
       socket.close()
@@ -78,18 +82,18 @@ function joinOnLoopback(socket: Socket, group: string): void {
  * that interface; there is no other way to learn the interface of a datagram. Windows does not allow this, but its sockets
  * receive only groups that they have joined.
  */
-function earOf(group: string): string {
+function listenAddressOf(group: string): string {
   return process.platform === 'win32' ? ANY_IPV6 : group
 }
 
 /** Makes a socket use the link in a group such as `ff02::1%eth0`, and no other. */
 function useLink(
   socket: Socket,
-  { group, isEar }: { readonly group: string; readonly isEar: boolean },
+  { group, isListener }: { readonly group: string; readonly isListener: boolean },
 ): void {
   const [address = '', zone = ''] = group.split('%')
   const link = `${ANY_IPV6}%${zone}`
-  if (isEar) {
+  if (isListener) {
     socket.addMembership(address, link)
     return
   }

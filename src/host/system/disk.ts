@@ -58,7 +58,7 @@ export const systemDisk: Disk = createDisk(systemFiles)
 /** The same files for the state and the keys of nodes. */
 export const systemStorage: Storage = createStorage(systemFiles)
 
-/** It is no async function, because a fetch makes several calls for each file. */
+/** Avoids an async function for speed, because fetching files makes several calls for each file. */
 function request(name: Name, args: readonly unknown[], attempt = 1): Promise<unknown> {
   return new Promise((done, failed) => {
     functionOf(name, '')(...args, (error: unknown, result: unknown) => {
@@ -81,7 +81,7 @@ function request(name: Name, args: readonly unknown[], attempt = 1): Promise<unk
 }
 
 function functionOf(name: Name, suffix: 'Sync' | ''): NodeFunction {
-  // The other realpath() removes `..` before it follows links.
+  // Use the native realpath(), because the JavaScript one removes `..` before it follows links.
   if (name === 'realpath') return fs[`${name}${suffix}`].native as NodeFunction
   return fs[`${name}${suffix}`] as NodeFunction
 }
@@ -90,7 +90,7 @@ function functionOf(name: Name, suffix: 'Sync' | ''): NodeFunction {
 function encode(name: Name, args: readonly unknown[]): unknown[] {
   const encoded = args.map((arg) => (typeof arg === 'string' ? encodePath(arg) : arg))
   if (NAMING.includes(name)) return [...encoded, 'buffer']
-  // Node.js takes a negative number for the present time, but not a negative text.
+  // Pass times as strings, because Node.js treats a negative number as the current time.
   if (name.endsWith('utimes')) return [encoded[0], String(args[1]), String(args[2])]
   if (name !== 'open') return encoded
   const opening = args[1] as Opening

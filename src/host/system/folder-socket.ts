@@ -1,11 +1,11 @@
-// A lock of a folder that also holds between containers, and on a full disk: a Unix socket in it. The system ends it with its
-// process, and it needs no room for content. Each contender binds a socket of its own before it looks for others, so of two
-// contenders at least one sees the other.
+// Locks a folder with a Unix socket in it, which also works between containers and on a full disk. The system closes the socket when its
+// process ends, and it needs no disk space. Each contender binds a socket of its own before it checks for others, so of two contenders at
+// least one sees the other.
 
 import { randomBytes, randomInt } from 'node:crypto'
 import fs from 'node:fs'
 import { createServer } from 'node:net'
-import type { Occupation } from '../disk/file-system.ts'
+import type { SystemLock } from '../disk/file-system.ts'
 import { encodePath } from './file-names.ts'
 
 const SOCKET = /^\.lyre-[\da-f]{12}\.sock$/
@@ -35,7 +35,7 @@ for (const [index, path] of paths.entries()) {
 }`
 
 /** See `FileSystem.occupy()`. */
-export function occupy(folder: string): Occupation | 'taken' | undefined {
+export function occupy(folder: string): SystemLock | 'taken' | undefined {
   if (process.platform !== 'linux') return undefined
   let before: string[] = []
   for (let attempt = 1; ; attempt++) {
@@ -43,14 +43,14 @@ export function occupy(folder: string): Occupation | 'taken' | undefined {
     if (own === undefined) return undefined
     const others = namesIn(own.folder).filter((name) => name !== own.name)
     const { rivals, unchecked } = check(own.folder, others)
-    // A rival takes a socket for ended, and removes it, in the moment before it listens.
+    // A rival may have removed our socket as stale, between our bind and listen.
     const inode = inodeOf(`${own.folder}/${own.name}`)
     if (rivals.length === 0 && inode !== undefined) {
       return {
         // A restored copy of the socket has its name, but no process.
         isIntact: () => inodeOf(`${folder}/${own.name}`) === inode,
         doubt: () => doubtAbout(unchecked().map((name) => `${folder}/${name}`)),
-        vacate: own.close,
+        release: own.close,
       }
     }
     own.close()
@@ -95,7 +95,7 @@ function listenIn(
     server.listen({ path: `${folder}/${name}`, exclusive: true, writableAll: true }).unref()
     if (server.listening) return { folder, name, close }
   } catch {
-    // The lock file has to do.
+    // Fall back to the lock file alone.
   }
   close()
   return undefined
@@ -124,13 +124,13 @@ function check(
     try {
       fs.unlinkSync(`${folder}/${name}`)
     } catch {
-      // It locks nothing.
+      // A stale socket that cannot be removed is harmless.
     }
   }
   return { rivals: having(LISTENS), unchecked: () => [...having(UNKNOWN), ...having(LISTENS)] }
 }
 
-/** Node.js cannot wait for a connection, but for a thread that does. A thread that is late still writes into the result, and then ends. */
+/** Connects in a worker thread, because Node.js can block on a thread but not on a connection. A late thread still writes the result. */
 function probe(paths: readonly string[]): Int32Array {
   const states = new Int32Array(new SharedArrayBuffer(4 * (1 + paths.length)))
   try {

@@ -1,9 +1,9 @@
-// Decides when gathered writes leave.
+// Write coalescing: decides when batched writes are flushed.
 
 import { performance } from 'node:perf_hooks'
 import timers from 'node:timers'
 
-// Test frameworks may replace these later, as clock.ts explains.
+// Captured now, because test frameworks may replace them later (see timers.ts).
 const { setImmediate } = timers
 const now = performance.now.bind(performance)
 
@@ -26,7 +26,7 @@ let turnedAt = 0
 let isReading = false
 /** The amount at the end of the read that began this gathering. Undefined if no read began it. */
 let answerAmount: number | undefined
-/** How many more answers leave at the end of their read. */
+/** How many more replies are flushed immediately at the end of their read. */
 let promptCount = 0
 
 /** Implements Clock.gather(). */

@@ -1,4 +1,4 @@
-// The hash of pieces of files. It is the same on every host.
+// The hash for pieces of files. It is the same on every host.
 
 import { createHash } from 'node:crypto'
 

@@ -15,7 +15,7 @@ export interface LineWriter {
 /** Takes the lines of all sources. */
 export interface LineSink {
   writer(): LineWriter
-  /** The sources can wait, so lines may wait from now on. */
+  /** The sources support backpressure, so the sink may make them wait from now on. */
   pace(): void
   readonly isWaiting: boolean
   /** Calls back at the end of the present wait. */

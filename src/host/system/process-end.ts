@@ -1,4 +1,4 @@
-// Tells nodes of uncaught exceptions and of the end of the process, without changing what Node.js does about them.
+// Notifies nodes of uncaught exceptions and of the end of the process, without changing what Node.js does about them.
 
 import type { ProcessEnd } from '../host.ts'
 
@@ -15,11 +15,11 @@ export function watchEnd(callback: Callback): void {
   collected.register(callback, reference)
   if (isListening) return
   isListening = true
-  process.on('uncaughtExceptionMonitor', (error) => tell({ type: 'exception', error }))
-  process.on('exit', (code) => tell({ type: 'exit', code }))
+  process.on('uncaughtExceptionMonitor', (error) => notify({ type: 'exception', error }))
+  process.on('exit', (code) => notify({ type: 'exit', code }))
 }
 
-function tell(end: ProcessEnd): void {
+function notify(end: ProcessEnd): void {
   for (const reference of [...callbacks]) {
     try {
       reference.deref()?.(end)

@@ -1,5 +1,5 @@
-// Tells whether the process that left a lock is still running. Its number is not enough: systems give it to other processes later,
-// above all after a restart of the machine and in containers.
+// Checks whether the process that left a lock is still running. Its pid is not enough, because systems reuse pids, above all after a reboot
+// and in containers.
 
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
@@ -9,10 +9,10 @@ import { basename } from 'node:path'
 /** The time of the boot is calculated from the clock, which gets corrected. No machine boots twice in this time. */
 const BOOT_TOLERANCE_MS = 20_000
 const TOOL_TIMEOUT_MS = 3_000
-/** Systems cut the names of programs. */
+/** Systems truncate program names to this length. */
 const NAME_LENGTH = 15
 
-/** This process as a lock describes it: number, start, time of the boot, and program. */
+/** Describes this process for a lock file: pid, start time, boot time, and program. */
 export function describeProcess(): string {
   const start = startOf(process.pid)
   const more = start === '' ? ` ${bootedAt()} ${basename(process.execPath)}` : ''

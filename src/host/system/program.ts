@@ -1,4 +1,4 @@
-// Ties a node to the process whose main part it is: to its signals, and to its standard error.
+// Ties a node to the process that it is the main part of: signals stop the node, and its warnings go to standard error.
 
 import { LyreError } from '../../errors.ts'
 
@@ -16,7 +16,7 @@ type ProgramProcess = Pick<NodeJS.Process, 'on' | 'off' | 'exit' | 'listenerCoun
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 /** How long a program has for its own work after a signal has stopped its node. */
 const EXIT_MS = 2_000
-/** npm passes on a Ctrl-C that the program also gets itself. So only a signal after this time, which stop() may take, is a second one. */
+/** npm forwards a Ctrl-C that the program also gets directly. So signals within this time count as one. */
 const REPEAT_MS = 1_000
 
 /**
@@ -65,7 +65,7 @@ export async function startAsProgram(
 /** The processes that have got a signal. */
 const ending = new WeakSet<object>()
 
-/** Whether an uncaught error comes only from a signal: that has closed what the program was waiting for, or was using in a timer. */
+/** Whether an uncaught error was only caused by a signal, which stopped the node while the program was still using it. */
 export function isCausedBySignal(own: object, error: unknown): boolean {
   return ending.has(own) && error instanceof LyreError
 }

@@ -1,4 +1,4 @@
-// Tells whether any thread has a ZAP handler. A busy thread cannot answer, so silence must not mean that there is none.
+// Finds out whether any thread has a ZAP handler. A busy thread cannot answer, so silence must not mean that there is none.
 
 import timers from 'node:timers'
 import type { BroadcastChannel } from 'node:worker_threads'
@@ -6,7 +6,7 @@ import { nodeCrypto } from './lazy-crypto.ts'
 import { CHANNEL_PREFIX, openChannel, workerThreads } from './socket-channels.ts'
 
 const { clearTimeout, setImmediate, setTimeout } = timers
-/** Each claim keeps this channel open, and answers the questions on it. */
+/** Each thread with a handler keeps this channel open, and answers the queries on it. */
 const CLAIMS = 'claims'
 const ANSWERS = 'answers'
 /** A question is repeated after a random time, so that two threads do not keep finding each other's question. */
@@ -39,15 +39,15 @@ let repetition: NodeJS.Timeout | undefined
 /** See `SocketThreads.claimHandler()`. */
 export function claimHandler(): () => void {
   const id = nodeCrypto().randomUUID()
-  const tell = (isHeld: boolean): void => answerChannel().postMessage({ id, isHeld })
-  const channel = openChannel(CLAIMS, () => tell(true))
+  const notify = (isHeld: boolean): void => answerChannel().postMessage({ id, isHeld })
+  const channel = openChannel(CLAIMS, () => notify(true))
   Atomics.add(inheritedClaims(), COUNT, 1)
   isCutOff()
-  tell(true)
+  notify(true)
   return () => {
     channel.close()
     Atomics.sub(inheritedClaims(), COUNT, 1)
-    tell(false)
+    notify(false)
   }
 }
 
@@ -99,7 +99,7 @@ function answerChannel(): BroadcastChannel {
   return answers
 }
 
-/** The channel of a question closes at the end of the turn. Until then it counts as a listener, so a turn has one question, near its end. */
+/** A query's channel counts as a listener until the event loop turn ends. So only one query is sent per turn, near its end. */
 function askSoon(): void {
   if (isAskingSoon) return
   isAskingSoon = true

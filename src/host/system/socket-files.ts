@@ -60,9 +60,9 @@ export function listenAtFile(
 function temporaryPathOf(path: string): string {
   const name = basename(path)
   const folder = path.slice(0, path.lastIndexOf(name))
-  const room = Math.max(Buffer.byteLength(name), PATH_BYTES_MAX - Buffer.byteLength(folder))
+  const nameBytesMax = Math.max(Buffer.byteLength(name), PATH_BYTES_MAX - Buffer.byteLength(folder))
   const random = `z${Math.random().toString(36).slice(2)}`
-  return folder + random.slice(0, Math.min(room, NAME_BYTES_MAX))
+  return folder + random.slice(0, Math.min(nameBytesMax, NAME_BYTES_MAX))
 }
 
 function removeAll(): void {

@@ -13,7 +13,7 @@ import { connect, faultOfPath, listen } from './socket-listen-connect.ts'
 import { systemThreads } from './socket-threads.ts'
 import { systemTimers } from './timers.ts'
 
-// Test frameworks may replace it later, as timers.ts explains.
+// Captured now, because test frameworks may replace it later (see timers.ts).
 const { setInterval } = timers
 const { nodeTiming } = performance
 const DELAY_MAX_MS = 2 ** 31 - 1
@@ -46,11 +46,11 @@ export const systemSocketHost: SocketHost = {
     if (--holdCount === 0) anchor?.unref()
   },
   watchProgram(handlers) {
-    if (watchers.size === 0) process.on('beforeExit', tellIdle).on('exit', tellExit)
+    if (watchers.size === 0) process.on('beforeExit', notifyIdle).on('exit', notifyExit)
     watchers.add(handlers)
     return () => {
       watchers.delete(handlers)
-      if (watchers.size === 0) process.off('beforeExit', tellIdle).off('exit', tellExit)
+      if (watchers.size === 0) process.off('beforeExit', notifyIdle).off('exit', notifyExit)
     }
   },
   warn(message, isUrgent) {
@@ -60,10 +60,10 @@ export const systemSocketHost: SocketHost = {
   },
 }
 
-function tellIdle(): void {
+function notifyIdle(): void {
   for (const watcher of watchers) watcher.idle()
 }
 
-function tellExit(): void {
+function notifyExit(): void {
   for (const watcher of watchers) watcher.exit()
 }

@@ -7,7 +7,7 @@ import { allocate } from './allocate.ts'
 /** A port has no limit of its own. So the writer waits while this many bytes are unread. */
 const WINDOW_BYTES = 1_048_576
 /** The reader reports its progress in steps of this size. */
-const RECEIPT_BYTES = WINDOW_BYTES / 4
+const ACK_BYTES = WINDOW_BYTES / 4
 
 /** The port carries bytes as an `ArrayBuffer`, and the count of bytes that were read as a number. */
 export class PortStream implements Stream {
@@ -29,7 +29,7 @@ export class PortStream implements Stream {
   start(handlers: StreamHandlers): void {
     this.#handlers = handlers
     this.#port.on('message', (message: ArrayBuffer | number) => {
-      if (typeof message === 'number') this.#handleReceipt(message)
+      if (typeof message === 'number') this.#handleAck(message)
       else {
         this.#arrived.push(new Uint8Array(message))
         this.#read()
@@ -83,12 +83,12 @@ export class PortStream implements Stream {
       this.#unreportedBytes += bytes.length
       this.#handlers?.receive(bytes)
     }
-    if (this.#unreportedBytes < RECEIPT_BYTES) return
+    if (this.#unreportedBytes < ACK_BYTES) return
     this.#port.postMessage(this.#unreportedBytes)
     this.#unreportedBytes = 0
   }
 
-  #handleReceipt(count: number): void {
+  #handleAck(count: number): void {
     const wasFull = this.backlogBytes > 0
     this.#unreadBytes -= count
     if (wasFull && this.backlogBytes === 0) this.#handlers?.drain()

@@ -21,7 +21,7 @@ export class SocketStream extends SystemStream {
     if (writeAll) socket._writev = (parts, done) => writeAll.call(socket, parts, this.#guard(done))
   }
 
-  /** TCP lets a dial meet itself, if the system happens to choose the dialled port as ours. That would keep the server from its port. */
+  /** Rejects a TCP self-connect, which happens if the system picks the dialled port as our own. It would block the server's port. */
   override handleEvent(event: string, about: unknown): void {
     const socket = this.#socket
     if (this.#hasEnded) return
@@ -35,7 +35,7 @@ export class SocketStream extends SystemStream {
     if (!this.#isBroken) super.pause()
   }
 
-  /** Node.js destroys a socket when a write fails, with all that is unread. So it gets the error only after the last byte. */
+  /** Delays a write error until all input is read, because Node.js destroys the socket with its unread data when a write fails. */
   #guard(done: Done): Done {
     return (error) => {
       const socket = this.#socket

@@ -19,7 +19,7 @@ interface Notice {
   readonly place?: Place
 }
 
-/** Programs get it in their own listeners of `workerMessage`, so its first field says whose it is. */
+/** Listeners of the program for `workerMessage` also get this message, so its first field identifies it as Lyre's. */
 interface Handover {
   readonly lyre: string
   readonly name: string

@@ -69,8 +69,8 @@ function writesToMemory(overlay: Mount, mounts: readonly Mount[]): boolean {
 
 /** A tmpfs reserves no blocks, has fewer inodes than the memory has pages, and gives folders no blocks. */
 function looksLikeTmpfs({ bfree, bavail, bsize, files }: fs.StatsFs, root: fs.Stats): boolean {
-  const hasRoomOfMemory = bfree === bavail && files > 0 && files * bsize <= totalmem()
-  return hasRoomOfMemory && root.blocks === 0 && root.size % TMPFS_ENTRY_BYTES === 0
+  const hasSizeOfMemory = bfree === bavail && files > 0 && files * bsize <= totalmem()
+  return hasSizeOfMemory && root.blocks === 0 && root.size % TMPFS_ENTRY_BYTES === 0
 }
 
 function readMounts(): Mount[] {

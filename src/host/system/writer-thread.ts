@@ -9,7 +9,10 @@ import { isLocal } from './volumes.ts'
 /** The most content in one message. */
 const MESSAGE_BYTES = 131_072
 
-/** It is a string, so that bundlers need no file for it. Node.js takes a negative number for the present time, but not a negative text. */
+/**
+ * The worker's source is a string, so that bundlers need no file for it. It passes times as strings, because Node.js treats a negative
+ * number as the current time.
+ */
 const PROGRAM = `
 const fs = require('node:fs')
 const { parentPort } = require('node:worker_threads')
@@ -59,7 +62,7 @@ interface Place {
   readonly length: number
 }
 
-/** What the thread says to one message. */
+/** The worker's reply to one message. */
 interface Answer {
   readonly results: readonly boolean[]
   readonly bytes: Uint8Array<ArrayBuffer>
@@ -91,9 +94,9 @@ class WriterThread implements BulkWriter {
   #jobs: Job[] = []
   #bytes: Answer['bytes'] | undefined
   #offset = 0
-  /** Memory that has come back. New memory for each message would wait for the garbage collector. */
+  /** Buffers that the worker has returned for reuse. Allocating one for each message would pile up garbage. */
   readonly #spare: Answer['bytes'][] = []
-  /** Of all jobs without an answer, the oldest first. */
+  /** The resolvers of all pending jobs, the oldest first. */
   readonly #resolvers: ((isDone: boolean) => void)[] = []
 
   constructor(worker: Worker) {

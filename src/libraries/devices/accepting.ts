@@ -97,7 +97,7 @@ function presentDevice(
       'this machine is an owner: to admit the invited machines, leave out --join',
     )
   }
-  // Its programs have to start, because they repair a damaged list.
+  // Treat it as admitted, so that its programs start and repair the damaged list.
   const isRepairable = device.doubt !== undefined && invitation === undefined
   if (!(granted || isRepairable) || readKeyFile(host, networkKey) === undefined) return undefined
   return { id: device.id, name: granted?.name ?? options.name, roles: granted?.roles ?? [] }
@@ -112,26 +112,26 @@ async function join(
   const joining = joiningOf(place.host, invitation, options)
   const node = await createPairingNode(place, options, { awaitInterface: true })
   const scope = Scope.overRestarts(node.lyre, signal)
-  const talks = new Map<Uuid, Conversation>()
+  const conversations = new Map<Uuid, Conversation>()
   let failure = 'no owner has opened the invitation: run lyre pair --invitation there'
   try {
     return await new Promise<Admitted>((resolve, reject) => {
       scope.own(() => reject(signal?.aborted ? signal.reason : new TimeoutError(failure)))
       if (timeoutMs !== undefined) scope.after(timeoutMs, () => scope.close())
-      scope.on(node.lyre, 'exit', ({ peer }) => void talks.delete(peer.uuid))
+      scope.on(node.lyre, 'exit', ({ peer }) => void conversations.delete(peer.uuid))
       scope.on(node.lyre, 'whisper', ({ peer: { uuid }, content }) => {
         const { type, parts: [invited] = [] } = decodePairing(content) ?? {}
         if (type !== 'invitation' || invited === undefined) return
-        talks.get(uuid)?.close()
-        // The conversation must not hear this message too.
+        conversations.get(uuid)?.close()
+        // Defer, so that the new conversation does not receive this same message.
         scope.defer(() => {
-          const talk = new Conversation(node, uuid, 'newcomer')
-          talks.set(uuid, talk)
+          const conversation = new Conversation(node, uuid, 'newcomer')
+          conversations.set(uuid, conversation)
           const steps = async (): Promise<Admitted> => {
-            await prove(node, talk, { code: invitation.code, member: uuid, invited })
-            return (await joinAsDevice(node, talk, joining)).device
+            await prove(node, conversation, { code: invitation.code, member: uuid, invited })
+            return (await joinAsDevice(node, conversation, joining)).device
           }
-          talk.run(steps).then(resolve, (error: Error) => {
+          conversation.run(steps).then(resolve, (error: Error) => {
             if (!(error instanceof PairingError || error instanceof TimeoutError))
               return reject(error)
             failure = error.message
@@ -173,16 +173,19 @@ function joiningOf(host: Host, invitation: Invitation, options: AcceptOptions): 
 /** @throws PairingError unless the member knows the code. */
 async function prove(
   { ciphers, lyre }: PairingSide,
-  talk: Conversation,
+  conversation: Conversation,
   inputs: { readonly code: string; readonly member: Uuid; readonly invited: Uint8Array },
 ): Promise<void> {
   const offered = ciphers.random(RANDOM_BYTES)
   const exchange = new PairingExchange(ciphers, { ...inputs, newcomer: lyre.uuid, offered })
-  talk.say('offer', offered, exchange.share)
-  const secrets = exchange.finish((await talk.hear('answer'))[0], 'newcomer')
-  if (secrets !== undefined) talk.say('proof', secrets.newcomerTag)
-  if (secrets === undefined || !isEqual((await talk.hear('admit'))[0], secrets.memberTag)) {
+  conversation.sendPairing('offer', offered, exchange.share)
+  const secrets = exchange.finish((await conversation.receivePairing('answer'))[0], 'newcomer')
+  if (secrets !== undefined) conversation.sendPairing('proof', secrets.newcomerTag)
+  if (
+    secrets === undefined ||
+    !isEqual((await conversation.receivePairing('admit'))[0], secrets.memberTag)
+  ) {
     throw new PairingError('wrong-code', 'another machine does not know the code of the invitation')
   }
-  talk.useKey(secrets.admissionKey)
+  conversation.useKey(secrets.admissionKey)
 }

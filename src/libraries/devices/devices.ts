@@ -10,7 +10,7 @@ import { findDevice, ListEditor, type Some } from '../../node/devices/list-edito
 import { type DeviceNode, deviceNodeOf } from '../../node/devices/parts.ts'
 import { Rights } from '../../node/devices/rights.ts'
 import type { Lyre } from '../../node/lyre.ts'
-import { takeTurn } from './list-lock.ts'
+import { withListLock } from './list-lock.ts'
 import { type DeviceListing, type ListedDevice, listingOf } from './listing.ts'
 import { awaitSpread, SPREAD_MS, type Spread, type SpreadOptions } from './spread.ts'
 
@@ -134,7 +134,7 @@ export class Devices {
       throw new UsageError('call start() before you change the list of devices')
     const peers = mayRename ? this.#lyre.peers() : []
     const expected = peers.flatMap(({ device }) => (device && !device.via ? [device.id] : []))
-    await takeTurn(this.#lyre, gate.device, options, () => edit(new ListEditor(gate.device)))
+    await withListLock(this.#lyre, gate.device, options, () => edit(new ListEditor(gate.device)))
     return confirm(this.#lyre, this.#node, options, expected)
   }
 }

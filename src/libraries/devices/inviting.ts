@@ -29,10 +29,10 @@ export interface AdmitOptions extends OwnerKeys, PairingNetwork {
   readonly onFailure?: ((error: Error) => void) | undefined
 }
 
-/** The places of an invitation. */
+/** How many machines an invitation admits ("places"), and how many of them have joined. */
 export interface Places {
   readonly count: number
-  /** Also in earlier runs, and by devices that are revoked now. */
+  /** Includes earlier runs, and devices that are revoked now. */
   readonly takenCount: number
   /** The devices that took a place in this run, and have not confirmed that they saved it. They get the same place again. */
   readonly unconfirmed: readonly string[]
@@ -116,17 +116,17 @@ class Reception {
     return { count: invitation.count, takenCount: invited.get(id) ?? 0, unconfirmed }
   }
 
-  async #serve(guest: Uuid): Promise<void> {
+  async #serve(newcomer: Uuid): Promise<void> {
     const { admitter, lyre } = this.#setting
-    const talk = new Conversation(this.#setting, guest, 'owner')
+    const conversation = new Conversation(this.#setting, newcomer, 'owner')
     let isProved = false
     try {
-      const device = await talk.run(async () => {
-        isProved = await this.#prove(talk, guest)
+      const device = await conversation.run(async () => {
+        isProved = await this.#prove(conversation, newcomer)
         if (!isProved) return undefined
-        const describe = (listed: Granted | undefined, subscription: string): Description =>
-          listed ?? this.#describe(subscription)
-        return admitter.admit(talk, describe, (id) => this.#unconfirmed.add(id))
+        const describe = (listed: Granted | undefined, requestedName: string): Description =>
+          listed ?? this.#describe(requestedName)
+        return admitter.admit(conversation, describe, (id) => this.#unconfirmed.add(id))
       })
       if (device === undefined) return
       this.#unconfirmed.delete(device.id)
@@ -137,16 +137,17 @@ class Reception {
       if (this.#scope.isClosed) return
       if (isProved) this.#handlers.onFailure?.(error as Error)
       // A machine that was too busy to answer waits for a new invite.
-      if (error instanceof TimeoutError && lyre.peer(guest) !== undefined) void this.#serve(guest)
+      if (error instanceof TimeoutError && lyre.peer(newcomer) !== undefined)
+        void this.#serve(newcomer)
     }
   }
 
-  /** @returns whether the guest knows the code. */
-  async #prove(talk: Conversation, newcomer: Uuid): Promise<boolean> {
+  /** @returns whether the newcomer knows the code. */
+  async #prove(conversation: Conversation, newcomer: Uuid): Promise<boolean> {
     const { ciphers, lyre, invitation } = this.#setting
     const invited = ciphers.random(RANDOM_BYTES)
-    talk.say('invitation', invited)
-    const [offered, share] = await talk.hear('offer')
+    conversation.sendPairing('invitation', invited)
+    const [offered, share] = await conversation.receivePairing('offer')
     const exchange = new PairingExchange(ciphers, {
       code: invitation.code,
       newcomer,
@@ -157,23 +158,23 @@ class Reception {
     const secrets = exchange.finish(share, 'member')
     if (secrets === undefined)
       throw new PairingError('ended', 'the other machine sent a weak point')
-    talk.say('answer', exchange.share)
-    const [tag] = await talk.hear('proof')
+    conversation.sendPairing('answer', exchange.share)
+    const [tag] = await conversation.receivePairing('proof')
     if (!isEqual(tag, secrets.newcomerTag)) {
-      talk.say('refusal', Uint8Array.of(0))
+      conversation.sendPairing('refusal', Uint8Array.of(0))
       return false
     }
-    talk.say('admit', secrets.memberTag)
-    talk.useKey(secrets.admissionKey)
+    conversation.sendPairing('admit', secrets.memberTag)
+    conversation.useKey(secrets.admissionKey)
     return true
   }
 
-  #describe(subscription: string): Description {
+  #describe(requestedName: string): Description {
     const { admitter, invitation, id } = this.#setting
-    const { count, as: first = deviceNameFrom(subscription), roles = [], nodes = [] } = invitation
+    const { count, as: first = deviceNameFrom(requestedName), roles = [], nodes = [] } = invitation
     if (this.places.takenCount >= count) {
       throw new UsageError(
-        `all ${count} places of the invitation are taken, so ${deviceNameFrom(subscription)} needs another one`,
+        `all ${count} places of the invitation are taken, so ${deviceNameFrom(requestedName)} needs another one`,
       )
     }
     let name = first

@@ -1,4 +1,4 @@
-// Lets the programs of one machine change the list one after the other, so that each change knows the one before.
+// A lock that serializes changes of the list among the programs of one machine, so that each change builds on the one before.
 
 import { pause } from '../../base/signals.ts'
 import { UsageError } from '../../errors.ts'
@@ -11,7 +11,7 @@ const WAIT_MS = 60_000
 const RETRY_MS_MAX = 200
 
 /** Calls `change` while this process has the lock of the list: at once, if that is free. @throws UsageError if it stays taken; the reason of the signal. */
-export async function takeTurn(
+export async function withListLock(
   lyre: Lyre,
   device: OwnDevice,
   { signal = new AbortController().signal }: SpreadOptions,

@@ -65,8 +65,8 @@ export function findLost(list: DeviceList, own: string, word: string): Named[] {
 }
 
 /**
- * An entry repeats what the earlier ones of its role or device allow. These statements take back what dropped entries have added,
- * where a later entry that stays has repeated it.
+ * An entry repeats what the earlier ones of its role or device allow. So a surviving entry may repeat what a dropped one has added. The
+ * returned statements undo such additions.
  * @param after the list without the dropped entries.
  */
 export function undoingsOf(
@@ -106,7 +106,7 @@ function subjectOf(content: Statement): string {
   return content.type === 'role' ? `role ${content.name}` : ''
 }
 
-/** What an entry allows beyond those that it replaces, as words. */
+/** What an entry allows beyond those that it replaces, as strings. */
 function addedBy(list: DeviceList, content: Statement): string[] {
   const wordsOf = (one: Statement | undefined): string[] => {
     if (one?.type === 'role') return one.rules.map(textOf)

@@ -51,8 +51,8 @@ export interface RecoveryOptions extends KeyFiles {
   readonly signal?: AbortSignal | undefined
 }
 
-const LOOK_MS = 250
-/** A recovery that removes an owner beats those that only add one, and have not heard of it. */
+const POLL_MS = 250
+/** Removing an owner raises the generation by this much, so that it wins over concurrent recoveries that only add one. */
 const REMOVAL_STEP = 1_024
 
 /** A recovery that has gathered the list, and has changed nothing yet. Close it when you are done. */
@@ -142,13 +142,13 @@ export class Recovery {
     device.vouch()
     // A device whose grant is dropped obeys the lost owner until a handshake has brought it the new list.
     const { devices, revoked } = list.standing
-    const untold = (): Granted[] =>
+    const unnotified = (): Granted[] =>
       present.filter(({ id }) => !(devices.has(id) || revoked.has(id) || met.has(id)))
     const [spread] = await Promise.all([
       confirm(this.#lyre, this.#node, checked, expected),
-      waitFor(this.#lyre, () => untold().length === 0, checked),
+      waitFor(this.#lyre, () => unnotified().length === 0, checked),
     ])
-    const behind = [...spread.behind, ...untold().map(({ name }) => name)]
+    const behind = [...spread.behind, ...unnotified().map(({ name }) => name)]
     if (list.base === entries[0]) return { ...spread, behind }
     throw new UsageError(
       'a device has brought another recovery, which counts in place of this one: recover again',
@@ -259,7 +259,7 @@ export async function openRecoveryAt(
       throw error
     }
     await lyre.stop()
-    // A thief may have a copy of a key that the list has given up. commit() saves the new one.
+    // Generate a new key, because a thief may have a copy of one that is no longer listed. commit() saves it.
     const renewed = new OwnDevice(host, path, signingPairOf(ciphers), network)
     renewed.list.add(device.list.entries.values())
     return gatherAs(renewed, device.id)
@@ -295,7 +295,7 @@ async function waitFor(
 ): Promise<void> {
   const endsAt = lyre.clock.now() + timeoutMs
   while (!holds() && lyre.clock.now() < endsAt && !signal?.aborted) {
-    await new Promise<void>((resolve) => lyre.clock.schedule(LOOK_MS, resolve))
+    await new Promise<void>((resolve) => lyre.clock.schedule(POLL_MS, resolve))
   }
   signal?.throwIfAborted()
 }

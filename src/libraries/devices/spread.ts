@@ -49,7 +49,7 @@ export function awaitSpread(
       spreader.reports.delete(uuid)
       spreader.ask(uuid)
     }
-    const look = (): void => {
+    const check = (): void => {
       if (askedHash !== gate.device.list.hash) {
         askedHash = gate.device.list.hash
         for (const peer of lyre.peers()) ask(peer)
@@ -65,20 +65,20 @@ export function awaitSpread(
       node.woke()
     })
     if (scope.isClosed) return
-    scope.own(spreader.watch(look))
-    scope.own(gate.watch(look))
-    scope.on(lyre, 'exit', () => scope.defer(look))
+    scope.own(spreader.watch(check))
+    scope.own(gate.watch(check))
+    scope.on(lyre, 'exit', () => scope.defer(check))
     scope.on(lyre, 'enter', ({ peer }) => {
       ask(peer)
-      look()
+      check()
     })
     scope.after(timeoutMs, () => scope.close())
-    look()
+    check()
   })
 }
 
 function spreadOf(lyre: Lyre, { gate, spreader }: DeviceNode, expected: readonly string[]): Spread {
-  // The worst program of a device counts, because each may have its own folders.
+  // The worst state among a device's programs counts, because each may have its own folders.
   const states = new Map<string, keyof Spread>()
   for (const { uuid, device } of lyre.peers()) {
     if (device === undefined || device.via !== undefined) continue

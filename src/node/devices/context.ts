@@ -16,6 +16,6 @@ export interface DeviceContext {
   send(to: Uuid, channel: string, message: Uint8Array): void
   /** Applies the list to the peers. */
   reconsider(): void
-  /** Tells a simulation that a promise may have been settled. */
+  /** Notifies a simulation that a promise may have been settled. */
   woke(): void
 }

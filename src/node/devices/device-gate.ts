@@ -29,7 +29,7 @@ import { OwnDevice } from './own-device.ts'
 /** The rule of all refusals by the list. */
 const GATE_RULE = 'device.md 6.1'
 
-/** The device that a copy of the network key brings along, and what its borrower stands for. */
+/** For each lent copy of the network key: its device, and what the borrowing node is a proxy for. */
 const loans = new WeakMap<
   NetworkKey,
   { readonly device: OwnDevice; readonly via?: Via | undefined }
@@ -164,7 +164,7 @@ export class DeviceGate implements Gate {
       side,
       prover,
       isContact: terms.isContact ?? false,
-      judge: (claim) => {
+      authorize: (claim) => {
         this.#handleMet(claim)
         if (!pass.issue(claim)) throw new Refusal(GATE_RULE, LIST_REFUSAL, LIST_REFUSAL)
         terms.handleAccepted?.(claim)
@@ -192,7 +192,7 @@ export class DeviceGate implements Gate {
     }
     this.#handleMet(claim)
     if (this.#admits(claim)) return { claim }
-    // The other side gets no answer, and would have judged too.
+    // The other side gets no answer, but in a real handshake it would have seen our claim too.
     if (other !== undefined) other.#handleMet(claim && { ...own, toldHash: list.hash })
     return { refusal: new Refusal(GATE_RULE, LIST_REFUSAL, LIST_REFUSAL) }
   }
@@ -222,7 +222,7 @@ export class DeviceGate implements Gate {
   }
 }
 
-/** The permission of one connection. It is checked for each read and write, and so is decided only once for each list. */
+/** The permission of one connection. It is checked for each read and write, so the result is cached until the list changes. */
 class Pass {
   readonly #gate: DeviceGate
   readonly #permits: (claim: Claim | undefined) => boolean

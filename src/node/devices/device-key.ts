@@ -68,7 +68,7 @@ export function writeDeviceKey(
   folder.write(name, `${JSON.stringify(content, undefined, 2)}\n`, { isSecret: true, like })
 }
 
-/** Draws a key pair, or completes the one with this secret half. */
+/** Generates a key pair, or derives the one with this secret half. */
 export function signingPairOf(ciphers: Ciphers, secretKey = ciphers.random(ID_BYTES)): SigningPair {
   return { publicKey: signaturesOf(ciphers).publicKeyOf(secretKey), secretKey }
 }

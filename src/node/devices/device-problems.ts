@@ -17,7 +17,7 @@ import { quoted, Rights } from './rights.ts'
 const DAY_MS = 86_400_000
 const MET_MAX = 4_096
 /** How often the keys of the peers are compared. */
-const LOOK_MS = 10_000
+const CHECK_MS = 10_000
 
 /** The problems of one node with a device key. */
 export class DeviceProblems implements NodePart {
@@ -30,10 +30,10 @@ export class DeviceProblems implements NodePart {
   readonly #keyOnly: KeyOnlyNodes
   /** The name that libraries and the program have read. */
   readonly #firstName: string
-  #lookAt = NEVER
-  /** The devices that had several boots at the last look. */
-  #doubled: ReadonlySet<string> = new Set()
-  /** Of the last connection that the list has refused. */
+  #checkAt = NEVER
+  /** The devices whose peers had different boot ids at the last check. */
+  #cloned: ReadonlySet<string> = new Set()
+  /** The address of the last connection that the list has refused. */
   #refusedAddress: string | undefined
 
   constructor(lyre: PublicNode, context: DeviceContext) {
@@ -51,7 +51,7 @@ export class DeviceProblems implements NodePart {
   }
 
   stop(): void {
-    this.#lookAt = NEVER
+    this.#checkAt = NEVER
     this.#keyOnly.clear()
     for (const code of ['device-refused', 'device-renamed', 'device-copied', 'would-refuse']) {
       this.#warnings.clear(code)
@@ -98,40 +98,40 @@ export class DeviceProblems implements NodePart {
   handlePeer(change: PeerChange, now: number): void {
     const { type } = change
     this.#keyOnly.handlePeer(change)
-    if (type === 'enter' || type === 'exit') this.#lookAt = Math.min(this.#lookAt, now + LOOK_MS)
+    if (type === 'enter' || type === 'exit') this.#checkAt = Math.min(this.#checkAt, now + CHECK_MS)
   }
 
   pollTimeout(): number {
-    return this.#lookAt
+    return this.#checkAt
   }
 
   handleTimeout(now: number): void {
-    if (now < this.#lookAt) return
-    const doubled = this.#findDoubled()
-    for (const id of this.#doubled) if (!doubled.has(id)) this.#warnings.clear('device-copied', id)
-    for (const id of doubled) {
-      // The node of a machine that has just booted again looks present for a few seconds.
-      if (!this.#doubled.has(id)) continue
+    if (now < this.#checkAt) return
+    const cloned = this.#findCloned()
+    for (const id of this.#cloned) if (!cloned.has(id)) this.#warnings.clear('device-copied', id)
+    for (const id of cloned) {
+      // Require two checks in a row, because after a reboot the machine's old node still looks present for a few seconds.
+      if (!this.#cloned.has(id)) continue
       const name = this.#gate.standing.devices.get(id)?.name ?? id.slice(0, SHORT_ID_DIGITS)
       const text = `two machines have the device key of ${name}, as after cloning an SD card: run lyre revoke ${quoted(name)}, and pair both again`
       this.#warnings.raise('device-copied', text, { subject: name, topic: id, quietMs: DAY_MS })
     }
-    this.#doubled = doubled
+    this.#cloned = cloned
     const { evasiveTimeoutMs } = this.#lyre.timeouts
-    this.#lookAt = doubled.size === 0 ? NEVER : now + Math.max(LOOK_MS, 2 * evasiveTimeoutMs)
+    this.#checkAt = cloned.size === 0 ? NEVER : now + Math.max(CHECK_MS, 2 * evasiveTimeoutMs)
   }
 
-  /** The keys that answer from machines with different boots. */
-  #findDoubled(): ReadonlySet<string> {
+  /** The device keys that are in use on machines with different boot ids. */
+  #findCloned(): ReadonlySet<string> {
     const boots = new Map([[this.#gate.holder.id, this.#gate.boot]])
-    const doubled = new Set<string>()
+    const cloned = new Set<string>()
     for (const { uuid, state } of this.#lyre.peers()) {
       const claim = this.#context.harmony.claimOf(uuid)
       if (claim === undefined || state !== 'entered') continue
-      if ((boots.get(claim.id) ?? claim.boot) !== claim.boot) doubled.add(claim.id)
+      if ((boots.get(claim.id) ?? claim.boot) !== claim.boot) cloned.add(claim.id)
       boots.set(claim.id, claim.boot)
     }
-    return doubled
+    return cloned
   }
 
   handleLink(_: ConnectionId, change: ConnectionChange): void {

@@ -1,4 +1,4 @@
-// Remembers the nodes of the last day that had only the network key, so that `lyre devices enforce` can name those that sleep.
+// Remembers the nodes of the last day that had only the network key, so that `lyre devices enforce` can name those that are offline.
 
 import { isLoopback } from '../../../protocol/base/addresses.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
@@ -40,7 +40,7 @@ export class KeyOnlyNodes {
     if (isPaired) Rights.of(this.#lyre).forgetKeyOnly()
   }
 
-  /** Names those that have left. The others are peers of the command, too. */
+  /** Reports the nodes that have left. The command sees the present ones itself. */
   report(): void {
     const { standing } = this.#gate
     const now = this.#lyre.clock.now()
@@ -81,7 +81,7 @@ export class KeyOnlyNodes {
   }
 }
 
-/** What stays the same when a program starts again. */
+/** A label for a peer that stays the same when its program restarts. */
 function labelOf(peer: Peer): string {
   return isNameless(peer) ? labelAt(hostOf(peer.endpoint)) : peer.name
 }

@@ -30,7 +30,7 @@ import { quoted } from './rights.ts'
 /** What an owner says about a device. */
 export type Description = Pick<Grant, 'name' | 'roles' | 'nodes' | 'invitation'>
 
-/** One, or a list. */
+/** A single item, or an array. */
 export type Some<Item> = Item | readonly Item[]
 
 /** No grant gives these roles, and no device has these names. */
@@ -53,7 +53,7 @@ export class ListEditor {
     return this.#device.list.standing
   }
 
-  /** On an owner, signs the merges of changes that did not know of each other. Until that works, only what all of them allow holds. */
+  /** On an owner, signs the merges of concurrent changes. Until that succeeds, only their intersection holds. */
   merge(): void {
     const { list, id, doubt } = this.#device
     if (doubt !== undefined || !list.standing.devices.get(id)?.isOwner) return

@@ -1,6 +1,6 @@
-// A folder with entries of the list of devices. Each file has the entries of one change, is named by its content, and never changes.
-// So all programs of a machine can write the folder without a lock, and a power cut leaves a change whole or absent.
-// Each file has a twin, because nothing else would show that a revocation has gone with one.
+// A folder with entries of the list of devices. Each file has the entries of one change, is named by its hash, and never changes. So all
+// programs of a machine can write the folder without a lock, and a power cut leaves a change whole or absent. Each file has a copy
+// ("twin"), because the loss of a file with a revocation could not be detected otherwise.
 // Spec: device.md 8.
 
 import { fromHex, toHex, utf8 } from '../../../protocol/base/bytes.ts'
@@ -18,7 +18,7 @@ export const STATE_LIST = 'lyre-devices'
 const FILE_NAME = /^[\da-f]{32}\.(entries|copy)$/
 const ENDINGS = ['.entries', '.copy']
 const STEM_DIGITS = 32
-/** Services read what root has written. */
+/** The files are world-readable, because services have to read what root has written. */
 const PUBLIC = { isPublic: true }
 /** As base64, a file stays below the 1 MiB that a folder reads. */
 const FILE_BYTES_MAX = 600_000
@@ -52,8 +52,8 @@ export class ListFolder {
   readonly #folder: Folder
   /** What was read or written, by stem. */
   readonly #changes = new Map<string, Change>()
-  /** The names of those of their files that are missing or damaged. */
-  readonly #wanting = new Set<string>()
+  /** The names of the files of these changes that are missing or damaged. */
+  readonly #missing = new Set<string>()
   /** The ids of their entries. */
   readonly #ids = new Set<string>()
 
@@ -76,7 +76,7 @@ export class ListFolder {
       this.#changes.has(stem) ? [] : this.#readTwins(stem),
     )
     for (const name of [...this.#changes.keys()].flatMap(twinsOf)) {
-      if (!names.has(name)) this.#wanting.add(name)
+      if (!names.has(name)) this.#missing.add(name)
     }
     return entries
   }
@@ -92,7 +92,7 @@ export class ListFolder {
         this.#folder.write(twin, text, PUBLIC)
       } catch {
         // The change counts already, and save() tries again.
-        this.#wanting.add(twin)
+        this.#missing.add(twin)
       }
     }
   }
@@ -104,12 +104,12 @@ export class ListFolder {
       const [name, twin] = twinsOf(change.stem) as [string, string]
       await this.#writeSoon(name, change)
       this.#note(change)
-      this.#wanting.add(twin)
+      this.#missing.add(twin)
     }
-    for (const name of [...this.#wanting]) {
+    for (const name of [...this.#missing]) {
       // One twin is enough for a folder that is full or read-only.
       await this.#writeSoon(name, this.#changes.get(stemOf(name)) as Change).then(
-        () => this.#wanting.delete(name),
+        () => this.#missing.delete(name),
         () => {},
       )
     }
@@ -154,7 +154,7 @@ export class ListFolder {
       if (entries === 'damaged') bad.push(name)
       else if (entries !== undefined) {
         this.#note({ stem, entries })
-        for (const one of bad) this.#wanting.add(one)
+        for (const one of bad) this.#missing.add(one)
         return entries
       }
     }
@@ -200,7 +200,7 @@ export class ListFolder {
 
   #hashOf(text: string): string {
     const hash = this.#machine.prove(fromHex(this.#list.network), utf8(text))
-    // Both halves count, also with the simple hash of a simulation.
+    // XOR both halves, so that all bytes matter even with the simple hash of a simulation.
     return toHex(hash.subarray(0, 16).map((octet, index) => octet ^ (hash[16 + index] as number)))
   }
 }

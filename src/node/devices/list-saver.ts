@@ -105,7 +105,7 @@ export class ListSaver implements NodePart {
 
   handleChange(): void {
     if (this.isSaved || this.#saving !== undefined || this.#folders.length === 0) return
-    // After a restart, a saved list would count as whole.
+    // Do not save a list that may be incomplete, because it would be trusted after a restart.
     if (this.#gate.device.doubt === undefined) this.#saving = this.#save()
   }
 

@@ -18,29 +18,29 @@ import type { PublicNode } from '../public-node.ts'
 import type { DeviceContext } from './context.ts'
 import type { ListSaver } from './list-saver.ts'
 
-/** How many peers hear of a change each second. Each of them passes it on. */
+/** How many peers are notified of a change each second. Each of them passes it on. */
 const PEERS_PER_SECOND = 10
 const SECOND_MS = 1_000
 const FORMER_HASHES_MAX = 64
 
 /** The list of one node among its peers. */
 export class ListSpreader implements NodePart {
-  /** Of present peers. */
+  /** The last report of each present peer. */
   readonly reports = new Map<Uuid, ListReport>()
   readonly #lyre: PublicNode
   readonly #context: DeviceContext
   readonly #saver: ListSaver
   readonly #list: DeviceList
   readonly #exchanges = new Map<Uuid, ListExchange>()
-  /** The peers that have not heard our present hash. */
-  readonly #untold = new Set<Uuid>()
+  /** The peers to which we have not sent our current hash. */
+  readonly #unnotified = new Set<Uuid>()
   /** The peers that want to know when we have saved the list. */
   readonly #askers = new Set<Uuid>()
-  /** A peer with one of these has nothing new. */
+  /** Our earlier hashes. A peer with one of these has nothing new. */
   readonly #formerHashes = new RecentMap<string, true>(FORMER_HASHES_MAX)
   readonly #listeners = new Set<() => void>()
   readonly #timer: ResettableTimer
-  /** How many more peers may be told before `#secondEndsAt`. */
+  /** How many more peers may be notified before `#secondEndsAt`. */
   #allowance = 0
   #secondEndsAt = Number.NEGATIVE_INFINITY
   #isOpen = false
@@ -50,7 +50,7 @@ export class ListSpreader implements NodePart {
     this.#context = context
     this.#saver = saver
     this.#list = context.gate.device.list
-    this.#timer = new ResettableTimer(lyre.clock, () => this.#tellSome())
+    this.#timer = new ResettableTimer(lyre.clock, () => this.#notifySome())
   }
 
   prepare(): void {
@@ -69,11 +69,11 @@ export class ListSpreader implements NodePart {
 
   handlePeer({ type, peer: { uuid } }: PeerChange): void {
     if (type === 'exit') {
-      for (const book of [this.reports, this.#exchanges, this.#untold, this.#askers])
+      for (const book of [this.reports, this.#exchanges, this.#unnotified, this.#askers])
         book.delete(uuid)
     } else if (type === 'enter' && this.#takesPart(uuid)) {
       if (this.#context.harmony.claimOf(uuid)?.toldHash === this.#list.hash) return
-      this.#untold.add(uuid)
+      this.#unnotified.add(uuid)
       this.#timer.within(0)
     }
   }
@@ -81,11 +81,11 @@ export class ListSpreader implements NodePart {
   handleChange(): void {
     this.#formerHashes.set(this.#list.hash, true)
     const peers = this.#lyre.peers().filter(({ uuid }) => this.#takesPart(uuid))
-    // If all nodes told the same peers first, the others would have to wait.
+    // Shuffle, because if all nodes notified the same peers first, the others would have to wait.
     const drawn = peers.map(({ uuid }) => ({ uuid, place: this.#lyre.random() }))
     for (const { uuid } of drawn.sort((one, other) => one.place - other.place))
-      this.#untold.add(uuid)
-    this.#tellSome()
+      this.#unnotified.add(uuid)
+    this.#notifySome()
   }
 
   handleSaved(): void {
@@ -93,10 +93,10 @@ export class ListSpreader implements NodePart {
     this.#context.woke()
   }
 
-  /** Tells a peer our hash now, and asks for its own once it has saved its list. */
+  /** Sends our hash to a peer now, and asks for its own once it has saved its list. */
   ask(uuid: Uuid): void {
     if (!this.#takesPart(uuid)) return
-    this.#tell(uuid)
+    this.#sendHash(uuid)
     this.#send(uuid, encodeListNews({ type: 'ask' }))
   }
 
@@ -110,28 +110,28 @@ export class ListSpreader implements NodePart {
     return this.#context.harmony.claimOf(uuid) !== undefined
   }
 
-  #tellSome(): void {
+  #notifySome(): void {
     const now = this.#lyre.clock.now()
     if (now >= this.#secondEndsAt) {
       this.#allowance = PEERS_PER_SECOND
       this.#secondEndsAt = now + SECOND_MS
     }
-    for (const uuid of [...this.#untold].slice(0, this.#allowance)) {
+    for (const uuid of [...this.#unnotified].slice(0, this.#allowance)) {
       this.#allowance--
-      this.#tell(uuid)
+      this.#sendHash(uuid)
     }
-    if (this.#untold.size > 0) this.#timer.within(this.#secondEndsAt - now)
+    if (this.#unnotified.size > 0) this.#timer.within(this.#secondEndsAt - now)
   }
 
   /** The answer waits until it can say whether the list of the asker is on the disk. */
   #answer(uuid: Uuid): void {
     if (this.#exchanges.get(uuid)?.isPulling || !this.#saver.isSettled) return
     this.#askers.delete(uuid)
-    this.#tell(uuid)
+    this.#sendHash(uuid)
   }
 
-  #tell(uuid: Uuid): void {
-    this.#untold.delete(uuid)
+  #sendHash(uuid: Uuid): void {
+    this.#unnotified.delete(uuid)
     const { hash } = this.#list
     const { isSaved, isSettled: isFinal } = this.#saver
     this.#send(uuid, encodeListNews({ type: 'hash', hash, isSaved, isFinal }))

@@ -1,4 +1,4 @@
-// This machine as a device: its key, and its list of devices. A node shares it with its siblings.
+// This machine as a device: its key, and its list of devices. A node shares it with its proxy nodes.
 
 import { isEqual, toHex } from '../../../protocol/base/bytes.ts'
 import { DeviceList } from '../../../protocol/devices/list.ts'
@@ -25,7 +25,7 @@ export class OwnDevice {
   readonly #machine: ListMachine
   /** The folder beside the key, and those in the state folders of nodes. */
   readonly #folders: ListFolder[]
-  /** The other devices whose lists this one contains, until they are enough. */
+  /** The other devices whose lists were merged into this one. An owner or a majority ends the `doubt`. */
   readonly #witnesses = new Set<string>()
   #isVouchedFor = false
 
@@ -75,12 +75,12 @@ export class OwnDevice {
     this.#machine = machine
     this.#folders = [this.folder]
     this.refresh()
-    this.list.onChange = () => this.#tell()
+    this.list.onChange = () => this.#notify()
   }
 
   /**
-   * Why the list may lack a revocation that this machine once had, and what to do. A few devices cannot end that doubt, because they
-   * may be the revoked ones.
+   * Why the list may lack a revocation that this machine once had, and what to do. A minority of devices cannot end that doubt, because
+   * they may be the revoked ones.
    */
   get doubt(): string | undefined {
     if (this.#isVouchedFor) return undefined
@@ -94,7 +94,7 @@ export class OwnDevice {
     return `${this.folder.path} has no list of devices, ${wait}, or pair this machine again`
   }
 
-  /** This list contains that of another machine now, which has no doubt itself. */
+  /** Records that this list was merged with that of a machine whose own list is not in doubt. */
   handleCompared(id: string): void {
     const { devices } = this.list.standing
     if (this.#isVouchedFor || id === this.id || !devices.has(id)) return
@@ -104,11 +104,11 @@ export class OwnDevice {
     if (devices.get(id)?.isOwner || 2 * count > otherCount) this.vouch()
   }
 
-  /** The list is whole, whatever the disk has. */
+  /** Marks the list as complete, even if files on the disk are damaged. */
   vouch(): void {
     const hadDoubt = this.doubt !== undefined
     this.#isVouchedFor = true
-    if (hadDoubt) this.#tell()
+    if (hadDoubt) this.#notify()
   }
 
   /** Reads the list in a state folder too. @throws UsageError if a folder cannot be read. */
@@ -148,7 +148,7 @@ export class OwnDevice {
   refresh(folders: readonly ListFolder[] = [this.folder]): void {
     const hadDoubt = this.doubt !== undefined
     this.list.add(folders.flatMap((folder) => folder.read()))
-    if (hadDoubt !== (this.doubt !== undefined)) this.#tell()
+    if (hadDoubt !== (this.doubt !== undefined)) this.#notify()
   }
 
   /** Calls back during each change of the list, and when a doubt begins or ends. @returns a function that ends this. */
@@ -158,7 +158,7 @@ export class OwnDevice {
     return () => void this.#listeners.delete(entry)
   }
 
-  #tell(): void {
+  #notify(): void {
     for (const { listener } of [...this.#listeners]) listener()
   }
 }

@@ -23,7 +23,7 @@ export interface DeviceNode {
   woke(): void
 }
 
-/** What a node has for deviceNodeOf(). */
+/** The internal interface of a node that deviceNodeOf() uses. */
 export interface WithDevice {
   readonly device: DeviceNode | undefined
 }

@@ -20,7 +20,7 @@ import type { DeviceGate } from './device-gate.ts'
 /** A peer, the node itself, or a signer. Only `id` and `via` of the device count, so an old snapshot gets the present rights. */
 export interface Actor {
   readonly device?: KeyHolder
-  /** Of a machine that may not join, and so has no name. */
+  /** The address of a machine that may not join, and so has no name. */
   readonly address?: string | undefined
 }
 
@@ -47,7 +47,7 @@ const QUIET_MS = 10_000
 /** For how long a refusal is a problem. What would be refused stays for a day, so that `lyre devices enforce` can list it. */
 const LASTS_MS = { forbidden: 60_000, 'would-refuse': LOSS_MS }
 
-/** What a node has for `Rights.of()`. */
+/** The internal interface of a node that `Rights.of()` uses. */
 export interface WithRights {
   readonly rights: Rights
 }
@@ -67,7 +67,7 @@ export class Rights {
     return internalsOf<WithRights>(node)?.rights ?? new Rights(node, undefined, () => {})
   }
 
-  /** @param woke tells a simulation that a promise may have been settled. */
+  /** @param woke notifies a simulation that a promise may have been settled. */
   constructor(node: WarningNode, gate: DeviceGate | undefined, woke: () => void) {
     this.hasDevices = gate !== undefined
     this.#node = node
@@ -85,7 +85,7 @@ export class Rights {
     return this.#gate?.holder
   }
 
-  /** Tells this list of devices from that of another network. Undefined without a device key. */
+  /** Identifies the network of this list of devices. Undefined without a device key. */
   get network(): string | undefined {
     return this.#gate?.device.list.network
   }
@@ -232,10 +232,10 @@ export class Rights {
   #complain(topic: string, { holder, code, text }: Complaint): void {
     const subject = this.#gate?.standing.deviceOf(holder)?.name ?? KEY_ONLY
     const severity = code === 'forbidden' ? 'problem' : 'warning'
-    const said = code === 'forbidden' ? text : `after lyre devices enforce, ${text}`
+    const message = code === 'forbidden' ? text : `after lyre devices enforce, ${text}`
     this.#warnings ??= new Warnings(this.#node)
-    this.#warnings.note(code, said, { subject, topic, severity, lastsMs: LASTS_MS[code] })
-    this.#warnings.emit(code, said, { topic, quietMs: LASTS_MS[code] })
+    this.#warnings.note(code, message, { subject, topic, severity, lastsMs: LASTS_MS[code] })
+    this.#warnings.emit(code, message, { topic, quietMs: LASTS_MS[code] })
   }
 }
 
@@ -265,7 +265,7 @@ function explain(standing: Standing, actor: Actor, right: Right, name: string): 
   return `${granted.name} may not ${act}: none of its roles (${granted.roles.join(', ')}) has that rule. An owner adds it with: ${allow(role)}`
 }
 
-/** A word as a shell needs it. */
+/** Quotes a word for a shell, if needed. */
 export function quoted(word: string): string {
   return /^[\w.@/:-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
 }

@@ -58,7 +58,7 @@ export interface BeaconHandlers {
   scanned?(address: string): void
 }
 
-/** The result of decoding a datagram. */
+/** The result of decoding and classifying a datagram. */
 interface Verdict {
   readonly kind: BeaconKind
   readonly uuid: Uuid | null
@@ -152,8 +152,8 @@ export class BeaconDiscovery implements Discovery {
   /** Failures to send, by the address of this node. */
   readonly #failures = new Map<string, Omit<SendFailure, 'msAgo'> & { readonly at: number }>()
   /**
-   * How many more beacons from each own address may get lost. An interface that is created again with the same address leaves the
-   * sockets deaf, without an error.
+   * For each own address, how many more of our beacons may fail to loop back. If an interface is recreated with the same address, the
+   * sockets stop receiving without an error.
    */
   readonly #echoCredits = new Map<string, number>()
   /** The last error when opening a sender. */
@@ -405,7 +405,7 @@ export class BeaconDiscovery implements Discovery {
   /** Reads a datagram. @param at the interface on which it arrived, if that is known. */
   receive(bytes: Uint8Array, from: Address, at?: ChosenInterface): void {
     const { address, port } = from
-    const verdict = this.#recall(bytes, address) ?? this.#judge(bytes, address, at)
+    const verdict = this.#findCached(bytes, address) ?? this.#classify(bytes, address, at)
     this.#count(verdict, port)
     const { kind, uuid, counts } = verdict
     if (uuid === null) return
@@ -466,19 +466,19 @@ export class BeaconDiscovery implements Discovery {
     this.#arrivedCount++
   }
 
-  /** Finds the verdict about the same bytes from the same address. */
-  #recall(bytes: Uint8Array, address: string): Verdict | undefined {
+  /** Finds the cached result for the same bytes from the same address. */
+  #findCached(bytes: Uint8Array, address: string): Verdict | undefined {
     const verdict = this.#verdicts.get(keyOf(bytes, address))
     if (verdict === undefined || verdict.address !== address || verdict.uuid === null) {
       return undefined
     }
     const { uuid, port, publicKey } = verdict
-    // The former key of a network may have ended since.
+    // The former key of the network may have expired since then.
     if (publicKey !== undefined && !this.#options.membership.accepts(publicKey)) return undefined
     return isBeaconOf(bytes, { uuid, port, publicKey }) ? verdict : undefined
   }
 
-  #judge(bytes: Uint8Array, address: string, at: ChosenInterface | undefined): Verdict {
+  #classify(bytes: Uint8Array, address: string, at: ChosenInterface | undefined): Verdict {
     const heardAt = -1
     const { intervalMs: gapMs } = this.#options
     let beacon: Beacon

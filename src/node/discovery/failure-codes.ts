@@ -1,4 +1,4 @@
-// Codes for what the operating system refuses, so that findings need not read its messages.
+// Codes for errors of the operating system, so that diagnostics need not parse its messages.
 
 import type { SendFailure } from './beacon-diagnostics.ts'
 

@@ -37,7 +37,7 @@ import { type ServiceConnection, ServiceConnections } from '../transport/service
 import type { Discovery, DiscoveryHandlers } from './discovery.ts'
 import { failureCodeOf } from './failure-codes.ts'
 import { connectInproc, listenInproc } from './inproc.ts'
-import { isMakeshift } from './interfaces.ts'
+import { isFallback } from './interfaces.ts'
 import { lookUp } from './names.ts'
 
 /** The settings of gossip. */
@@ -61,7 +61,7 @@ export interface GossipHandlers extends DiscoveryHandlers {
   peer(uuid: Uuid, now: number): { readonly endpoint: string; readonly quietMs: number } | undefined
   /** A node was found that must not be dialled. */
   withheld(text: string): void
-  /** Our hub waits for its address. */
+  /** Our hub cannot listen yet, and opens later. */
   awaited(text: string): void
 }
 
@@ -178,11 +178,11 @@ export class GossipDiscovery implements Discovery {
     const isNew = this.#isStopped
     if (bind !== undefined && this.#bound === null) await this.#openHub(bind, at)
     this.#isStopped = false
-    // A node without an interface has no endpoint to tell.
+    // A node without an interface has no endpoint to publish.
     if (at.homes?.length !== 0) this.#at = at
     const now = this.#host.clock.now()
     const addresses = [...at.places.map(({ chosen }) => chosen), ...(at.unused ?? [])]
-    // The hubs have to learn the new address before peers take this node for crashed.
+    // Reconnect at once, so that the hubs learn the new address before peers conclude that this node has crashed.
     if (!isNew) this.#connections.leaveOthers(addresses.map(({ address }) => address))
     const { host: advertised } = placeOf(at.endpoint)
     if (advertised !== undefined) this.#names.add(advertised, now)
@@ -262,7 +262,7 @@ export class GossipDiscovery implements Discovery {
     }
   }
 
-  /** Tells hubs and clients where this node is. @param ifChanged whether to leave out what they know. */
+  /** Publishes this node's endpoint to hubs and clients. @param ifChanged whether to skip that if it is unchanged. */
   #publish(now: number, { ifChanged = false } = {}): void {
     if (this.#at === undefined) return
     const { endpoint, homes, places } = this.#at
@@ -339,13 +339,13 @@ export class GossipDiscovery implements Discovery {
     return this.#host.streams.connect({ address: to.host, port: to.port }, handlers)
   }
 
-  /** A machine that has not got its lease yet opens the hub later. */
+  /** If the machine has no DHCP lease yet, the hub opens later. */
   async #openHub(bind: NonNullable<GossipOptions['bind']>, { places }: Whereabouts): Promise<void> {
     try {
       await this.#listen(bind)
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error
-      const isEarly = places.every(({ chosen }) => isMakeshift(chosen))
+      const isEarly = places.every(({ chosen }) => isFallback(chosen))
       if (this.#isStopped && !(isEarly && failureCodeOf(error) === 'address-missing')) throw error
       this.#handlers.awaited(`${error.message}; the hub opens as soon as that works`)
     }
@@ -465,7 +465,7 @@ function withheldText(endpoint: string): string {
 /** Whether a peer that entered at `place` has the endpoint that gossip reports. For a host name, the same port is enough. */
 function isSamePlace(place: string, endpoint: string): boolean {
   if (place === endpoint) return true
-  const told = parseEndpoint(endpoint)
-  if (told === undefined || isAddress(told.host)) return false
-  return parseEndpoint(place)?.port === told.port
+  const reported = parseEndpoint(endpoint)
+  if (reported === undefined || isAddress(reported.host)) return false
+  return parseEndpoint(place)?.port === reported.port
 }

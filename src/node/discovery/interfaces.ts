@@ -144,7 +144,7 @@ export function chooseInterfaces(
   for (const found of interfaces) {
     const { name, address } = found
     const preferences = { patterns, excluded, ipv6, hasIpv4: withIpv4.includes(deviceOf(found)) }
-    const verdict = judge(found, preferences)
+    const verdict = evaluate(found, preferences)
     const order = 2 * orderOf(found) - (held.includes(address) ? 1 : 0)
     if ('code' in verdict) skipped.push({ name, address, ...verdict })
     else fitting.push({ found, order, ...verdict })
@@ -184,8 +184,8 @@ export function isOffline(
   return interfaces.length === 0 || wanted.every((pattern) => pattern.startsWith('!'))
 }
 
-/** Whether a node only makes do with an address until its network is up: a link-local one, loopback, or the bridge of containers. */
-export function isMakeshift(chosen: ChosenInterface): boolean {
+/** Whether an address is only a fallback until the network is up: a link-local one, loopback, or a container bridge. */
+export function isFallback(chosen: ChosenInterface): boolean {
   const isSelfAssigned = isLinkLocal(chosen.address) || chosen.address.startsWith('169.254.')
   return isSelfAssigned || !(chosen.named || kindOf(chosen) === 'network')
 }
@@ -273,7 +273,7 @@ function patternOf(wanted: string): Pattern {
   }
 }
 
-function judge(
+function evaluate(
   found: NetworkInterface,
   {
     patterns,

@@ -110,7 +110,7 @@ export class MdnsDiscovery implements Discovery {
   }
 
   handleEnter(uuid: Uuid, now: number): void {
-    for (const one of this.#interfaces) one.tell((table) => table.handleEnter(uuid, now))
+    for (const one of this.#interfaces) one.withTable((table) => table.handleEnter(uuid, now))
   }
 
   /** Asks for a peer again if it exited without a goodbye. */
@@ -120,7 +120,7 @@ export class MdnsDiscovery implements Discovery {
   ): void {
     if (cause === 'stop') return
     for (const one of this.#interfaces) {
-      one.tell((table) =>
+      one.withTable((table) =>
         cause === 'goodbye' ? table.handleGoodbye(uuid, now) : table.handleExit(uuid, now),
       )
     }
@@ -172,7 +172,7 @@ class MdnsInterface {
     const { uuid, network, place, membership } = options
     const { publicKey } = membership
     const { address } = place.chosen
-    // Everybody receives these records, and a sealed network tells nobody else its names.
+    // Anybody can receive these records, so a sealed network omits its node names.
     const name = membership.isSealed ? '' : options.name
     const node = { uuid, name, network, publicKey, address, port: place.inboxPort }
     this.#table = new MdnsTable(node, this.#port, (key) => membership.accepts(key), {
@@ -209,7 +209,7 @@ class MdnsInterface {
   }
 
   /** Gives the table an input, if the socket is open. */
-  tell(input: (table: MdnsTable) => void): void {
+  withTable(input: (table: MdnsTable) => void): void {
     if (this.#socket === undefined) return
     input(this.#table)
     this.#perform()
@@ -332,7 +332,7 @@ class MdnsInterface {
     try {
       this.#otherInterfaces = this.#host.interfaces().filter(isOther)
     } catch {
-      // The last list will do.
+      // Keep the last list.
     }
   }
 

@@ -15,7 +15,7 @@ import type { Address, DatagramSocket, Host } from '../../host/host.ts'
 import type { PeerChange } from '../lifecycle/part.ts'
 import type { ChosenInterface, Place, Whereabouts } from '../lifecycle/whereabouts.ts'
 import type { Discovery } from './discovery.ts'
-import { isMakeshift, isSame, networkOf, prefixOf } from './interfaces.ts'
+import { isFallback, isSame, networkOf, prefixOf } from './interfaces.ts'
 
 /** The scan of one subnet. */
 export interface ScanDiagnostics extends ScanProgress {
@@ -43,7 +43,7 @@ export interface ScanHandlers {
 }
 
 /** The scan on one interface. */
-interface Line extends Place {
+interface InterfaceScan extends Place {
   /** Undefined if the subnet is too large. */
   readonly scan: Scan | undefined
   socket: DatagramSocket | undefined
@@ -59,9 +59,9 @@ export class ScanDiscovery implements Discovery {
   readonly #host: Host
   readonly #beaconPort: number
   readonly #handlers: ScanHandlers
-  /** When the last peer at each address exited. A line is new when its cable returns, and begins with these. */
+  /** When the last peer at each address exited. An interface that comes back gets a new scan, which starts with these. */
   readonly #exits = new RecentMap<string, number>(EXITS_MAX)
-  #lines: readonly Line[] = []
+  #scans: readonly InterfaceScan[] = []
   #isNew = true
 
   constructor(host: Host, beaconPort: number, handlers: ScanHandlers) {
@@ -74,54 +74,54 @@ export class ScanDiscovery implements Discovery {
   async start({ places: all }: Whereabouts): Promise<void> {
     const hasIpv4 = all.some(({ chosen }) => chosen.family === 'IPv4')
     const places = all.filter(({ chosen }) => (hasIpv4 ? chosen.family === 'IPv4' : !chosen.quiet))
-    const meant = places.find(({ chosen }) => !isMakeshift(chosen))
+    const meant = places.find(({ chosen }) => !isFallback(chosen))
     if (this.#isNew && meant !== undefined && places.every(({ chosen }) => isTooLarge(chosen))) {
       throw new UsageError(`${refusalOf(meant.chosen)}: ${SCAN_REMEDY}`)
     }
     this.#isNew = false
-    const before = this.#lines
-    const isAt = (place: Place) => (line: Line) =>
-      isSame(line.chosen, place.chosen) && line.inboxPort === place.inboxPort
-    this.#lines = places.map((place) => before.find(isAt(place)) ?? this.#createLine(place))
-    await close(before.filter((line) => !this.#lines.includes(line)))
-    for (const line of this.#lines) {
-      if (line.scan !== undefined) await this.#open(line)
-      else if (!before.includes(line) && !line.chosen.loopback) {
-        this.#handlers.refused(refusalOf(line.chosen))
+    const before = this.#scans
+    const isAt = (place: Place) => (entry: InterfaceScan) =>
+      isSame(entry.chosen, place.chosen) && entry.inboxPort === place.inboxPort
+    this.#scans = places.map((place) => before.find(isAt(place)) ?? this.#createScan(place))
+    await close(before.filter((entry) => !this.#scans.includes(entry)))
+    for (const entry of this.#scans) {
+      if (entry.scan !== undefined) await this.#open(entry)
+      else if (!before.includes(entry) && !entry.chosen.loopback) {
+        this.#handlers.refused(refusalOf(entry.chosen))
       }
     }
   }
 
   get isPartial(): boolean {
-    return this.#lines.some(({ scan, socket }) => scan !== undefined && socket === undefined)
+    return this.#scans.some(({ scan, socket }) => scan !== undefined && socket === undefined)
   }
 
   async renew(): Promise<void> {
-    for (const { scan } of this.#lines) {
+    for (const { scan } of this.#scans) {
       scan?.restart()
       scan?.hurry(this.#host.clock.now())
     }
   }
 
   async stop(): Promise<void> {
-    const lines = this.#lines
-    this.#lines = []
-    await close(lines)
+    const entries = this.#scans
+    this.#scans = []
+    await close(entries)
   }
 
   handleTimeout(now: number): void {
-    for (const line of this.#lines) {
-      const { scan, socket, inboxPort } = line
+    for (const entry of this.#scans) {
+      const { scan, socket, inboxPort } = entry
       const address = socket && scan?.take(now, this.#handlers.peerCount())
       if (address === undefined) continue
-      line.sentCount++
+      entry.sentCount++
       socket?.send(this.#handlers.beacon(inboxPort), { address, port: this.#beaconPort })
     }
   }
 
   pollTimeout(): number {
     let at = Number.POSITIVE_INFINITY
-    for (const { scan, socket } of this.#lines) {
+    for (const { scan, socket } of this.#scans) {
       if (scan && socket) at = Math.min(at, scan.pollTimeout(this.#handlers.peerCount()))
     }
     return at
@@ -129,7 +129,7 @@ export class ScanDiscovery implements Discovery {
 
   /** A datagram of another node's scan arrived from this address. */
   handleOtherScan(address: string): void {
-    for (const { scan } of this.#lines) scan?.handleOtherScan(address, this.#host.clock.now())
+    for (const { scan } of this.#scans) scan?.handleOtherScan(address, this.#host.clock.now())
   }
 
   handlePeer({ type, peer }: PeerChange, now: number): void {
@@ -137,14 +137,14 @@ export class ScanDiscovery implements Discovery {
     const address = parseEndpoint(peer.endpoint)?.host ?? ''
     if (type === 'enter') this.#exits.delete(address)
     else this.#exits.set(address, now)
-    for (const { scan } of this.#lines) {
+    for (const { scan } of this.#scans) {
       if (type === 'enter') scan?.handleEnter(address, now, this.#handlers.peerCount())
       else scan?.handleExit(address, now)
     }
   }
 
   diagnostics(): ScanDiagnostics[] {
-    return this.#lines.map(({ chosen, scan, socket, sentCount, lastError }) => ({
+    return this.#scans.map(({ chosen, scan, socket, sentCount, lastError }) => ({
       name: chosen.name,
       network: networkOf(chosen),
       refusal: scan === undefined ? refusalOf(chosen) : socket === undefined ? lastError : null,
@@ -154,10 +154,10 @@ export class ScanDiscovery implements Discovery {
     }))
   }
 
-  #createLine(place: Place): Line {
+  #createScan(place: Place): InterfaceScan {
     const { chosen } = place
-    const seed = this.#host.random(3).reduce((sum, byte) => 256 * sum + byte, 0)
-    const options = { address: chosen.address, bits: prefixOf(chosen), seed }
+    const shuffleKey = this.#host.random(3).reduce((sum, byte) => 256 * sum + byte, 0)
+    const options = { address: chosen.address, bits: prefixOf(chosen), shuffleKey }
     const now = this.#host.clock.now()
     const scan = isTooLarge(chosen) ? undefined : new Scan(options, now)
     for (const [address, at] of this.#exits) scan?.handleExit(address, at)
@@ -165,27 +165,27 @@ export class ScanDiscovery implements Discovery {
     return { ...place, scan, socket: undefined, sentCount: 0, lastError: null }
   }
 
-  /** Opens a socket at the first free port for scans, unless the line has one. */
-  async #open(line: Line): Promise<void> {
-    const { address } = line.chosen
+  /** Opens a socket at the first free port for scans, unless the interface has one. */
+  async #open(entry: InterfaceScan): Promise<void> {
+    const { address } = entry.chosen
     const handlers = {
       receive: (bytes: Uint8Array, from: Address) => this.#handlers.receive(bytes, from),
       fail: (error: Error) => {
-        line.lastError = error.message
+        entry.lastError = error.message
       },
     }
-    for (let port = SCAN_PORTS.from; port <= SCAN_PORTS.to && !line.socket; port++) {
+    for (let port = SCAN_PORTS.from; port <= SCAN_PORTS.to && !entry.socket; port++) {
       try {
         const options = { address, port, shared: false, broadcast: false }
-        line.socket = await this.#host.datagrams.open(options, handlers)
-        line.lastError = null
+        entry.socket = await this.#host.datagrams.open(options, handlers)
+        entry.lastError = null
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error
-        line.lastError = error.message
+        entry.lastError = error.message
       }
     }
     // The node may have stopped meanwhile.
-    if (!this.#lines.includes(line)) await close([line])
+    if (!this.#scans.includes(entry)) await close([entry])
   }
 }
 
@@ -204,8 +204,8 @@ function refusalOf(chosen: ChosenInterface): string {
   return `${where}, because the subnet is larger than /${SCAN_BITS_MIN} and a scan would load the network for too long`
 }
 
-async function close(lines: readonly Line[]): Promise<void> {
-  const sockets = lines.map(({ socket }) => socket)
-  for (const line of lines) line.socket = undefined
+async function close(entries: readonly InterfaceScan[]): Promise<void> {
+  const sockets = entries.map(({ socket }) => socket)
+  for (const entry of entries) entry.socket = undefined
   await Promise.all(sockets.map((socket) => socket?.close()))
 }

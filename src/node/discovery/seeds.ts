@@ -23,8 +23,8 @@ export interface SeedHandlers {
 }
 
 const FOUND_MAX = 1_024
-/** No event says that a peer has moved. The node is awake each second anyway while it has peers. */
-const LOOK_MS = 2_000
+/** Moves of peers are polled, because no event reports them. The node wakes each second anyway while it has peers. */
+const POLL_MS = 2_000
 
 /** The seeds of one node. */
 export class SeedDiscovery implements Discovery {
@@ -34,7 +34,7 @@ export class SeedDiscovery implements Discovery {
   readonly #seeds: Seeds
   /** Where the nodes were that answered at a seed. Undefined until they have entered. */
   readonly #places = new RecentMap<Uuid, string | undefined>(FOUND_MAX)
-  #lookAt = 0
+  #pollAt = 0
   #isStopped = true
   #draining = false
 
@@ -91,7 +91,7 @@ export class SeedDiscovery implements Discovery {
   }
 
   handleTimeout(now: number): void {
-    if (now >= this.#lookAt) this.#lookForMoves(now)
+    if (now >= this.#pollAt) this.#pollMoves(now)
     this.#seeds.handleTimeout(now)
     this.#drain()
   }
@@ -104,8 +104,8 @@ export class SeedDiscovery implements Discovery {
     return this.#seeds.diagnostics(this.#host.clock.now())
   }
 
-  #lookForMoves(now: number): void {
-    this.#lookAt = now + LOOK_MS
+  #pollMoves(now: number): void {
+    this.#pollAt = now + POLL_MS
     for (const [uuid, before] of this.#places) {
       const place = this.#handlers.placeOf(uuid)
       if (before === undefined || place === undefined || place === before) continue

@@ -29,12 +29,12 @@ export interface Admitted {
 
 /**
  * Decides what the list says about a newcomer.
- * @param listed its present entry, if it has one. @param subscription the name that it would like.
+ * @param listed its present entry, if it has one. @param requestedName the name that it would like.
  * @returns undefined if it needs a new key. @throws UsageError if it cannot be admitted.
  */
 export type Describe = (
   listed: Granted | undefined,
-  subscription: string,
+  requestedName: string,
 ) => (Description & { readonly replaced?: Granted | undefined }) | undefined
 
 /** @throws UsageError if there is no key. */
@@ -77,27 +77,27 @@ export class Admitter {
    * @throws PairingError or TimeoutError if the newcomer fails; UsageError if this side does.
    */
   async admit(
-    talk: Conversation,
+    conversation: Conversation,
     describe: Describe,
     granted?: (id: string) => void,
   ): Promise<Admitted> {
     const { notary, list } = this.#device
-    // Its second key may be left from an earlier admission.
+    // Up to two renewals, because the newcomer's first replacement key may be left over from an earlier admission.
     for (const isRenewal of [false, true, true]) {
-      talk.send({ type: 'ask', network: this.network, isRenewal })
-      const { id, signature, name: subscription } = await talk.receive('device')
-      if (!notary.verify(id, 'ADMISSION', talk.challenge, signature)) break
+      conversation.send({ type: 'ask', network: this.network, isRenewal })
+      const { id, signature, name: requestedName } = await conversation.receive('device')
+      if (!notary.verify(id, 'ADMISSION', conversation.challenge, signature)) break
       const { devices, revoked } = this.editor.standing
-      const description = revoked.has(id) ? undefined : describe(devices.get(id), subscription)
+      const description = revoked.has(id) ? undefined : describe(devices.get(id), requestedName)
       if (description === undefined) continue
       this.editor.grant(id, description, description.replaced)
       granted?.(id)
-      talk.send({
+      conversation.send({
         type: 'grant',
         keyText: this.#keyText,
         entries: packEntries(list.entries.values()),
       })
-      await talk.receive('saved')
+      await conversation.receive('saved')
       return { id, name: description.name, roles: description.roles }
     }
     throw new PairingError('failed', 'the other machine has no device key of its own')

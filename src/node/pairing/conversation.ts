@@ -27,7 +27,7 @@ type MessageOf<Type> = Extract<AdmissionMessage, { readonly type: Type }>
 
 /** Each side saves files before it answers, and one sync of an SD card can take seconds. */
 const ANSWER_MS = 60_000
-/** Neither side sends more without an answer. */
+/** The most unread messages. Neither side sends more without waiting for an answer. */
 const UNREAD_MAX = 4
 
 /** One side of one admission. Close it when it is over. */
@@ -59,12 +59,12 @@ export class Conversation {
     this.#key = key
   }
 
-  say(type: PairingMessage['type'], ...parts: readonly Uint8Array[]): void {
+  sendPairing(type: PairingMessage['type'], ...parts: readonly Uint8Array[]): void {
     this.#node.lyre.whisper(this.#peer, encodePairing(type, ...parts))
   }
 
   /** The parts of the next message. @throws PairingError if it is another one, or the peer leaves; TimeoutError. */
-  async hear(type: PairingMessage['type']): Promise<Parts> {
+  async receivePairing(type: PairingMessage['type']): Promise<Parts> {
     if (this.#unread.length === 0 && !this.#isOver) {
       await new Promise<void>((resolve) => {
         const cancel = this.#node.lyre.clock.schedule(ANSWER_MS, resolve)
@@ -85,14 +85,17 @@ export class Conversation {
 
   send(message: AdmissionMessage): void {
     const nonce = nonceOf(this.#isOwner, this.#sentCount++)
-    this.say('admission', this.#node.ciphers.box.seal(encodeAdmission(message), nonce, this.#key))
+    this.sendPairing(
+      'admission',
+      this.#node.ciphers.box.seal(encodeAdmission(message), nonce, this.#key),
+    )
   }
 
-  /** @throws as hear(), also with the reason for which the other side has failed. */
+  /** @throws as receivePairing(), also with the reason for which the other side has failed. */
   async receive<Type extends AdmissionMessage['type']>(
     ...types: readonly Type[]
   ): Promise<MessageOf<Type>> {
-    const [sealed] = await this.hear('admission')
+    const [sealed] = await this.receivePairing('admission')
     const nonce = nonceOf(!this.#isOwner, this.#readCount++)
     const bytes = this.#node.ciphers.box.open(sealed, nonce, this.#key)
     const message = bytes && attempt(() => decodeAdmission(bytes))

@@ -20,7 +20,7 @@ import { copyOfKey, type NetworkKey, parseAsNewcomer } from '../security/network
 import type { Admitted } from './admitting.ts'
 import type { Conversation } from './conversation.ts'
 
-/** What a newcomer brings. */
+/** The newcomer's options for an admission. */
 export interface Joining {
   /** The path of the file for the network key. */
   readonly keyPath: string
@@ -43,11 +43,12 @@ export interface Joined {
 /** Resolves when everything is on the disk. @throws PairingError or TimeoutError if the owner fails; UsageError if this side does. */
 export async function joinAsDevice(
   { host, ciphers }: { readonly host: Host; readonly ciphers: Ciphers },
-  talk: Conversation,
+  conversation: Conversation,
   joining: Joining,
 ): Promise<Joined> {
   const { keyPath, deviceKey: path = findDevicePath(host.storage, keyPath) } = joining
-  let message: Awaited<ReturnType<typeof talk.receive<'ask' | 'grant'>>> = await talk.receive('ask')
+  let message: Awaited<ReturnType<typeof conversation.receive<'ask' | 'grant'>>> =
+    await conversation.receive('ask')
   const { network } = message
   joining.check?.(network)
   let device: OwnDevice
@@ -61,9 +62,14 @@ export async function joinAsDevice(
       network,
     )
     device.prepare(ciphers)
-    const signature = device.notary.sign(device.pair(), 'ADMISSION', talk.challenge)
-    talk.send({ type: 'device', id: device.id, signature, name: cut(joining.name, TEXT_BYTES_MAX) })
-    message = await talk.receive('ask', 'grant')
+    const signature = device.notary.sign(device.pair(), 'ADMISSION', conversation.challenge)
+    conversation.send({
+      type: 'device',
+      id: device.id,
+      signature,
+      name: cut(joining.name, TEXT_BYTES_MAX),
+    })
+    message = await conversation.receive('ask', 'grant')
   } while (message.type === 'ask')
   const key = parseAsNewcomer(message.keyText, joining.formerKey)
   joining.check?.(network, key)
@@ -74,14 +80,14 @@ export async function joinAsDevice(
   if (granted === undefined) {
     throw new UsageError('the other machine is no owner any more, so its grant does not count')
   }
-  // The network key comes last, because with it alone the programs of this machine would obey no rule.
+  // Write the network key last, because with it alone the programs of this machine would obey no rule.
   device.folder.write(device.list.entries.values())
   if (device.folder.damaged.size > 0) await device.folder.save()
   writeDeviceKey(host.storage, path, { ...device.pair(), network })
   writeKeyFile(host.storage, keyPath, copyOfKey(key, device.list.standing.isEnforced))
   const { folder, name: next } = placeOf(host.storage, nextPathOf(path))
   await host.disk?.rm(`${folder.path}/${next}`, { force: true }).catch(() => {})
-  talk.send({ type: 'saved' })
+  conversation.send({ type: 'saved' })
   const { id, name, roles } = granted
   return { key: readKeyFile(host, keyPath) ?? key, device: { id, name, roles } }
 }

@@ -1,4 +1,4 @@
-// The names of the nodes that pair. They are drawn, so that they tell nothing about the machine, and easy to compare.
+// The names of the nodes that pair. They are random, so that they reveal nothing about the machine, and easy to compare.
 
 const WORDS = [
   ...['amber', 'apple', 'aspen', 'badge', 'basil', 'beach', 'berry', 'birch'],

@@ -1,4 +1,4 @@
-// Runs one side of a pairing on a node of its own: passes on what happens there, sends whispers, and keeps the time.
+// Drives one side of a pairing on a dedicated node: forwards its events, sends whispers, and runs the timer.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { Host, Timer } from '../../host/host.ts'
@@ -10,7 +10,7 @@ interface Whisper {
   readonly content: Uint8Array
 }
 
-/** A side of a pairing, as the protocol decides about it. */
+/** The state machine of one side of a pairing. */
 export interface PairingMachine<Effect> {
   handleEnter?(uuid: Uuid): void
   handleExit(uuid: Uuid): void

@@ -75,7 +75,7 @@ export interface PairingOptions extends PairingNetwork, OwnerKeys {
 export interface PairWithOptions extends PairingNetwork {
   /** The name that the other machine shows beside its code. Needed only if several machines are pairing. */
   readonly from?: string | undefined
-  /** What the other machine calls this one when it says who joined. Default: two drawn words. */
+  /** What the other machine calls this one when it reports who joined. Default: two random words. */
   readonly name?: string | undefined
   /**
    * The key that this machine had before. If the network has replaced it and still accepts it, this machine does so too, and stays in
@@ -130,7 +130,7 @@ export interface JoinedMachine {
 }
 
 /** Admits the newcomer that has proved the code. */
-type Admit = (talk: Conversation) => Promise<Admitted>
+type Admit = (conversation: Conversation) => Promise<Admitted>
 
 /** Not a method, because programs get a pairing that has started. */
 let startPairing: (pairing: Pairing) => Promise<void>
@@ -233,10 +233,10 @@ export class Pairing extends EventEmitter<PairingEvents> {
     })
   }
 
-  async #handleProved(talk: Conversation, key: Uint8Array): Promise<void> {
-    talk.useKey(key)
+  async #handleProved(conversation: Conversation, key: Uint8Array): Promise<void> {
+    conversation.useKey(key)
     try {
-      const device = await talk.run(() => (this.#admit as Admit)(talk))
+      const device = await conversation.run(() => (this.#admit as Admit)(conversation))
       await this.#end(() => this.#resolve({ name: device.name, device }))
     } catch (error) {
       // If the newcomer has left, it can try again with the next code.
@@ -328,7 +328,7 @@ async function admitOf(host: Host, options: PairingOptions): Promise<Admit | und
       replaced,
     }
   }
-  return (talk) => admitter.admit(talk, describe)
+  return (conversation) => admitter.admit(conversation, describe)
 }
 
 /** Implements pairWith(). */
@@ -372,13 +372,13 @@ export async function pairAt(
     until: host.clock.now() + timeoutMs,
   })
   const { saveTo: keyPath, deviceKey } = options
-  const join = async (talk: Conversation): Promise<NetworkKey> => {
+  const join = async (conversation: Conversation): Promise<NetworkKey> => {
     if (keyPath === undefined) {
       throw new UsageError(
         'pairWith() needs the option saveTo, because this machine is to become a device',
       )
     }
-    const { key, device } = await joinAsDevice(node, talk, {
+    const { key, device } = await joinAsDevice(node, conversation, {
       keyPath,
       deviceKey,
       formerKey,
@@ -412,16 +412,16 @@ function outcomeOf(
     join,
   }: {
     readonly signal: AbortSignal | undefined
-    readonly join: (talk: Conversation) => Promise<NetworkKey>
+    readonly join: (conversation: Conversation) => Promise<NetworkKey>
   },
 ): Promise<PlainOutcome | NetworkKey> {
   return new Promise((resolve, reject) => {
     const run = new PairingNode<PairingOutcome>(node, newcomer, (outcome) => {
       if (outcome.type !== 'proved') return end(() => resolve(outcome))
-      const talk = new Conversation(node, outcome.uuid, 'newcomer')
-      talk.useKey(outcome.key)
-      talk
-        .run(() => join(talk))
+      const conversation = new Conversation(node, outcome.uuid, 'newcomer')
+      conversation.useKey(outcome.key)
+      conversation
+        .run(() => join(conversation))
         .then(
           (key) => end(() => resolve(key)),
           (error: unknown) => end(() => reject(signal?.aborted ? signal.reason : error)),
@@ -436,7 +436,7 @@ function outcomeOf(
   })
 }
 
-/** Creates a node that tells nothing about its machine. */
+/** Creates a node that reveals nothing about its machine. */
 export async function createPairingNode(
   { host, createLyre }: PairingPlace,
   { interface: wanted, beaconPort = PAIRING_PORT, mailboxPort, scan, seeds }: PairingNetwork,

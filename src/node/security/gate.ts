@@ -1,4 +1,5 @@
-// All that a node and its connections know of device keys. A node without such a key has no gate. src/node/devices/ implements it.
+// The interface through which a node and its connections use device keys. A node without such a key has no gate. src/node/devices/
+// implements it.
 // Spec: device.md 4 and 6.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -21,14 +22,14 @@ export interface Gate {
   /** The peer machine asks this for each peer. @returns undefined if the peer is refused. */
   readonly identify: (claim: Claim | undefined, given: string) => Identity | undefined
   isRevoked(device: string): boolean
-  /** Calls back soon after each change of the list, in a turn of its own. @returns a function that ends this. */
+  /** Calls back after each change of the list, in a later event loop turn. @returns a function that ends this. */
   watch(listener: () => void): () => void
   prepare(ciphers: Ciphers): void
   /** Adds the proofs of both devices to the options of CURVE. */
   guard(options: Guarded, side: Side, terms?: Terms): Guarded
   /** The result of a handshake with another node. Simulations need that without a handshake. */
   meet(other: Gate | undefined): { readonly claim?: Claim | undefined; readonly refusal?: Refusal }
-  /** Makes each node with this copy of the network key the same device. @param via what that node stands for. */
+  /** Makes nodes that use this copy of the network key the same device as this one. @param via what such a node is a proxy for. */
   lend(key: NetworkKey, via: Via | undefined): void
 }
 
@@ -41,7 +42,7 @@ export interface Terms {
   handleAccepted?(claim: Claim | undefined): void
 }
 
-/** The ERROR of a refusal is not encrypted, so it names nobody. */
+/** The ERROR of a refusal is not encrypted, so this text contains no names. */
 export const LIST_REFUSAL = 'the list of devices refuses this connection'
 
 /** Whether the reason for the end of a connection is that either side has refused it by the list. */

@@ -30,7 +30,7 @@ export function readKeyFile(machine: Machine, path: string): NetworkKey | undefi
   if (found === undefined) return undefined
   const { key, writtenAt } = found
   if (writtenAt !== undefined) paths.set(key, path)
-  // The date of the file proves that this time has come, even if the clock is behind now.
+  // The file's modification time is a lower bound for the current time, even if the clock is behind now.
   return asOfNow(machine, key, (writtenAt ?? 0) + FILE_CLOCK_MS)
 }
 
@@ -47,7 +47,7 @@ export function findKey(machine: Machine, given: string): NetworkKey {
   )
 }
 
-/** The key without a former one whose time is over. @param earliest a time that has certainly come. */
+/** The key without an expired former key. @param earliest a lower bound for the current time. */
 export function asOfNow(machine: Machine, key: NetworkKey, earliest = 0): NetworkKey {
   const [, former] = secretsOf(key)
   if (former === undefined || Math.max(machine.clock.wall(), earliest) < former.until) return key
@@ -72,7 +72,7 @@ export function saveEnd({ storage }: Machine, key: NetworkKey): void {
     if (read(storage, path)?.key.format() !== key.format()) return
     writeKeyFile(storage, path, withoutFormer(key))
   } catch (error) {
-    // Services often may only read their key.
+    // Services often have only read access to their key.
     if (!(error instanceof UsageError)) throw error
   }
 }

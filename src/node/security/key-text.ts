@@ -55,7 +55,7 @@ export function refuseKey(what: string, path: string): void {
 
 /** Undoes base64, wide encodings and escapes. */
 function plainOf(given: string): string {
-  // Keys are ASCII, so UTF-16 and UTF-32 that were read as UTF-8 only have zeros and a mark too many.
+  // Keys are ASCII, so UTF-16 or UTF-32 that was read as UTF-8 only needs its zeros and byte order mark removed.
   const narrow = (text: string): string =>
     text.replace(/[\0\ufeff\ufffd\xfe\xff]|\xef\xbb\xbf/g, '')
   const text = unescaped(narrow(given))

@@ -39,7 +39,7 @@ export interface SecurityDiagnostics {
  */
 export type OutsiderKind = 'open' | 'sealed' | 'other-key'
 
-/** Remembers over restarts that a former key has ended. The state folder of a node does that. */
+/** Remembers across restarts that a former key has expired. The state folder of a node implements it. */
 export interface EndedKeyStore {
   /** Where the disk has the folder. It also keeps the list of devices. */
   readonly diskPath?: string
@@ -126,7 +126,7 @@ export class Membership<OwnGate extends Gate = Gate>
     return this.#pairs[0]?.publicKey
   }
 
-  /** C Zyre connects only to nodes that tell their key. */
+  /** C Zyre connects only to nodes that announce their public key. */
   get headers(): Headers {
     const { publicKey } = this
     return publicKey === undefined ? {} : { [PUBLIC_KEY_HEADER]: publicKey }

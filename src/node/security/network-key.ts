@@ -18,7 +18,7 @@ export interface DatedKey {
   readonly secretKey: Uint8Array
   readonly publicKey: Uint8Array
   readonly until: number
-  /** Tells the network from others, and stays when its key is rotated. Keys of CZMQ and of earlier versions of Lyre have none. */
+  /** Identifies the network, and stays when its key is rotated. Keys of CZMQ and of earlier versions of Lyre have none. */
   readonly networkId?: string | undefined
 }
 
@@ -34,13 +34,13 @@ const COMMENTS = [
 
 /** The secrets of a key, the current one first. A key itself never shows them, for example in a log. */
 export let secretsOf: (key: NetworkKey) => readonly DatedKey[]
-/** Whether the key is that of a device in an enforced list. Copies of its text keep this, so that no node obeys no rule by mistake. */
+/** Whether the key belongs to a device in an enforced list. Its text keeps this flag, so that a copy cannot bypass the rules by mistake. */
 export let needsDeviceKey: (key: NetworkKey) => boolean
 let keyOf: (keys: readonly DatedKey[], isOfDevice?: boolean) => NetworkKey
 
 /** The key of a sealed network: `createLyre({ networkKey: NetworkKey.parse(text) })`. */
 export class NetworkKey {
-  /** The public half as 40 characters. Every beacon of the network tells it. */
+  /** The public half as 40 characters. Every beacon of the network contains it. */
   readonly publicKey: string
   readonly #keys: readonly DatedKey[]
   readonly #isOfDevice: boolean
@@ -132,13 +132,13 @@ export function parseAsNewcomer(text: string, own: NetworkKey | undefined): Netw
   return former && until > 0 ? keyOf([...secretsOf(key), { ...former, until }]) : key
 }
 
-/** Draws a new key. */
+/** Generates a new key. */
 export function drawNetworkKey(ciphers: Ciphers): NetworkKey {
   const pair = drawPair(ciphers)
   return keyOf([{ ...pair, until: NEVER, networkId: toHex(pair.publicKey.subarray(0, ID_BYTES)) }])
 }
 
-/** A new key whose nodes also accept the current half of `key`, until a moment in milliseconds since 1970. */
+/** Rotates a key: nodes with the result also accept the current pair of `key`, until a time in milliseconds since 1970. */
 export function succeed(ciphers: Ciphers, key: NetworkKey, until: number): NetworkKey {
   const [current] = secretsOf(key)
   const next = { ...drawPair(ciphers), until: NEVER, networkId: current?.networkId }

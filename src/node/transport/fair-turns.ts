@@ -8,8 +8,8 @@ const TURN_COST_MAX = 4_194_304
 /** The cost that each connection may have in any case, however many there are. */
 const TURN_COST_MIN = 131_072
 
-/** A connection, with what it has cost. */
-export interface TurnTaker {
+/** A connection, with its cost in the current event loop turn. */
+export interface CostedConnection {
   /** The turn that `cost` is about. */
   turn: number
   cost: number
@@ -18,28 +18,28 @@ export interface TurnTaker {
 }
 
 /** The current turn, and the connections that wait for the next one. */
-export class FairTurns<Taker extends TurnTaker> {
+export class FairTurns<Connection extends CostedConnection> {
   readonly #clock: Clock
-  readonly #next: (takers: readonly Taker[]) => void
+  readonly #next: (connections: readonly Connection[]) => void
   #turn = 0
   #cost = 0
   #isEndAwaited = false
-  #resting: Taker[] = []
+  #resting: Connection[] = []
   #share = TURN_COST_MAX
 
-  /** @param next is called in the next turn with the connections that rested. */
-  constructor(clock: Clock, next: (takers: readonly Taker[]) => void) {
+  /** @param next is called in the next turn with the connections that had used up their share. */
+  constructor(clock: Clock, next: (connections: readonly Connection[]) => void) {
     this.#clock = clock
     this.#next = next
   }
 
   /** Adds to the cost of a connection. Small costs do not need a turn to end, so a quiet node pays nothing for this. */
-  spend(taker: Taker, cost: number): void {
-    if (taker.turn !== this.#turn) {
-      taker.turn = this.#turn
-      taker.cost = 0
+  spend(connection: Connection, cost: number): void {
+    if (connection.turn !== this.#turn) {
+      connection.turn = this.#turn
+      connection.cost = 0
     }
-    taker.cost += cost
+    connection.cost += cost
     this.#cost += cost
     if (this.#isEndAwaited || this.#cost < TURN_COST_MIN) return
     this.#isEndAwaited = true
@@ -47,28 +47,28 @@ export class FairTurns<Taker extends TurnTaker> {
   }
 
   /** The cost that a connection may still have in this turn. */
-  leftOf({ turn, cost }: Taker): number {
+  leftOf({ turn, cost }: Connection): number {
     const own = turn === this.#turn ? cost : 0
     const left = Math.max(TURN_COST_MAX - this.#cost, TURN_COST_MIN - own)
     return Math.min(this.#share - own, left)
   }
 
   /** A connection has used up its share. */
-  rest(taker: Taker): void {
-    taker.resting = true
-    this.#resting.push(taker)
+  rest(connection: Connection): void {
+    connection.resting = true
+    this.#resting.push(connection)
   }
 
-  /** A closure inside spend() would make each of its calls allocate. */
+  /** A field, because a closure inside spend() would make each of its calls allocate. */
   readonly #end = (): void => {
-    const takers = this.#resting
+    const connections = this.#resting
     this.#resting = []
     this.#turn++
     this.#cost = 0
     this.#isEndAwaited = false
-    this.#share = Math.max(TURN_COST_MIN, TURN_COST_MAX / Math.max(1, takers.length))
-    if (takers.length === 0) return
-    for (const taker of takers) taker.resting = false
-    this.#next(takers)
+    this.#share = Math.max(TURN_COST_MIN, TURN_COST_MAX / Math.max(1, connections.length))
+    if (connections.length === 0) return
+    for (const connection of connections) connection.resting = false
+    this.#next(connections)
   }
 }

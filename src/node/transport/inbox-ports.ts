@@ -27,7 +27,7 @@ export class InboxPorts {
     const [first = 0] = this.#byAddress.values()
     const wanted = [this.#byAddress.get(address) ?? first, first].filter((port) => port > 0)
     const server = await listenAt(range, [...new Set(wanted)], open)
-    // The node's first port is kept, and the oldest of the others makes room.
+    // Evict the oldest entry, but keep the node's first port.
     if (!this.#byAddress.has(address) && this.#byAddress.size >= ADDRESSES_MAX) {
       const [, oldest] = this.#byAddress.keys()
       this.#byAddress.delete(oldest as string)

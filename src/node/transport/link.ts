@@ -108,7 +108,7 @@ interface Ping {
 const PINGS_MAX = 16
 /** How long the other side may send without hearing that its data arrives (zmtp.md 8.7). */
 const PROGRESS_MS = 1_000
-/** A piece of this size may have been on its way for a long time. */
+/** A read of at least this size may have been in transit for a long time. */
 const LARGE_PIECE_BYTES = 32_768
 
 /** One connection, accepted or dialled. If its contact can be continued, it keeps unconfirmed messages, even after it is lost. */
@@ -133,7 +133,7 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
   /** Whether it waits for the next flush. */
   dirty = false
   /** Whether Mesh.write() was called since the last flush. */
-  told = false
+  isWriteRequested = false
   /** Whether a PING has to follow the messages of the next flush. */
   asks = false
   /** Whether the stream has to end once the mailbox is empty, because the mesh stops. */
@@ -157,7 +157,7 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
   /** The position at which the last PING was queued. */
   #pingedTo = 0
 
-  /** Since when data arrives whose sender waits for an answer. */
+  /** Since when data has been arriving without any reply from us. */
   readingSince: number | undefined = undefined
   #reportedAt = Number.NEGATIVE_INFINITY
 
@@ -263,7 +263,7 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
     if (this.up) this.readingSince ??= bytes < LARGE_PIECE_BYTES ? now : this.#reportedAt
   }
 
-  /** Everything that has arrived was read. Tells the other side so if it has had no answer for a while. */
+  /** Everything that has arrived was read. Reports progress to the other side if it has had no reply for a while. */
   handleRead(now: number, progressMs: number): void {
     const since = this.readingSince
     if (since === undefined || !this.resumable) return

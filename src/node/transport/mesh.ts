@@ -21,7 +21,7 @@ import { countMessage } from './traffic.ts'
 import { UnreadMemory, worstOf } from './unread-memory.ts'
 import { zmtpLinks } from './zmtp-link.ts'
 
-/** Who the node is, and how much others can make it store. */
+/** The identity of the node, and the limits for what others can make it store. */
 export interface MeshOptions extends LinkOptions {
   /** The most accepted connections whose handshake is not done. */
   readonly handshakesMax: number
@@ -166,11 +166,11 @@ export class Mesh {
   write(connection: ConnectionId): void {
     const link = this.#links.get(connection)
     if (link === undefined) return
-    // A mailbox asks a second time within a turn only if it has many bytes.
-    if (link.told) {
+    // A second request within one event loop turn means that the mailbox has many bytes, so flush at once.
+    if (link.isWriteRequested) {
       this.#flush(link)
     } else {
-      link.told = true
+      link.isWriteRequested = true
       this.#schedule(link)
     }
   }
@@ -188,7 +188,7 @@ export class Mesh {
     this.#schedule(link)
   }
 
-  /** Sends a call for a roll, or a roll. It is left out if the other side does not read, because a later one replaces it. */
+  /** Sends an indirect-heartbeat command. It is dropped if the other side does not read, because a later one replaces it. */
   roll(connection: ConnectionId, command: RollCall | Roll): void {
     const link = this.#links.get(connection)
     if (
@@ -501,7 +501,7 @@ export class Mesh {
         const { uuid, sequence, agreement: contact, claim } = event
         if (contact !== undefined) link.agree(contact)
         const { remoteAddress: address } = stream
-        // Node.js keeps each address that it was asked for, and only a dialled connection needs this one.
+        // Node.js caches each address that is read, which costs memory, and only a dialled connection needs this one.
         const localAddress = connection > 0 ? stream.localAddress : ''
         const answers = link.heartbeats
         const up = { type: 'up', uuid, address, answers, sequence, localAddress, contact } as const
@@ -584,21 +584,21 @@ export class Mesh {
   /** Writes the queue of the link, and then its mailbox, as long as the stream has room. */
   #flush(link: Link): void {
     link.dirty = false
-    link.told = false
+    link.isWriteRequested = false
     if (!link.live || link.ended) return
     const { connection, stream } = link
     const mailbox = this.#mailboxOf(link)
     let more = true
     this.#write(link, mailbox)
-    let roomBytes = this.#roomOf(link)
-    while (more && roomBytes > 0) {
-      more = mailbox !== undefined && fill(link, mailbox, roomBytes)
+    let capacityBytes = this.#capacityOf(link)
+    while (more && capacityBytes > 0) {
+      more = mailbox !== undefined && fill(link, mailbox, capacityBytes)
       if (link.outputBytes === 0) break
       this.#write(link, mailbox)
-      roomBytes = this.#roomOf(link)
+      capacityBytes = this.#capacityOf(link)
     }
     // While there is room, the mailbox gives its messages to the link directly.
-    if (roomBytes <= 0) mailbox?.detach()
+    if (capacityBytes <= 0) mailbox?.detach()
     else mailbox?.attach(link)
     if (link.ending && !more) {
       link.ended = true
@@ -616,7 +616,7 @@ export class Mesh {
   }
 
   /** How many bytes may be written now. Fewer if the stream or the peer is slow. */
-  #roomOf({ stream, keptBytes }: Link): number {
+  #capacityOf({ stream, keptBytes }: Link): number {
     const { backlogBytesMax, keptBytesMax } = this.#options
     return Math.min(backlogBytesMax - stream.backlogBytes, keptBytesMax - keptBytes)
   }

@@ -1,5 +1,5 @@
-// Dials whose TCP connection does not exist yet. After an outage, the system waits longer and longer before it tries again, and a
-// new dial tries at once.
+// Timeouts for dials whose TCP connection is not established yet. TCP retransmits with exponential backoff, so after an outage a new dial
+// is faster.
 
 /** Links that are being connected, the oldest first. */
 export class PendingDials<Link> {

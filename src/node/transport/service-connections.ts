@@ -22,7 +22,7 @@ import { LATE_MS } from './mesh.ts'
 import { writeOutput } from './zmtp-link.ts'
 
 /** The kind of connections, and their limits. */
-export interface LinesOptions {
+export interface ServiceConnectionOptions {
   readonly limits: ZmtpLimits
   /** The most accepted connections. Beyond it, the address with the most connections loses its oldest one. */
   readonly acceptedMax: number
@@ -42,7 +42,7 @@ export interface LinesOptions {
 }
 
 /** The callbacks to the owner of the connections. */
-export interface LinesHandlers {
+export interface ServiceConnectionHandlers {
   /** A message or another event arrived. The owner may close the connection in response. */
   event(
     line: ServiceConnection,
@@ -91,7 +91,7 @@ const CLOSED_BY_US = 'closed by us'
 
 class KeptTarget implements Target {
   readonly endpoint: string
-  line: OwnLine | undefined = undefined
+  line: OwnConnection | undefined = undefined
   lastError: string | null = null
   dialAt = NEVER
   upAt = 0
@@ -107,7 +107,7 @@ class KeptTarget implements Target {
   }
 }
 
-interface OwnLine extends ServiceConnection {
+interface OwnConnection extends ServiceConnection {
   readonly target: KeptTarget | undefined
   readonly seal: Seal | undefined
   stream: Stream
@@ -123,12 +123,12 @@ interface OwnLine extends ServiceConnection {
 /** The connections of one service. It can be used again after stop(). */
 export class ServiceConnections {
   readonly #host: Host
-  readonly #options: LinesOptions
-  readonly #handlers: LinesHandlers
-  readonly #lines = new Map<number, OwnLine>()
+  readonly #options: ServiceConnectionOptions
+  readonly #handlers: ServiceConnectionHandlers
+  readonly #connections = new Map<number, OwnConnection>()
   readonly #targets = new Map<string, KeptTarget>()
-  /** Connections that are closed when their last data has left. */
-  readonly #leaving = new Set<OwnLine>()
+  /** Connections that are closed once their remaining data is sent. */
+  readonly #leaving = new Set<OwnConnection>()
   readonly #accepted: FairSlots<number>
   readonly #failures = new HandshakeFailures()
   readonly #counters = new Map<string, number>()
@@ -138,14 +138,14 @@ export class ServiceConnections {
    */
   #wakeAt = NEVER
   /** The number of the last connection. */
-  #lineCount = 0
+  #connectionCount = 0
   /** Streams that have not reported their end. */
   #streamCount = 0
   #allClosed: (() => void) | undefined
   /** Set while the list of devices is watched. */
   #unwatch: (() => void) | undefined
 
-  constructor(host: Host, options: LinesOptions, handlers: LinesHandlers) {
+  constructor(host: Host, options: ServiceConnectionOptions, handlers: ServiceConnectionHandlers) {
     this.#host = host
     this.#options = options
     this.#handlers = handlers
@@ -169,7 +169,7 @@ export class ServiceConnections {
 
   /** The active connection with this number. */
   line(connection: number): ServiceConnection | undefined {
-    return this.#lines.get(connection)
+    return this.#connections.get(connection)
   }
 
   /** Dials an endpoint now, and again whenever the connection to it is lost. */
@@ -215,7 +215,7 @@ export class ServiceConnections {
 
   /** Closes a connection because of a mistake of the other side, and counts it. */
   close(connection: number, reason: string): void {
-    const line = this.#lines.get(connection)
+    const line = this.#connections.get(connection)
     if (line === undefined) return
     this.#count(reason)
     this.#close(line, reason)
@@ -223,7 +223,7 @@ export class ServiceConnections {
 
   /** Closes a connection that the owner does not need now, and dials its endpoint again after `restMs`. */
   rest(connection: number, reason: string, restMs: number): void {
-    const line = this.#lines.get(connection)
+    const line = this.#connections.get(connection)
     if (line === undefined) return
     this.#close(line, reason)
     if (line.target !== undefined) line.target.dialAt = this.#host.clock.now() + restMs
@@ -231,7 +231,7 @@ export class ServiceConnections {
 
   /** Closes a connection whose other side broke the protocol. ZMTP tells it the reason if possible. */
   refuse(connection: number, error: WireError): void {
-    const line = this.#lines.get(connection)
+    const line = this.#connections.get(connection)
     if (line === undefined) return
     this.#count(`refused: ${error.rule}`)
     this.#remove(line, error.message)
@@ -242,7 +242,7 @@ export class ServiceConnections {
 
   /** Writes the queued data of a connection to its stream. @returns how many bytes have not left. */
   flush(connection: number): number {
-    const line = this.#lines.get(connection)
+    const line = this.#connections.get(connection)
     if (line === undefined) return 0
     this.#write(line)
     return line.stream.backlogBytes
@@ -250,7 +250,7 @@ export class ServiceConnections {
 
   /** Writes the queued data of all connections. */
   flushAll(): void {
-    for (const line of this.#lines.values()) if (line.zmtp.outputBytes > 0) this.#write(line)
+    for (const line of this.#connections.values()) if (line.zmtp.outputBytes > 0) this.#write(line)
   }
 
   /** The machine slept, or the network was interrupted. Dials all targets without a connection now, and extends all deadlines. */
@@ -265,7 +265,7 @@ export class ServiceConnections {
     }
   }
 
-  /** The machine has only these addresses now. Dials again at once where a connection has another one. */
+  /** The machine has only these addresses now. Redials the connections whose local address is not among them. */
   leaveOthers(addresses: readonly string[]): void {
     for (const target of this.#targets.values()) {
       const { line } = target
@@ -283,14 +283,14 @@ export class ServiceConnections {
   handleTimeout(now: number, dueAt: number): void {
     if (now - dueAt > LATE_MS) this.#excuse(now)
     if (now < this.#wakeAt) return
-    for (const line of [...this.#lines.values()]) {
+    for (const line of [...this.#connections.values()]) {
       if (now < line.zmtp.pollTimeout()) continue
       line.zmtp.handleTimeout(now)
       this.#read(line, now)
     }
     for (const target of this.#targets.values()) if (now >= target.dialAt) this.#dial(target)
     this.#wakeAt = NEVER
-    for (const { zmtp } of this.#lines.values()) this.#wakeBy(zmtp.pollTimeout())
+    for (const { zmtp } of this.#connections.values()) this.#wakeBy(zmtp.pollTimeout())
     for (const { dialAt } of this.#targets.values()) this.#wakeBy(dialAt)
   }
 
@@ -304,7 +304,7 @@ export class ServiceConnections {
     this.#targets.clear()
     this.#unwatch?.()
     this.#unwatch = undefined
-    for (const line of [...this.#lines.values()]) {
+    for (const line of [...this.#connections.values()]) {
       if (!this.#leaving.has(line)) this.#leave(line, lingerMs)
     }
     if (this.#streamCount === 0) return
@@ -322,10 +322,10 @@ export class ServiceConnections {
   }
 
   #excuse(now: number): void {
-    for (const { zmtp } of this.#lines.values()) zmtp.excuse(now)
+    for (const { zmtp } of this.#connections.values()) zmtp.excuse(now)
   }
 
-  #leave(line: OwnLine, lingerMs: number): void {
+  #leave(line: OwnConnection, lingerMs: number): void {
     if (lingerMs === 0 || !line.zmtp.ready) {
       this.#close(line, CLOSED_BY_US)
       return
@@ -335,7 +335,7 @@ export class ServiceConnections {
   }
 
   /** Ends the stream after the last data of the owner. */
-  #finish(line: OwnLine): void {
+  #finish(line: OwnConnection): void {
     if (this.#handlers.drained(line) || !line.counts) return
     this.#remove(line, CLOSED_BY_US)
     line.stream.end()
@@ -349,32 +349,32 @@ export class ServiceConnections {
   }
 
   /** The caller sets the stream before it does anything else. */
-  #create(target: KeptTarget | undefined): OwnLine {
+  #create(target: KeptTarget | undefined): OwnConnection {
     const { limits, membership } = this.#options
     const { socketType, mechanism: inner } = this.#options.begin(target !== undefined)
     const mechanism =
       target === undefined ? membership.accept(inner) : membership.dial(inner, target.endpoint)
     const options = { socketType, mechanism, limits }
     const zmtp = new ZmtpConnection(options, this.#host.clock.now())
-    const connection = ++this.#lineCount
+    const connection = ++this.#connectionCount
     const stream = undefined as unknown as Stream
     const state = { counts: true, isOpen: false, isProven: false, resting: false }
     const parts = { connection, target, zmtp, seal: mechanism.seal, stream }
-    const line: OwnLine = { ...parts, ...state, lingerTimer: undefined }
+    const line: OwnConnection = { ...parts, ...state, lingerTimer: undefined }
     this.#unwatch ??= membership.gate?.watch(() => this.#closeLapsed())
-    this.#lines.set(connection, line)
+    this.#connections.set(connection, line)
     this.#wakeBy(zmtp.pollTimeout())
     this.#streamCount++
     return line
   }
 
   #closeLapsed(): void {
-    const lapsed = [...this.#lines.values()].filter(({ seal }) => seal?.hasLapsed)
+    const lapsed = [...this.#connections.values()].filter(({ seal }) => seal?.hasLapsed)
     for (const { connection } of lapsed) this.close(connection, 'its device is refused')
     if (lapsed.length > 0) this.#handlers.settle(this.#host.clock.now())
   }
 
-  #handlersOf(line: OwnLine): StreamHandlers {
+  #handlersOf(line: OwnConnection): StreamHandlers {
     const { clock } = this.#host
     return {
       open: () => {
@@ -406,7 +406,7 @@ export class ServiceConnections {
     }
   }
 
-  #read(line: OwnLine, now: number): void {
+  #read(line: OwnConnection, now: number): void {
     for (let count = 0; line.counts; count++) {
       if (count === MESSAGES_AT_ONCE) {
         this.#rest(line)
@@ -429,7 +429,7 @@ export class ServiceConnections {
   }
 
   /** Pauses a connection until others have had their turn. */
-  #rest(line: OwnLine): void {
+  #rest(line: OwnConnection): void {
     line.resting = true
     line.stream.pause()
     this.#write(line)
@@ -443,7 +443,7 @@ export class ServiceConnections {
     })
   }
 
-  #write(line: OwnLine): void {
+  #write(line: OwnConnection): void {
     if (!line.isOpen) return
     writeOutput(line)
     if (line.stream.backlogBytes <= (this.#options.backlogBytesMax ?? NEVER)) return
@@ -451,15 +451,15 @@ export class ServiceConnections {
     this.#close(line, 'it does not read what we send')
   }
 
-  #close(line: OwnLine, reason: string): void {
+  #close(line: OwnConnection, reason: string): void {
     if (line.counts) this.#remove(line, reason)
     line.stream.destroy()
   }
 
-  #remove(line: OwnLine, reason: string): void {
+  #remove(line: OwnConnection, reason: string): void {
     const { connection, target } = line
     line.counts = false
-    this.#lines.delete(connection)
+    this.#connections.delete(connection)
     this.#accepted.free(connection)
     if (target === undefined && !line.isProven && this.#options.membership.isSealed) {
       this.#failures.add(line.stream.remoteAddress, this.#host.clock.now())

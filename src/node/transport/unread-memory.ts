@@ -2,7 +2,7 @@
 // Spec: harmony.md 7.9.
 
 /** A connection, and the memory of its unread data. */
-export interface UnreadHolder {
+export interface UnreadConnection {
   readonly unreadBytes: number
   /** Its part of the sum. */
   countedBytes: number
@@ -22,18 +22,18 @@ export class UnreadMemory {
   }
 
   /** Updates the sum after a connection was read. @returns whether the sum is too large. */
-  update(holder: UnreadHolder, now: number): boolean {
-    const { unreadBytes } = holder
-    if (unreadBytes === 0) holder.unreadSince = undefined
-    else holder.unreadSince ??= now
-    this.#bytes += unreadBytes - holder.countedBytes
-    holder.countedBytes = unreadBytes
+  update(connection: UnreadConnection, now: number): boolean {
+    const { unreadBytes } = connection
+    if (unreadBytes === 0) connection.unreadSince = undefined
+    else connection.unreadSince ??= now
+    this.#bytes += unreadBytes - connection.countedBytes
+    connection.countedBytes = unreadBytes
     return this.#bytes > this.#bytesMax
   }
 
   /** A connection was closed, which frees its memory. */
-  remove(holder: UnreadHolder): void {
-    this.#bytes -= holder.countedBytes
+  remove(connection: UnreadConnection): void {
+    this.#bytes -= connection.countedBytes
   }
 }
 
@@ -41,14 +41,14 @@ export class UnreadMemory {
  * Chooses the connection that has had the most unread data for the longest time. Strangers go before peers. A peer that sends a
  * large message without a pause is not chosen, even if many others have a little less each.
  */
-export function worstOf<Holder extends UnreadHolder>(
-  first: Holder,
-  holders: Iterable<Holder>,
+export function worstOf<Connection extends UnreadConnection>(
+  first: Connection,
+  connections: Iterable<Connection>,
   now: number,
-): Holder {
-  const weight = (it: Holder) => it.countedBytes * (1 + now - (it.unreadSince ?? now))
+): Connection {
+  const weight = (it: Connection) => it.countedBytes * (1 + now - (it.unreadSince ?? now))
   let worst = first
-  for (const other of holders) {
+  for (const other of connections) {
     if (other.countedBytes === 0) continue
     const isStranger = worst.known && !other.known
     if (isStranger || (worst.known === other.known && weight(other) > weight(worst))) worst = other

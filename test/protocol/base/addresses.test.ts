@@ -4,10 +4,10 @@ import {
   bitsOf,
   canonicalIpv6,
   formatNetwork,
-  holderOf,
   isAddress,
   isLinkLocal,
   isNear,
+  quotaKeyOf,
   withoutZone,
   zoneOf,
 } from '../../../protocol/base/addresses.ts'
@@ -144,12 +144,12 @@ t.test('a link-local address has a zone, which is never sent (harmony.md 2.12)',
 })
 
 t.test('all addresses of an IPv6 /64 network count as one (harmony.md 7.10)', async (t) => {
-  t.equal(holderOf('fd00:7:0:1:1:2:3:4'), holderOf('fd00:7:0:1:5:6:7:8'))
-  t.not(holderOf('fd00:7:0:1::1'), holderOf('fd00:7:0:2::1'))
-  t.equal(holderOf('fe80::1%eth0'), holderOf('fe80::2%eth0'))
-  t.not(holderOf('fe80::1%eth0'), holderOf('fe80::1%eth1'))
-  for (const address of ['10.0.0.1', '::1', '']) t.equal(holderOf(address), address)
-  t.equal(holderOf('::ffff:10.0.0.1'), '10.0.0.1', 'it has no more than that')
+  t.equal(quotaKeyOf('fd00:7:0:1:1:2:3:4'), quotaKeyOf('fd00:7:0:1:5:6:7:8'))
+  t.not(quotaKeyOf('fd00:7:0:1::1'), quotaKeyOf('fd00:7:0:2::1'))
+  t.equal(quotaKeyOf('fe80::1%eth0'), quotaKeyOf('fe80::2%eth0'))
+  t.not(quotaKeyOf('fe80::1%eth0'), quotaKeyOf('fe80::1%eth1'))
+  for (const address of ['10.0.0.1', '::1', '']) t.equal(quotaKeyOf(address), address)
+  t.equal(quotaKeyOf('::ffff:10.0.0.1'), '10.0.0.1', 'it has no more than that')
 })
 
 t.test('an IPv6 endpoint is read with and without brackets (harmony.md 2.12)', async (t) => {

@@ -64,7 +64,7 @@ function deviceOf(
     boot: new Uint8Array(8),
     isInDoubt: false,
   }
-  const judge = (claim: Claim | undefined) => {
+  const authorize = (claim: Claim | undefined) => {
     judged.push(claim)
     if (list.standing.isRevoked(claim)) throw new WireError('device.md 6.1', 'revoked')
   }
@@ -73,7 +73,7 @@ function deviceOf(
     side,
     prover,
     isContact,
-    judge,
+    authorize,
   })
   const options = { inner, bind: (keys: Uint8Array) => inner.bind(keys) }
   return { inner, judged, list, curve: side === 'client' ? clientOf(options) : serverOf(options) }

@@ -8,8 +8,8 @@ import { isScannable, isScanPort, Scan } from '../../../protocol/discovery/scan.
 import { uuidOf } from '../../support/harmony.ts'
 import { holds } from '../../support/holds.ts'
 
-function scanOf(bits: number, address = '192.168.5.9', seed = 7): Scan {
-  return new Scan({ address, bits, seed }, 0)
+function scanOf(bits: number, address = '192.168.5.9', shuffleKey = 7): Scan {
+  return new Scan({ address, bits, shuffleKey }, 0)
 }
 
 /** The next datagrams, as time and address. */
@@ -25,8 +25,8 @@ t.test('a round reaches each other host of the subnet once (scan.md 2.1)', async
     return `192.168.${4 + ((index + 1) >> 8)}.${(index + 1) & 0xff}`
   })
   const others = hosts.filter((host) => host !== '192.168.5.9').sort()
-  holds(t, 'with any seed', fc.nat(2 ** 24 - 1), (seed) => {
-    const round = take(scanOf(22, '192.168.5.9', seed), 1_021).map(([, address]) => address)
+  holds(t, 'with any seed', fc.nat(2 ** 24 - 1), (shuffleKey) => {
+    const round = take(scanOf(22, '192.168.5.9', shuffleKey), 1_021).map(([, address]) => address)
     return round.sort().join() === others.join()
   })
   t.same(take(scanOf(31), 1), [[0, '192.168.5.8']])

@@ -1,44 +1,44 @@
 /** Accepted connections that have not said HELLO. */
 
 import t from 'tap'
-import { Arrivals, refusalOf } from '../../../protocol/peers/arrivals.ts'
+import { PendingConnections, refusalOf } from '../../../protocol/peers/arrivals.ts'
 import { helloOf, uuidOf } from '../../support/harmony.ts'
 
-function open(arrivals: Arrivals, connection: number, address = '10.0.0.1') {
+function open(arrivals: PendingConnections, connection: number, address = '10.0.0.1') {
   return arrivals.add(connection, { uuid: uuidOf(-connection), address }, 0)
 }
 
 t.test('without a free place, the busiest address loses its oldest connection', async (t) => {
-  const arrivals = new Arrivals(2, 5_000)
+  const arrivals = new PendingConnections(2, 5_000)
   for (const connection of [-1, -2]) open(arrivals, connection)
-  const { arrival, evicted } = open(arrivals, -3, '10.0.0.2')
-  t.equal(arrival, arrivals.at(-3))
+  const { pending, evicted } = open(arrivals, -3, '10.0.0.2')
+  t.equal(pending, arrivals.at(-3))
   t.equal(evicted, arrivals.at(-1))
   if (evicted !== undefined) arrivals.remove(evicted)
-  t.same(open(arrivals, -4, '10.0.0.2'), { arrival: undefined, evicted: undefined })
+  t.same(open(arrivals, -4, '10.0.0.2'), { pending: undefined, evicted: undefined })
   t.equal(arrivals.count, 2)
 })
 
 t.test('a HELLO has five seconds', async (t) => {
-  const arrivals = new Arrivals(2, 5_000)
-  const { arrival } = open(arrivals, -1)
+  const arrivals = new PendingConnections(2, 5_000)
+  const { pending } = open(arrivals, -1)
   t.same(arrivals.late(4_999), [])
-  t.same(arrivals.late(5_000), [arrival])
+  t.same(arrivals.late(5_000), [pending])
 })
 
 t.test('a connection that waits for its peer to fail has no deadline', async (t) => {
-  const arrivals = new Arrivals(1, 5_000)
-  const { arrival } = open(arrivals, -1)
-  if (arrival !== undefined) arrival.hello = helloOf(1)
+  const arrivals = new PendingConnections(1, 5_000)
+  const { pending } = open(arrivals, -1)
+  if (pending !== undefined) pending.hello = helloOf(1)
   t.same(arrivals.late(5_000), [])
 })
 
 t.test('64 messages may come before the HELLO', async (t) => {
-  const arrivals = new Arrivals(1, 5_000)
-  const { arrival } = open(arrivals, -1)
-  if (arrival === undefined) throw new Error('there was a place')
-  t.notOk(Array.from({ length: 64 }, () => arrivals.ignore(arrival)).includes(true))
-  t.ok(arrivals.ignore(arrival))
+  const arrivals = new PendingConnections(1, 5_000)
+  const { pending } = open(arrivals, -1)
+  if (pending === undefined) throw new Error('there was a place')
+  t.notOk(Array.from({ length: 64 }, () => arrivals.ignore(pending)).includes(true))
+  t.ok(arrivals.ignore(pending))
 })
 
 t.test('a HELLO that no peer can have sent is refused with the reason', async (t) => {

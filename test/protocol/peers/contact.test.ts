@@ -7,8 +7,8 @@ import { changeOf, contactDiagram } from '../../../protocol/peers/contact.ts'
 t.test('a peer enters when both have greeted each other, in either order', async (t) => {
   const heard = changeOf('strange', 'hello').to
   const greeted = changeOf('strange', 'greet').to
-  t.same(changeOf(heard, 'greet'), { to: 'entered', tell: 'enter' })
-  t.same(changeOf(greeted, 'hello'), { to: 'entered', tell: 'enter' })
+  t.same(changeOf(heard, 'greet'), { to: 'entered', emit: 'enter' })
+  t.same(changeOf(greeted, 'hello'), { to: 'entered', emit: 'enter' })
 })
 
 t.test('an event that is impossible in a state changes nothing', async (t) => {

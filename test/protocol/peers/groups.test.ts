@@ -35,9 +35,9 @@ t.test('the peer in most groups is named if all are in too many', async (t) => {
   const [ada, bob] = [peerOf(1), peerOf(2)]
   for (const group of ['A', 'B']) groups.handleJoin(ada, group)
   groups.handleJoin(bob, 'A')
-  t.equal(groups.greediest(bob, [ada, bob]), undefined)
+  t.equal(groups.inMostGroups(bob, [ada, bob]), undefined)
   groups.handleJoin(bob, 'B')
-  t.equal(groups.greediest(bob, [ada, bob]), bob, 'the newest of those with as many')
+  t.equal(groups.inMostGroups(bob, [ada, bob]), bob, 'the newest of those with as many')
 })
 
 t.test('only a member can lead a group', async (t) => {

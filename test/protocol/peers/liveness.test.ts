@@ -1,7 +1,7 @@
 /** What the silence of a peer means. */
 
 import t from 'tap'
-import { judgeSilence, Liveness, sweepIntervalMs } from '../../../protocol/peers/liveness.ts'
+import { classifySilence, Liveness, sweepIntervalMs } from '../../../protocol/peers/liveness.ts'
 
 const TIMEOUTS = { evasiveTimeoutMs: 5_000, silentTimeoutMs: 10_000, expiredTimeoutMs: 30_000 }
 
@@ -13,7 +13,7 @@ t.test('a peer is pinged, then becomes evasive, silent and expired', async (t) =
     [10_000, 'silent'],
     [30_000, 'expired'],
   ] as const) {
-    t.equal(judgeSilence(ms, TIMEOUTS), silence, `${ms} ms`)
+    t.equal(classifySilence(ms, TIMEOUTS), silence, `${ms} ms`)
   }
 })
 
