@@ -1,4 +1,4 @@
-// Stores the acknowledgements (acknowledgements) that show how far each reader is, also an absent one.
+// Stores the acknowledgements that show how far each reader has read, including readers that are absent.
 // Spec: feeds.md.
 
 import type { EpochRange } from './epoch-ranges.ts'
@@ -13,9 +13,9 @@ export const ACKS_WEIGHT_MAX = 65_536
 const ACK_WEIGHT = 8
 
 /** The entries of a log, for backlogs. */
-interface Holding {
+interface LogEntries {
   readonly origin: string
-  readonly marks: readonly EpochRange[]
+  readonly epochRanges: readonly EpochRange[]
   readonly ranges: readonly Range[]
 }
 
@@ -25,7 +25,7 @@ export class Acks {
   /** By origin and name, the oldest first. */
   readonly #named = new Map<string, Set<Ack>>()
   /** The keys of the acknowledgements that protect no entry from deletion, oldest first. They are evicted first (feeds.md 7.1). */
-  readonly #spare = new Set<string>()
+  readonly #evictFirst = new Set<string>()
   readonly #dropped: ((ack: Ack) => void) | undefined
   readonly #ownerOf: ((ack: Ack) => string) | undefined
   #watcher: ((ack: Ack) => void) | undefined
@@ -45,16 +45,19 @@ export class Acks {
     return this.#acks.values()
   }
 
-  /** Calls back with each acknowledgement that comes or goes. There is one watcher. */
+  /** Calls back whenever an acknowledgement is added or removed. A new watcher replaces the previous one. */
   watch(watcher: (ack: Ack) => void): void {
     this.#watcher = watcher
   }
 
-  /** An acknowledgement that a keeper relayed may be stale, so it must show more progress (feeds.md 7.2). @returns whether it was stored. */
-  put(ack: Ack, isCarried: boolean): boolean {
+  /**
+   * An acknowledgement that a keeper relayed may be stale, so it must show more progress (feeds.md 7.2).
+   * @returns whether it was stored.
+   */
+  put(ack: Ack, isRelayed: boolean): boolean {
     const key = keyOf(ack)
     const known = this.#acks.get(key)
-    if (known !== undefined && isCarried && progressOf(ack) <= progressOf(known)) return false
+    if (known !== undefined && isRelayed && progressOf(ack) <= progressOf(known)) return false
     this.#remove(key)
     this.#remove(keyOf({ ...ack, isTransient: true }))
     this.#acks.set(key, ack)
@@ -62,8 +65,8 @@ export class Acks {
     this.#named.set(named, (this.#named.get(named) ?? new Set<Ack>()).add(ack))
     this.#watcher?.(ack)
     this.#weight += ACK_WEIGHT + weightOf(ack.branchPositions)
-    if (ack.isTransient || ack.isForgotten) this.#spare.add(key)
-    this.#makeRoom(key)
+    if (ack.isTransient || ack.isForgotten) this.#evictFirst.add(key)
+    this.#evict(key)
     return true
   }
 
@@ -78,7 +81,7 @@ export class Acks {
    * @param present the keys of the readers that are here. A transient reader counts only then (feeds.md 7.4).
    */
   backlogs(
-    logs: readonly Holding[],
+    logs: readonly LogEntries[],
     present: ReadonlySet<string> = new Set(),
   ): Map<string, { name: string; backlog: number }> {
     const backlogs = new Map<string, { name: string; backlog: number }>()
@@ -88,7 +91,7 @@ export class Acks {
       let backlog = backlogs.get(reader)?.backlog ?? total
       for (const log of logs) {
         if (log.origin !== origin) continue
-        backlog -= countOf(intersect(log.ranges, presumedIn(branchPositions, log.marks)))
+        backlog -= countOf(intersect(log.ranges, presumedIn(branchPositions, log.epochRanges)))
       }
       backlogs.set(reader, { name, backlog })
     }
@@ -96,8 +99,8 @@ export class Acks {
   }
 
   /** Evicts acknowledgements until they fit the limit. @param newest is spared, because delivered() may wait for it. */
-  #makeRoom(newest: string): void {
-    for (const key of this.#spare) {
+  #evict(newest: string): void {
+    for (const key of this.#evictFirst) {
       if (this.#weight <= ACKS_WEIGHT_MAX) return
       if (key !== newest) this.#remove(key)
     }
@@ -124,7 +127,7 @@ export class Acks {
     const known = this.#acks.get(key)
     if (known === undefined) return
     this.#acks.delete(key)
-    this.#spare.delete(key)
+    this.#evictFirst.delete(key)
     const named = `${known.origin} ${known.name}`
     const others = this.#named.get(named) as Set<Ack>
     others.delete(known)
@@ -140,29 +143,30 @@ export class Acks {
  */
 export function outcomeOf(
   acks: readonly Ack[],
-  marks: readonly EpochRange[],
+  epochRanges: readonly EpochRange[],
   number: number,
 ): 'handled' | 'passed' | 'unknown' | undefined {
-  if (acks.some(({ branchPositions }) => rangeAt(handledIn(branchPositions, marks), number)))
+  if (acks.some(({ branchPositions }) => rangeAt(handledIn(branchPositions, epochRanges), number)))
     return 'handled'
   const isFinished = ({ branchPositions }: Ack) =>
-    rangeAt(finishedIn(branchPositions, marks), number)
-  const judges = judgesOf(acks)
-  if (judges.length === 0 || !judges.every(isFinished)) return undefined
+    rangeAt(finishedIn(branchPositions, epochRanges), number)
+  const deciding = decidingAcksOf(acks)
+  if (deciding.length === 0 || !deciding.every(isFinished)) return undefined
   const isSure = ({ branchPositions }: Ack) =>
     branchPositions.some(
       (branchPosition) =>
-        isSurelyPassed(branchPosition, number) && sharedUpTo(branchPosition.marks, marks) >= number,
+        isSurelyPassed(branchPosition, number) &&
+        sharedUpTo(branchPosition.epochRanges, epochRanges) >= number,
     )
-  return judges.every(isSure) ? 'passed' : 'unknown'
+  return deciding.every(isSure) ? 'passed' : 'unknown'
 }
 
 /** The numbers for which outcomeOf() has an outcome. */
-export function decidedIn(acks: readonly Ack[], marks: readonly EpochRange[]): Range[] {
-  const [first = [], ...others] = judgesOf(acks).map(({ branchPositions }) =>
-    finishedIn(branchPositions, marks),
+export function decidedIn(acks: readonly Ack[], epochRanges: readonly EpochRange[]): Range[] {
+  const [first = [], ...others] = decidingAcksOf(acks).map(({ branchPositions }) =>
+    finishedIn(branchPositions, epochRanges),
   )
-  const handled = acks.flatMap(({ branchPositions }) => handledIn(branchPositions, marks))
+  const handled = acks.flatMap(({ branchPositions }) => handledIn(branchPositions, epochRanges))
   return unite([...handled, ...others.reduce((all, each) => intersect(all, each), first)])
 }
 
@@ -175,8 +179,8 @@ function latestOf(acks: readonly Ack[]): Ack[] {
   return [...new Map(acks.map((it) => [`${it.origin} ${it.reader}`, it])).values()]
 }
 
-/** The acknowledgements of the readers that can still handle an entry, or else those of the forgotten ones. */
-function judgesOf(acks: readonly Ack[]): Ack[] {
+/** The acknowledgements that decide an outcome: those of expected readers or, if there are none, those of forgotten ones. */
+function decidingAcksOf(acks: readonly Ack[]): Ack[] {
   const expected = acks.filter(({ isForgotten }) => !isForgotten)
   return latestOf(expected.length > 0 ? expected : acks)
 }

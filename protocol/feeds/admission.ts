@@ -9,9 +9,9 @@ import { readerKeyOf, splitReaderKey } from './reader-keys.ts'
 /** The rights in a feed. */
 export type FeedRight = 'append' | 'keep'
 
-/** What the list of devices says about a node in one feed. */
+/** The permissions that the list of devices gives a node in one feed. */
 export interface Sender {
-  /** Whether it has a listed key. */
+  /** Whether the node has the key of a listed device. */
   readonly hasDevice: boolean
   allows(right: FeedRight): boolean
   /** Like allows(), but it also reports a refusal. */
@@ -53,21 +53,21 @@ export function mayOffer(
   return may('append') && (!sender.isForeign(origin) || may('keep'))
 }
 
-/** Whether a log that has been admitted would pass again as it is (feeds.md 9.7). */
+/** Whether a log that was accepted earlier would still be accepted unchanged (feeds.md 9.7). */
 export function stillCounts(sender: Sender, log: HeldLog): boolean {
   return mayOffer(sender, log) && writerOf(sender, log.writer) === log.writer
 }
 
-/** A writer may have stored its name before the list was enforced, and may claim any (feeds.md 9.3). */
+/** Adds the device prefix where needed, because a stored name may be forged or older than the list (feeds.md 9.3). */
 function writerOf(sender: Sender, name: string): string {
   return sender.allows('keep') ? name : sender.nameOf(name)
 }
 
 /** See feeds.md 9.4 and 9.5. */
 function admitAck(sender: Sender, done: Done): Done | undefined {
-  const { ack, isCarried } = done
+  const { ack, isRelayed } = done
   const asKeeper = (): Done | undefined => (sender.tries('keep') ? done : undefined)
-  if (isCarried || ack.reader === '') return asKeeper()
+  if (isRelayed || ack.reader === '') return asKeeper()
   const { node, folder } = splitReaderKey(ack.reader)
   if ([node, ack.name].every((name) => sender.nameOf(name) === name)) return done
   if (!sender.hasDevice) {

@@ -1,4 +1,4 @@
-// Entries and batches, as both the disk and the wire have them.
+// The entry and batch types that the disk format and the wire format share.
 
 import type { EpochRange } from './epoch-ranges.ts'
 
@@ -20,7 +20,7 @@ export interface Entry {
 export interface Age {
   /** Whole milliseconds. */
   readonly ms: number
-  /** If false, a holder has booted meanwhile, and `ms` is only a minimum. */
+  /** If false, a node that stored the batch has rebooted since, and `ms` is only a minimum. */
   readonly isExact: boolean
 }
 
@@ -42,8 +42,8 @@ export interface Batch {
   readonly writer?: string | undefined
 }
 
-/** The mark of a log that ends with this batch. */
-export function markOf({ epoch, epochFirst, first, entries }: Batch): EpochRange {
+/** The batch's epoch, from its first number up to the last entry of the batch. */
+export function epochRangeOf({ epoch, epochFirst, first, entries }: Batch): EpochRange {
   return { epoch, first: epochFirst, last: first + entries.length - 1 }
 }
 

@@ -16,7 +16,7 @@ interface Part {
   skipped: Set<string> | undefined
 }
 
-/** All that a reader saves. */
+/** The persistent state of a reader. */
 export class Bookmark {
   /** See `SavedPosition`. */
   start: SavedPosition['start']
@@ -46,10 +46,10 @@ export class Bookmark {
   /** Switches to this name. A new name inherits the latest position, unless that skipped entries addressed to it (feeds.md 4.6). */
   use(name: string): Position {
     const [latest] = this.#parts
-    const isHeir = latest?.skipped?.has(name) === false
+    const inherits = latest?.skipped?.has(name) === false
     const part =
       this.#parts.find((known) => known.name === name) ??
-      partOf(isHeir ? { ...savedOf(latest), name } : { name, skipped: [], origins: [] })
+      partOf(inherits ? { ...savedOf(latest), name } : { name, skipped: [], origins: [] })
     this.#parts = [part, ...this.#parts.filter((other) => other !== part)].slice(0, NAMES_MAX)
     this.isForgotten = false
     return part.position

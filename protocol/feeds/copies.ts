@@ -34,20 +34,20 @@ export class Copies {
   }
 
   /** The numbers of a history that the keeper has now. */
-  heldOf(origin: string, marks: readonly EpochRange[]): Range[] {
+  heldOf(origin: string, epochRanges: readonly EpochRange[]): Range[] {
     const logs = this.#logs.filter((log) => log.origin === origin)
     return finishedIn(
       logs.map((log) => ({ ...log, passed: [] })),
-      marks,
+      epochRanges,
     )
   }
 
   branchPositionsOf(origin: string): BranchPosition[] {
     return [...this.#logs, ...this.#ended.values()]
       .filter((log) => log.origin === origin)
-      .map(({ marks, since, damaged }) => {
-        const ranges = subtract([{ first: since, last: tipOf(marks) }], damaged)
-        return { marks, ranges, passed: [] }
+      .map(({ epochRanges, since, damaged }) => {
+        const ranges = subtract([{ first: since, last: tipOf(epochRanges) }], damaged)
+        return { epochRanges, ranges, passed: [] }
       })
   }
 }

@@ -1,10 +1,10 @@
 // Buffers fetched entries until the reader or keeper has processed them.
 // Spec: feeds.md.
 
-import { type Batch, markOf } from './batch.ts'
+import { type Batch, epochRangeOf } from './batch.ts'
 import type { EpochRange } from './epoch-ranges.ts'
 import type { Gap } from './gaps.ts'
-import { withMarks } from './history.ts'
+import { withEpochRanges } from './history.ts'
 import type { RemoteLog } from './remote-log.ts'
 
 /** The high-water mark of the buffer. */
@@ -24,10 +24,10 @@ export interface Delivery {
 
 /** Batches of one epoch that follow each other. */
 export interface Run {
-  readonly mark: EpochRange
+  readonly epochRange: EpochRange
   readonly batches: readonly Batch[]
-  /** What is known of the history, with this epoch and its parent. */
-  readonly marks: readonly EpochRange[]
+  /** The known epoch ranges of the history, including this epoch and its parent. */
+  readonly epochRanges: readonly EpochRange[]
 }
 
 /** The batches of a delivery, by epoch. */
@@ -36,11 +36,11 @@ export function* runsOf({ remote, batches }: Delivery): Generator<Run> {
   for (const [index, batch] of batches.entries()) {
     if (batches[index + 1]?.epoch === batch.epoch) continue
     const { parent, epochFirst } = batch
-    const mark = markOf(batch)
+    const epochRange = epochRangeOf(batch)
     const last = epochFirst - 1
     const before = parent === undefined || last === 0 ? [] : [{ epoch: parent, first: last, last }]
-    const marks = withMarks(remote.marks, [...before, mark])
-    yield { mark, batches: batches.slice(start, index + 1), marks }
+    const epochRanges = withEpochRanges(remote.epochRanges, [...before, epochRange])
+    yield { epochRange, batches: batches.slice(start, index + 1), epochRanges }
     start = index + 1
   }
 }

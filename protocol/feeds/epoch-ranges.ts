@@ -1,21 +1,21 @@
-// A mark maps a range of entry numbers to its epoch. A writer begins an epoch each time it opens the feed, so a log can have any number of
-// them, and keeps marks for only some ("thinning").
+// An epoch range maps consecutive entry numbers to their epoch. A writer begins an epoch each time it opens the feed, so a log can have any
+// number of epochs, and keeps the ranges of only some ("thinning").
 
 import type { Range } from './ranges.ts'
 
 /** The bytes of the random name of an epoch, an origin or a log. As text, a name has 16 lower-case hexadecimal digits. */
 export const NAME_BYTES = 8
-/** The most marks in a list. */
-export const MARKS_MAX = 96
-/** So many of the newest marks always stay. */
-const RECENT_MARKS = 32
+/** The most epoch ranges in a list. */
+export const EPOCH_RANGES_MAX = 96
+/** Thinning always keeps this many of the newest epoch ranges. */
+const RECENT_EPOCH_RANGES = 32
 
 /** The numbers from `first` to `last` of a log belong to this epoch. The epoch begins at `first`. */
 export interface EpochRange extends Range {
   readonly epoch: string
 }
 
-/** The text of a name. */
+/** Formats a name as hexadecimal digits. */
 export function bytesToName(bytes: Uint8Array): string {
   let name = ''
   for (const octet of bytes) name += (octet + 0x100).toString(16).slice(1)
@@ -31,9 +31,12 @@ export function nameToBytes(name: string): Uint8Array {
   return bytes
 }
 
-/** The marks of a log whose tip has moved on to `mark.last`. */
-export function extendMarks(marks: readonly EpochRange[], mark: EpochRange): readonly EpochRange[] {
-  return thin([...marks.filter(({ epoch }) => epoch !== mark.epoch), mark])
+/** Updates the epoch ranges of a log that has grown to `epochRange.last`. */
+export function extendEpochRanges(
+  epochRanges: readonly EpochRange[],
+  epochRange: EpochRange,
+): readonly EpochRange[] {
+  return thin([...epochRanges.filter(({ epoch }) => epoch !== epochRange.epoch), epochRange])
 }
 
 /**
@@ -42,15 +45,15 @@ export function extendMarks(marks: readonly EpochRange[], mark: EpochRange): rea
  * @param countMax more than 33.
  */
 export function thin<Kind extends Range>(
-  marks: readonly Kind[],
-  countMax = MARKS_MAX,
+  epochRanges: readonly Kind[],
+  countMax = EPOCH_RANGES_MAX,
 ): readonly Kind[] {
-  if (marks.length <= countMax) return marks
-  const kept = [...marks]
+  if (epochRanges.length <= countMax) return epochRanges
+  const kept = [...epochRanges]
   const lastOf = (index: number) => (kept.at(index) as Kind).last
   while (kept.length > countMax) {
     let least = { index: 1, loss: Number.POSITIVE_INFINITY }
-    for (let index = 1; index < kept.length - RECENT_MARKS; index++) {
+    for (let index = 1; index < kept.length - RECENT_EPOCH_RANGES; index++) {
       const loss = (lastOf(index + 1) - lastOf(index - 1)) / (lastOf(-1) - lastOf(index) + 1)
       if (loss < least.loss) least = { index, loss }
     }

@@ -1,4 +1,4 @@
-// Decides which acknowledgements count, and which readers a holder waits for.
+// Decides which acknowledgements to store, and which readers a node keeps its entries for.
 // Spec: feeds.md.
 
 import type { EpochRange } from './epoch-ranges.ts'
@@ -44,30 +44,32 @@ export class ExpectedReaders {
   /** The numbers of a log that all readers have finished. Without a reader, there are none. */
   readOf({
     origin,
-    marks,
+    epochRanges,
   }: {
     readonly origin: string
-    readonly marks: readonly EpochRange[]
+    readonly epochRanges: readonly EpochRange[]
   }): Range[] {
-    const each = [...this.#readers.values()].map((it) => finishedIn(it.get(origin) ?? [], marks))
+    const each = [...this.#readers.values()].map((it) =>
+      finishedIn(it.get(origin) ?? [], epochRanges),
+    )
     return each.length === 0 ? [] : each.reduce(intersect)
   }
 }
 
 /**
- * What a holder stores when an acknowledgement arrives (feeds.md 7.2, 7.7 and 7.8).
+ * Decides what to store when an acknowledgement arrives (feeds.md 7.2, 7.7 and 7.8).
  * @param known the acknowledgement that it has of this reader for this origin.
- * @returns the arguments for `Receipts.put()`, in their order.
+ * @returns the arguments for each call of `Acks.put()`, in order.
  */
 export function admit(
   ack: Ack,
-  isCarried: boolean,
+  isRelayed: boolean,
   known: Ack | undefined,
-): [Ack, isCarried: boolean][] {
-  if (known === undefined) return [[ack, isCarried]]
+): [Ack, isRelayed: boolean][] {
+  if (known === undefined) return [[ack, isRelayed]]
   const isBehind = exceeds(finishedOf(known), finishedOf(ack))
   if (ack.isForgotten) return isBehind || known.isForgotten ? [] : [[ack, false]]
-  if (isCarried) return [[ack, isBehind || !exceeds(finishedOf(ack), finishedOf(known))]]
+  if (isRelayed) return [[ack, isBehind || !exceeds(finishedOf(ack), finishedOf(known))]]
   if (!exceeds(handledOf(known), handledOf(ack))) return [[ack, false]]
   const reader = readerKeyOf(splitReaderKey(known.reader).node, NO_FOLDER)
   return [

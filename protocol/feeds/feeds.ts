@@ -3,21 +3,21 @@
 
 import { bytesToUuid, Reader, type Uuid, uuidToBytes, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
-import { type Batch, ENTRY_BYTES_MAX, type Entry, markOf } from './batch.ts'
+import { type Batch, ENTRY_BYTES_MAX, type Entry, epochRangeOf } from './batch.ts'
 import type { EpochRange } from './epoch-ranges.ts'
 import {
   GRAMMAR,
   NUMBER_MAX,
   readBranchPositions,
+  readEpochRanges,
   readList,
-  readMarks,
   readName,
   readNumber,
   readRanges,
   readText,
   writeBranchPositions,
+  writeEpochRanges,
   writeList,
-  writeMarks,
   writeName,
   writeNumber,
   writeRanges,
@@ -37,14 +37,14 @@ export const HAVE_LOGS_MAX = 64
 /** The most peers in the audience of a DONE. */
 export const AUDIENCE_MAX = 1_024
 
-/** A log, as its holder describes it to peers. */
+/** A log, as its holder (the writer or keeper that stores it) describes it to peers. */
 export interface HeldLog {
   readonly id: string
   readonly origin: string
   readonly writer: string
   /** Whether the holder is its writer. */
   readonly isOwn: boolean
-  readonly marks: readonly EpochRange[]
+  readonly epochRanges: readonly EpochRange[]
   /** The numbers that the holder can send. */
   readonly ranges: readonly Range[]
   /** The numbers that the writer has deleted. */
@@ -62,7 +62,9 @@ export interface Ack {
   readonly branchPositions: readonly BranchPosition[]
   /** Whether the position of the reader is in memory, and ends when it closes the feed. */
   readonly isTransient?: boolean
-  /** Whether the reader is not expected to return. Without branch positions, it asks to forget the reader that has `name` as its name or id. */
+  /**
+   * Whether the reader is not expected to return. Without branch positions, it asks to forget the reader that has `name` as its name or id.
+   */
   readonly isForgotten?: boolean
 }
 
@@ -84,7 +86,7 @@ export interface Have {
   readonly removed: readonly string[]
 }
 
-/** Asks for entries from a number on. Without credit, it asks only for the mark at that number. */
+/** Asks for entries from a number on. With `credit` 0, it asks only for the epoch range that contains the number. */
 export interface Want {
   readonly type: 'want'
   readonly id: number
@@ -102,7 +104,7 @@ export interface Answer {
   readonly id: number
   /** How long the holder had the WANT before it measured the ages. */
   readonly heldMs: number
-  readonly mark: EpochRange | undefined
+  readonly epochRange: EpochRange | undefined
   /** Without holes. */
   readonly batches: readonly Batch[]
 }
@@ -110,7 +112,7 @@ export interface Answer {
 /** An acknowledgement, from its reader or from a keeper. */
 export interface Done {
   readonly type: 'done'
-  readonly isCarried: boolean
+  readonly isRelayed: boolean
   readonly ack: Ack
   /** The peers to which the reader sends its acknowledgements directly. Valid until it sends another list (feeds.md 6.3). */
   readonly audience?: readonly Uuid[] | undefined
@@ -146,12 +148,12 @@ export function encodeFeedMessage(message: FeedMessage): Uint8Array {
     case 'batch':
       writeNumber(writer, message.id)
       writeNumber(writer, message.heldMs)
-      writeMarks(writer, message.mark ? [message.mark] : [])
+      writeEpochRanges(writer, message.epochRange ? [message.epochRange] : [])
       writeBatches(writer, message.batches)
       writeWriters(writer, message.batches)
       break
     case 'done':
-      writeAck(writer.u8(Number(message.isCarried)), message.ack)
+      writeAck(writer.u8(Number(message.isRelayed)), message.ack)
       writeAckTails(writer, [message.ack])
       if (message.audience)
         writeList(writer, message.audience, (_, it) => writer.bytes(uuidToBytes(it)))
@@ -186,13 +188,13 @@ export function decodeFeedMessage(bytes: Uint8Array): FeedMessage | undefined {
     }
     case 'batch': {
       const [id, heldMs] = [readNumber(reader), readNumber(reader)]
-      const [mark] = readMarks(reader, 0)
-      return { type, id, heldMs, mark, batches: readWriters(reader, readBatches(reader)) }
+      const [epochRange] = readEpochRanges(reader, 0)
+      return { type, id, heldMs, epochRange, batches: readWriters(reader, readBatches(reader)) }
     }
     case 'done': {
-      const isCarried = reader.u8() > 0
+      const isRelayed = reader.u8() > 0
       const [ack] = readAckTails(reader, [readAck(reader)]) as [Ack]
-      const done = { type, isCarried, ack }
+      const done = { type, isRelayed, ack }
       const readUuid = () => bytesToUuid(reader.bytes(16))
       const audience = reader.left > 0 ? readList(reader, AUDIENCE_MAX, readUuid) : []
       return audience.length > 0 ? { ...done, audience } : done
@@ -202,7 +204,7 @@ export function decodeFeedMessage(bytes: Uint8Array): FeedMessage | undefined {
   }
 }
 
-/** The first entries of these batches that a WANT has room for, at least one (feeds.md 3.3). */
+/** Truncates batches to the byte credit of a WANT, but keeps at least one entry (feeds.md 3.3). */
 export function withinCredit(batches: readonly Batch[], credit: number): Batch[] {
   const taken: Batch[] = []
   let [bytes, count] = [0, 0]
@@ -220,35 +222,35 @@ export function withinCredit(batches: readonly Batch[], credit: number): Batch[]
   return taken
 }
 
-/** Writes a log as HAVE has it. */
+/** Writes a log in the format of HAVE. */
 export function writeLog(writer: Writer, log: HeldLog): void {
   writeName(writer, log.id)
   writeName(writer, log.origin)
-  writeMarks(writer.text1(log.writer).u8(Number(log.isOwn)), log.marks)
+  writeEpochRanges(writer.text1(log.writer).u8(Number(log.isOwn)), log.epochRanges)
   for (const ranges of [log.ranges, log.deleted, log.lost]) writeRanges(writer, ranges)
 }
 
-/** Reads a log as HAVE has it. */
+/** Reads a log in the format of HAVE. */
 export function readLog(reader: Reader): HeldLog {
   const [id, origin, writer] = [readName(reader), readName(reader), readText(reader)]
-  const [isOwn, marks] = [reader.u8() > 0, readMarks(reader)]
+  const [isOwn, epochRanges] = [reader.u8() > 0, readEpochRanges(reader)]
   const [ranges, deleted, lost] = [readRanges(reader), readRanges(reader), readRanges(reader)]
-  return { id, origin, writer, isOwn, marks, ranges, deleted, lost }
+  return { id, origin, writer, isOwn, epochRanges, ranges, deleted, lost }
 }
 
-/** Writes an acknowledgement as DONE has it. */
+/** Writes an acknowledgement in the format of DONE. */
 export function writeAck(writer: Writer, { reader, name, origin, branchPositions }: Ack): void {
   writeName(writer.text1(splitReaderKey(reader).node).text1(name), origin)
   writeBranchPositions(writer, branchPositions)
 }
 
-/** Reads an acknowledgement as DONE has it. */
+/** Reads an acknowledgement in the format of DONE. */
 export function readAck(source: Reader): Ack {
   const [reader, name] = [readText(source), readText(source)]
   return { reader, name, origin: readName(source), branchPositions: readBranchPositions(source) }
 }
 
-/** Writes the flags of acknowledgements, and then their folders. They stand last, where earlier versions ignore them. */
+/** Writes the flags of acknowledgements, and then their folders. They come last, so that earlier versions ignore them. */
 export function writeAckTails(writer: Writer, acks: readonly Ack[]): void {
   const folders = acks.map(({ reader }) => splitReaderKey(reader).folder)
   for (const [index, { isTransient, isForgotten }] of acks.entries()) {
@@ -298,8 +300,8 @@ function readBatches(reader: Reader): Batch[] {
       before !== undefined && (flags & BEGINS) === 0 ? before : readEpoch(reader, flags, first)
     const writtenAt = readNumber(reader)
     const age = { ms: readNumber(reader), isExact: (flags & IS_EXACT) > 0 }
-    const room = Math.min(BATCH_ENTRIES_MAX - (first - start), NUMBER_MAX - first + 1)
-    const entries = readList(reader, room, readEntry)
+    const countMax = Math.min(BATCH_ENTRIES_MAX - (first - start), NUMBER_MAX - first + 1)
+    const entries = readList(reader, countMax, readEntry)
     const follows =
       before === undefined ||
       (epoch === before.epoch
@@ -309,12 +311,12 @@ function readBatches(reader: Reader): Batch[] {
       throw new WireError(GRAMMAR, 'a batch that is empty, or does not follow the one before')
     }
     before = { epoch, epochFirst, parent, first, entries, writtenAt, age }
-    first = markOf(before).last + 1
+    first = epochRangeOf(before).last + 1
     return before
   })
 }
 
-/** Names the writer of each run at which it changes. This stands last, where earlier versions ignore it (feeds.md 3.4). */
+/** Writes the writer's name for each batch at which it changes. This comes last, so that earlier versions ignore it (feeds.md 3.4). */
 function writeWriters(writer: Writer, batches: readonly Batch[]): void {
   const changes = batches.flatMap(({ writer: name }, index) =>
     name === undefined || name === batches[index - 1]?.writer ? [] : { index, name },

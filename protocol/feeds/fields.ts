@@ -1,13 +1,19 @@
-// The fields that messages and saved state share: numbers, names, ranges, marks and branch positions.
+// The fields that messages and saved state share: numbers, names, ranges, epoch ranges and branch positions.
 // Spec: feeds.md.
 
 import type { Reader, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
-import { bytesToName, type EpochRange, MARKS_MAX, NAME_BYTES, nameToBytes } from './epoch-ranges.ts'
+import {
+  bytesToName,
+  EPOCH_RANGES_MAX,
+  type EpochRange,
+  NAME_BYTES,
+  nameToBytes,
+} from './epoch-ranges.ts'
 import type { BranchPosition } from './history.ts'
 import { type Range, unite } from './ranges.ts'
 
-/** The rule that unreadable bytes break. */
+/** The section of the specification that a WireError cites for malformed bytes. */
 export const GRAMMAR = 'feeds.md 2.1'
 /** The most ranges in a set. */
 export const RANGES_MAX = 256
@@ -103,26 +109,29 @@ export function readRanges(reader: Reader): Range[] {
   return unite(readList(reader, RANGES_MAX, rangeReader()))
 }
 
-/** Writes ascending marks. */
-export function writeMarks(writer: Writer, marks: readonly EpochRange[]): void {
+/** Writes ascending epoch ranges. */
+export function writeEpochRanges(writer: Writer, epochRanges: readonly EpochRange[]): void {
   const writeRange = rangeWriter()
-  writeList(writer, marks, (_, mark) => {
-    writeName(writer, mark.epoch)
-    writeRange(writer, mark)
+  writeList(writer, epochRanges, (_, epochRange) => {
+    writeName(writer, epochRange.epoch)
+    writeRange(writer, epochRange)
   })
 }
 
-/** Reads ascending marks of different epochs, at least `countMin`. */
-export function readMarks(reader: Reader, countMin = 1): EpochRange[] {
+/** Reads ascending epoch ranges of different epochs, at least `countMin`. */
+export function readEpochRanges(reader: Reader, countMin = 1): EpochRange[] {
   const readRange = rangeReader()
-  const marks = readList(reader, MARKS_MAX, () => ({
+  const epochRanges = readList(reader, EPOCH_RANGES_MAX, () => ({
     epoch: readName(reader),
     ...readRange(reader),
   }))
-  if (marks.length < countMin || new Set(marks.map(({ epoch }) => epoch)).size < marks.length) {
+  if (
+    epochRanges.length < countMin ||
+    new Set(epochRanges.map(({ epoch }) => epoch)).size < epochRanges.length
+  ) {
     throw new WireError(GRAMMAR, 'a history without an epoch, or with one twice')
   }
-  return marks
+  return epochRanges
 }
 
 /** Writes the branch positions of one origin. */
@@ -130,8 +139,8 @@ export function writeBranchPositions(
   writer: Writer,
   branchPositions: readonly BranchPosition[],
 ): void {
-  writeList(writer, branchPositions, (_, { marks, ranges, passed }) => {
-    writeMarks(writer, marks)
+  writeList(writer, branchPositions, (_, { epochRanges, ranges, passed }) => {
+    writeEpochRanges(writer, epochRanges)
     writeRanges(writer, ranges)
     writeRanges(writer, passed)
   })
@@ -140,7 +149,7 @@ export function writeBranchPositions(
 /** Reads the branch positions of one origin. */
 export function readBranchPositions(reader: Reader): BranchPosition[] {
   return readList(reader, BRANCH_POSITIONS_MAX, () => ({
-    marks: readMarks(reader),
+    epochRanges: readEpochRanges(reader),
     ranges: readRanges(reader),
     passed: readRanges(reader),
   }))

@@ -5,7 +5,7 @@ import { undisputedUpTo, upTo } from './history.ts'
 import { countOf, intersect, type Range, rangeAt, subtract, unite } from './ranges.ts'
 import type { RemoteLog } from './remote-log.ts'
 
-/** Numbers that the writer no longer has, and no present holder either. */
+/** Entry numbers that neither the writer nor any connected node still has. */
 export interface Gap extends Range {
   /** How many of them the reader has not got before. It can be 0. */
   readonly count: number
@@ -23,7 +23,7 @@ export function gapOf(
   isOrdered: boolean,
 ): Gap | undefined {
   const [lowest] = unavailable(remote, remote.gone, all)
-  if (lowest === undefined || (isOrdered && !isInTurn(remote, lowest.first))) return undefined
+  if (lowest === undefined || (isOrdered && !isNextInOrder(remote, lowest.first))) return undefined
   const { deleted, lost } = remote.log
   const damage = rangeAt(lost, lowest.first)
   const { last } = damage ?? (rangeAt(subtract(deleted, lost), lowest.first) as Range)
@@ -38,15 +38,15 @@ export function missingOf(remote: RemoteLog, all: readonly RemoteLog[]): number 
 }
 
 /** The reader continues after a gap, so it is reported only once the entry before it is read, or if it begins an epoch. */
-function isInTurn({ marks, unread }: RemoteLog, number: number): boolean {
-  return rangeAt(unread, number - 1) === undefined || rangeAt(marks, number)?.first === number
+function isNextInOrder({ epochRanges, unread }: RemoteLog, number: number): boolean {
+  return rangeAt(unread, number - 1) === undefined || rangeAt(epochRanges, number)?.first === number
 }
 
 function unavailable(remote: RemoteLog, wanted: Range[], all: readonly RemoteLog[]): Range[] {
   const rest = all.includes(remote) ? subtract(wanted, remote.open) : wanted
   if (rest.length === 0) return rest
   const held = all.flatMap((other) =>
-    intersect(other.open, upTo(undisputedUpTo(other.marks, remote.marks))),
+    intersect(other.open, upTo(undisputedUpTo(other.epochRanges, remote.epochRanges))),
   )
   return subtract(rest, unite(held))
 }

@@ -8,7 +8,7 @@ import { intersect, type Range, subtract, unite } from './ranges.ts'
 /** A read position: the entry numbers that a node has finished in one history. */
 export interface BranchPosition {
   /** Ascending, and never empty. */
-  readonly marks: readonly EpochRange[]
+  readonly epochRanges: readonly EpochRange[]
   readonly ranges: readonly Range[]
   /** The subset of `ranges` that a reader may have skipped without calling its handler. */
   readonly passed: readonly Range[]
@@ -20,8 +20,8 @@ export function upTo(last: number): Range[] {
 }
 
 /** The highest number of a history. */
-export function tipOf(marks: readonly EpochRange[]): number {
-  return (marks.at(-1) as EpochRange).last
+export function tipOf(epochRanges: readonly EpochRange[]): number {
+  return (epochRanges.at(-1) as EpochRange).last
 }
 
 /** The highest number up to which two histories are known to agree, or 0. */
@@ -47,14 +47,14 @@ export function undisputedUpTo(one: readonly EpochRange[], other: readonly Epoch
   return Number.POSITIVE_INFINITY
 }
 
-/** The numbers of a history that the branch positions have finished for certain (feeds.md 4.1). */
+/** The entry numbers of a history that are certainly finished according to these read positions (feeds.md 4.1). */
 export function finishedIn(
   branchPositions: readonly BranchPosition[],
-  marks: readonly EpochRange[],
+  epochRanges: readonly EpochRange[],
 ): Range[] {
   return unite(
     branchPositions.flatMap((branchPosition) =>
-      intersect(branchPosition.ranges, upTo(sharedUpTo(branchPosition.marks, marks))),
+      intersect(branchPosition.ranges, upTo(sharedUpTo(branchPosition.epochRanges, epochRanges))),
     ),
   )
 }
@@ -62,39 +62,45 @@ export function finishedIn(
 /** The subset of finishedIn() that certainly reached a handler. */
 export function handledIn(
   branchPositions: readonly BranchPosition[],
-  marks: readonly EpochRange[],
+  epochRanges: readonly EpochRange[],
 ): Range[] {
   const handled = branchPositions.map((branchPosition) => ({
     ...branchPosition,
     ranges: subtract(branchPosition.ranges, branchPosition.passed),
   }))
-  return finishedIn(handled, marks)
+  return finishedIn(handled, epochRanges)
 }
 
-/** Like finishedIn(), but optimistic: it assumes that the histories agree wherever their marks were thinned out. */
+/** Like finishedIn(), but optimistic: it assumes that the histories agree wherever their epoch ranges were thinned out. */
 export function presumedIn(
   branchPositions: readonly BranchPosition[],
-  marks: readonly EpochRange[],
+  epochRanges: readonly EpochRange[],
 ): Range[] {
   return unite(
     branchPositions.flatMap((branchPosition) =>
-      intersect(branchPosition.ranges, upTo(undisputedUpTo(branchPosition.marks, marks))),
+      intersect(
+        branchPosition.ranges,
+        upTo(undisputedUpTo(branchPosition.epochRanges, epochRanges)),
+      ),
     ),
   )
 }
 
-/** Merges `more` into the marks of a history. A new mark replaces those of other epochs that it overlaps. */
-export function withMarks(
-  marks: readonly EpochRange[],
+/** Merges `more` into the epoch ranges of a history. A new epoch range replaces those of other epochs that it overlaps. */
+export function withEpochRanges(
+  epochRanges: readonly EpochRange[],
   more: Iterable<EpochRange>,
 ): readonly EpochRange[] {
-  let all = marks
-  for (const mark of more) {
-    const same = all.find(({ epoch }) => epoch === mark.epoch) ?? mark
-    const [first, last] = [Math.min(same.first, mark.first), Math.max(same.last, mark.last)]
+  let all = epochRanges
+  for (const epochRange of more) {
+    const same = all.find(({ epoch }) => epoch === epochRange.epoch) ?? epochRange
+    const [first, last] = [
+      Math.min(same.first, epochRange.first),
+      Math.max(same.last, epochRange.last),
+    ]
     all = [
       ...all.filter((other) => other.last < first),
-      { epoch: mark.epoch, first, last },
+      { epoch: epochRange.epoch, first, last },
       ...all.filter((other) => other.first > last),
     ]
   }
@@ -104,7 +110,8 @@ export function withMarks(
 /** The size of branch positions in items, the unit of the memory limits. */
 export function weightOf(branchPositions: readonly BranchPosition[]): number {
   return branchPositions.reduce(
-    (sum, { marks, ranges, passed }) => sum + 4 + marks.length + ranges.length + passed.length,
+    (sum, { epochRanges, ranges, passed }) =>
+      sum + 4 + epochRanges.length + ranges.length + passed.length,
     0,
   )
 }

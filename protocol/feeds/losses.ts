@@ -1,5 +1,4 @@
-// Decides which entries a holder declares gone. A gap is final, so only the writer declares one, and keepers relay that declaration (the
-// writer's "word").
+// Decides which entries a holder declares gone. A gap is final, so only the writer declares one, and keepers relay that declaration.
 // Spec: feeds.md.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -24,7 +23,7 @@ export interface StoredLog extends Omit<HeldLog, 'deleted' | 'lost'> {
 export class Losses {
   readonly #known = new RecentMap<string, true>(REMEMBERED_MAX)
   readonly #present = new Map<Uuid, string>()
-  readonly #words = new RecentMap<string, HeldLog>(REMEMBERED_MAX)
+  readonly #declarations = new RecentMap<string, HeldLog>(REMEMBERED_MAX)
   #copies = new WeakMap<StoredLog, HeldLog>()
   /** The damaged ranges of own logs that were declared lost. They stay declared when a keeper leaves. */
   #lost = new Map<string, readonly Range[]>()
@@ -41,7 +40,7 @@ export class Losses {
     this.#changed = changed
   }
 
-  /** When the writer gives up its absent keepers. It has to be saved, because a writer may run for only seconds at a time. */
+  /** When the writer stops waiting for absent keepers. It has to be saved, because a writer may run for only seconds at a time. */
   get waitEndsAt(): number {
     return this.#waitEndsAt
   }
@@ -52,8 +51,8 @@ export class Losses {
   }
 
   /** The logs in which writers have declared numbers gone. */
-  get words(): HeldLog[] {
-    return [...this.#words.values()]
+  get declarations(): HeldLog[] {
+    return [...this.#declarations.values()]
   }
 
   /** @param peer undefined for a keeper from saved state. @returns whether it is new. */
@@ -74,8 +73,8 @@ export class Losses {
   handleLog(log: HeldLog): boolean {
     if (log.deleted.length + log.lost.length === 0) return false
     const key = `${log.origin} ${log.writer}`
-    if (!log.isOwn && this.#words.has(key)) return false
-    this.#words.set(key, log)
+    if (!log.isOwn && this.#declarations.has(key)) return false
+    this.#declarations.set(key, log)
     this.#copies = new WeakMap()
     return true
   }
@@ -87,7 +86,7 @@ export class Losses {
     return logs.map((log) => (log.isOwn ? this.#describeOwn(log, own) : this.#describeCopy(log)))
   }
 
-  /** When describe() changes by itself. */
+  /** The time at which the result of describe() changes without further input. */
   pollTimeout(): number {
     return this.#isWithholding ? this.#waitEndsAt : NEVER
   }
@@ -102,7 +101,7 @@ export class Losses {
     return this.keepers.filter((keeper) => !present.has(keeper))
   }
 
-  /** An absent keeper may have what is damaged here (feeds.md 5.3). */
+  /** Declares damaged entries lost, but first waits for absent keepers, which may have copies (feeds.md 5.3). */
   #declareDamage(own: readonly StoredLog[], now: number): void {
     this.#isWithholding = false
     if (own.every((log) => this.withheldIn(log).length === 0)) return
@@ -125,20 +124,23 @@ export class Losses {
 
   #describeOwn(log: StoredLog, own: readonly StoredLog[]): HeldLog {
     const others = own.filter((other) => other !== log && other.origin === log.origin)
-    const elsewhere = others.map(({ since, marks }) => ({ first: since, last: tipOf(marks) }))
+    const elsewhere = others.map(({ since, epochRanges }) => ({
+      first: since,
+      last: tipOf(epochRanges),
+    }))
     const before = intersect(unite(elsewhere), upTo(log.since - 1))
     const kept = unite([...log.ranges, ...log.damaged, ...before])
     const lost = intersect(this.#lost.get(log.id) ?? [], log.damaged)
-    return { ...log, deleted: subtract(upTo(tipOf(log.marks)), kept), lost }
+    return { ...log, deleted: subtract(upTo(tipOf(log.epochRanges)), kept), lost }
   }
 
   #describeCopy(log: StoredLog): HeldLog {
     const known = this.#copies.get(log)
     if (known !== undefined) return known
-    const words = this.words.filter(({ origin }) => origin === log.origin)
+    const declarations = this.declarations.filter(({ origin }) => origin === log.origin)
     const goneBy = (cause: 'deleted' | 'lost') => {
-      const gone = words.flatMap((word) =>
-        intersect(word[cause], upTo(sharedUpTo(word.marks, log.marks))),
+      const gone = declarations.flatMap((declaration) =>
+        intersect(declaration[cause], upTo(sharedUpTo(declaration.epochRanges, log.epochRanges))),
       )
       return subtract(unite(gone), log.ranges)
     }

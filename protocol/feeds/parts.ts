@@ -4,7 +4,7 @@
 import { concatenate, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 
-/** The most bytes of a message: the largest entry, or the longest HAVE, with room to spare. */
+/** The most bytes of a message: the largest entry, or the longest HAVE, plus a margin. */
 export const MESSAGE_BYTES_MAX = 512 * 1_024
 /** Every node accepts parts of this size. */
 export const PART_BYTES_MIN = 256
@@ -21,7 +21,7 @@ export function splitMessage(message: Uint8Array, bytesMax: number): Uint8Array[
   return parts
 }
 
-/** Joins the parts from one peer. */
+/** Reassembles the message fragments from one peer. */
 export class Assembler {
   #begun: Writer | undefined
 

@@ -20,7 +20,7 @@ export interface PendingWant extends Want {
 export type TipOf = (log: string) => number | undefined
 
 /** A peer has at most two WANTs for each log: that of its reader, and that of its keeper. */
-export class Wants {
+export class PendingWants {
   readonly #tipOf: TipOf
   readonly #pending = new Map<Uuid, Map<string, PendingWant>>()
 
@@ -58,7 +58,7 @@ export class Wants {
   }
 }
 
-/** What pullers have of one log. */
+/** The progress of readers or keepers in one log. */
 interface Share {
   /** The highest number that they have finished, perhaps without having it. */
   readonly reached: number
@@ -73,7 +73,7 @@ export class FetchProgress {
   /** Only the latest WANT of a keeper counts, because it may delete what it had. */
   readonly #kept = new RecentMap<string, Share & { log: string; name: string }>(KEEPERS_MAX)
 
-  /** For each log: what any puller has ever had. */
+  /** For each log: the entries that any reader or keeper has ever fetched. */
   readonly #taken = new RecentMap<string, readonly Range[]>(PROGRESS_MAX)
 
   /** @param name of the peer that sent the WANT. */
@@ -106,7 +106,7 @@ export class FetchProgress {
    * @param acks those of these readers.
    */
   reachedIn(
-    { id, marks }: Pick<HeldLog, 'id' | 'marks'>,
+    { id, epochRanges }: Pick<HeldLog, 'id' | 'epochRanges'>,
     to: string | undefined,
     needed: readonly Range[],
     acks: readonly Ack[],
@@ -115,22 +115,25 @@ export class FetchProgress {
     const read = this.#read.get(to === undefined ? id : `${id} ${to}`)
     if (read !== undefined) shares.push(read)
     for (const { branchPositions } of acks) {
-      const held = handledIn(branchPositions, marks)
+      const held = handledIn(branchPositions, epochRanges)
       if (held.length === 0) continue
-      shares.push({ reached: (finishedIn(branchPositions, marks).at(-1) as Range).last, held })
+      shares.push({
+        reached: (finishedIn(branchPositions, epochRanges).at(-1) as Range).last,
+        held,
+      })
     }
     const reached = Math.max(0, ...shares.map((share) => share.reached))
     const [missing] = subtract(needed, unite(shares.flatMap(({ held }) => held)))
     return missing === undefined ? reached : Math.min(reached, missing.first - 1)
   }
 
-  /** Those of some numbers that no puller has ever had (feeds.md 7.12). @param acks those of other nodes. */
+  /** The subset of `numbers` that no reader or keeper has ever fetched (feeds.md 7.12). @param acks those of other nodes. */
   untakenIn(
-    { id, marks }: Pick<HeldLog, 'id' | 'marks'>,
+    { id, epochRanges }: Pick<HeldLog, 'id' | 'epochRanges'>,
     numbers: readonly Range[],
     acks: readonly Ack[],
   ): Range[] {
-    const handled = acks.flatMap(({ branchPositions }) => handledIn(branchPositions, marks))
+    const handled = acks.flatMap(({ branchPositions }) => handledIn(branchPositions, epochRanges))
     return subtract(numbers, unite([...(this.#taken.get(id) ?? []), ...handled]))
   }
 

@@ -1,5 +1,5 @@
-// The read position of a reader. It has one branch position for each branch of a history, so it grows with restores and power cuts, not with
-// restarts. "Passed" entries are finished, but never reached the handler.
+// The read position of a reader. It has one branch position for each branch of a history, so it grows with restores and power cuts, not
+// with restarts. "Passed" entries are finished, but never reached the handler.
 // Spec: feeds.md.
 
 import { type EpochRange, thin } from './epoch-ranges.ts'
@@ -12,17 +12,17 @@ import {
   tipOf,
   upTo,
   weightOf,
-  withMarks,
+  withEpochRanges,
 } from './history.ts'
 import { coarsen, intersect, type Range, rangeAt, subtract, unite } from './ranges.ts'
 
 /** The most items of all branch positions together. */
 export const POSITION_WEIGHT_MAX = 32_768
-/** So many branch positions of an origin keep all their marks. The others are mostly dead branches, and keep their newest few. */
+/** This many branch positions per origin keep all their epoch ranges. The others are mostly dead branches, and keep only a few. */
 const WHOLE_BRANCH_POSITIONS = 4
-const SHORT_MARKS = 8
-/** Only this many newest marks count as safe from thinning. */
-const SAFE_MARKS = 16
+const SHORT_EPOCH_RANGES = 8
+/** Only this many newest epoch ranges count as safe from thinning. */
+const SAFE_EPOCH_RANGES = 16
 /** From this many passed ranges on, the lowest may be merged from several, and so include handled entries (feeds.md 4.7). */
 const PASSED_MAX = 64
 /** How many passed ranges move to a branch position of their own at a time, and how many such branch positions an origin keeps. */
@@ -30,7 +30,7 @@ const [SLICE, SLICES_MAX] = [PASSED_MAX - 1, 16]
 
 type OpenBranchPosition = { -readonly [Field in keyof BranchPosition]: BranchPosition[Field] }
 
-/** Marks numbers as finished. @param isPassed whether they were skipped without the handler. */
+/** Records numbers as finished. @param isPassed whether they were skipped without the handler. */
 export type Finish = (range: Range, isPassed: boolean) => void
 
 /** The callbacks that a full position uses to evict origins. */
@@ -100,27 +100,28 @@ export class Position {
   }
 
   /**
-   * Prepares to finish numbers up to `mark.last` of a history.
-   * @param marks what is known of the history, also beyond `mark`.
+   * Prepares to finish numbers up to `epochRange.last` of a history.
+   * @param epochRanges all that is known of the history, also beyond `epochRange`.
    */
-  open(origin: string, marks: readonly EpochRange[], mark: EpochRange): Finish {
+  open(origin: string, epochRanges: readonly EpochRange[], epochRange: EpochRange): Finish {
     const branchPositions = this.#branchPositions.get(origin) ?? []
     const fitting = branchPositions.filter((branchPosition) => {
       return (
-        sharedUpTo(branchPosition.marks, marks) >= Math.min(mark.last, tipOf(branchPosition.marks))
+        sharedUpTo(branchPosition.epochRanges, epochRanges) >=
+        Math.min(epochRange.last, tipOf(branchPosition.epochRanges))
       )
     })
     const branchPosition = fitting
-      .sort((one, other) => tipOf(one.marks) - tipOf(other.marks))
+      .sort((one, other) => tipOf(one.epochRanges) - tipOf(other.epochRanges))
       .at(-1) ?? {
-      marks: thin([...marks.filter(({ last }) => last < mark.first), mark]),
+      epochRanges: thin([...epochRanges.filter(({ last }) => last < epochRange.first), epochRange]),
       ranges: [],
       passed: [],
     }
-    if (tipOf(branchPosition.marks) < mark.last)
-      branchPosition.marks = thin(withMarks(branchPosition.marks, [mark]))
+    if (tipOf(branchPosition.epochRanges) < epochRange.last)
+      branchPosition.epochRanges = thin(withEpochRanges(branchPosition.epochRanges, [epochRange]))
     const others = branchPositions.filter((other) => other !== branchPosition)
-    if (others.length > 0) inherit(branchPosition, others, marks, mark.last)
+    if (others.length > 0) inherit(branchPosition, others, epochRanges, epochRange.last)
     this.#put(origin, [...others, branchPosition])
     return (range, isPassed) => {
       if (isPassed)
@@ -149,17 +150,17 @@ export class Position {
   }
 
   /**
-   * Remembers the tip of a finished copy that has fallen behind. Otherwise its mark is thinned away, and the copy looks like a
+   * Remembers the tip of a finished copy that has fallen behind. Otherwise its epoch range is thinned away, and the copy looks like a
    * branch (feeds.md 4.4).
-   * @returns whether the position knows the tip for good.
+   * @returns whether the tip was added, and so is safe from thinning.
    */
   anchor(origin: string, tip: EpochRange, finished: readonly Range[]): boolean {
     const branchPositions = this.#branchPositions.get(origin) ?? []
-    const knows = ({ marks }: BranchPosition) =>
-      sharedUpTo(marks.slice(-SAFE_MARKS), [tip]) === tip.last
+    const knows = ({ epochRanges }: BranchPosition) =>
+      sharedUpTo(epochRanges.slice(-SAFE_EPOCH_RANGES), [tip]) === tip.last
     if (branchPositions.some(knows)) return false
     const ranges = intersect(finished, upTo(tip.last))
-    this.#put(origin, [{ marks: [tip], ranges, passed: upTo(tip.last) }, ...branchPositions])
+    this.#put(origin, [{ epochRanges: [tip], ranges, passed: upTo(tip.last) }, ...branchPositions])
     return true
   }
 
@@ -171,7 +172,7 @@ export class Position {
       last: (passed.at(-1) as Range).last,
     }
     const slice = {
-      marks: branchPosition.marks,
+      epochRanges: branchPosition.epochRanges,
       ranges: intersect(branchPosition.ranges, [span]),
       passed,
     }
@@ -186,31 +187,31 @@ export class Position {
   #put(origin: string, all: OpenBranchPosition[]): void {
     const branchPositions = all.slice(-BRANCH_POSITIONS_MAX)
     for (const old of branchPositions.slice(0, -WHOLE_BRANCH_POSITIONS))
-      old.marks = old.marks.slice(-SHORT_MARKS)
+      old.epochRanges = old.epochRanges.slice(-SHORT_EPOCH_RANGES)
     while (weightOf(branchPositions) > POSITION_WEIGHT_MAX / 4) branchPositions.shift()
     this.#forget(origin)
     this.#branchPositions.set(origin, branchPositions)
     this.#weights.set(origin, weightOf(branchPositions))
     this.#weight += weightOf(branchPositions)
-    while (this.#weight > POSITION_WEIGHT_MAX) this.#makeRoom(origin)
+    while (this.#weight > POSITION_WEIGHT_MAX) this.#evict(origin)
   }
 
   /** Evicts the origin that is least likely to appear again (feeds.md 4.10). */
-  #makeRoom(spared: string): void {
+  #evict(spared: string): void {
     const findAbsent = (origins: Iterable<string>): string | undefined => {
       for (const it of origins) if (it !== spared && !this.watcher?.isPresent(it)) return it
       return undefined
     }
     const ended = findAbsent(this.#transient)
-    const payers = ended === undefined ? this.#payers(spared) : []
-    const origin = ended ?? findAbsent(payers) ?? (payers[0] as string)
+    const candidates = ended === undefined ? this.#candidates(spared) : []
+    const origin = ended ?? findAbsent(candidates) ?? (candidates[0] as string)
     this.#forget(origin)
     this.#transient.delete(origin)
     if (ended === undefined) this.watcher?.onDrop(origin)
   }
 
   /** The candidates for eviction, oldest first. */
-  #payers(spared: string): string[] {
+  #candidates(spared: string): string[] {
     const origins = [...this.#branchPositions.keys()].filter((origin) => origin !== spared)
     const authorOf = this.watcher?.authorOf
     if (authorOf === undefined) return origins
@@ -233,24 +234,29 @@ export class Position {
   }
 }
 
-/** Whether a branch position says for certain that its handler has not got a number (feeds.md 4.7). */
+/** Whether an entry was certainly skipped without reaching the handler (feeds.md 4.7). */
 export function isSurelyPassed({ passed }: BranchPosition, number: number): boolean {
   return rangeAt(passed.length < PASSED_MAX ? passed : passed.slice(1), number) !== undefined
 }
 
-/** Copies into a branch position what other branch positions have finished of its history up to `last`, so that it does not depend on them. */
+/**
+ * Copies into a branch position what other branch positions have finished of its history up to `last`, so that it does not depend on them.
+ */
 function inherit(
   branchPosition: OpenBranchPosition,
   others: readonly BranchPosition[],
-  marks: readonly EpochRange[],
+  epochRanges: readonly EpochRange[],
   last: number,
 ): void {
   const inherited = subtract(
-    intersect(finishedIn(others, marks), upTo(last)),
+    intersect(finishedIn(others, epochRanges), upTo(last)),
     branchPosition.ranges,
   )
   if (inherited.length === 0) return
   branchPosition.ranges = unite([...branchPosition.ranges, ...inherited]).slice(-RANGES_MAX)
-  const passed = unite([...branchPosition.passed, ...subtract(inherited, handledIn(others, marks))])
+  const passed = unite([
+    ...branchPosition.passed,
+    ...subtract(inherited, handledIn(others, epochRanges)),
+  ])
   branchPosition.passed = coarsen(passed, PASSED_MAX)
 }

@@ -4,7 +4,7 @@
 import type { Uuid } from '../base/bytes.ts'
 import { RecentMap } from '../base/recent-map.ts'
 import { NEVER } from '../base/time.ts'
-import { type Batch, isOlder, markOf } from './batch.ts'
+import { type Batch, epochRangeOf, isOlder } from './batch.ts'
 import { Deliveries, type Delivery } from './deliveries.ts'
 import type { EpochRange } from './epoch-ranges.ts'
 import { type Answer, CREDIT_BYTES, type Have, type HeldLog, type Want } from './feeds.ts'
@@ -12,7 +12,7 @@ import { gapOf, missingOf } from './gaps.ts'
 import { type BranchPosition, tipOf } from './history.ts'
 import { type Range, rangeAt } from './ranges.ts'
 import type { RemoteLog, Step } from './remote-log.ts'
-import { type Question, type Source, Sources } from './sources.ts'
+import { type PendingRequest, type Source, Sources } from './sources.ts'
 
 /** After this time without an answer, the puller also asks another holder. */
 export const STALL_MS = 3_000
@@ -52,11 +52,11 @@ export interface Sought {
   readonly epoch: string
   readonly number: number
   /** Called once, with a log that has it. It may change the branch positions. */
-  readonly found: (remote: RemoteLog, mark: EpochRange) => void
+  readonly found: (remote: RemoteLog, epochRange: EpochRange) => void
 }
 
 /** A delivery, and when it arrived. The holder measured the ages of its batches between `measuredAt` and `arrivedAt`. */
-export interface Arrival extends Delivery {
+export interface ReceivedDelivery extends Delivery {
   readonly arrivedAt: number
 }
 
@@ -79,7 +79,7 @@ export class Puller {
   readonly #warnAt = new Map<string, number>()
   /** For an origin with missing entries: when the reader stops waiting for them and reads out of order. */
   readonly #orderedUntil = new Map<string, number>()
-  /** The present origins that have shown an entry from after `startAt`. */
+  /** The present origins from which an entry newer than `startAt` has arrived. */
   readonly #begun = new Set<string>()
   /** By origin, a log whose holder has left before it was read. */
   readonly #left = new RecentMap<string, RemoteLog>(LEFT_MAX)
@@ -132,18 +132,18 @@ export class Puller {
   handleAnswer(peer: Uuid, answer: Answer, now: number): void {
     const source = this.#asked.get(answer.id)
     if (source?.peer !== peer) return
-    const question = source.question as Question
+    const request = source.request as PendingRequest
     const { remote } = source
     const { batches } = answer
     this.#withdraw(source)
-    this.#makeRoom(remote.log.origin)
-    if (question.kind === 'probe') {
-      remote.handleMark(question.from, answer.mark)
-    } else if (batches[0]?.first === question.from) {
+    this.#replan(remote.log.origin)
+    if (request.kind === 'probe') {
+      remote.handleEpochRange(request.from, answer.epochRange)
+    } else if (batches[0]?.first === request.from) {
       source.failures = 0
-      remote.handleEntries(question.from, markOf(batches.at(-1) as Batch))
-      this.#accept(source, question, answer, now)
-    } else if (question.kind === 'follow' || rangeAt(remote.log.ranges, question.from)) {
+      remote.handleEntries(request.from, epochRangeOf(batches.at(-1) as Batch))
+      this.#accept(source, request, answer, now)
+    } else if (request.kind === 'follow' || rangeAt(remote.log.ranges, request.from)) {
       source.retryAt = now + RETRY_MS * 2 ** Math.min(5, source.failures++)
     }
   }
@@ -155,8 +155,8 @@ export class Puller {
   }
 
   /** What to work on next. Skip its numbers in `remote.finished`, and then call finish(). */
-  take(): Arrival | undefined {
-    const delivery = this.#deliveries.first as Arrival | undefined
+  take(): ReceivedDelivery | undefined {
+    const delivery = this.#deliveries.first as ReceivedDelivery | undefined
     delivery?.remote.compare(this.#options.branchPositionsOf(delivery.remote.log.origin))
     return delivery
   }
@@ -167,17 +167,17 @@ export class Puller {
     if (isDone) {
       const range = gap ?? {
         first: (batches[0] as Batch).first,
-        last: markOf(batches.at(-1) as Batch).last,
+        last: epochRangeOf(batches.at(-1) as Batch).last,
       }
       remote.finish([range])
     }
     this.#deliveries.remove(delivery)
-    this.#makeRoom(remote.log.origin)
+    this.#replan(remote.log.origin)
   }
 
-  /** Does what is due after inputs or at pollTimeout(). */
+  /** Plans the next requests and warnings. Call it after each input, and at pollTimeout(). */
   pollEffects(now: number): PullerEffect[] {
-    for (const [origin, at] of this.#wakeAt) if (at <= now) this.#makeRoom(origin)
+    for (const [origin, at] of this.#wakeAt) if (at <= now) this.#replan(origin)
     if (this.#sought !== undefined) this.#seek(this.#sought, now)
     if (this.#sought === undefined) for (const origin of this.#due) this.#plan(origin, now)
     this.#due.clear()
@@ -235,13 +235,13 @@ export class Puller {
   }
 
   /** Transit time counts as age. If it was long, as in a paused process, the puller asks again to get exact ages (feeds.md 5.4). */
-  #accept(source: Source, question: Question, { batches, heldMs }: Answer, now: number): void {
-    const measuredAt = Math.min(now, question.askedAt + heldMs)
+  #accept(source: Source, request: PendingRequest, { batches, heldMs }: Answer, now: number): void {
+    const measuredAt = Math.min(now, request.askedAt + heldMs)
     const isUrgent = ({ entries }: Batch) => entries.some((entry) => entry.expiresMs !== undefined)
     source.wasLate =
       !source.wasLate &&
       now - measuredAt > LATE_MS &&
-      (question.kind === 'follow' || batches.some(isUrgent))
+      (request.kind === 'follow' || batches.some(isUrgent))
     if (source.wasLate || this.#deliveries.isFull) return
     const [{ remote }, batch] = [source, batches[0] as Batch]
     const { origin } = remote.log
@@ -258,21 +258,21 @@ export class Puller {
     return Number.isFinite(this.#options.startAt) && !this.#begun.has(origin)
   }
 
-  #add(arrival: Arrival): void {
-    this.#deliveries.add(arrival)
+  #add(delivery: ReceivedDelivery): void {
+    this.#deliveries.add(delivery)
   }
 
   #seek({ epoch, number, found }: Sought, now: number): void {
     for (const source of [...this.#due].flatMap((origin) => this.#sources.of(origin))) {
-      const { remote, question } = source
-      const mark = rangeAt(remote.marks, number)
-      if (mark?.epoch === epoch) {
+      const { remote, request } = source
+      const epochRange = rangeAt(remote.epochRanges, number)
+      if (epochRange?.epoch === epoch) {
         this.#sought = undefined
-        found(remote, mark)
+        found(remote, epochRange)
         for (const origin of this.#sources.origins) this.#due.add(origin)
         return
       }
-      if (question === undefined && remote.isUnknown(number) && number < tipOf(remote.marks)) {
+      if (request === undefined && remote.isUnknown(number) && number < tipOf(remote.epochRanges)) {
         this.#ask(source, { kind: 'probe', from: number }, now)
       }
     }
@@ -290,9 +290,9 @@ export class Puller {
     for (const { remote } of sources) remote.compare(branchPositions)
     if (!this.#options.isKeeper) this.#watchMissing(origin, sources, now)
     for (const source of sources) {
-      const { remote, question } = source
+      const { remote, request } = source
       this.#anchor(source)
-      if (question !== undefined && question.kind !== 'follow') continue
+      if (request !== undefined && request.kind !== 'follow') continue
       if (now < source.retryAt || waiting.some((delivery) => delivery.remote === remote)) continue
       const isPassing = this.#isPassing(origin) && remote.open.length > 0
       const step = remote.next(branchPositions, this.#isOrdered(origin, now) && !isPassing, now)
@@ -301,14 +301,14 @@ export class Puller {
         if ((lead || this.#rank(source) - this.#rank(best?.source as Source)) > 0) {
           best = { source, step }
         }
-      } else if (step !== undefined && step.from !== question?.from) this.#ask(source, step, now)
+      } else if (step !== undefined && step.from !== request?.from) this.#ask(source, step, now)
     }
     const isBusy = waiting.length > 0 || sources.some((source) => isAwaited(source, now))
     if (!isBusy) this.#proceed(origin, sources, best, now)
-    const deadlines = sources.flatMap(({ remote, question, retryAt }) => [
+    const deadlines = sources.flatMap(({ remote, request, retryAt }) => [
       ...remote.deadlines,
       retryAt,
-      question && question.kind !== 'follow' ? question.askedAt + STALL_MS : NEVER,
+      request && request.kind !== 'follow' ? request.askedAt + STALL_MS : NEVER,
     ])
     const at = deadlines
       .concat(this.#warnAt.get(origin) ?? NEVER, this.#orderedUntil.get(origin) ?? NEVER)
@@ -335,16 +335,16 @@ export class Puller {
       return
     }
     if (best === undefined) return
-    if (this.#hasRoom(best.source.peer, now)) this.#ask(best.source, best.step, now)
+    if (this.#hasCapacity(best.source.peer, now)) this.#ask(best.source, best.step, now)
     else this.#starved.add(origin)
   }
 
-  /** A holder gets two fetches at a time, so that one that never answers leaves room for the others. */
-  #hasRoom(peer: Uuid, now: number): boolean {
+  /** A holder gets two fetches at a time, so that one that never answers cannot use up all request slots. */
+  #hasCapacity(peer: Uuid, now: number): boolean {
     if (this.#deliveries.isFull) return false
     let [all, there] = [0, 0]
     for (const source of this.#asked.values()) {
-      if (source.question?.kind !== 'fetch' || !isAwaited(source, now)) continue
+      if (source.request?.kind !== 'fetch' || !isAwaited(source, now)) continue
       all++
       if (source.peer === peer) there++
     }
@@ -368,10 +368,10 @@ export class Puller {
   }
 
   #anchor(source: Source): void {
-    const { log, marks, finished } = source.remote
-    const tip = tipOf(marks)
+    const { log, epochRanges, finished } = source.remote
+    const tip = tipOf(epochRanges)
     if (log.isOwn || source.anchoredTip === tip || !rangeAt(finished, tip)) return
-    if (this.#options.anchor?.(log.origin, marks.at(-1) as EpochRange, finished))
+    if (this.#options.anchor?.(log.origin, epochRanges.at(-1) as EpochRange, finished))
       source.anchoredTip = tip
   }
 
@@ -382,20 +382,20 @@ export class Puller {
   #ask(source: Source, step: Step, now: number): void {
     this.#withdraw(source)
     const id = this.#nextId++
-    source.question = { ...step, id, askedAt: now }
+    source.request = { ...step, id, askedAt: now }
     this.#asked.set(id, source)
     const { isKeeper, uuid, heldOf } = this.#options
     const credit = step.kind === 'probe' ? 0 : CREDIT_BYTES
     const log = source.remote.log.id
     const want = { type: 'want', id, isKeeper, log, from: step.from, credit } as const
-    const isTold = credit > 0 && source.remote.log.isOwn && source.peer !== uuid
-    const held = isTold ? heldOf?.(source.remote) : undefined
+    const sendsHeld = credit > 0 && source.remote.log.isOwn && source.peer !== uuid
+    const held = sendsHeld ? heldOf?.(source.remote) : undefined
     this.#effects.push({ type: 'send', peer: source.peer, want: held ? { ...want, held } : want })
   }
 
   #withdraw(source: Source): void {
-    if (source.question !== undefined) this.#asked.delete(source.question.id)
-    source.question = undefined
+    if (source.request !== undefined) this.#asked.delete(source.request.id)
+    source.request = undefined
   }
 
   #remove(source: Source | undefined, now: number): void {
@@ -406,20 +406,20 @@ export class Puller {
     const { origin } = remote.log
     if (!this.isPresent(origin)) this.#begun.delete(origin)
     if (!this.#options.isKeeper && missingOf(remote, []) > 0) this.#left.set(origin, remote)
-    this.#makeRoom(origin)
+    this.#replan(origin)
   }
 
   /** Queues an origin for planning, behind the origins that waited for capacity. */
-  #makeRoom(origin: string): void {
+  #replan(origin: string): void {
     for (const starved of this.#starved) this.#due.add(starved)
     this.#starved.clear()
     this.#due.add(origin)
   }
 }
 
-/** Whether the holder owes an answer, and may still give it soon. */
-function isAwaited({ question }: Source, now: number, withinMs = STALL_MS): boolean {
-  return question !== undefined && question.kind !== 'follow' && now < question.askedAt + withinMs
+/** Whether a request to the source is unanswered, and has not timed out yet. */
+function isAwaited({ request }: Source, now: number, withinMs = STALL_MS): boolean {
+  return request !== undefined && request.kind !== 'follow' && now < request.askedAt + withinMs
 }
 
 function answeringOf(sources: readonly Source[]): Source['remote'][] {

@@ -37,7 +37,7 @@ export function intersect(one: readonly Range[], other: readonly Range[]): Range
   return subtract(one, subtract(one, other))
 }
 
-/** The range, or mark, that has this number. */
+/** The range that contains this number. */
 export function rangeAt<Kind extends Range>(
   ranges: readonly Kind[],
   number: number,

@@ -7,7 +7,7 @@ const KEY = /^(.*)\n([\da-f]{16})$/s
 /**
  * The key of a reader.
  * @param node the name of its node, or its stable id if it has no name of its own.
- * @param stableId that of its folder. Transient readers, and the acknowledgements of earlier versions, have none.
+ * @param stableId the id of its state folder. Transient readers, and the acknowledgements of earlier versions, have none.
  */
 export function readerKeyOf(node: string, stableId: string | undefined): string {
   const [folder] = FOLDER.exec(stableId?.toLowerCase() ?? '') ?? []
@@ -21,10 +21,10 @@ export function splitReaderKey(key: string): { node: string; folder: string | un
 }
 
 /** Whether user input matches this reader: its name, or at least the first six digits of its id. */
-export function isCalled(
+export function matchesReader(
   { reader, name }: { reader: string; name: string },
-  word: string,
+  nameOrId: string,
 ): boolean {
   const { folder = '' } = splitReaderKey(reader)
-  return word === name || (word.length >= 6 && folder.startsWith(word.toLowerCase()))
+  return nameOrId === name || (nameOrId.length >= 6 && folder.startsWith(nameOrId.toLowerCase()))
 }

@@ -5,7 +5,14 @@ import { RecentMap } from '../base/recent-map.ts'
 import type { EpochRange } from './epoch-ranges.ts'
 import type { HeldLog } from './feeds.ts'
 import { RANGES_MAX } from './fields.ts'
-import { type BranchPosition, finishedIn, presumedIn, tipOf, upTo, withMarks } from './history.ts'
+import {
+  type BranchPosition,
+  finishedIn,
+  presumedIn,
+  tipOf,
+  upTo,
+  withEpochRanges,
+} from './history.ts'
 import { coarsen, intersect, type Range, rangeAt, subtract, unite } from './ranges.ts'
 
 /** The grace period: how long a reader waits for keepers to connect before it reports a gap or reads past a hole. */
@@ -13,10 +20,10 @@ export const GRACE_MS = 3_000
 /** How long a puller waits for a copy to catch up when it cannot tell whether the copy is just behind or has branched. */
 export const DOUBT_MS = 90_000
 
-const LEARNT_MARKS_MAX = 32
+const LEARNT_EPOCH_RANGES_MAX = 32
 const PROBED_MAX = 256
 
-/** What to ask the holder for: the mark at a number, entries from a number on, or the entries that the writer appends next. */
+/** What to ask the holder for: the epoch range at a number, entries from a number on, or the entries that the writer appends next. */
 export interface Step {
   readonly kind: 'probe' | 'fetch' | 'follow'
   readonly from: number
@@ -31,8 +38,8 @@ export interface Grace {
 /** One log of a holder, compared with the branch positions of a puller. */
 export class RemoteLog {
   #log: HeldLog
-  #marks: readonly EpochRange[]
-  readonly #learnt = new RecentMap<string, EpochRange>(LEARNT_MARKS_MAX)
+  #epochRanges: readonly EpochRange[]
+  readonly #learnt = new RecentMap<string, EpochRange>(LEARNT_EPOCH_RANGES_MAX)
   /** It only grows, or a long series of probes would begin again before its end. */
   #probed: readonly Range[] = []
   /** It only grows, so that a present log is read once even if the position forgets it. */
@@ -43,7 +50,7 @@ export class RemoteLog {
 
   constructor(log: HeldLog, now: number, grace?: Grace) {
     this.#log = log
-    this.#marks = log.marks
+    this.#epochRanges = log.epochRanges
     this.#grace = grace ?? { endsAt: now + GRACE_MS, lost: log.lost }
     this.#doubtEndsAt = log.isOwn ? now : now + DOUBT_MS
   }
@@ -53,9 +60,9 @@ export class RemoteLog {
     return this.#log
   }
 
-  /** The marks that the holder announced, plus those that probes found. */
-  get marks(): readonly EpochRange[] {
-    return this.#marks
+  /** The epoch ranges that the holder announced, plus those that probes found. */
+  get epochRanges(): readonly EpochRange[] {
+    return this.#epochRanges
   }
 
   get finished(): readonly Range[] {
@@ -70,12 +77,12 @@ export class RemoteLog {
   /** The unfinished numbers that the writer no longer has. */
   get gone(): Range[] {
     const gone = unite([...this.#log.deleted, ...this.#log.lost])
-    return subtract(intersect(gone, upTo(tipOf(this.#marks))), this.#finished)
+    return subtract(intersect(gone, upTo(tipOf(this.#epochRanges))), this.#finished)
   }
 
   /** The numbers that are probably not finished. */
   get unread(): Range[] {
-    return subtract(upTo(tipOf(this.#marks)), this.#presumed)
+    return subtract(upTo(tipOf(this.#epochRanges)), this.#presumed)
   }
 
   get grace(): Grace {
@@ -87,41 +94,41 @@ export class RemoteLog {
     return now < this.#grace.endsAt
   }
 
-  /** The instants at which next() can change by itself. */
+  /** The times at which the result of next() can change without further input. */
   get deadlines(): number[] {
     const isDoubted = intersect(this.open, this.#presumed).length > 0
-    const hasHoles = subtract(upTo(tipOf(this.#marks)), this.#finished).length > 0
+    const hasHoles = subtract(upTo(tipOf(this.#epochRanges)), this.#finished).length > 0
     return [...(hasHoles ? [this.#grace.endsAt] : []), ...(isDoubted ? [this.#doubtEndsAt] : [])]
   }
 
   handleHave(log: HeldLog, now: number): void {
     // A writer rediscovers its damage after each start, so only new losses restart the grace period.
     const lost = unite([...this.#grace.lost, ...log.lost]).slice(-RANGES_MAX)
-    const isNews = subtract(subtract(log.lost, this.#log.lost), this.#grace.lost).length > 0
-    if (isNews) this.#grace = { endsAt: now + GRACE_MS, lost }
+    const hasNewLosses = subtract(subtract(log.lost, this.#log.lost), this.#grace.lost).length > 0
+    if (hasNewLosses) this.#grace = { endsAt: now + GRACE_MS, lost }
     this.#describe(log)
   }
 
   /** The holder has answered a probe. */
-  handleMark(number: number, mark: EpochRange | undefined): void {
+  handleEpochRange(number: number, epochRange: EpochRange | undefined): void {
     this.#probed = coarsen(unite([...this.#probed, { first: number, last: number }]), PROBED_MAX)
-    if (mark === undefined || rangeAt([mark], number) === undefined) return
-    this.#learnt.set(mark.epoch, mark)
+    if (epochRange === undefined || rangeAt([epochRange], number) === undefined) return
+    this.#learnt.set(epochRange.epoch, epochRange)
     this.#describe(this.#log)
   }
 
-  /** The holder has sent the entries from `first` to the end of `mark`. */
-  handleEntries(first: number, mark: EpochRange): void {
-    if (mark.last <= tipOf(this.#marks)) return
-    const marks = withMarks(this.#log.marks, [mark]).slice(-RANGES_MAX)
-    const ranges = unite([...this.#log.ranges, { first, last: mark.last }])
-    this.#describe({ ...this.#log, marks, ranges })
+  /** The holder has sent the entries from `first` to `epochRange.last`. */
+  handleEntries(first: number, epochRange: EpochRange): void {
+    if (epochRange.last <= tipOf(this.#epochRanges)) return
+    const epochRanges = withEpochRanges(this.#log.epochRanges, [epochRange]).slice(-RANGES_MAX)
+    const ranges = unite([...this.#log.ranges, { first, last: epochRange.last }])
+    this.#describe({ ...this.#log, epochRanges, ranges })
   }
 
-  /** Adds what the branch positions have finished. */
+  /** Updates the finished numbers from the puller's read positions. */
   compare(branchPositions: readonly BranchPosition[]): void {
-    this.finish(finishedIn(branchPositions, this.#marks))
-    this.#presumed = unite([...this.#finished, ...presumedIn(branchPositions, this.#marks)])
+    this.finish(finishedIn(branchPositions, this.#epochRanges))
+    this.#presumed = unite([...this.#finished, ...presumedIn(branchPositions, this.#epochRanges)])
   }
 
   finish(ranges: readonly Range[]): void {
@@ -147,23 +154,23 @@ export class RemoteLog {
       ? this.#inOrder(due, now)
       : due[0] && ({ kind: 'fetch', from: due[0].first } as const)
     if (step !== undefined || !this.#log.isOwn) return step
-    const tip = tipOf(this.#marks)
+    const tip = tipOf(this.#epochRanges)
     const mayFollow = !isOrdered || rangeAt(this.#presumed, tip) !== undefined
     return mayFollow ? { kind: 'follow', from: tip + 1 } : undefined
   }
 
   #held(): Range[] {
-    return intersect(this.#log.ranges, upTo(tipOf(this.#marks)))
+    return intersect(this.#log.ranges, upTo(tipOf(this.#epochRanges)))
   }
 
   #describe(log: HeldLog): void {
-    const tip = tipOf(log.marks)
+    const tip = tipOf(log.epochRanges)
     const learnt = [...this.#learnt.values()].filter(({ last }) => last < tip)
     this.#log = log
-    this.#marks = withMarks(log.marks, learnt)
+    this.#epochRanges = withEpochRanges(log.epochRanges, learnt)
   }
 
-  /** The highest number whose mark could show that a branch position has finished some of `wanted` (feeds.md 4.2). */
+  /** The highest number whose epoch range could show that a branch position has finished some of `wanted` (feeds.md 4.2). */
   #probeFor(
     branchPositions: readonly BranchPosition[],
     wanted: readonly Range[],
@@ -173,9 +180,9 @@ export class RemoteLog {
       const lowest = intersect(wanted, branchPosition.ranges)[0]?.first
       if (lowest === undefined) continue
       const held = this.#held()
-      for (const mark of branchPosition.marks) {
-        if (mark.last < lowest) continue
-        for (const end of [mark.first, mark.last]) {
+      for (const epochRange of branchPosition.epochRanges) {
+        if (epochRange.last < lowest) continue
+        for (const end of [epochRange.first, epochRange.last]) {
           const range = held.find(({ last }) => last >= end)
           const number = range && Math.max(range.first, end)
           if (number !== undefined && number > (highest ?? 0) && this.isUnknown(number)) {
@@ -189,7 +196,10 @@ export class RemoteLog {
 
   /** Whether only a probe can tell the epoch of a number. */
   isUnknown(number: number): boolean {
-    return rangeAt(this.#probed, number) === undefined && rangeAt(this.#marks, number) === undefined
+    return (
+      rangeAt(this.#probed, number) === undefined &&
+      rangeAt(this.#epochRanges, number) === undefined
+    )
   }
 
   /** The lowest number that follows a finished one, or begins an epoch (feeds.md 5.1). */
@@ -199,10 +209,10 @@ export class RemoteLog {
       if (this.isInGrace(now)) return undefined
       for (let from = first; from <= last; ) {
         if (this.isUnknown(from)) return { kind: 'probe', from }
-        const mark = rangeAt(this.#marks, from)
-        if (mark === undefined) break
-        if (mark.first === from) return { kind: 'fetch', from }
-        from = mark.last + 1
+        const epochRange = rangeAt(this.#epochRanges, from)
+        if (epochRange === undefined) break
+        if (epochRange.first === from) return { kind: 'fetch', from }
+        from = epochRange.last + 1
       }
     }
     return undefined

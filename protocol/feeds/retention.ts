@@ -2,11 +2,11 @@
 
 /** A file takes at least one block. Charging it also bounds the number of files. */
 export const BLOCK_BYTES = 4_096
-/** The most logs in a store. A puller remembers hardly more of one holder. */
+/** The most logs in a store. A reader or keeper cannot track many more per peer. */
 export const LOGS_MAX = 1_900
 /** The limit of a feed that was never given one. */
 export const BYTES_DEFAULT = 64 * 1_024 * 1_024
-/** A limit is divided into so many segments, so retention deletes this part of it at a time. */
+/** The byte limit is split into this many segments, and retention deletes one segment at a time. */
 export const SEGMENTS_PER_LIMIT = 8
 /** Many logs share a limit, and a log with one segment would lose its newest entries with its oldest. */
 const SEGMENTS_PER_LOG = 4
@@ -68,9 +68,9 @@ export function chooseVictim<Log extends Usage>(
   const isOver = chargeOf(logs) > bytesMax
   if (!isOver && logs.length <= LOGS_MAX) return undefined
   const copies = logs.filter(({ isOwn }) => !isOwn)
-  // Half of the room belongs to own entries, however many origins a peer invents.
-  const payers = chargeOf(copies) > bytesMax / 2 ? copies : logs
-  const largest = (isOver ? payers : [])
+  // Half of the byte limit is reserved for own entries, however many origins a peer invents.
+  const evictable = chargeOf(copies) > bytesMax / 2 ? copies : logs
+  const largest = (isOver ? evictable : [])
     .filter(({ isEmpty, charge }) => !isEmpty && charge > BLOCK_BYTES)
     .sort((one, other) => other.charge - one.charge)
     .find(mayShrink)

@@ -31,7 +31,7 @@ const RULE = 'feeds.md 8.1'
 const ITEMS_MAX = 65_536
 const [HAS_START, IS_FORGOTTEN, HAS_TRANSIENT] = [1, 2, 4]
 
-/** What a folder has finished under one name. */
+/** The read position of a state folder under one node name. */
 export interface SavedPart {
   /** The name of the node, or its stable id if it has no name of its own. */
   readonly name: string
@@ -54,7 +54,7 @@ export interface SavedPosition {
 /** What a node remembers of other nodes. Each list has the oldest first. */
 export interface SavedPeers {
   readonly keepers: readonly string[]
-  readonly words: readonly HeldLog[]
+  readonly declarations: readonly HeldLog[]
   readonly acks: readonly Ack[]
   /** See `Losses.waitEndsAt`. Measured on the folder's clock (`Stamp.time`). */
   readonly waitEndsAt?: number | undefined
@@ -109,25 +109,27 @@ function readPart(reader: Reader): SavedPart {
   return { name, skipped: hasSkipped ? undefined : [], origins }
 }
 
-/** Encodes peer state. Drops the oldest `words` and transient acknowledgements until those fit into `spareBytesMax` (feeds.md 8.2). */
+/**
+ * Encodes peer state. Drops the oldest `declarations` and transient acknowledgements until those fit into `spareBytesMax` (feeds.md 8.2).
+ */
 export function encodePeers(peers: SavedPeers, spareBytesMax: number): Uint8Array {
-  let { words } = peers
+  let { declarations } = peers
   let transient = peers.acks.filter(({ isTransient }) => isTransient)
-  for (let count = Math.max(words.length, transient.length); count > 0; ) {
-    if (writePeers({ keepers: [], words, acks: transient }).size <= spareBytesMax) break
+  for (let count = Math.max(declarations.length, transient.length); count > 0; ) {
+    if (writePeers({ keepers: [], declarations, acks: transient }).size <= spareBytesMax) break
     count = Math.floor(count / 2)
-    words = words.slice(Math.max(0, words.length - count))
+    declarations = declarations.slice(Math.max(0, declarations.length - count))
     transient = transient.slice(Math.max(0, transient.length - count))
   }
   const kept = new Set(transient)
   const acks = peers.acks.filter((it) => !it.isTransient || kept.has(it))
-  return writePeers({ ...peers, words, acks }).finish()
+  return writePeers({ ...peers, declarations, acks }).finish()
 }
 
-function writePeers({ keepers, words, acks, waitEndsAt }: SavedPeers): Writer {
+function writePeers({ keepers, declarations, acks, waitEndsAt }: SavedPeers): Writer {
   const writer = new Writer().u8(VERSION)
   writeList(writer, keepers, (_, keeper) => writer.text1(keeper))
-  writeList(writer, words, writeLog)
+  writeList(writer, declarations, writeLog)
   writeList(writer, acks, writeAck)
   writeAckTails(writer, acks)
   if (waitEndsAt !== undefined) writeNumber(writer, waitEndsAt)
@@ -138,9 +140,9 @@ function writePeers({ keepers, words, acks, waitEndsAt }: SavedPeers): Writer {
 export function decodePeers(bytes: Uint8Array): SavedPeers {
   const reader = readerOfState(bytes)
   const keepers = readList(reader, ITEMS_MAX, readText)
-  const words = readList(reader, ITEMS_MAX, readLog)
+  const declarations = readList(reader, ITEMS_MAX, readLog)
   const acks = readList(reader, ITEMS_MAX, readAck)
-  const peers = { keepers, words, acks: readAckTails(reader, acks) }
+  const peers = { keepers, declarations, acks: readAckTails(reader, acks) }
   return reader.left > 0 ? { ...peers, waitEndsAt: readNumber(reader) } : peers
 }
 

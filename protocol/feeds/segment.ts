@@ -3,7 +3,7 @@
 import { Reader, utf8, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 import type { Stamp } from './ages.ts'
-import { type Batch, type Entry, markOf, predecessorOf } from './batch.ts'
+import { type Batch, type Entry, epochRangeOf, predecessorOf } from './batch.ts'
 import { bytesToName, type EpochRange, NAME_BYTES, nameToBytes } from './epoch-ranges.ts'
 
 const RULE = 'storage.md 3.1'
@@ -17,7 +17,7 @@ const EXPIRES = 4
 /** The most bytes of the record of a batch besides its entries. */
 export const BATCH_OVERHEAD_BYTES = 350
 
-/** Each record says whose log it is in, so that a damaged header loses no batch. */
+/** Each record repeats the origin and the writer, so that a damaged header loses no batch. */
 export interface Provenance {
   readonly origin: string
   readonly writer: string
@@ -25,10 +25,10 @@ export interface Provenance {
   readonly stamp: Stamp
 }
 
-/** All that a log knows of the numbers before a segment. */
+/** The first record of a segment. It summarizes the history before the segment. */
 export interface Header extends Provenance {
   readonly since: number
-  readonly marks: readonly EpochRange[]
+  readonly epochRanges: readonly EpochRange[]
 }
 
 /** A batch, with the age that it had at its stamp. */
@@ -54,7 +54,7 @@ export function encodeBody(content: Header | StoredBatch): Uint8Array {
   writeStamp(body.bytes(nameToBytes(content.origin)).text1(content.writer), content.stamp)
   if ('batch' in content) return writeBatch(body, content.batch).finish()
   body.u64(content.since)
-  for (const { epoch, first, last } of content.marks) {
+  for (const { epoch, first, last } of content.epochRanges) {
     body.bytes(nameToBytes(epoch)).u64(first).u64(last)
   }
   return body.finish()
@@ -85,11 +85,11 @@ export function decodeBody(body: Uint8Array): Header | StoredBatch | undefined {
     if (kind === BATCH) return { origin, writer, stamp, batch: readBatch(reader) }
     if (kind !== HEADER) return undefined
     const since = reader.u64()
-    const marks: EpochRange[] = []
+    const epochRanges: EpochRange[] = []
     while (reader.left > 0) {
-      marks.push({ epoch: readName(reader), first: reader.u64(), last: reader.u64() })
+      epochRanges.push({ epoch: readName(reader), first: reader.u64(), last: reader.u64() })
     }
-    return { origin, writer, stamp, since, marks }
+    return { origin, writer, stamp, since, epochRanges }
   } catch (error) {
     if (error instanceof WireError) return undefined
     throw error
@@ -145,7 +145,7 @@ export function splitBatch(batch: Batch, bytesMax: number): Batch[] {
   return parts
 }
 
-/** Whether a batch can stand after this tip in one log, perhaps after a hole. */
+/** Whether a batch can follow this tip in the same log, possibly with missing entries in between. */
 export function isAfter(batch: Batch, tip: EpochRange): boolean {
   if (batch.first <= tip.last) return false
   if (batch.epoch === tip.epoch) return batch.epochFirst === tip.first
@@ -159,10 +159,13 @@ export function isNext(batch: Batch, tip: EpochRange): boolean {
   return batch.first === tip.last + 1 && predecessorOf(batch) === tip.epoch && isAfter(batch, tip)
 }
 
-/** The marks that a batch after this tip implies. There are two if damage destroyed the end of its parent epoch. */
-export function marksAfter(batch: Batch, tip: EpochRange | undefined): EpochRange[] {
+/** The epoch ranges that a batch after this tip implies. There are two if damage destroyed the end of its parent epoch. */
+export function epochRangesAfter(batch: Batch, tip: EpochRange | undefined): EpochRange[] {
   const { parent, epochFirst } = batch
   const last = epochFirst - 1
-  if (tip === undefined || parent === undefined || last <= tip.last) return [markOf(batch)]
-  return [{ epoch: parent, first: parent === tip.epoch ? tip.first : last, last }, markOf(batch)]
+  if (tip === undefined || parent === undefined || last <= tip.last) return [epochRangeOf(batch)]
+  return [
+    { epoch: parent, first: parent === tip.epoch ? tip.first : last, last },
+    epochRangeOf(batch),
+  ]
 }

@@ -9,12 +9,12 @@ import { type Grace, RemoteLog, type Step } from './remote-log.ts'
 /** The most items in the logs of one holder, and of all. */
 export const HOLDER_WEIGHT_MAX = 65_536
 const WEIGHT_MAX = 4 * HOLDER_WEIGHT_MAX
-/** The size of a log without its marks and ranges, in items. */
+/** The size of a log without its epoch ranges and ranges, in items. */
 const LOG_WEIGHT = 32
 const GRACES_MAX = 1_024
 
 /** A WANT that has no answer yet. */
-export interface Question extends Step {
+export interface PendingRequest extends Step {
   readonly id: number
   readonly askedAt: number
 }
@@ -24,13 +24,13 @@ export interface Source {
   readonly peer: Uuid
   readonly remote: RemoteLog
   weight: number
-  question: Question | undefined
+  request: PendingRequest | undefined
   /** How many answers in a row were useless. */
   failures: number
   retryAt: number
   /** Whether the last answer was dropped because it took too long. */
   wasLate: boolean
-  /** The tip that the position has an anchor for. */
+  /** The tip for which `Position.anchor()` last succeeded. */
   anchoredTip: number
 }
 
@@ -67,10 +67,10 @@ export class Sources {
   put(peer: Uuid, log: HeldLog, now: number): boolean {
     const holder = this.#holders.get(peer) ?? { sources: new Map<string, Source>(), weight: 0 }
     const known = holder.sources.get(log.id)
-    const { marks, ranges, deleted, lost } = log
-    const weight = LOG_WEIGHT + marks.length + ranges.length + deleted.length + lost.length
+    const { epochRanges, ranges, deleted, lost } = log
+    const weight = LOG_WEIGHT + epochRanges.length + ranges.length + deleted.length + lost.length
     const more = weight - (known?.weight ?? 0)
-    // Each holder has room for one log, so that others cannot crowd out a writer.
+    // A peer's only log is always accepted, so that others cannot crowd out a writer.
     const isOnly = holder.weight === (known?.weight ?? 0)
     const fits = holder.weight + more <= HOLDER_WEIGHT_MAX && this.#weight + more <= WEIGHT_MAX
     if (!(fits || isOnly) || (known && known.remote.log.origin !== log.origin)) return false
@@ -79,7 +79,7 @@ export class Sources {
       peer,
       remote: new RemoteLog(log, now, this.#graces.get(log.origin)),
       weight,
-      question: undefined,
+      request: undefined,
       failures: 0,
       retryAt: 0,
       wasLate: false,
@@ -99,12 +99,12 @@ export class Sources {
     if (source.remote.isInGrace(now)) this.#graces.set(origin, source.remote.grace)
     else this.#graces.delete(origin)
     const holder = this.#holders.get(source.peer) as HolderSources
-    const siblings = this.#origins.get(origin) as Set<Source>
+    const sameOrigin = this.#origins.get(origin) as Set<Source>
     holder.sources.delete(id)
-    siblings.delete(source)
+    sameOrigin.delete(source)
     holder.weight -= source.weight
     this.#weight -= source.weight
     if (holder.sources.size === 0) this.#holders.delete(source.peer)
-    if (siblings.size === 0) this.#origins.delete(origin)
+    if (sameOrigin.size === 0) this.#origins.delete(origin)
   }
 }

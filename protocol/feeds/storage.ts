@@ -34,12 +34,12 @@ export function parseSegmentFile(file: string): SegmentName | undefined {
   return id === undefined ? undefined : { isOwn: kind === 'own', id, first: Number(first) }
 }
 
-/** The one of the two files of a journal that takes the state with this count. */
+/** A journal alternates between two files. Returns the one for the state with this sequence number. */
 export function journalFileOf(name: string, count: number): string {
   return `${name}-${count % 2}.v${STORE_VERSION}`
 }
 
-/** The empty file that shows that a journal has had a state. */
+/** The empty marker file that proves that a journal was saved at least once. */
 export function witnessFileOf(name: string): string {
   return `has-${name}.v${STORE_VERSION}`
 }

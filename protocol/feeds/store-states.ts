@@ -3,13 +3,13 @@
 import { Writer } from '../base/bytes.ts'
 import type { EpochRange } from './epoch-ranges.ts'
 import {
+  readEpochRanges,
   readList,
-  readMarks,
   readName,
   readNumber,
   readText,
+  writeEpochRanges,
   writeList,
-  writeMarks,
   writeName,
   writeNumber,
 } from './fields.ts'
@@ -28,7 +28,7 @@ export interface SavedLimits {
   readonly fullBytes: number
 }
 
-/** All that is needed to go on with an own log whose files are gone. */
+/** What a writer needs to continue its log after the segment files are lost. */
 export interface OwnTip {
   readonly id: string
   readonly origin: string
@@ -36,7 +36,7 @@ export interface OwnTip {
   readonly since: number
   /** The first number of its oldest segment. */
   readonly first: number
-  readonly marks: readonly EpochRange[]
+  readonly epochRanges: readonly EpochRange[]
 }
 
 /** Where each log ended, counting only fsynced entries. */
@@ -72,7 +72,7 @@ export function encodeTips({ own, copies }: SavedTips): Uint8Array {
     for (const name of [tip.id, tip.origin]) writeName(writer, name)
     writer.text1(tip.writer)
     for (const number of [tip.since, tip.first]) writeNumber(writer, number)
-    writeMarks(writer, tip.marks)
+    writeEpochRanges(writer, tip.epochRanges)
   })
   writeList(writer, copies.slice(-LOGS_MAX), (_, { id, last }) => {
     writeName(writer, id)
@@ -87,7 +87,7 @@ export function decodeTips(bytes: Uint8Array): SavedTips {
   const own = readList(reader, 1, () => {
     const [id, origin, writer] = [readName(reader), readName(reader), readText(reader)]
     const [since, first] = [readNumber(reader), readNumber(reader)]
-    return { id, origin, writer, since, first, marks: readMarks(reader) }
+    return { id, origin, writer, since, first, epochRanges: readEpochRanges(reader) }
   })
   const readCopy = () => ({ id: readName(reader), last: readNumber(reader) })
   return { own, copies: readList(reader, LOGS_MAX, readCopy) }

@@ -1,4 +1,4 @@
-// A node that wants a role: the part that is the same with voters and without.
+// The base class for a node that runs for leader of a role, with voters or without.
 // Spec: leaders.md.
 
 import { NEVER } from '../base/time.ts'
@@ -18,7 +18,7 @@ export interface ContenderEffect {
   readonly message: LeaderMessage
 }
 
-/** The machine of a contender. All instants are on a clock that counts sleep. */
+/** The state machine of a contender. All times are on a clock that keeps running during system sleep. */
 export abstract class Contender {
   protected outlook: Outlook = { term: 0, isBarred: false, hasRival: false }
   protected readonly config: ElectionConfig
@@ -85,7 +85,7 @@ export abstract class Contender {
     return Math.min(this.actAt, this.leaseEndsAt ?? NEVER)
   }
 
-  /** Releases its claim, if it has one, and waits for its turn. */
+  /** Releases its claim, if it has one, and schedules its next attempt. */
   protected abstract begin(now: number): void
   protected abstract hear(from: Sender, message: LeaderMessage, now: number): void
   protected abstract act(now: number): void
@@ -102,7 +102,7 @@ export abstract class Contender {
     return this.random() * PAUSE_MAX_MS
   }
 
-  /** It then does nothing until resign(), because its work may still run. */
+  /** Ends the lease. The contender then stays idle until resign(), because its work may still run. */
   protected endLease(): void {
     this.leaseEndsAt = undefined
     this.actAt = NEVER

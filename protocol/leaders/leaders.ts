@@ -1,4 +1,4 @@
-// The messages with which nodes elect the leader of a role, and the times that all of them keep.
+// The messages with which nodes elect the leader of a role, and the timing constants that they share.
 // Spec: leaders.md.
 
 import { Reader, Writer } from '../base/bytes.ts'
@@ -12,13 +12,16 @@ export const ROLE_BYTES_MAX = 64
 export const VOTERS_MAX = 7
 /** The range of `leaseMs`. */
 export const LEASE_MS = { min: 1_000, max: 3_600_000 } as const
-/** The leader uses this share of a promise. The rest covers clocks that drift, and work that takes a moment to end. */
+/**
+ * The leader uses only this fraction of the time that the voters promise it. The rest covers clocks that drift, and work that takes a
+ * moment to end.
+ */
 export const LEASE_SHARE = 0.8
 /** How often a leader renews within `leaseMs`. */
 export const RENEWALS = 5
 /** The longest random pause, which keeps contenders from asking at the same time. */
 export const PAUSE_MAX_MS = 300
-/** A higher number is no term, because it leaves too little room for later ones below 2^53. */
+/** The highest valid term. It leaves headroom below 2^53, so that terms stay safe integers. */
 export const TERM_MAX = 9e15
 /** How far one message or value can raise the known term. Elections need decades for that. */
 export const TERM_STEP_MAX = 2 ** 32
@@ -45,7 +48,7 @@ export type LeaderMessage =
   /** Round 0 is the ASK. */
   | { readonly type: 'renew' | 'grant'; readonly claim: Claim; readonly round: number }
 
-/** The id of a message is its place here, from 1. */
+/** The wire id of a message type is its index here plus 1. */
 const TYPES = ['probe', 'state', 'ask', 'renew', 'grant', 'refuse', 'release', 'lead'] as const
 
 /** Whether two nodes may take part in one election. */
@@ -67,7 +70,7 @@ export function isTerm(value: unknown): value is number {
   return Number.isInteger(value) && (value as number) >= 0 && (value as number) <= TERM_MAX
 }
 
-/** Whether a node that knows one term may believe another that a single node names. */
+/** Whether a term that a single node reports is plausible: at most TERM_STEP_MAX above the known one. */
 export function isInReach(term: number, knownTerm: number): boolean {
   return term <= knownTerm + TERM_STEP_MAX
 }

@@ -37,14 +37,14 @@ interface Attempt {
 
 /** Leads while a majority of the voters backs it. */
 export class MajorityContender extends Contender {
-  /** By voter: when it is free, as it has answered since the last PROBE. */
+  /** By voter: when it can vote again, according to its answer to the last PROBE. */
   readonly #freeAt = new Map<string, number>()
   /** The highest term in these answers. */
   #term = 0
   /** Whether the answers are recent enough for an ASK. */
   #isProbing = false
   #attempt: Attempt | undefined
-  /** How many attempts since the last victory have waited for disks in vain. Each doubles the wait. */
+  /** How many attempts since the last victory have timed out waiting for the voters' disks. Each doubles the timeout. */
   #timeoutCount = 0
 
   constructor(config: ElectionConfig, random: () => number, now: number) {
@@ -172,7 +172,7 @@ export class MajorityContender extends Contender {
   /** It does not wait for voters that have not answered the PROBE, because they may be without power. */
   #handleRefusal({ refusers }: Attempt, name: string, now: number): void {
     refusers.add(name)
-    const hopes = [...this.#freeAt.keys()].filter((voter) => !refusers.has(voter))
-    if (this.won === undefined && hopes.length < majorityOf(this.config)) this.begin(now)
+    const remaining = [...this.#freeAt.keys()].filter((voter) => !refusers.has(voter))
+    if (this.won === undefined && remaining.length < majorityOf(this.config)) this.begin(now)
   }
 }

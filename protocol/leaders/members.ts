@@ -1,10 +1,10 @@
-// What the nodes of a role say about themselves in live values, and what follows from all of it.
+// The status that each node of a role publishes as a live value, and what is derived from it: leader, term and missing voters.
 // Spec: leaders.md.
 
 import type { Uuid } from '../base/bytes.ts'
 import { type ElectionConfig, isSameConfig, isTerm, majorityOf, VOTERS_MAX } from './leaders.ts'
 
-/** Voters can vouch for terms up to this one. It leaves room for a million of the largest steps. */
+/** Voters can vouch for terms up to this one. It leaves headroom for a million steps of TERM_STEP_MAX. */
 const VOUCHED_TERM_MAX = 2 ** 52
 
 /** Who has sent a message. */
@@ -14,7 +14,7 @@ export interface Sender {
 }
 
 /** The live value of a node that votes or contends. */
-export interface Standing extends ElectionConfig {
+export interface MemberStatus extends ElectionConfig {
   /** Whether it is a voter whose disk works. */
   readonly votes: boolean
   readonly contends: boolean
@@ -23,23 +23,23 @@ export interface Standing extends ElectionConfig {
 }
 
 /** A node of a role. */
-export interface Member extends Sender, Standing {
+export interface Member extends Sender, MemberStatus {
   /** The highest term that it names. */
   readonly term: number
 }
 
-/** What the members of a role mean for the nodes with one election configuration. */
+/** The differences between an election configuration and the members that are present. */
 export interface Census {
-  /** Voters for which no node votes. */
+  /** Configured voters that have no voting node. */
   readonly missing: readonly string[]
-  /** Voters for which several nodes vote. */
+  /** Configured voters whose name several voting nodes use. */
   readonly doubled: readonly string[]
   /** Members with another election configuration. */
-  readonly strangers: readonly Member[]
+  readonly mismatched: readonly Member[]
 }
 
-/** @returns undefined if the value is no standing. */
-export function readStanding(value: unknown): Standing | undefined {
+/** @returns undefined if the value is malformed. */
+export function readMemberStatus(value: unknown): MemberStatus | undefined {
   const { voters, leaseMs, votes, contends, leads } = Object(value)
   const isList =
     Array.isArray(voters) &&
@@ -52,8 +52,8 @@ export function readStanding(value: unknown): Standing | undefined {
 /** The highest term that a live value names, or 0. The terms of a role without voters do not count. */
 export function termIn(value: unknown): number {
   const { term } = Object(value)
-  const standing = readStanding(value)
-  return Math.max(isTerm(term) ? term : 0, standing?.voters.length ? standing.leads : 0)
+  const status = readMemberStatus(value)
+  return Math.max(isTerm(term) ? term : 0, status?.voters.length ? status.leads : 0)
 }
 
 /**
@@ -94,6 +94,6 @@ export function takeCensus(config: ElectionConfig, members: readonly Member[]): 
   return {
     missing: config.voters.filter((voter) => countOf(voter) === 0),
     doubled: config.voters.filter((voter) => countOf(voter) > 1),
-    strangers: members.filter((member) => !isSameConfig(config, member)),
+    mismatched: members.filter((member) => !isSameConfig(config, member)),
   }
 }

@@ -1,4 +1,5 @@
-// What the other nodes of a role allow a node: how high its term has to be, and whether nodes with another election configuration come first.
+// Derives the constraints on a contender from the other members: the highest known term, and whether nodes with other options have
+// priority.
 // Spec: leaders.md.
 
 import { NEVER } from '../base/time.ts'
@@ -12,18 +13,18 @@ import {
 } from './leaders.ts'
 import { type Member, takeCensus, vouchedTerm } from './members.ts'
 
-/** What a node has to heed beside the messages of its election configuration. */
+/** The constraints on a contender that come from the members' live values, not from election messages. */
 export interface Outlook {
   /** The highest term that it has seen. */
   readonly term: number
-  /** Whether its election configuration may begin no term. */
+  /** Whether it must not begin a term, because nodes with another configuration have priority. */
   readonly isBarred: boolean
   /** Whether a node with another election configuration leads. */
   readonly hasRival: boolean
 }
 
 /** Follows the members of a role for a node with one election configuration. */
-export class Lookout {
+export class OutlookTracker {
   readonly #config: ElectionConfig
   #term = 0
   #isOutranked = false
@@ -49,13 +50,13 @@ export class Lookout {
   handleMembers(members: readonly Member[], now: number): void {
     const own = this.#config
     this.#term = Math.max(this.#term, vouchedTerm(own, members))
-    const strangers = members.filter((member) => !canShareRole(own, member))
-    const leases = strangers.filter(({ leads }) => leads > 0).map(({ leaseMs }) => leaseMs)
+    const mismatched = members.filter((member) => !canShareRole(own, member))
+    const leases = mismatched.filter(({ leads }) => leads > 0).map(({ leaseMs }) => leaseMs)
     const leaseMs = Math.min(Math.max(...leases), LEASE_MS.max)
     this.#graceEndsAt = Math.max(this.#graceEndsAt, now + (this.#rivalGraceMs ?? -NEVER))
     this.#rivalGraceMs = leases.length === 0 ? undefined : leaseMs - LEASE_SHARE * leaseMs
-    this.#isOutranked = strangers.some(
-      (stranger) => stranger.contends && outranks(stranger, own) && canElect(stranger, members),
+    this.#isOutranked = mismatched.some(
+      (other) => other.contends && outranks(other, own) && canElect(other, members),
     )
   }
 
@@ -66,12 +67,12 @@ export class Lookout {
   }
 }
 
-/** Whether nodes heed each other's messages. Without voters, giving way is always better than having two leaders. */
+/** Whether two nodes accept each other's messages. Without voters, giving way is always better than having two leaders. */
 export function canShareRole(one: ElectionConfig, other: ElectionConfig): boolean {
   return (one.voters.length === 0 && other.voters.length === 0) || isSameConfig(one, other)
 }
 
-/** All nodes have to find the same order. */
+/** A total order of configurations, so that all nodes agree on which has priority. */
 function outranks(one: ElectionConfig, other: ElectionConfig): boolean {
   if (one.voters.length !== other.voters.length) return one.voters.length > other.voters.length
   const index = one.voters.findIndex((name, at) => name !== other.voters[at])

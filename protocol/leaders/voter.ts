@@ -10,7 +10,7 @@ export type VoterEffect =
   | { readonly type: 'send'; readonly to: Uuid; readonly message: LeaderMessage }
   | { readonly type: 'save'; readonly vote: Vote }
 
-/** The machine of a voter. It needs no timer, because it compares the time when it is asked. */
+/** The state machine of a voter. It needs no timer, because it checks the time whenever a message arrives. */
 export class Voter {
   readonly #leaseMs: number
   readonly #effects: VoterEffect[] = []
@@ -44,7 +44,7 @@ export class Voter {
     return this.#waitEndsAt
   }
 
-  /** Its node has come to know this term. */
+  /** Its node has learned of this term. */
   handleTerm(term: number): void {
     this.#knownTerm = Math.max(this.#knownTerm, term)
   }

@@ -1,4 +1,4 @@
-// A contender for a role without voters: it leads after one silent lease, and gives way to a later leader.
+// A contender for a role without voters: it leads after one lease without hearing a leader, and gives way to a later leader.
 // Spec: leaders.md.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -22,7 +22,7 @@ export class VoterlessContender extends Contender {
   /** The claim of the last LEAD. */
   #followed: Claim | undefined
   #leadAt = 0
-  /** It then sends no RELEASE, which others would take for a free role. */
+  /** Whether it has yielded to another leader. It then sends no RELEASE, which would make the role look free. */
   #hasGivenWay = false
 
   /** @param uuid of this node. */
@@ -41,7 +41,7 @@ export class VoterlessContender extends Contender {
 
   protected act(now: number): void {
     if (this.won === undefined) {
-      // A process that stood still has not listened, so the silence proves nothing.
+      // A process that was paused could not receive messages, so it has to wait again.
       if (this.outlook.isBarred || now > this.actAt + this.renewalMs)
         this.#wait(this.config.leaseMs, now)
       this.actAt = Math.min(this.#leadAt, now + this.renewalMs)

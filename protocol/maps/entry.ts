@@ -11,14 +11,14 @@ import { decodeValue } from '../values/values.ts'
 /** SHA-256. */
 export type Hash = (bytes: Uint8Array) => Uint8Array
 
-/** Bytes as a string with one character for each. It takes 200 bytes less memory than a Uint8Array. */
+/** A binary string, with one character per byte. It takes 200 bytes less memory than a Uint8Array. */
 export type Packed = string
 
 export const KEY_BYTES_MAX = 255
 export const VALUE_BYTES_MAX = 65_536
 export const RUN_BYTES = 8
 export const ENTRY_ID_BYTES = 20
-/** An id begins with so many bytes of the hash of its key. */
+/** An entry id begins with this many bytes of the hash of its key: its "slot". */
 export const SLOT_BYTES = 4
 export const SEEN_MAX = 8
 export const DELETES_MAX = 0xffff_ffff
@@ -30,14 +30,14 @@ const DELETED = 0
 const VALUE = 1
 const EXPIRED = 2
 
-/** The last write of one opening of a map to a key. */
+/** The last write to a key by one run. A run is one opening of a map, and has a random id. */
 export interface Write {
   /** 16 hexadecimal digits. */
   readonly run: string
   readonly writes: number
 }
 
-/** What the writer of an entry says about it. */
+/** The metadata that the writer gives an entry. */
 export interface Head extends Write {
   readonly deletes: number
   readonly writtenAt: number
@@ -127,7 +127,7 @@ export function createEntry(
   return { key, id, head: pack(writer.finish()), form, data, expiresAt, isChecked: true }
 }
 
-/** The form of an entry after its time. It keeps the signature, and wins only against what the entry wins against. */
+/** The tombstone that replaces an expired entry. It keeps the signature, and has the same rank against other writes. */
 export function expiredFormOf(hash: Hash, { key, id, head, data, isChecked }: Entry): Entry {
   const bytes = unpack(id)
   bytes[ENTRY_ID_BYTES - 1] = EXPIRED
@@ -191,7 +191,7 @@ export function outranks(entry: Entry, other: Entry): boolean {
   return lead === 0 ? entry.id > other.id : lead > 0
 }
 
-/** Whether the writer of an entry knew another one. Undefined if its list of runs does not reach back so far. */
+/** Whether the writer of `entry` had seen `other`. Undefined if its `seen` list is too short to show that. */
 export function hasSeen(entry: Entry, other: Entry): boolean | undefined {
   const [{ run, writes, seen }, earlier] = [headOf(entry), headOf(other)]
   const listed = [{ run, writes }, ...seen].find((write) => write.run === earlier.run)

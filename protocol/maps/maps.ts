@@ -22,16 +22,16 @@ import { BRANCHES, LEAF_LEVEL, TREE_HASH_BYTES } from './tree.ts'
 /** The channel of a map is this and its name. */
 export const MAP_PREFIX = 'lyre/maps/'
 export const NAME_BYTES_MAX = 128
-/** What a writer may fill a map with. Tombstones count as keys. */
+/** The limits for local writes. Tombstones count as keys. */
 export const KEYS_MAX = 50_000
 export const TOTAL_BYTES_MAX = 8 * 2 ** 20
-/** Receivers take so many times as much, because both sides of a partition may have filled the map. */
+/** Entries from peers may exceed those limits by this factor, because both sides of a partition may have filled the map. */
 export const MERGE_FACTOR = 2
 /** A message takes no further entry or leaf once it has this size. */
 export const PIECE_BYTES = 65_536
-/** The ids of a map that has all its keys in one leaf fit into this. */
+/** Large enough for the ids of a full map, even if all its keys fall into one leaf. */
 export const MESSAGE_BYTES_MAX = 2 ** 21 + 2 * PIECE_BYTES
-/** Of the branches in a COMPARE, and of the slots in a GET. */
+/** The most branches in a COMPARE, and the most slots in a GET. */
 export const ASKED_MAX = 256
 
 const VERSION = 1
@@ -54,7 +54,7 @@ const TYPES = [
   'checked',
 ] as const
 
-/** The beginning of a uuid, with which a node lists its peers. */
+/** The first bytes of a uuid. Messages list peers in this short form. */
 export type Tag = string
 
 interface Numbered {
@@ -62,16 +62,16 @@ interface Numbered {
   readonly number: number
 }
 
-/** Asks for a part of a tree. */
+/** Asks for a part of a peer's Merkle tree. */
 export type Request = Numbered & {
-  /** Whether it means the entries whose signers lack the right to write them. */
+  /** Whether it asks for the tree of stranded entries: those whose signers lack the right to write them. */
   readonly isStranded: boolean
 } & (
     | { readonly type: 'compare'; readonly level: number; readonly indexes: readonly number[] }
     | { readonly type: 'get'; readonly slots: readonly Packed[] }
   )
 
-/** It answers the first items of a request, at least one. */
+/** The response to a Request. It may cover only the first items, but at least one. */
 export type Answer = Numbered &
   (
     | {
@@ -90,7 +90,7 @@ export interface Proposal {
   readonly data: Uint8Array
 }
 
-/** Why a holder would hide the value of a key. */
+/** Why the validator of a holder rejects a proposed value. */
 export interface Objection {
   readonly key: string
   readonly reason: string
@@ -99,7 +99,7 @@ export interface Objection {
 export type MapMessage =
   | {
       readonly type: 'state'
-      /** Whether the sender keeps the map on its disk. */
+      /** Whether the sender is a holder: a node that keeps the map on its disk. */
       readonly isHolder: boolean
       /** Whether it has caught up, or has found no other holder. */
       readonly isOpen: boolean
@@ -108,7 +108,7 @@ export type MapMessage =
       /** Whether the sender answers CHECK. */
       readonly canCheck?: boolean
       readonly root: Packed
-      /** The root of its stranded entries, if it has any. */
+      /** The root hash of its stranded (unauthorized) entries, if it has any. */
       readonly stranded?: Packed
     }
   | { readonly type: 'push'; readonly peers: readonly Tag[]; readonly entries: readonly Entry[] }

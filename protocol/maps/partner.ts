@@ -4,22 +4,22 @@ import type { Uuid } from '../base/bytes.ts'
 import type { Packed } from './entry.ts'
 import type { Objection } from './maps.ts'
 
-/** What a peer has said so far, which a descent that begins now settles. */
-export interface Said {
+/** The latest state that a peer has reported. A Merkle sync takes a snapshot of it, and applies that when it completes. */
+export interface Reported {
   readonly root: Packed | undefined
-  /** The number of its last CONFIRM that waits for a descent, or 0. */
+  /** The number of its last CONFIRM that waits for a Merkle sync, or 0. */
   readonly asked: number
   /** The number of its last CONFIRMED, or 0. */
   readonly answered: number
 }
 
-/** A CONFIRMED that waits for the disk. */
-export interface Debt {
+/** A CONFIRMED that is sent once the disk has saved the table up to `changeCount`. */
+export interface PendingConfirmation {
   readonly number: number
   readonly changeCount: number
 }
 
-/** How long a descent may stand still at first, or keep others waiting. It doubles with each one that is given up. */
+/** The initial timeout of a Merkle sync that stalls or keeps others waiting. It doubles after each timeout. */
 export const PATIENCE_MS = 10_000
 const PATIENCE_MAX_MS = 640_000
 
@@ -29,21 +29,21 @@ export class Partner {
   /** Undefined until its first STATE. */
   isHolder: boolean | undefined
   isOpen = false
-  said: Said = { root: undefined, asked: 0, answered: 0 }
-  /** Its root when this node last had everything of it. */
+  reported: Reported = { root: undefined, asked: 0, answered: 0 }
+  /** Its root hash at the last completed sync. */
   pulledRoot: Packed | undefined
-  /** Whether this node has refused one of its entries since the last descent began. */
+  /** Whether this node has refused one of its entries since the last Merkle sync began. */
   isRefused = false
-  /** Whether this node has had everything of it at some time. */
+  /** Whether this node has caught up with it at least once. */
   isCaughtUp = false
-  /** Whether a descent has stood still since the last one that ended. */
+  /** Whether a Merkle sync has stalled since the last completed one. */
   isSilent = false
   /** Whether this node still has to fetch its stranded entries. */
   isUnderReview = false
-  /** The root of its stranded entries, while this node lacks their counters. */
+  /** The root hash of its stranded (unauthorized) entries, while this node lacks their counters. */
   strandedRoot: Packed | undefined
   patienceMs = PATIENCE_MS
-  /** Whether the source of a change did not list it, so that only this node may be able to tell it. */
+  /** Whether the sender of a change did not list this peer, so that it may learn of the change only from this node. */
   isMissed = false
   /** Whether it has sent a STATE that is no reply, and this node has not caught up with that yet. */
   awaitsReply = false
@@ -57,21 +57,21 @@ export class Partner {
   askedNumber = 0
   /** The number of the last CONFIRM of this node that it has answered, and after which this node has caught up. */
   confirmed = 0
-  debts: Debt[] = []
+  pendingConfirmations: PendingConfirmation[] = []
 
   constructor(uuid: Uuid) {
     this.uuid = uuid
   }
 
-  /** The first debt stays, so that a peer that keeps asking gets answers from a slow disk. */
-  owe(debt: Debt): void {
-    this.debts = [...this.debts.slice(0, 1), debt]
+  /** Keeps the oldest and the newest request, so that a peer that keeps asking is not starved by a slow disk. */
+  queueConfirmation(pending: PendingConfirmation): void {
+    this.pendingConfirmations = [...this.pendingConfirmations.slice(0, 1), pending]
   }
 
   /** @returns the highest number that can be confirmed now, or 0. */
-  pay(savedCount: number): number {
-    const due = this.debts.filter(({ changeCount }) => changeCount <= savedCount)
-    this.debts = this.debts.slice(due.length)
+  takeConfirmable(savedCount: number): number {
+    const due = this.pendingConfirmations.filter(({ changeCount }) => changeCount <= savedCount)
+    this.pendingConfirmations = this.pendingConfirmations.slice(due.length)
     return due.at(-1)?.number ?? 0
   }
 
@@ -84,12 +84,12 @@ export class Partner {
     if (number === this.checkNumber) this.verdict = objection ?? 'accepted'
   }
 
-  /** A descent has ended. */
+  /** A Merkle sync has completed. */
   resetPatience(): void {
     this.patienceMs = PATIENCE_MS
   }
 
-  /** A descent was given up. @param stillMs how long ago its last answer came. */
+  /** A Merkle sync has timed out. @param stillMs how long ago its last answer came. */
   giveUp(stillMs: number): void {
     this.isSilent ||= stillMs >= PATIENCE_MS
     this.patienceMs = Math.min(2 * this.patienceMs, PATIENCE_MAX_MS)

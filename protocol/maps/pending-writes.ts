@@ -1,4 +1,4 @@
-// The writes of this node that are not on its disk yet. A later write follows them, and they count for the limits.
+// The writes of this node that are not on its disk yet. Later writes build on them, and they count towards the limits.
 // Spec: maps.md 2 and 8.
 
 import {
@@ -14,7 +14,7 @@ import {
 } from './entry.ts'
 import { type Counters, isAhead, type Table } from './table.ts'
 
-/** What a program writes, and who it is. */
+/** A write by the program, with its metadata. */
 export interface Change extends Pick<Head, 'writer' | 'writtenAt' | 'expiresMs' | 'signer'> {
   readonly key: string
   /** From encodeValue(). Undefined deletes the key. */
@@ -26,15 +26,15 @@ export type Excess = 'keys' | 'bytes' | 'counters'
 
 const FIRST = { deletes: 0, writes: 0, seen: [] } as const
 
-/** Makes the entries of one run. */
+/** Creates the entries that this node writes while the map is open (one "run"). */
 export class PendingWrites {
   readonly run: string
   readonly #table: Table
   readonly #sign: (digest: Uint8Array) => Uint8Array
   readonly #latest = new Map<string, Entry>()
-  /** By how much each draft lets the map grow. */
+  /** How much each pending write adds to the size of the map. */
   readonly #growth = new Map<Entry, { readonly keys: number; readonly bytes: number }>()
-  /** By key, the `writes` of the last draft. They never fall within a run, because `seen` relies on that. */
+  /** By key, the `writes` counter of the last entry. It never decreases within a run, because `seen` relies on that. */
   readonly #writes = new Map<string, number>()
   #keys = 0
   #bytes = 0
@@ -46,7 +46,7 @@ export class PendingWrites {
   }
 
   /** Makes an entry that wins against all that this node knows of its key. Call release() when it is saved or given up. */
-  draft({ key, value, ...said }: Change, now: number): Entry | Excess {
+  createPending({ key, value, ...metadata }: Change, now: number): Entry | Excess {
     const basis = this.pendingOf(key) ?? this.#table.get(key)
     const keys = Number(basis === undefined)
     const bytes = (value === undefined ? 0 : value.length - 1) - valueBytesOf(basis)
@@ -61,7 +61,7 @@ export class PendingWrites {
     const writes = Math.max(before.writes, this.#writes.get(key) ?? 0) + 1
     if (!Number.isSafeInteger(writes)) return 'counters'
     this.#writes.set(key, writes)
-    const head = { ...said, run: this.run, deletes, writes, seen: before.seen }
+    const head = { ...metadata, run: this.run, deletes, writes, seen: before.seen }
     const entry = createEntry(this.#table.hash, { key, head, value }, now, this.#sign)
     this.#latest.set(key, entry)
     this.#growth.set(entry, { keys, bytes })
@@ -70,7 +70,7 @@ export class PendingWrites {
     return entry
   }
 
-  /** The last draft of a key, unless it has lost already. */
+  /** The latest pending write to a key, unless the entry in the table outranks it. */
   pendingOf(key: string): Entry | undefined {
     const [present, latest] = [this.#table.get(key), this.#latest.get(key)]
     return latest && (present === undefined || outranks(latest, present)) ? latest : undefined
@@ -91,7 +91,7 @@ export class PendingWrites {
     if (highest === undefined) return FIRST
     const { deletes, writes, run, seen } = highest
     if (basis && (deletes === DELETES_MAX || writes === Number.MAX_SAFE_INTEGER)) {
-      // A stranded value also yields to entries with lower counters.
+      // The counters can start over, because even a lower entry replaces a stranded (unauthorized) value.
       return hasValue(basis) && this.#table.stranded.has(basis.id) ? FIRST : undefined
     }
     const others = [{ run, writes }, ...seen].filter((write) => write.run !== this.run)

@@ -1,4 +1,4 @@
-// One descent through the tree of a peer, which fetches what differs, and the answers to it.
+// Merkle sync: walks down a peer's hash tree and fetches the entries that differ. Also answers the requests of peers.
 // Spec: maps.md 5.
 
 import { WireError } from '../base/errors.ts'
@@ -12,23 +12,23 @@ import {
   type Request,
   type Tag,
 } from './maps.ts'
-import { BRANCHES, EMPTY, LEAF_LEVEL, slotOf, type Tree } from './tree.ts'
+import { BRANCHES, EMPTY, LEAF_LEVEL, type MerkleTree, slotOf } from './tree.ts'
 
 const RULE = 'maps.md 5.2'
 
-/** The asking side. It has one request under way at a time. */
+/** The requesting side of a sync. It has one request in flight at a time. */
 export class Pull {
   /** The peers of the other side. */
   peers: readonly Tag[] = []
   readonly isStranded: boolean
-  readonly #own: Tree
+  readonly #own: MerkleTree
   /** The branches that differ, for each level. */
   readonly #differing: number[][] = [[0], [], [], []]
   #slots: Packed[] = []
   #idCount = 0
   #request: Request | undefined
 
-  constructor(own: Tree, isStranded: boolean) {
+  constructor(own: MerkleTree, isStranded: boolean) {
     this.#own = own
     this.isStranded = isStranded
   }
@@ -87,8 +87,8 @@ export class Pull {
   }
 }
 
-/** @param peers those of this node, which the answer about the root lists. */
-export function answerOf(tree: Tree, request: Request, peers: () => readonly Tag[]): Answer {
+/** @param peers returns this node's peers, which are included in the answer for the root level. */
+export function answerOf(tree: MerkleTree, request: Request, peers: () => readonly Tag[]): Answer {
   const { number } = request
   if (request.type === 'get') {
     const slots = piece(request.slots, (slot) => tree.inSlot(slot), sizeOf)
@@ -122,7 +122,7 @@ export function piecesOf<Item>(items: readonly Item[], bytesOf: (item: Item) => 
   return pieces
 }
 
-/** The results for the first items, until they fill a piece. */
+/** The results for as many leading items as fit into about PIECE_BYTES. */
 function piece<Item, Part>(
   items: readonly Item[],
   partsOf: (item: Item) => Part[],

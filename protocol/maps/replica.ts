@@ -1,4 +1,4 @@
-// The machine of one map at one node. It pushes writes, compares with peers, fetches what it lacks, and confirms what is on its disk.
+// The replication state machine of a map. It pushes writes, runs Merkle syncs with peers, and confirms what is on its disk.
 // Spec: maps.md 4 to 6.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -16,14 +16,14 @@ import {
   type Tag,
   tagOf,
 } from './maps.ts'
-import { PATIENCE_MS, Partner, type Said } from './partner.ts'
+import { PATIENCE_MS, Partner, type Reported } from './partner.ts'
 import { answerOf, Pull, piecesOf } from './pull.ts'
 import { ROUND_MIN_MS, Rounds } from './rounds.ts'
 import type { Table } from './table.ts'
 import { EMPTY } from './tree.ts'
 
 const STRANDED_ROOTS_MAX = 64
-/** The numbers of a run begin at a random one below this, so that an answer to an earlier run of this node fits no request. */
+/** Request numbers start at a random value below this, so that a late answer from before a reopening matches no request. */
 const NUMBER_BASE_MAX = 2 ** 52
 
 export interface ReplicaOptions {
@@ -39,19 +39,19 @@ export interface ReplicaOptions {
   readonly random: () => number
 }
 
-/** A message to send. A PUSH may be left out for a slow peer, if handleRoom() follows. */
-export interface Sending {
+/** A message to send. A PUSH may be dropped for a slow peer, if handleDrain() is called later. */
+export interface Outgoing {
   readonly to: readonly Uuid[]
   readonly frame: Uint8Array
   readonly isPush: boolean
 }
 
-/** The one descent that is under way. */
+/** The Merkle sync in progress. Only one runs at a time. */
 interface MerkleSync {
   readonly partner: Partner
   readonly pull: Pull
-  readonly said: Said
-  /** For a descent that fetches stranded entries: their root, and whether they are for a review. */
+  readonly reported: Reported
+  /** For a sync of stranded (unauthorized) entries: their root hash, and whether they are for a review. */
   readonly strandedRoot: Packed | undefined
   readonly isReview: boolean
   readonly beganAt: number
@@ -63,19 +63,19 @@ export class Replica {
   readonly #table: Table
   readonly #options: ReplicaOptions
   readonly #partners = new Map<Uuid, Partner>()
-  /** The peers that may have something new, in the order of their turns. */
+  /** The queue of peers to sync with, because they may have new entries. */
   readonly #wanted = new Set<Partner>()
   readonly #rounds: Rounds
   readonly #numberBase: number
   /** The roots of stranded entries whose counters this node has. */
   readonly #strandedRoots = new RecentMap<Packed, true>(STRANDED_ROOTS_MAX)
-  #sendings: Sending[] = []
+  #outgoing: Outgoing[] = []
   #merkleSync: MerkleSync | undefined
   #number: number
   #now: number
-  /** NEVER once it has passed. */
+  /** The deadline of `findMs`. NEVER once it has passed. */
   #foundAt: number
-  /** Until then, the opening waits for peers that have the map open and have not spoken. NEVER afterwards. */
+  /** Until then, the opening waits for peers that have the map open and have sent no STATE. NEVER afterwards. */
   #heardAt: number
   #isSearching: boolean
   #isOpen = false
@@ -102,12 +102,12 @@ export class Replica {
     return this.#isOpen
   }
 
-  /** Whether it has had everything of a holder at some time. */
+  /** Whether it has caught up with a holder at least once. */
   get isCaughtUp(): boolean {
     return this.#isCaughtUp
   }
 
-  /** How many answers have brought a descent forward. */
+  /** How many answers have advanced a Merkle sync. */
   get progressCount(): number {
     return this.#progressCount
   }
@@ -121,7 +121,10 @@ export class Replica {
   get isAhead(): boolean {
     if (this.#options.isHolder || this.isBehind) return false
     const holders = this.holders()
-    return holders.length > 0 && holders.every(({ said }) => said.root !== this.#table.allowed.root)
+    return (
+      holders.length > 0 &&
+      holders.every(({ reported }) => reported.root !== this.#table.allowed.root)
+    )
   }
 
   /** Whether a limit keeps entries of peers out. */
@@ -138,7 +141,7 @@ export class Replica {
     if (this.#partners.has(uuid)) return
     const partner = new Partner(uuid)
     this.#partners.set(uuid, partner)
-    this.#tell(partner)
+    this.#sendState(partner)
   }
 
   handleExit(uuid: Uuid, now: number): void {
@@ -170,7 +173,7 @@ export class Replica {
     this.#advance()
   }
 
-  /** Whether a peer keeps no entries, or this node has had all of them. */
+  /** Whether this node has caught up with a peer, or need not because the peer has no disk. */
   hasHeard(uuid: Uuid): boolean {
     const partner = this.#partners.get(uuid)
     return partner !== undefined && (partner.isHolder === false || partner.isCaughtUp)
@@ -179,13 +182,13 @@ export class Replica {
   /** The disk has the table as it was at this `changeCount`. */
   handleSaved(changeCount: number): void {
     this.#savedCount = changeCount
-    for (const partner of this.#partners.values()) this.#pay(partner)
+    for (const partner of this.#partners.values()) this.#confirmSaved(partner)
   }
 
-  /** A peer that has missed a PUSH reads again. */
-  handleRoom(uuid: Uuid): void {
+  /** The backpressure from a peer has ended. It gets a STATE, because it may have missed a PUSH. */
+  handleDrain(uuid: Uuid): void {
     const partner = this.#partners.get(uuid)
-    if (partner !== undefined) this.#tell(partner)
+    if (partner !== undefined) this.#sendState(partner)
   }
 
   /** The rights have changed. */
@@ -193,13 +196,13 @@ export class Replica {
     this.#now = now
     this.#table.reconsider()
     this.#retryRefused()
-    this.#tellSoon()
+    this.#sendStateSoon()
     this.#advance()
   }
 
   handleTimeout(now: number): void {
     this.#now = now
-    if (this.#table.handleTimeout(now)) this.#tellSoon()
+    if (this.#table.handleTimeout(now)) this.#sendStateSoon()
     if (now >= this.#foundAt) this.#foundAt = NEVER
     if (now >= this.#heardAt) this.#heardAt = NEVER
     const merkleSync = this.#merkleSync
@@ -222,7 +225,7 @@ export class Replica {
     for (const piece of to.length === 0 ? [] : piecesOf(kept, sizeOf)) {
       this.#send(to, { type: 'push', peers: to.map(tagOf), entries: piece })
     }
-    this.#tellSoon()
+    this.#sendStateSoon()
   }
 
   /** Asks a holder to confirm all that this node has now. @param number higher than those before the last change. */
@@ -253,10 +256,10 @@ export class Replica {
   }
 
   /** What has to be sent since the last call. */
-  takeSendings(): Sending[] {
-    const sendings = this.#sendings
-    this.#sendings = []
-    return sendings
+  takeOutgoing(): Outgoing[] {
+    const outgoing = this.#outgoing
+    this.#outgoing = []
+    return outgoing
   }
 
   pollTimeout(): number {
@@ -265,17 +268,17 @@ export class Replica {
   }
 
   #handle(partner: Partner, message: MapMessage): void {
-    const { said } = partner
+    const { reported } = partner
     switch (message.type) {
       case 'state':
         partner.isHolder = message.isHolder
         partner.isOpen = message.isOpen
         partner.canCheck = message.canCheck === true
-        // A peer that still catches up tells its state again, and then has little that this node lacks.
+        // Skip a peer that is still catching up: it sends another STATE when it is done, and little differs by then.
         if (!message.isHolder || (this.#isOpen && !message.isOpen)) return
         partner.strandedRoot = message.stranded
         partner.awaitsReply ||= !message.isReply
-        this.#want(partner, { ...said, root: message.root })
+        this.#want(partner, { ...reported, root: message.root })
         if (this.#lacksCounters(partner)) this.#wanted.add(partner)
         break
       case 'push':
@@ -283,12 +286,12 @@ export class Replica {
         break
       case 'confirm':
         if (!this.#options.isHolder) return
-        this.#want(partner, { ...said, root: message.root, asked: message.number })
+        this.#want(partner, { ...reported, root: message.root, asked: message.number })
         break
       case 'confirmed': {
         const answered = message.number - this.#numberBase
         if (answered > 0 && answered <= partner.askedNumber)
-          this.#want(partner, { ...said, root: message.root, answered })
+          this.#want(partner, { ...reported, root: message.root, answered })
         break
       }
       case 'check': {
@@ -306,7 +309,7 @@ export class Replica {
         const peers = () => [...this.#partners.keys()].map(tagOf)
         this.#send([partner.uuid], answerOf(tree, message, peers))
         // If one open holder lacks something, others may too.
-        if (partner.isHolder && partner.isOpen && message.type === 'get') this.#tellSoon()
+        if (partner.isHolder && partner.isOpen && message.type === 'get') this.#sendStateSoon()
         break
       }
       default:
@@ -334,7 +337,7 @@ export class Replica {
     this.#request(merkleSync)
   }
 
-  /** @param reached the peers of the sender. The others hear of new entries only from this node. */
+  /** @param reached the peers of the sender. Other peers may learn of the new entries only from this node. */
   #receive(
     partner: Partner,
     entries: readonly Entry[],
@@ -353,20 +356,20 @@ export class Replica {
     for (const other of this.#partners.values()) {
       if (other !== partner && !tags.has(tagOf(other.uuid))) other.isMissed = true
     }
-    this.#tellSoon()
+    this.#sendStateSoon()
   }
 
-  #want(partner: Partner, said: Said): void {
-    partner.said = said
+  #want(partner: Partner, reported: Reported): void {
+    partner.reported = reported
     if (!this.#settleIfKnown(partner)) this.#wanted.add(partner)
   }
 
-  /** Needs no descent if the root of the peer shows that it has nothing new. */
+  /** Skips the Merkle sync if the peer's root hash shows that it has nothing new. */
   #settleIfKnown(partner: Partner): boolean {
-    const { root } = partner.said
+    const { root } = partner.reported
     if (root === EMPTY || root === this.#table.allowed.root) partner.isRefused = false
     else if (root !== partner.pulledRoot) return false
-    this.#settle(partner, partner.said)
+    this.#settle(partner, partner.reported)
     return true
   }
 
@@ -379,25 +382,25 @@ export class Replica {
     return false
   }
 
-  #settle(partner: Partner, { root, asked, answered }: Said): void {
+  #settle(partner: Partner, { root, asked, answered }: Reported): void {
     partner.pulledRoot = root
     partner.isCaughtUp = true
     partner.isSilent = false
     partner.confirmed = Math.max(partner.confirmed, answered)
     if (partner.isHolder) this.#isCaughtUp = true
-    if (partner.said.asked === asked) partner.said = { ...partner.said, asked: 0 }
+    if (partner.reported.asked === asked) partner.reported = { ...partner.reported, asked: 0 }
     if (asked > 0 && !partner.isRefused) {
-      partner.owe({ number: asked, changeCount: this.#table.changeCount })
-      this.#pay(partner)
+      partner.queueConfirmation({ number: asked, changeCount: this.#table.changeCount })
+      this.#confirmSaved(partner)
     }
-    // The peer may lack something too. A reply gets none, because a refused entry keeps two roots apart for good.
+    // Reply with our root, because the peer may lack entries too. Never reply to a reply: a refused entry would make that loop forever.
     const isDue = partner.awaitsReply && this.#isOpen && root !== this.#table.allowed.root
     partner.awaitsReply = false
-    if (isDue && this.#options.isHolder) this.#tell(partner, true)
+    if (isDue && this.#options.isHolder) this.#sendState(partner, true)
   }
 
-  #pay(partner: Partner): void {
-    const number = partner.pay(this.#savedCount)
+  #confirmSaved(partner: Partner): void {
+    const number = partner.takeConfirmable(this.#savedCount)
     if (number === 0) return
     this.#send([partner.uuid], { type: 'confirmed', number, root: this.#table.allowed.root })
   }
@@ -414,7 +417,7 @@ export class Replica {
     }
     if (this.#now >= this.#roundAt()) {
       for (const partner of this.#rounds.take([...this.#partners.values()], this.#now))
-        this.#tell(partner)
+        this.#sendState(partner)
     }
     for (const partner of this.#wanted) {
       if (this.#merkleSync !== undefined) break
@@ -427,8 +430,9 @@ export class Replica {
     this.#isOpen = true
     this.#foundAt = NEVER
     this.#heardAt = NEVER
-    if (this.#options.isHolder) for (const partner of this.#partners.values()) this.#tell(partner)
-    this.#tellSoon()
+    if (this.#options.isHolder)
+      for (const partner of this.#partners.values()) this.#sendState(partner)
+    this.#sendStateSoon()
   }
 
   #canOpen(): boolean {
@@ -439,7 +443,7 @@ export class Replica {
     const heard = [...this.#partners.values()].filter(({ isHolder }) => isHolder !== undefined)
     if (heard.length < this.#options.peerCount() && this.#heardAt !== NEVER) return false
     if (this.#foundAt === NEVER) return true
-    return holders.some((one) => one.isOpen && one.pulledRoot === one.said.root)
+    return holders.some((one) => one.isOpen && one.pulledRoot === one.reported.root)
   }
 
   #begin(partner: Partner, isStranded: boolean): void {
@@ -448,12 +452,12 @@ export class Replica {
       partner.isRefused = false
       partner.pulledRoot = undefined
     }
-    const { said, strandedRoot } = partner
+    const { reported, strandedRoot } = partner
     const isReview = isStranded && partner.isUnderReview
     this.#merkleSync = {
       partner,
       pull,
-      said,
+      reported,
       strandedRoot,
       isReview,
       beganAt: this.#now,
@@ -462,7 +466,7 @@ export class Replica {
     this.#request(this.#merkleSync)
   }
 
-  #request({ partner, pull, said, strandedRoot, isReview }: MerkleSync): void {
+  #request({ partner, pull, reported, strandedRoot, isReview }: MerkleSync): void {
     const request = pull.next(++this.#number)
     if (request !== undefined) {
       this.#send([partner.uuid], request)
@@ -471,7 +475,7 @@ export class Replica {
     this.#merkleSync = undefined
     partner.resetPatience()
     if (isReview) partner.isUnderReview = false
-    if (!pull.isStranded) this.#settle(partner, said)
+    if (!pull.isStranded) this.#settle(partner, reported)
     else if (strandedRoot !== undefined) this.#strandedRoots.set(strandedRoot, true)
     if (partner.isUnderReview || this.#lacksCounters(partner)) this.#wanted.add(partner)
   }
@@ -487,21 +491,21 @@ export class Replica {
       partner.pulledRoot = undefined
       if (!partner.isRefused || !partner.isHolder) continue
       // A refused PUSH has left the root of the peer unknown.
-      partner.said = { ...partner.said, root: '' }
+      partner.reported = { ...partner.reported, root: '' }
       this.#wanted.add(partner)
     }
   }
 
-  #tellSoon(): void {
+  #sendStateSoon(): void {
     if (this.#options.isHolder && this.#isOpen) this.#rounds.hurry(this.#now)
   }
 
-  /** While a descent moves, peers would fetch from a root that is about to change. */
+  /** Delays the next anti-entropy round while a sync is advancing, because the root hash is about to change. */
   #roundAt(): number {
     return Math.max(this.#rounds.dueAt, (this.#merkleSync?.movedAt ?? -NEVER) + ROUND_MIN_MS)
   }
 
-  #tell(partner: Partner, isReply = false): void {
+  #sendState(partner: Partner, isReply = false): void {
     const [{ root }, isOpen] = [this.#table.allowed, this.#isOpen]
     const { isHolder } = this.#options
     const stranded = isHolder ? this.#table.stranded.root : EMPTY
@@ -519,6 +523,6 @@ export class Replica {
 
   #send(to: readonly Uuid[], message: MapMessage): void {
     const frame = encodeMapMessage(message, this.#now)
-    this.#sendings.push({ to, frame, isPush: message.type === 'push' })
+    this.#outgoing.push({ to, frame, isPush: message.type === 'push' })
   }
 }

@@ -4,18 +4,18 @@
 import { NEVER } from '../base/time.ts'
 import type { Partner } from './partner.ts'
 
-/** The first round waits so long after a change, so that the PUSH has arrived everywhere. */
+/** The delay from a change to the first round, which lets the PUSH arrive everywhere first. */
 export const ROUND_MIN_MS = 1_000
 const ROUND_MAX_MS = 30_000
-/** Holders that got the same change would otherwise send together for ever. */
+/** Without jitter, holders that got the same change would stay in lockstep. */
 const JITTER = 0.2
-/** Nodes without a disk never send their root, so about this many holders tell each of them in a round. */
-const TELLERS_COUNT = 3
+/** Nodes without a disk never send their root, so each of them gets the root from about this many holders per round. */
+const SENDERS_COUNT = 3
 
 /** The rounds of one holder. */
 export class Rounds {
   readonly #random: () => number
-  /** The holders that have had their turn since the last change. */
+  /** The holders that were already picked since the last change. */
   readonly #chosen = new Set<Partner>()
   #intervalMs = ROUND_MIN_MS
   #dueAt = NEVER
@@ -45,9 +45,9 @@ export class Rounds {
     const waiting = holders.filter((one) => !this.#chosen.has(one))
     const chosen = waiting.splice(Math.floor(random() * waiting.length), 1)
     for (const one of chosen) this.#chosen.add(one)
-    const isTold = ({ isHolder, isMissed }: Partner): boolean =>
-      isMissed || (isHolder === false && random() * (holders.length + 1) < TELLERS_COUNT)
-    return [...new Set([...chosen, ...partners.filter(isTold)])]
+    const isRecipient = ({ isHolder, isMissed }: Partner): boolean =>
+      isMissed || (isHolder === false && random() * (holders.length + 1) < SENDERS_COUNT)
+    return [...new Set([...chosen, ...partners.filter(isRecipient)])]
   }
 
   forget(partner: Partner): void {

@@ -1,4 +1,4 @@
-// The file of a map: a log of entries, of readings of its clock, and of seals that follow each sync.
+// The file format of a map: an append-only log of entries, clock readings, and a commit marker ("seal") after each fsync.
 // Spec: maps.md 9.
 
 import { fromHex, Reader, toHex, Writer } from '../base/bytes.ts'
@@ -22,13 +22,13 @@ export interface Reading {
   readonly now: number
 }
 
-/** What a file has. It is read in steps, because a full map takes seconds. */
+/** The parsed content of a map file. It is read in steps, because a full map takes seconds. */
 export class Log {
   /** In the order of the file. */
   readonly entries: Entry[] = []
-  /** The last one. */
+  /** The last clock reading in the file. */
   reading: Reading | undefined
-  /** In how many places something is missing that had been synced. Each file begins with a sealed batch. */
+  /** The number of places where fsynced data is missing. It starts at 1, because a file without any seal is damaged. */
   damageCount = 1
   readonly #hash: Hash
   readonly #records: Iterator<StoredRecord>
@@ -67,7 +67,7 @@ export class Log {
   }
 }
 
-/** The version stands in the name, where a damaged byte cannot imitate a later one. */
+/** The format version is in the file name, so that a corrupt byte cannot look like a later version. */
 export function fileNameOf(map: string): string {
   return `${folderNameOf(map)}.v${VERSION}`
 }
@@ -105,7 +105,7 @@ export function encodeBatch(
   return records.finish()
 }
 
-/** Says that everything before `offset` was synced. */
+/** A commit marker, which records that everything before `offset` was fsynced. */
 export function encodeSeal(file: string, offset: number): Uint8Array {
   return writeRecord(new Writer(), file, offset, Uint8Array.of(SEAL)).finish()
 }

@@ -18,14 +18,14 @@ import {
   valueBytesOf,
 } from './entry.ts'
 import { KEYS_MAX, MERGE_FACTOR, TOTAL_BYTES_MAX } from './maps.ts'
-import { Tree } from './tree.ts'
+import { MerkleTree } from './tree.ts'
 
 /** The least time between two searches for expired entries. */
 const SWEEP_MS = 250
 const CONFLICTS_MAX = 1_024
 
-/** What the list of devices says about entries. */
-export interface Judge {
+/** Checks the signatures and permissions of entries against the list of devices. */
+export interface EntryChecker {
   /** Whether the signature is right, or cannot be checked. */
   isGenuine(entry: Entry): boolean
   /** Whether its signer may write its key. */
@@ -34,7 +34,7 @@ export interface Judge {
   admits(entry: Entry): boolean
 }
 
-/** Why an entry was refused. `blocked`: a stranded entry keeps it out. */
+/** Why an entry was refused. `blocked`: a stranded (unauthorized) entry outranks it. */
 export type Refusal = 'full' | 'forged' | 'forbidden' | 'blocked'
 
 export type TableEvent =
@@ -60,12 +60,12 @@ export function isAhead(one: Counters, other: Counters | undefined): boolean {
 export class Table {
   readonly hash: Hash
   /** The entries that this node passes on. */
-  readonly allowed: Tree
-  /** Those whose signers lack the right. */
-  readonly stranded: Tree
-  /** The keys whose values a stranded entry of a peer has replaced there. */
+  readonly allowed: MerkleTree
+  /** The quarantined entries: their signers lack the right to write them, so this node does not pass them on. */
+  readonly stranded: MerkleTree
+  /** The keys for which this node shows an old value, because a peer has a newer entry that is stranded. */
   readonly overtaken = new Set<string>()
-  readonly #judge: Judge
+  readonly #checker: EntryChecker
   readonly #entries = new Map<string, Entry>()
   /** By key, the highest counters of the entries that are stranded at peers. */
   readonly #floors = new Map<string, Counters>()
@@ -77,11 +77,11 @@ export class Table {
   #changeCount = 0
   #sweepAt = NEVER
 
-  constructor(hash: Hash, judge: Judge) {
+  constructor(hash: Hash, checker: EntryChecker) {
     this.hash = hash
-    this.#judge = judge
-    this.allowed = new Tree(hash)
-    this.stranded = new Tree(hash)
+    this.#checker = checker
+    this.allowed = new MerkleTree(hash)
+    this.stranded = new MerkleTree(hash)
   }
 
   /** With tombstones. */
@@ -119,7 +119,7 @@ export class Table {
     return this.#floors.get(key)
   }
 
-  /** Notes the counters of an entry that is stranded at a peer. Nobody vouches for them, so they cannot use up those of a key. */
+  /** Records the counters of an entry that is stranded at a peer. They are untrusted, so huge ones are ignored to prevent overflow. */
   noteFloor(entry: Entry): void {
     const present = this.#entries.get(entry.key)
     const isShown = present !== undefined && hasValue(present) && this.allowed.has(present.id)
@@ -136,7 +136,7 @@ export class Table {
   restore(entry: Entry, now: number): void {
     const present = this.#entries.get(entry.key)
     if (present !== undefined && !this.#replaces(entry, present)) return
-    if (entry.isChecked || this.#judge.isGenuine(entry)) this.#put(clamp(entry, now))
+    if (entry.isChecked || this.#checker.isGenuine(entry)) this.#put(clamp(entry, now))
   }
 
   /** Takes an entry that this node has written, and saved if it has a disk. */
@@ -155,13 +155,13 @@ export class Table {
     const present = this.#entries.get(entry.key)
     if (present?.id === entry.id) return 'known'
     const isWinner = present === undefined || this.#replaces(entry, present)
-    const isBlocked = !isWinner && !this.#judge.allows(present) && this.#judge.allows(entry)
+    const isBlocked = !isWinner && !this.#checker.allows(present) && this.#checker.allows(entry)
     if (!isWinner && !isBlocked && !this.#isConflict(present, entry)) return 'known'
-    if (!this.#judge.isGenuine(entry)) return this.#refuse(entry, 'forged')
-    if (!isReview && !this.#judge.admits(entry)) return this.#refuse(entry, 'forbidden')
+    if (!this.#checker.isGenuine(entry)) return this.#refuse(entry, 'forged')
+    if (!isReview && !this.#checker.admits(entry)) return this.#refuse(entry, 'forbidden')
     if (isBlocked) {
       this.#refuse(entry, 'blocked')
-      // Nobody may take a write for confirmed that has lost in silence.
+      // A write that has lost without a conflict report must not be confirmed to its writer.
       return hasSeen(present, entry) ? 'known' : 'blocked'
     }
     if (!isWinner) {
@@ -184,7 +184,7 @@ export class Table {
   /** The rights have changed. */
   reconsider(): void {
     for (const entry of this.#entries.values()) {
-      const isAllowed = this.#judge.allows(entry)
+      const isAllowed = this.#checker.allows(entry)
       const [from, to] = isAllowed ? [this.stranded, this.allowed] : [this.allowed, this.stranded]
       if (from.delete(entry)) to.add(entry)
     }
@@ -214,10 +214,10 @@ export class Table {
     return events
   }
 
-  /** A stranded entry still keeps out the values before it, so that a restored node cannot bring them back. */
+  /** A stranded entry still blocks the values that it has overwritten, so that a restored node cannot bring them back. */
   #replaces(entry: Entry, present: Entry): boolean {
     if (outranks(entry, present)) return true
-    if (this.#judge.allows(present) || !this.#judge.allows(entry)) return false
+    if (this.#checker.allows(present) || !this.#checker.allows(entry)) return false
     return !hasValue(entry) || (hasValue(present) && hasSeen(present, entry) === false)
   }
 
@@ -233,7 +233,10 @@ export class Table {
 
   #compare(kept: Entry, lost: Entry): void {
     // A review may have signed an older value again, so a stranded loser counts too.
-    if (!this.#isConflict(kept, lost) || !(this.#judge.allows(lost) || this.#judge.allows(kept)))
+    if (
+      !this.#isConflict(kept, lost) ||
+      !(this.#checker.allows(lost) || this.#checker.allows(kept))
+    )
       return
     this.#conflicts.set(writeIdOf(lost), true)
     this.#events.push({ type: 'conflict', kept, lost })
@@ -259,7 +262,7 @@ export class Table {
       if (!this.allowed.delete(present)) this.stranded.delete(present)
       this.#expiring.delete(present)
     }
-    const tree = this.#judge.allows(entry) ? this.allowed : this.stranded
+    const tree = this.#checker.allows(entry) ? this.allowed : this.stranded
     tree.add(entry)
     this.#entries.set(entry.key, entry)
     this.overtaken.delete(entry.key)
@@ -276,7 +279,7 @@ function writeIdOf({ id }: Entry): Packed {
   return id.slice(0, -1)
 }
 
-/** A carrier cannot give an entry more time than its writer did. */
+/** Caps the remaining TTL, so that a relaying node cannot extend what the writer has set. */
 function clamp(entry: Entry, now: number): Entry {
   if (entry.expiresAt === NEVER) return entry
   entry.expiresAt = Math.min(entry.expiresAt, now + headOf(entry).expiresMs)

@@ -1,4 +1,4 @@
-// A hash tree over the ids of entries, with which two nodes find what differs. All entries of a key have the same leaf.
+// A Merkle tree over the ids of entries, with which two nodes find what differs. All entries of a key have the same leaf.
 // Spec: maps.md 3.
 
 import { type Entry, type Hash, type Packed, pack, SLOT_BYTES, unpack } from './entry.ts'
@@ -11,7 +11,7 @@ export const TREE_HASH_BYTES = 16
 export const EMPTY: Packed = '\0'.repeat(TREE_HASH_BYTES)
 
 /** A set of entries with different keys. */
-export class Tree {
+export class MerkleTree {
   readonly #hash: Hash
   readonly #leaves = new Map<number, Entry[]>()
   /** For each level, by index. Undefined: it has changed. Branches that never had an entry are absent. */

@@ -73,9 +73,9 @@ function sourceOf(rule: DeviceRule, { before, after }: TopicParts): string {
 function meaningOf(rule: DeviceRule, parts: TopicParts, last: string, data: unknown): Meaning {
   const key = parts.key.join('/') || last
   const fields = isRecord(data) ? Object.entries(data) : undefined
-  const said = fields?.length === 1 && fields[0]?.[0] === 'state' ? fields[0][1] : data
-  const presence = presenceOf(rule, parts, said, data)
-  if (presence !== undefined) return { type: presence, values: [[key, said]], hasFields: false }
+  const state = fields?.length === 1 && fields[0]?.[0] === 'state' ? fields[0][1] : data
+  const presence = presenceOf(rule, parts, state, data)
+  if (presence !== undefined) return { type: presence, values: [[key, state]], hasFields: false }
   const hasFields = fields !== undefined && parts.key.length === 0
   return { type: 'values', values: hasFields ? fields : [[key, data]], hasFields }
 }
@@ -84,10 +84,10 @@ function meaningOf(rule: DeviceRule, parts: TopicParts, last: string, data: unkn
 function presenceOf(
   rule: DeviceRule,
   { key, after }: TopicParts,
-  said: unknown,
+  state: unknown,
   data: unknown,
 ): 'online' | 'offline' | undefined {
-  const word = wordOf(said)
+  const word = wordOf(state)
   if ('words' in rule) {
     const fields = isRecord(data) ? Object.entries(data) : []
     const heard = [word, ...fields.map(([name, field]) => `${name.toLowerCase()}:${wordOf(field)}`)]

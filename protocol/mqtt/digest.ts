@@ -96,7 +96,7 @@ interface SentNode {
 }
 
 /** The hashes of the retained messages that one connection has published about the nodes of its site. */
-export class Ledger {
+export class RetainedHashes {
   readonly #nodes = new Map<string, SentNode>()
 
   /** A message was retained. Topics that are not about a node are ignored. */

@@ -9,7 +9,7 @@ import { listedMethods } from './mqtt.ts'
 import type { NodeInfo } from './payloads.ts'
 import { encodeLevel, HOME_ASSISTANT, topicOf } from './topics.ts'
 
-/** A node as Home Assistant gets to know it. */
+/** The data of a node from which its Home Assistant entities are derived. */
 export interface DescribedNode extends Pick<NodeInfo, 'methods'> {
   readonly site: string
   readonly name: string
@@ -30,7 +30,7 @@ export interface Entity {
   readonly [option: string]: unknown
 }
 
-/** What a node says about its entities now. Their ids are the results of idOf(). */
+/** The entities that a node currently describes. Their ids are the results of idOf(). */
 export interface Description {
   readonly entities: Map<string, Entity>
   /** The entities that a hint hides. */
@@ -61,7 +61,7 @@ export function idOf(...names: readonly string[]): string {
   return [...slugs, hash.toString(16).padStart(16, '0')].join('_')
 }
 
-/** The listed methods that hints name. A node that sleeps cannot tell which ones it serves. */
+/** The listed methods that hints name. A sleeping node cannot announce which ones it serves. */
 export function methodsInHints(
   hints: DescribedNode['hints'],
   calls: readonly string[],

@@ -60,7 +60,7 @@ export function arrange(
   const isKept = ([id, { entity, part }]: [string, AnnouncedEntity]) =>
     part !== undefined && isSame(entity, wanted.get(id)?.entity)
   const isChanged = former.size !== wanted.size || ![...former].every(isKept)
-  const room = bytesMax - encodeDiscovery(node, []).payload.length
+  const capacity = bytesMax - encodeDiscovery(node, []).payload.length
   // Home Assistant can remove an entity only after its move.
   const late = [...former].filter(
     ([id, { entity, part }]) =>
@@ -74,11 +74,11 @@ export function arrange(
   }
   const parts = isChanged || isRepeated ? partsOf(node, former, announced) : []
   const overflowing = [...parts.entries()]
-    .filter(([, part]) => (part.isChanged || isRepeated) && part.bytes > room)
+    .filter(([, part]) => (part.isChanged || isRepeated) && part.bytes > capacity)
     .map(([index]) => index)
-    .filter((index) => canMove(node, former, index, room))
+    .filter((index) => canMove(node, former, index, capacity))
   if (overflowing.length > 0) return unload(former, overflowing)
-  placeRest(node, announced, parts, room)
+  placeRest(node, announced, parts, capacity)
   const messages = new Map<number, Body[]>()
   for (const [index, { components, removals, isChanged }] of parts.entries()) {
     if (!isChanged && !isRepeated) continue
@@ -108,9 +108,10 @@ function partsOf(node: Names, former: Announced, announced: Announced): Part[] {
 }
 
 /** Whether each entity of a part fits into a message by itself. One that does not would be lost in the move. */
-function canMove(node: Names, former: Announced, index: number, room: number): boolean {
+function canMove(node: Names, former: Announced, index: number, capacity: number): boolean {
   return [...former].every(
-    ([id, { entity, part }]) => part !== index || bytesOf(componentOf(node, id, entity)) <= room,
+    ([id, { entity, part }]) =>
+      part !== index || bytesOf(componentOf(node, id, entity)) <= capacity,
   )
 }
 
@@ -129,13 +130,15 @@ function placeRest(
   node: Names,
   announced: Map<string, AnnouncedEntity>,
   parts: Part[],
-  room: number,
+  capacity: number,
 ): void {
   for (const [id, entry] of [...announced].sort(byKey)) {
     if (entry.part !== undefined) continue
     const component = componentOf(node, id, entry.entity)
     const bytes = bytesOf(component)
-    const found = parts.findIndex((part) => part.bytes === 0 || part.bytes + bytes <= room * FILL)
+    const found = parts.findIndex(
+      (part) => part.bytes === 0 || part.bytes + bytes <= capacity * FILL,
+    )
     const index = found === -1 ? parts.length : found
     const part = partAt(parts, index)
     part.components.push(component)

@@ -177,7 +177,7 @@ export function isOnline({ payload }: Body): boolean {
   return payload.length === 6 && fromUtf8(payload) === 'online'
 }
 
-/** What a site tells about a node. */
+/** What a site publishes about a node. */
 export interface NodeInfo {
   readonly uuid: Uuid
   /** Its groups that the bridge lists. */
@@ -235,10 +235,10 @@ export function encodeValue({ value, group, keepMs, ageMs }: BridgedValue, now: 
 export function decodeValue(body: Body, now?: number): BridgedValue | undefined {
   if (body.payload.length === 0 || propertyOf(body, 'gone') === 'true') return undefined
   const isBytes = body.properties?.contentType === BYTES_TYPE
-  const said = isBytes ? new Uint8Array(body.payload) : decodeJson(body)
+  const decoded = isBytes ? new Uint8Array(body.payload) : decodeJson(body)
   const storedMs = now === undefined ? 0 : now - (countOf(body, 'sent-at') ?? now)
   return {
-    value: propertyOf(body, 'empty') === 'true' ? NO_BYTES : said,
+    value: propertyOf(body, 'empty') === 'true' ? NO_BYTES : decoded,
     group: decodeLevel(propertyOf(body, 'group') ?? '') || undefined,
     keepMs: countOf(body, 'keep-ms') ?? 0,
     ageMs: (countOf(body, 'age-ms') ?? 0) + Math.max(0, storedMs),

@@ -63,12 +63,12 @@ export class SiteRoster {
     return this.#entries.get(node)?.isOnline === true
   }
 
-  /** @returns false if there is no room for the node (sites.md 1.3). */
+  /** @returns false if the node exceeds the memory limit (sites.md 1.3). */
   handleStatus(node: string, body: Body): boolean {
     return this.#change(node, { isOnline: isOnline(body) })
   }
 
-  /** @returns false if there is no room for the info. @throws WireError if it is broken; then nothing has changed. */
+  /** @returns false if the info exceeds the memory limit. @throws WireError if it is broken; then nothing has changed. */
   handleInfo(node: string, body: Body & { readonly topic: string }): boolean {
     const info = decodeInfo(body)
     const infoHash = info === undefined ? 0 : hashOfMessage(body.topic, body)

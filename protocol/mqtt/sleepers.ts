@@ -56,14 +56,15 @@ export function decodeSleeper(
   stored: ReadonlyMap<string, Body>,
   clock: Body,
 ): Sleeper {
-  const saidAt = countOf(status, 'sent-at') ?? 0
+  const sentAt = countOf(status, 'sent-at') ?? 0
   const tickAt = bridgeOf(clock) === bridgeOf(status) ? countOf(clock, 'sent-at') : undefined
   const leftSeconds = clock.properties?.messageExpiryInterval ?? STOPWATCH_SECONDS
   const storedMs = 1_000 * Math.max(0, STOPWATCH_SECONDS - leftSeconds)
-  const now = tickAt === undefined ? saidAt : Math.max(saidAt, tickAt + storedMs)
-  const saidMs = countOf(status, 'gone-ms')
+  const now = tickAt === undefined ? sentAt : Math.max(sentAt, tickAt + storedMs)
+  const reportedGoneMs = countOf(status, 'gone-ms')
   // A node that was still present may have stayed until its bridge missed the next heartbeat.
-  const goneAt = saidMs === undefined ? (tickAt ?? saidAt) + ONLINE_REPEAT_MS : saidAt - saidMs
+  const goneAt =
+    reportedGoneMs === undefined ? (tickAt ?? sentAt) + ONLINE_REPEAT_MS : sentAt - reportedGoneMs
   const values = new Map<string, BridgedValue>()
   for (const [key, body] of stored) {
     const value = tryValue(body, now)

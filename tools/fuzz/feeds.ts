@@ -8,7 +8,7 @@ import {
   writeRecord,
 } from '../../protocol/base/checksummed-records.ts'
 import { Acks } from '../../protocol/feeds/acks.ts'
-import { type Batch, markOf } from '../../protocol/feeds/batch.ts'
+import { type Batch, epochRangeOf } from '../../protocol/feeds/batch.ts'
 import { runsOf } from '../../protocol/feeds/deliveries.ts'
 import type { EpochRange } from '../../protocol/feeds/epoch-ranges.ts'
 import {
@@ -64,13 +64,13 @@ export const feedFilesTarget = statelessTarget('feed-files', (random, tally) => 
   const input = (bytes: Uint8Array) => inputOf(random, tally, bytes)
   const origins = [[origin, branchPositions] as const]
   attempt(() => decodePosition(input(positionOf(origins))))
-  const peers = { keepers: ['k'], words: [logOf(random, base)], acks: [] }
+  const peers = { keepers: ['k'], declarations: [logOf(random, base)], acks: [] }
   attempt(() => decodePeers(input(encodePeers(peers, 4_096))))
 
   const source = { origin, writer: 'w', stamp: { boot: origin, uptime: 1, time: 2 } }
   const content = random.once(2)
     ? { batch: batchOf(random, base + 1) }
-    : { since: 1, marks: marksOf(random, base) }
+    : { since: 1, epochRanges: epochRangesOf(random, base) }
   const body = input(encodeBody({ ...source, ...content }))
   decodeBody(body)
   for (const record of recordsIn('f', 0, input(writeRecord(new Writer(), 'f', 0, body).finish()))) {
@@ -112,7 +112,7 @@ class FeedsTrial implements Trial {
     else if (kind === 1) this.#now += random.below(random.once(4) ? 100_000 : 4_000)
     else if (kind === 2) {
       const ack = ackOf(random, this.#base)
-      this.#say(random, peer, { type: 'done', isCarried: random.once(2), ack })
+      this.#say(random, peer, { type: 'done', isRelayed: random.once(2), ack })
     } else if (kind === 3) {
       const number = this.#base + random.below(20)
       const fields = { isReader: true, isKeeper: false, partBytesMax: number, credit: number }
@@ -129,9 +129,9 @@ class FeedsTrial implements Trial {
   end(): void {
     const origins = this.#position.all()
     decodePosition(positionOf(origins))
-    const { words } = this.#losses
-    decodePeers(encodePeers({ keepers: [], words, acks: [...this.#acks.all] }, 4_096))
-    this.#acks.backlogs(words)
+    const { declarations } = this.#losses
+    decodePeers(encodePeers({ keepers: [], declarations, acks: [...this.#acks.all] }, 4_096))
+    this.#acks.backlogs(declarations)
     for (const peer of PEERS) this.#puller.handleExit(peer, this.#now)
     this.#puller.pollEffects(this.#now)
     expect(!Number.isFinite(this.#puller.pollTimeout()), 'no timer outlives the holders')
@@ -142,8 +142,8 @@ class FeedsTrial implements Trial {
       const batches = some(Number(want.credit > 0 && !random.once(8)), () =>
         batchOf(random, want.from),
       )
-      const mark = random.once(4) ? undefined : markOf(batchOf(random, want.from))
-      this.#say(random, peer, { type: 'batch', id: want.id, heldMs: 0, mark, batches })
+      const epochRange = random.once(4) ? undefined : epochRangeOf(batchOf(random, want.from))
+      this.#say(random, peer, { type: 'batch', id: want.id, heldMs: 0, epochRange, batches })
     }
   }
 
@@ -152,7 +152,7 @@ class FeedsTrial implements Trial {
       const bytes = this.#assembler.handlePart(inputOf(random, this.#tally, part, 8))
       const message = bytes && attempt(() => decodeFeedMessage(bytes))
       if (message?.type === 'batch') this.#puller.handleAnswer(peer, message, this.#now)
-      else if (message?.type === 'done') this.#acks.put(message.ack, message.isCarried)
+      else if (message?.type === 'done') this.#acks.put(message.ack, message.isRelayed)
       else if (message?.type === 'have') {
         this.#puller.handleHave(peer, message, this.#now)
         for (const log of message.logs) this.#losses.handleLog(log)
@@ -169,9 +169,9 @@ class FeedsTrial implements Trial {
       expect(this.#puller.pollTimeout() > this.#now, 'the next timeout lies ahead')
       const delivery = this.#puller.take()
       if (delivery === undefined) return
-      for (const { mark, marks, batches } of runsOf(delivery)) {
-        const range = { first: (batches[0] as Batch).first, last: mark.last }
-        this.#position.open(delivery.remote.log.origin, marks, mark)(range, false)
+      for (const { epochRange, epochRanges, batches } of runsOf(delivery)) {
+        const range = { first: (batches[0] as Batch).first, last: epochRange.last }
+        this.#position.open(delivery.remote.log.origin, epochRanges, epochRange)(range, false)
       }
       this.#puller.finish(delivery)
     }
@@ -188,7 +188,7 @@ function rangesOf(random: Random, base: number): Range[] {
 }
 
 /** Few names, so that histories meet and contradict each other. */
-function marksOf(random: Random, base: number): EpochRange[] {
+function epochRangesOf(random: Random, base: number): EpochRange[] {
   let last = base
   return some(1 + random.below(3), () => {
     const first = last + 1 + Number(random.once(3))
@@ -203,7 +203,7 @@ function logOf(random: Random, base: number): HeldLog {
     origin: nameOf(random, 2),
     writer: 'w',
     isOwn: random.once(2),
-    marks: marksOf(random, base),
+    epochRanges: epochRangesOf(random, base),
     ranges: rangesOf(random, base),
     deleted: random.once(2) ? [{ first: 1, last: base + 1 + random.below(8) }] : [],
     lost: rangesOf(random, base),
@@ -212,7 +212,7 @@ function logOf(random: Random, base: number): HeldLog {
 
 function ackOf(random: Random, base: number): Ack {
   const branchPositions = some(random.below(3), () => ({
-    marks: marksOf(random, base),
+    epochRanges: epochRangesOf(random, base),
     ranges: rangesOf(random, base),
     passed: rangesOf(random, base),
   }))

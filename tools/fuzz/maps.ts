@@ -68,7 +68,7 @@ class MapsTrial implements Trial {
   readonly over = false
   readonly #tally: Tally
   readonly #table: Table
-  readonly #drafts: PendingWrites
+  readonly #pendingWrites: PendingWrites
   readonly #replica: Replica
   /** The entries that all peers have. */
   readonly #theirs = new Table(sha256, TRUSTING)
@@ -82,7 +82,7 @@ class MapsTrial implements Trial {
     const options = { uuid: 'b'.repeat(32), isHolder: !random.once(4), findMs: 3_000 }
     this.#tally = tally
     this.#table = new Table(sha256, { isGenuine, allows, admits: allows })
-    this.#drafts = new PendingWrites(this.#table, runOf(99), sign)
+    this.#pendingWrites = new PendingWrites(this.#table, runOf(99), sign)
     this.#replica = new Replica(this.#table, { ...options, peerCount: () => 2, random: () => 0 }, 0)
     for (const peer of PEERS) this.#replica.handleEnter(peer)
   }
@@ -120,9 +120,12 @@ class MapsTrial implements Trial {
 
   #write(random: Random): void {
     const change = { ...headFrom(random), key: random.pick(KEYS), value: dataOf(random) }
-    const entry = this.#drafts.draft({ ...change, writer: 'own', expiresMs: 0 }, this.#now)
+    const entry = this.#pendingWrites.createPending(
+      { ...change, writer: 'own', expiresMs: 0 },
+      this.#now,
+    )
     if (typeof entry === 'string') return
-    this.#drafts.release(entry)
+    this.#pendingWrites.release(entry)
     this.#replica.publish([entry], this.#now)
     expect(this.#table.get(entry.key) === entry, 'a write wins against what its node has')
   }
@@ -150,7 +153,7 @@ class MapsTrial implements Trial {
   }
 
   #drain(): void {
-    for (const { to, frame } of this.#replica.takeSendings()) {
+    for (const { to, frame } of this.#replica.takeOutgoing()) {
       const request = decodeMapMessage(sha256, [frame], this.#now)
       if (request?.type !== 'compare' && request?.type !== 'get') continue
       this.#asked = { peer: to[0] as string, request }

@@ -1,4 +1,4 @@
-// The `bytesMax` of saveFeed(), as its folder keeps it.
+// Persists the `bytesMax` of saveFeed() in its output folder.
 // Spec: storage.md.
 
 import type { Disk } from '../kit.ts'

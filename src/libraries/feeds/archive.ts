@@ -181,7 +181,7 @@ class Archive {
     await this.#saveLimit()
   }
 
-  /** Old entries have pushed out a file. One warning is enough for a call. */
+  /** Warns, once per saveFeed() call, that rereading old entries has caused a file to be deleted. */
   #warn(): void {
     const subject = this.#folder
     const text = `saveFeed() reads its feed again, and deletes the oldest files in ${subject} to make room for old entries; their lines are lost unless the feed still has them: raise bytesMax, or move the files away first`

@@ -39,7 +39,7 @@ export class Authority {
     }
   }
 
-  /** The list has changed. */
+  /** The list of devices has changed. */
   handleChange(): void {
     this.#authors.clear()
   }
@@ -96,8 +96,8 @@ export class Authority {
     if (author === '' || author === machineOf(actor)) return false
     // A replacement device may have taken over the state folder of its predecessor.
     const former = this.rights.formers.get(author)
-    const heir = machineOf(actor) && this.rights.deviceOf(actor)
-    return !(former?.isReplaced && heir && former.name === heir.name)
+    const successor = machineOf(actor) && this.rights.deviceOf(actor)
+    return !(former?.isReplaced && successor && former.name === successor.name)
   }
 
   /** @returns the part of a message that the peer is authorized to send, with verified names. */
@@ -107,14 +107,14 @@ export class Authority {
 
   /** Warns if this node appends an entry for a name that no device may use. */
   checkRecipient(to: string): void {
-    if (this.#isVacant(to)) this.#warnOfVacancy(to, 'DEVICE')
+    if (this.#isVacant(to)) this.#warnOfUnusableName(to, 'DEVICE')
   }
 
   /** Warns if this node's reader skips an entry addressed to its own name without the device prefix. */
   checkSkip(to: string): void {
     const lyre = this.#lyre
     if (!this.rights.isEnforced || this.rights.nameOf(lyre, to) !== lyre.name) return
-    if (this.#isVacant(to)) this.#warnOfVacancy(to, lyre.device?.name ?? 'DEVICE')
+    if (this.#isVacant(to)) this.#warnOfUnusableName(to, lyre.device?.name ?? 'DEVICE')
   }
 
   /** Whether the list is enforced, and gives this name to no node. Readers may have had it before. */
@@ -126,7 +126,7 @@ export class Authority {
     )
   }
 
-  #warnOfVacancy(to: string, device: string): void {
+  #warnOfUnusableName(to: string, device: string): void {
     const { feed } = this.#reports
     const text = `no reader gets the entries for ${to} in the feed ${feed}, because no device may use that name. An owner allows it with: lyre devices set ${quoted(device)} --node ${quoted(to)}`
     this.#scope.warn('feed-waiting', text, { subject: feed, topic: `${feed} for ${to}` })

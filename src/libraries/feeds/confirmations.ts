@@ -1,11 +1,11 @@
-// Implements fetched() and delivered(). An "order" is an entry for which delivered() waits.
+// Implements fetched() and delivered(), which wait until other nodes confirm this node's entries.
 // Spec: feeds.md.
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import { decidedIn, outcomeOf } from '../../../protocol/feeds/acks.ts'
 import type { EpochRange } from '../../../protocol/feeds/epoch-ranges.ts'
-import { tipOf, upTo, withMarks } from '../../../protocol/feeds/history.ts'
+import { tipOf, upTo, withEpochRanges } from '../../../protocol/feeds/history.ts'
 import type { FetchProgress } from '../../../protocol/feeds/pending-wants.ts'
 import {
   countOf,
@@ -23,19 +23,19 @@ import type { Member } from './links.ts'
 import { type EntryId, parseId } from './options.ts'
 import type { LogSummary } from './store/types.ts'
 import type { FeedWaitOptions } from './types.ts'
-import { Lines, settleLine, type Wait, Waits } from './waits.ts'
+import { settleGroup, type Wait, WaitGroups, Waits } from './waits.ts'
 
 /** How long an acknowledgement may be on its way after its entry has expired. */
 const ACK_MS = 5_000
 const RECIPIENTS_MAX = 256
-/** The most reader branch positions for which the store looks up a mark that was thinned out. */
+/** The most reader branch positions for which the store looks up an epoch range that was thinned out. */
 const LOOKUPS_MAX = 16
 
 /** An own entry, as far as the store knows it. */
 interface Found {
   readonly logId: string
-  /** Marks that the summary of the log may lack. */
-  readonly marks: readonly EpochRange[]
+  /** Epoch ranges that the summary of the log may lack. */
+  readonly epochRanges: readonly EpochRange[]
   readonly expiresAt: number
 }
 
@@ -45,11 +45,11 @@ export class FeedConfirmations {
   readonly #progress: FetchProgress
   readonly #waits: Waits
   readonly #expiries: Expiries
-  readonly #fetches = new Lines()
-  /** The waits of delivered(). Each group keeps the marks that its waits have looked up. */
-  readonly #orders = new Lines<readonly EpochRange[]>()
+  readonly #fetches = new WaitGroups()
+  /** The waits of delivered(). Each group keeps the epoch ranges that its waits have looked up. */
+  readonly #deliveries = new WaitGroups<readonly EpochRange[]>()
   /** The waits for expired entries. They continue only while their reader is present. */
-  readonly #overdue = new Lines()
+  readonly #overdue = new WaitGroups()
   /** The values of `to` for which acknowledgements have changed. */
   readonly #changedReaders = new Set<string | undefined>()
   /** The first and the last number for each `to` since the feed was opened. */
@@ -59,7 +59,7 @@ export class FeedConfirmations {
   /** The first number since the feed was opened. */
   #firstAppended = Number.POSITIVE_INFINITY
   /** The entries appended since fetched() last checked for losses, with the epoch of the newest. */
-  #unjudged: EpochRange | undefined
+  #unchecked: EpochRange | undefined
 
   constructor(context: FeedContext, progress: FetchProgress, waiters: Waiters) {
     this.#context = context
@@ -67,12 +67,12 @@ export class FeedConfirmations {
     this.#expiries = new Expiries(context)
     this.#waits = new Waits(context.clock, waiters, () => this.#handleChange())
     context.peerStates.acks.watch(({ name }) => {
-      if (!this.#orders.isEmpty) this.#changedReaders.add(name).add(undefined)
+      if (!this.#deliveries.isEmpty) this.#changedReaders.add(name).add(undefined)
     })
   }
 
   handleAppend({ epoch, number, to }: EntryId): void {
-    this.#unjudged = { epoch, first: this.#unjudged?.first ?? number, last: number }
+    this.#unchecked = { epoch, first: this.#unchecked?.first ?? number, last: number }
     this.#firstAppended = Math.min(this.#firstAppended, number)
     if (to === undefined || to === this.#context.links.self.name) return
     this.#addressed.set(to, { first: this.#addressed.get(to)?.first ?? number, last: number })
@@ -82,11 +82,11 @@ export class FeedConfirmations {
   async fetched({ signal, timeoutMs = NEVER }: FeedWaitOptions, appends: Promise<unknown>) {
     const site = captureSite()
     await appends
-    const appended = this.#unjudged
+    const appended = this.#unchecked
     const { scope, authority } = this.#context
     const logs = this.#ownLogs().filter(({ origin }) => !authority.isForeign(scope.lyre, origin))
-    const goals = logs.flatMap(({ id, origin, since, marks, ranges }) => {
-      const tip = tipOf(marks)
+    const goals = logs.flatMap(({ id, origin, since, epochRanges, ranges }) => {
+      const tip = tipOf(epochRanges)
       const addressed = (this.#isEnded(origin) ? [] : [...this.#addressed])
         .map(([to, { last }]) => [to, last] as const)
         .filter(([, at]) => at >= since && at <= tip)
@@ -113,18 +113,20 @@ export class FeedConfirmations {
     for (const { logId, number } of goals) {
       this.#fetchedUpTo.set(logId, Math.max(number, this.#fetchedUpTo.get(logId) ?? 0))
     }
-    const count = appended === undefined ? 0 : this.#judge(appended)
+    const count = appended === undefined ? 0 : this.#countLost(appended)
     if (count === 0) return
     const text = `${count} entries of the feed ${feed} were deleted or damaged before another node got them: raise bytesMax (--max) or keepMs (--keep), or add a keeper`
     throw withSite(new DeliveryError(text), site)
   }
 
   /** @returns how many of these entries are gone, although no other node has got them (feeds.md 7.12). */
-  #judge(appended: EpochRange): number {
+  #countLost(appended: EpochRange): number {
     const { peerStates } = this.#context
-    const newest = this.#unjudged as EpochRange
-    this.#unjudged = { ...newest, first: Math.max(newest.first, appended.last + 1) }
-    const log = this.#ownLogs().find(({ marks }) => marks.some((it) => it.epoch === appended.epoch))
+    const newest = this.#unchecked as EpochRange
+    this.#unchecked = { ...newest, first: Math.max(newest.first, appended.last + 1) }
+    const log = this.#ownLogs().find(({ epochRanges }) =>
+      epochRanges.some((it) => it.epoch === appended.epoch),
+    )
     if (log === undefined || appended.first > appended.last) return 0
     const acks = peerStates.acks.of(log.origin, undefined).filter((it) => !peerStates.isOwn(it))
     const gone = subtract([{ first: appended.first, last: appended.last }], log.ranges)
@@ -137,7 +139,7 @@ export class FeedConfirmations {
     const log = this.#ownLogs().find(({ id }) => id === logId)
     if (log === undefined) return 0
     const known = this.#fetchedUpTo.get(logId) ?? 0
-    const last = tipOf(log.marks)
+    const last = tipOf(log.epochRanges)
     const addressed = to === undefined ? undefined : this.#addressed.get(to)
     // A reader that has moved on to a later epoch still lacks the entries that damage blocks.
     const held = to === undefined ? peerStates.losses.withheldIn(log)[0]?.first : undefined
@@ -165,24 +167,28 @@ export class FeedConfirmations {
     const found = await this.#find(id)
     const late = () => `the entry ${text} was not delivered after ${timeoutMs} ms`
     const outcome = await this.#waits.run(async (wait) => {
-      const leave = found && this.#enlist(wait, id, found)
-      const poll = () => this.#outcomeOf(id, found && this.#withLineMarks(found, id.to))
+      const unregister = found && this.#register(wait, id, found)
+      const poll = () => this.#outcomeOf(id, found && this.#withGroupEpochRanges(found, id.to))
       try {
         return await wait.wait({ signal, timeoutMs, site }, { poll, late })
       } finally {
-        leave?.()
+        unregister?.()
       }
     })
     if (outcome !== true) throw withSite(new DeliveryError(`the entry ${text} ${outcome}`), site)
   }
 
   /** Registers a wait, to be polled when its entry has an outcome or has expired. @returns a function that unregisters it. */
-  #enlist(wait: Wait, { number, to }: EntryId, { logId, marks, expiresAt }: Found): () => void {
-    const line = this.#orders.put(wait, { logId, to, number })
-    const known = line.extra ?? []
-    line.extra = withMarks(known, marks)
-    // Another mark can decide entries that already wait.
-    if (line.extra.length !== known.length) this.#changedReaders.add(to)
+  #register(
+    wait: Wait,
+    { number, to }: EntryId,
+    { logId, epochRanges, expiresAt }: Found,
+  ): () => void {
+    const group = this.#deliveries.put(wait, { logId, to, number })
+    const known = group.extra ?? []
+    group.extra = withEpochRanges(known, epochRanges)
+    // Another epoch range can decide entries that already wait.
+    if (group.extra.length !== known.length) this.#changedReaders.add(to)
     const timer = new ResettableTimer(this.#context.clock, () => {
       this.#overdue.put(wait, { logId, to, number })
       wait.settle()
@@ -190,54 +196,57 @@ export class FeedConfirmations {
     timer.set(expiresAt)
     return () => {
       timer.clear()
-      this.#orders.delete(wait)
+      this.#deliveries.delete(wait)
       this.#overdue.delete(wait)
     }
   }
 
-  /** All waits of a `Line` use the same marks, so that a wait agrees when its group counts its number as decided. */
-  #withLineMarks(found: Found, to: string | undefined): Found {
-    return { ...found, marks: this.#orders.of(found.logId).get(to)?.extra ?? found.marks }
+  /** Uses the epoch ranges of the wait's group, so that the wait and its group agree on whether an entry is decided. */
+  #withGroupEpochRanges(found: Found, to: string | undefined): Found {
+    return {
+      ...found,
+      epochRanges: this.#deliveries.of(found.logId).get(to)?.extra ?? found.epochRanges,
+    }
   }
 
   #handleChange(): void {
     for (const logId of [...this.#fetches.logIds]) {
-      for (const line of [...this.#fetches.of(logId).values()]) {
-        settleLine(line, upTo(this.#reachedIn(logId, line.to)))
-        if (!line.awaited.isEmpty) this.#warnOfKeeper(logId, line.to)
+      for (const group of [...this.#fetches.of(logId).values()]) {
+        settleGroup(group, upTo(this.#reachedIn(logId, group.to)))
+        if (!group.awaited.isEmpty) this.#warnOfKeeper(logId, group.to)
       }
     }
     const readers = [...this.#changedReaders]
     this.#changedReaders.clear()
-    for (const logId of this.#orders.logIds) this.#settleOrders(logId, readers)
+    for (const logId of this.#deliveries.logIds) this.#settleDeliveries(logId, readers)
   }
 
-  #settleOrders(logId: string, readers: readonly (string | undefined)[]): void {
+  #settleDeliveries(logId: string, readers: readonly (string | undefined)[]): void {
     const { acks } = this.#context.peerStates
     const log = this.#ownLogs().find(({ id }) => id === logId)
-    const lines = this.#orders.of(logId)
+    const groups = this.#deliveries.of(logId)
     const mayEnd = (origin: string, to: string | undefined) =>
       !this.#isHere(to) || (readers.includes(to) && acks.of(origin, to).length > 1)
     const ended =
       log === undefined
-        ? [...lines.values()]
+        ? [...groups.values()]
         : [...this.#overdue.of(logId).values()].filter(({ to }) => mayEnd(log.origin, to))
     for (const wait of ended.flatMap(({ awaited }) => awaited.all)) wait.settle()
     if (log === undefined) return
-    for (const line of readers.flatMap((to) => lines.get(to) ?? [])) {
-      const marks = withMarks(log.marks, line.extra ?? [])
-      const decided = decidedIn(acks.of(log.origin, line.to), marks)
-      settleLine(line, unite([...decided, ...this.#missedIn(log, line.to, marks)]))
+    for (const group of readers.flatMap((to) => groups.get(to) ?? [])) {
+      const epochRanges = withEpochRanges(log.epochRanges, group.extra ?? [])
+      const decided = decidedIn(acks.of(log.origin, group.to), epochRanges)
+      settleGroup(group, unite([...decided, ...this.#missedIn(log, group.to, epochRanges)]))
     }
   }
 
   /** The deleted entries that present readers have gone past. A reader whose SD card was replaced never acknowledges more. */
-  #missedIn(log: LogSummary, to: string | undefined, marks: readonly EpochRange[]): Range[] {
+  #missedIn(log: LogSummary, to: string | undefined, epochRanges: readonly EpochRange[]): Range[] {
     if (to === undefined) return []
     const { peerStates, links } = this.#context
     const keys = this.#readersOf(to).flatMap((member) => [member.key, links.readerKeyOf(member)])
     const acks = peerStates.acks.of(log.origin, to).filter(({ reader }) => keys.includes(reader))
-    return subtract(decidedIn(acks, marks), log.ranges)
+    return subtract(decidedIn(acks, epochRanges), log.ranges)
   }
 
   #readersOf(to: string | undefined): Member[] {
@@ -259,13 +268,13 @@ export class FeedConfirmations {
       return outcome === 'handled' || 'is unknown here: this node has lost it, or never wrote it'
     }
     const acks = peerStates.acks.of(log.origin, to)
-    const marks = withMarks(log.marks, found.marks)
-    const outcome = outcomeOf(acks, marks, number)
+    const epochRanges = withEpochRanges(log.epochRanges, found.epochRanges)
+    const outcome = outcomeOf(acks, epochRanges, number)
     if (outcome === 'handled') return true
     if (outcome === 'unknown') return 'is too old: its reader no longer knows whether it has got it'
     if (outcome === 'passed')
       return 'has expired or was deleted before its reader got it, or the schema of the reader has refused it'
-    if (rangeAt(this.#missedIn(log, to, marks), number)) {
+    if (rangeAt(this.#missedIn(log, to, epochRanges), number)) {
       return 'was deleted before its reader got it; an absent one of that name may have got it'
     }
     // A present reader may be at work on the entry, also before its first acknowledgement.
@@ -273,7 +282,7 @@ export class FeedConfirmations {
       const keys = [member.key, links.readerKeyOf(member)]
       return !outcomeOf(
         acks.filter(({ reader }) => keys.includes(reader)),
-        marks,
+        epochRanges,
         number,
       )
     }
@@ -283,18 +292,19 @@ export class FeedConfirmations {
 
   async #find({ epoch, number, to }: EntryId): Promise<Found | undefined> {
     const { store, peerStates, clock } = this.#context
-    for (const { id, origin, marks: known } of this.#ownLogs()) {
-      const markAt = async (at: number) => rangeAt(known, at) ?? (await store.markAt(id, at))
-      const mark = await markAt(number)
-      if (mark?.epoch !== epoch) continue
-      const marks = [mark]
+    for (const { id, origin, epochRanges: known } of this.#ownLogs()) {
+      const epochRangeAt = async (at: number) =>
+        rangeAt(known, at) ?? (await store.epochRangeAt(id, at))
+      const epochRange = await epochRangeAt(number)
+      if (epochRange?.epoch !== epoch) continue
+      const epochRanges = [epochRange]
       const branchPositions = peerStates.acks.of(origin, to).flatMap((ack) => ack.branchPositions)
       for (const branchPosition of branchPositions.slice(-LOOKUPS_MAX)) {
-        const tip = await markAt(tipOf(branchPosition.marks))
-        if (tip !== undefined) marks.push(tip)
+        const tip = await epochRangeAt(tipOf(branchPosition.epochRanges))
+        if (tip !== undefined) epochRanges.push(tip)
       }
       const expiresAt = await this.#expiries.of(id, number)
-      return { logId: id, marks, expiresAt: Math.max(clock.now(), expiresAt) + ACK_MS }
+      return { logId: id, epochRanges, expiresAt: Math.max(clock.now(), expiresAt) + ACK_MS }
     }
     return undefined
   }

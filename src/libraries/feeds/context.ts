@@ -12,7 +12,7 @@ export interface CallStore {
   disable(): void
 }
 
-/** Makes the store of one reader. */
+/** Creates the CallStore of one reader. */
 export type HandlerCalls = () => CallStore
 
 /** The parts of a feed that its reader, its keeper and its holder depend on. */

@@ -16,7 +16,7 @@ import { StatusValue } from './status.ts'
 /** A reported refusal clears after a minute, so the node rechecks its own rights at this interval. */
 const RIGHTS_MS = 30_000
 
-/** All that a feed does with its peers. */
+/** The network side of a feed. */
 export class Exchange {
   readonly context: FeedContext
   readonly holder: FeedHolder
@@ -38,7 +38,7 @@ export class Exchange {
     const links = new Links(base, base.settings.memory, {
       message: (member, message) => this.#handleMessage(member, message),
       exit: (uuid) => this.#handleExit(uuid),
-      free: (uuid) => this.holder.tell([uuid]),
+      free: (uuid) => this.holder.announce([uuid]),
     })
     this.context = { ...base, clock, random: () => lyre.random(), peerStates, links }
     this.#changed = changed
@@ -68,10 +68,10 @@ export class Exchange {
   /** A reader begins, or ends. */
   setReader(reader: Pulling | undefined): void {
     if (this.context.scope.isClosed) return
-    if (reader === undefined) this.holder.tell(undefined, true)
+    if (reader === undefined) this.holder.announce(undefined, true)
     this.#reader = reader
     this.context.links.setRoles({ isReader: reader !== undefined })
-    if (reader !== undefined) this.holder.tell()
+    if (reader !== undefined) this.holder.announce()
     this.#status.publish()
     this.#changed()
   }
@@ -84,10 +84,10 @@ export class Exchange {
     this.#status.publishSoon()
   }
 
-  /** The peer state has new acknowledgements. */
+  /** New acknowledgements were stored. */
   handleAcks(): void {
     if (this.context.scope.isClosed) return
-    this.holder.tell()
+    this.holder.announce()
     this.#status.publishSoon()
     this.#changed()
   }
@@ -139,13 +139,15 @@ export class Exchange {
       case 'done':
         this.holder.handleDone(member, message)
         if (peerStates.handleDone(message)) this.handleAcks()
-        else if (message.audience !== undefined) this.holder.tell()
+        else if (message.audience !== undefined) this.holder.announce()
         break
       default:
         this.#reader?.handleMessage(member, message)
         if (!isSelf) this.#keeper?.pulling.handleMessage(member, message)
         if (message.type === 'batch' || isSelf) break
-        this.holder.tell(this.#keeper && peerStates.handleHave(message) ? undefined : [member.uuid])
+        this.holder.announce(
+          this.#keeper && peerStates.handleHave(message) ? undefined : [member.uuid],
+        )
     }
   }
 
@@ -156,7 +158,7 @@ export class Exchange {
       pulling.puller.handleExit(uuid, this.context.clock.uptime())
       pulling.proceed()
     }
-    this.holder.tell([])
+    this.holder.announce([])
     this.#status.publishSoon()
     this.#changed()
   }

@@ -59,7 +59,7 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
   readonly #calls: HandlerCalls
   readonly #release: () => void
   #reading: Reading | undefined
-  /** Appends settle in their order. */
+  /** Appends settle in order, so waiting for the last one waits for all. */
   #lastAppend: Promise<unknown> = Promise.resolve()
   #isStopping = false
   #isStoppedByHandler = false
@@ -95,7 +95,7 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
     return this.#file.readerName
   }
 
-  /** The node holds its state folder only until it stops. */
+  /** Closes the store even if the handler still runs, because a stopped node releases its state folder. */
   handleStop(signal: AbortSignal): Promise<void> {
     return this.#close(signal).finally(() => {
       if (this.#reading?.isHandling) this.#context.reports.handleCutOff()
@@ -157,7 +157,10 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
     return isOpen && !signal?.aborted && this.#reading === undefined
   }
 
-  /** A position and its acknowledgements belong to one name. @returns true if reading ended because the list of devices renamed the node. */
+  /**
+   * A position and its acknowledgements belong to one name.
+   * @returns true if reading ended because the list of devices renamed the node.
+   */
   async #readUnderName(
     handler: (entry: FeedEntry) => unknown,
     settings: ReadSettings,
@@ -207,16 +210,16 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
     )
   }
 
-  async forgetReader(word: string): Promise<void> {
+  async forgetReader(nameOrId: string): Promise<void> {
     this.#checkOpen()
-    if (typeof word !== 'string' || word === '' || !fits(word, TEXT_BYTES_MAX)) {
+    if (typeof nameOrId !== 'string' || nameOrId === '' || !fits(nameOrId, TEXT_BYTES_MAX)) {
       throw new UsageError('forgetReader() takes the name or the id of a reader, as in status()')
     }
     const { scope, peerStates, links, authority } = this.#context
     authority.tries(scope.lyre, 'keep')
-    const ack = { reader: '', name: word, origin: '', branchPositions: [], isForgotten: true }
-    for (const { uuid } of links.members) links.send(uuid, { type: 'done', isCarried: false, ack })
-    if (peerStates.forget(word)) this.#exchange.handleAcks()
+    const ack = { reader: '', name: nameOrId, origin: '', branchPositions: [], isForgotten: true }
+    for (const { uuid } of links.members) links.send(uuid, { type: 'done', isRelayed: false, ack })
+    if (peerStates.forget(nameOrId)) this.#exchange.handleAcks()
     await Promise.all([peerStates.save(), this.#file.save()])
   }
 
@@ -287,7 +290,7 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
     const { scope, store, peerStates } = this.#context
     try {
       await this.#file.close()
-      this.#exchange.holder.tell(undefined, true)
+      this.#exchange.holder.announce(undefined, true)
       scope.close()
       await peerStates.save()
       await store.close()

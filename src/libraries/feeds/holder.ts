@@ -4,10 +4,14 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import { Announcer, type AnnouncerOptions } from '../../../protocol/feeds/announcer.ts'
-import { markOf } from '../../../protocol/feeds/batch.ts'
+import { epochRangeOf } from '../../../protocol/feeds/batch.ts'
 import { CREDIT_BYTES, type Done, type Want, withinCredit } from '../../../protocol/feeds/feeds.ts'
 import { tipOf } from '../../../protocol/feeds/history.ts'
-import { FetchProgress, type PendingWant, Wants } from '../../../protocol/feeds/pending-wants.ts'
+import {
+  FetchProgress,
+  type PendingWant,
+  PendingWants,
+} from '../../../protocol/feeds/pending-wants.ts'
 import type { ResettableTimer } from '../kit.ts'
 import type { FeedContext } from './context.ts'
 import type { Member } from './links.ts'
@@ -17,7 +21,7 @@ import type { Excerpt } from './store/types.ts'
 export class FeedHolder {
   readonly progress = new FetchProgress()
   readonly #context: FeedContext
-  readonly #wants: Wants
+  readonly #wants: PendingWants
   readonly #announcer: Announcer
   readonly #timer: ResettableTimer
   /** Peers for which the store is being read. One answer at a time bounds the memory. */
@@ -29,11 +33,11 @@ export class FeedHolder {
   constructor(context: FeedContext, declared: () => void, roleOf: AnnouncerOptions['roleOf']) {
     const { scope, clock, store, links, peerStates, settings } = context
     this.#context = context
-    this.#wants = new Wants((id) => this.#tipOf(id))
+    this.#wants = new PendingWants((id) => this.#tipOf(id))
     this.#announcer = new Announcer({
       logs: () => peerStates.losses.describe(store.logs(), clock.now()),
       own: () => peerStates.own,
-      carried: () => (settings.keeper ? peerStates.others : []),
+      relayed: () => (settings.keeper ? peerStates.others : []),
       roleOf,
       isFree: (peer) => links.isFree(peer),
       send: (peer, message) => links.send(peer, message),
@@ -42,19 +46,21 @@ export class FeedHolder {
       const { losses } = peerStates
       if (clock.now() >= losses.pollTimeout()) {
         losses.describe(store.logs(), clock.now())
-        this.#announcer.tellLogs()
+        this.#announcer.announceLogs()
         declared()
       }
       this.#pace()
     })
   }
 
-  /** Whether each present puller has all own entries. */
+  /** Whether all connected readers and keepers have fetched this node's own entries. */
   get isServed(): boolean {
     const { store, links } = this.#context
     const own = store.logs().filter(({ isOwn, ranges }) => isOwn && ranges.length > 0)
     const has = (uuid: Uuid, isKeeper: boolean) =>
-      own.every(({ id, marks }) => this.progress.hasPeerReached(uuid, isKeeper, id, tipOf(marks)))
+      own.every(({ id, epochRanges }) =>
+        this.progress.hasPeerReached(uuid, isKeeper, id, tipOf(epochRanges)),
+      )
     return links.members.every(
       ({ uuid, isReader, isKeeper }) =>
         (!isReader || has(uuid, false)) && (!isKeeper || has(uuid, true)),
@@ -67,15 +73,15 @@ export class FeedHolder {
     // A peer repeats its HELLO after a change of the list of devices (feeds.md 9.7).
     if (this.#context.authority.rights.hasDevices) this.#announcer.repeatAcks(uuid)
     if (!isReader && !isKeeper) this.#wants.handleExit(uuid)
-    this.tell([uuid])
+    this.announce([uuid])
     // A keeper that has entered may end the wait for damaged entries.
-    if (isKeeper && this.#context.peerStates.losses.pollTimeout() !== NEVER) this.tell()
+    if (isKeeper && this.#context.peerStates.losses.pollTimeout() !== NEVER) this.announce()
   }
 
   handleWant({ uuid, name }: Member, want: Want): void {
     const { store, links, clock } = this.#context
     const log = store.logs().find(({ id }) => id === want.log)
-    if (log?.isOwn && uuid !== links.self.uuid && want.from <= tipOf(log.marks) + 1) {
+    if (log?.isOwn && uuid !== links.self.uuid && want.from <= tipOf(log.epochRanges) + 1) {
       this.#count(uuid, name, want)
     }
     this.#wants.handleWant(uuid, want, clock.uptime())
@@ -89,7 +95,7 @@ export class FeedHolder {
       this.#uncounted.delete(uuid)
       for (const want of wants?.values() ?? []) this.#count(uuid, name, want)
     }
-    this.tell()
+    this.announce()
   }
 
   handleDone({ uuid }: Member, done: Done): void {
@@ -104,15 +110,15 @@ export class FeedHolder {
 
   /** The logs have changed. */
   handleChange(): void {
-    this.#announcer.tellLogs()
+    this.#announcer.announceLogs()
     this.#pace()
     for (const peer of this.#wants.peers) void this.#serve(peer)
   }
 
   /** Sends pending announcements to these peers, or to all. @param isLast whether the feed is about to close. */
-  tell(peers?: readonly Uuid[], isLast = false): void {
-    this.#announcer.tellLogs(peers)
-    this.#announcer.tellAcks(peers, isLast)
+  announce(peers?: readonly Uuid[], isLast = false): void {
+    this.#announcer.announceLogs(peers)
+    this.#announcer.sendAcks(peers, isLast)
     this.#pace()
     for (const peer of peers ?? []) void this.#serve(peer)
   }
@@ -137,13 +143,13 @@ export class FeedHolder {
     while (!scope.isClosed && links.isFree(peer)) {
       const want = this.#wants.take(peer)
       if (want === undefined) break
-      const { mark, batches } = await this.#read(want)
+      const { epochRange, batches } = await this.#read(want)
       if (scope.isClosed) break
       const last = batches.at(-1)
-      const isAtTip = last !== undefined && markOf(last).last === this.#tipOf(want.log)
-      if (!isAtTip) this.#announcer.tellLog(peer, want.log)
+      const isAtTip = last !== undefined && epochRangeOf(last).last === this.#tipOf(want.log)
+      if (!isAtTip) this.#announcer.announceLog(peer, want.log)
       const heldMs = Math.floor(clock.uptime() - want.arrivedAt)
-      links.send(peer, { type: 'batch', id: want.id, heldMs, mark, batches })
+      links.send(peer, { type: 'batch', id: want.id, heldMs, epochRange, batches })
     }
     this.#serving.delete(peer)
   }
@@ -152,19 +158,19 @@ export class FeedHolder {
   async #read({ log, from, credit }: PendingWant): Promise<Excerpt> {
     const { scope, store, reports } = this.#context
     try {
-      if (credit === 0) return { mark: await store.markAt(log, from), batches: [] }
+      if (credit === 0) return { epochRange: await store.epochRangeAt(log, from), batches: [] }
       const { batches } = await store.read(log, from, Math.min(credit, CREDIT_BYTES))
-      return { mark: undefined, batches: withinCredit(batches, credit) }
+      return { epochRange: undefined, batches: withinCredit(batches, credit) }
     } catch (error) {
       const text = `the feed ${reports.feed} cannot read its entries: ${(error as Error).message}`
       if (!scope.isClosed)
         scope.warn('feed-damaged', text, { subject: this.#context.reports.feed, topic: 'read' })
-      return { mark: undefined, batches: [] }
+      return { epochRange: undefined, batches: [] }
     }
   }
 
   #tipOf(id: string): number | undefined {
     const log = this.#context.store.logs().find((each) => each.id === id)
-    return log && tipOf(log.marks)
+    return log && tipOf(log.epochRanges)
   }
 }

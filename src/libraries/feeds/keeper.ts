@@ -1,7 +1,7 @@
 // Stores copies of the entries of all writers.
 // Spec: feeds.md.
 
-import { type Batch, batchFrom, markOf } from '../../../protocol/feeds/batch.ts'
+import { type Batch, batchFrom, epochRangeOf } from '../../../protocol/feeds/batch.ts'
 import { Copies } from '../../../protocol/feeds/copies.ts'
 import type { Delivery } from '../../../protocol/feeds/deliveries.ts'
 import { subtract } from '../../../protocol/feeds/ranges.ts'
@@ -25,7 +25,7 @@ export class Keeper {
     this.pulling = new Pulling(context, {
       isKeeper: true,
       branchPositionsOf,
-      heldOf: ({ log, marks }) => copies.heldOf(log.origin, marks),
+      heldOf: ({ log, epochRanges }) => copies.heldOf(log.origin, epochRanges),
     })
     void this.pulling.run((delivery) => this.#keep(delivery))
     context.links.setRoles({ isKeeper: true })
@@ -43,7 +43,7 @@ export class Keeper {
     const { origin, writer } = remote.log
     const agedMs = Math.max(0, Math.round(clock.uptime() - measuredAt))
     const fresh = batches.flatMap((batch) =>
-      subtract([{ first: batch.first, last: markOf(batch).last }], remote.finished).map(
+      subtract([{ first: batch.first, last: epochRangeOf(batch).last }], remote.finished).map(
         ({ first, last }): Batch => {
           const entries = batchFrom(batch, first).entries.slice(0, last - first + 1)
           return { ...batch, first, entries, age: { ...batch.age, ms: batch.age.ms + agedMs } }

@@ -7,7 +7,7 @@ import { RecentLines } from './recent-lines.ts'
 
 const LINE_FEED = 0x0a
 /** Without a `.used` file, only files numbered below this can be ours. That excludes files named by an eight-digit date. */
-const UNMARKED_MAX = 1_000_000
+const WITHOUT_MARKER_MAX = 1_000_000
 
 interface LineFile {
   readonly number: number
@@ -45,7 +45,7 @@ export class LineFiles {
     return this.#deletedUpTo
   }
 
-  /** Whether rescue() has files to look at. */
+  /** Whether rescue() has files to check. */
   get isWatching(): boolean {
     return !this.#recent.isEmpty
   }
@@ -63,12 +63,12 @@ export class LineFiles {
         .flatMap((name) => name.match(pattern)?.slice(1).map(Number) ?? [])
         .sort((one, other) => one - other)
     const numbers = numbersOf(`^${this.#prefix}(\\d{8})\\.ndjson$`)
-    const marked = numbersOf(`^\\.${this.#prefix}(\\d{8})\\.used$`)
-    let highest = marked.at(-1) ?? 0
+    const markers = numbersOf(`^\\.${this.#prefix}(\\d{8})\\.used$`)
+    let highest = markers.at(-1) ?? 0
     let repair: (() => Promise<unknown>) | undefined
     for (const number of numbers) {
       const isExpected = number <= highest + 1
-      if (!isExpected && (marked.length > 0 || number >= UNMARKED_MAX)) continue
+      if (!isExpected && (markers.length > 0 || number >= WITHOUT_MARKER_MAX)) continue
       const path = this.#pathOf(number)
       const content = await unlessMissing(disk.readFile(path))
       if (content === undefined) continue
@@ -92,7 +92,7 @@ export class LineFiles {
       repair = () => unlessMissing(closeAfter(disk.open(path, 'r+'), mend))
     }
     await repair?.()
-    if (highest > 0) await this.#mark(highest, marked)
+    if (highest > 0) await this.#writeMarker(highest, markers)
   }
 
   /**
@@ -149,7 +149,7 @@ export class LineFiles {
       content.set(line, offset)
       offset += line.length
     }
-    await this.#makeRoom(bytesMax - bytes)
+    await this.#deleteOldest(bytesMax - bytes)
     const opened = await unlessMissing(this.#disk.open(this.#pathOf(file.number), 'r+'))
     if (opened === undefined) return 0
     let isWritten = false
@@ -175,27 +175,27 @@ export class LineFiles {
     await this.#measure(this.#files.slice(-1))
     await disk.mkdir(this.#folder, { recursive: true })
     if (content === undefined) await disk.appendFile(this.#pathOf(number), '')
-    await this.#mark(number, [this.#used])
+    await this.#writeMarker(number, [this.#used])
     if (content !== undefined) {
-      const draft = disk.path.join(this.#folder, `.${this.#prefix}lines.next`)
-      await disk.writeFile(draft, content, { flush: true })
-      await disk.rename(draft, this.#pathOf(number))
+      const tempPath = disk.path.join(this.#folder, `.${this.#prefix}lines.next`)
+      await disk.writeFile(tempPath, content, { flush: true })
+      await disk.rename(tempPath, this.#pathOf(number))
       await disk.sync(this.#folder)
     }
     this.#files.push({ number, bytes: content?.length ?? 0 })
   }
 
   /** Records the highest number in a `.used` file, and fsyncs the folder. */
-  async #mark(number: number, marked: readonly number[]): Promise<void> {
+  async #writeMarker(number: number, markers: readonly number[]): Promise<void> {
     const pathOf = (each: number) =>
       this.#disk.path.join(this.#folder, `.${this.#stemOf(each)}.used`)
-    if (!marked.includes(number)) await this.#disk.appendFile(pathOf(number), '')
+    if (!markers.includes(number)) await this.#disk.appendFile(pathOf(number), '')
     await this.#disk.sync(this.#folder)
     this.#used = number
-    for (const old of marked) if (old !== number) await this.#disk.rm(pathOf(old), { force: true })
+    for (const old of markers) if (old !== number) await this.#disk.rm(pathOf(old), { force: true })
   }
 
-  async #makeRoom(bytesMax: number): Promise<void> {
+  async #deleteOldest(bytesMax: number): Promise<void> {
     if (this.bytes <= bytesMax) return
     await this.#measure(this.#files.slice(0, -1))
     while (this.#files.length > 1 && this.bytes > bytesMax) {
@@ -205,7 +205,7 @@ export class LineFiles {
     }
   }
 
-  /** A file that was moved or emptied takes no room. */
+  /** Refreshes the sizes of files, because the user may have moved or emptied them. */
   async #measure(files: readonly LineFile[]): Promise<void> {
     for (const file of files) {
       const stats = await unlessMissing(this.#disk.stat(this.#pathOf(file.number)))

@@ -19,7 +19,7 @@ import type { Authority } from './authority.ts'
 import type { FeedBase } from './feed-base.ts'
 import type { Reports } from './reports.ts'
 
-/** Room for the header of a whisper, the channel prefix and the flags of a part. */
+/** Bytes reserved for the header of a whisper, the channel prefix and the flags of a part. */
 const HEADER_BYTES_MAX = 512
 const PART_BYTES_MAX = 65_536
 /** The most parts queued here for a slow peer. The rest goes to the node's send queue, which drops the peer at its limit. */
@@ -85,8 +85,8 @@ export class Links {
     this.#handlers = handlers
     const { uuid, name, limits } = lyre
     this.#self = { uuid, name, key: keyOf(lyre), isReader: false, isKeeper: false, isTransient }
-    const room = Math.min(limits.messageBytesMax - HEADER_BYTES_MAX, limits.queueBytesMax / 4)
-    this.#partBytesMax = Math.max(PART_BYTES_MIN, Math.floor(Math.min(PART_BYTES_MAX, room)))
+    const capacity = Math.min(limits.messageBytesMax - HEADER_BYTES_MAX, limits.queueBytesMax / 4)
+    this.#partBytesMax = Math.max(PART_BYTES_MIN, Math.floor(Math.min(PART_BYTES_MAX, capacity)))
     this.#slowPeers = scope.slowPeers((uuid) => this.#proceed(uuid))
     this.#channel = scope.channel(FEED_PREFIX + reports.feed)
     scope.own(() => this.#links.clear())
@@ -103,7 +103,7 @@ export class Links {
     return this.#self
   }
 
-  /** The other nodes that have said HELLO. */
+  /** The other nodes that have sent HELLO. */
   get members(): Member[] {
     return [...this.#links.values()].flatMap(({ member }) => member ?? [])
   }
@@ -117,7 +117,7 @@ export class Links {
     )
   }
 
-  /** Tells all members, also this node, what it does from now on. */
+  /** Announces this node's new roles to all members, including itself. */
   setRoles(roles: Partial<Pick<Member, 'isReader' | 'isKeeper'>>): void {
     this.#self = { ...this.#self, ...roles }
     for (const uuid of [this.#self.uuid, ...this.#links.keys()]) this.#greet(uuid)
@@ -134,7 +134,7 @@ export class Links {
     this.#self = { ...this.#self, name: lyre.name, key: keyOf(lyre) }
   }
 
-  /** Makes peers repeat the logs and the carried acknowledgements that this node may have ignored (feeds.md 9.7). */
+  /** Makes peers repeat the logs and the relayed acknowledgements that this node may have ignored (feeds.md 9.7). */
   greetAgain(): void {
     const isPuller = this.#self.isReader || this.#self.isKeeper
     for (const { uuid, isKeeper } of this.members) if (isPuller || isKeeper) this.#greet(uuid)

@@ -6,7 +6,7 @@ import { Acks } from '../../../protocol/feeds/acks.ts'
 import { admit, ExpectedReaders, NO_ORIGIN } from '../../../protocol/feeds/expected-readers.ts'
 import type { Ack, Done, Have } from '../../../protocol/feeds/feeds.ts'
 import { Losses } from '../../../protocol/feeds/losses.ts'
-import { isCalled, readerKeyOf } from '../../../protocol/feeds/reader-keys.ts'
+import { matchesReader, readerKeyOf } from '../../../protocol/feeds/reader-keys.ts'
 import {
   decodePeers,
   decodeReplaced,
@@ -29,7 +29,7 @@ const [SOON_MS, SAVE_MS, SPARING_MS] = [2_000, 30_000, 300_000]
 /** The byte budget for state that may be dropped. The acknowledgements of persistent readers are always saved. */
 const SPARE_BYTES_MAX = 262_144
 
-/** What a peer state has saved. */
+/** The part of `PeerStates` that is loaded from the disk. */
 export interface SavedPeerStates {
   readonly peers: SavedPeers | undefined
   readonly replaced: readonly string[]
@@ -40,7 +40,7 @@ export class PeerStates {
   readonly acks: Acks
   readonly losses: Losses
   /** Called when somebody asks to forget a reader, which may be that of this folder. */
-  onForget: (word: string) => void = () => {}
+  onForget: (nameOrId: string) => void = () => {}
   /** The acknowledgements of this node's reader, by ownKeyOf(). Its position saves them. */
   readonly #own = new Map<string, Ack>()
   readonly #store: Store
@@ -81,7 +81,7 @@ export class PeerStates {
     const waitEndsAt = (saved?.waitEndsAt ?? NEVER) - this.#timeOffset
     this.losses = new Losses(waitEndsAt, () => this.#saveLater(true))
     for (const keeper of saved?.keepers ?? []) this.losses.handleKeeper(keeper)
-    for (const log of saved?.words ?? []) this.losses.handleLog(log)
+    for (const log of saved?.declarations ?? []) this.losses.handleLog(log)
     for (const ack of saved?.acks ?? []) this.acks.put(ack, false)
     this.#replaced = new Set(replaced)
     this.#savedReplacedCount = replaced.length
@@ -122,13 +122,13 @@ export class PeerStates {
 
   /** Records, on a keeper, the entries that are declared gone. @returns whether there were any. */
   handleHave({ logs }: Have): boolean {
-    const isNews = logs.filter((log) => this.losses.handleLog(log)).length > 0
-    if (isNews) this.#saveLater(false)
-    return isNews
+    const hasChanged = logs.filter((log) => this.losses.handleLog(log)).length > 0
+    if (hasChanged) this.#saveLater(false)
+    return hasChanged
   }
 
   /** @returns whether the acknowledgement counts. */
-  handleDone({ ack, isCarried }: Done): boolean {
+  handleDone({ ack, isRelayed }: Done): boolean {
     const { origin, reader, name, isForgotten } = ack
     if (isForgotten && reader === '') return this.forget(name)
     const isBare = origin !== NO_ORIGIN && ack.branchPositions.length === 0
@@ -142,20 +142,20 @@ export class PeerStates {
     const known = this.acks.of(origin, name).find((it) => it.reader === reader)
     // A reader announces itself on every connection. Saving that each time would wear out an SD card.
     if (origin === NO_ORIGIN && known && !known.isForgotten === !isForgotten) return false
-    if (!this.#put(ack, isCarried)) return false
+    if (!this.#put(ack, isRelayed)) return false
     this.#saveLater(known === undefined || isForgotten === true)
     // A keeper with an earlier Lyre still expects the readers of revoked devices.
-    if (isCarried && known === undefined) this.retireRevoked()
+    if (isRelayed && known === undefined) this.retireRevoked()
     return true
   }
 
   /** Forgets the absent readers with this name or id. @returns whether there was one. */
-  forget(word: string): boolean {
+  forget(nameOrId: string): boolean {
     const keys = this.#lyre.peers().map((peer) => readerKeyOf(keyOf(peer), peer.headers[ID_HEADER]))
     const hasForgotten = this.#retire(
-      this.others.filter((it) => isCalled(it, word) && !keys.includes(it.reader)),
+      this.others.filter((it) => matchesReader(it, nameOrId) && !keys.includes(it.reader)),
     )
-    this.onForget(word)
+    this.onForget(nameOrId)
     return hasForgotten
   }
 
@@ -178,10 +178,10 @@ export class PeerStates {
     this.#timer.clear()
     if (!this.#isChanged) return
     this.#isChanged = false
-    const { keepers, words, waitEndsAt: at } = this.losses
+    const { keepers, declarations, waitEndsAt: at } = this.losses
     const waitEndsAt = at === NEVER ? undefined : Math.max(0, Math.round(at + this.#timeOffset))
     const bytesMax = Math.min(SPARE_BYTES_MAX, this.#store.bytesMax / 16)
-    const state = encodePeers({ keepers, words, acks: this.others, waitEndsAt }, bytesMax)
+    const state = encodePeers({ keepers, declarations, acks: this.others, waitEndsAt }, bytesMax)
     try {
       const journal = this.#store.journal('peers')
       const replaced = [...this.#replaced]
@@ -207,11 +207,11 @@ export class PeerStates {
     return expected.length > 0
   }
 
-  #put(ack: Ack, isCarried: boolean): boolean {
+  #put(ack: Ack, isRelayed: boolean): boolean {
     const known = this.acks
       .of(ack.origin, ack.name)
       .find((it) => it.reader === ack.reader && !it.isTransient === !ack.isTransient)
-    const results = admit(ack, isCarried, known).map((each) => this.acks.put(...each))
+    const results = admit(ack, isRelayed, known).map((each) => this.acks.put(...each))
     this.#expectedReaders = undefined
     return results.includes(true)
   }

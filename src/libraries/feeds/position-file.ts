@@ -4,7 +4,7 @@
 import { Bookmark } from '../../../protocol/feeds/bookmark.ts'
 import { NO_ORIGIN } from '../../../protocol/feeds/expected-readers.ts'
 import type { Ack } from '../../../protocol/feeds/feeds.ts'
-import { isCalled, readerKeyOf } from '../../../protocol/feeds/reader-keys.ts'
+import { matchesReader, readerKeyOf } from '../../../protocol/feeds/reader-keys.ts'
 import {
   decodePosition,
   encodePosition,
@@ -34,14 +34,14 @@ export class PositionFile {
     return loadState(store.journal('position'), decodePosition, feed)
   }
 
-  /** @param saved called when the peer state has new acknowledgements. */
+  /** @param saved called after new acknowledgements were passed to `PeerStates`. */
   constructor(context: FeedContext, loaded: SavedPosition | undefined, saved: () => void) {
     this.bookmark = new Bookmark(loaded)
     this.#context = context
     this.#saved = saved
     this.#timer = context.scope.timer(() => void this.save(false))
     this.#issue(this.#takeAcks(true))
-    context.peerStates.onForget = (word) => this.#forget(word)
+    context.peerStates.onForget = (nameOrId) => this.#forget(nameOrId)
   }
 
   /** See `Feed.readerName`. */
@@ -55,9 +55,9 @@ export class PositionFile {
     const { bookmark } = this
     const { key } = this.#context.links.self
     const [latest] = bookmark.parts
-    const isNews = bookmark.isForgotten || latest?.name !== key
+    const hasChanged = bookmark.isForgotten || latest?.name !== key
     bookmark.use(key)
-    if (isNews) this.saveAll()
+    if (hasChanged) this.saveAll()
   }
 
   saveSoon(): void {
@@ -107,10 +107,10 @@ export class PositionFile {
     this.#saved()
   }
 
-  #forget(word: string): void {
+  #forget(nameOrId: string): void {
     const [latest] = this.bookmark.parts
     if (latest === undefined || this.#context.links.self.isReader) return
-    if (!isCalled(this.#readerOf(latest.name), word)) return
+    if (!matchesReader(this.#readerOf(latest.name), nameOrId)) return
     this.bookmark.isForgotten = true
     this.saveAll()
   }

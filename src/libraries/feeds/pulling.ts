@@ -3,7 +3,11 @@
 
 import { stillCounts } from '../../../protocol/feeds/admission.ts'
 import type { Answer, Have } from '../../../protocol/feeds/feeds.ts'
-import { type Arrival, Puller, type PullerOptions } from '../../../protocol/feeds/puller.ts'
+import {
+  Puller,
+  type PullerOptions,
+  type ReceivedDelivery,
+} from '../../../protocol/feeds/puller.ts'
 import { type Actor, ResettableTimer } from '../kit.ts'
 import type { FeedContext } from './context.ts'
 import type { Member } from './links.ts'
@@ -51,7 +55,7 @@ export class Pulling {
   }
 
   /** Whether the list of devices still allows what was fetched (feeds.md 9.7). */
-  counts({ batches, remote }: Arrival): boolean {
+  counts({ batches, remote }: ReceivedDelivery): boolean {
     const sender = this.#senders.get(batches)
     return sender === undefined || stillCounts(this.#context.authority.senderOf(sender), remote.log)
   }
@@ -74,7 +78,7 @@ export class Pulling {
   }
 
   /** Passes one delivery after the other, until end(). @param consume returns false if it wants the entries again. */
-  async run(consume: (delivery: Arrival) => Promise<boolean>): Promise<void> {
+  async run(consume: (delivery: ReceivedDelivery) => Promise<boolean>): Promise<void> {
     while (!this.#hasEnded) {
       const delivery = this.puller.take()
       if (delivery === undefined) await this.#woken()

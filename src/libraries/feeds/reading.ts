@@ -18,7 +18,7 @@ import {
   upTo,
 } from '../../../protocol/feeds/history.ts'
 import type { Position } from '../../../protocol/feeds/position.ts'
-import type { Arrival } from '../../../protocol/feeds/puller.ts'
+import type { ReceivedDelivery } from '../../../protocol/feeds/puller.ts'
 import { countOf, intersect, type Range, rangeAt, unite } from '../../../protocol/feeds/ranges.ts'
 import type { RemoteLog } from '../../../protocol/feeds/remote-log.ts'
 import type { Synced } from '../../../protocol/peers/sync.ts'
@@ -32,10 +32,10 @@ import { Seeking } from './seeking.ts'
 import type { FeedEntry, FeedGap } from './types.ts'
 
 /** Yield to the event loop this often, or a blocking handler would starve heartbeats, signals and saving for a whole backlog. */
-const TURN_MS = 20
+const YIELD_MS = 20
 /** How long holders have to find the entry `from` on their disks, once all nodes have answered. */
 const SEEK_MS = 10_000
-/** How often an idle reader looks whether entries are still on their way. */
+/** How often an idle reader checks whether entries are still on their way. */
 const BUSY_MS = 100
 const TRANSIENT_MAX = 1_024
 
@@ -66,7 +66,7 @@ export class Reading {
   #unheard = new Set<Uuid>()
   /** Undefined until the search for holders has ended. */
   #synced: Synced | undefined
-  #turnEndsAt = 0
+  #yieldAt = 0
   #handledAt: number
   /** A token for the handler call in progress. */
   #running: object | undefined
@@ -169,7 +169,10 @@ export class Reading {
   }
 
   #heldOf(remote: RemoteLog): Range[] {
-    const handled = handledIn(this.#position.branchPositionsOf(remote.log.origin), remote.marks)
+    const handled = handledIn(
+      this.#position.branchPositionsOf(remote.log.origin),
+      remote.epochRanges,
+    )
     return unite([...handled, ...(this.#useless.get(remote) ?? [])])
   }
 
@@ -198,22 +201,23 @@ export class Reading {
   async #miss({ remote }: Delivery, gap: Gap): Promise<void> {
     const { origin, writer } = remote.log
     const { cause } = gap
-    const former = finishedIn(this.#bookmark.formerBranchPositionsOf(origin), remote.marks)
+    const former = finishedIn(this.#bookmark.formerBranchPositionsOf(origin), remote.epochRanges)
     const seenCount = countOf(intersect(intersect([gap], remote.unread), former))
     // It is unknown which of those entries were addressed to the current name, so together they count as one loss.
     const count = gap.count - seenCount + Number(seenCount > 0 && this.#bookmark.hasSkippedOwn)
     if (count > 0) this.#handlers.gap({ writer, count, cause })
     await bulkOf(this.#handlers.entry)?.([])
-    const mark =
-      remote.marks.find(({ last }) => last >= gap.last) ?? (remote.marks.at(-1) as EpochRange)
-    const last = Math.max(mark.first, Math.min(mark.last, gap.last))
-    this.#position.open(origin, remote.marks, { ...mark, last })(gap, true)
+    const epochRange =
+      remote.epochRanges.find(({ last }) => last >= gap.last) ??
+      (remote.epochRanges.at(-1) as EpochRange)
+    const last = Math.max(epochRange.first, Math.min(epochRange.last, gap.last))
+    this.#position.open(origin, remote.epochRanges, { ...epochRange, last })(gap, true)
     if (count > 0 && this.#file) this.#context.reports.handleGap({ writer, count, cause })
     this.#file?.saveSoon()
   }
 
   /** @returns false if the list of devices no longer allows the rest of the delivery. */
-  async #read(delivery: Arrival): Promise<boolean> {
+  async #read(delivery: ReceivedDelivery): Promise<boolean> {
     const { remote, measuredAt } = delivery
     const { clock, links, reports } = this.#context
     const { origin } = remote.log
@@ -221,12 +225,12 @@ export class Reading {
     const inBulk = await this.#passInBulk(delivery, formerBranchPositions)
     // uptime() queries the system each time, so it is called per entry only if the entry can expire.
     const offsetMs = clock.uptime() - clock.now()
-    for (const { mark, marks, batches } of runsOf(delivery)) {
-      const finish = this.#position.open(origin, marks, mark)
+    for (const { epochRange, epochRanges, batches } of runsOf(delivery)) {
+      const finish = this.#position.open(origin, epochRanges, epochRange)
       if (this.#transient.has(origin)) this.#position.handleTransient(origin)
       const [former, handled] = [
-        finishedIn(formerBranchPositions, marks),
-        handledIn(formerBranchPositions, marks),
+        finishedIn(formerBranchPositions, epochRanges),
+        handledIn(formerBranchPositions, epochRanges),
       ]
       for (const batch of batches) {
         // All lower numbers are older still, also those that no holder has.
@@ -234,7 +238,7 @@ export class Reading {
           for (const before of upTo(batch.first - 1)) finish(before, true)
         }
         for (const [index, entry] of batch.entries.entries()) {
-          if (clock.now() >= this.#turnEndsAt) await this.#giveWay()
+          if (clock.now() >= this.#yieldAt) await this.#yieldToEventLoop()
           // Entries that the handler has got in bulk are finished, also if the reading ends.
           if (this.pulling.hasEnded && inBulk === undefined) return true
           if (inBulk === undefined && !this.pulling.counts(delivery)) return false
@@ -275,7 +279,7 @@ export class Reading {
 
   /** Whether an entry is for the handler, unless it has expired. @param former what the folder has finished under other names. */
   #isDue(
-    { arrivedAt }: Arrival,
+    { arrivedAt }: ReceivedDelivery,
     batch: Batch,
     { to }: Entry,
     number: number,
@@ -287,15 +291,15 @@ export class Reading {
 
   /** @returns the entries that the handler has got, by number. Undefined if it takes only one at a time. */
   async #passInBulk(
-    delivery: Arrival,
+    delivery: ReceivedDelivery,
     formerBranchPositions: readonly BranchPosition[],
   ): Promise<Map<number, FeedEntry> | undefined> {
     const bulk = bulkOf(this.#handlers.entry)
     if (bulk === undefined) return undefined
     const agedMs = this.#context.clock.uptime() - delivery.measuredAt
     const entries = new Map<number, FeedEntry>()
-    for (const { marks, batches } of runsOf(delivery)) {
-      const former = finishedIn(formerBranchPositions, marks)
+    for (const { epochRanges, batches } of runsOf(delivery)) {
+      const former = finishedIn(formerBranchPositions, epochRanges)
       for (const batch of batches) {
         for (const [index, entry] of batch.entries.entries()) {
           const number = batch.first + index
@@ -315,10 +319,10 @@ export class Reading {
     return this.#calls.run(this.#running, () => this.#handlers.entry(entry))
   }
 
-  async #giveWay(): Promise<void> {
+  async #yieldToEventLoop(): Promise<void> {
     const { clock } = this.#context
     await new Promise<void>((resolve) => clock.defer(resolve))
-    this.#turnEndsAt = clock.now() + TURN_MS
+    this.#yieldAt = clock.now() + YIELD_MS
     this.#context.reports.reads.advance()
   }
 

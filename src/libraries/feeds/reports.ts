@@ -11,7 +11,7 @@ import { FeedFullError } from './errors.ts'
 import type { StoreProblem } from './store/types.ts'
 import type { FeedGap, FeedStatus } from './types.ts'
 
-/** How often a full feed looks whether its readers have made room. */
+/** How often a full feed checks whether its readers have caught up enough to free space. */
 const FULL_CHECK_MS = 5_000
 const DAY_MS = 86_400_000
 
@@ -101,7 +101,7 @@ export class Reports {
     this.#scope.lose('feed-dropped', 1, () => text, { subject: this.feed, topic: 'readers' })
   }
 
-  /** The position has no room for a writer that may return. */
+  /** The read position was full, and has evicted a writer that may return. */
   handleDroppedWriter(): void {
     const textOf = (sum: number): string =>
       `the reader of the feed ${this.feed} knows too many writers, and has forgotten ${sum}, whose entries may come again: give each writer a state folder, and keep it`

@@ -11,7 +11,7 @@ import { GRACE_MS } from '../../../protocol/feeds/remote-log.ts'
 import type { NodeClock } from '../kit.ts'
 import type { ReadSettings } from './options.ts'
 
-/** The start of one reading. */
+/** Where one call of read() starts. */
 export class Seeking {
   /** The entry that the puller has to find. */
   sought: Sought | undefined
@@ -35,10 +35,10 @@ export class Seeking {
     this.#clock = clock
     this.#listensUntil = from === 'now' ? uptime + GRACE_MS : 0
     if (typeof from === 'object') {
-      const found: Sought['found'] = ({ log, marks }, mark) => {
+      const found: Sought['found'] = ({ log, epochRanges }, epochRange) => {
         this.sought = undefined
         bookmark.rewind(from.number, log.origin)
-        const finish = position.open(log.origin, marks, mark)
+        const finish = position.open(log.origin, epochRanges, epochRange)
         for (const before of upTo(from.number - 1)) finish(before, true)
         moved()
       }
@@ -56,12 +56,12 @@ export class Seeking {
   /** An empty log has no age to compare. If it is empty when first seen, its numbers count as older than the start (feeds.md 4.9). */
   handleHave({ logs }: Have): void {
     if (this.#listensUntil === 0 || this.#clock.uptime() > this.#listensUntil) return
-    for (const { id, origin, marks, ranges } of logs) {
+    for (const { id, origin, epochRanges, ranges } of logs) {
       const isOld = ranges.length === 0 && !this.#seen.has(id)
       this.#seen.add(id)
       if (!isOld) continue
-      const tip = marks.at(-1) as EpochRange
-      const finish = this.#position.open(origin, marks, tip)
+      const tip = epochRanges.at(-1) as EpochRange
+      const finish = this.#position.open(origin, epochRanges, tip)
       for (const range of upTo(tip.last)) finish(range, true)
     }
   }

@@ -2,7 +2,7 @@
 // number.
 
 import { NEVER } from '../../../protocol/base/time.ts'
-import { Awaited } from '../../../protocol/feeds/awaited.ts'
+import { WaitIndex } from '../../../protocol/feeds/awaited.ts'
 import type { Range } from '../../../protocol/feeds/ranges.ts'
 import { type NodeClock, ResettableTimer, Waiters } from '../kit.ts'
 
@@ -57,27 +57,27 @@ export class Waits {
 }
 
 /** The target of a wait: a number of a log, for the reader `to` or for any. */
-export interface Place {
+export interface WaitTarget {
   readonly logId: string
   readonly to: string | undefined
   readonly number: number
 }
 
 /** The group of waits that share one log and one `to`. */
-export interface Line<Extra> {
+export interface WaitGroup<Extra> {
   readonly to: string | undefined
-  readonly awaited: Awaited<Wait>
-  /** Data that the owner of the `Lines` attaches to this group. */
+  readonly awaited: WaitIndex<Wait>
+  /** Data that the owner of the `WaitGroups` attaches to this group. */
   extra?: Extra
 }
 
 /** Indexes waits by log, `to` and number. */
-export class Lines<Extra = never> {
-  readonly #byLog = new Map<string, Map<string | undefined, Line<Extra>>>()
-  readonly #places = new Map<Wait, Place>()
+export class WaitGroups<Extra = never> {
+  readonly #byLog = new Map<string, Map<string | undefined, WaitGroup<Extra>>>()
+  readonly #targets = new Map<Wait, WaitTarget>()
 
   get isEmpty(): boolean {
-    return this.#places.size === 0
+    return this.#targets.size === 0
   }
 
   get logIds(): Iterable<string> {
@@ -85,35 +85,35 @@ export class Lines<Extra = never> {
   }
 
   /** The lines of a log, by `to`. */
-  of(logId: string): ReadonlyMap<string | undefined, Line<Extra>> {
+  of(logId: string): ReadonlyMap<string | undefined, WaitGroup<Extra>> {
     return this.#byLog.get(logId) ?? new Map()
   }
 
   /** A wait has one place at a time. */
-  put(wait: Wait, place: Place): Line<Extra> {
+  put(wait: Wait, target: WaitTarget): WaitGroup<Extra> {
     this.delete(wait)
-    const { logId, to, number } = place
-    const lines = this.#byLog.get(logId) ?? new Map<string | undefined, Line<Extra>>()
-    const line = lines.get(to) ?? { to, awaited: new Awaited<Wait>() }
-    this.#byLog.set(logId, lines.set(to, line))
-    this.#places.set(wait, place)
-    line.awaited.add(number, wait)
-    return line
+    const { logId, to, number } = target
+    const groups = this.#byLog.get(logId) ?? new Map<string | undefined, WaitGroup<Extra>>()
+    const group = groups.get(to) ?? { to, awaited: new WaitIndex<Wait>() }
+    this.#byLog.set(logId, groups.set(to, group))
+    this.#targets.set(wait, target)
+    group.awaited.add(number, wait)
+    return group
   }
 
   delete(wait: Wait): void {
-    const place = this.#places.get(wait)
-    if (place === undefined) return
-    this.#places.delete(wait)
-    const lines = this.#byLog.get(place.logId) as Map<string | undefined, Line<Extra>>
-    const { awaited } = lines.get(place.to) as Line<Extra>
-    awaited.delete(place.number, wait)
-    if (awaited.isEmpty) lines.delete(place.to)
-    if (lines.size === 0) this.#byLog.delete(place.logId)
+    const target = this.#targets.get(wait)
+    if (target === undefined) return
+    this.#targets.delete(wait)
+    const groups = this.#byLog.get(target.logId) as Map<string | undefined, WaitGroup<Extra>>
+    const { awaited } = groups.get(target.to) as WaitGroup<Extra>
+    awaited.delete(target.number, wait)
+    if (awaited.isEmpty) groups.delete(target.to)
+    if (groups.size === 0) this.#byLog.delete(target.logId)
   }
 }
 
 /** Polls the waits of a line for which something has been decided. */
-export function settleLine({ awaited }: Line<unknown>, decided: readonly Range[]): void {
+export function settleGroup({ awaited }: WaitGroup<unknown>, decided: readonly Range[]): void {
   for (const wait of awaited.handleDecided(decided)) wait.settle()
 }

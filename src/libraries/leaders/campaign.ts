@@ -15,7 +15,7 @@ import type { Leadership, Lease } from './types.ts'
 export type Work<Result> = (leadership: Leadership) => Result | PromiseLike<Result>
 
 /** A term, from its beginning until its work has ended. */
-interface Reign {
+interface ActiveTerm {
   readonly term: number
   readonly ending: AbortController
   readonly listeners: Set<(lease: Lease) => void>
@@ -38,7 +38,7 @@ export class Campaign implements RoleContender {
   readonly #timer: ResettableTimer
   /** Reports work that outlasts a lost term. */
   readonly #overdueTimer: ResettableTimer
-  #reign: Reign | undefined
+  #activeTerm: ActiveTerm | undefined
   /** Ends the wait for a term. */
   #wake: (() => void) | undefined
   /** The term that peers know of. */
@@ -70,7 +70,7 @@ export class Campaign implements RoleContender {
 
   /** Whether the work of a lost term still runs. */
   get isOverdue(): boolean {
-    return this.#reign?.isLost === true
+    return this.#activeTerm?.isLost === true
   }
 
   /** A node with the same election configuration has sent a message. */
@@ -95,10 +95,10 @@ export class Campaign implements RoleContender {
     if (signal.aborted) return undefined
     const successors = new Set<() => void>()
     this.#scope.own(this.#role.attach(this))
-    this.#scope.own(() => this.#reign && overdue.set(name, successors))
+    this.#scope.own(() => this.#activeTerm && overdue.set(name, successors))
     onAbort(signal, () => {
       this.#wake?.()
-      this.#reign?.ending.abort(signal.reason)
+      this.#activeTerm?.ending.abort(signal.reason)
     })
     try {
       while (!signal.aborted) {
@@ -138,7 +138,7 @@ export class Campaign implements RoleContender {
     { term, endsAt }: { readonly term: number; readonly endsAt: number },
     work: Work<Result>,
   ): Promise<{ readonly result: Result } | undefined> {
-    const reign: Reign = {
+    const activeTerm: ActiveTerm = {
       term,
       endsAt,
       ending: new AbortController(),
@@ -146,11 +146,11 @@ export class Campaign implements RoleContender {
       activeAt: this.#clock.uptime(),
       isLost: false,
     }
-    const leadership = this.#leadershipOf(reign)
+    const leadership = this.#leadershipOf(activeTerm)
     const { signal, isLeader } = leadership
     // Work may see that the lease has run out before the timer does.
     const isCutShort = () => signal.aborted || !isLeader()
-    this.#reign = reign
+    this.#activeTerm = activeTerm
     this.termCount++
     try {
       const result = await work(leadership)
@@ -164,32 +164,32 @@ export class Campaign implements RoleContender {
       }
       return undefined
     } finally {
-      if (!isLeader()) this.#lose(reign)
+      if (!isLeader()) this.#lose(activeTerm)
       this.#overdueTimer.clear()
       this.#scope.settle('work-failed', 'overdue')
-      this.#reign = undefined
-      reign.ending.abort(this.#reason('has ended'))
+      this.#activeTerm = undefined
+      activeTerm.ending.abort(this.#reason('has ended'))
     }
   }
 
-  #leadershipOf(reign: Reign): Leadership {
+  #leadershipOf(activeTerm: ActiveTerm): Leadership {
     const isLeader = () =>
-      this.#reign === reign &&
+      this.#activeTerm === activeTerm &&
       !this.#scope.isClosed &&
       this.#clock.uptime() < (this.#machine.lease?.endsAt ?? -NEVER)
     return {
-      term: this.#role.config.voters.length === 0 ? undefined : reign.term,
-      signal: reign.ending.signal,
+      term: this.#role.config.voters.length === 0 ? undefined : activeTerm.term,
+      signal: activeTerm.ending.signal,
       isLeader,
-      lease: () => this.#leaseOf(reign),
+      lease: () => this.#leaseOf(activeTerm),
       onRenew: (listener) => {
-        reign.listeners.add(listener)
-        return () => void reign.listeners.delete(listener)
+        activeTerm.listeners.add(listener)
+        return () => void activeTerm.listeners.delete(listener)
       },
     }
   }
 
-  #leaseOf({ endsAt }: Reign): Lease {
+  #leaseOf({ endsAt }: ActiveTerm): Lease {
     const { leaseMs } = this.#role.config
     return { endsAt, promisesEndAt: endsAt + leaseMs - LEASE_SHARE * leaseMs }
   }
@@ -205,7 +205,7 @@ export class Campaign implements RoleContender {
     this.#drain()
   }
 
-  /** The own voter answers at once, so this can be called from within itself. */
+  /** Guards against re-entry, because this node's own voter answers synchronously. */
   #drain(): void {
     if (this.#isDraining || this.#scope.isClosed) return
     const machine = this.#machine
@@ -222,24 +222,24 @@ export class Campaign implements RoleContender {
       this.#published = this.leads
       this.#role.publish()
     }
-    this.#tellWork()
+    this.#notifyWork()
   }
 
-  #tellWork(): void {
-    const [reign, { lease }] = [this.#reign, this.#machine]
+  #notifyWork(): void {
+    const [activeTerm, { lease }] = [this.#activeTerm, this.#machine]
     const now = this.#clock.uptime()
-    if (reign !== undefined && now < (lease?.endsAt ?? -NEVER)) reign.activeAt = now
-    if (reign === undefined) {
+    if (activeTerm !== undefined && now < (lease?.endsAt ?? -NEVER)) activeTerm.activeAt = now
+    if (activeTerm === undefined) {
       if (this.#machine.hasWon) this.#wake?.()
-    } else if (lease === undefined) this.#lose(reign)
-    else if (lease.endsAt > reign.endsAt) {
-      reign.endsAt = lease.endsAt
-      const renewed = this.#leaseOf(reign)
-      for (const listener of reign.listeners) void this.#tellListener(listener, renewed)
+    } else if (lease === undefined) this.#lose(activeTerm)
+    else if (lease.endsAt > activeTerm.endsAt) {
+      activeTerm.endsAt = lease.endsAt
+      const renewed = this.#leaseOf(activeTerm)
+      for (const listener of activeTerm.listeners) void this.#notifyListener(listener, renewed)
     }
   }
 
-  async #tellListener(listener: (lease: Lease) => void, lease: Lease): Promise<void> {
+  async #notifyListener(listener: (lease: Lease) => void, lease: Lease): Promise<void> {
     try {
       await listener(lease)
     } catch (error) {
@@ -250,17 +250,17 @@ export class Campaign implements RoleContender {
     }
   }
 
-  #lose(reign: Reign): void {
-    if (reign.isLost || this.#scope.isClosed) return
+  #lose(activeTerm: ActiveTerm): void {
+    if (activeTerm.isLost || this.#scope.isClosed) return
     const { name, config } = this.#role
-    const stillMs = Math.round(this.#clock.uptime() - reign.activeAt)
-    reign.isLost = true
+    const stillMs = Math.round(this.#clock.uptime() - activeTerm.activeAt)
+    activeTerm.isLost = true
     this.#overdueTimer.within(config.leaseMs)
     if (stillMs > config.leaseMs / 2) {
       const text = `this node has lost the lease of ${name}, because its process was blocked or stood still for up to ${stillMs} ms, so the work runs again in a later term: do not block the event loop, or raise leaseMs (--lease)`
       this.#scope.warn('work-failed', text, { subject: name, topic: 'lease', severity: 'warning' })
     }
-    reign.ending.abort(this.#reason('is lost'))
+    activeTerm.ending.abort(this.#reason('is lost'))
   }
 
   #reason(what: string): Error {

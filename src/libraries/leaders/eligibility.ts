@@ -10,7 +10,7 @@ export function intendedVoterOf(lyre: Lyre, voters: readonly string[]): string |
   return voters.find((voter) => Rights.of(lyre).nameOf(lyre, voter) === lyre.name)
 }
 
-/** The part that this node may take in a role. It changes with the list. */
+/** Whether this node may lead or vote in a role. That changes with the list of devices. */
 export class Eligibility {
   readonly #scope: Scope
   readonly #rights: Rights
@@ -32,7 +32,7 @@ export class Eligibility {
     return this.mayLead && this.#config.voters.includes(this.#scope.lyre.name)
   }
 
-  /** Reports what the node lacks. Call it at a steady pace, because a refusal is a problem only for a while. */
+  /** Reports missing rights. Call it periodically, because a reported refusal expires. */
   check(): void {
     const [{ lyre }, role] = [this.#scope, this.#role]
     this.#rights.refusal(lyre, 'lead', role)

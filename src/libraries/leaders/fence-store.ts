@@ -1,4 +1,4 @@
-// Keeps the term of a fence on the disk. All callers share one try, so a slow disk makes no queue.
+// Persists the highest term of a fence. Concurrent callers share one write, so no queue builds up on a slow disk.
 // Spec: leaders.md.
 
 import { type Lyre, type ResettableTimer, Scope, TimeoutError } from '../kit.ts'
@@ -30,7 +30,7 @@ export class FenceStore {
   #wanted = 0
   #isRead = false
   #failure: Error | undefined
-  /** The try that is under way. It rejects if the disk hangs, and stays until the disk has answered. */
+  /** The write attempt in progress. It rejects if the disk hangs, and stays until the disk has answered. */
   #try: Promise<void> | undefined
   /** Resolves when the disk has answered the last try. */
   #answered: Promise<void>

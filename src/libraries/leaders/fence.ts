@@ -1,4 +1,4 @@
-// The receiver of a leader's commands refuses those of earlier terms.
+// Fencing tokens: lets the receiver of a leader's commands refuse those from earlier terms.
 // Spec: leaders.md.
 
 import { NEVER } from '../../../protocol/base/time.ts'
@@ -155,12 +155,12 @@ class Fence {
     return failure
   }
 
-  /** Until the goodbye, the last commands of a leader still pass. */
+  /** A stopping node counts as running until it leaves the network, so that a leader's last commands still pass. */
   #isRunning(): boolean {
     return this.#lyre.state === 'started' || this.#lyre.diagnostics().state === 'started'
   }
 
-  /** A stopped node has given up its state folder, and its program has switched off what the command would switch on. */
+  /** Refuses commands after the stop: the node has released its state folder, and a late command could undo the program's shutdown. */
   #checkStarted(store?: FenceStore): void {
     if (this.#isRunning() && !store?.isClosed) return
     throw new UsageError(
@@ -218,8 +218,8 @@ class Fence {
   }
 
   /**
-   * Whether a node says that it leads in this term, and none leads in a later one, now or soon. A leader's first command may arrive
-   * before the value with its term, so this waits for a lease from when it knows the role.
+   * Whether a node claims to lead in this term, and none in a later one. A leader's first command may arrive
+   * before the value with its term, so this waits up to one lease after the first member is known.
    */
   #isClaimed(term: number): Promise<boolean> {
     const memberTable = memberTableOf(this.#lyre)
@@ -227,7 +227,7 @@ class Fence {
     return new Promise((resolve) => {
       const end = wait.timer(() => wait.close())
       const endWithin = (ms: number) => end.by(this.#lyre.clock.now() + ms)
-      const look = () => {
+      const check = () => {
         const members = memberTable.members(this.#role)
         if (members.length === 0) return
         const config = commonConfig(members)
@@ -239,10 +239,10 @@ class Fence {
         wait.close()
       }
       wait.own(() => resolve(false))
-      wait.own(memberTable.watch(this.#role, look))
+      wait.own(memberTable.watch(this.#role, check))
       wait.on(this.#lyre, 'stop', () => wait.close())
       endWithin(CLAIM_MS.max)
-      look()
+      check()
     })
   }
 }

@@ -4,8 +4,8 @@
 import { ROLE_PREFIX } from '../../../protocol/leaders/leaders.ts'
 import {
   type Member,
-  readStanding,
-  type Standing,
+  type MemberStatus,
+  readMemberStatus,
   termIn,
 } from '../../../protocol/leaders/members.ts'
 import {
@@ -21,8 +21,8 @@ import {
 /** The member table of a node. From the first call on, the node wants the values of all roles. */
 export const memberTableOf = perNode((lyre) => new MemberTable(lyre))
 
-/** A standing, with the highest term that this node knows of. */
-type OwnStanding = Standing & { readonly term: number }
+/** A member status, with the highest term that this node knows of. */
+type OwnStatus = MemberStatus & { readonly term: number }
 
 /** A term in the value of a node. */
 export interface NamedTerm {
@@ -31,7 +31,7 @@ export interface NamedTerm {
 }
 
 /** A node, and its live value for a role. */
-interface Said {
+interface PeerValue {
   readonly peer: Pick<Lyre, 'uuid' | 'name'>
   readonly value: unknown
 }
@@ -40,7 +40,7 @@ interface Said {
 export class MemberTable {
   readonly #lyre: Lyre
   readonly #rights: Rights
-  readonly #own = new Map<string, OwnStanding>()
+  readonly #own = new Map<string, OwnStatus>()
   /** By role: the highest term that fence() has let pass. */
   readonly #fenced = new Map<string, number>()
   readonly #watchers = new Set<{ readonly role: string; readonly changed: () => void }>()
@@ -53,20 +53,21 @@ export class MemberTable {
       if (!key.startsWith(ROLE_PREFIX)) return
       const role = key.slice(ROLE_PREFIX.length)
       if (value !== undefined) this.#rights.refusal(peer, 'lead', role)
-      this.#tell(role)
+      this.#notify(role)
     })
-    for (const type of ['silent', 'heard', 'stop'] as const) listen(lyre, type, () => this.#tell())
+    for (const type of ['silent', 'heard', 'stop'] as const)
+      listen(lyre, type, () => this.#notify())
   }
 
-  /** Sets the standing of this node, or takes it back. @throws UsageError if the node has too many values. */
-  publish(role: string, standing: OwnStanding | undefined): void {
-    this.#lyre.set(ROLE_PREFIX + role, this.#valueOf(role, standing))
-    if (standing === undefined) this.#own.delete(role)
-    else this.#own.set(role, standing)
-    this.#tell(role)
+  /** Publishes or deletes the status of this node. @throws UsageError if the node has too many values. */
+  publish(role: string, status: OwnStatus | undefined): void {
+    this.#lyre.set(ROLE_PREFIX + role, this.#valueOf(role, status))
+    if (status === undefined) this.#own.delete(role)
+    else this.#own.set(role, status)
+    this.#notify(role)
   }
 
-  /** Tells the nodes of a role which terms the fence of this node refuses. */
+  /** Publishes the term below which the fence of this node refuses commands. */
   publishFence(role: string, term: number): void {
     if (term <= (this.#fenced.get(role) ?? 0)) return
     this.#fenced.set(role, term)
@@ -82,7 +83,7 @@ export class MemberTable {
 
   /** The terms of a role that members and fences name, from the lowest to the highest. */
   terms(role: string): NamedTerm[] {
-    return this.#saidOf(role, this.#valueOf(role, this.#own.get(role)))
+    return this.#peerValuesOf(role, this.#valueOf(role, this.#own.get(role)))
       .map(({ peer, value }) => ({ name: peer.name, term: termIn(value) }))
       .sort((one, other) => one.term - other.term)
   }
@@ -97,11 +98,11 @@ export class MemberTable {
 
   /** The members of a role with this node, sorted by name. Silent peers are left out, because they may be without power. */
   members(role: string): Member[] {
-    return this.#saidOf(role, this.#own.get(role))
+    return this.#peerValuesOf(role, this.#own.get(role))
       .filter(({ peer }) => this.#lyre.peer(peer.uuid)?.state !== 'silent')
       .flatMap(({ peer: { uuid, name }, value }) => {
-        const standing = readStanding(value)
-        return standing === undefined ? [] : [{ uuid, name, ...standing, term: termIn(value) }]
+        const status = readMemberStatus(value)
+        return status === undefined ? [] : [{ uuid, name, ...status, term: termIn(value) }]
       })
       .sort((one, other) => (one.name + one.uuid < other.name + other.uuid ? -1 : 1))
   }
@@ -118,20 +119,20 @@ export class MemberTable {
   }
 
   /** The values of the nodes that may take part in a role now. */
-  #saidOf(role: string, own: unknown): Said[] {
+  #peerValuesOf(role: string, own: unknown): PeerValue[] {
     const lyre = this.#lyre
     return [...knownValues(lyre, ROLE_PREFIX + role), { peer: lyre, value: own }].filter(
       ({ peer }) => this.#rights.allows(peer, 'lead', role),
     )
   }
 
-  #valueOf(role: string, standing: OwnStanding | undefined): object | undefined {
+  #valueOf(role: string, status: OwnStatus | undefined): object | undefined {
     const fenced = this.#fenced.get(role)
-    if (fenced === undefined) return standing
-    return { ...standing, term: Math.max(fenced, standing?.term ?? 0) }
+    if (fenced === undefined) return status
+    return { ...status, term: Math.max(fenced, status?.term ?? 0) }
   }
 
-  #tell(role?: string): void {
+  #notify(role?: string): void {
     for (const watcher of this.#watchers) {
       if (role === undefined || role === watcher.role) watcher.changed()
     }

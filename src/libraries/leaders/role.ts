@@ -1,4 +1,4 @@
-// The part of a started node in one role: its channel, its voter, its standing and its metrics. The calls of whileLeader() and
+// The part of a started node in one role: its channel, its voter, its published status and its metrics. The calls of whileLeader() and
 // vote() for a role share it.
 // Spec: leaders.md.
 
@@ -16,7 +16,7 @@ import {
 } from '../../../protocol/leaders/leaders.ts'
 import type { Sender } from '../../../protocol/leaders/members.ts'
 import { type Census, takeCensus } from '../../../protocol/leaders/members.ts'
-import { canShareRole, Lookout, type Outlook } from '../../../protocol/leaders/outlook.ts'
+import { canShareRole, type Outlook, OutlookTracker } from '../../../protocol/leaders/outlook.ts'
 import {
   type Channel,
   type ChannelMessage,
@@ -60,12 +60,12 @@ export class Role {
   readonly #eligibility: Eligibility
   /** Resolves when the previous voter of the role no longer writes. */
   readonly #after: Promise<void> | undefined
-  readonly #lookout: Lookout
+  readonly #outlookTracker: OutlookTracker
   readonly #vacancy: Vacancy
-  /** It stays when the node may no longer vote, so that it keeps its promise. */
+  /** Kept even if the node loses the right to vote, so that its last promise still holds. */
   #voting: Voting | undefined
   #census: Census
-  /** The term in its standing. */
+  /** The term in its published status. */
   #publishedTerm = 0
   #contender: RoleContender | undefined
   #userCount = 0
@@ -99,7 +99,7 @@ export class Role {
     this.#memberTable = memberTableOf(lyre)
     this.#eligibility = new Eligibility(scope, name, config)
     this.#after = after
-    this.#lookout = new Lookout(config)
+    this.#outlookTracker = new OutlookTracker(config)
     this.#vacancy = new Vacancy(scope, name, config)
     scope.own(() => this.#memberTable.publish(name, undefined))
     this.#channel = scope.channel(ROLE_PREFIX + name)
@@ -139,9 +139,9 @@ export class Role {
     )
   }
 
-  /** What the other nodes allow this one now. */
+  /** The current constraints on this node's contender. */
   get outlook(): Outlook {
-    const outlook = this.#lookout.outlookAt(this.#scope.lyre.clock.uptime())
+    const outlook = this.#outlookTracker.outlookAt(this.#scope.lyre.clock.uptime())
     // A missing right has the effect of a rival: it ends the lease, and bars new terms.
     return this.#eligibility.mayLead ? outlook : { ...outlook, isBarred: true, hasRival: true }
   }
@@ -172,13 +172,13 @@ export class Role {
     this.#deliver(this.#scope.lyre, message)
   }
 
-  /** Tells peers what this node is in the role. */
+  /** Publishes this node's status in the role as a live value. */
   publish(): void {
     if (this.#scope.isClosed) return
     const votes = this.#voting?.isAble === true && this.#eligibility.mayVote
     const contends = this.#contender !== undefined
     const leads = this.#contender?.leads ?? 0
-    this.#lookout.handleOwnTerm(this.#voting?.term ?? 0)
+    this.#outlookTracker.handleOwnTerm(this.#voting?.term ?? 0)
     const { term } = this.outlook
     this.#publishedTerm = term
     this.#memberTable.publish(this.name, { ...this.config, votes, contends, leads, term })
@@ -242,8 +242,8 @@ export class Role {
 
   #count(): Census {
     const members = this.#memberTable.members(this.name)
-    this.#lookout.handleMembers(members, this.#scope.lyre.clock.uptime())
-    for (const { term } of this.#memberTable.terms(this.name)) this.#lookout.handleTerm(term)
+    this.#outlookTracker.handleMembers(members, this.#scope.lyre.clock.uptime())
+    for (const { term } of this.#memberTable.terms(this.name)) this.#outlookTracker.handleTerm(term)
     const census = takeCensus(this.config, members)
     this.#vacancy.handleMembers(members, census)
     return census

@@ -12,7 +12,7 @@ const PATIENCE_LEASES = 3
 /** Nodes need some time to meet, however short the lease is. */
 const MEETING_MS = 10_000
 
-/** What one node knows that may keep a role from having a leader. */
+/** The possible reasons why a role has no leader, as this node sees them. */
 export interface Obstacles {
   readonly outlook: Outlook
   /** A term that is too far above the known one. */
@@ -29,7 +29,7 @@ export class Vacancy {
   readonly #role: string
   readonly #config: ElectionConfig
   #members: readonly Member[] = []
-  /** Undefined unless the role waits for a leader. It is the sum of checks, so a process that stood still has not waited. */
+  /** Undefined unless the role waits for a leader. It sums the check intervals, so time in a paused process does not count. */
   #waitedMs: number | undefined
 
   constructor(scope: Scope, role: string, config: ElectionConfig) {
@@ -52,7 +52,7 @@ export class Vacancy {
     }
   }
 
-  /** Call it at a steady pace. */
+  /** Call it periodically. */
   check(intervalMs: number, obstacles: Obstacles): void {
     if (this.#waitedMs === undefined) return
     this.#waitedMs += intervalMs

@@ -27,7 +27,7 @@ export class Voting {
   readonly #retry: ResettableTimer
   readonly #saves: StallDetector
   #open: { readonly voter: Voter; readonly files: VoteFiles } | undefined
-  /** The last work of the disk. It never rejects. */
+  /** The latest disk operation. It never rejects. */
   #writing: Promise<void>
   #hasFailed = false
   #savedLeaseMs = 0

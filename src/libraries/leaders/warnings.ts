@@ -1,4 +1,4 @@
-// The problems of a node about its roles.
+// Reports the problems of a role, such as missing voters or mismatched options.
 
 import { NEVER } from '../../../protocol/base/time.ts'
 import { type ElectionConfig, majorityOf } from '../../../protocol/leaders/leaders.ts'
@@ -30,7 +30,7 @@ export class RoleWarnings {
   }
 
   /**
-   * Call it at a steady pace.
+   * Call it periodically.
    * @param isStarting whether the voter of this node still waits for its disk.
    * @param ignored a term that is too far above the known one.
    */
@@ -89,13 +89,13 @@ export class RoleWarnings {
   }
 
   *#problems(
-    { missing, doubled, strangers }: Census,
+    { missing, doubled, mismatched }: Census,
     isStarting: boolean,
   ): Iterable<[WarningCode, string]> {
     const [role, config] = [this.#role, this.#config]
-    const [stranger] = strangers
-    if (stranger !== undefined) {
-      const text = `${stranger.name} has ${describe(stranger)} for ${role}, but this node has ${describe(config)}`
+    const [other] = mismatched
+    if (other !== undefined) {
+      const text = `${other.name} has ${describe(other)} for ${role}, but this node has ${describe(config)}`
       yield [
         'voters-differ',
         `${text}; they do not vote for each other, and only one side may lead: give all nodes the same`,

@@ -1,4 +1,4 @@
-// Who leads, for nodes that only look.
+// Lets any node watch and list the leaders of roles without taking part in elections.
 // Spec: leaders.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -40,20 +40,20 @@ export function watchLeader(
   if (typeof listener !== 'function') throw new UsageError('watchLeader() takes a function')
   const memberTable = memberTableOf(lyre)
   const scope = Scope.overRestarts(lyre)
-  /** Terms that a later one has followed. Their leaders still claim them if they have lost power. */
+  /** Superseded terms. A leader that has lost power still appears to claim its term. */
   let ended = new Map<Uuid, number>()
-  let told: Member | undefined
-  const look = () => {
+  let reported: Member | undefined
+  const check = () => {
     const claimants = memberTable.members(role).filter(({ leads }) => leads > 0)
     const leader = leaderAmong(claimants.filter(({ uuid, leads }) => ended.get(uuid) !== leads))
     const former = claimants.filter((member) => member !== leader && member.voters.length > 0)
     ended = new Map(former.map(({ uuid, leads }) => [uuid, leads]))
-    if (leader?.uuid === told?.uuid && leader?.leads === told?.leads) return
-    told = leader
+    if (leader?.uuid === reported?.uuid && leader?.leads === reported?.leads) return
+    reported = leader
     listener(leader && leaderOf(leader))
   }
-  scope.own(memberTable.watch(role, () => scope.defer(look)))
-  scope.defer(look)
+  scope.own(memberTable.watch(role, () => scope.defer(check)))
+  scope.defer(check)
   return subscription(() => scope.close())
 }
 
@@ -85,7 +85,7 @@ function knownRoles(lyre: Lyre): RoleStatus[] {
     const members = memberTable.members(role)
     if (members.length === 0) return []
     const config = commonConfig(members)
-    const { missing, doubled, strangers } = takeCensus(config, members)
+    const { missing, doubled, mismatched } = takeCensus(config, members)
     const leader = leaderAmong(members)
     return {
       role,
@@ -94,7 +94,7 @@ function knownRoles(lyre: Lyre): RoleStatus[] {
       leaseMs: config.leaseMs,
       missing: [...missing, ...doubled].sort(),
       contenders: members.filter(({ contends }) => contends).map(({ name }) => name),
-      disagreeing: strangers.map(({ name }) => name),
+      disagreeing: mismatched.map(({ name }) => name),
     }
   })
 }

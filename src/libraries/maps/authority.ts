@@ -1,15 +1,15 @@
-// Signs the entries of one map, and judges those of others by the list of devices. Without a device key, every entry counts.
+// Signs the entries of one map, and checks those of others against the list of devices. Without a device key, every entry counts.
 // Spec: maps.md 7.
 
 import { fromHex, toHex, Writer } from '../../../protocol/base/bytes.ts'
 import { type Entry, type Hash, headOf, signedOf } from '../../../protocol/maps/entry.ts'
-import type { Judge } from '../../../protocol/maps/table.ts'
+import type { EntryChecker } from '../../../protocol/maps/table.ts'
 import { type Actor, type Lyre, Rights, type Signed } from '../kit.ts'
 
 const LABEL = 'MAP'
 
-/** The judge of one map. */
-export class Authority implements Judge {
+/** The access control of one map. */
+export class Authority implements EntryChecker {
   readonly rights: Rights
   readonly #name: string
   readonly #hash: Hash

@@ -3,7 +3,7 @@
 import type { Entry } from '../../../protocol/maps/entry.ts'
 import { SerialQueue } from '../kit.ts'
 
-/** Hashing, signing and sending so many entries takes a fraction of a second, so that an import does not block the event loop. */
+/** Hashing, signing and sending this many entries takes a fraction of a second, so a bulk import does not block the event loop. */
 const WRITES_MAX = 1_000
 
 interface Batch {
@@ -13,7 +13,7 @@ interface Batch {
   readonly done: Promise<void>
 }
 
-/** Runs one job at a time, with the entries that were added before its turn. */
+/** Runs one job at a time, with the entries that were added before it started. */
 export class Batches {
   readonly #job: (entries: readonly Entry[]) => Promise<void>
   readonly #jobs = new SerialQueue()
@@ -27,8 +27,8 @@ export class Batches {
   /** Settles as the job of the entry does. @param make is called in the order of the writes. If it throws, only this write fails. */
   add(make?: () => Entry): Promise<void> {
     const last = this.#last
-    const hasRoom = last !== undefined && (last.deferred ?? last.entries).length < WRITES_MAX
-    const { entries, deferred, done } = hasRoom ? last : this.#begin()
+    const hasCapacity = last !== undefined && (last.deferred ?? last.entries).length < WRITES_MAX
+    const { entries, deferred, done } = hasCapacity ? last : this.#begin()
     if (make === undefined) return done
     if (deferred === undefined) {
       entries.push(make())

@@ -13,7 +13,7 @@ export class Checks {
   readonly #replica: Replica
   readonly #exchange: Exchange
   readonly #waiters: Waiters
-  /** A holder has one verdict at a time. */
+  /** Checks run one at a time, because only the latest verdict of each holder is stored. */
   readonly #jobs = new SerialQueue()
 
   constructor(replica: Replica, exchange: Exchange, waiters: Waiters) {

@@ -19,7 +19,7 @@ export class MapClock {
     return this.#clock.uptime() + this.#aheadMs
   }
 
-  /** An instant of this clock as one of uptime(). It is whole, so that no rounding lets now() lie before it then. */
+  /** Converts a time of this clock to uptime(). It rounds up, so that a timer for the result never fires before `at`. */
   uptimeAt(at: number): number {
     return Math.ceil(at) - this.#aheadMs
   }

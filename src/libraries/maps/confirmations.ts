@@ -1,4 +1,4 @@
-// The waits for other nodes: until they have stored what this node has, or have shown their stranded entries.
+// Waits until other nodes confirm that they have stored this node's entries, or have sent their stranded (unauthorized) ones.
 // Spec: maps.md 6.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -10,7 +10,7 @@ import type { Exchange } from './exchange.ts'
 
 /** A holder that could not confirm, or whose answer was lost, is asked again after this time. */
 const AGAIN_MS = 2_000
-/** A wait is a problem after this time, which is longer than the usual timeout. */
+/** A wait is reported as a problem after this time, which is longer than the usual timeout. */
 const LONG_MS = 60_000
 
 /** One wait for confirmations. */

@@ -5,16 +5,16 @@ import type { Table } from '../../../protocol/maps/table.ts'
 import type { Scope } from '../kit.ts'
 import type { Authority } from './authority.ts'
 import type { MapClock } from './clock.ts'
-import type { Lobby } from './lobby.ts'
+import type { EarlyChannel } from './lobby.ts'
 import type { Reports } from './reports.ts'
 
 export interface MapContext {
   readonly scope: Scope
   readonly name: string
   readonly table: Table
-  readonly drafts: PendingWrites
+  readonly pendingWrites: PendingWrites
   readonly clock: MapClock
   readonly authority: Authority
   readonly reports: Reports
-  readonly lobby: Lobby
+  readonly earlyChannel: EarlyChannel
 }

@@ -1,4 +1,4 @@
-// Turns the arguments of set() and update() into the content of an entry, and notices what set() drops without the program knowing.
+// Turns the arguments of set() and update() into the content of an entry, and warns if set() drops a hidden field or an expiry.
 
 import { decodedOf, type Entry } from '../../../protocol/maps/entry.ts'
 import { decodeValue } from '../../../protocol/values/values.ts'
@@ -21,7 +21,7 @@ export class Edits {
     this.#validators = validators
   }
 
-  /** Copies the value now. @returns a function for the turn of the write. @throws as set() */
+  /** Copies the value now. @returns a function that the write queue calls to get the content. @throws as set() */
   set(key: string, given: unknown, options: MapSetOptions): () => Content {
     const expiresMs = expiresMsOf(options)
     const mentionsExpiry = options.expiresMs !== undefined
@@ -35,7 +35,7 @@ export class Edits {
     }
   }
 
-  /** @returns a function for the turn of the write. @throws as update() */
+  /** @returns a function that the write queue calls to get the content. @throws as update() */
   update(key: string, change: (value: unknown) => unknown): () => Content {
     if (typeof change !== 'function') {
       throw new UsageError('update() takes a key, and a function that returns its new value')
@@ -61,7 +61,7 @@ export class Edits {
   /** @throws UsageError if it is no value, or the validator refuses it; MapError if it is too large. */
   encode(key: string, value: unknown): Uint8Array {
     const data = encodeMapValue(key, value)
-    // Readers get what JSON has made of the value.
+    // Validate the value after a JSON round trip, because that is what readers get.
     this.#validators?.check(key, decodeValue(data))
     return data
   }

@@ -1,4 +1,4 @@
-// Connects the machine of a map with its channel, its timer and the list of devices.
+// Connects the state machine of a map (Replica) with its channel, its timer and the list of devices.
 // Spec: maps.md 4.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -29,14 +29,14 @@ export class Exchange {
   #isBehind = false
 
   constructor(context: MapContext, replica: Replica, handlers: ExchangeHandlers) {
-    const { scope, lobby, reports } = context
+    const { scope, earlyChannel, reports } = context
     this.#context = context
     this.#replica = replica
     this.#handlers = handlers
     this.#timer = scope.timer(() => this.run((now) => replica.handleTimeout(now)), 'uptime')
-    this.#slow = scope.slowPeers((uuid) => this.run(() => replica.handleRoom(uuid)))
+    this.#slow = scope.slowPeers((uuid) => this.run(() => replica.handleDrain(uuid)))
     this.#progress = reports.watchPeers()
-    this.#channel = lobby.channel
+    this.#channel = earlyChannel.channel
   }
 
   start(): void {
@@ -51,17 +51,17 @@ export class Exchange {
       if (authority.rights.hasDevices) replica.handleRights(now)
       for (const { uuid } of channel.peers()) replica.handleEnter(uuid)
     })
-    for (const message of this.#context.lobby.leave()) this.#read(message)
+    for (const message of this.#context.earlyChannel.leave()) this.#read(message)
   }
 
-  /** Gives the machine an input, and does what follows from it. */
+  /** Passes an input to the replica, then sends its messages, emits its events and resets its timer. */
   run(input: (now: number) => void, from?: string): void {
     const { scope, table, clock } = this.#context
     if (scope.isClosed) return
     const [replica, now] = [this.#replica, clock.now()]
     const { progressCount } = replica
     input(now)
-    for (const { to, frame, isPush } of replica.takeSendings()) {
+    for (const { to, frame, isPush } of replica.takeOutgoing()) {
       for (const uuid of to)
         if (!isPush || !this.#slow.mustWait(uuid)) this.#channel.send(uuid, frame)
     }

@@ -1,4 +1,4 @@
-// Shows a program the entries that a state folder holds back.
+// Implements readHeldMap(): reads the entries that are quarantined because they come from another network.
 
 import { decodedOf, type Hash } from '../../../protocol/maps/entry.ts'
 import { isMapName } from '../../../protocol/maps/maps.ts'

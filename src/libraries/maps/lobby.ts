@@ -1,13 +1,13 @@
-// Joins the channel of a map before its file is read, so that peers wait for this node. It keeps what they say meanwhile.
+// Joins the channel of a map before its file is read, so that peers wait for this node. It buffers their STATE messages meanwhile.
 // Spec: maps.md 5.4.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { isState, MAP_PREFIX } from '../../../protocol/maps/maps.ts'
 import type { Channel, ChannelMessage, Scope } from '../kit.ts'
 
-export class Lobby {
+export class EarlyChannel {
   readonly channel: Channel
-  /** The last STATE of each peer, which leads to all else. Undefined once the map listens itself. */
+  /** The last STATE of each peer, which is enough to start a sync. Undefined once the map listens itself. */
   #states: Map<Uuid, ChannelMessage> | undefined = new Map()
 
   constructor(scope: Scope, name: string) {
@@ -18,7 +18,7 @@ export class Lobby {
     scope.on(this.channel, 'exit', ({ peer }) => void this.#states?.delete(peer.uuid))
   }
 
-  /** @returns what it has kept. */
+  /** Stops buffering. @returns the buffered messages. */
   leave(): ChannelMessage[] {
     const states = [...(this.#states?.values() ?? [])]
     this.#states = undefined

@@ -17,7 +17,7 @@ import { closeAfter, codeOf, isMissing, type Lyre, saveFile, UsageError } from '
 export const FOLDER = 'maps'
 /** A smaller file is not worth replacing. */
 const SLACK_BYTES = 65_536
-const NO_ROOM: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT'])
+const DISK_FULL: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT'])
 
 /** What one sync writes. */
 export interface Batch {
@@ -27,7 +27,7 @@ export interface Batch {
   readonly all: () => Iterable<Entry>
   /** About how many bytes those take. */
   readonly allBytes: number
-  /** Whether the earlier records have to go. */
+  /** Whether the file must be rewritten without its earlier records. */
   readonly mustReplace: boolean
   /** Whether there is nothing to write, unless somebody has removed or changed the file. */
   readonly isIdle: boolean
@@ -59,7 +59,7 @@ export class MapFile {
     const { disk } = this.#lyre
     const folder = await this.#lyre.stateFolder(FOLDER).catch((error: unknown) => {
       // A full or read-only disk cannot make the folder, so there is no file.
-      if (NO_ROOM.has(codeOf(error)) || codeOf(error) === 'EROFS') return undefined
+      if (DISK_FULL.has(codeOf(error)) || codeOf(error) === 'EROFS') return undefined
       throw error
     })
     if (folder === undefined) return undefined
@@ -77,7 +77,7 @@ export class MapFile {
     return new Log(hash, this.#name, bytes)
   }
 
-  /** The file has other bytes than records, so the next save() replaces it. Without room for that, it writes over the tail. */
+  /** The file is torn or damaged, so the next save() replaces it. If the disk is too full for that, it overwrites the tail. */
   abandon(tailBytes: number): void {
     this.#end &&= { ...this.#end, tailBytes }
     this.#hasFailed = true
@@ -88,7 +88,7 @@ export class MapFile {
     const isOutdated = (this.#end?.bytes ?? 0) > 2 * batch.allBytes + SLACK_BYTES
     try {
       if (batch.isIdle && (await this.#isAsLeft())) return
-      if (this.#hasFailed || isOutdated || batch.mustReplace) await this.#replaceIfRoom(batch)
+      if (this.#hasFailed || isOutdated || batch.mustReplace) await this.#replaceOrExtend(batch)
       else if (!(await this.#extend(batch))) await this.#replace(batch)
       this.#hasFailed = false
     } catch (error) {
@@ -103,12 +103,12 @@ export class MapFile {
     return stats !== undefined && stats.size === end?.bytes
   }
 
-  /** A disk without room for a second copy may still take the changes. */
-  async #replaceIfRoom(batch: Batch): Promise<void> {
+  /** Falls back to appending if the disk has no space for a second copy of the file. */
+  async #replaceOrExtend(batch: Batch): Promise<void> {
     try {
       await this.#replace(batch)
     } catch (error) {
-      if (!NO_ROOM.has(codeOf(error)) || !(await this.#extend(batch))) throw error
+      if (!DISK_FULL.has(codeOf(error)) || !(await this.#extend(batch))) throw error
     }
   }
 
@@ -131,7 +131,7 @@ export class MapFile {
     const records = encodeBatch(this.#name, offset, reading, changed)
     const seal = encodeSeal(this.#name, offset + records.length)
     try {
-      // The process that made the file may have died before it synced its name.
+      // The process that made the file may have died before it fsynced the directory.
       if (!this.#isFolderSynced) await disk.sync(disk.path.dirname(path))
       this.#isFolderSynced = true
       return await closeAfter(disk.open(path, 'r+'), async (file) => {

@@ -1,4 +1,4 @@
-// Keeps a map in its network. It labels the file of a map, and holds back one that comes from another network.
+// Keeps a map from leaking into another network. It labels the file with its network, and quarantines ("holds") a foreign one.
 // Spec: maps.md 10.
 
 import { toHex, utf8 } from '../../../protocol/base/bytes.ts'
@@ -8,10 +8,10 @@ import { fileNameOf, Log } from '../../../protocol/maps/storage.ts'
 import { type Disk, isMissing, type Lyre, Rights, type Scope, saveFile } from '../kit.ts'
 import type { Reports } from './reports.ts'
 
-/** A command in another process adopts or drops a held file, so the node looks for it so often. */
-const LOOK_MS = 10_000
+/** A command in another process adopts or drops a held file, so the node polls for it at this interval. */
+const POLL_MS = 10_000
 
-/** What tells sealed networks apart. */
+/** Identifies a sealed network. */
 interface Label {
   /** The public half of the network key. */
   readonly key: string
@@ -37,7 +37,7 @@ export class MapFolder {
     this.#stem = folderNameOf(map)
   }
 
-  /** Call it before the file is read. @throws the errors of the disk if a foreign file cannot be put aside. */
+  /** Call it before the file is read. @throws the errors of the disk if a foreign file cannot be quarantined. */
   async claim(scope: Scope, reports: Reports): Promise<void> {
     const { lyre } = scope
     const [stored, { security }] = [await this.#readLabel(), lyre.diagnostics()]
@@ -51,7 +51,7 @@ export class MapFolder {
     const isSame =
       [undefined, key, formerPublicKey].includes(stored?.key) ||
       comparable.some((one) => stored?.[one] === label[one])
-    // A key that has passed through a variable may have lost its id.
+    // Keep the stored id, because a key that was passed in a variable instead of its file may have none.
     if (isSame) label = { key, id: label.id ?? stored?.id, devices: label.devices }
     else if (comparable.length === 0) reports.handleOtherKey(true)
     if (!isSame && comparable.length > 0) await this.#exchange(lyre, stored as Label, label)
@@ -102,8 +102,8 @@ export class MapFolder {
     const isHeld = (await this.#heldFiles()).length > 0
     reports.handleHeld(isHeld ? this.#disk.path.dirname(this.#path) : undefined)
     if (!isHeld) return
-    const again = (): void => void scope.after(LOOK_MS, () => void look())
-    const look = (): Promise<void> => this.#followHeld(scope, reports).catch(again)
+    const again = (): void => void scope.after(POLL_MS, () => void poll())
+    const poll = (): Promise<void> => this.#followHeld(scope, reports).catch(again)
     again()
   }
 

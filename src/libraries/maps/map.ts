@@ -1,4 +1,4 @@
-// An open map: the methods that programs call, and the ways between its parts.
+// An open map: the methods that programs call, and the wiring between its parts.
 
 import { NEVER } from '../../../protocol/base/time.ts'
 import { type Entry, hasSeen, hasValue, isKey } from '../../../protocol/maps/entry.ts'
@@ -41,7 +41,7 @@ import type {
 import { View } from './view.ts'
 import { Writes } from './writes.ts'
 
-/** Holders tell their state several times within this time after a change. */
+/** Holders send their STATE several times within this time after a change. */
 const AHEAD_MS = 10_000
 
 export class OpenMap extends Opened<MapEvents> implements SharedMap {
@@ -56,7 +56,7 @@ export class OpenMap extends Opened<MapEvents> implements SharedMap {
   readonly #view: View
   readonly #edits: Edits
   readonly #checks: Checks
-  /** The conflicts of the opening, as winner and loser. Undefined once the program has the map. */
+  /** The conflicts found while opening, as winner and loser. Undefined once the program has the map. */
   #early: (readonly [Entry, Entry])[] | undefined = []
   /** Whether this node has had entries for a while that no present holder has. */
   #isAhead = false
@@ -106,7 +106,7 @@ export class OpenMap extends Opened<MapEvents> implements SharedMap {
     this.#exchange.start()
     const limits = { signal: scope.signal, timeoutMs: NEVER }
     const poll = () => this.#replica.isOpen || undefined
-    // The first sync covers what a killed process has left in the cache of the system.
+    // The first flush fsyncs what a killed process may have left in the page cache.
     const [synced] = await Promise.all([
       this.#search(),
       this.#writes.flush(),
@@ -121,7 +121,7 @@ export class OpenMap extends Opened<MapEvents> implements SharedMap {
     scope.own(onAbort(signal, () => void this.close()))
   }
 
-  /** With `findMs`, the program has said how long to look. */
+  /** Waits until all nodes have answered, unless the program has set its own time with `findMs`. */
   async #search(): Promise<Synced | undefined> {
     if (this.#settings.findMs !== undefined) return undefined
     const { lyre, signal } = this.#context.scope
@@ -130,7 +130,7 @@ export class OpenMap extends Opened<MapEvents> implements SharedMap {
     return synced
   }
 
-  /** Says what the map may lack when it opens, unless the program did not want to look for holders. */
+  /** Warns if the map may be incomplete when it opens, unless the program has skipped the search with `findMs` 0. */
   #reportGaps(synced: Synced | undefined): void {
     if (this.#settings.findMs === 0) return
     const { scope, reports } = this.#context
@@ -146,7 +146,7 @@ export class OpenMap extends Opened<MapEvents> implements SharedMap {
 
   get(key: string): unknown {
     this.#checkOpen()
-    // Programs look up what a scanner or a keypad has given them. No entry has such a key.
+    // An invalid key is a miss and no error, because programs look up raw input, such as from a scanner or a keypad.
     if (typeof key === 'string' && !isKey(key)) return undefined
     this.#checkKey(key)
     return this.#view.get(key)
@@ -258,7 +258,7 @@ export class OpenMap extends Opened<MapEvents> implements SharedMap {
     const present = this.#confirmations.holderNames()
     if (nodes === undefined) return present.length > 0 ? present : undefined
     const own = this.#context.scope.lyre.name
-    // One list can serve all nodes on it. A clone with this name is asked too.
+    // The list may name this node, so that all nodes can use the same one. A clone with this name still has to confirm.
     const isDone = this.#writes.saver?.isSaved && !present.includes(own)
     return nodes.filter((name) => name !== own || !isDone)
   }

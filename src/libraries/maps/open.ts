@@ -7,7 +7,7 @@ import { Table } from '../../../protocol/maps/table.ts'
 import { type Lyre, onAbort, pause, perNode, Scope, UsageError } from '../kit.ts'
 import { Authority } from './authority.ts'
 import { MapClock } from './clock.ts'
-import { Lobby } from './lobby.ts'
+import { EarlyChannel } from './lobby.ts'
 import { OpenMap } from './map.ts'
 import { MapFile } from './map-file.ts'
 import { MapFolder } from './map-folder.ts'
@@ -15,7 +15,7 @@ import { type MapSettings, settingsOf } from './options.ts'
 import { Reports } from './reports.ts'
 import type { MapOptions, SharedMap } from './types.ts'
 
-/** The node answers its peers after so many records of a file. */
+/** Loading yields to the event loop after this many records, so that the node keeps answering its peers. */
 const SLICE_RECORDS = 1_000
 
 const scopesOf = perNode(() => new Map<string, Scope>())
@@ -71,7 +71,7 @@ async function load(
 ): Promise<OpenMap> {
   const { lyre } = scope
   const reports = new Reports(scope, name)
-  const lobby = new Lobby(scope, name)
+  const earlyChannel = new EarlyChannel(scope, name)
   const file = settings.isHolder ? new MapFile(lyre, name) : undefined
   const claim = (path: string): Promise<void> =>
     new MapFolder(lyre.disk, hash, path, name).claim(scope, reports)
@@ -91,9 +91,9 @@ async function load(
   }
   if (log !== undefined && log.damageCount > 0) reports.handleDamage(log.damageCount)
   const run = toHex(lyre.randomBytes(RUN_BYTES))
-  const drafts = new PendingWrites(table, run, (digest) => authority.sign(digest))
+  const pendingWrites = new PendingWrites(table, run, (digest) => authority.sign(digest))
   return new OpenMap(
-    { scope, name, table, drafts, clock, authority, reports, lobby },
+    { scope, name, table, pendingWrites, clock, authority, reports, earlyChannel },
     settings,
     file,
   )

@@ -31,7 +31,7 @@ import type {
 export const WAIT_MS = 30_000
 /** A hundred years. */
 const EXPIRES_MAX_MS = 3_155_760_000_000
-/** A piece, and the largest entry after it. */
+/** Enough for a message of PIECE_BYTES plus the largest entry. */
 const MESSAGE_BYTES_MIN = 4 * PIECE_BYTES
 
 export interface MapSettings {

@@ -36,7 +36,7 @@ export class Reports {
     return this.#scope.progress({ code: 'map-behind', subject: this.#name, text })
   }
 
-  /** @param holders the present ones, which all lack something that this node shows. None: that has ended. */
+  /** @param holders the present ones, which all lack something that this node shows. An empty list clears the problem. */
   handleAhead(holders: readonly string[]): void {
     const about = this.#about('ahead')
     const text = `this node shows changes of the map ${this.#name} that ${holders.slice(0, 5).join(', ')} no longer has, as after restoring a backup: change any key from here to pass them on, or restart this node to see what the holders have`
@@ -93,8 +93,8 @@ export class Reports {
       this.#scope.clear('map-foreign', about.topic)
       return
     }
-    const words = `${quoted(this.#name)} --state ${quoted(state)}`
-    const text = `this node holds back its entries of the map ${this.#name} from another network: on this machine, run lyre map adopt ${words}, or lyre map drop ${words}`
+    const args = `${quoted(this.#name)} --state ${quoted(state)}`
+    const text = `this node holds back its entries of the map ${this.#name} from another network: on this machine, run lyre map adopt ${args}, or lyre map drop ${args}`
     this.#scope.raise('map-foreign', text, { ...about, quietMs: NEVER })
   }
 
@@ -153,7 +153,7 @@ export class Reports {
     this.#scope.warn('map-invalid', text, this.#about(`peer ${peer}`))
   }
 
-  /** The rights report `forbidden` themselves, and handleSize() reports `full`. */
+  /** `Rights` reports `forbidden` itself, and handleSize() reports `full`. */
   handleRefusal(cause: Refusal, key: string, peer = 'a peer'): void {
     if (cause === 'forged') {
       const text = `${peer} sent an entry of the map ${this.#name} with a wrong signature, which was ignored`

@@ -6,7 +6,7 @@ import type { ResettableTimer, StallDetector } from '../kit.ts'
 import type { MapContext } from './context.ts'
 import type { MapFile } from './map-file.ts'
 
-/** So often the node looks whether its file is still there. While entries can expire, the file also gets the time. */
+/** How often the node checks that its file still exists. While entries can expire, it also saves a clock reading. */
 const READING_MS = 60_000
 const RETRY_MS = { first: 1_000, max: 60_000 } as const
 
@@ -27,7 +27,7 @@ export class Saver {
   #unsaved = new Set<string>()
   #savedCount = -1
   /** Whether the file has an entry that would win again if its signer got the right back. */
-  #hasOutdone = false
+  #hasObsoleteWinner = false
   /** 0 unless the last attempt has failed. */
   #retryMs = 0
 
@@ -45,7 +45,7 @@ export class Saver {
 
   /** An entry has come from a peer, or has expired. @param isLower whether it has replaced one that outranks it. */
   handleChange(key: string, isLower: boolean): void {
-    this.#hasOutdone ||= isLower
+    this.#hasObsoleteWinner ||= isLower
     this.#unsaved.add(key)
     if (this.#retryMs === 0) this.#handlers.due()
   }
@@ -54,11 +54,11 @@ export class Saver {
   async save(own: readonly Entry[]): Promise<void> {
     const { table, clock, reports } = this.#context
     const { changeCount } = table
-    const [keys, mustReplace] = [this.#unsaved, this.#hasOutdone]
+    const [keys, mustReplace] = [this.#unsaved, this.#hasObsoleteWinner]
     const isIdle =
       own.length + keys.size === 0 && this.isSaved && this.#retryMs === 0 && !table.canExpire
     this.#unsaved = new Set()
-    this.#hasOutdone = false
+    this.#hasObsoleteWinner = false
     this.#timer.clear()
     try {
       const saving = this.#file.save({
@@ -72,7 +72,7 @@ export class Saver {
       await this.#progress.watch(saving)
     } catch (error) {
       for (const key of keys) this.#unsaved.add(key)
-      this.#hasOutdone ||= mustReplace
+      this.#hasObsoleteWinner ||= mustReplace
       this.#retryMs = Math.min(Math.max(2 * this.#retryMs, RETRY_MS.first), RETRY_MS.max)
       this.#timer.within(this.#retryMs)
       reports.handleUnwritten(error)

@@ -9,7 +9,7 @@ import type { MapContext } from './context.ts'
 import type { MapSettings } from './options.ts'
 import type { MapConflict, MapEntry, ReviewedEntry } from './types.ts'
 
-/** The latest instant of a Date. The clock of a writer can say anything. */
+/** The latest instant of a Date. A writer's clock may be arbitrarily wrong. */
 const TIME_MAX = 8.64e15
 
 interface Watcher {
@@ -24,7 +24,7 @@ export class View {
   readonly #validators: KeyValidators | undefined
   readonly #watchers = new Set<Watcher>()
   /**
-   * For a node without a disk, the last entry of each key that came with the right. Its table also has what review() has fetched, and
+   * For a node without a disk, the last authorized entry of each key. Its table also has the unauthorized ones from review(), and
    * any device can offer such entries.
    */
   readonly #admitted: Map<string, Entry> | undefined
@@ -46,8 +46,8 @@ export class View {
 
   /** The entry with the value that the next write replaces. It may be a write of this node that is not saved yet. */
   storedOf(key: string): Entry | undefined {
-    const { drafts, table } = this.#context
-    const entry = drafts.pendingOf(key) ?? (this.#admitted ?? table).get(key)
+    const { pendingWrites, table } = this.#context
+    const entry = pendingWrites.pendingOf(key) ?? (this.#admitted ?? table).get(key)
     return entry && this.#isLive(entry) ? entry : undefined
   }
 
@@ -121,7 +121,7 @@ export class View {
     return { ...described, expiresInMs: Math.max(1, Math.ceil(entry.expiresAt - clock.now())) }
   }
 
-  /** Each call has a turn of its own, because a listener may throw. */
+  /** Each call is deferred separately, so that a listener that throws does not affect the others. */
   #show(watcher: Watcher, entry: Entry): void {
     this.#context.scope.defer(() => {
       if (!this.#watchers.has(watcher)) return
@@ -132,7 +132,7 @@ export class View {
     })
   }
 
-  /** The signer of a fetched entry may have got the right. */
+  /** Shows the entries from review() whose signers have since been given the right to write. */
   #handleRights(): void {
     for (const entry of this.#context.table.entries()) {
       const isNew = this.#admitted?.get(entry.key) !== entry

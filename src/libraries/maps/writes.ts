@@ -1,4 +1,4 @@
-// The way of this node's writes: to its disk and then to its peers, or without a disk to a holder. It remembers which have lost.
+// The write path: to the disk and then to peers or, without a disk, to a holder. It tracks the writes that lost a conflict.
 // Spec: maps.md 2 and 6.
 
 import { NEVER } from '../../../protocol/base/time.ts'
@@ -16,10 +16,10 @@ import { WAIT_MS } from './options.ts'
 import { LIMITS } from './reports.ts'
 import { Saver } from './saver.ts'
 
-/** So many keys stand in the message of an error. */
+/** The most keys that an error message lists. */
 const NAMED_MAX = 5
 
-/** What a write gives a key. */
+/** The new value and expiry of a key. */
 export type Content = Pick<Change, 'value' | 'expiresMs'>
 
 export interface WriteParts {
@@ -35,7 +35,7 @@ export class Writes {
   readonly #context: MapContext
   readonly #parts: WriteParts
   readonly #batches = new Batches((entries) => this.#store(entries))
-  /** The keys whose last write has lost, and which no error has named yet. */
+  /** The keys whose last write has lost a conflict that no error has reported yet. */
   readonly #lost = new Set<string>()
   #isRetrying = false
 
@@ -53,13 +53,13 @@ export class Writes {
 
   /** @param contentOf is called when the earlier writes have their entries. */
   async write(key: string, contentOf: () => Content): Promise<void> {
-    await this.#batches.add(() => this.#draft(key, contentOf))
+    await this.#batches.add(() => this.#createPending(key, contentOf))
     if (this.saver === undefined && this.#lost.delete(key)) throw this.#conflictError([key])
   }
 
   handleConflict(lost: Entry): void {
-    const { table, drafts } = this.#context
-    const isOwn = (entry: Entry | undefined) => entry && headOf(entry).run === drafts.run
+    const { table, pendingWrites } = this.#context
+    const isOwn = (entry: Entry | undefined) => entry && headOf(entry).run === pendingWrites.run
     if (isOwn(lost) && !isOwn(table.get(lost.key))) this.#lost.add(lost.key)
   }
 
@@ -84,8 +84,8 @@ export class Writes {
     await this.idle()
   }
 
-  #draft(key: string, contentOf: () => Content): Entry {
-    const { scope, name, authority, drafts, clock } = this.#context
+  #createPending(key: string, contentOf: () => Content): Entry {
+    const { scope, name, authority, pendingWrites, clock } = this.#context
     const refusal = authority.ownRefusal(key)
     if (refusal !== undefined) throw new MapError('forbidden', refusal, [key])
     if (this.saver === undefined && this.#parts.replica.holders().length === 0) {
@@ -94,8 +94,8 @@ export class Writes {
     }
     const { lyre } = scope
     const writtenAt = Math.max(0, Math.floor(lyre.clock.wall()))
-    const said = { writer: lyre.name, writtenAt, signer: authority.rights.holder }
-    const entry = drafts.draft({ key, ...contentOf(), ...said }, clock.now())
+    const metadata = { writer: lyre.name, writtenAt, signer: authority.rights.holder }
+    const entry = pendingWrites.createPending({ key, ...contentOf(), ...metadata }, clock.now())
     if (typeof entry === 'string') throw this.#excessError(key, entry)
     this.#lost.delete(key)
     return entry
@@ -103,13 +103,13 @@ export class Writes {
 
   async #store(entries: readonly Entry[]): Promise<void> {
     const { exchange, replica } = this.#parts
-    const { scope, drafts, name } = this.#context
+    const { scope, pendingWrites, name } = this.#context
     try {
       // The node may no longer have its state folder.
       if (scope.isClosed) throw new UsageError(`the map ${name} was closed before it was written`)
       await this.saver?.save(entries)
     } finally {
-      for (const entry of entries) drafts.release(entry)
+      for (const entry of entries) pendingWrites.release(entry)
     }
     if (entries.length === 0) return
     exchange.run((now) => replica.publish(entries, now))

@@ -1,4 +1,4 @@
-// The loop of a site's active bridge, the one that "has the turn": it connects, runs a session, and reconnects.
+// The main loop of a site's active bridge: it connects, runs a session, and reconnects.
 // Spec: mqtt.md.
 
 import { encodeDigest } from '../../../protocol/mqtt/digest.ts'
@@ -25,14 +25,14 @@ const PATIENCE_MS = 10_000
 const TAKEOVER_MS = 1_000
 const EVICTED_MS = 30_000
 /** How often an evicted bridge checks whether the other one is still connected. */
-const LOOK_MS = 3_000
-/** The delay of the early digest after hurry(). By then, linked sites have read the values of a node that has entered. */
-const HURRY_MS = 2_000
+const POLL_MS = 3_000
+/** The delay of the early digest after publishDigestSoon(). By then, linked sites have read the values of a node that has entered. */
+const EARLY_DIGEST_MS = 2_000
 
-/** What a turn needs of its bridge. */
-export interface TurnHandlers {
-  /** Starts the parts of a session. Resolves when they have published the current state. @param hurry see Session.hurry(). */
-  begin(scope: Scope, connection: Connection, hurry: () => void): Promise<void>
+/** The callbacks from the connection loop to its bridge. */
+export interface ActiveBridgeHandlers {
+  /** Starts the parts of a session. Resolves when they have published the current state. @param publishDigestSoon see `Session`. */
+  begin(scope: Scope, connection: Connection, publishDigestSoon: () => void): Promise<void>
   handleOnline(): void
   handleFailure(failure: Failure): void
   hasKeptValues(): boolean
@@ -40,9 +40,9 @@ export interface TurnHandlers {
 }
 
 /** Keeps the site connected. Resolves when `signal` is aborted, or when a standby should try. */
-export async function takeTurn(
+export async function runAsActive(
   context: Context,
-  handlers: TurnHandlers,
+  handlers: ActiveBridgeHandlers,
   signal: AbortSignal,
 ): Promise<void> {
   const { lyre } = context
@@ -65,7 +65,7 @@ export async function takeTurn(
       failure.kind === 'evicted' || (!('kind' in opened) && (await isTakenOver(context, signal)))
     if (isEvicted) {
       if (failure.kind !== 'evicted') handlers.handleFailure(evictionOf(context.broker))
-      await giveWay(context, signal)
+      await backOff(context, signal)
     }
     if (isEvicted || hasLasted) {
       workedAt = clock.now()
@@ -80,9 +80,9 @@ export async function takeTurn(
 
 function runSession(
   { lyre, broker }: Context,
-  handlers: TurnHandlers,
+  handlers: ActiveBridgeHandlers,
   open: OpenConnection,
-  turn: AbortSignal,
+  activeSignal: AbortSignal,
 ): Promise<Failure> {
   const status = topicOf({ kind: 'site-status', site: broker.site })
   const scope = Scope.overRestarts(lyre, open.signal)
@@ -98,26 +98,26 @@ function runSession(
     open.retain(status, encodeStatus(false))
     void open.close()
   }
-  const sayOnline = () => {
-    const digest = encodeDigest(open.ledger.digest())
+  const publishOnline = () => {
+    const digest = encodeDigest(open.retainedHashes.digest())
     open.retainNow(status, encodeSiteOnline(lyre.uuid, lyre.clock.uptime(), digest))
     tick()
     repetition.within(ONLINE_REPEAT_MS)
   }
-  const repetition = scope.timer(sayOnline)
+  const repetition = scope.timer(publishOnline)
   const begin = async () => {
-    const hurry = () => repetition.isSet && repetition.within(HURRY_MS)
-    await handlers.begin(scope, until(signal, open), hurry)
+    const publishDigestSoon = () => repetition.isSet && repetition.within(EARLY_DIGEST_MS)
+    await handlers.begin(scope, until(signal, open), publishDigestSoon)
     await open.settled()
     if (signal.aborted) return
-    sayOnline()
+    publishOnline()
     await open.settled()
     if (signal.aborted) return
     handlers.handleOnline()
     await checkStored(scope, open, broker)
   }
-  scope.own(onAbort(turn, leave))
-  if (turn.aborted) leave()
+  scope.own(onAbort(activeSignal, leave))
+  if (activeSignal.aborted) leave()
   else if (!scope.isClosed) void begin()
   return open.ended
 }
@@ -127,7 +127,7 @@ function until(signal: AbortSignal, open: OpenConnection): Connection {
   const late = () => Promise.reject(new Error('the bridge has lost its connection to the broker'))
   return {
     signal,
-    ledger: open.ledger,
+    retainedHashes: open.retainedHashes,
     publish: (topic, body) => !signal.aborted && open.publish(topic, body),
     deliver: (...args) => (signal.aborted ? late() : open.deliver(...args)),
     retain: (topic, ...bodies) => signal.aborted || open.retain(topic, ...bodies),
@@ -143,19 +143,23 @@ function until(signal: AbortSignal, open: OpenConnection): Connection {
 /** Some brokers, such as mosquitto 2.0.11, close the connection of an evicted client without a reason. */
 async function isTakenOver(context: Context, signal: AbortSignal): Promise<boolean> {
   await pause(context.lyre.clock, TAKEOVER_MS, signal)
-  return !signal.aborted && (await lookAtSite(context, signal)) === 'taken'
+  return !signal.aborted && (await checkSiteStatus(context, signal)) === 'taken'
 }
 
 /** Backs off after an eviction, so that two bridges that cannot see each other do not evict each other in a tight loop. */
-async function giveWay(context: Context, signal: AbortSignal): Promise<void> {
+async function backOff(context: Context, signal: AbortSignal): Promise<void> {
   const { clock } = context.lyre
   const endsAt = clock.now() + EVICTED_MS
-  do await pause(clock, Math.min(LOOK_MS, endsAt - clock.now()), signal)
-  while (!signal.aborted && clock.now() < endsAt && (await lookAtSite(context, signal)) !== 'free')
+  do await pause(clock, Math.min(POLL_MS, endsAt - clock.now()), signal)
+  while (
+    !signal.aborted &&
+    clock.now() < endsAt &&
+    (await checkSiteStatus(context, signal)) !== 'free'
+  )
 }
 
 /** Asks the broker whether another bridge of the site is connected. It uses its own client id, so it evicts no bridge. */
-export async function lookAtSite(
+export async function checkSiteStatus(
   context: Context,
   signal: AbortSignal,
 ): Promise<'taken' | 'free' | Failure> {

@@ -14,7 +14,7 @@ import {
   warnOfUnknownOptions,
   withSite,
 } from '../kit.ts'
-import { lookAtSite, type TurnHandlers, takeTurn } from './active-bridge.ts'
+import { type ActiveBridgeHandlers, checkSiteStatus, runAsActive } from './active-bridge.ts'
 import { answerCalls } from './answer-calls.ts'
 import { catchBriefVisits } from './brief-visits.ts'
 import { type Failure, loadConnect } from './client.ts'
@@ -25,17 +25,17 @@ import { startHomeAssistant } from './home-assistant.ts'
 import { startInbound } from './inbound/inbound.ts'
 import {
   BRIDGE_OPTIONS,
+  type BridgeSettings,
   type Broker,
-  type Crossing,
+  checkBridgeSettings,
   checkBroker,
-  checkCrossing,
   checkSeal,
 } from './options.ts'
 import { Reports } from './reports.ts'
 import type { Connection, Part, Session } from './session.ts'
 import { SiteNodes } from './site-nodes.ts'
 import { contend, hasStandby } from './standby.ts'
-import { keepStoredTrue } from './stored-state.ts'
+import { maintainStoredState } from './stored-state.ts'
 import type { MqttBridge, MqttBridgeOptions, MqttBridgeState } from './types.ts'
 
 /**
@@ -50,7 +50,7 @@ export async function bridgeMqtt(lyre: Lyre, options: MqttBridgeOptions): Promis
   const callSite = captureSite()
   warnOfUnknownOptions(lyre, 'bridgeMqtt()', options, BRIDGE_OPTIONS)
   const broker = checkBroker(options)
-  const settings = checkCrossing(options)
+  const settings = checkBridgeSettings(options)
   if (lyre.state === 'starting') await lyre.start()
   else if (lyre.state !== 'started') throw new UsageError('call start() before bridgeMqtt()')
   checkSeal(lyre, broker, options.inTheClear)
@@ -75,7 +75,7 @@ class Bridge implements MqttBridge {
   readonly started: Promise<void>
   readonly #scope: Scope
   readonly #context: Context
-  readonly #settings: Crossing
+  readonly #settings: BridgeSettings
   /** A separate node, so that the values, shouts and services of the program's node are exported like those of any peer. */
   readonly #listener: Lyre
   readonly #nodes: SiteNodes
@@ -87,7 +87,12 @@ class Bridge implements MqttBridge {
   /** Undefined once `started` is settled. */
   #start: { resolve(): void; reject(error: unknown): void } | undefined
 
-  constructor(scope: Scope, broker: Broker, settings: Crossing, { onState }: MqttBridgeOptions) {
+  constructor(
+    scope: Scope,
+    broker: Broker,
+    settings: BridgeSettings,
+    { onState }: MqttBridgeOptions,
+  ) {
     const { lyre } = scope
     const { site, values, homeAssistant } = settings
     const reports = new Reports(scope, site)
@@ -139,8 +144,9 @@ class Bridge implements MqttBridge {
     const { signal } = this.#scope
     const context = this.#context
     const { lyre } = context
-    const handlers: TurnHandlers = {
-      begin: (scope, connection, hurry) => this.#begin(scope, connection, hurry),
+    const handlers: ActiveBridgeHandlers = {
+      begin: (scope, connection, publishDigestSoon) =>
+        this.#begin(scope, connection, publishDigestSoon),
       handleOnline: () => this.#enter('connected'),
       handleFailure: (failure) => this.#handleFailure(failure),
       hasKeptValues: () => this.#nodes.hasKeptValues,
@@ -149,13 +155,13 @@ class Bridge implements MqttBridge {
     try {
       await this.#listener.start()
       // Even a standby connects once, so that a wrong password shows now and not at failover.
-      const seen = await lookAtSite(context, signal)
+      const seen = await checkSiteStatus(context, signal)
       if (typeof seen === 'object' && !signal.aborted) this.#handleFailure(seen)
       const candidate = {
         isSiteOffline: seen === 'free',
-        takeTurn: async (turn: AbortSignal) => {
+        runAsActive: async (activeSignal: AbortSignal) => {
           this.#enter('connecting')
-          await takeTurn(context, handlers, turn)
+          await runAsActive(context, handlers, activeSignal)
           if (!signal.aborted) this.#enter('connecting')
         },
         handleStandby: () => this.#enter('standby'),
@@ -172,7 +178,7 @@ class Bridge implements MqttBridge {
     }
   }
 
-  async #begin(scope: Scope, connection: Connection, hurry: () => void): Promise<void> {
+  async #begin(scope: Scope, connection: Connection, publishDigestSoon: () => void): Promise<void> {
     const { lyre, reports } = this.#context
     const session: Session = {
       ...connection,
@@ -180,7 +186,7 @@ class Bridge implements MqttBridge {
       lyre,
       settings: this.#settings,
       nodes: this.#nodes,
-      hurry,
+      publishDigestSoon,
       repeat: (node) => state.repeat(node),
       warn: (code, text, subject) => reports.warn(code, text, subject),
     }
@@ -191,7 +197,7 @@ class Bridge implements MqttBridge {
     })
     const state = new StateExport(session, this.#published)
     const parts: Part[] = [
-      () => keepStoredTrue(session, state, this.#nodes),
+      () => maintainStoredState(session, state, this.#nodes),
       () => answerCalls(session, this.#listener),
       startHomeAssistant,
       startInbound,

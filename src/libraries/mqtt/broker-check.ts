@@ -8,7 +8,7 @@ import type { Connection } from './session.ts'
 /** Some brokers store a message a moment after they have confirmed it. */
 const STORE_MS = 2_000
 /** How often a bridge checks whether the broker's access rules were fixed. */
-const LOOK_MS = 60_000
+const POLL_MS = 60_000
 
 /** Raises a problem while this bridge cannot read back its own retained `online`, at most until `scope` closes. */
 export async function checkStored(
@@ -37,7 +37,7 @@ export async function checkStored(
     raise(
       `sends no retained messages of this site: let this user read and write all below ${ROOT}/ and the name of the site`,
     )
-    do await pause(scope.lyre.clock, LOOK_MS, scope.signal)
+    do await pause(scope.lyre.clock, POLL_MS, scope.signal)
     while (!scope.isClosed && (await isMissing(status)))
     if (scope.isClosed) return
     scope.clear('mqtt-broker', site)

@@ -127,11 +127,11 @@ export function propertiesOf({ properties }: Body): { readonly properties?: obje
 /** The failure behind an error of the client. */
 export function failureOf(broker: Broker, error: unknown, wasConnected: boolean): Failure {
   const { code, reason, message } = Object(error)
-  const said = hideSecrets(String(reason || message || code), secretsOf(broker)).trim()
+  const detail = hideSecrets(String(reason || message || code), secretsOf(broker)).trim()
   const name = `the broker at ${broker.url}`
   const refused = (text: string): Failure => ({ kind: 'refused', text: `${name} ${text}` })
   const lost = (text: string): Failure => ({ kind: 'lost', text })
-  if (wasConnected) return lost(`the connection to ${name} is lost: ${said}`)
+  if (wasConnected) return lost(`the connection to ${name} is lost: ${detail}`)
   if (code === 1 || code === 132)
     return refused('does not speak MQTT 5: update it, or turn MQTT 5 on')
   if (code === 4 || code === 5 || code === 134 || code === 135) {
@@ -142,31 +142,35 @@ export function failureOf(broker: Broker, error: unknown, wasConnected: boolean)
   }
   if (code === 129) return refused('does not answer in MQTT 5: check its port and its version')
   // Unavailable, busy, or above a quota.
-  if ([3, 136, 137, 151, 159].includes(code)) return lost(`${name} is not ready: ${said}`)
-  if (typeof code === 'number') return refused(`refuses this client: ${said}`)
+  if ([3, 136, 137, 151, 159].includes(code)) return lost(`${name} is not ready: ${detail}`)
+  if (typeof code === 'number') return refused(`refuses this client: ${detail}`)
   // A machine without a real-time clock boots with an old date until NTP sets it, so retrying can help.
   if (code === 'CERT_NOT_YET_VALID') {
     return lost(`the certificate of ${name} is not yet valid: check the clock of this machine`)
   }
   if (/ALERT/.test(code)) {
-    return refused(`refuses the TLS connection, and may need a certificate of this client: ${said}`)
+    return refused(
+      `refuses the TLS connection, and may need a certificate of this client: ${detail}`,
+    )
   }
   if (/SELF_SIGNED|UNABLE_TO_/.test(code)) {
-    return refused(`has a certificate of an unknown authority (${said}): set the option ca (--ca)`)
+    return refused(
+      `has a certificate of an unknown authority (${detail}): set the option ca (--ca)`,
+    )
   }
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
     return refused(
-      `has a wrong certificate (${said}): use a name in it, or set the option serverName (--server-name)`,
+      `has a wrong certificate (${detail}): use a name in it, or set the option serverName (--server-name)`,
     )
   }
-  if (/CERT|ERR_TLS/.test(code)) return refused(`has a wrong certificate: ${said}`)
-  if (/ERR_SSL|EPROTO/.test(code)) return refused(`does not speak TLS on this port: ${said}`)
+  if (/CERT|ERR_TLS/.test(code)) return refused(`has a wrong certificate: ${detail}`)
+  if (/ERR_SSL|EPROTO/.test(code)) return refused(`does not speak TLS on this port: ${detail}`)
   if (error === undefined || code === 'ECONNRESET') {
     return lost(
       `${name} closes the connection without an answer: check that this port is for ${broker.isTls ? 'TLS' : 'MQTT without TLS'}, and that it speaks MQTT 5`,
     )
   }
-  return lost(`${name} is unreachable: ${said}`)
+  return lost(`${name} is unreachable: ${detail}`)
 }
 
 /** The failure behind a DISCONNECT of the broker. */

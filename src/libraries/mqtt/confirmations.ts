@@ -38,20 +38,20 @@ export class BrokerConfirmations {
   readonly #wire: Wire
   readonly #countMax: number
   readonly #pending = new Set<Pending>()
-  readonly #look: ResettableTimer
-  #isLooking = false
+  readonly #checkTimer: ResettableTimer
+  #isChecking = false
 
   constructor(wire: Wire) {
     this.#wire = wire
     this.#countMax = Math.min(wire.limits.receiveMaximum ?? UNCONFIRMED_MAX, UNCONFIRMED_MAX)
-    this.#look = wire.scope.timer(() => void this.#findDropped())
+    this.#checkTimer = wire.scope.timer(() => void this.#findDropped())
     wire.scope.own(() => {
       for (const pending of this.#pending) this.#end(pending, 'closed')
     })
   }
 
   /** Whether another QoS 1 message may be sent now. mqtt.js does not respect the broker's Receive Maximum. */
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.#pending.size < this.#countMax && this.bytes < UNCONFIRMED_BYTES_MAX
   }
 
@@ -62,7 +62,7 @@ export class BrokerConfirmations {
     this.bytes += pending.bytes
     this.#pending.add(pending)
     progress.begin()
-    this.#look.by(pending.sentAt + PATIENCE_MS)
+    this.#checkTimer.by(pending.sentAt + PATIENCE_MS)
     const options = { qos: 1, retain, ...propertiesOf(body) }
     client.publish(topic, asBuffer(body.payload), options, (error) => {
       if (error?.message !== 'Connection closed') this.#end(pending, error ?? 'confirmed')
@@ -74,20 +74,20 @@ export class BrokerConfirmations {
     if (!this.#pending.delete(pending)) return
     this.bytes -= pending.bytes
     this.#wire.progress.end()
-    if (this.#pending.size === 0) this.#look.clear()
+    if (this.#pending.size === 0) this.#checkTimer.clear()
     pending.done(outcome)
   }
 
   async #findDropped(): Promise<void> {
     const { scope, client, roundTrips } = this.#wire
     const { clock } = scope.lyre
-    if (this.#isLooking) return
+    if (this.#isChecking) return
     const earlier = [...this.#pending]
     if (earlier.some(({ sentAt }) => clock.now() >= sentAt + PATIENCE_MS)) {
-      this.#isLooking = true
+      this.#isChecking = true
       await roundTrips.make()
       await pause(clock, PATIENCE_MS, scope.signal)
-      this.#isLooking = false
+      this.#isChecking = false
       for (const pending of earlier.filter((pending) => this.#pending.has(pending))) {
         this.#end(pending, 'unconfirmed')
         // mqtt.js would keep the payload.
@@ -95,6 +95,6 @@ export class BrokerConfirmations {
       }
     }
     const [oldest] = this.#pending
-    if (oldest !== undefined) this.#look.set(oldest.sentAt + PATIENCE_MS)
+    if (oldest !== undefined) this.#checkTimer.set(oldest.sentAt + PATIENCE_MS)
   }
 }

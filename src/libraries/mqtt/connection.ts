@@ -2,7 +2,7 @@
 
 import { bytesToUuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
-import type { Ledger } from '../../../protocol/mqtt/digest.ts'
+import type { RetainedHashes } from '../../../protocol/mqtt/digest.ts'
 import { clientIdOf, visitorIdOf } from '../../../protocol/mqtt/mqtt.ts'
 import type { Body } from '../../../protocol/mqtt/payloads.ts'
 import { topicOf } from '../../../protocol/mqtt/topics.ts'
@@ -27,7 +27,7 @@ import { describeExcess, SizeLimit, type Trials } from './size-limit.ts'
 import { type Handler, type Subscription, Subscriptions } from './subscriptions.ts'
 
 const CONNECT_MS = 10_000
-/** Less than a node waits for its hooks when it stops. */
+/** Shorter than the time that a stopping node waits for its stop hooks. */
 const CLOSE_MS = 500
 const RETAINED = 'it is retained, so it may be old; publish it without the retain flag'
 
@@ -148,7 +148,7 @@ interface Accepting {
 class Accepted implements OpenConnection {
   readonly ended: Promise<Failure>
   readonly signal: AbortSignal
-  readonly ledger: Ledger
+  readonly retainedHashes: RetainedHashes
   readonly size: SizeLimit
   readonly #scope: Scope
   readonly #accepting: Accepting
@@ -172,7 +172,7 @@ class Accepted implements OpenConnection {
     this.#outbox = new BrokerOutbox({ scope, client, limits, roundTrips, progress }, size, reports)
     this.#subscriptions = new Subscriptions(client, limits, reports)
     this.#mirrors = new Mirrors(scope, this.#subscriptions, roundTrips, reports)
-    this.ledger = this.#outbox.ledger
+    this.retainedHashes = this.#outbox.retainedHashes
     this.ended = new Promise((resolve) => scope.own(() => resolve(scope.signal.reason)))
     // A cleanup in scope.own() would run too late: the parts of the session would still use the client while they close.
     onAbort(scope.signal, () => {
@@ -260,7 +260,7 @@ class Accepted implements OpenConnection {
   }
 }
 
-/** Says why the broker would not take a message. Undefined if it would. */
+/** Explains why the broker would not take a message. Undefined if it would. */
 export async function excessOf(
   connection: Connection,
   topic: string,

@@ -5,7 +5,7 @@ import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { encodeShout, FRAMES_MAX } from '../../../protocol/mqtt/payloads.ts'
 import { topicOf } from '../../../protocol/mqtt/topics.ts'
 import type { Lyre } from '../kit.ts'
-import type { Crossing } from './options.ts'
+import type { BridgeSettings } from './options.ts'
 import type { Reports } from './reports.ts'
 import type { Connection } from './session.ts'
 import type { SiteNodes } from './site-nodes.ts'
@@ -15,7 +15,7 @@ const KNOWN_TOPICS_MAX = 1_024
 /** What the shouts need of their bridge. */
 export interface ShoutContext {
   readonly listener: Lyre
-  readonly settings: Crossing
+  readonly settings: BridgeSettings
   readonly nodes: SiteNodes
   readonly reports: Reports
   /** The connection now; `standby` if the shouts are another bridge's job. */

@@ -22,7 +22,7 @@ const DEPARTURES_MAX = 1_024
 const PRUNE_MS = 60_000
 
 /** What was published about a node. */
-interface Said {
+interface PublishedNode {
   info?: string
   status?: 'offline' | 'online' | 'kept'
   goneAt?: number | undefined
@@ -38,7 +38,7 @@ interface Departure {
 
 /** What a bridge has published. It outlives connections: a broker may forget it, while its subscribers remember. */
 export class Published {
-  readonly nodes = new Map<string, Said>()
+  readonly nodes = new Map<string, PublishedNode>()
   /** By name. */
   readonly goneNodes = new RecentMap<string, Departure>(DEPARTURES_MAX)
   /** By topic. */
@@ -84,7 +84,7 @@ export class StateExport {
   /** Publishes `offline` for a node with a stale retained `online`, unless this bridge knows the node. */
   dismissNode(node: string): void {
     const { nodes, goneNodes } = this.#published
-    if (!nodes.has(node) && !goneNodes.has(node)) this.#sayGone(node)
+    if (!nodes.has(node) && !goneNodes.has(node)) this.#publishOffline(node)
   }
 
   /** Deletes a value that the broker has, unless this bridge has published it. @returns whether it is deleted. */
@@ -97,16 +97,16 @@ export class StateExport {
   /** Another client has deleted the status of a node, so the bridge must not publish it again. */
   handleForgotten(node: string): void {
     const { nodes, goneNodes } = this.#published
-    const said = nodes.get(node)
+    const sent = nodes.get(node)
     goneNodes.delete(node)
-    if (said === undefined) return
+    if (sent === undefined) return
     nodes.delete(node)
     this.#session.retain(
       topicOf({ kind: 'status', site: this.#session.settings.site, node }),
       EMPTY,
     )
-    for (const key of said.values.keys()) this.#delete(node, key)
-    this.#session.hurry()
+    for (const key of sent.values.keys()) this.#delete(node, key)
+    this.#session.publishDigestSoon()
   }
 
   #repeat(names: readonly string[], parts: readonly number[]): void {
@@ -119,41 +119,41 @@ export class StateExport {
     }
     for (const node of nodes) {
       const gone = goneNodes.get(node)
-      if (gone !== undefined && hasRoster) this.#sayGone(node, gone.at)
+      if (gone !== undefined && hasRoster) this.#publishOffline(node, gone.at)
       this.#update(node, { hasRoster, hasValues: parts.includes(partOf(node)) })
     }
-    this.#session.hurry()
+    this.#session.publishDigestSoon()
   }
 
   /** @param again what to publish even if it has not changed. */
   #update(node: string, again = { hasRoster: false, hasValues: false }): void {
     const { nodes, goneNodes } = this.#published
     const now = this.#session.nodes.get(node)
-    const said: Said = nodes.get(node) ?? { values: new Map() }
+    const sent: PublishedNode = nodes.get(node) ?? { values: new Map() }
     if (this.#session.signal.aborted) return
     if (now === undefined) {
-      if (nodes.delete(node)) this.#sayGone(node)
-      for (const key of said.values.keys()) this.#delete(node, key)
-      said.values.clear()
+      if (nodes.delete(node)) this.#publishOffline(node)
+      for (const key of sent.values.keys()) this.#delete(node, key)
+      sent.values.clear()
       return
     }
-    nodes.set(node, said)
+    nodes.set(node, sent)
     goneNodes.delete(node)
-    this.#updatePresence(now, said, again.hasRoster)
-    this.#updateValues(now, said, again.hasValues)
+    this.#updatePresence(now, sent, again.hasRoster)
+    this.#updateValues(now, sent, again.hasValues)
   }
 
-  #updatePresence(now: ExportedNode, said: Said, isAgain: boolean): void {
+  #updatePresence(now: ExportedNode, sent: PublishedNode, isAgain: boolean): void {
     const session = this.#session
     const { clock } = session.lyre
     const { name: node, uuid, groups, methods, goneAt } = now
     const { site } = session.settings
     const info = JSON.stringify([uuid, groups, methods])
     const status = statusOf(now)
-    if (isAgain || info !== said.info) {
+    if (isAgain || info !== sent.info) {
       session.retain(topicOf({ kind: 'info', site, node }), encodeJson({ uuid, groups, methods }))
     }
-    if (isAgain || status !== said.status || goneAt !== said.goneAt) {
+    if (isAgain || status !== sent.status || goneAt !== sent.goneAt) {
       const goneMs = goneAt === undefined ? undefined : clock.now() - goneAt
       const body =
         status === 'kept'
@@ -161,46 +161,50 @@ export class StateExport {
           : encodeStatus(now.isOnline)
       session.retain(topicOf({ kind: 'status', site, node }), body)
     }
-    if (info !== said.info || status !== said.status) session.hurry()
-    Object.assign(said, { info, status, goneAt })
+    if (info !== sent.info || status !== sent.status) session.publishDigestSoon()
+    Object.assign(sent, { info, status, goneAt })
   }
 
-  #updateValues({ name: node, values }: ExportedNode, said: Said, isAgain: boolean): void {
+  #updateValues({ name: node, values }: ExportedNode, sent: PublishedNode, isAgain: boolean): void {
     const session = this.#session
     const { clock } = session.lyre
-    for (const key of said.values.keys()) {
+    for (const key of sent.values.keys()) {
       if (values.has(key)) continue
-      said.values.delete(key)
+      sent.values.delete(key)
       this.#delete(node, key)
     }
     for (const [key, value] of values) {
-      if (!isAgain && said.values.get(key) === value) continue
+      if (!isAgain && sent.values.get(key) === value) continue
       const topic = topicOf({ kind: 'value', site: session.settings.site, node, key })
-      said.values.set(key, value)
+      sent.values.set(key, value)
       this.#published.goneValues.delete(topic)
-      if (key === PROBLEMS_KEY) void this.#sayProblems(topic, said, value)
+      if (key === PROBLEMS_KEY) void this.#publishProblems(topic, sent, value)
       else session.retain(topic, encodeValue(value, clock.uptime()))
     }
   }
 
   /** A list of problems that is too large is truncated instead of dropped, because that is when it matters most. */
-  async #sayProblems(topic: string, said: Said, problems: BridgedValue): Promise<void> {
+  async #publishProblems(
+    topic: string,
+    sent: PublishedNode,
+    problems: BridgedValue,
+  ): Promise<void> {
     const session = this.#session
     const encode = (value: unknown) =>
       encodeValue({ ...problems, value }, session.lyre.clock.uptime())
     const body = encode(problems.value)
     await session.measure(topic, body)
-    if (said.values.get(PROBLEMS_KEY) !== problems) return
+    if (sent.values.get(PROBLEMS_KEY) !== problems) return
     const isFitting = body.payload.length <= session.payloadBytesMax(topic, body)
     session.retain(topic, isFitting ? body : encode(shortProblems(problems.value)))
   }
 
-  #sayGone(node: string, at = this.#session.lyre.clock.now()): void {
+  #publishOffline(node: string, at = this.#session.lyre.clock.now()): void {
     const session = this.#session
     const topic = topicOf({ kind: 'status', site: session.settings.site, node })
     this.#published.goneNodes.set(node, { node, at })
     session.retain(topic, encodeStatus(false))
-    session.hurry()
+    session.publishDigestSoon()
   }
 
   #delete(node: string, key: string, at = this.#session.lyre.clock.now()): void {
@@ -215,11 +219,11 @@ export class StateExport {
     for (const departures of [goneNodes, goneValues]) {
       for (const [id, { at }] of departures) if (now >= at + DEPARTURE_MS) departures.delete(id)
     }
-    this.#session.ledger.prune((node) => nodes.has(node))
+    this.#session.retainedHashes.prune((node) => nodes.has(node))
   }
 }
 
-function statusOf({ isOnline, values }: ExportedNode): NonNullable<Said['status']> {
+function statusOf({ isOnline, values }: ExportedNode): NonNullable<PublishedNode['status']> {
   if (!isOnline) return 'offline'
   return [...values.values()].some(({ keepMs }) => keepMs > 0) ? 'kept' : 'online'
 }

@@ -81,8 +81,8 @@ async function forget(
     topicOf({ kind: 'value', site, node, key: ANY }),
   ])
   const parts = await readParts(connection, { site, name: node }, prefix)
-  const said = statuses.map((topic) => stored.get(topic) ?? EMPTY)
-  if (said.every(isOnline) && !said.some(isAsleep)) {
+  const storedStatuses = statuses.map((topic) => stored.get(topic) ?? EMPTY)
+  if (storedStatuses.every(isOnline) && !storedStatuses.some(isAsleep)) {
     throw new UsageError(`${node} is online at ${site}: stop it first`)
   }
   // The last part goes first, so that another attempt finds what an interrupted one has left.

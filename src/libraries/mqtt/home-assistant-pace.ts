@@ -6,7 +6,7 @@ import { pause } from '../kit.ts'
 import type { Session } from './session.ts'
 
 /** How long Home Assistant gets to act on a discovery message. */
-export const DIGEST_MS = 1_000
+export const PROCESSING_MS = 1_000
 const BURST_MAX = 500
 const MESSAGE_MS = 1
 
@@ -32,7 +32,7 @@ export class HomeAssistantPace {
   /** Publishes the state of a node again in a moment, or that of all nodes. */
   repeat(node?: string): void {
     this.#dueAt.delete(node)
-    this.#dueAt.set(node, this.#session.lyre.clock.now() + DIGEST_MS)
+    this.#dueAt.set(node, this.#session.lyre.clock.now() + PROCESSING_MS)
     if (!this.#isRepeating) void this.#repeatDue()
   }
 

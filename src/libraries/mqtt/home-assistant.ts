@@ -20,7 +20,7 @@ import {
 import { isListedValue } from '../../../protocol/mqtt/mqtt.ts'
 import { isOnline } from '../../../protocol/mqtt/payloads.ts'
 import { pause, ResettableTimer } from '../kit.ts'
-import { DIGEST_MS, HomeAssistantPace } from './home-assistant-pace.ts'
+import { HomeAssistantPace, PROCESSING_MS } from './home-assistant-pace.ts'
 import { readParts } from './home-assistant-stored.ts'
 import type { ExportedNode, ExportedNodes, Session } from './session.ts'
 
@@ -136,7 +136,7 @@ class Device {
       announced = plan.announced
       isUnfinished = plan.isUnfinished
       if (plan.messages.size > 0) await this.#send(plan)
-      if (isUnfinished) await pause(session.lyre.clock, DIGEST_MS, session.signal)
+      if (isUnfinished) await pause(session.lyre.clock, PROCESSING_MS, session.signal)
     }
     if (session.signal.aborted) return
     this.#announced = announced

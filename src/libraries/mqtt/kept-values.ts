@@ -51,7 +51,7 @@ export class KeptValues {
   readonly #reports: Reports
   readonly #onChange: (name: string) => void
   /** In the order in which they were last set. */
-  readonly #holders = new Map<string, ValuesOfName>()
+  readonly #byName = new Map<string, ValuesOfName>()
   readonly #expiry: ResettableTimer
   #bytes = 0
 
@@ -64,19 +64,19 @@ export class KeptValues {
   }
 
   get isEmpty(): boolean {
-    return this.#holders.size === 0
+    return this.#byName.size === 0
   }
 
   names(): Iterable<string> {
-    return this.#holders.keys()
+    return this.#byName.keys()
   }
 
   get(name: string): Kept | undefined {
-    const holder = this.#holders.get(name)
-    if (holder === undefined) return undefined
-    const { uuid, hints, entries } = holder
+    const named = this.#byName.get(name)
+    if (named === undefined) return undefined
+    const { uuid, hints, entries } = named
     const values = new Map(Array.from(entries, ([key, { value }]) => [key, value]))
-    return { uuid, hints, values, goneAt: goneAtOf(holder) }
+    return { uuid, hints, values, goneAt: goneAtOf(named) }
   }
 
   /** Replaces the value of a key. A value without `keepMs` only deletes the old one. */
@@ -86,19 +86,19 @@ export class KeptValues {
     value: BridgedValue | undefined,
     goneAt = NEVER,
   ): void {
-    const former = this.#holders.get(name)
+    const former = this.#byName.get(name)
     this.#delete(name, key)
     if (value === undefined || value.keepMs === 0 || !this.#allows(actor, key)) return
-    const holder = former ?? { uuid, entries: new Map() }
+    const named = former ?? { uuid, entries: new Map() }
     const bytes = VALUE_BYTES + key.length + payloadOf(value).length
-    holder.uuid = uuid
-    holder.entries.set(key, { value, uuid, actor, bytes, goneAt })
-    this.#holders.delete(name)
-    this.#holders.set(name, holder)
+    named.uuid = uuid
+    named.entries.set(key, { value, uuid, actor, bytes, goneAt })
+    this.#byName.delete(name)
+    this.#byName.set(name, named)
     this.#bytes += bytes
     this.#expiry.by(goneAt + value.keepMs)
     this.#onChange(name)
-    this.#makeRoom()
+    this.#evict()
   }
 
   /**
@@ -106,7 +106,7 @@ export class KeptValues {
    * @param doubtMs by how much its age may be too low.
    */
   offer(setter: Setter, key: string, value: BridgedValue, goneAt: number, doubtMs: number): void {
-    const known = this.#holders.get(setter.name)?.entries.get(key)
+    const known = this.#byName.get(setter.name)?.entries.get(key)
     if (known !== undefined && known.value.ageMs < value.ageMs + doubtMs) return
     if (known?.uuid === setter.uuid && isEqual(payloadOf(known.value), payloadOf(value))) return
     if (goneAt + value.keepMs > this.#scope.lyre.clock.now()) this.set(setter, key, value, goneAt)
@@ -114,10 +114,10 @@ export class KeptValues {
 
   /** Starts the `keepMs` countdown of this node's values. Its hints disappear when it exits, so a copy is kept here. */
   handleExit({ uuid, name }: Setter, hints: ReadonlyMap<string, unknown>): void {
-    const holder = this.#holders.get(name)
-    if (holder === undefined) return
-    if (holder.uuid === uuid) holder.hints = hints
-    for (const entry of holder.entries.values()) {
+    const named = this.#byName.get(name)
+    if (named === undefined) return
+    if (named.uuid === uuid) named.hints = hints
+    for (const entry of named.entries.values()) {
       if (entry.uuid !== uuid || entry.goneAt !== NEVER) continue
       entry.goneAt = this.#scope.lyre.clock.now()
       this.#expiry.by(entry.goneAt + entry.value.keepMs)
@@ -127,18 +127,18 @@ export class KeptValues {
 
   /** Deletes the values of a name, except those with these keys. */
   drop(name: string, except: Pick<ReadonlySet<string>, 'has'> = new Set()): void {
-    for (const key of this.#holders.get(name)?.entries.keys() ?? []) {
+    for (const key of this.#byName.get(name)?.entries.keys() ?? []) {
       if (!except.has(key)) this.#delete(name, key)
     }
   }
 
   #delete(name: string, key: string): void {
-    const entries = this.#holders.get(name)?.entries
+    const entries = this.#byName.get(name)?.entries
     const entry = entries?.get(key)
     if (entries === undefined || entry === undefined) return
     entries.delete(key)
     this.#bytes -= entry.bytes
-    if (entries.size === 0) this.#holders.delete(name)
+    if (entries.size === 0) this.#byName.delete(name)
     this.#onChange(name)
   }
 
@@ -148,14 +148,14 @@ export class KeptValues {
   }
 
   #dropForbidden(): void {
-    for (const [name, { entries }] of this.#holders) {
+    for (const [name, { entries }] of this.#byName) {
       for (const [key, { actor }] of entries) if (!this.#allows(actor, key)) this.#delete(name, key)
     }
   }
 
   #expire(): void {
     const now = this.#scope.lyre.clock.now()
-    for (const [name, { entries }] of this.#holders) {
+    for (const [name, { entries }] of this.#byName) {
       for (const [key, { goneAt, value }] of entries) {
         if (goneAt + value.keepMs <= now) this.#delete(name, key)
         else this.#expiry.by(goneAt + value.keepMs)
@@ -163,10 +163,10 @@ export class KeptValues {
     }
   }
 
-  #makeRoom(): void {
-    for (const [name, holder] of this.#holders) {
+  #evict(): void {
+    for (const [name, named] of this.#byName) {
       if (this.#bytes <= BYTES_MAX) return
-      if (goneAtOf(holder) === NEVER) continue
+      if (goneAtOf(named) === NEVER) continue
       this.drop(name)
       const text = `the values of ${name} are deleted before their keepMs ends, because kept values take more than 16 MiB: shorten keepMs, and give each sensor a name that stays`
       this.#reports.warn('mqtt-limit', text, 'kept values')

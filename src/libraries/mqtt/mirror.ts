@@ -11,7 +11,7 @@ import type { Subscription, Subscriptions } from './subscriptions.ts'
 const TOPIC_BYTES = 80
 
 /** What the mirrors of one connection share. */
-export interface MirrorPlace {
+export interface MirrorContext {
   readonly subscriptions: Subscriptions
   readonly reader: Reader
   /** The memory that is left for remembered topics. Further ones are passed on, but not repaired. */
@@ -27,7 +27,7 @@ export class Mirror implements Following {
   isCompared = false
   isReady = false
   sum = 0
-  readonly #place: MirrorPlace
+  readonly #context: MirrorContext
   readonly #filter: string
   readonly #handler: (message: Message) => void
   readonly #subscription: Subscription
@@ -39,11 +39,11 @@ export class Mirror implements Following {
   #hasChanged = false
   #isClosed = false
 
-  constructor(place: MirrorPlace, filter: string, handler: (message: Message) => void) {
-    this.#place = place
+  constructor(context: MirrorContext, filter: string, handler: (message: Message) => void) {
+    this.#context = context
     this.#filter = filter
     this.#handler = handler
-    this.#subscription = place.subscriptions.open(
+    this.#subscription = context.subscriptions.open(
       filter,
       (message, isRetained) => this.#handle(message, isRetained),
       { isState: true },
@@ -63,7 +63,7 @@ export class Mirror implements Following {
     this.#isClosed = true
     this.#subscription.close()
     for (const topic of this.#hashes.keys()) this.#remember(topic, undefined)
-    this.#place.handleClose(this)
+    this.#context.handleClose(this)
   }
 
   #handle(message: Message, isRetained: boolean): void {
@@ -82,15 +82,15 @@ export class Mirror implements Following {
     const former = this.#hashes.get(topic)
     const addedCount = Number(hash !== undefined) - Number(former !== undefined)
     const bytes = addedCount * (TOPIC_BYTES + topic.length)
-    if (bytes > this.#place.freeBytes) return
-    this.#place.freeBytes -= bytes
+    if (bytes > this.#context.freeBytes) return
+    this.#context.freeBytes -= bytes
     this.sum = (this.sum - (former ?? 0) + (hash ?? 0)) >>> 0
     if (hash === undefined) this.#hashes.delete(topic)
     else this.#hashes.set(topic, hash)
   }
 
   async #read(): Promise<Repair> {
-    const { reader } = this.#place
+    const { reader } = this.#context
     const unseen = new Set(this.#hashes.keys())
     this.#unseen = unseen
     this.#hasChanged = false
@@ -101,14 +101,14 @@ export class Mirror implements Following {
       isClean = results.every(Boolean)
     }
     this.#unseen = undefined
-    if (reading === 'dropped' && !this.#isClosed) this.#place.handleIncomplete(this.#filter)
+    if (reading === 'dropped' && !this.#isClosed) this.#context.handleIncomplete(this.#filter)
     if (this.#hasChanged) return 'repaired'
     return isClean ? 'unchanged' : 'incomplete'
   }
 
   /** A topic that is missing from a read was either deleted or dropped by the broker. Only reading it alone shows which. */
   async #readAlone(topic: string, unseen: ReadonlySet<string>): Promise<boolean> {
-    const { reader, subscriptions } = this.#place
+    const { reader, subscriptions } = this.#context
     const handle = (message: Message) => {
       if (message.isStored && !this.#isClosed) this.#handle(message, true)
     }

@@ -2,7 +2,7 @@
 // is full, so they are read after each burst.
 
 import type { Scope } from '../kit.ts'
-import { Mirror, type MirrorPlace } from './mirror.ts'
+import { Mirror, type MirrorContext } from './mirror.ts'
 import { BURST_BYTES, Reader } from './reader.ts'
 import type { Reports } from './reports.ts'
 import type { RoundTrips } from './round-trips.ts'
@@ -16,14 +16,14 @@ const READ_MS = { busy: 60_000, idle: 600_000 }
 
 /** All mirrors of one connection. */
 export class Mirrors {
-  readonly #place: MirrorPlace
+  readonly #context: MirrorContext
   readonly #mirrors = new Set<Mirror>()
   /** The most bytes of a tick since the last read. */
   #peakBytes = 0
   #sinceReadMs = 0
 
   constructor(scope: Scope, subscriptions: Subscriptions, trips: RoundTrips, reports: Reports) {
-    this.#place = {
+    this.#context = {
       subscriptions,
       reader: new Reader(scope, subscriptions, trips),
       freeBytes: REMEMBERED_BYTES_MAX,
@@ -45,7 +45,7 @@ export class Mirrors {
 
   /** See Connection.follow(). */
   follow(filter: string, handler: (message: Message) => void): Following {
-    const mirror = new Mirror(this.#place, filter, handler)
+    const mirror = new Mirror(this.#context, filter, handler)
     this.#mirrors.add(mirror)
     return mirror
   }

@@ -61,7 +61,7 @@ export interface Broker extends Omit<MqttBrokerOptions, 'signal'> {
 }
 
 /** The checked options that say what is bridged. */
-export interface Crossing {
+export interface BridgeSettings {
   readonly site: string
   readonly values: readonly string[]
   readonly groups: readonly string[]
@@ -169,7 +169,7 @@ function checkSite(option: string, site: unknown): void {
 }
 
 /** @throws UsageError if an option is wrong. */
-export function checkCrossing(options: MqttBridgeOptions): Crossing {
+export function checkBridgeSettings(options: MqttBridgeOptions): BridgeSettings {
   const { site, homeAssistant = false, deviceTimeoutMs = 3_600_000, proxiesMax = 128 } = options
   const list = (
     name: 'values' | 'groups' | 'calls' | 'sites',

@@ -3,7 +3,7 @@
 
 import { utf8 } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
-import { Ledger } from '../../../protocol/mqtt/digest.ts'
+import { RetainedHashes } from '../../../protocol/mqtt/digest.ts'
 import { type Body, EMPTY, VALUE_GONE } from '../../../protocol/mqtt/payloads.ts'
 import { parseTopic } from '../../../protocol/mqtt/topics.ts'
 import { onAbort } from '../kit.ts'
@@ -49,7 +49,7 @@ interface Held {
 /** The outgoing half of a connection. */
 export class BrokerOutbox {
   /** The state of the site as it was written. */
-  readonly ledger = new Ledger()
+  readonly retainedHashes = new RetainedHashes()
   readonly #wire: Wire
   readonly #reports: Reports
   readonly #size: SizeLimit
@@ -114,7 +114,7 @@ export class BrokerOutbox {
       return true
     }
     const tried = this.#triedTopics.get(topic)
-    if (tried === undefined && this.#confirmations.hasRoom) {
+    if (tried === undefined && this.#confirmations.hasCapacity) {
       // Test a new topic with QoS 1, because only a PUBACK reports a refusal. A clean session never sends duplicates.
       this.#triedTopics.set(topic, utf8(topic))
       this.#sendConfirmed(topic, body, false, (outcome) => this.#warnOfRefusal(topic, outcome))
@@ -167,7 +167,7 @@ export class BrokerOutbox {
     if (this.#isClosed) return
     this.#waiting.delete(topic)
     this.#unconfirmed.delete(topic)
-    if (!this.#confirmations.hasRoom) this.#sendUnconfirmed(topic, body, true)
+    if (!this.#confirmations.hasCapacity) this.#sendUnconfirmed(topic, body, true)
     else {
       this.#sendConfirmed(topic, body, true, (outcome) => {
         this.#warnOfRefusal(topic, outcome)
@@ -247,7 +247,7 @@ export class BrokerOutbox {
     for (const delivery of this.#deliveries) {
       const { topic, body, done } = delivery
       if (this.#waitsForSize(topic, body)) return true
-      if (this.#unconfirmed.size > 0 || !this.#confirmations.hasRoom) return false
+      if (this.#unconfirmed.size > 0 || !this.#confirmations.hasCapacity) return false
       this.#deliveries.delete(delivery)
       if (this.#fits(topic, body)) this.#sendConfirmed(topic, body, false, done)
       else done(new Error('it is too large'))
@@ -260,7 +260,7 @@ export class BrokerOutbox {
     const { topic, bodies } = waiting
     for (let body = bodies[0]; body !== undefined; body = bodies[0]) {
       if (this.#waitsForSize(topic, body)) return true
-      if (!this.#confirmations.hasRoom) return false
+      if (!this.#confirmations.hasCapacity) return false
       bodies.shift()
       // A topic can be so long that even the substitute does not fit.
       const isSubstitute = body === VALUE_GONE || body === EMPTY
@@ -271,13 +271,13 @@ export class BrokerOutbox {
   }
 
   #sendState({ topic, all, attempt = 1 }: Waiting, body: Body): void {
-    this.ledger.handleRetained(topic, body)
+    this.retainedHashes.handleRetained(topic, body)
     this.#unconfirmed.set(topic, body)
     this.#sendConfirmed(topic, body, true, (outcome) => {
       this.#warnOfRefusal(topic, outcome)
       if (this.#unconfirmed.get(topic) !== body) return
       this.#unconfirmed.delete(topic)
-      if (outcome instanceof Error) this.ledger.handleRetained(topic, EMPTY)
+      if (outcome instanceof Error) this.retainedHashes.handleRetained(topic, EMPTY)
       if (outcome === 'closed' || this.#isOnItsWay(topic)) return
       if (outcome === 'confirmed') this.#retries.handleSuccess(topic)
       else if (outcome instanceof Error) this.#retries.handleFailure(topic, all)

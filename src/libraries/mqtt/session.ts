@@ -1,10 +1,10 @@
 // What the parts of a bridge get: one connection to the broker, and the nodes that the site exports. Each part is started for
 // each session and ends with its scope, so nothing is queued while the bridge is disconnected.
 
-import type { Ledger } from '../../../protocol/mqtt/digest.ts'
+import type { RetainedHashes } from '../../../protocol/mqtt/digest.ts'
 import type { Body, BridgedValue, NodeInfo } from '../../../protocol/mqtt/payloads.ts'
 import type { Lyre, Scope, WarningCode } from '../kit.ts'
-import type { Crossing } from './options.ts'
+import type { BridgeSettings } from './options.ts'
 
 /** A message from the broker. Its payload is a view of the receive buffer, of at most PAYLOAD_BYTES_MAX. */
 export interface Message extends Body {
@@ -53,7 +53,10 @@ export interface ExportedNode extends NodeInfo {
   readonly goneAt?: number
   /** Its listed values by key. */
   readonly values: ReadonlyMap<string, BridgedValue>
-  /** With the option `homeAssistant`, its values below `homeassistant/`, by the rest of their keys. Undefined if this bridge has never met it. */
+  /**
+   * With the option `homeAssistant`, its values below `homeassistant/`, by the rest of their keys. Undefined if this bridge has never met
+   * it.
+   */
   readonly hints: ReadonlyMap<string, unknown> | undefined
 }
 
@@ -100,7 +103,7 @@ export interface Connection {
   /** Subscribes to the messages that other clients retain from now on. */
   watch(filter: string, handler: (message: Message) => void): void
   /** What this connection has retained about the nodes of the site. */
-  readonly ledger: Ledger
+  readonly retainedHashes: RetainedHashes
   /** Resolves when the broker has all earlier state and has sent the stored messages of all subscriptions, or at the end. */
   settled(): Promise<void>
 }
@@ -110,15 +113,15 @@ export interface Session extends Connection {
   /** Owns what the parts have started. `signal` is its signal. */
   readonly scope: Scope
   readonly lyre: Lyre
-  readonly settings: Crossing
+  readonly settings: BridgeSettings
   readonly nodes: ExportedNodes
   /** Publishes the status, the info and the values of a node again, or those of all nodes, also of those that have gone. */
   repeat(node?: string): void
   /** Publishes the site's `online` and digest early, so that linked sites compare their state soon. */
-  hurry(): void
+  publishDigestSoon(): void
   /** Emits a warning. It is left out if the same `subject` (default: the text) had one in the last ten minutes, or in a flood. */
   warn(code: MqttWarning, text: string, subject?: string): void
 }
 
-/** Starts a part. The site says `online` when the promises of all parts are resolved. */
+/** Starts a part. The site publishes `online` when the promises of all parts are resolved. */
 export type Part = (session: Session) => void | Promise<void>

@@ -1,11 +1,11 @@
-// The messages between "other bridges of the site", the bridges of one site. They go over the Lyre network, not through the broker.
+// The messages between the bridges of one site. They go over the Lyre network, not through the broker.
 // Spec: mqtt.md.
 
 import { fromUtf8 } from '../../../protocol/base/bytes.ts'
 import { idOf } from '../../../protocol/mqtt/home-assistant-entities.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { Rights, type Scope } from '../kit.ts'
-import type { Crossing } from './options.ts'
+import type { BridgeSettings } from './options.ts'
 import { roleOf } from './standby.ts'
 
 /** The command-line flags that decide what is bridged, by the names of their settings. */
@@ -22,13 +22,13 @@ const FLAGS = {
 /** The other bridges of the site. */
 export interface SiteBridges {
   /** Makes each standby drop its copy of the `keepMs` values of a node. */
-  tellForgotten(name: string): void
+  sendForgotten(name: string): void
 }
 
 /** Warns while another bridge has different flags, because a failover would then change what is bridged. */
 export function meetSiteBridges(
   scope: Scope,
-  settings: Crossing,
+  settings: BridgeSettings,
   forget: (name: string) => void,
 ): SiteBridges {
   const { site } = settings
@@ -51,5 +51,5 @@ export function meetSiteBridges(
     scope.raise('mqtt-differs', text, { subject: site, topic: peer.uuid, severity: 'warning' })
   })
   for (const peer of channel.peers()) greet(peer)
-  return { tellForgotten: (name) => void channel.shout(['forgotten', name]) }
+  return { sendForgotten: (name) => void channel.shout(['forgotten', name]) }
 }

@@ -21,7 +21,7 @@ import { ID_HEADER } from '../../../protocol/zre/zre.ts'
 import type { Lyre, Scope, ValueEvent } from '../kit.ts'
 import { type Server, watchServers } from '../services/index.ts'
 import { KeptValues, type Setter } from './kept-values.ts'
-import type { Crossing } from './options.ts'
+import type { BridgeSettings } from './options.ts'
 import type { Reports } from './reports.ts'
 import type { ExportedNode, ExportedNodes } from './session.ts'
 import { meetSiteBridges, type SiteBridges } from './site-bridges.ts'
@@ -52,7 +52,7 @@ type State = Pick<ExportedNode, 'values' | 'hints'>
 export class SiteNodes implements ExportedNodes {
   readonly #scope: Scope
   readonly #listener: Lyre
-  readonly #settings: Crossing
+  readonly #settings: BridgeSettings
   readonly #reports: Reports
   readonly #byUuid = new Map<Uuid, Member>()
   /** In the order in which they entered. */
@@ -63,7 +63,7 @@ export class SiteNodes implements ExportedNodes {
   readonly #watchers = new Set<(name: string) => void>()
   readonly #checks = new Map<string, () => void>()
 
-  constructor(scope: Scope, listener: Lyre, settings: Crossing, reports: Reports) {
+  constructor(scope: Scope, listener: Lyre, settings: BridgeSettings, reports: Reports) {
     this.#scope = scope
     this.#listener = listener
     this.#settings = settings
@@ -148,7 +148,7 @@ export class SiteNodes implements ExportedNodes {
   /** Forgets a node that is gone or silent, with its kept values, also at the other bridges of the site. */
   forget(name: string): void {
     this.#handleForgotten(name)
-    this.#siteBridges.tellForgotten(name)
+    this.#siteBridges.sendForgotten(name)
   }
 
   /** Warns of a peer whose values, shouts or methods are listed, but which has no name. */
@@ -160,7 +160,7 @@ export class SiteNodes implements ExportedNodes {
 
   /** Whether a peer's shouts are exported, even under a shared name. Notifies watchers first, so a node is announced before it shouts. */
   admitsShout(peer: Peer): boolean {
-    if (this.#changed.size > 0) this.#tell()
+    if (this.#changed.size > 0) this.#notify()
     if (this.#byUuid.has(peer.uuid)) return true
     this.skip(peer)
     return false
@@ -315,11 +315,11 @@ export class SiteNodes implements ExportedNodes {
 
   #touch(member: Pick<Member, 'name'> | undefined): void {
     if (member === undefined) return
-    if (this.#changed.size === 0) this.#listener.clock.defer(() => this.#tell())
+    if (this.#changed.size === 0) this.#listener.clock.defer(() => this.#notify())
     this.#changed.add(member.name)
   }
 
-  #tell(): void {
+  #notify(): void {
     const names = [...this.#changed]
     this.#changed.clear()
     for (const name of names) for (const watcher of this.#watchers) watcher(name)

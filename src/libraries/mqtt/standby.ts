@@ -1,4 +1,4 @@
-// Elects the active bridge of a site, which "has the turn". The others stand by.
+// Elects the active bridge of a site. The others stand by.
 // Spec: mqtt.md.
 
 import { awaitAnswers, type Lyre, listsOf, onAbort, Scope } from '../kit.ts'
@@ -6,10 +6,10 @@ import { listRoles, watchLeader, whileLeader } from '../leaders/index.ts'
 
 /** What the election needs of its bridge. */
 export interface Candidate {
-  /** Whether the broker has said that no bridge of the site is connected. */
+  /** Whether the broker has shown that no bridge of the site is connected. */
   readonly isSiteOffline: boolean
   /** Resolves when `signal` is aborted, or to let a standby try. */
-  takeTurn(signal: AbortSignal): Promise<void>
+  runAsActive(signal: AbortSignal): Promise<void>
   /** Another bridge is the leader, and this one is not active. */
   handleStandby(): void
 }
@@ -24,7 +24,10 @@ export function hasStandby(lyre: Lyre, site: string): boolean {
   return (role?.contenders.length ?? 0) > 1
 }
 
-/** Gives the candidate its turns until `signal` is aborted. @throws UsageError if the node already has a bridge for the site. */
+/**
+ * Runs the candidate whenever it is elected, until `signal` is aborted.
+ * @throws UsageError if the node already has a bridge for the site.
+ */
 export async function contend(
   lyre: Lyre,
   site: string,
@@ -32,18 +35,18 @@ export async function contend(
   signal: AbortSignal,
 ): Promise<void> {
   const scope = Scope.overRestarts(lyre, signal)
-  let turn: { readonly ending: AbortController; readonly ended: Promise<void> } | undefined
+  let active: { readonly ending: AbortController; readonly ended: Promise<void> } | undefined
   let isLeading = false
   let hasOtherLeader = false
   const begin = () => {
-    if (turn !== undefined) return turn
+    if (active !== undefined) return active
     const ending = new AbortController()
-    const ended = candidate.takeTurn(ending.signal).then(() => {
-      turn = undefined
+    const ended = candidate.runAsActive(ending.signal).then(() => {
+      active = undefined
       if (hasOtherLeader && !signal.aborted) candidate.handleStandby()
     })
-    turn = { ending, ended }
-    return turn
+    active = { ending, ended }
+    return active
   }
   const lead = async ({ signal: term }: { readonly signal: AbortSignal }) => {
     isLeading = true
@@ -57,11 +60,11 @@ export async function contend(
   const unwatch = watchLeader(lyre, roleOf(site), (leader) => {
     hasOtherLeader = leader !== undefined && leader.uuid !== lyre.uuid
     if (!hasOtherLeader || isLeading || signal.aborted) return
-    if (turn === undefined) candidate.handleStandby()
-    else turn.ending.abort()
+    if (active === undefined) candidate.handleStandby()
+    else active.ending.abort()
   })
   scope.own(unwatch)
-  scope.own(() => turn?.ending.abort())
+  scope.own(() => active?.ending.abort())
   // The first election takes a whole lease, so a lone bridge starts without it, once it has synced with the nodes of its site.
   void awaitAnswers(lyre, undefined, scope.signal).then((synced) => {
     const isAlone = synced !== undefined && !hasStandby(lyre, site)
@@ -71,6 +74,6 @@ export async function contend(
     while (await whileLeader(lyre, roleOf(site), lead, { voters: 'none', signal })) {}
   } finally {
     scope.close()
-    await turn?.ended
+    await active?.ended
   }
 }

@@ -23,10 +23,10 @@ import type { SiteNodes } from './site-nodes.ts'
 
 /** The minimum time between two repairs, so that no client can keep a bridge busy. */
 const REPEAT_MS = 2_000
-const DOUBTED_MAX = 4_096
+const SUSPECT_MAX = 4_096
 
 /** Resolves when the broker has no wrong status, and no wrong value of a node that is online. */
-export function keepStoredTrue(
+export function maintainStoredState(
   session: Session,
   state: StateExport,
   nodes: SiteNodes,
@@ -39,7 +39,7 @@ class StoredState {
   readonly #state: StateExport
   readonly #nodes: SiteNodes
   /** What has to be published again: parts of the digest, and nodes by name. */
-  readonly #doubted = new Set<number | string>()
+  readonly #suspect = new Set<number | string>()
   #isRepairing = true
 
   constructor(session: Session, state: StateExport, nodes: SiteNodes) {
@@ -56,7 +56,7 @@ class StoredState {
       session.watch(filter, (message) => this.#handleForeign(message))
     }
     session.subscribe(topicOf({ kind: 'resend', site }), { retained: false }, (message) => {
-      for (const part of decodeResend(message)) this.#doubt(part)
+      for (const part of decodeResend(message)) this.#queueRepair(part)
     })
     const statuses = await this.#readStatuses()
     await this.#adoptAll(statuses)
@@ -80,16 +80,16 @@ class StoredState {
     const isMeant = known === undefined || isForgotten(message)
     const isAnswering = known?.isHere && known.isOnline
     if (kind === 'status' && message.payload.length === 0 && isMeant && !isAnswering) {
-      this.#doubted.delete(node)
+      this.#suspect.delete(node)
       this.#state.handleForgotten(node)
       if (known !== undefined) this.#nodes.forget(node)
     } else if (known !== undefined) {
-      if (!this.#session.ledger.has(node, message.topic, message)) this.#doubt(node)
-    } else if (kind === 'status' && isOnline(message)) this.#doubt(node)
+      if (!this.#session.retainedHashes.has(node, message.topic, message)) this.#queueRepair(node)
+    } else if (kind === 'status' && isOnline(message)) this.#queueRepair(node)
   }
 
-  #doubt(what: number | string): void {
-    if (this.#doubted.size < DOUBTED_MAX) this.#doubted.add(what)
+  #queueRepair(what: number | string): void {
+    if (this.#suspect.size < SUSPECT_MAX) this.#suspect.add(what)
     void this.#repair()
   }
 
@@ -97,10 +97,10 @@ class StoredState {
     const { lyre, nodes, signal } = this.#session
     if (this.#isRepairing) return
     this.#isRepairing = true
-    while (this.#doubted.size > 0 && !signal.aborted) {
-      const names = [...this.#doubted].filter((what) => typeof what === 'string')
-      const parts = [...this.#doubted].filter((what) => typeof what === 'number')
-      this.#doubted.clear()
+    while (this.#suspect.size > 0 && !signal.aborted) {
+      const names = [...this.#suspect].filter((what) => typeof what === 'string')
+      const parts = [...this.#suspect].filter((what) => typeof what === 'number')
+      this.#suspect.clear()
       this.#state.repeatParts(parts)
       for (const name of names) this.#state.repeat(name)
       const stored = parts.includes(ROSTER) ? onlineAmong(await this.#readStatuses()) : []

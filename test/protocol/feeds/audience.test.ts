@@ -13,27 +13,27 @@ function createNode(peers, isReader) {
   const announcer = new Announcer({
     logs: () => [],
     own: () => (isReader ? [node.ack] : []),
-    carried: () => (isReader ? [] : [node.ack]),
+    relayed: () => (isReader ? [] : [node.ack]),
     roleOf: () => 'holder',
     isFree: () => true,
     send: (peer, { audience }) => sent.push([peer, audience]),
   })
   for (const peer of peers) announcer.handleHello(peer, peer !== writer)
   const tell = () => {
-    announcer.tellAcks()
+    announcer.sendAcks()
     while (announcer.pollTimeout() < Infinity) announcer.handleTimeout(announcer.pollTimeout())
     return sent.splice(0)
   }
-  const hear = (audience, isCarried = false) => {
+  const hear = (audience, isRelayed = false) => {
     node.ack = newAck()
-    announcer.handleDone(reader, { type: 'done', isCarried, ack: node.ack, audience })
+    announcer.handleDone(reader, { type: 'done', isRelayed, ack: node.ack, audience })
     return tell().map(([peer]) => peer)
   }
   return Object.assign(node, { announcer, tell, hear })
 }
 
 t.test('DONE ends with the audience, if it has one', async (t) => {
-  const done = { type: 'done', isCarried: false, ack: newAck() }
+  const done = { type: 'done', isRelayed: false, ack: newAck() }
   const bytes = Buffer.from(`050001720172${'99'.repeat(8)}000001${writer}`, 'hex')
   t.same(Buffer.from(encodeFeedMessage({ ...done, audience: [writer] })), bytes)
   t.same(decodeFeedMessage(bytes), { ...done, audience: [writer] })

@@ -32,8 +32,8 @@ function senderWith(rights, hasDevice = true) {
 
 const OWN = { id: 'own', origin: 'mine', writer: 'door', isOwn: true, ranges: [{}] }
 const ACK = { reader: 'pi/a', name: 'pi/a', origin: 'mine', branchPositions: [{}] }
-const ackFrom = (sender, changes, isCarried = false) =>
-  admitMessage(sender, { type: 'done', isCarried, ack: { ...ACK, ...changes } })?.ack
+const ackFrom = (sender, changes, isRelayed = false) =>
+  admitMessage(sender, { type: 'done', isRelayed, ack: { ...ACK, ...changes } })?.ack
 
 t.test('feeds.md 9.2: a log counts only from its author or a keeper', async (t) => {
   const logs = [
@@ -91,7 +91,7 @@ t.test('feeds.md 9.6: a device with too many receipts loses only its own', async
     ({ name }) => name.split('/')[0],
   )
   const ranges = Array.from({ length: 256 }, (_, at) => ({ first: 2 * at + 1, last: 2 * at + 1 }))
-  const branchPositions = Array(100).fill({ marks: [], ranges, passed: [] })
+  const branchPositions = Array(100).fill({ epochRanges: [], ranges, passed: [] })
   for (const name of ['valve', 'pi/1', 'pi/2', 'pi/3']) {
     acks.put(
       { reader: name, name, origin: 'o', branchPositions: name === 'valve' ? [] : branchPositions },
@@ -109,16 +109,21 @@ t.test('feeds.md 9.6: a device with too many origins loses only its own position
     authorOf: (origin) => origin.split('/')[0],
     onDrop: (origin) => dropped.push(origin),
   }
-  const marks = Array.from({ length: 96 }, (_, at) => ({ epoch: `${at}`, first: at, last: at }))
-  position.open('door', marks, marks.at(-1))
-  for (let count = 0; dropped.length < 2; count++) position.open(`pi/${count}`, marks, marks.at(-1))
+  const epochRanges = Array.from({ length: 96 }, (_, at) => ({
+    epoch: `${at}`,
+    first: at,
+    last: at,
+  }))
+  position.open('door', epochRanges, epochRanges.at(-1))
+  for (let count = 0; dropped.length < 2; count++)
+    position.open(`pi/${count}`, epochRanges, epochRanges.at(-1))
   t.same(dropped, ['pi/0', 'pi/1'])
 })
 
 t.test('feeds.md 9.7: a puller forgets the logs that no longer count', async (t) => {
   const puller = new Puller({ uuid: 'self', isKeeper: false, branchPositionsOf: () => [] }, 1)
-  const marks = [{ epoch: 'e', first: 1, last: 1 }]
-  const logOf = (id) => ({ id, origin: id, marks, ranges: [], deleted: [], lost: [] })
+  const epochRanges = [{ epoch: 'e', first: 1, last: 1 }]
+  const logOf = (id) => ({ id, origin: id, epochRanges, ranges: [], deleted: [], lost: [] })
   puller.handleHave('peer', { logs: ['a', 'b'].map(logOf), removed: [] }, 0)
   puller.retain('peer', ({ id }) => id === 'a', 0)
   t.same([puller.isPresent('a'), puller.isPresent('b')], [true, false])

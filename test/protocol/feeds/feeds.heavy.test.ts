@@ -6,7 +6,7 @@ import { Announcer } from '../../../protocol/feeds/announcer.ts'
 import { Bookmark } from '../../../protocol/feeds/bookmark.ts'
 import { Copies } from '../../../protocol/feeds/copies.ts'
 import { Deliveries, runsOf } from '../../../protocol/feeds/deliveries.ts'
-import { extendMarks } from '../../../protocol/feeds/epoch-ranges.ts'
+import { extendEpochRanges } from '../../../protocol/feeds/epoch-ranges.ts'
 import {
   decodeFeedMessage,
   encodeFeedMessage,
@@ -15,7 +15,7 @@ import {
 import { finishedIn } from '../../../protocol/feeds/history.ts'
 import { Losses } from '../../../protocol/feeds/losses.ts'
 import { Assembler, splitMessage } from '../../../protocol/feeds/parts.ts'
-import { FetchProgress, Wants } from '../../../protocol/feeds/pending-wants.ts'
+import { FetchProgress, PendingWants } from '../../../protocol/feeds/pending-wants.ts'
 import { Position } from '../../../protocol/feeds/position.ts'
 import { Puller } from '../../../protocol/feeds/puller.ts'
 import {
@@ -28,22 +28,22 @@ import {
 const name = (id) => `${id}`.padStart(16, '0')
 const hex = (text) => new Uint8Array(Buffer.from(text.replaceAll(' ', ''), 'hex'))
 const range = (first, last) => ({ first, last })
-const mark = (id, first, last) => ({ epoch: name(id), first, last })
+const epochRange = (id, first, last) => ({ epoch: name(id), first, last })
 const many = (count, make) => Array.from({ length: count }, (_, index) => make(index + 1))
 const origin = name(9)
-const branchPosition = (marks, ranges, passed = []) => ({ marks, ranges, passed })
+const branchPosition = (epochRanges, ranges, passed = []) => ({ epochRanges, ranges, passed })
 const ack = (last, reader = 'r', passed = []) => ({
   reader,
   name: reader,
   origin,
-  branchPositions: [branchPosition([mark(1, 1, 9)], [range(1, last)], passed)],
+  branchPositions: [branchPosition([epochRange(1, 1, 9)], [range(1, last)], passed)],
 })
 const log = (more = {}) => ({
   id: name(7),
   origin,
   writer: 'w',
   isOwn: true,
-  marks: [mark(1, 1, 9)],
+  epochRanges: [epochRange(1, 1, 9)],
   ranges: [range(1, 9)],
   deleted: [],
   lost: [],
@@ -80,7 +80,7 @@ const answer = (batches, more = {}) => ({
   type: 'batch',
   id: 1,
   heldMs: 0,
-  mark: undefined,
+  epochRange: undefined,
   batches,
   ...more,
 })
@@ -117,14 +117,14 @@ t.test('messages are decoded as they were, or refused (feeds.md 2.1, feeds.md 2.
     { type: 'hello', isReader: true, isKeeper: false, partBytesMax: 500 },
     { type: 'have', logs: [log({ lost: [range(2, 3)] })], removed: [name(1)] },
     answer([batch(1, 2), batch(3, 1), batch(4, 1, { ...next, entries })]),
-    answer([], { mark: mark(1, 1, 2) }),
-    { type: 'done', isCarried: true, ack: ack(3) },
+    answer([], { epochRange: epochRange(1, 1, 2) }),
+    { type: 'done', isRelayed: true, ack: ack(3) },
     {
       type: 'done',
-      isCarried: true,
+      isRelayed: true,
       ack: { ...ack(3), reader: `r\n${name(4)}`, isForgotten: true },
     },
-    { type: 'done', isCarried: false, ack: { ...ack(3), isTransient: true } },
+    { type: 'done', isRelayed: false, ack: { ...ack(3), isTransient: true } },
   ])
     t.strictSame(decodeFeedMessage(Uint8Array.of(...encodeFeedMessage(message), 0)), message)
   t.equal(decodeFeedMessage(hex('09')), undefined)
@@ -133,7 +133,7 @@ t.test('messages are decoded as they were, or refused (feeds.md 2.1, feeds.md 2.
     answer([batch(1, 2_049)]),
     answer([batch(2 ** 50, 2)]),
     answer([batch(1, 1), batch(2, 1, { epoch: name(2) })]),
-    { type: 'have', logs: [log({ marks: [] })], removed: [] },
+    { type: 'have', logs: [log({ epochRanges: [] })], removed: [] },
   ]
   for (const bytes of [
     ...wrong.map(encodeFeedMessage),
@@ -154,15 +154,15 @@ t.test('parts are joined up to a limit (feeds.md 2.3)', async (t) => {
 })
 
 t.test('writers tell at once, and keepers in turns (feeds.md 3.1, feeds.md 6.2)', async (t) => {
-  let [logs, own, carried, isFree] = [[log(), log({ id: name(8), isOwn: false })], [], [], true]
+  let [logs, own, relayed, isFree] = [[log(), log({ id: name(8), isOwn: false })], [], [], true]
   const sent = []
   const announcer = new Announcer({
     logs: () => logs,
     own: () => own,
-    carried: () => carried,
+    relayed: () => relayed,
     roleOf: (peer) => ({ a: 'writer', b: 'holder' })[peer],
     isFree: () => isFree,
-    send: (peer, it) => sent.push(`${peer} ${it.type} ${it.logs?.length ?? it.isCarried}`),
+    send: (peer, it) => sent.push(`${peer} ${it.type} ${it.logs?.length ?? it.isRelayed}`),
   })
   const after = (act) => {
     act()
@@ -170,12 +170,12 @@ t.test('writers tell at once, and keepers in turns (feeds.md 3.1, feeds.md 6.2)'
   }
   for (const peer of ['a', 'b', 'c']) announcer.handleHello(peer, peer !== 'c')
   t.same(
-    after(() => announcer.tellLogs()),
+    after(() => announcer.announceLogs()),
     ['a have 2', 'b have 2'],
   )
-  logs = logs.map((it) => ({ ...it, marks: [mark(1, 1, 10)] }))
+  logs = logs.map((it) => ({ ...it, epochRanges: [epochRange(1, 1, 10)] }))
   t.same(
-    after(() => announcer.tellLogs()),
+    after(() => announcer.announceLogs()),
     [],
   )
   t.same(
@@ -187,20 +187,20 @@ t.test('writers tell at once, and keepers in turns (feeds.md 3.1, feeds.md 6.2)'
     ['b have 1'],
   )
   t.same(
-    after(() => ['a', 'c'].map((peer) => announcer.tellLog(peer, name(7)))),
+    after(() => ['a', 'c'].map((peer) => announcer.announceLog(peer, name(7)))),
     ['a have 1'],
   )
   own = [ack(1)]
   t.same(
-    after(() => announcer.tellAcks()),
+    after(() => announcer.sendAcks()),
     ['a done false'],
   )
   t.same(
-    after(() => announcer.tellAcks(['b', 'x'], true)),
+    after(() => announcer.sendAcks(['b', 'x'], true)),
     ['b done false'],
   )
   logs = logs.slice(0, 1)
-  carried = many(99, (index) => ack(1, `r${index}`))
+  relayed = many(99, (index) => ack(1, `r${index}`))
   t.has(
     after(() => announcer.handleTimeout(1_000)),
     ['a have 0', 'a done true'],
@@ -216,7 +216,7 @@ t.test('writers tell at once, and keepers in turns (feeds.md 3.1, feeds.md 6.2)'
 
 t.test('a WANT waits for its entries, and limits them (feeds.md 3.2, feeds.md 3.3)', async (t) => {
   const tips = { [name(7)]: 9 }
-  const wants = new Wants((id) => tips[id])
+  const wants = new PendingWants((id) => tips[id])
   for (const it of [want({ log: name(1) }), want(), want({ id: 2, from: 10 })])
     wants.handleWant('a', it, 0)
   t.equal(wants.take('a'), undefined)
@@ -245,12 +245,12 @@ t.test('a position grows with branches, not with epochs (feeds.md 4.1)', async (
   for (let at = 1; at <= 3_000; at++) {
     position.open(
       origin,
-      [mark(at - 1, at - 1, at - 1), mark(at, at, at)].slice(at > 1 ? 0 : 1),
-      mark(at, at, at),
+      [epochRange(at - 1, at - 1, at - 1), epochRange(at, at, at)].slice(at > 1 ? 0 : 1),
+      epochRange(at, at, at),
     )(range(at, at), at === 5)
   }
-  t.has(position.all(), [[origin, [{ marks: { length: 96 }, ranges: [range(1, 3_000)] }]]])
-  const branch = (id) => [mark(2_990, 2_990, 2_990), mark(`a${id}`, 2_991, 3_005)]
+  t.has(position.all(), [[origin, [{ epochRanges: { length: 96 }, ranges: [range(1, 3_000)] }]]])
+  const branch = (id) => [epochRange(2_990, 2_990, 2_990), epochRange(`a${id}`, 2_991, 3_005)]
   t.same(finishedIn(position.branchPositionsOf(origin), branch(0)), [range(1, 2_990)])
   for (const id of many(5, String))
     position.open(origin, branch(id), branch(id)[1])(range(2_991, 2_991), false)
@@ -263,17 +263,17 @@ t.test('a position grows with branches, not with epochs (feeds.md 4.1)', async (
 })
 
 t.test('a reader that was away asks for its mark first (feeds.md 4.2)', async (t) => {
-  const { have, poll, reply } = createPuller([branchPosition([mark(2, 3, 4)], [range(1, 4)])])
-  have('w', [log({ marks: [mark(5, 9, 9)] })])
+  const { have, poll, reply } = createPuller([branchPosition([epochRange(2, 3, 4)], [range(1, 4)])])
+  have('w', [log({ epochRanges: [epochRange(5, 9, 9)] })])
   t.same(poll(0), ['w mark 4'])
-  t.same(reply('w', 1, [], 0, { mark: mark(2, 3, 5) }), ['w from 5'])
+  t.same(reply('w', 1, [], 0, { epochRange: epochRange(2, 3, 5) }), ['w from 5'])
 })
 
 t.test(
   'a copy that is behind is doubted, then remembered (feeds.md 4.3, feeds.md 4.4)',
   async (t) => {
     const { puller, position, have, poll, reply } = createPuller([
-      branchPosition([mark(5, 50, 50)], [range(1, 50)]),
+      branchPosition([epochRange(5, 50, 50)], [range(1, 50)]),
     ])
     have('k', [log({ isOwn: false })])
     t.same(
@@ -283,7 +283,7 @@ t.test(
     reply('k', 1, [batch(1, 9)], 90_000)
     puller.finish(puller.take())
     poll(90_000)
-    t.same(finishedIn(position.branchPositionsOf(origin), log().marks), [range(1, 9)])
+    t.same(finishedIn(position.branchPositionsOf(origin), log().epochRanges), [range(1, 9)])
   },
 )
 
@@ -302,9 +302,15 @@ t.test(
   'a reader keeps the order, prefers the writer, and turns to others (feeds.md 5.1)',
   async (t) => {
     const { puller, have, poll, reply } = createPuller()
-    have('k', [log({ isOwn: false, marks: [mark(1, 1, 5), mark(3, 9, 9)], ranges: [range(3, 9)] })])
+    have('k', [
+      log({
+        isOwn: false,
+        epochRanges: [epochRange(1, 1, 5), epochRange(3, 9, 9)],
+        ranges: [range(3, 9)],
+      }),
+    ])
     t.same([poll(0), poll(3_000)], [[], ['k mark 6']])
-    t.same(reply('k', 1, [], 3_000, { mark: mark(2, 6, 8) }), ['k from 6'])
+    t.same(reply('k', 1, [], 3_000, { epochRange: epochRange(2, 6, 8) }), ['k from 6'])
     t.same(poll(10_000), [{ type: 'missing', writer: 'w', count: 2 }])
     have('k', [log({ id: name(8), isOwn: false })], [name(7), name(1)])
     have('w', [log()])
@@ -325,8 +331,8 @@ t.test(
     )
     puller.handleExit('w', 13_000)
     t.same(
-      [...runsOf(puller.take())].map((run) => run.mark),
-      [mark(1, 1, 9), mark(2, 10, 10)],
+      [...runsOf(puller.take())].map((run) => run.epochRange),
+      [epochRange(1, 1, 9), epochRange(2, 10, 10)],
     )
   },
 )
@@ -351,7 +357,7 @@ t.test('a gap is what the writer and all present holders lack (feeds.md 5.2)', a
 t.test('a gap waits for the earlier entries of its epoch (feeds.md 5.2)', async (t) => {
   const { puller, have, poll, reply } = createPuller()
   have('w', [log({ ranges: [range(8, 9)], deleted: [range(1, 7)] })])
-  have('k', [log({ isOwn: false, marks: [mark(1, 1, 3)], ranges: [range(1, 3)] })])
+  have('k', [log({ isOwn: false, epochRanges: [epochRange(1, 1, 3)], ranges: [range(1, 3)] })])
   t.same(poll(0), ['k from 1'])
   t.same([poll(10_000), puller.take()], [[], undefined], 'the keeper is slow')
   reply('k', 1, [batch(1, 3)], 10_000)
@@ -362,7 +368,12 @@ t.test('damage is declared when the keepers are here, or late (feeds.md 5.3)', a
   const [losses, carrier] = [new Losses(), new Losses()]
   const logs = [
     stored({ ranges: [range(5, 9)], damaged: [range(4, 4)] }),
-    stored({ id: name(8), since: 10, marks: [mark(2, 10, 10)], ranges: [range(10, 10)] }),
+    stored({
+      id: name(8),
+      since: 10,
+      epochRanges: [epochRange(2, 10, 10)],
+      ranges: [range(10, 10)],
+    }),
   ]
   losses.handleKeeper('barn', 'k')
   losses.handleExit('k')
@@ -413,7 +424,7 @@ t.test(
     acks.put(ack(2), false)
     t.same([acks.put(ack(5, 'r', [range(2, 2)]), true), acks.put(ack(4), true)], [true, false])
     t.same(
-      [1, 2, 6].map((at) => outcomeOf(acks.of(origin, 'r'), log().marks, at)),
+      [1, 2, 6].map((at) => outcomeOf(acks.of(origin, 'r'), log().epochRanges, at)),
       ['handled', 'passed', undefined],
     )
     t.same(
@@ -436,10 +447,10 @@ t.test('saved state has a version and a limit (feeds.md 4.6, feeds.md 8.1)', asy
   )
   t.same(decodePeers(hex(`01 01 016b 00 01 0172 0172 ${origin} ${branchPositions}`)), {
     keepers: ['k'],
-    words: [],
+    declarations: [],
     acks: [ack(3)],
   })
-  const flagged = { keepers: [], words: [], acks: [{ ...ack(3), isTransient: true }] }
+  const flagged = { keepers: [], declarations: [], acks: [{ ...ack(3), isTransient: true }] }
   t.same(decodePeers(hex(`01 00 00 01 0172 0172 ${origin} ${branchPositions} 01`)), flagged)
   t.throws(() => decodePeers(hex('02')), { rule: 'feeds.md 8.1' })
 })
@@ -456,7 +467,7 @@ t.test('a transient reader has no backlog while it is absent (feeds.md 7.4)', as
 t.test('a transient reader hides no other reader of its name (feeds.md 7.5)', async (t) => {
   const acks = new Acks()
   const backlog = (...present) => acks.backlogs([log()], new Set(present)).get('r')?.backlog
-  const outcome = () => outcomeOf(acks.of(origin), log().marks, 5)
+  const outcome = () => outcomeOf(acks.of(origin), log().epochRanges, 5)
   const { branchPositions } = ack(7)
   const passed = branchPositions.map((branchPosition) => ({
     ...branchPosition,
@@ -485,17 +496,17 @@ t.test('a peer that has stopped pulling gets receipts, but no logs', async (t) =
   const announcer = new Announcer({
     logs: () => logs,
     own: () => own,
-    carried: () => [],
+    relayed: () => [],
     roleOf: () => 'holder',
     isFree: () => true,
     send: (_, { type }) => sent.push(type),
   })
   for (const isPuller of [true, true, false]) {
     announcer.handleHello('a', isPuller)
-    announcer.tellLogs()
-    announcer.tellLog('a', name(7))
+    announcer.announceLogs()
+    announcer.announceLog('a', name(7))
   }
-  announcer.tellAcks()
+  announcer.sendAcks()
   announcer.handleTimeout(0)
   t.same(sent, ['have', 'have', 'done'])
 })
@@ -503,12 +514,12 @@ t.test('a peer that has stopped pulling gets receipts, but no logs', async (t) =
 t.test('a known tip needs no anchor, and an origin cannot fill the position', async (t) => {
   const position = new Position([[origin, ack(9).branchPositions]])
   t.same(
-    [origin, name(1)].map((it) => position.anchor(it, mark(1, 1, 9), [range(1, 9)])),
+    [origin, name(1)].map((it) => position.anchor(it, epochRange(1, 1, 9), [range(1, 9)])),
     [false, true],
   )
   const holes = many(200, (at) => range(2 * at, 2 * at))
   const heavy = new Position([
-    [origin, many(99, (id) => branchPosition([mark(id, 1, 400)], holes))],
+    [origin, many(99, (id) => branchPosition([epochRange(id, 1, 400)], holes))],
   ])
   t.equal(heavy.branchPositionsOf(origin).length, 39)
 })
@@ -517,7 +528,9 @@ t.test('a holder that forgets a mark or sends nothing holds back no gap', async 
   const { puller, have, poll, reply } = createPuller()
   have('k', [log({ isOwn: false, ranges: [range(1, 3)] })])
   t.notOk(have('k', [log({ origin: name(1) })]), 'a log keeps its origin')
-  have('w', [log({ marks: [mark(2, 9, 9)], ranges: [range(4, 8)], deleted: [range(1, 3)] })])
+  have('w', [
+    log({ epochRanges: [epochRange(2, 9, 9)], ranges: [range(4, 8)], deleted: [range(1, 3)] }),
+  ])
   poll(0)
   reply('k', 1, [], 0)
   poll(1_000)
@@ -537,15 +550,15 @@ t.test('a node reads its own copy first, and a keeper follows a log without entr
 
 t.test('probes end, also if the position has many long branches (feeds.md 4.2)', async (t) => {
   const branch = (id) =>
-    many(96, (at) => mark(1_000 * id + at, 9 * at + 2 * id, 9 * at + 2 * id + 1))
+    many(96, (at) => epochRange(1_000 * id + at, 9 * at + 2 * id, 9 * at + 2 * id + 1))
   const { have, poll, reply } = createPuller(
     many(2, (id) => branchPosition(branch(id), [range(1, 900)])),
   )
-  have('w', [log({ marks: [mark(5, 999, 999)], ranges: [range(1, 999)] })])
+  have('w', [log({ epochRanges: [epochRange(5, 999, 999)], ranges: [range(1, 999)] })])
   let [asked] = poll(0)
   for (let id = 1; id <= 2 * 2 * 96 && asked.includes('mark'); id++) {
     const number = Number(asked.split(' ')[2])
-    asked = reply('w', id, [], 0, { mark: mark(9_000 + number, number, number) })[0]
+    asked = reply('w', id, [], 0, { epochRange: epochRange(9_000 + number, number, number) })[0]
   }
   t.equal(asked, 'w from 1')
 })
@@ -558,8 +571,11 @@ t.test('a waiting entry weighs as much as the message that it holds on to', asyn
 })
 
 t.test('a copy in which a writer has used an epoch twice can still be announced', async (t) => {
-  const marks = [mark(1, 1, 3), mark(2, 4, 6), mark(1, 7, 9)].reduce(extendMarks, [])
-  const have = { type: 'have', logs: [log({ marks })], removed: [] }
+  const epochRanges = [epochRange(1, 1, 3), epochRange(2, 4, 6), epochRange(1, 7, 9)].reduce(
+    extendEpochRanges,
+    [],
+  )
+  const have = { type: 'have', logs: [log({ epochRanges })], removed: [] }
   t.same(decodeFeedMessage(encodeFeedMessage(have)), have)
 })
 
@@ -593,23 +609,27 @@ t.test('after its wait, a reader goes on behind missing entries (feeds.md 5.5)',
 })
 
 t.test('a puller fetches nothing until it has found its entry (feeds.md 4.8)', async (t) => {
-  const marks = []
-  const sought = { epoch: name(2), number: 4, found: (_, it) => marks.push(it) }
+  const epochRanges = []
+  const sought = { epoch: name(2), number: 4, found: (_, it) => epochRanges.push(it) }
   const { have, poll, reply } = createPuller([], false, { sought })
-  have('w', [log({ marks: [mark(5, 9, 9)] })])
+  have('w', [log({ epochRanges: [epochRange(5, 9, 9)] })])
   have('x', [log({ origin: name(1) })])
   t.same(poll(0), ['w mark 4'])
-  t.same(reply('w', 1, [], 0, { mark: mark(2, 3, 5) }).sort(), ['w from 1', 'x from 1'])
-  t.same(marks, [mark(2, 3, 5)])
+  t.same(reply('w', 1, [], 0, { epochRange: epochRange(2, 3, 5) }).sort(), ['w from 1', 'x from 1'])
+  t.same(epochRanges, [epochRange(2, 3, 5)])
 })
 
 t.test('only transient receipts and words give way when saved (feeds.md 8.2)', async (t) => {
   const lasting = many(64, (id) => ack(id, `r${id}`))
   const transient = many(64, (id) => ({ ...ack(id), isTransient: true }))
-  const peers = { keepers: many(64, String), words: [log()], acks: [...lasting, ...transient] }
+  const peers = {
+    keepers: many(64, String),
+    declarations: [log()],
+    acks: [...lasting, ...transient],
+  }
   const acks = [...lasting, ...transient.slice(-8)]
   t.same(decodePeers(encodePeers(peers, 400)), { ...peers, acks })
-  t.same(decodePeers(encodePeers(peers, 0)), { ...peers, words: [], acks: lasting })
+  t.same(decodePeers(encodePeers(peers, 0)), { ...peers, declarations: [], acks: lasting })
 })
 
 t.test('transient receipts give way first, and others are reported (feeds.md 7.1)', async (t) => {
@@ -638,7 +658,7 @@ t.test('a WANT tells a writer what its puller has (feeds.md 7.9)', async (t) => 
   t.same(encodeFeedMessage(want({ held: [range(2, 4)] })), bytes)
   t.same(decodeFeedMessage(bytes), want({ held: [range(2, 4)] }))
   const copies = new Copies([stored({ isOwn: false, ranges: [range(5, 9)] })])
-  const heldOf = ({ log, marks }) => copies.heldOf(log.origin, marks)
+  const heldOf = ({ log, epochRanges }) => copies.heldOf(log.origin, epochRanges)
   const { puller, have } = createPuller([], true, { heldOf })
   have('w', [log()])
   t.same(puller.pollEffects(0)[0].want.held, [range(5, 9)])
@@ -670,7 +690,7 @@ t.test('a full position forgets transient writers first (feeds.md 4.10)', async 
   const fill = (position, first, last, isTransient) => {
     position.watcher = watcher
     for (let id = first; id <= last; id++) {
-      position.open(name(id), [mark(1, 1, 1)], mark(1, 1, 1))(range(1, 1), false)
+      position.open(name(id), [epochRange(1, 1, 1)], epochRange(1, 1, 1))(range(1, 1), false)
       if (isTransient) position.handleTransient(name(id))
     }
   }
@@ -691,7 +711,7 @@ t.test(
   'a wait for keepers is saved, and forgets those that stay away (feeds.md 5.3)',
   async (t) => {
     const logs = [stored({ ranges: [range(2, 9)], damaged: [range(1, 1)] })]
-    const saved = { keepers: ['barn'], words: [], acks: [], waitEndsAt: 7_000 }
+    const saved = { keepers: ['barn'], declarations: [], acks: [], waitEndsAt: 7_000 }
     const { waitEndsAt } = decodePeers(encodePeers(saved, 0))
     const [vain, met] = [new Losses(waitEndsAt), new Losses(waitEndsAt)]
     for (const losses of [vain, met]) losses.handleKeeper('barn')

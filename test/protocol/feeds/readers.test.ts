@@ -7,7 +7,7 @@ import { admit, ExpectedReaders, NO_ORIGIN } from '../../../protocol/feeds/expec
 import { finishedIn, handledIn } from '../../../protocol/feeds/history.ts'
 import { isSurelyPassed, Position } from '../../../protocol/feeds/position.ts'
 import { rangeAt } from '../../../protocol/feeds/ranges.ts'
-import { isCalled, readerKeyOf } from '../../../protocol/feeds/reader-keys.ts'
+import { matchesReader, readerKeyOf } from '../../../protocol/feeds/reader-keys.ts'
 import {
   bytesOnFullDisk,
   chooseVictim,
@@ -26,13 +26,13 @@ import {
 const [origin, epoch, A, B] = ['9', '1', 'a', 'b'].map((digit) => digit.repeat(16))
 const hex = (text) => new Uint8Array(Buffer.from(text.replaceAll(' ', ''), 'hex'))
 const range = (first, last) => ({ first, last })
-const marks = [{ epoch, first: 1, last: 9_000 }]
-const open = (position) => position.open(origin, marks, marks[0])
+const epochRanges = [{ epoch, first: 1, last: 9_000 }]
+const open = (position) => position.open(origin, epochRanges, epochRanges[0])
 const ack = (folder, last, more = {}) => ({
   reader: readerKeyOf('pi', folder),
   name: 'pi',
   origin,
-  branchPositions: [{ marks, ranges: [range(1, last)], passed: [] }],
+  branchPositions: [{ epochRanges, ranges: [range(1, last)], passed: [] }],
   ...more,
 })
 
@@ -48,11 +48,12 @@ t.test(
     first.isForgotten = true
     const bookmark = new Bookmark(decodePosition(encodePosition(first.saved)))
     t.same(bookmark.saved, first.saved)
-    const finishedAs = (name) => finishedIn(bookmark.use(name).branchPositionsOf(origin), marks)
+    const finishedAs = (name) =>
+      finishedIn(bookmark.use(name).branchPositionsOf(origin), epochRanges)
     t.same(['renamed', 'valve', 'fan'].map(finishedAs), [[range(1, 5)], [range(1, 5)], []])
     bookmark.rewind(1, A)
     bookmark.rewind(3)
-    t.same(finishedIn(bookmark.formerBranchPositionsOf(origin), marks), [range(1, 2)])
+    t.same(finishedIn(bookmark.formerBranchPositionsOf(origin), epochRanges), [range(1, 2)])
     t.ok(bookmark.hasSkippedOwn)
     bookmark.use('valve')
     for (let at = 0; at < 70; at++) bookmark.handleSkip(`${at}`)
@@ -66,7 +67,7 @@ t.test('a position tells handled entries from a thousand passed ones (feeds.md 4
   for (let at = 1; at <= 4_000; at++) open(position)(range(at, at), at % 2 === 1)
   open(position)(range(3_000, 4_000), true)
   const branchPositions = position.branchPositionsOf(origin)
-  const handled = handledIn(branchPositions, marks)
+  const handled = handledIn(branchPositions, epochRanges)
   const verdictOf = (at) =>
     rangeAt(handled, at)
       ? 'handled'
@@ -84,7 +85,7 @@ t.test('a position tells handled entries from a thousand passed ones (feeds.md 4
 })
 
 t.test('an entry is read when all expected readers have finished it (feeds.md 7.6)', async (t) => {
-  const readOf = (...acks) => new ExpectedReaders(acks).readOf({ origin, marks })
+  const readOf = (...acks) => new ExpectedReaders(acks).readOf({ origin, epochRanges })
   t.same(readOf(), [])
   t.same(readOf(ack(A, 5), ack(B, 3)), [range(1, 3)])
   t.same(readOf(ack(A, 5), ack(B, 3, { origin: A })), [])
@@ -97,7 +98,7 @@ t.test('an entry is read when all expected readers have finished it (feeds.md 7.
   }
   t.ok(new ExpectedReaders([ack(undefined, 1)]).has('pi'))
   t.same(
-    ['pi', 'AAAAAA', 'aa'].map((word) => isCalled(ack(A, 1), word)),
+    ['pi', 'AAAAAA', 'aa'].map((word) => matchesReader(ack(A, 1), word)),
     [true, true, false],
   )
 })
@@ -130,7 +131,7 @@ t.test(
       writer: 'w',
       since: 1,
       first: 2,
-      marks: [{ epoch, ...range(1, 9) }],
+      epochRanges: [{ epoch, ...range(1, 9) }],
     }
     const tips = { own: [tip], copies: [{ id: B, last: 7 }] }
     const samples = [
@@ -158,7 +159,7 @@ t.test(
   async (t) => {
     const withPassed = (passed, more) => ({
       ...ack(A, 0, more),
-      branchPositions: [{ marks, ranges: [range(1, 999)], passed }],
+      branchPositions: [{ epochRanges, ranges: [range(1, 999)], passed }],
     })
     const joined = Array.from({ length: 64 }, (_, at) => range(2 * at + 2, 2 * at + 2))
     const cases = [
@@ -167,7 +168,7 @@ t.test(
       [withPassed(joined)],
     ]
     t.same(
-      cases.map((acks) => outcomeOf(acks, marks, 2)),
+      cases.map((acks) => outcomeOf(acks, epochRanges, 2)),
       ['passed', 'passed', 'unknown'],
     )
   },
@@ -188,7 +189,7 @@ t.test(
 t.test('a reader is expected from its announcement on (feeds.md 7.11)', async (t) => {
   const announcement = ack(A, 0, { origin: NO_ORIGIN, branchPositions: [] })
   const readWith = (...more) =>
-    new ExpectedReaders([announcement, ...more]).readOf({ origin, marks })
+    new ExpectedReaders([announcement, ...more]).readOf({ origin, epochRanges })
   t.same(readWith(ack(B, 9)), [])
   t.same(readWith(ack(B, 9), ack(A, 5)), [range(1, 5)])
   t.same(readWith(ack(B, 9), ack(A, 5, { isForgotten: true })), [range(1, 9)])

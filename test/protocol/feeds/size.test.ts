@@ -2,21 +2,21 @@
 
 import t from 'tap'
 import { Acks, decidedIn } from '../../../protocol/feeds/acks.ts'
-import { Awaited } from '../../../protocol/feeds/awaited.ts'
+import { WaitIndex } from '../../../protocol/feeds/awaited.ts'
 import { SavedIds } from '../../../protocol/feeds/saved-ids.ts'
 
 const name = (id) => id.toString(16).padStart(16, '0')
 const range = (first, last) => ({ first, last })
-const marks = [{ epoch: name(1), first: 1, last: 9 }]
+const epochRanges = [{ epoch: name(1), first: 1, last: 9 }]
 const ack = (reader, last, passed = []) => ({
   reader,
   name: reader,
   origin: name(9),
-  branchPositions: [{ marks, ranges: [range(1, last)], passed }],
+  branchPositions: [{ epochRanges, ranges: [range(1, last)], passed }],
 })
 
 t.test('a change finds only the waits that it decides', async (t) => {
-  const awaited = new Awaited()
+  const awaited = new WaitIndex()
   for (const number of [1, 2, 3, 2 ** 40]) awaited.add(number, `a${number}`)
   awaited.add(2, 'b')
   t.same(awaited.handleDecided([range(2, 2)]), ['a2', 'b'])
@@ -28,8 +28,8 @@ t.test('a change finds only the waits that it decides', async (t) => {
 
 t.test('an entry is decided if one reader has handled it, or all have passed it', async (t) => {
   const acks = [ack('a', 6, [range(2, 5)]), ack('b', 3, [range(2, 3)])]
-  t.same(decidedIn(acks, marks), [range(1, 3), range(6, 6)])
-  t.same(decidedIn([], marks), [])
+  t.same(decidedIn(acks, epochRanges), [range(1, 3), range(6, 6)])
+  t.same(decidedIn([], epochRanges), [])
 })
 
 t.test('receipts tell whose have changed, while somebody watches', async (t) => {

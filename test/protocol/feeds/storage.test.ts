@@ -10,8 +10,8 @@ import {
   writeRecord,
 } from '../../../protocol/base/checksummed-records.ts'
 import { ageAt, timeOffsetOf } from '../../../protocol/feeds/ages.ts'
-import { batchFrom, markOf } from '../../../protocol/feeds/batch.ts'
-import { extendMarks, MARKS_MAX } from '../../../protocol/feeds/epoch-ranges.ts'
+import { batchFrom, epochRangeOf } from '../../../protocol/feeds/batch.ts'
+import { EPOCH_RANGES_MAX, extendEpochRanges } from '../../../protocol/feeds/epoch-ranges.ts'
 import {
   coarsen,
   countOf,
@@ -25,9 +25,9 @@ import {
   bytesOfBatch,
   decodeBody,
   encodeBody,
+  epochRangesAfter,
   isAfter,
   isNext,
-  marksAfter,
   splitBatch,
 } from '../../../protocol/feeds/segment.ts'
 import {
@@ -65,15 +65,18 @@ t.test('ranges behave as sets of numbers', async (t) => {
 })
 
 t.test('marks get sparser with their distance from the tip (storage.md 3.2)', async (t) => {
-  let marks = []
+  let epochRanges = []
   for (let first = 1; first < 10_000; first += 2) {
     for (const last of [first, first + 1])
-      marks = extendMarks(marks, { epoch: u64(first), first, last })
+      epochRanges = extendEpochRanges(epochRanges, { epoch: u64(first), first, last })
   }
-  t.same([marks.length, marks[0].last, marks.at(-32).first], [MARKS_MAX, 2, 10_001 - 64])
+  t.same(
+    [epochRanges.length, epochRanges[0].last, epochRanges.at(-32).first],
+    [EPOCH_RANGES_MAX, 2, 10_001 - 64],
+  )
   const isClose = ({ first }, index) =>
-    first - 1 - marks[index].last < (10_000 - marks[index].last) / 3
-  t.ok(marks.slice(1).every(isClose))
+    first - 1 - epochRanges[index].last < (10_000 - epochRanges[index].last) / 3
+  t.ok(epochRanges.slice(1).every(isClose))
 })
 
 t.test('names say what a file is (storage.md 1.1 and 1.2)', async (t) => {
@@ -106,7 +109,7 @@ t.test('headers and batches have the bytes of the grammar (storage.md 3.1)', asy
   const first = { ...BATCH, parent: undefined, entries: [PLAIN], age: { ms: 8, isExact: false } }
   const vectors = [
     [
-      { since: 2, marks: [{ epoch: B, first: 1, last: 3 }] },
+      { since: 2, epochRanges: [{ epoch: B, first: 1, last: 3 }] },
       hex('01', source, u64(2), B, u64(1), u64(3)),
     ],
     [
@@ -153,9 +156,9 @@ t.test('a batch follows only a tip of its own history (storage.md 4.1)', async (
 })
 
 t.test('a batch after a hole tells where its parent ended', async (t) => {
-  const own = markOf(BATCH)
-  const after = (epoch, last) => marksAfter(BATCH, { epoch, first: 1, last })
-  t.same([marksAfter(BATCH, undefined), after(A, 3)], [[own], [own]])
+  const own = epochRangeOf(BATCH)
+  const after = (epoch, last) => epochRangesAfter(BATCH, { epoch, first: 1, last })
+  t.same([epochRangesAfter(BATCH, undefined), after(A, 3)], [[own], [own]])
   t.same(after(A, 2), [{ epoch: A, first: 1, last: 3 }, own])
   t.same(after(C, 1), [{ epoch: A, first: 3, last: 3 }, own])
 })

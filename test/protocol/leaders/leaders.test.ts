@@ -10,12 +10,12 @@ import {
 import {
   commonConfig,
   leaderAmong,
-  readStanding,
+  readMemberStatus,
   takeCensus,
   termIn,
   vouchedTerm,
 } from '../../../protocol/leaders/members.ts'
-import { Lookout } from '../../../protocol/leaders/outlook.ts'
+import { OutlookTracker } from '../../../protocol/leaders/outlook.ts'
 import { decodeVote, encodeVote, voteFilesOf } from '../../../protocol/leaders/votes.ts'
 
 const config = { voters: ['a', 'bc'], leaseMs: 5_000 }
@@ -90,11 +90,11 @@ const standing = { ...config, votes: true, contends: false, leads: 0 }
 const member = (name, more = {}) => ({ name, uuid: name, ...standing, ...more })
 
 t.test('only a whole standing is read (leaders.md 6.1)', async (t) => {
-  t.same(readStanding({ ...standing, later: 1 }), standing)
+  t.same(readMemberStatus({ ...standing, later: 1 }), standing)
   for (const change of [{ voters: 'a' }, { voters: [1] }, { leaseMs: '1' }, { leads: 0.5 }]) {
-    t.equal(readStanding({ ...standing, ...change }), undefined)
+    t.equal(readMemberStatus({ ...standing, ...change }), undefined)
   }
-  t.equal(readStanding(null), undefined)
+  t.equal(readMemberStatus(null), undefined)
 })
 
 t.test('the leader has the highest term, then the lowest uuid (leaders.md 6.4)', async (t) => {
@@ -107,7 +107,7 @@ t.test('the leader has the highest term, then the lowest uuid (leaders.md 6.4)',
 t.test('a census finds missing and doubled voters, and strangers (leaders.md 6.2)', async (t) => {
   const stranger = member('bc', { leaseMs: 9_000 })
   const members = [stranger, member('a'), member('a'), member('bc', { votes: false })]
-  t.same(takeCensus(config, members), { missing: ['bc'], doubled: ['a'], strangers: [stranger] })
+  t.same(takeCensus(config, members), { missing: ['bc'], doubled: ['a'], mismatched: [stranger] })
   t.match(commonConfig(members), config)
 })
 
@@ -126,18 +126,18 @@ t.test('a number that leaves no room is no term (leaders.md 2.1, 6.1, 7.2)', asy
 t.test('fences and leaders with voters name terms (leaders.md 6.6)', async (t) => {
   const values = [{ term: 4 }, { ...standing, leads: 5 }, { ...standing, voters: [], leads: 6 }]
   t.same(values.map(termIn), [4, 5, 0])
-  const lookout = new Lookout(config)
-  for (const term of [5, 4]) lookout.handleTerm(term)
-  t.equal(lookout.outlookAt(0).term, 5)
+  const outlookTracker = new OutlookTracker(config)
+  for (const term of [5, 4]) outlookTracker.handleTerm(term)
+  t.equal(outlookTracker.outlookAt(0).term, 5)
 })
 
 t.test('only its own voter raises a node to a term out of reach (leaders.md 6.6)', async (t) => {
-  const lookout = new Lookout(config)
-  lookout.handleTerm(2 ** 32 + 1)
-  t.equal(lookout.outlookAt(0).term, 0)
-  lookout.handleOwnTerm(2 ** 40)
-  lookout.handleTerm(2 ** 40 + 2 ** 32)
-  t.equal(lookout.outlookAt(0).term, 2 ** 40 + 2 ** 32)
+  const outlookTracker = new OutlookTracker(config)
+  outlookTracker.handleTerm(2 ** 32 + 1)
+  t.equal(outlookTracker.outlookAt(0).term, 0)
+  outlookTracker.handleOwnTerm(2 ** 40)
+  outlookTracker.handleTerm(2 ** 40 + 2 ** 32)
+  t.equal(outlookTracker.outlookAt(0).term, 2 ** 40 + 2 ** 32)
 })
 
 t.test('most of the voters that have a term vouch for a huge one (leaders.md 6.8)', async (t) => {
@@ -155,20 +155,20 @@ t.test('most of the voters that have a term vouch for a huge one (leaders.md 6.8
 })
 
 t.test('a rival bars until a fifth of its lease after its term (leaders.md 6.3)', async (t) => {
-  const lookout = new Lookout(config)
-  lookout.handleMembers([member('x', { leaseMs: 10_000, leads: 1 })], 0)
-  t.match(lookout.outlookAt(50_000), { isBarred: true, hasRival: true })
-  for (const now of [50_000, 51_000]) lookout.handleMembers([], now)
-  t.match(lookout.outlookAt(51_999), { isBarred: true, hasRival: false })
-  t.notOk(lookout.outlookAt(52_000).isBarred)
+  const outlookTracker = new OutlookTracker(config)
+  outlookTracker.handleMembers([member('x', { leaseMs: 10_000, leads: 1 })], 0)
+  t.match(outlookTracker.outlookAt(50_000), { isBarred: true, hasRival: true })
+  for (const now of [50_000, 51_000]) outlookTracker.handleMembers([], now)
+  t.match(outlookTracker.outlookAt(51_999), { isBarred: true, hasRival: false })
+  t.notOk(outlookTracker.outlookAt(52_000).isBarred)
 })
 
 t.test('only a higher charter that can elect a leader bars (leaders.md 6.3)', async (t) => {
   const isBarredBy = (names, more, own = config) => {
-    const lookout = new Lookout(own)
+    const outlookTracker = new OutlookTracker(own)
     const members = names.map((name) => member(name, { contends: true, ...more }))
-    lookout.handleMembers(members, 0)
-    return lookout.outlookAt(0).isBarred
+    outlookTracker.handleMembers(members, 0)
+    return outlookTracker.outlookAt(0).isBarred
   }
   const longer = { voters: ['x', 'y', 'z'] }
   t.ok(isBarredBy(['x', 'y'], longer))

@@ -32,17 +32,17 @@ export class Copy {
     const isGenuine = (entry) => headOf(entry).writer !== 'forger'
     this.name = name
     this.table = new Table(hash, { isGenuine, allows, admits: allows })
-    this.drafts = new PendingWrites(this.table, runOf(runCount++), sign)
+    this.pendingWrites = new PendingWrites(this.table, runOf(runCount++), sign)
   }
 
-  draft(key, value, { expiresMs = 0, now = 0 } = {}) {
+  createPending(key, value, { expiresMs = 0, now = 0 } = {}) {
     const said = { writer: this.name, writtenAt: 0, expiresMs, signer: undefined }
-    return this.drafts.draft({ key, value: dataOf(value), ...said }, now)
+    return this.pendingWrites.createPending({ key, value: dataOf(value), ...said }, now)
   }
 
   write(key, value, options) {
-    const entry = this.draft(key, value, options)
-    this.drafts.release(entry)
+    const entry = this.createPending(key, value, options)
+    this.pendingWrites.release(entry)
     this.table.commit(entry)
     return entry
   }
@@ -108,8 +108,8 @@ export class Network {
   }
 
   publish(node, key, value, options) {
-    const entry = node.draft(key, value, { now: this.now, ...options })
-    node.drafts.release(entry)
+    const entry = node.createPending(key, value, { now: this.now, ...options })
+    node.pendingWrites.release(entry)
     node.replica.publish([entry], this.now)
     this.deliver()
   }
@@ -129,7 +129,7 @@ export class Network {
     for (let count = -1; count < this.#sent.length; ) {
       count = this.#sent.length
       for (const node of this.nodes.values()) {
-        for (const { to, frame } of node.replica.takeSendings()) {
+        for (const { to, frame } of node.replica.takeOutgoing()) {
           for (const uuid of to) this.#carry(node, this.nodes.get(uuid), frame)
         }
       }

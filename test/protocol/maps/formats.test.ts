@@ -28,7 +28,7 @@ import {
   Log,
   resume,
 } from '../../../protocol/maps/storage.ts'
-import { EMPTY, Tree } from '../../../protocol/maps/tree.ts'
+import { EMPTY, MerkleTree } from '../../../protocol/maps/tree.ts'
 import { concat, pattern } from '../../support/octets.ts'
 import { findVector, fromHex, loadVectors, toHex } from '../../support/vectors.ts'
 import { entryOf, hash, runOf, sign } from './copies.ts'
@@ -85,13 +85,13 @@ t.test('an entry outside of the grammar is refused (maps.md 1.1)', async (t) => 
 
 t.test('a tree has the root of the vector, in any order (maps.md 3.1)', async (t) => {
   const entries = ['value', 'deletion', 'signed'].map((name) => read(vector(name).bytes))
-  const tree = new Tree(hash)
+  const tree = new MerkleTree(hash)
   for (const entry of entries) tree.add(entry)
   t.equal(hexOf(tree.root), vector('state').decoded.root)
   for (const entry of entries) tree.delete(entry)
   t.same([tree.root, tree.size], [EMPTY, 0])
   const many = Array.from({ length: 300 }, (_, index) => entryOf(`k${index}`, index))
-  const other = new Tree(hash)
+  const other = new MerkleTree(hash)
   for (const entry of many) tree.add(entry)
   for (const entry of many.toReversed()) other.add(entry)
   t.equal(tree.root, other.root)

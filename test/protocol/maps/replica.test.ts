@@ -4,7 +4,7 @@ import t from 'tap'
 import { headOf } from '../../../protocol/maps/entry.ts'
 import { KEYS_MAX, PIECE_BYTES } from '../../../protocol/maps/maps.ts'
 import { Pull } from '../../../protocol/maps/pull.ts'
-import { Tree } from '../../../protocol/maps/tree.ts'
+import { MerkleTree } from '../../../protocol/maps/tree.ts'
 import { encodeValue } from '../../../protocol/values/values.ts'
 import { entryOf, hash, Network } from './copies.ts'
 
@@ -65,13 +65,16 @@ t.test('large writes go in pieces, and a slow peer gets a STATE later (maps.md 4
   const network = new Network()
   const [a, b] = network.addAll('a', 'b')
   network.drops = ({ type }) => type === 'push'
-  a.replica.publish([a.draft('one', LARGE), a.draft('two', 2), a.draft('three', 3)], network.now)
+  a.replica.publish(
+    [a.createPending('one', LARGE), a.createPending('two', 2), a.createPending('three', 3)],
+    network.now,
+  )
   network.deliver()
   t.same(
     network.take().map(({ entries }) => entries.length),
     [1, 2],
   )
-  a.replica.handleRoom(b.uuid)
+  a.replica.handleDrain(b.uuid)
   network.deliver()
   t.same(b.all(), a.all())
 })
@@ -103,7 +106,7 @@ t.test(
     t.ok(b.replica.progressCount > 4)
     a.write('k1', 'changed')
     b.write('other', 1)
-    a.replica.handleRoom(b.uuid)
+    a.replica.handleDrain(b.uuid)
     network.run(1_000)
     const fetched = network.take('entries').flatMap(({ entries }) => entries.map(({ key }) => key))
     t.same(fetched, ['k1', 'other'], 'the peer hears that it lacks something too')
@@ -124,7 +127,7 @@ t.test('an expiry spreads like a change (maps.md 8.2)', async (t) => {
 t.test('an answer has to fit its request (maps.md 5.2)', async (t) => {
   const branches = [Array(16).fill('x'.repeat(16))]
   const pullAt = (level) => {
-    const pull = new Pull(new Tree(hash), false)
+    const pull = new Pull(new MerkleTree(hash), false)
     while (pull.next(1).level < level) {
       pull.handleAnswer({ type: 'hashes', number: 1, peers: [], branches })
     }
@@ -152,7 +155,7 @@ t.test('strangers, unknown messages and answers without a request change nothing
   network.say(stranger, a, { type: 'push', peers: [], entries })
   network.say(b, a, { type: 'entries', number: 1, count: 1, entries })
   a.replica.handleMessage(b.uuid, [Uint8Array.of(1, 99)], network.now)
-  a.replica.handleRoom(stranger.uuid)
+  a.replica.handleDrain(stranger.uuid)
   a.replica.handleExit(stranger.uuid, network.now)
   a.replica.handleEnter(b.uuid)
   network.deliver()
@@ -376,7 +379,7 @@ t.test(
     const writer = network.add('c', { isHolder: false, findMs: 3_000, peerCount: 2 })
     network.meet(writer, a, b)
     t.same([writer.replica.isOpen, writer.all(), network.ways('get')], [true, {}, ['c>a']])
-    t.has([writer.draft('k', 2), writer.draft('blocked', 2)].map(headOf), [
+    t.has([writer.createPending('k', 2), writer.createPending('blocked', 2)].map(headOf), [
       { deletes: 2, writes: 8 },
       { deletes: 0, writes: 1 },
     ])

@@ -34,17 +34,25 @@ function afterRuns(entry, count) {
 
 t.test('a write raises the counters of the entry that it replaces (maps.md 2.1)', async (t) => {
   const copy = copyWith(entryOf('k', 0, { deletes: 3, writes: 7 }))
-  const drafts = [copy.draft('k', 1), copy.draft('k', undefined), copy.draft('k', 2)]
-  t.has(drafts.map(headOf), [
+  const pendingWrites = [
+    copy.createPending('k', 1),
+    copy.createPending('k', undefined),
+    copy.createPending('k', 2),
+  ]
+  t.has(pendingWrites.map(headOf), [
     { deletes: 3, writes: 8 },
     { deletes: 4, writes: 9 },
     { deletes: 4, writes: 10 },
   ])
   t.same(copy.all(), { k: 0 }, 'a draft does not show before it is saved (maps.md 2.5)')
   copy.table.receive(entryOf('k', 3, { deletes: 5, writes: 1 }), 0)
-  t.has(headOf(copy.draft('k', 4)), { deletes: 5, writes: 11 }, 'the writes of a run never fall')
+  t.has(
+    headOf(copy.createPending('k', 4)),
+    { deletes: 5, writes: 11 },
+    'the writes of a run never fall',
+  )
   copy.conflicts()
-  copy.table.commit(drafts[0])
+  copy.table.commit(pendingWrites[0])
   t.same([copy.all(), copy.conflicts()], [{ k: 3 }, [[3, 1]]], 'it can lose while it is saved')
 })
 
@@ -140,7 +148,7 @@ t.test(
 t.test('used counters block a key, unless a stranded value has them', async (t) => {
   for (const used of [{ deletes: DELETES_MAX }, { writes: Number.MAX_SAFE_INTEGER }]) {
     const entry = entryOf('k', 1, { writer: 'eve', ...used })
-    t.equal(copyWith(entry).draft('k', 2), 'counters')
+    t.equal(copyWith(entry).createPending('k', 2), 'counters')
     const copy = stranding(entry)
     copy.write('k', 2)
     t.same([copy.all(), copy.table.stranded.size], [{ k: 2 }, 0])
@@ -182,15 +190,15 @@ t.test('a value that a stranded entry of a peer has replaced is noted (maps.md 7
 t.test('a writer stops at 8 MiB, and a receiver at twice that (maps.md 8.3)', async (t) => {
   const copy = new Copy()
   const large = new Uint8Array(65_536)
-  const drafts = Array.from({ length: 128 }, (_, at) => copy.draft(`k${at}`, large))
-  t.equal(copy.draft('more', 1), 'bytes', 'drafts count')
-  copy.drafts.release(drafts[0])
-  t.match(copy.draft('more', 1), { key: 'more' })
+  const pendingWrites = Array.from({ length: 128 }, (_, at) => copy.createPending(`k${at}`, large))
+  t.equal(copy.createPending('more', 1), 'bytes', 'drafts count')
+  copy.pendingWrites.release(pendingWrites[0])
+  t.match(copy.createPending('more', 1), { key: 'more' })
   const results = Array.from({ length: 257 }, (_, at) =>
-    copy.table.receive({ ...drafts[0], key: `k${at}` }, 0),
+    copy.table.receive({ ...pendingWrites[0], key: `k${at}` }, 0),
   )
   t.equal(results.indexOf('full'), 256)
-  t.match(copy.draft('k0', undefined), { key: 'k0' }, 'a full map can shrink')
+  t.match(copy.createPending('k0', undefined), { key: 'k0' }, 'a full map can shrink')
 })
 
 t.test('tombstones count as keys (maps.md 8.3)', async (t) => {

@@ -7,9 +7,9 @@ import {
   encodeDigest,
   encodeResend,
   hashOfMessage,
-  Ledger,
   PARTS,
   partOf,
+  RetainedHashes,
 } from '../../../protocol/mqtt/digest.ts'
 import { EMPTY, encodeSiteOnline, encodeStatus } from '../../../protocol/mqtt/payloads.ts'
 
@@ -51,28 +51,28 @@ t.test('a request names parts, or all of them if it is empty (mqtt.md 7.4)', asy
 })
 
 t.test('a ledger sums the last messages of the nodes that are online', async (t) => {
-  const ledger = new Ledger()
-  const retain = (rest, message) => ledger.handleRetained(`${NODE}/${rest}`, message)
+  const retainedHashes = new RetainedHashes()
+  const retain = (rest, message) => retainedHashes.handleRetained(`${NODE}/${rest}`, message)
   retain('info', body('{}'))
   retain('value/a', body('1'))
   retain('value/a', body('2'))
   retain('value/b', body('3'))
   retain('value/b', EMPTY)
-  ledger.handleRetained('lyre/barn/status', encodeStatus(true))
-  t.same(ledger.digest(), digestOf([]))
+  retainedHashes.handleRetained('lyre/barn/status', encodeStatus(true))
+  t.same(retainedHashes.digest(), digestOf([]))
   retain('status', encodeStatus(true))
   const info = hashOfMessage(`${NODE}/info`, body('{}'))
   const values = hashOfMessage(`${NODE}/value/a`, body('2'))
-  t.same(ledger.digest(), digestOf([{ name: 'stable', info, values }]))
-  const has = (rest, message) => ledger.has('stable', `${NODE}/${rest}`, message)
+  t.same(retainedHashes.digest(), digestOf([{ name: 'stable', info, values }]))
+  const has = (rest, message) => retainedHashes.has('stable', `${NODE}/${rest}`, message)
   t.same(
     [has('value/a', body('2')), has('value/a', EMPTY), has('value/b', EMPTY)],
     [true, false, true],
   )
   retain('value/a', EMPTY)
   retain('status', encodeStatus(false))
-  ledger.prune(() => true)
+  retainedHashes.prune(() => true)
   t.ok(has('info', body('{}')))
-  ledger.prune(() => false)
+  retainedHashes.prune(() => false)
   t.notOk(has('info', body('{}')))
 })

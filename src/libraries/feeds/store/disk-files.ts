@@ -6,10 +6,10 @@ import { folderNameOf } from '../../../../protocol/feeds/storage.ts'
 import { closeAfter, codeOf, type DiskFile, isMissing, type Lyre } from '../../kit.ts'
 import type { Files } from './files.ts'
 
-/** So many segments stay open for writing. */
+/** The most segment files that stay open for writing. */
 const OPEN_MAX = 4
 /** The minimum time between two stat() checks of a file. One for each append would cost a tenth of the throughput in a burst. */
-const LOOK_MS = 20
+const STAT_MS = 20
 /** The errors of a disk that has no folder for feeds, and cannot create one now. */
 const UNWRITABLE: readonly unknown[] = ['EROFS', 'ENOSPC', 'EDQUOT']
 
@@ -97,7 +97,7 @@ export class DiskFiles implements Files {
       await file.datasync()
       if (!this.#named.has(name)) await this.#lyre.disk.sync(this.#folder as string)
     } catch (error) {
-      // A failed sync marks pages as clean that are not on the disk, so the next attempt has to write them again.
+      // A failed sync epoch ranges pages as clean that are not on the disk, so the next attempt has to write them again.
       this.#spoiled.set(name, offset)
       await (offset === 0 ? this.remove(name) : file.truncate(offset)).catch(ignore)
       await this.#closeFile(name)
@@ -146,7 +146,7 @@ export class DiskFiles implements Files {
   /** Writes to an open file still succeed after it was deleted or replaced by a copy, so this compares inodes. */
   async #isUnlinked(name: string, file: DiskFile): Promise<boolean> {
     const now = this.#lyre.clock.now()
-    if (name === this.#seen?.name && now < this.#seen.at + LOOK_MS) return false
+    if (name === this.#seen?.name && now < this.#seen.at + STAT_MS) return false
     this.#seen = { name, at: now }
     const stats = Promise.all([this.#lyre.disk.stat(this.pathOf(name)), file.stat()])
     return await stats.then(([named, open]) => named.ino !== open.ino, isMissing)
@@ -189,7 +189,7 @@ export class DiskFiles implements Files {
     this.#isFolderSynced = true
   }
 
-  /** All bytes that count are synced, so a failure to close loses nothing. */
+  /** All confirmed bytes are already fsynced, so a failure to close loses nothing. */
   async #closeFile(name: string): Promise<void> {
     const file = this.#open.get(name)
     this.#open.delete(name)
@@ -198,7 +198,7 @@ export class DiskFiles implements Files {
 }
 
 /**
- * Reads block by block, and leaves out the blocks that a worn card cannot read. The checksums then find them as damage.
+ * Reads block by block, and leaves out the blocks that a worn SD card cannot read. The checksums then find them as damage.
  * @returns false if the whole disk fails, which may be temporary.
  */
 async function salvage(file: DiskFile, bytes: Uint8Array, start: number): Promise<boolean> {

@@ -1,6 +1,6 @@
 // Group commit: batches pending appends and copies so that they share writes and fsyncs. It also numbers own entries.
 
-import { type Batch, type Entry, markOf } from '../../../../protocol/feeds/batch.ts'
+import { type Batch, type Entry, epochRangeOf } from '../../../../protocol/feeds/batch.ts'
 import {
   bytesOfBatch,
   countFitting,
@@ -68,7 +68,7 @@ export class Intake {
     await Promise.all(stored)
   }
 
-  /** Writes some own entries, and some copies of the origin whose turn it is. It never rejects. */
+  /** Writes some own entries, and some copies of the next origin in round-robin order. It never rejects. */
   async step(): Promise<void> {
     if (this.#entries.length > 0) await this.#writeOwn()
     const [next] = this.#copies
@@ -108,11 +108,11 @@ export class Intake {
 
   async #writeCopies(origin: string, copies: Copy[]): Promise<void> {
     const [{ writer, batch }] = copies as [Copy]
-    let [count, bytes, tip] = [1, bytesOfBatch(batch), markOf(batch)]
+    let [count, bytes, tip] = [1, bytesOfBatch(batch), epochRangeOf(batch)]
     for (let next = copies[count]; next !== undefined; next = copies[++count]) {
       bytes += bytesOfBatch(next.batch)
       if (bytes > this.#stepBytes || next.writer !== writer || !isNext(next.batch, tip)) break
-      tip = markOf(next.batch)
+      tip = epochRangeOf(next.batch)
     }
     const taken = copies.splice(0, count)
     const batches = taken.map((copy) => copy.batch)

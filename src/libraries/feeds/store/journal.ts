@@ -30,7 +30,7 @@ export class FileJournal implements Journal {
   readonly #name: string
   readonly #context: JournalContext
   readonly #jobs = new SerialQueue()
-  /** The count of the next state. Undefined until the files are read. */
+  /** The sequence number of the next state. Undefined until the files are read. */
   #count: number | undefined
   #unsaved: Uint8Array | undefined
   #hasWitness = false
@@ -69,7 +69,7 @@ export class FileJournal implements Journal {
       this.#count = count + 1
       if (this.#unsaved === state) this.#unsaved = undefined
       if (this.#hasWitness || !WITNESSED.includes(this.#name)) return
-      // The witness only helps to report a loss, so the next state may try again.
+      // The witness file only helps to report a loss, so a failure is ignored. The next save retries it.
       const writing = this.#context.files.overwrite(witnessFileOf(this.#name), NO_BYTES)
       this.#hasWitness = await writing.then(
         () => true,

@@ -52,7 +52,7 @@ export class Limits {
     return this.#limits.fullBytes
   }
 
-  /** @param bytes what the store has. @returns false if damage has taken the saved limits. @throws as loadState(). */
+  /** @param bytes the size of the store. @returns false if the saved limits were lost to damage. @throws as loadState(). */
   async load(given: GivenLimits, bytes: number, feed: string): Promise<boolean> {
     const loaded = await loadState(this.#journal, decodeLimits, feed)
     const { isLost } = this.#journal

@@ -22,7 +22,7 @@ export interface LogSetContext extends LogContext, Pick<StoreOptions, 'readOf' |
   readonly drawName: () => string
 }
 
-/** Whose batches they are. */
+/** Identifies the writer of a set of batches. */
 export type Source = Pick<LogState, 'origin' | 'writer' | 'isOwn'>
 
 /** All logs of one feed on one node. */
@@ -70,22 +70,22 @@ export class LogSet {
         `the feed ${feed} is full of unread entries: start its readers, forget those that will not return, or raise bytesMax (--max)`,
       )
     }
-    const empty = { since: batch.first, marks: [], damaged: [], segments: [] }
+    const empty = { since: batch.first, epochRanges: [], damaged: [], segments: [] }
     const log =
       known ?? new Log(this.#context, { ...source, ...empty, id: drawName(), stamp: now() })
     const waiting = this.#logs.reduce((sum, { unsyncedBytes }) => sum + unsyncedBytes, bytes)
     const mayWait = syncMs > 0 && waiting <= UNSYNCED_BYTES_MAX
-    await this.#withRoom(log, bytes, () => log.add(source.writer, batches, mayWait))
+    await this.#retryOnFullDisk(log, bytes, () => log.add(source.writer, batches, mayWait))
     if (known === undefined) this.#logs = [...this.#logs, log]
     // The batches are stored, whatever happens here. The next call reports a failure.
     await this.trim(bytesMax, log).catch(() => {})
     onChange()
   }
 
-  /** Writes and syncs the bytes of a log that wait. */
+  /** Writes and fsyncs the buffered bytes of a log. */
   async flush(log: Log): Promise<void> {
-    // The log may have been evicted to make room for another.
-    if (this.#logs.includes(log)) await this.#withRoom(log, 0, () => log.flush())
+    // The log may have been evicted to free space for another.
+    if (this.#logs.includes(log)) await this.#retryOnFullDisk(log, 0, () => log.flush())
   }
 
   /**
@@ -145,8 +145,8 @@ export class LogSet {
     onChange()
   }
 
-  /** A full disk is a limit like `bytesMax`. If another program fills it, half of the unread entries stay (storage.md 7.4). */
-  async #withRoom(log: Log, bytes: number, write: () => Promise<void>): Promise<void> {
+  /** On a full disk, deletes old entries and retries once. Unread ones go only while the store keeps half its size (storage.md 7.4). */
+  async #retryOnFullDisk(log: Log, bytes: number, write: () => Promise<void>): Promise<void> {
     try {
       await write()
     } catch (error) {
@@ -157,7 +157,7 @@ export class LogSet {
       const restOf = (victim: Log, isWhole: boolean) =>
         this.#charge - (isWhole ? victim.charge : (victim.segments[0] as Segment).size)
       const mayLose = (victim: Log, last: number, isWhole: boolean) =>
-        // Deleting a log's last segment means writing a header first, and the disk has no room for that.
+        // Deleting a log's last segment means writing a header first, and the disk has no space for that.
         (isWhole || victim.segments.length > 1) &&
         (restOf(victim, isWhole) >= floor || this.#countUnread(victim, last) === 0)
       const bytesMax = bytesOnFullDisk(before, bytes + log.unsyncedBytes)

@@ -1,10 +1,10 @@
-// One log: its segments and marks, and the changes of its files. Callers must serialize changes.
+// One log: its segments and epoch ranges, and the changes of its files. Callers must serialize changes.
 
 import { concatenate, Writer } from '../../../../protocol/base/bytes.ts'
 import { FRAME_BYTES, writeRecord } from '../../../../protocol/base/checksummed-records.ts'
 import { ageAt, type Stamp, type StampedAge } from '../../../../protocol/feeds/ages.ts'
-import { type Batch, markOf } from '../../../../protocol/feeds/batch.ts'
-import { type EpochRange, extendMarks } from '../../../../protocol/feeds/epoch-ranges.ts'
+import { type Batch, epochRangeOf } from '../../../../protocol/feeds/batch.ts'
+import { type EpochRange, extendEpochRanges } from '../../../../protocol/feeds/epoch-ranges.ts'
 import { intersect, type Range, subtract, unite } from '../../../../protocol/feeds/ranges.ts'
 import {
   BLOCK_BYTES,
@@ -21,7 +21,7 @@ import type { LogSummary, StoreOptions } from './types.ts'
 /** The most holes that a log remembers. A read finds the others again. */
 const HOLES_MAX = 32
 /** How many file offsets are cached. A puller resumes where its last read ended, or at a recent batch if it is at the tip. */
-const PLACES_MAX = 32
+const SEEK_POINTS_MAX = 32
 
 /** What the logs of a store share. */
 export interface LogContext extends Pick<StoreOptions, 'onChange' | 'onProblem'> {
@@ -43,7 +43,7 @@ export interface Segment {
   newest?: StampedAge | undefined
 }
 
-/** All that a log begins with. */
+/** The initial state of a Log. */
 export interface LogState extends Omit<LogSummary, 'ranges' | 'bytes'> {
   readonly segments: Segment[]
   /** When its latest record was made. */
@@ -53,13 +53,13 @@ export interface LogState extends Omit<LogSummary, 'ranges' | 'bytes'> {
 }
 
 /** In this segment, the records before `offset` have only numbers below `first`. */
-export interface Place {
+export interface SeekPoint {
   readonly segment: Segment
   readonly first: number
   readonly offset: number
 }
 
-/** One history of one origin. A new one has neither marks nor segments until add() succeeds. */
+/** One history of one origin. A new one has neither epoch ranges nor segments until add() succeeds. */
 export class Log implements Usage {
   readonly id: string
   readonly origin: string
@@ -69,11 +69,11 @@ export class Log implements Usage {
   readonly #context: LogContext
   readonly #since: number
   #writer: string
-  #marks: readonly EpochRange[]
+  #epochRanges: readonly EpochRange[]
   #stamp: Stamp
   /** In the order of their discovery. */
   #holes: readonly Range[]
-  #places: Place[] = []
+  #seekPoints: SeekPoint[] = []
   /** Write buffer: the end of the last segment that is not in the file yet. */
   #unsynced = new Writer()
   /** Buffering starts only after a successful write, so that append() rejects on a disk that is full or read-only. */
@@ -95,21 +95,21 @@ export class Log implements Usage {
     this.segments = state.segments
     this.#since = state.since
     this.#writer = state.writer
-    this.#marks = state.marks
+    this.#epochRanges = state.epochRanges
     this.#stamp = state.stamp
     this.#isRolling = state.isTorn === true && !this.isEmpty
     this.#holes = state.damaged.slice(-HOLES_MAX)
     for (const { size } of state.segments) this.#count(0, size)
   }
 
-  get marks(): readonly EpochRange[] {
-    return this.#marks
+  get epochRanges(): readonly EpochRange[] {
+    return this.#epochRanges
   }
 
-  /** The mark that the next batch has to continue. Undefined if damage has taken it. */
+  /** The epoch range that the next batch has to continue. Undefined if the end of the log is damaged. */
   get tip(): EpochRange | undefined {
-    const mark = this.#marks.at(-1)
-    return mark?.last === this.#next - 1 ? mark : undefined
+    const epochRange = this.#epochRanges.at(-1)
+    return epochRange?.last === this.#next - 1 ? epochRange : undefined
   }
 
   get charge(): number {
@@ -135,16 +135,19 @@ export class Log implements Usage {
 
   get summary(): LogSummary {
     if (this.#summary !== undefined) return this.#summary
-    const { id, origin, isOwn, marks, span } = this
+    const { id, origin, isOwn, epochRanges, span } = this
     const damaged = intersect(unite(this.#holes), [span])
     const ranges = subtract([span], damaged)
     const [writer, since, bytes] = [this.#writer, this.#since, this.#bytes]
-    this.#summary = { id, origin, writer, isOwn, marks, ranges, damaged, since, bytes }
+    this.#summary = { id, origin, writer, isOwn, epochRanges, ranges, damaged, since, bytes }
     return this.#summary
   }
 
   get #next(): number {
-    return Math.max((this.#marks.at(-1)?.last ?? 0) + 1, this.segments.at(-1)?.first ?? this.#since)
+    return Math.max(
+      (this.#epochRanges.at(-1)?.last ?? 0) + 1,
+      this.segments.at(-1)?.first ?? this.#since,
+    )
   }
 
   /** The number after the last one of a segment. */
@@ -170,7 +173,8 @@ export class Log implements Usage {
     segment.oldest ??= oldest
     segment.newest = { age: (batches.at(-1) as Batch).age, stamp }
     this.remember({ segment, first, offset: segment.size - size })
-    for (const batch of batches) this.#marks = extendMarks(this.#marks, markOf(batch))
+    for (const batch of batches)
+      this.#epochRanges = extendEpochRanges(this.#epochRanges, epochRangeOf(batch))
     this.#writer = writer
     this.#stamp = stamp
     this.#summary = undefined
@@ -181,7 +185,9 @@ export class Log implements Usage {
     if (this.#unsynced.size > 0) await this.#write([], false, false)
   }
 
-  /** Deletes the oldest segment of a log that is not empty. The last one is replaced by a header, so that the marks and numbers stay. */
+  /**
+   * Deletes the oldest segment of a log that is not empty. The last one is replaced by a header, so that the epoch ranges and numbers stay.
+   */
   async dropOldest(): Promise<void> {
     if (this.segments.length === 1) await this.#write([], true, false)
     await this.#removeOldest()
@@ -206,22 +212,26 @@ export class Log implements Usage {
     return bytes
   }
 
-  /** Notes a place from which a read can begin. */
-  remember(place: Place): void {
-    if (this.#places.push(place) > PLACES_MAX) this.#places.shift()
+  /** Caches a file offset from which a read can begin. */
+  remember(seekPoint: SeekPoint): void {
+    if (this.#seekPoints.push(seekPoint) > SEEK_POINTS_MAX) this.#seekPoints.shift()
   }
 
-  /** The last known place in a segment that is not beyond this number. */
-  placeBefore(segment: Segment, number: number): Place {
-    let best: Place = { segment, first: segment.first, offset: 0 }
-    for (const place of this.#places) {
-      if (place.segment === segment && place.first <= number && place.first > best.first)
-        best = place
+  /** The closest cached offset in a segment at or before this entry number. */
+  seekPointBefore(segment: Segment, number: number): SeekPoint {
+    let best: SeekPoint = { segment, first: segment.first, offset: 0 }
+    for (const seekPoint of this.#seekPoints) {
+      if (
+        seekPoint.segment === segment &&
+        seekPoint.first <= number &&
+        seekPoint.first > best.first
+      )
+        best = seekPoint
     }
     return best
   }
 
-  /** Notes and reports numbers that a segment should have, but has not. */
+  /** Records and reports entries that are missing from a segment. */
   lose(segment: Segment, hole: Range): void {
     this.#holes = [...this.#holes, hole].slice(-HOLES_MAX)
     this.#summary = undefined
@@ -270,9 +280,9 @@ export class Log implements Usage {
   }
 
   #header(): Uint8Array {
-    const { origin, marks } = this
+    const { origin, epochRanges } = this
     const [writer, since, stamp] = [this.#writer, this.#since, this.#context.now()]
-    return encodeBody({ origin, writer, stamp, since, marks })
+    return encodeBody({ origin, writer, stamp, since, epochRanges })
   }
 
   async #removeOldest(): Promise<void> {
@@ -298,7 +308,7 @@ export class Log implements Usage {
   }
 }
 
-/** Tells the user of numbers that damage has taken from a file. */
+/** Reports entries that were lost because a file is damaged. */
 export function reportHole(context: LogContext, file: string, writer: string, hole: Range): void {
   const { first, last } = hole
   const what = first === last ? `entry ${first}` : `entries ${first} to ${last}`

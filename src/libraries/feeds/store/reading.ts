@@ -10,8 +10,8 @@ import {
   bytesOfBatch,
   countFitting,
   decodeBody,
+  epochRangesAfter,
   type Header,
-  marksAfter,
   type StoredBatch,
 } from '../../../../protocol/feeds/segment.ts'
 import type { Log, Segment } from './log.ts'
@@ -57,9 +57,9 @@ export async function readBatches(
   const segment = log.segments.findLast(({ first }) => first <= from) as Segment
   let end = log.endOf(segment)
   const batches: Batch[] = []
-  const place = log.placeBefore(segment, from)
-  let [next, holeFirst, left] = [from, place.first, bytesMax]
-  search: for await (const piece of piecesOf(log, segment, place.offset)) {
+  const seekPoint = log.seekPointBefore(segment, from)
+  let [next, holeFirst, left] = [from, seekPoint.first, bytesMax]
+  search: for await (const piece of piecesOf(log, segment, seekPoint.offset)) {
     const instant = now()
     for (const { offset, content } of piece) {
       if (!('batch' in content)) continue
@@ -93,9 +93,9 @@ export async function readBatches(
   return batches
 }
 
-/** The mark at a number, from the files if the log has forgotten it. */
-export async function findMark(log: Log, number: number): Promise<EpochRange | undefined> {
-  const known = rangeAt(log.marks, number)
+/** The epoch range at a number, from the files if the log has forgotten it. */
+export async function findEpochRange(log: Log, number: number): Promise<EpochRange | undefined> {
+  const known = rangeAt(log.epochRanges, number)
   if (known !== undefined || number > log.span.last) return known
   const index = log.segments.findLastIndex(({ first }) => first <= number)
   let found: EpochRange | undefined
@@ -103,10 +103,12 @@ export async function findMark(log: Log, number: number): Promise<EpochRange | u
   for (const segment of log.segments.slice(Math.max(0, index))) {
     for await (const piece of piecesOf(log, segment, 0)) {
       for (const { content } of piece) {
-        for (const mark of 'batch' in content ? marksAfter(content.batch, tip) : content.marks) {
-          if (mark.first > number && mark.epoch !== found?.epoch) return found
-          if (mark.last >= number) found = mark
-          tip = mark
+        for (const epochRange of 'batch' in content
+          ? epochRangesAfter(content.batch, tip)
+          : content.epochRanges) {
+          if (epochRange.first > number && epochRange.epoch !== found?.epoch) return found
+          if (epochRange.last >= number) found = epochRange
+          tip = epochRange
         }
       }
     }

@@ -1,9 +1,9 @@
 // Finds the logs in the files of a feed. It changes no file that has a whole record. storage.md, section 4.
 
 import { recordsIn } from '../../../../protocol/base/checksummed-records.ts'
-import { extendMarks } from '../../../../protocol/feeds/epoch-ranges.ts'
+import { extendEpochRanges } from '../../../../protocol/feeds/epoch-ranges.ts'
 import type { Range } from '../../../../protocol/feeds/ranges.ts'
-import { decodeBody, isAfter, marksAfter } from '../../../../protocol/feeds/segment.ts'
+import { decodeBody, epochRangesAfter, isAfter } from '../../../../protocol/feeds/segment.ts'
 import {
   parseSegmentFile,
   type SegmentName,
@@ -15,7 +15,7 @@ import { forEachAtOnce, UsageError } from '../../kit.ts'
 import { type LogContext, type LogState, reportHole, type Segment } from './log.ts'
 
 type Identity = Pick<SegmentName, 'isOwn' | 'id'>
-type Knowledge = Pick<LogState, 'origin' | 'writer' | 'stamp' | 'since' | 'marks'>
+type Knowledge = Pick<LogState, 'origin' | 'writer' | 'stamp' | 'since' | 'epochRanges'>
 
 /** Reads the listing and the last segment of each log. @throws UsageError if a file has a later format. */
 export async function recoverLogs(context: LogContext): Promise<LogState[]> {
@@ -60,7 +60,7 @@ async function recoverLog(
     const text = `the last ${last.size - end} bytes of ${files.pathOf(fileOf(last))} are torn by a power cut or damaged; only other nodes can still have the entries in them`
     onProblem({ kind: 'damage', text })
   }
-  if (known !== undefined && known.marks.length > 0) {
+  if (known !== undefined && known.epochRanges.length > 0) {
     for (const hole of damaged) reportHole(context, fileOf(last), known.writer, hole)
     return { ...identity, ...known, damaged, segments, isTorn: end < last.size }
   }
@@ -93,11 +93,11 @@ async function replay(
       known ??= content
       continue
     }
-    // Without the header, the segments before have the marks.
+    // Without the header, the segments before have the epoch ranges.
     known ??= await recall()
     const { origin, writer, stamp, batch } = content
-    const marks = known?.marks ?? []
-    const tip = marks.at(-1)
+    const epochRanges = known?.epochRanges ?? []
+    const tip = epochRanges.at(-1)
     if (batch.first >= limit) break
     if (batch.first < next || (tip !== undefined && !isAfter(batch, tip))) continue
     if (batch.first > next) damaged.push({ first: next, last: batch.first - 1 })
@@ -110,7 +110,7 @@ async function replay(
       writer,
       stamp,
       since,
-      marks: marksAfter(batch, tip).reduce(extendMarks, marks),
+      epochRanges: epochRangesAfter(batch, tip).reduce(extendEpochRanges, epochRanges),
     }
   }
   return { known: known ?? (await recall()), damaged, end }

@@ -2,7 +2,7 @@
 
 import { Reader, Writer } from '../../../../protocol/base/bytes.ts'
 import { type Stamp, timeOffsetOf } from '../../../../protocol/feeds/ages.ts'
-import { type Batch, type Entry, markOf } from '../../../../protocol/feeds/batch.ts'
+import { type Batch, type Entry, epochRangeOf } from '../../../../protocol/feeds/batch.ts'
 import {
   bytesToName,
   type EpochRange,
@@ -19,7 +19,7 @@ import { FileJournal } from './journal.ts'
 import { Limits } from './limits.ts'
 import type { Log } from './log.ts'
 import { LogSet, type LogSetContext } from './log-set.ts'
-import { findMark, readBatches } from './reading.ts'
+import { findEpochRange, readBatches } from './reading.ts'
 import { recoverLogs } from './recovery.ts'
 import { Tips } from './tips.ts'
 import type { Excerpt, GivenLimits, LogSummary, Store, StoreOptions } from './types.ts'
@@ -55,7 +55,7 @@ class FileStore implements Store {
   #timeOffset = 0
   #clockSavedAt = 0
   #isStepDue = false
-  /** The last own segment that the tips know. */
+  /** The newest own segment that is recorded in `Tips`. */
   #tipSegment: unknown
   readonly #syncTimer: ResettableTimer
   readonly #expiryTimer: ResettableTimer
@@ -156,17 +156,19 @@ class FileStore implements Store {
   }
 
   async read(logId: string, from: number, bytesMax: number): Promise<Excerpt> {
-    const excerpt = await this.#look(logId, async (log) => {
+    const excerpt = await this.#withLog(logId, async (log) => {
       const batches = await readBatches(log, from, bytesMax, this.#context.now)
       const [batch] = batches
-      const mark = batch ? (rangeAt(log.marks, from) ?? markOf(batch)) : await findMark(log, from)
-      return { mark, batches }
+      const epochRange = batch
+        ? (rangeAt(log.epochRanges, from) ?? epochRangeOf(batch))
+        : await findEpochRange(log, from)
+      return { epochRange, batches }
     })
-    return excerpt ?? { mark: undefined, batches: [] }
+    return excerpt ?? { epochRange: undefined, batches: [] }
   }
 
-  markAt(logId: string, number: number): Promise<EpochRange | undefined> {
-    return this.#look(logId, (log) => findMark(log, number))
+  epochRangeAt(logId: string, number: number): Promise<EpochRange | undefined> {
+    return this.#withLog(logId, (log) => findEpochRange(log, number))
   }
 
   journal(name: string): FileJournal {
@@ -191,7 +193,7 @@ class FileStore implements Store {
     this.#syncTimer.close()
     this.#expiryTimer.close()
     try {
-      // This comes first, while the journal still takes a state.
+      // Save the clock first, while the journal still accepts writes.
       await this.#saveClock(EXPIRY_MS_MIN)
       await this.#sync()
       const { own, logs } = this.#logSet
@@ -215,7 +217,10 @@ class FileStore implements Store {
     return { boot, uptime, time: Math.max(0, uptime + this.#timeOffset) }
   }
 
-  async #look<Result>(id: string, act: (log: Log) => Promise<Result>): Promise<Result | undefined> {
+  async #withLog<Result>(
+    id: string,
+    act: (log: Log) => Promise<Result>,
+  ): Promise<Result | undefined> {
     this.#checkOpen()
     return await this.#reads.take(async () => {
       const log = this.#logSet.logs.find((each) => each.id === id)
@@ -271,7 +276,7 @@ class FileStore implements Store {
     await this.#changes.take(() =>
       this.#attempt('delete old entries', async () => {
         const errors: unknown[] = []
-        // On a full disk, one log can make the room that another needs for its header.
+        // On a full disk, expiring one log can free the space that another needs for its header.
         for (const log of this.#logSet.logs) {
           await this.#logSet.expire(log, keepMs).catch((error: unknown) => errors.push(error))
         }

@@ -8,7 +8,7 @@ import { loadState } from './journal.ts'
 import { type Log, type LogContext, type LogState, reportHole } from './log.ts'
 import type { Journal } from './types.ts'
 
-/** The journal of the tips. It only helps to report losses, so a failure to save it is no error. */
+/** Saves the last entry number (the tip) of each log. It only helps to report losses, so a failure to save it is no error. */
 export class Tips {
   readonly #journal: Journal
   readonly #context: LogContext
@@ -27,7 +27,7 @@ export class Tips {
     if (saved === undefined) return states
     this.#saved = encodeTips(saved)
     this.#own = saved.own
-    const tips = new Map(states.map(({ id, marks }) => [id, tipOf(marks)]))
+    const tips = new Map(states.map(({ id, epochRanges }) => [id, tipOf(epochRanges)]))
     const shortened = saved.copies.filter(({ id, last }) => (tips.get(id) ?? 0) < last)
     if (shortened.length > 0) {
       const text = `${this.#context.files.pathOf('')} lacks the newest copies of ${shortened.length} writers; only other nodes can still have them`
@@ -54,7 +54,7 @@ export class Tips {
   }
 
   #save(logs: readonly Log[]): Promise<void> {
-    const copies = logs.map(({ id, marks }) => ({ id, last: tipOf(marks) }))
+    const copies = logs.map(({ id, epochRanges }) => ({ id, last: tipOf(epochRanges) }))
     const state = encodeTips({ own: this.#own, copies })
     if (isEqual(state, this.#saved)) return this.#saving
     this.#saved = state
@@ -64,12 +64,13 @@ export class Tips {
     return this.#saving
   }
 
-  /** @returns undefined if the log has all that it had. */
+  /** @returns undefined if the log has lost nothing at its end. */
   async #mend(tip: OwnTip, found: LogState | undefined): Promise<LogState | undefined> {
     const { files, now } = this.#context
-    const first = found === undefined ? tip.first : tipOf(found.marks) + 1
-    const hole = { first, last: tipOf(tip.marks) }
-    const isBranch = found !== undefined && undisputedUpTo(found.marks, tip.marks) < first - 1
+    const first = found === undefined ? tip.first : tipOf(found.epochRanges) + 1
+    const hole = { first, last: tipOf(tip.epochRanges) }
+    const isBranch =
+      found !== undefined && undisputedUpTo(found.epochRanges, tip.epochRanges) < first - 1
     if (isBranch || (found !== undefined && hole.last < first)) return undefined
     const file = segmentFileOf({ isOwn: true, id: tip.id, first })
     if (first <= hole.last) reportHole(this.#context, file, tip.writer, hole)

@@ -12,7 +12,7 @@ export type StoreProblem =
   | { readonly kind: 'disk'; readonly text: string; readonly action: string }
   /** An action that failed before has succeeded. */
   | { readonly kind: 'mended'; readonly action: string }
-  /** The disk is full, and the store has deleted entries to make room. */
+  /** The disk is full, and the store has deleted entries to free space. */
   | { readonly kind: 'shrunk'; readonly bytes: number }
   /** A log with unread entries was deleted entirely, so no reader will get a gap for them. */
   | { readonly kind: 'dropped'; readonly writer: string; readonly count: number }
@@ -58,7 +58,7 @@ export interface LogSummary {
   /** Whether this folder wrote the entries. Damage can leave more than one own log. */
   readonly isOwn: boolean
   /** Thinned, ascending, and never empty. The last one ends at the tip. */
-  readonly marks: readonly EpochRange[]
+  readonly epochRanges: readonly EpochRange[]
   /** The numbers that can be read, as far as is known. At most 33 ranges. */
   readonly ranges: readonly Range[]
   /** The numbers that were found damaged. At most 32 ranges. */
@@ -68,10 +68,10 @@ export interface LogSummary {
   readonly bytes: number
 }
 
-/** What a log has from one number on. */
+/** The result of reading a log from an entry number on. */
 export interface Excerpt {
-  /** The mark at that number, if it is known. It may end before its epoch does. */
-  readonly mark: EpochRange | undefined
+  /** The epoch range at that number, if it is known. It may end before its epoch does. */
+  readonly epochRange: EpochRange | undefined
   /** Without holes, and the first begins at that number. Empty if the log does not have the number, or no longer. */
   readonly batches: readonly Batch[]
 }
@@ -88,7 +88,7 @@ export interface Journal {
 
 /** The logs of one feed on one node. */
 export interface Store {
-  /** The limit that holds. */
+  /** The byte limit in effect. */
   readonly bytesMax: number
   /** The folder's monotonic clock, which continues across restarts. See `Stamp`. */
   readonly time: number
@@ -108,8 +108,8 @@ export interface Store {
   keep(origin: string, writer: string, batch: Batch): Promise<void>
   /** Reads at least one entry, and more while they fit into `bytesMax` as they lie on the disk. Rejects with the error of the disk. */
   read(logId: string, from: number, bytesMax: number): Promise<Excerpt>
-  /** The mark at a number, also if it was thinned. It ends where the epoch ends in this log. Undefined if it is no longer known. */
-  markAt(logId: string, number: number): Promise<EpochRange | undefined>
+  /** The epoch range at a number, also if it was thinned. It ends where the epoch ends in this log. Undefined if it is no longer known. */
+  epochRangeAt(logId: string, number: number): Promise<EpochRange | undefined>
   /** @param name lower-case letters, and not `clock`, `settings` or `tips`. The same name gives the same object. */
   journal(name: string): Journal
   /** Resolves when all earlier entries and states are synced. */

@@ -27,7 +27,7 @@ interface Use {
   /** `short`: only the plain key is set. `long`: each topic sets its own key from longKeyOf() instead. `both`: both are set. */
   form: 'short' | 'both' | 'long'
   /** The keys of the proxy that hold its values, with their origins. */
-  readonly holders: Map<string, Origin>
+  readonly proxyKeys: Map<string, Origin>
 }
 
 /** Sets the values of a proxy, so that two topics do not overwrite each other. */
@@ -53,36 +53,40 @@ export class DeviceValues {
     let refusedCount = 0
     for (const [key, value] of values) {
       if (refusedCount >= REFUSED_MAX && !this.#uses.has(key)) continue
-      const use: Use = this.#uses.get(key) ?? { latest: origin, form: 'short', holders: new Map() }
+      const use: Use = this.#uses.get(key) ?? {
+        latest: origin,
+        form: 'short',
+        proxyKeys: new Map(),
+      }
       this.#separate(key, use, origin)
       const long = longKeyOf(key, origin)
-      for (const holder of { short: [key], both: [key, long], long: [long] }[use.form]) {
-        if (mayBeOutdated && isNewer(use.holders.get(holder), origin)) continue
+      for (const proxyKey of { short: [key], both: [key, long], long: [long] }[use.form]) {
+        if (mayBeOutdated && isNewer(use.proxyKeys.get(proxyKey), origin)) continue
         const ageMs = origin.isStored ? UNKNOWN_AGE_MS : 0
-        if (!this.#set(use, holder, { value, ageMs }, origin)) refusedCount++
+        if (!this.#set(use, proxyKey, { value, ageMs }, origin)) refusedCount++
       }
-      use.latest = use.holders.get(key) ?? origin
-      if (use.holders.size > 0) this.#uses.set(key, use)
+      use.latest = use.proxyKeys.get(key) ?? origin
+      if (use.proxyKeys.size > 0) this.#uses.set(key, use)
       else this.#uses.delete(key)
     }
   }
 
   /** Deletes the values that a topic has set. */
   clear(topic: string): void {
-    for (const [key, { holders }] of this.#uses) {
-      for (const [holder, origin] of holders) {
+    for (const [key, { proxyKeys }] of this.#uses) {
+      for (const [proxyKey, origin] of proxyKeys) {
         if (origin.topic !== topic) continue
-        this.#proxy.set(holder, { value: undefined })
-        holders.delete(holder)
+        this.#proxy.set(proxyKey, { value: undefined })
+        proxyKeys.delete(proxyKey)
       }
-      if (holders.size === 0) this.#uses.delete(key)
+      if (proxyKeys.size === 0) this.#uses.delete(key)
     }
   }
 
   #set(use: Use, key: string, value: { value: unknown; ageMs: number }, origin: Origin): boolean {
     const isSet = this.#proxy.set(key, value)
-    if (isSet) use.holders.set(key, origin)
-    else use.holders.delete(key)
+    if (isSet) use.proxyKeys.set(key, origin)
+    else use.proxyKeys.delete(key)
     return isSet
   }
 
@@ -98,7 +102,7 @@ export class DeviceValues {
     use.form = isRival ? 'long' : 'both'
     if (isRival) {
       this.#proxy.set(key, { value: undefined })
-      use.holders.delete(key)
+      use.proxyKeys.delete(key)
       const text = `${latest.topic} and ${origin.topic} both set the value ${key} of ${lyre.name}, so they become ${longKeyOf(key, latest)} and ${longKeyOf(key, origin)}: to choose the names, write {node} and {key} in devices (--device)`
       this.#session.warn('mqtt-skipped', text, `topics of ${lyre.name}`)
     }

@@ -32,7 +32,7 @@ export class Devices {
   readonly #proxies: Proxies
   /** By the name at the broker, as in `#absent`. */
   readonly #devices = new Map<string, Device>()
-  /** The devices that have said that they are offline. */
+  /** The devices that have reported themselves offline. */
   readonly #absent = new Set<string>()
   /** The same for gateways, with the rules of their devices. */
   readonly #absentGateways = new Map<DeviceRule, DeviceRule[]>()
@@ -57,7 +57,7 @@ export class Devices {
         else this.#read(rule, message, report)
       })
     }
-    this.#proxies.onRoom(() => void this.#admitNext())
+    this.#proxies.onCapacity(() => void this.#admitNext())
     session.scope.own(() => {
       for (const node of this.#devices.keys()) this.#remove(node)
     })
@@ -109,7 +109,7 @@ export class Devices {
   /** Retries the refused devices. One that has only retained messages would otherwise never get another chance. */
   async #admitNext(): Promise<void> {
     for (const node of [...this.#refused]) {
-      if (!this.#proxies.hasRoom || this.#session.signal.aborted) return
+      if (!this.#proxies.hasCapacity || this.#session.signal.aborted) return
       if (this.#refused.delete(node)) await this.#readDevice(node)
     }
   }
@@ -160,7 +160,7 @@ export class Devices {
     const session = this.#session
     const proxy = this.#proxies.create(`${BROKER_NAME}/${node}`)
     if (proxy === undefined) {
-      if (!this.#proxies.hasRoom) remember(this.#refused, node, topic)
+      if (!this.#proxies.hasCapacity) remember(this.#refused, node, topic)
       return undefined
     }
     this.#refused.delete(node)

@@ -19,7 +19,7 @@ export interface Shout {
   readonly content: Frames
 }
 
-interface Line {
+interface Queue {
   readonly shouts: Shout[]
   readonly cancel: () => void
   bytes: number
@@ -30,7 +30,7 @@ export class HeldShouts {
   readonly #session: Session
   readonly #late: (name: string) => void
   readonly #holdMs: number
-  readonly #lines = new Map<string, Line>()
+  readonly #queues = new Map<string, Queue>()
   #bytes = 0
 
   /** @param late is called when the first shout of a name has waited for `holdMs`. It has to call take(). */
@@ -41,11 +41,11 @@ export class HeldShouts {
   }
 
   has(name: string): boolean {
-    return this.#lines.has(name)
+    return this.#queues.has(name)
   }
 
   names(): string[] {
-    return [...this.#lines.keys()]
+    return [...this.#queues.keys()]
   }
 
   add(name: string, { group, content }: Shout): void {
@@ -54,33 +54,33 @@ export class HeldShouts {
       this.#session.warn('mqtt-dropped', text, 'held shouts')
       return
     }
-    const line = this.#lines.get(name) ?? this.#open(name)
+    const queue = this.#queues.get(name) ?? this.#open(name)
     // Copy the frames, because a view would keep the whole receive buffer in memory.
-    line.shouts.push({ group, content: content.map((frame) => new Uint8Array(frame)) })
+    queue.shouts.push({ group, content: content.map((frame) => new Uint8Array(frame)) })
     const bytes = content.reduce((sum, { length }) => sum + length + OVERHEAD_BYTES, OVERHEAD_BYTES)
-    this.#weigh(line, bytes)
+    this.#weigh(queue, bytes)
   }
 
   /** Removes the shouts of a name. @returns them in their order. */
   take(name: string): readonly Shout[] {
-    const line = this.#lines.get(name)
-    if (line === undefined) return []
-    this.#lines.delete(name)
-    this.#bytes -= line.bytes
-    line.cancel()
-    return line.shouts
+    const queue = this.#queues.get(name)
+    if (queue === undefined) return []
+    this.#queues.delete(name)
+    this.#bytes -= queue.bytes
+    queue.cancel()
+    return queue.shouts
   }
 
-  #open(name: string): Line {
+  #open(name: string): Queue {
     const cancel = this.#session.lyre.clock.schedule(this.#holdMs, () => this.#late(name))
-    const line = { shouts: [], cancel, bytes: 0 }
-    this.#lines.set(name, line)
-    this.#weigh(line, NAME_BYTES + 2 * name.length)
-    return line
+    const queue = { shouts: [], cancel, bytes: 0 }
+    this.#queues.set(name, queue)
+    this.#weigh(queue, NAME_BYTES + 2 * name.length)
+    return queue
   }
 
-  #weigh(line: Line, bytes: number): void {
-    line.bytes += bytes
+  #weigh(queue: Queue, bytes: number): void {
+    queue.bytes += bytes
     this.#bytes += bytes
   }
 }

@@ -17,7 +17,7 @@ const MISSING_MS = { neverSeen: 10_000, offline: 60_000 }
 export interface StatusHandlers {
   /** The site has gone online or offline. */
   handleChange(): void
-  /** The site has said `online`. */
+  /** The site has published `online`. */
   handleDigest(digest: Digest | undefined, isStored: boolean): void
 }
 

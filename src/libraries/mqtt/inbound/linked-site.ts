@@ -8,7 +8,7 @@ import type { Peer } from '../../../../protocol/peers/peer-record.ts'
 import type { Message, Session } from '../session.ts'
 import { HeldShouts, type Shout } from './held-shouts.ts'
 import { LinkStatus } from './link-status.ts'
-import { isCalled, type Neighbours } from './neighbours.ts'
+import { hasName, type Neighbours } from './neighbours.ts'
 import type { Proxies } from './proxies.ts'
 import type { RemoteCalls } from './remote-calls.ts'
 import { RemoteNode } from './remote-node.ts'
@@ -67,7 +67,7 @@ export class LinkedSite {
       const filter = topicOf({ kind: 'shout', site, node: ANY, group })
       session.subscribe(filter, { retained: false }, (message) => this.#readShout(message))
     }
-    this.#shared.proxies.onRoom(() => this.#reviewAbsent())
+    this.#shared.proxies.onCapacity(() => this.#reviewAbsent())
     this.#shared.neighbours.onChange((peer) => this.#handlePeer(peer))
   }
 
@@ -116,7 +116,7 @@ export class LinkedSite {
 
   #handlePeer(peer: Peer): void {
     for (const node of this.#roster.names()) {
-      const isNamesake = isCalled(this.#session.lyre, peer, this.#nameOf(node))
+      const isNamesake = hasName(this.#session.lyre, peer, this.#nameOf(node))
       if (this.#roster.infoOf(node)?.uuid === peer.uuid || isNamesake) this.#review(node)
     }
   }
@@ -147,7 +147,7 @@ export class LinkedSite {
     const info = isWanted ? this.#roster.infoOf(node) : undefined
     if (isLocal) this.#shared.proxies.takeShouts(this.#nameOf(node))
     const remote = this.#present.get(node)
-    // A node says offline only when its own site has stopped keeping its values (mqtt.md 2.6).
+    // A node is published as offline only when its own site has stopped keeping its values (mqtt.md 2.6).
     if (!this.#roster.isOnline(node)) remote?.proxy.takeBackKept()
     if (remote && (remote.origin.uuid !== info?.uuid || remote.proxy.isLeaving))
       this.#remove(remote)

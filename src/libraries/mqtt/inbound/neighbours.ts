@@ -12,7 +12,7 @@ import { roleOf } from '../standby.ts'
 const RECENT_MAX = 1_024
 
 /** Whether a peer has this name, ignoring the prefix that the network's device list adds. */
-export function isCalled(lyre: Lyre, peer: Peer, name: string): boolean {
+export function hasName(lyre: Lyre, peer: Peer, name: string): boolean {
   return peer.name === Rights.of(lyre).nameOf(peer, name)
 }
 
@@ -20,7 +20,7 @@ export function isCalled(lyre: Lyre, peer: Peer, name: string): boolean {
 export function sitesShowing(lyre: Lyre, name: string): string[] {
   return lyre.peers().flatMap((peer) => {
     const site = peer.headers[BRIDGED_HEADER]
-    if (site === undefined || !isCalled(lyre, peer, name)) return []
+    if (site === undefined || !hasName(lyre, peer, name)) return []
     // Any member can set the header, so it counts only if its machine may bridge that site.
     const device = peer.device && { id: peer.device.id, via: undefined }
     return Rights.of(lyre).allows({ device }, 'lead', roleOf(site)) ? [site] : []
@@ -39,13 +39,13 @@ export class Neighbours {
   constructor(session: Session) {
     this.#session = session
     const { lyre, scope } = session
-    const tell = ({ peer }: { readonly peer: Peer }) => {
+    const notify = ({ peer }: { readonly peer: Peer }) => {
       if (peer.headers[BRIDGED_HEADER] === session.settings.site) return
       this.#recent.set(peer.uuid, true)
       for (const listener of this.#listeners) listener(peer)
     }
-    scope.on(lyre, 'enter', tell)
-    scope.on(lyre, 'exit', tell)
+    scope.on(lyre, 'enter', notify)
+    scope.on(lyre, 'exit', notify)
   }
 
   /** Calls back when a peer enters or exits, except a proxy of this site. */

@@ -4,7 +4,7 @@
 import { fits, TEXT_BYTES_MAX } from '../../../../protocol/zre/zre.ts'
 import type { Session } from '../session.ts'
 import { HeldShouts, type Shout } from './held-shouts.ts'
-import { ProxyNode, type ProxyPlace } from './proxy-node.ts'
+import { ProxyNode, type ProxyRegistry } from './proxy-node.ts'
 
 /** All proxies of a session. They exit when it ends. */
 export class Proxies {
@@ -14,7 +14,7 @@ export class Proxies {
   readonly #byName = new Map<string, ProxyNode>()
   /** The running proxy of each name. A newer one with that name waits for it to stop. */
   readonly #occupants = new Map<string, ProxyNode>()
-  readonly #place: ProxyPlace
+  readonly #registry: ProxyRegistry
   /** The names that count for `proxiesMax`. */
   readonly #counted = new Set<string>()
   readonly #listeners: (() => void)[] = []
@@ -22,7 +22,7 @@ export class Proxies {
   constructor(session: Session) {
     this.#session = session
     this.#held = new HeldShouts(session, (name) => this.#handleLate(name))
-    this.#place = {
+    this.#registry = {
       held: this.#held,
       occupy: (proxy) => this.#occupy(proxy),
       vacate: (proxy) => this.#vacate(proxy),
@@ -38,7 +38,7 @@ export class Proxies {
   }
 
   /** Whether `proxiesMax` allows one more. */
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.#counted.size < this.#session.settings.proxiesMax
   }
 
@@ -61,19 +61,19 @@ export class Proxies {
       session.warn('mqtt-skipped', text)
       return undefined
     }
-    if (isCounted && !this.#counted.has(name) && !this.hasRoom) {
+    if (isCounted && !this.#counted.has(name) && !this.hasCapacity) {
       const text = `${name} does not appear, because ${proxiesMax} devices and nodes of other sites are here already: raise proxiesMax (--proxies-max)`
       session.warn('mqtt-limit', text, 'proxiesMax')
       return undefined
     }
-    const proxy = new ProxyNode(session, name, this.#place)
+    const proxy = new ProxyNode(session, name, this.#registry)
     this.#byName.set(name, proxy)
     if (isCounted) this.#counted.add(name)
     return proxy
   }
 
-  /** Calls back after a proxy has stopped, so that another one has room. */
-  onRoom(listener: () => void): void {
+  /** Calls back after a proxy has stopped, which frees a slot for another one. */
+  onCapacity(listener: () => void): void {
     this.#listeners.push(listener)
   }
 

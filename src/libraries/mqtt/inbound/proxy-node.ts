@@ -11,8 +11,8 @@ import { type HeldShouts, HOLD_MS, type Shout } from './held-shouts.ts'
 /** The pause after a failed start, before another proxy with this name may try. */
 const RETRY_MS = 10_000
 
-/** What a proxy needs of the others. */
-export interface ProxyPlace {
+/** The state that all proxies of a session share. */
+export interface ProxyRegistry {
   readonly held: HeldShouts
   /** Takes the name for a proxy. @returns false while a former proxy with this name runs. */
   occupy(proxy: ProxyNode): boolean
@@ -26,14 +26,14 @@ export class ProxyNode {
   readonly name: string
   readonly lyre: Lyre
   readonly #session: Session
-  readonly #place: ProxyPlace
+  readonly #registry: ProxyRegistry
   /** The wait for its peers, or the pause after a failed start. It may outlast the session. */
   readonly #wait: Scope
   /** `waiting`: the previous proxy with its name still runs. `meeting`: it is connecting to its peers, and its shouts are buffered. */
   #state: 'new' | 'waiting' | 'starting' | 'meeting' | 'ready' | 'failed' | 'stopped' = 'new'
   #isLeaving = false
 
-  constructor(session: Session, name: string, place: ProxyPlace) {
+  constructor(session: Session, name: string, registry: ProxyRegistry) {
     const { site } = session.settings
     this.name = name
     this.lyre = session.lyre.createSibling({
@@ -50,7 +50,7 @@ export class ProxyNode {
       if (code === 'forbidden' || code === 'would-refuse') session.scope.emitWarning(code, text)
     })
     this.#session = session
-    this.#place = place
+    this.#registry = registry
     this.#wait = Scope.overRestarts(this.lyre)
   }
 
@@ -71,7 +71,7 @@ export class ProxyNode {
 
   /** Starts its node if start() was called and its name is free. */
   proceed(): void {
-    if (this.#state !== 'waiting' || !this.#place.occupy(this)) return
+    if (this.#state !== 'waiting' || !this.#registry.occupy(this)) return
     this.#state = 'starting'
     this.lyre.start().then(
       () => this.#meet(),
@@ -118,7 +118,7 @@ export class ProxyNode {
   /** Shouts at once, or when the proxy has met its peers. */
   shout(shout: Shout): void {
     if (this.#state === 'ready') this.lyre.shout(shout.group, shout.content)
-    else this.#place.held.add(this.name, shout)
+    else this.#registry.held.add(this.name, shout)
   }
 
   /** Flushes the buffered shouts to the peers that are connected now. @returns false if it has not started. */
@@ -126,7 +126,7 @@ export class ProxyNode {
     if (this.#state !== 'meeting') return false
     this.#state = 'ready'
     this.#wait.close()
-    for (const { group, content } of this.#place.held.take(this.name)) {
+    for (const { group, content } of this.#registry.held.take(this.name)) {
       try {
         this.lyre.shout(group, content)
       } catch (error) {
@@ -143,7 +143,7 @@ export class ProxyNode {
     this.#isLeaving = true
     if (this.#state === 'starting' || this.#state === 'failed') return
     const willShout = this.#state === 'waiting' || this.#state === 'meeting'
-    if (!(willShout && this.#place.held.has(this.name))) this.#stop()
+    if (!(willShout && this.#registry.held.has(this.name))) this.#stop()
   }
 
   #meet(): void {
@@ -176,7 +176,7 @@ export class ProxyNode {
     if (this.#state === 'stopped') return
     this.#state = 'stopped'
     this.#wait.close()
-    void this.lyre.stop().then(() => this.#place.vacate(this))
+    void this.lyre.stop().then(() => this.#registry.vacate(this))
   }
 }
 

@@ -1,5 +1,5 @@
 // The values of one node of a linked site. Together they are within a node's limits, but they arrive in any order, so one may come before
-// the change that makes room for it.
+// the change that frees capacity for it.
 // Spec: sites.md.
 
 import { type BridgedValue, decodeValue } from '../../../../protocol/mqtt/payloads.ts'

@@ -50,7 +50,14 @@ async function faultyMember({ farm, network }) {
     if (!log) return
     const entries = [1, 2, 3].map(() => ({ value: Uint8Array.of(48), isJson: true }))
     const age = { ms: 0, isExact: true }
-    const batch = { epoch: log.marks[0].epoch, epochFirst: 1, first: 1, entries, writtenAt: 0, age }
+    const batch = {
+      epoch: log.epochRanges[0].epoch,
+      epochFirst: 1,
+      first: 1,
+      entries,
+      writtenAt: 0,
+      age,
+    }
     const batches = [{ ...batch, writer: log.writer }]
     sendTo(peer, { type: 'batch', id: message.id, heldMs: 0, batches })
   })
@@ -60,9 +67,9 @@ async function faultyMember({ farm, network }) {
     for (const peer of channel.peers()) sendTo(peer, message)
   }
   const all = { first: 1, last: 3 }
-  const marks = [{ ...seen[0].marks[0], ...all }]
+  const epochRanges = [{ ...seen[0].epochRanges[0], ...all }]
   const offer = (changes) => {
-    const log = { ...seen[0], marks, ranges: [all], ...changes }
+    const log = { ...seen[0], epochRanges, ranges: [all], ...changes }
     offered.set(log.id, log)
     send({ type: 'have', logs: [log], removed: [] })
   }
@@ -70,7 +77,7 @@ async function faultyMember({ farm, network }) {
     send,
     offer,
     origin: seen[0].origin,
-    branchPositions: [{ marks, ranges: [all], passed: [] }],
+    branchPositions: [{ epochRanges, ranges: [all], passed: [] }],
   }
 }
 
@@ -111,7 +118,7 @@ t.test('feeds.md 9.4: no member confirms or forgets for another reader', async (
   const { send, origin, branchPositions } = await faultyMember(world)
   const ack = { reader, name: 'valve', origin, branchPositions }
   const forgotten = { ...ack, origin: '0'.repeat(16), branchPositions: [], isForgotten: true }
-  for (const [isCarried, each] of [
+  for (const [isRelayed, each] of [
     [false, ack],
     [true, ack],
     [false, { ...ack, reader: 'faulty' }],
@@ -120,7 +127,7 @@ t.test('feeds.md 9.4: no member confirms or forgets for another reader', async (
     [false, { ...forgotten, reader: '' }],
     [false, { ...forgotten, reader: readerKeyOf(reader, '1'.repeat(16)) }],
   ]) {
-    send({ type: 'done', isCarried, ack: each })
+    send({ type: 'done', isRelayed, ack: each })
   }
   const delivery = panel.feed.delivered(id, { timeoutMs: 1_000 })
   await t.rejects(farm.until(delivery), { name: 'TimeoutError' })

@@ -1,4 +1,4 @@
-/** A cron job opens its feed so often that most marks are thinned away. */
+/** A cron job opens its feed so often that most epoch ranges are thinned away. */
 
 import t from 'tap'
 import { Farm, numbers } from './farm.ts'

@@ -158,8 +158,17 @@ t.test('nonsense and floods of a peer are counted, and the feed goes on', async 
   for (let round = 0; round < 33; round++) {
     const logs = numbers(1, 64).map((index) => {
       const id = `${round * 64 + index}`.padStart(16, '0')
-      const marks = [{ epoch: id, ...ranges[0] }]
-      return { id, origin: id, writer: 'x', isOwn: true, marks, ranges, deleted: [], lost: [] }
+      const epochRanges = [{ epoch: id, ...ranges[0] }]
+      return {
+        id,
+        origin: id,
+        writer: 'x',
+        isOwn: true,
+        epochRanges,
+        ranges,
+        deleted: [],
+        lost: [],
+      }
     })
     send({ type: 'have', logs, removed: [] })
   }

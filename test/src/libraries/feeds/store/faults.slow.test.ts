@@ -54,7 +54,7 @@ async function play(seed) {
         (store
           .logs()
           .find(({ isOwn }) => !isOwn)
-          ?.marks.at(-1).last ?? 0) + 1
+          ?.epochRanges.at(-1).last ?? 0) + 1
       const text = String(first).repeat(500)
       const batch = batchOf(first, [text])
       await store.keep(nameOf(1), 'barn', batch)

@@ -17,7 +17,7 @@ t.test('a feed of version 1 opens whole, and goes on', async (t) => {
   const [copy, own] = store.logs()
   t.match(copy, { writer: 'barn', isOwn: false, since: 7 })
   t.same(await pi.texts(copy.id), ['seven', 'eight'])
-  t.match(own.marks, [
+  t.match(own.epochRanges, [
     { first: 1, last: 1 },
     { first: 2, last: 3 },
   ])

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { utf8 } from '../../../../../protocol/base/bytes.ts'
-import { MARKS_MAX } from '../../../../../protocol/feeds/epoch-ranges.ts'
+import { EPOCH_RANGES_MAX } from '../../../../../protocol/feeds/epoch-ranges.ts'
 import { countOf } from '../../../../../protocol/feeds/ranges.ts'
 import { batchOf, entryOf, Machine, nameOf } from './machine.ts'
 
@@ -21,8 +21,8 @@ for (const options of [{}, { syncMs: 30_000 }, { memory: true }]) {
     await pi.append('', 'x'.repeat(2 ** 18), 'last')
     const [log] = store.logs()
     t.match(log, { writer: 'pi', isOwn: true, since: 1, ranges: [{ first: 1, last: 5 }] })
-    const { mark, batches } = await pi.wait(store.read(log.id, number, 0))
-    t.same(mark, { epoch, first: 1, last: 5 })
+    const { epochRange, batches } = await pi.wait(store.read(log.id, number, 0))
+    t.same(epochRange, { epoch, first: 1, last: 5 })
     t.same(
       batches.flatMap(({ entries }) => entries),
       [entry],
@@ -31,7 +31,7 @@ for (const options of [{}, { syncMs: 30_000 }, { memory: true }]) {
       (await pi.texts()).map(({ length }) => length),
       [5, 6, 0, 2 ** 18, 4],
     )
-    t.same(await pi.wait(store.read(log.id, 6, 100)), { mark: undefined, batches: [] })
+    t.same(await pi.wait(store.read(log.id, 6, 100)), { epochRange: undefined, batches: [] })
     t.equal(pi.files().length, options.memory ? 0 : 3)
   })
 }
@@ -88,18 +88,23 @@ t.test(
     await pi.open()
     await pi.reopen()
     t.same(pi.files(), [], 'an empty epoch leaves nothing')
-    const marks = []
-    for (let first = 1; marks.length < MARKS_MAX + 10; first += 2) {
+    const epochRanges = []
+    for (let first = 1; epochRanges.length < EPOCH_RANGES_MAX + 10; first += 2) {
       const [{ epoch }] = await pi.append('a', 'b')
-      marks.push({ epoch, first, last: first + 1 })
+      epochRanges.push({ epoch, first, last: first + 1 })
       await pi.reopen()
     }
-    const [{ id, marks: kept }] = pi.store.logs()
-    t.same([pi.files().length, kept.length], [1, MARKS_MAX])
-    t.equal(new Set(marks.map(({ epoch }) => epoch)).size, marks.length)
-    t.same(await pi.wait(Promise.all(marks.map(({ first }) => pi.store.markAt(id, first)))), marks)
+    const [{ id, epochRanges: kept }] = pi.store.logs()
+    t.same([pi.files().length, kept.length], [1, EPOCH_RANGES_MAX])
+    t.equal(new Set(epochRanges.map(({ epoch }) => epoch)).size, epochRanges.length)
+    t.same(
+      await pi.wait(Promise.all(epochRanges.map(({ first }) => pi.store.epochRangeAt(id, first)))),
+      epochRanges,
+    )
     const { batches } = await pi.wait(pi.store.read(id, 4, 0))
-    t.match(batches, [{ epoch: marks[1].epoch, epochFirst: 3, parent: marks[0].epoch, first: 4 }])
+    t.match(batches, [
+      { epoch: epochRanges[1].epoch, epochFirst: 3, parent: epochRanges[0].epoch, first: 4 },
+    ])
   },
 )
 
@@ -215,7 +220,7 @@ t.test('floods take neither own entries nor more than the limit (storage.md 7.2)
   await keep(2, batchOf(1, numbered(200, 1_000)))
   await keep(3, batchOf(1, ['x'.repeat(2 ** 18)]))
   t.same(await pi.texts(logOf(1).id), ['quiet'])
-  t.match(logOf(3), { since: 1, marks: [{ last: 1 }], ranges: { length: 0 } })
+  t.match(logOf(3), { since: 1, epochRanges: [{ last: 1 }], ranges: { length: 0 } })
   t.ok(pi.bytes() <= SMALL.bytesMax)
   for (let origin = 4; origin < 50; origin++) await keep(origin, batchOf(1, ['new']))
   t.ok(pi.files().length <= SMALL.bytesMax / 4_096)
