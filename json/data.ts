@@ -4,7 +4,7 @@ import { UsageError } from '../src/index.ts'
 import { asBuffer, fromBase64 } from './json-reader.ts'
 import { LongJson, longBase64, PIECE_BYTES } from './json-writer.ts'
 
-/** What a value takes in the heap beside its text, about. */
+/** The approximate heap overhead of a value, in addition to its text. */
 const VALUE_BYTES = 64
 const NUMBERS_PER_PIECE = 4_096
 
@@ -53,7 +53,7 @@ export function dataFromJson(value: unknown): unknown {
   )
 }
 
-/** The memory that data hold, about. */
+/** Estimates the memory that a value takes. */
 export function bytesOfData(value: unknown): number {
   if (typeof value === 'string') return VALUE_BYTES + 2 * value.length
   if (typeof value !== 'object' || value === null) return VALUE_BYTES

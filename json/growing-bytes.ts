@@ -1,6 +1,6 @@
 // Collects bytes that arrive in chunks. A list of the chunks would take a hundred times the memory if each had one byte.
 
-/** The bytes of one line or one post. */
+/** The bytes of one line or one HTTP request body. */
 export class GrowingBytes {
   #buffer: Uint8Array = new Uint8Array()
   #length = 0

@@ -16,15 +16,15 @@ const BACKSLASH = 0x5c
 const NUMBER_BYTES: ReadonlySet<number | undefined> = new Set(Buffer.from('0123456789+-.eE'))
 /** A double keeps any number of this length without an exponent. */
 const SAFE_NUMBER_BYTES = 15
-/** Shorter texts always count as JSON. */
+/** Shorter strings are never extracted as bytes, so they always count against the JSON limit. */
 const LONG_TEXT_BYTES = 1_024
 const PIECE_BYTES = 65_536
-/** How far around a text its key, its brackets or its value are looked for. */
+/** How many bytes around a string are searched for its key, its brackets or its value. */
 const NEAR_BYTES = 300
-/** Stands for bytes while the rest is parsed. No writer can know it. */
-const MARK = randomUUID()
+/** Stands in for bytes while the rest is parsed. It is random, so that no input can forge it. */
+const PLACEHOLDER = randomUUID()
 
-/** A text with its quotes, or a number. @param depth how many arrays and objects are around it. */
+/** Gets a string with its quotes, or a number. @param depth how many arrays and objects are around it. */
 type TokenHandler = (start: number, end: number, depth: number) => void
 
 /**
@@ -43,8 +43,8 @@ export function parseJson(given: Uint8Array, bytesMax: number): unknown {
     throw new UsageError(`this JSON has ${excess}${canRaise ? '; --json-bytes-max raises it' : ''}`)
   }
   const putBack = (_: string, value: unknown): unknown =>
-    typeof value === 'string' && value.startsWith(MARK)
-      ? frames[Number(value.slice(MARK.length))]
+    typeof value === 'string' && value.startsWith(PLACEHOLDER)
+      ? frames[Number(value.slice(PLACEHOLDER.length))]
       : value
   const value: unknown = JSON.parse(json.toString(), frames.length > 0 ? putBack : undefined)
   checkNumbers(json)
@@ -107,13 +107,16 @@ function checkNumbers(json: Buffer): void {
   })
 }
 
-/** Moves content and base64 into `frames`. @returns the JSON with marks in their places. */
+/** Moves content and base64 into `frames`. @returns the JSON with placeholders instead. */
 function takeFrames(json: Buffer, frames: Uint8Array[]): Buffer {
   const parts: Uint8Array[] = []
   let copied = 0
   let isContent = false
   const take = (start: number, end: number, frame: Uint8Array): void => {
-    parts.push(json.subarray(copied, start), Buffer.from(`"${MARK}${frames.push(frame) - 1}"`))
+    parts.push(
+      json.subarray(copied, start),
+      Buffer.from(`"${PLACEHOLDER}${frames.push(frame) - 1}"`),
+    )
     copied = end
   }
   scan(json, (start, end, depth) => {
@@ -135,7 +138,7 @@ function takeFrames(json: Buffer, frames: Uint8Array[]): Buffer {
   return frames.length === 0 ? json : Buffer.concat([...parts, json.subarray(copied)])
 }
 
-/** The UTF-8 of a text in JSON. It is parsed in pieces, because all of it may not fit into the heap. */
+/** Unescapes a JSON string to UTF-8. It is parsed in pieces, because all of it may not fit into the heap. */
 function unescaped(literal: Buffer): Buffer {
   const text = Buffer.alloc(literal.length)
   let length = 0
@@ -153,7 +156,7 @@ function unescaped(literal: Buffer): Buffer {
   return text.subarray(0, length)
 }
 
-/** Finds the texts and numbers, in linear time. The JSON need not be valid. */
+/** Finds the strings and numbers, in linear time. The JSON need not be valid. */
 function scan(json: Buffer, handle: TokenHandler): void {
   let depth = 0
   for (let index = 0; index < json.length; ) {

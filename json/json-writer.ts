@@ -4,11 +4,11 @@ import { randomUUID } from 'node:crypto'
 
 /** Shorter data are converted at once. It is a multiple of 3, so that pieces of base64 can be joined. */
 export const PIECE_BYTES = 49_152
-/** Stands for a LongJson while the rest is written. No peer can know it. */
-const MARK = randomUUID()
+/** Stands in for a LongJson while the rest is written. It is random, so that no peer can forge it. */
+const PLACEHOLDER = randomUUID()
 /** JSON.stringify() leaves these control characters as they are. */
 const CONTROLS = /[\u007f-\u009f\u2028\u2029]/g
-/** By the code of the character. To format each one again takes several times as long. */
+/** A lookup table by character code, because formatting each escape takes several times as long. */
 const ESCAPES: Readonly<Record<number, string>> = Object.fromEntries(
   [...Array.from({ length: 33 }, (_, index) => 0x7f + index), 0x2028, 0x2029].map((code) => [
     code,
@@ -16,7 +16,7 @@ const ESCAPES: Readonly<Record<number, string>> = Object.fromEntries(
   ]),
 )
 
-/** JSON that is not text yet. It can stand for a value in the argument of encodeJson(). */
+/** JSON that is serialized lazily, in pieces. It can stand for a value in the argument of encodeJson(). */
 export class LongJson {
   /** The memory that it holds. */
   readonly bytes: number
@@ -29,25 +29,25 @@ export class LongJson {
   }
 }
 
-/** The JSON of a value between two texts. Control characters are escaped. */
+/** The JSON of a value, with a prefix and a suffix. Control characters are escaped. */
 export function encodeJson(value: unknown, before: string, after: string): string | LongJson {
   const long: LongJson[] = []
   const json = JSON.stringify(value, (_, item: unknown) =>
-    item instanceof LongJson && long.push(item) ? MARK : item,
+    item instanceof LongJson && long.push(item) ? PLACEHOLDER : item,
   )
   if (long.length === 0 && json.length < PIECE_BYTES) return before + withoutControls(json) + after
   const between = Buffer.from(json)
-  const mark = `"${MARK}"`
+  const placeholder = `"${PLACEHOLDER}"`
   return new LongJson(
     long.reduce((sum, { bytes }) => sum + bytes, between.length),
     function* () {
       yield before
       let start = 0
       for (const part of long) {
-        const end = between.indexOf(mark, start)
+        const end = between.indexOf(placeholder, start)
         for (const text of decoded(between.subarray(start, end))) yield withoutControls(text)
         yield* part.pieces()
-        start = end + mark.length
+        start = end + placeholder.length
       }
       for (const text of decoded(between.subarray(start))) yield withoutControls(text)
       yield after
@@ -60,7 +60,7 @@ export function piecesOf(json: string | LongJson): Iterable<string> {
   return typeof json === 'string' ? [json] : json.pieces()
 }
 
-/** Valid UTF-8 as a text in JSON. */
+/** Valid UTF-8 as a JSON string. */
 export function longText(utf8: Buffer): LongJson {
   return new LongJson(utf8.length, function* () {
     yield '"'
@@ -69,7 +69,7 @@ export function longText(utf8: Buffer): LongJson {
   })
 }
 
-/** Bytes as a text of base64 in JSON. */
+/** Bytes as a JSON string in base64. */
 export function longBase64(bytes: Buffer): LongJson {
   return new LongJson(bytes.length, function* () {
     yield '"'

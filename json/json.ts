@@ -1,5 +1,5 @@
-// Events and messages as lines of JSON, for `lyre pipe` and the flag --json of other verbs.
-// The format is documented in docs/reference/pipe.md.
+// Events and messages as lines of JSON, for `lyre pipe` and the flag --json of other subcommands. The format is documented in
+// docs/reference/pipe.md.
 
 import { isUtf8 } from 'node:buffer'
 import {
@@ -13,7 +13,7 @@ import { bytesFromJson, bytesToJson, valueToJson } from './data.ts'
 import { asBuffer } from './json-reader.ts'
 import { encodeJson, type LongJson, longText, PIECE_BYTES, piecesOf } from './json-writer.ts'
 
-/** A frame in JSON: a text if it is UTF-8, else its bytes. */
+/** A frame in JSON: a string if it is UTF-8, else its bytes. */
 export type JsonFrame = string | { readonly base64: string }
 
 /** One line. */
@@ -71,7 +71,7 @@ export function formatLine(line: JsonLine): string {
 }
 
 /**
- * Reads the content of a command: a text, an array of texts, or bytes in place of a text.
+ * Reads the content of a command: a string, an array of strings, or bytes in place of a string.
  * @throws UsageError if it is anything else.
  */
 export function contentFromJson(content: unknown): (string | Uint8Array)[] {
@@ -101,7 +101,7 @@ function termsToJson({ group, keepMs }: Pick<PeerValue, 'group' | 'keepMs'>): Js
   return { ...(group !== undefined && { group }), ...(keepMs > 0 && { keepMs }) }
 }
 
-/** The fields that tell who a node is. */
+/** The fields that identify a node. */
 export function identityOf({
   uuid,
   name,

@@ -32,7 +32,7 @@ import {
 
 const NAMES = field('an array of names', (value) => Array.isArray(value) && value.every(isName))
 
-/** The commands of changeMap(). The value of each verb is the name of the map. */
+/** The commands of changeMap(). The key that names the command has the name of the map as its value. */
 export const MAP_CHANGES: Readonly<Record<string, Shape>> = {
   mapSet: {
     needed: { mapSet: NAME, key: TEXT, value: ANY },
@@ -112,12 +112,12 @@ export function isInherited(
   return !list.isEnforced || mayWrite
 }
 
-/** The stranded ones of the entries that match a pattern. */
+/** The entries that match a pattern and are stranded: nodes refuse them, because the signer lacks the right to write them. */
 export function strandedOf(entries: readonly ReviewedEntry[], pattern: string): ReviewedEntry[] {
   return entries.filter(({ key, isStranded }) => isStranded && matches(pattern, key))
 }
 
-/** The name of a node says little once its device is revoked. */
+/** Names the signing device, because the name of a node says little once its device is revoked. */
 function signerOf(list: DeviceListing, { signer, writer }: ReviewedEntry): string {
   const hasSigned = ({ id }: { readonly id: string }) => id === signer?.id
   const device = list.devices.find(hasSigned) ?? list.revoked.find(hasSigned)

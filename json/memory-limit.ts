@@ -1,11 +1,11 @@
-// A limit on the memory of things that wait.
+// A byte budget for queued data, with backpressure.
 
 import type { Lyre } from '../src/index.ts'
 
-/** How long a command waits for room before something has to give way. */
+/** How long a command waits for the budget before ready() resolves anyway. */
 export const STALL_MS = 5_000
 
-/** Counts bytes. It takes one more thing of any size until it is full. */
+/** Counts bytes. Until it is full, it accepts one more item of any size. */
 export class MemoryLimit {
   readonly #bytesMax: number
   readonly #waiters = new Set<() => void>()

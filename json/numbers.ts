@@ -1,4 +1,4 @@
-// Decides whether a number in JSON survives as a double. JSON.parse() rounds the others without a word.
+// Decides whether a number in JSON survives as a double. JSON.parse() silently rounds the others.
 
 /** The largest double has 309 digits before its point. */
 const LENGTH_MAX = 400

@@ -15,7 +15,7 @@ export interface Shape {
 
 /** A checked command. */
 export interface Command {
-  /** The key that says what to do. */
+  /** The key that names the command, such as `join`. */
   readonly verb: string
   readonly fields: JsonLine
 }
@@ -47,7 +47,7 @@ export function isName(value: unknown): value is string {
 
 /** Any JSON. */
 export const ANY: Field = (value) => value
-/** A text of any length. */
+/** A string of any length. */
 export const TEXT = field('a string', (value) => typeof value === 'string')
 /** The name of a group, a peer or a service. */
 export const NAME = field(`a string of 1 to ${NAME_LENGTH_MAX} bytes`, isName)
@@ -59,10 +59,10 @@ export const COUNT = field(
   (value) => Number.isSafeInteger(value) && Number(value) >= 0,
 )
 const MILLISECONDS = field('a number from 0', (value) => typeof value === 'number' && value >= 0)
-/** Milliseconds. Shell scripts also pass them as a text. */
+/** Milliseconds. Shell scripts also pass them as a string. */
 export const DURATION: Field = (value, key) =>
   MILLISECONDS(typeof value === 'string' ? Number(value) : value, key)
-/** The field of a command that needs no more than its verb. */
+/** The field of a command without arguments, such as `{"stop":true}`. */
 export const TRUE: Field = (value, key) => {
   if (value === true) return value
   throw new UsageError(`this command is {"${key}":true}`)
@@ -74,7 +74,7 @@ export function objectOf(shape: Shape): Field {
   return (value, key) => checkFields(check(value, key) as JsonLine, shape, `"${key}"`)
 }
 
-/** @param shapes the commands by their verbs. @throws UsageError if the value is none of them. */
+/** @param shapes the commands by their names. @throws UsageError if the value is none of them. */
 export function checkCommand(json: unknown, shapes: Readonly<Record<string, Shape>>): Command {
   if (!isObject(json)) throw new UsageError('a command is a JSON object, such as {"join":"CHAT"}')
   for (const verb in shapes) {

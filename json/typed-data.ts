@@ -1,12 +1,12 @@
-// Reads data that a person has typed for `lyre call` or `lyre set`: JSON, or else a text.
+// Reads data that a person has typed for `lyre call` or `lyre set`: JSON, or else a plain string.
 
 import { UsageError } from '../src/index.ts'
 import { parseJson } from './json-reader.ts'
 
-/** What a word means. */
+/** The parsed argument. */
 export interface TypedData {
   readonly value: unknown
-  /** Set if the value is a text that was probably meant as something else. It continues a sentence about the word. */
+  /** Set if the value is a string that was probably meant as something else. It continues a sentence that names the argument. */
   readonly warning?: string
 }
 

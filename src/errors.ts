@@ -13,7 +13,7 @@ export abstract class LyreError extends Error {
   }
 }
 
-/** Errors of the system have their argument in `message`, `stack`, `path`, `dest` or `hostname`. */
+/** System errors repeat the argument of the failed call in `message`, `stack`, `path`, `dest` or `hostname`. */
 function hideSecretsIn(cause: unknown): void {
   if (typeof cause !== 'object' || cause === null) return
   for (const name of Object.getOwnPropertyNames(cause)) {

@@ -238,7 +238,7 @@ export async function startLyre(options: LyreOptions = {}): Promise<Lyre> {
   return lyre
 }
 
-/** Draws the key of a new sealed network. All its nodes need the same one: `createLyre({ networkKey })`. */
+/** Generates the key for a new sealed (encrypted) network. All its nodes need the same key: `createLyre({ networkKey })`. */
 export async function createNetworkKey(): Promise<NetworkKey> {
   return drawNetworkKey(await systemHost.ciphers())
 }

@@ -22,9 +22,9 @@ interface Size {
 }
 
 /** The object around the fields is not one of their values. */
-const ROOM: Size = { values: FIELDS_VALUES_MAX + 1, bytes: LOG_FIELDS_BYTES_MAX }
+const BUDGET: Size = { values: FIELDS_VALUES_MAX + 1, bytes: LOG_FIELDS_BYTES_MAX }
 /** Enough for any number, and for a truncation marker. */
-const MARK_BYTES = 32
+const MARKER_BYTES = 32
 /** A list keeps this many items by truncating them. Later items are omitted unless they fit whole. */
 const ITEMS_MIN = 8
 
@@ -35,7 +35,7 @@ export function jsonFor(fields: LogFields | undefined): string {
   if (plain !== undefined) return plain
   const part = partOf(fields)
   const isObject = part instanceof Branch && !part.contents.isList
-  return fit(isObject ? part : partOf({ value: fields }), ROOM)
+  return fit(isObject ? part : partOf({ value: fields }), BUDGET)
 }
 
 /** The fast path for fields that are few, short and flat, as nearly all are. Undefined for other fields. */
@@ -55,19 +55,19 @@ function plainJsonOf(fields: LogFields): string | undefined {
         return undefined
       }
     }
-    if (length > ROOM.bytes) return undefined
+    if (length > BUDGET.bytes) return undefined
     const json = JSON.stringify(copy)
-    return 3 * json.length <= ROOM.bytes || utf8(json).length <= ROOM.bytes ? json : undefined
+    return 3 * json.length <= BUDGET.bytes || utf8(json).length <= BUDGET.bytes ? json : undefined
   } catch {
     return undefined
   }
 }
 
-/** @param room at least one value, and MARK_BYTES unless the part needs fewer. */
-function fit(part: Part, room: Size): string {
+/** @param budget at least one value, and MARKER_BYTES unless the part needs fewer. */
+function fit(part: Part, budget: Size): string {
   const { values, bytes } = measure(part)
-  if (values <= room.values && bytes <= room.bytes) return write(part)
-  return part instanceof Branch ? fitBranch(part, room) : fitString(String(part), room.bytes)
+  if (values <= budget.values && bytes <= budget.bytes) return write(part)
+  return part instanceof Branch ? fitBranch(part, budget) : fitString(String(part), budget.bytes)
 }
 
 function write(part: Part): string {
@@ -93,22 +93,22 @@ function join({ contents }: Branch, jsons: readonly string[]): string {
 function measure(part: Part, size: Size = { values: 0, bytes: 0 }): Size {
   size.values++
   if (!(part instanceof Branch)) {
-    if (size.bytes <= ROOM.bytes) size.bytes += bytesOf(part)
+    if (size.bytes <= BUDGET.bytes) size.bytes += bytesOf(part)
     return size
   }
   const { entries, count } = part.contents
   size.bytes += count === 0 ? 2 : 1
-  for (let index = 0; index < entries.length && size.values <= ROOM.values; index++) {
+  for (let index = 0; index < entries.length && size.values <= BUDGET.values; index++) {
     size.bytes += frameBytesOf(part, index)
     measure(part.at(index), size)
   }
-  if (count > entries.length) size.values += ROOM.values
+  if (count > entries.length) size.values += BUDGET.values
   return size
 }
 
 function bytesOf(value: Exclude<Part, Branch>): number {
   if (typeof value !== 'string') return String(value).length
-  if (value.length > ROOM.bytes) return value.length
+  if (value.length > BUDGET.bytes) return value.length
   const json = JSON.stringify(value)
   return /^[ -~]*$/.test(json) ? json.length : utf8(json).length
 }
@@ -130,24 +130,24 @@ function fitString(text: string, bytesMax: number): string {
   return JSON.stringify(cutAt(low))
 }
 
-function fitBranch(branch: Branch, room: Size): string {
+function fitBranch(branch: Branch, budget: Size): string {
   const { count, summary } = branch.contents
-  const sizes = chooseEntries(branch, room)
-  if (sizes.length === 0) return fit(summary, room)
-  const marks = sizes.length < count ? 1 : 0
+  const sizes = chooseEntries(branch, budget)
+  if (sizes.length === 0) return fit(summary, budget)
+  const markers = sizes.length < count ? 1 : 0
   const frameBytes = sizes.reduce((sum, _, index) => sum + frameBytesOf(branch, index), 1)
   const values = share(
     sizes.map((size) => size.values),
-    room.values - 1 - marks,
+    budget.values - 1 - markers,
   )
   const fitAt = (index: number, bytes: number) =>
     fit(branch.at(index), { values: values[index] as number, bytes })
   // A part with too many values gets truncated, so its size in bytes is known only after serializing it.
   const wanted = sizes.map((size, index) =>
-    values[index] === size.values ? undefined : fitAt(index, room.bytes),
+    values[index] === size.values ? undefined : fitAt(index, budget.bytes),
   )
   const needs = sizes.map((size, index) => utf8(wanted[index] ?? '').length || size.bytes)
-  const bytes = share(needs, room.bytes - frameBytes - marks * MARK_BYTES)
+  const bytes = share(needs, budget.bytes - frameBytes - markers * MARKER_BYTES)
   const jsons = bytes.map(
     (its, index) => (its === needs[index] ? wanted[index] : undefined) ?? fitAt(index, its),
   )
@@ -155,7 +155,7 @@ function fitBranch(branch: Branch, room: Size): string {
 }
 
 /** The sizes of the entries that stay. An object keeps as many keys as it can, and a list prefers whole items. */
-function chooseEntries(branch: Branch, room: Size): Size[] {
+function chooseEntries(branch: Branch, budget: Size): Size[] {
   const { isList, entries, count } = branch.contents
   const sizes: Size[] = []
   const whole = { values: 1, bytes: 1 }
@@ -164,9 +164,9 @@ function chooseEntries(branch: Branch, room: Size): Size[] {
     const part = branch.at(index)
     const size = measure(part)
     const frameBytes = frameBytesOf(branch, index)
-    const marks = index + 1 < count ? 1 : 0
-    const [valuesMax, bytesMax] = [room.values - marks, room.bytes - marks * MARK_BYTES]
-    leastBytes += frameBytes + (size.values > 1 ? MARK_BYTES : Math.min(size.bytes, MARK_BYTES))
+    const markers = index + 1 < count ? 1 : 0
+    const [valuesMax, bytesMax] = [budget.values - markers, budget.bytes - markers * MARKER_BYTES]
+    leastBytes += frameBytes + (size.values > 1 ? MARKER_BYTES : Math.min(size.bytes, MARKER_BYTES))
     whole.values += size.values
     whole.bytes += frameBytes + size.bytes
     if (index + 2 > valuesMax || leastBytes > bytesMax) break

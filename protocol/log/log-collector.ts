@@ -111,7 +111,7 @@ const JUMP_MS = 1_000
 /** How many gaps of one level are remembered, so that late records are not taken for duplicates. */
 const GAPS_MAX = 64
 /** How many runs of a node are known at a time, because records of the former run may still arrive. */
-const LIVES_MAX = 2
+const RUNS_MAX = 2
 /**
  * Epochs that are remembered for each node, so that each restart is reported once. Epochs up to the highest forgotten one count
  * as old.
@@ -153,7 +153,7 @@ interface Track {
   gaps: Gap[]
 }
 
-interface Life {
+interface Run {
   readonly epoch: number
   readonly levels: Map<number, Track>
 }
@@ -166,7 +166,7 @@ interface Epochs {
 
 interface NodeRecord {
   view: LoggingNode
-  readonly lives: Life[]
+  readonly runs: Run[]
   readonly epochs: Epochs
   records: number
   lost: number
@@ -188,7 +188,7 @@ interface Origin {
 /** Where a record belongs, and its time by our clock. */
 interface Destination {
   readonly node: NodeRecord
-  readonly life: Life
+  readonly run: Run
   readonly timeMs: number
   readonly now: number
 }
@@ -360,16 +360,16 @@ export class LogCollector {
     node.bootMs = batch.timeMs - batch.sentAt
     const sentMs = batch.sentAt + node.clock.ms
     const begun = { epoch: batch.epoch, timeMs: sentMs - batch.ageMs, stableId }
-    const life = this.#lifeOf(node, begun, now)
+    const run = this.#runOf(node, begun, now)
     for (const entry of batch.entries) {
-      const refusal = this.#takeEntry({ node, life, timeMs: sentMs - entry.ageMs, now }, entry)
+      const refusal = this.#takeEntry({ node, run, timeMs: sentMs - entry.ageMs, now }, entry)
       if (refusal !== undefined) this.#refused[refusal]++
     }
   }
 
   /** Resets duplicate detection, so that records that are sent again are emitted again. @internal */
   forgetRecords(): void {
-    for (const { lives } of this.#nodes.values()) for (const { levels } of lives) levels.clear()
+    for (const { runs } of this.#nodes.values()) for (const { levels } of runs) levels.clear()
   }
 
   // Outputs.
@@ -418,9 +418,9 @@ export class LogCollector {
     this.#skewMs = timeMs - now
     if (Math.abs(jumpMs) < JUMP_MS) return
     this.#jumpedMs += jumpMs
-    for (const { clock, lives } of this.#nodes.values()) {
+    for (const { clock, runs } of this.#nodes.values()) {
       clock.shift(jumpMs)
-      for (const { levels } of lives)
+      for (const { levels } of runs)
         for (const track of levels.values()) track.timeMs += Math.min(0, jumpMs)
     }
   }
@@ -434,9 +434,9 @@ export class LogCollector {
 
   #takeV1(from: Connection, record: LogRecordV1, instant: Instant): undefined {
     const node = this.#node(record.node, originOf(from), instant.now)
-    const life = node.lives[0] ?? { epoch: NO_EPOCH, levels: new Map() }
-    node.lives[0] = life
-    const track = trackOf(life, record.level)
+    const run = node.runs[0] ?? { epoch: NO_EPOCH, levels: new Map() }
+    node.runs[0] = run
+    const track = trackOf(run, record.level)
     track.timeMs = Math.max(track.timeMs, place(node, record, instant))
     this.#record(node, { record, timeMs: track.timeMs, offsetMs: node.clock.ms }, instant.now)
   }
@@ -447,22 +447,22 @@ export class LogCollector {
     const { now } = instant
     const { epoch, level, sequence, event, fields } = record
     const node = this.#node(record.node, originOf(from), now)
-    const track = node.lives.find(isOf(epoch))?.levels.get(level)
+    const track = node.runs.find(isOf(epoch))?.levels.get(level)
     if (track !== undefined && sequence > track.last && record.timeMs < track.sentMs - JUMP_MS) {
       // Its clock was set back.
       node.clock = new ClockOffset(now)
     }
     const timeMs = place(node, record, instant)
-    const { stableId: told } = event === LOG_EVENTS.start ? (fields ?? {}) : {}
-    const stableId = typeof told === 'string' ? told : undefined
-    const life = this.#lifeOf(node, { epoch, timeMs, stableId }, now)
-    return this.#count({ node, life, timeMs, now }, record, node.clock.ms)
+    const { stableId: given } = event === LOG_EVENTS.start ? (fields ?? {}) : {}
+    const stableId = typeof given === 'string' ? given : undefined
+    const run = this.#runOf(node, { epoch, timeMs, stableId }, now)
+    return this.#count({ node, run, timeMs, now }, record, node.clock.ms)
   }
 
   #takeEntry(to: Destination, entry: BatchEntry): LogRefusal | undefined {
     if (entry.type === 'gap') {
       const { level, sequence, count } = entry
-      const track = trackOf(to.life, level)
+      const track = trackOf(to.run, level)
       if (track.last === 0) track.last = sequence - 1
       this.#miss(to, level, sequence + count - 1)
       return undefined
@@ -470,12 +470,12 @@ export class LogCollector {
     const record = read([entry.octets])
     if (typeof record === 'string') return record
     if (record.version === 1) return 'malformed'
-    if (record.node !== to.node.view.uuid || record.epoch !== to.life.epoch) return 'foreign'
+    if (record.node !== to.node.view.uuid || record.epoch !== to.run.epoch) return 'foreign'
     return this.#count(to, record, undefined)
   }
 
-  /** Finds or creates a run (`Life`) of a node, and queues a `restart` event if the node has restarted (log.md 6.6). */
-  #lifeOf(
+  /** Finds or creates a run of a node, and queues a `restart` event if the node has restarted (log.md 6.6). */
+  #runOf(
     node: NodeRecord,
     {
       epoch,
@@ -483,9 +483,9 @@ export class LogCollector {
       stableId,
     }: { readonly epoch: number; readonly timeMs: number; readonly stableId: string | undefined },
     now: number,
-  ): Life {
-    const known = node.lives.find(isOf(epoch))
-    let isRestart = known === undefined && isNew(node.epochs, epoch) && node.lives.length > 0
+  ): Run {
+    const known = node.runs.find(isOf(epoch))
+    let isRestart = known === undefined && isNew(node.epochs, epoch) && node.runs.length > 0
     if (isUuid(stableId) && node.view.stableId === undefined) {
       node.view = { ...node.view, stableId }
       const uuid = node.view.uuid as Uuid
@@ -496,9 +496,9 @@ export class LogCollector {
       node.restarts++
       this.#hold({ type: 'restart', node: node.view, timeMs, epoch }, now)
     }
-    const life = known ?? { epoch, levels: new Map() }
-    if (known === undefined && node.lives.push(life) > LIVES_MAX) node.lives.shift()
-    return life
+    const run = known ?? { epoch, levels: new Map() }
+    if (known === undefined && node.runs.push(run) > RUNS_MAX) node.runs.shift()
+    return run
   }
 
   /** @param offsetMs the offset of the node's wall clock, if the record's time was derived from that clock. */
@@ -507,9 +507,9 @@ export class LogCollector {
     record: LogRecordV2,
     offsetMs: number | undefined,
   ): LogRefusal | undefined {
-    const { node, life, now } = to
+    const { node, run, now } = to
     const { level, sequence } = record
-    const track = trackOf(life, level)
+    const track = trackOf(run, level)
     const isLate = sequence <= track.last
     if (isLate && !fill(track, sequence)) return 'duplicate'
     if (isLate) node.lost--
@@ -525,9 +525,9 @@ export class LogCollector {
   }
 
   /** Reports a gap from the next expected sequence number up to `last` (log.md 6.4). */
-  #miss({ node, life, timeMs, now }: Destination, level: number, last: number): void {
-    const track = trackOf(life, level)
-    const gap = { level, sequence: track.last + 1, count: last - track.last, epoch: life.epoch }
+  #miss({ node, run, timeMs, now }: Destination, level: number, last: number): void {
+    const track = trackOf(run, level)
+    const gap = { level, sequence: track.last + 1, count: last - track.last, epoch: run.epoch }
     if (gap.count <= 0) return
     node.lost += gap.count
     open(track, { from: gap.sequence, to: last })
@@ -549,11 +549,11 @@ export class LogCollector {
    * Finds or creates the record of a node. Version 1 identifies a node by its hash and address; its name is remembered if it was
    * sent.
    */
-  #node(who: Uuid | number, { address, name: told }: Origin, now: number): NodeRecord {
+  #node(who: Uuid | number, { address, name: given }: Origin, now: number): NodeRecord {
     const isV2 = typeof who === 'string'
     const key = isV2 ? who : `${who} ${address}`
     const known = this.#nodes.get(key)
-    const name = told ?? known?.view.name ?? ''
+    const name = given ?? known?.view.name ?? ''
     if (known !== undefined) {
       known.heardAt = now
       const { view } = known
@@ -564,7 +564,7 @@ export class LogCollector {
     const ids = isV2 ? { uuid: who, hash: undefined } : { uuid: undefined, hash: who }
     const node: NodeRecord = {
       view: { ...ids, name, address },
-      lives: [],
+      runs: [],
       epochs: { known: [], forgotten: Number.NEGATIVE_INFINITY },
       records: 0,
       lost: 0,
@@ -639,8 +639,8 @@ function originOf({ address, source }: Connection): Origin {
   return { address, name: source?.name }
 }
 
-function isOf(epoch: number): (life: Life) => boolean {
-  return (life) => life.epoch === epoch
+function isOf(epoch: number): (run: Run) => boolean {
+  return (run) => run.epoch === epoch
 }
 
 function hear(from: Connection, now: number): void {
@@ -663,7 +663,7 @@ function isNew(epochs: Epochs, epoch: number): boolean {
   return true
 }
 
-function trackOf({ levels }: Life, level: number): Track {
+function trackOf({ levels }: Run, level: number): Track {
   let track = levels.get(level)
   if (track === undefined) {
     track = { last: 0, timeMs: Number.NEGATIVE_INFINITY, sentMs: 0, gaps: [] }

@@ -1,6 +1,5 @@
 // Sends the log of a node to the collectors among its peers. Each has a sliding window of unconfirmed batches, so logs neither fill a
-// peer's queue nor delay other messages for long. Each collector has only a read position (`marks`), not a copy of the records.
-// Spec: log.md 7.
+// peer's queue nor delay other messages for long. Each collector has only read positions, not a copy of the records. Spec: log.md 7.
 
 import type { Uuid } from '../base/bytes.ts'
 import { RecentMap } from '../base/recent-map.ts'
@@ -13,7 +12,13 @@ import {
   isSevere,
   type LogSubscription,
 } from './log-batches.ts'
-import { type Marks, markOf, type Order, type Packed, pack } from './log-packing.ts'
+import {
+  type Packed,
+  type PackOptions,
+  pack,
+  positionOf,
+  type ReadPositions,
+} from './log-packing.ts'
 import { chooseLatest, type LevelBuffer, type LogRun, type OwnRun, urgentOf } from './log-run.ts'
 import { bytesOf, LogWindow, type Sent, STEP_BYTES, takeUpTo } from './log-window.ts'
 
@@ -25,7 +30,7 @@ export interface LogInstant {
 }
 
 /** A message for a peer. */
-export interface Parcel {
+export interface PeerMessage {
   readonly uuid: Uuid
   readonly message: Uint8Array
 }
@@ -43,7 +48,7 @@ interface Reader {
   /** When this machine booted, by the clock of the collector. */
   bootMs: number
   /** The read positions that it has confirmed. */
-  marks: Marks
+  positions: ReadPositions
   readonly window: LogWindow
   /** The batches that it has confirmed but not saved. The oldest first. */
   unsaved: Sent[]
@@ -125,7 +130,7 @@ export class LogCourier {
 
   /** Whether they have also confirmed it. */
   get isDone(): boolean {
-    return this.isSent && [...this.#readers.values()].every(({ window }) => !window.flights.length)
+    return this.isSent && [...this.#readers.values()].every(({ window }) => !window.inFlight.length)
   }
 
   /** Whether a collector has received errors, or warnings of the application, and is about to save them. */
@@ -133,7 +138,7 @@ export class LogCourier {
     const urgent = this.runs.flatMap((run) => urgentOf(run))
     return [...this.#readers.values()].some(({ unsaved }) =>
       urgent.some(
-        (levelBuffer) => (unsaved.at(-1)?.marks.get(levelBuffer) ?? 0) > levelBuffer.safe,
+        (levelBuffer) => (unsaved.at(-1)?.positions.get(levelBuffer) ?? 0) > levelBuffer.safe,
       ),
     )
   }
@@ -142,7 +147,7 @@ export class LogCourier {
    * Whether some records have reached no collector that saves records, although the last such collector wanted their level. Records that
    * the node logs about its own shutdown, after flush(), do not count.
    */
-  get hasStranded(): boolean {
+  get hasUndelivered(): boolean {
     return [...this.#own.levelBuffers].some(([level, levelBuffer]) => {
       const { last, lastText, given } = levelBuffer
       if (level > (this.#keptLevel ?? NEVER) || last <= given) return false
@@ -151,7 +156,7 @@ export class LogCourier {
   }
 
   /** Whether a collector that saves records is connected and responsive. */
-  hasKeeper(now: number): boolean {
+  hasSavingCollector(now: number): boolean {
     return [...this.#readers.values()].some(
       (reader) => reader.subscription.keeps && isReading(reader, now),
     )
@@ -170,12 +175,12 @@ export class LogCourier {
       .filter((reader) => flushedAt !== undefined && isReading(reader, flushedAt))
       .map(({ subscription }) => subscription.level)
     const sentLevel = Math.max(0, ...levels)
-    const markOf = ({ seen }: LevelBuffer, level: number) => (level <= sentLevel ? NEVER : seen)
-    return urgentOf(this.#own, markOf, Math.max(wanted, LOG_LEVELS.warning)).length > 0
+    const positionOf = ({ seen }: LevelBuffer, level: number) => (level <= sentLevel ? NEVER : seen)
+    return urgentOf(this.#own, positionOf, Math.max(wanted, LOG_LEVELS.warning)).length > 0
   }
 
   /** Sets the earlier runs, restored from the state folder, whose records are sent before those of the current run. */
-  carry(earlier: readonly LogRun[]): void {
+  setEarlierRuns(earlier: readonly LogRun[]): void {
     this.#earlier = earlier
     for (const reader of this.#readers.values()) reader.doneCount = -1
   }
@@ -200,17 +205,17 @@ export class LogCourier {
     if (subscription.keeps) this.#keptLevel = subscription.level
     const sent = reader.window.confirm(subscription.confirmed, now)
     if (sent !== undefined) {
-      reader.marks = sent.marks
-      // The later marks include the earlier ones.
+      reader.positions = sent.positions
+      // Later positions include earlier ones, so an entry in the middle can be dropped.
       if (reader.unsaved.push(sent) > UNSAVED_MAX) reader.unsaved.splice(UNSAVED_MAX / 2, 1)
     }
-    for (const [levelBuffer, sequence] of reader.marks)
+    for (const [levelBuffer, sequence] of reader.positions)
       levelBuffer.seen = Math.max(levelBuffer.seen, sequence)
     if (!subscription.keeps) reader.unsaved = []
-    for (const [levelBuffer, sequence] of reader.unsaved.at(-1)?.marks ?? [])
+    for (const [levelBuffer, sequence] of reader.unsaved.at(-1)?.positions ?? [])
       levelBuffer.given = Math.max(levelBuffer.given, sequence)
     for (const [levelBuffer, sequence] of takeUpTo(reader.unsaved, subscription.kept).at(-1)
-      ?.marks ?? [])
+      ?.positions ?? [])
       levelBuffer.safe = Math.max(levelBuffer.safe, sequence)
   }
 
@@ -223,63 +228,66 @@ export class LogCourier {
   }
 
   /** The messages to send now. */
-  poll(instant: LogInstant): Parcel[] {
-    const parcels: Parcel[] = []
+  poll(instant: LogInstant): PeerMessage[] {
+    const messages: PeerMessage[] = []
     this.#wakeAt = NEVER
     for (const reader of this.#readers.values()) {
       while (instant.now >= this.#dueAt(reader)) {
-        const parcel = this.#next(reader, instant)
-        if (parcel !== undefined) parcels.push(parcel)
+        const outgoing = this.#next(reader, instant)
+        if (outgoing !== undefined) messages.push(outgoing)
       }
       this.#wakeAt = Math.min(this.#wakeAt, this.#dueAt(reader))
     }
-    return parcels
+    return messages
   }
 
   /** The messages to send after an error, because the program may die before its next turn. */
-  rush(instant: LogInstant): Parcel[] {
+  rush(instant: LogInstant): PeerMessage[] {
     const run = this.#own
     return [...this.#readers.values()].flatMap((reader) => {
-      const { flights, roomBytes } = reader.window
-      const rushedBytes = bytesOf(flights.filter(({ isRushed }) => isRushed))
+      const { inFlight, freeBytes } = reader.window
+      const rushedBytes = bytesOf(inFlight.filter(({ isRushed }) => isRushed))
       // Earlier runs must be sent first, so that the collector reports the restart after their records.
       if (!reader.hasMet || rushedBytes >= RUSHED_BYTES_MAX) return []
-      const order = this.#orderOf(reader, run, instant)
-      const all = roomBytes > -EXCESS_BYTES_MAX ? pack(run, order) : undefined
-      const packed = all?.isFull === false ? all : pack(run, { ...order, level: LOG_LEVELS.error })
+      const options = this.#packOptionsOf(reader, run, instant)
+      const all = freeBytes > -EXCESS_BYTES_MAX ? pack(run, options) : undefined
+      const packed =
+        all?.isFull === false ? all : pack(run, { ...options, level: LOG_LEVELS.error })
       if (packed.entries.length === 0) return []
       return this.#send(reader, run, { ...packed, isRushed: true }, instant)
     })
   }
 
   /** The messages to send if there is no time to wait: the latest records, and gaps for the others. They ask for no confirmation. */
-  flush(instant: LogInstant): Parcel[] {
-    const parcels: Parcel[] = []
+  flush(instant: LogInstant): PeerMessage[] {
+    const messages: PeerMessage[] = []
     const run = this.#own
     this.#flushedCount = run.count
     for (const reader of this.#readers.values()) {
-      const order = this.#orderOf(reader, run, instant)
+      const options = this.#packOptionsOf(reader, run, instant)
       const firsts = chooseLatest(
         [run],
-        (levelBuffer, level) => (level <= order.level ? markOf(order.marks, levelBuffer) : NEVER),
+        (levelBuffer, level) =>
+          level <= options.level ? positionOf(options.positions, levelBuffer) : NEVER,
         FLUSHED,
       )
-      for (let { marks } = order; ; ) {
-        const packed = pack(run, { ...order, marks, firsts, isHurried: true })
+      for (let { positions } = options; ; ) {
+        const packed = pack(run, { ...options, positions, firsts, isHurried: true })
         if (packed.entries.length === 0) break
-        parcels.push(parcelOf({ ...reader, number: 0 }, run, packed, instant))
-        marks = packed.marks
+        messages.push(messageOf({ ...reader, number: 0 }, run, packed, instant))
+        positions = packed.positions
       }
       if (!isReading(reader, instant.now)) continue
       for (const [level, levelBuffer] of run.levelBuffers) {
         const hasGap =
-          (firsts.get(levelBuffer) ?? levelBuffer.last + 1) > markOf(order.marks, levelBuffer) + 1
-        if (level > order.level || hasGap) continue
+          (firsts.get(levelBuffer) ?? levelBuffer.last + 1) >
+          positionOf(options.positions, levelBuffer) + 1
+        if (level > options.level || hasGap) continue
         levelBuffer.seen = levelBuffer.last
         if (reader.subscription.keeps) levelBuffer.given = levelBuffer.last
       }
     }
-    return parcels
+    return messages
   }
 
   /** When to call poll() again, unless something is logged or a subscription arrives first. */
@@ -302,7 +310,7 @@ export class LogCourier {
       uuid,
       subscription,
       bootMs: 0,
-      marks: new Map(),
+      positions: new Map(),
       window: new LogWindow(),
       unsaved: [],
       hasMet: false,
@@ -320,31 +328,39 @@ export class LogCourier {
   }
 
   #dueAt(reader: Reader): number {
-    const hasNext = reader.doneCount !== this.#own.count && hasRoom(reader)
+    const hasNext = reader.doneCount !== this.#own.count && hasCapacity(reader)
     const nextAt = hasNext ? reader.pausedUntil : NEVER
     const dueAt = Math.min(nextAt, reader.unaskedBytes > 0 ? reader.askedAt + ASK_MS_MAX : NEVER)
     return this.#isStopping && dueAt < NEVER ? -NEVER : dueAt
   }
 
-  #next(reader: Reader, instant: LogInstant): Parcel | undefined {
+  #next(reader: Reader, instant: LogInstant): PeerMessage | undefined {
     for (const run of this.runs) {
-      const packed = pack(run, { ...this.#orderOf(reader, run, instant), fillBytes: STEP_BYTES })
+      const packed = pack(run, {
+        ...this.#packOptionsOf(reader, run, instant),
+        fillBytes: STEP_BYTES,
+      })
       if (packed.entries.length > 0 || (run === this.#own && !reader.hasMet))
         return this.#send(reader, run, packed, instant)
     }
     reader.doneCount = this.#own.count
     if (instant.now < this.#dueAt(reader)) return undefined
     // An empty batch asks for the confirmation of the last ones.
-    const { marks } = this.#orderOf(reader, this.#own, instant)
-    return this.#send(reader, this.#own, { entries: [], bytes: 0, marks, isFull: false }, instant)
+    const { positions } = this.#packOptionsOf(reader, this.#own, instant)
+    return this.#send(
+      reader,
+      this.#own,
+      { entries: [], bytes: 0, positions, isFull: false },
+      instant,
+    )
   }
 
-  #orderOf(reader: Reader, run: LogRun, instant: LogInstant): Order {
+  #packOptionsOf(reader: Reader, run: LogRun, instant: LogInstant): PackOptions {
     const { level, bytesMax, keeps } = reader.subscription
-    const sent = (reader.window.flights.at(-1) ?? reader).marks
-    const marks = keeps || run === this.#own ? sent : withoutSeen(run, sent)
+    const sent = (reader.window.inFlight.at(-1) ?? reader).positions
+    const positions = keeps || run === this.#own ? sent : withoutSeen(run, sent)
     const at = presentOf(run, reader, instant)
-    return { marks, level, bytesMax, at, isHurried: this.#isStopping }
+    return { positions, level, bytesMax, at, isHurried: this.#isStopping }
   }
 
   #send(
@@ -352,17 +368,17 @@ export class LogCourier {
     run: LogRun,
     packed: Packed & { readonly isRushed?: true },
     instant: LogInstant,
-  ): Parcel {
+  ): PeerMessage {
     const { now } = instant
-    const { entries, marks, isFull, isRushed = false } = packed
+    const { entries, positions, isFull, isRushed = false } = packed
     const isOwn = run === this.#own
     const unaskedBytes = reader.unaskedBytes + BATCH_HEAD_BYTES + packed.bytes
     const isDue = now >= reader.askedAt + ASK_MS || unaskedBytes >= STEP_BYTES / 2
     const asks = isDue || !reader.hasMet || this.#isStopping || entries.some(isSevere)
     const number = (reader.number % 0xffff_ffff) + 1
-    const parcel = parcelOf({ ...reader, number: asks ? number : 0 }, run, packed, instant)
-    const bytes = parcel.message.length
-    reader.window.add({ number, marks, bytes, at: now, isRushed })
+    const outgoing = messageOf({ ...reader, number: asks ? number : 0 }, run, packed, instant)
+    const bytes = outgoing.message.length
+    reader.window.add({ number, positions, bytes, at: now, isRushed })
     reader.unaskedBytes = asks ? 0 : reader.unaskedBytes + bytes
     if (asks) [reader.number, reader.askedAt] = [number, now]
     reader.hasMet ||= isOwn
@@ -371,36 +387,41 @@ export class LogCourier {
       if (entry.type === 'record') reader.sent++
       else reader.dropped += entry.count
     }
-    return parcel
+    return outgoing
   }
 }
 
 /** Batches that ask for no confirmation never fill the window by themselves, so a full window always has a confirmation coming. */
-function hasRoom({ window }: Reader): boolean {
-  return window.roomBytes >= STEP_BYTES / 2
+function hasCapacity({ window }: Reader): boolean {
+  return window.freeBytes >= STEP_BYTES / 2
 }
 
 /**
  * Skips records that a collector received before this start, or a cron job would resend them to a viewer at every start. Runs with unsaved
  * errors are still resent (log.md 8.4).
  */
-function withoutSeen(run: LogRun, marks: Marks): Marks {
+function withoutSeen(run: LogRun, positions: ReadPositions): ReadPositions {
   const seen = [...run.levelBuffers.values()].filter(
-    (levelBuffer) => levelBuffer.seenBefore > markOf(marks, levelBuffer),
+    (levelBuffer) => levelBuffer.seenBefore > positionOf(positions, levelBuffer),
   )
-  if (seen.length === 0 || urgentOf(run).length > 0) return marks
+  if (seen.length === 0 || urgentOf(run).length > 0) return positions
   return new Map([
-    ...marks,
+    ...positions,
     ...seen.map((levelBuffer) => [levelBuffer, levelBuffer.seenBefore] as const),
   ])
 }
 
 function isReading({ window }: Reader, now: number): boolean {
-  const [oldest] = window.flights
+  const [oldest] = window.inFlight
   return oldest === undefined || now - oldest.at < READING_MS
 }
 
-function parcelOf(reader: Reader, run: LogRun, { entries }: Packed, instant: LogInstant): Parcel {
+function messageOf(
+  reader: Reader,
+  run: LogRun,
+  { entries }: Packed,
+  instant: LogInstant,
+): PeerMessage {
   const { node, epoch, name, beganAt } = run
   const message = encodeLogMessage({
     type: 'batch',

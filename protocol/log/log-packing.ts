@@ -5,11 +5,11 @@ import { BATCH_HEAD_BYTES, type BatchEntry, ENTRY_HEAD_BYTES } from './log-batch
 import type { KeptRecord, LevelBuffer, LogRun } from './log-run.ts'
 
 /** A collector's read positions: for each level buffer, the last sequence number that it has, or knows to be lost. */
-export type Marks = ReadonlyMap<LevelBuffer, number>
+export type ReadPositions = ReadonlyMap<LevelBuffer, number>
 
 /** The parameters for packing one batch. */
-export interface Order {
-  readonly marks: Marks
+export interface PackOptions {
+  readonly positions: ReadPositions
   /** The least severe level. */
   readonly level: number
   /** The largest message. */
@@ -21,7 +21,7 @@ export interface Order {
   /** Gaps and the most severe records come first, because time may run out. Otherwise the oldest do. */
   readonly isHurried: boolean
   /** If set, the first sequence number to send from each level buffer. Earlier records, and buffers that are not listed, become gaps. */
-  readonly firsts?: Marks | undefined
+  readonly firsts?: ReadPositions | undefined
 }
 
 /** The content of a batch, and the read positions after it. */
@@ -29,7 +29,7 @@ export interface Packed {
   readonly entries: readonly BatchEntry[]
   /** The size of the entries, at most. */
   readonly bytes: number
-  readonly marks: Marks
+  readonly positions: ReadPositions
   readonly isFull: boolean
 }
 
@@ -46,47 +46,47 @@ interface Choice {
 const FILL_BYTES = 16_384
 
 /** The read position in a buffer. A new collector gets no gap for evicted records that another collector has saved. */
-export function markOf(marks: Marks, levelBuffer: LevelBuffer): number {
-  return marks.get(levelBuffer) ?? Math.min(levelBuffer.safe, levelBuffer.first - 1)
+export function positionOf(positions: ReadPositions, levelBuffer: LevelBuffer): number {
+  return positions.get(levelBuffer) ?? Math.min(levelBuffer.safe, levelBuffer.first - 1)
 }
 
 /** A record that is too large for the collector becomes a gap. */
-export function pack(run: LogRun, order: Order): Packed {
+export function pack(run: LogRun, options: PackOptions): Packed {
   const entries: BatchEntry[] = []
-  const marks = new Map(order.marks)
-  const roomBytes = order.bytesMax - BATCH_HEAD_BYTES
+  const positions = new Map(options.positions)
+  const freeBytes = options.bytesMax - BATCH_HEAD_BYTES
   const levelBuffers = [...run.levelBuffers]
-    .filter(([level]) => level <= order.level)
+    .filter(([level]) => level <= options.level)
     .sort(([one], [other]) => one - other)
   for (let bytes = 0; ; ) {
-    const next = choose(levelBuffers, marks, order)
-    if (next === undefined) return { entries, bytes, marks, isFull: false }
+    const next = choose(levelBuffers, positions, options)
+    if (next === undefined) return { entries, bytes, positions, isFull: false }
     const { level, levelBuffer, sequence, count, record, at } = next
-    const fits = record !== undefined && ENTRY_HEAD_BYTES + record.octets.length <= roomBytes
+    const fits = record !== undefined && ENTRY_HEAD_BYTES + record.octets.length <= freeBytes
     const entryBytes = ENTRY_HEAD_BYTES + (fits ? record.octets.length : 0)
     if (
       entries.length > 0 &&
-      bytes + entryBytes > Math.min(order.fillBytes ?? FILL_BYTES, roomBytes)
+      bytes + entryBytes > Math.min(options.fillBytes ?? FILL_BYTES, freeBytes)
     ) {
-      return { entries, bytes, marks, isFull: true }
+      return { entries, bytes, positions, isFull: true }
     }
     bytes += entryBytes
-    const ageMs = order.at - at
+    const ageMs = options.at - at
     if (fits) entries.push({ type: 'record', ageMs, octets: record.octets })
     else entries.push({ type: 'gap', ageMs, level, sequence, count })
-    marks.set(levelBuffer, sequence + count - 1)
+    positions.set(levelBuffer, sequence + count - 1)
   }
 }
 
 /** @param levelBuffers the most severe first. */
 function choose(
   levelBuffers: readonly (readonly [number, LevelBuffer])[],
-  marks: Marks,
-  { isHurried, firsts }: Order,
+  positions: ReadPositions,
+  { isHurried, firsts }: PackOptions,
 ): Choice | undefined {
   let best: Choice | undefined
   for (const [level, levelBuffer] of levelBuffers) {
-    const sequence = markOf(marks, levelBuffer) + 1
+    const sequence = positionOf(positions, levelBuffer) + 1
     if (sequence > levelBuffer.last) continue
     const first =
       firsts === undefined ? levelBuffer.first : (firsts.get(levelBuffer) ?? levelBuffer.last + 1)

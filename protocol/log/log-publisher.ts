@@ -70,7 +70,7 @@ interface Connection {
   /** The version 1 form of the record just sent, still to be sent if the connection subscribes to both versions. */
   second: Uint8Array | undefined
   /** Whether a 'write' effect was queued and poll() has not returned undefined since. */
-  told: boolean
+  isNotified: boolean
   sent: number
   dropped: number
 }
@@ -125,7 +125,7 @@ export class LogPublisher {
   log(entry: LogEntry, timeMs: number, at = 0): void {
     if (entry.level > this.#level) return
     this.run.add(entry, timeMs, at)
-    for (const connection of this.#connections.values()) this.#tell(connection)
+    for (const connection of this.#connections.values()) this.#notify(connection)
   }
 
   /**
@@ -165,7 +165,7 @@ export class LogPublisher {
   /** A collector is connected. The caller chooses the number and never uses it again. */
   handleOpen(connection: number): void {
     const subscriptions = new Map<string, Subscription>()
-    const rest = { second: undefined, told: false, sent: 0, dropped: 0 }
+    const rest = { second: undefined, isNotified: false, sent: 0, dropped: 0 }
     this.#connections.set(connection, { connection, subscriptions, ...rest })
   }
 
@@ -191,7 +191,7 @@ export class LogPublisher {
     }
     this.run.settle()
     to.subscriptions.set(key, { topic: topic.slice(), count: 1, next: 0 })
-    this.#tell(to)
+    this.#notify(to)
   }
 
   /** A collector cancels one subscription. */
@@ -214,7 +214,7 @@ export class LogPublisher {
     const { second } = to
     to.second = undefined
     const octets = second ?? this.#next(to)
-    if (octets === undefined) to.told = false
+    if (octets === undefined) to.isNotified = false
     else to.sent++
     return octets
   }
@@ -251,9 +251,9 @@ export class LogPublisher {
     return [...new Set(this.#announced.values())].filter((endpoint) => !this.#served.has(endpoint))
   }
 
-  #tell(to: Connection): void {
-    if (to.told || to.subscriptions.size === 0) return
-    to.told = true
+  #notify(to: Connection): void {
+    if (to.isNotified || to.subscriptions.size === 0) return
+    to.isNotified = true
     this.#effects.push({ type: 'write', connection: to.connection })
   }
 

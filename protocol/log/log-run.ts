@@ -69,7 +69,7 @@ export class LevelBuffer<Kept extends KeptRecord = KeptRecord> {
   readonly #records = new Map<number, Kept>()
   #last: number
   #lastText = 0
-  #lastNews = 0
+  #lastNonStatus = 0
   #bytes = 0
 
   /** `count` is the sequence before the first record that will be added. A restored buffer starts from its saved counters. */
@@ -97,8 +97,8 @@ export class LevelBuffer<Kept extends KeptRecord = KeptRecord> {
   }
 
   /** The sequence of the last record that is not the regular status. */
-  get lastNews(): number {
-    return this.#lastNews
+  get lastNonStatus(): number {
+    return this.#lastNonStatus
   }
 
   get size(): number {
@@ -117,11 +117,11 @@ export class LevelBuffer<Kept extends KeptRecord = KeptRecord> {
     this.#records.set(++this.#last, record)
     this.#bytes += record.octets.length
     if (record.event === LOG_EVENTS.text) this.#lastText = this.#last
-    if (record.event !== LOG_EVENTS.status) this.#lastNews = this.#last
+    if (record.event !== LOG_EVENTS.status) this.#lastNonStatus = this.#last
   }
 
   /** Removes the oldest record if there are too many. */
-  shed({ recordsMax, bytesMax }: LevelBufferLimits): Kept | undefined {
+  evict({ recordsMax, bytesMax }: LevelBufferLimits): Kept | undefined {
     const { size, first } = this
     if (size <= 1 || (size <= recordsMax && this.#bytes <= bytesMax)) return undefined
     const record = this.#records.get(first) as Kept
@@ -153,28 +153,28 @@ export interface LogRun {
 
 /**
  * The level buffers with an error, or a warning of the application, that no collector has saved yet.
- * @param markOf the sequence up to which records count as safe.
+ * @param positionOf the sequence up to which records count as safe.
  * @param levelMax includes less severe records of the application.
  */
 export function urgentOf(
   { levelBuffers }: LogRun,
-  markOf: (levelBuffer: LevelBuffer, level: number) => number = ({ safe }) => safe,
+  positionOf: (levelBuffer: LevelBuffer, level: number) => number = ({ safe }) => safe,
   levelMax: number = LOG_LEVELS.warning,
 ): LevelBuffer[] {
   return [...levelBuffers].flatMap(([level, levelBuffer]) => {
     const last = level === LOG_LEVELS.error ? levelBuffer.last : levelBuffer.lastText
-    return level <= levelMax && last > markOf(levelBuffer, level) ? [levelBuffer] : []
+    return level <= levelMax && last > positionOf(levelBuffer, level) ? [levelBuffer] : []
   })
 }
 
 /**
  * Chooses the records that matter most if only a few can stay: the most severe ones, and of these the latest of each run.
- * @param markOf the sequence after which records are wanted.
+ * @param positionOf the sequence after which records are wanted.
  * @returns the first sequence of each level buffer that has a chosen record.
  */
 export function chooseLatest(
   runs: readonly LogRun[],
-  markOf: (levelBuffer: LevelBuffer, level: number) => number,
+  positionOf: (levelBuffer: LevelBuffer, level: number) => number,
   { recordsMax, bytesMax }: LevelBufferLimits,
 ): Map<LevelBuffer, number> {
   const firsts = new Map<LevelBuffer, number>()
@@ -186,7 +186,8 @@ export function chooseLatest(
     while (levelBuffers.length > 0) {
       levelBuffers = levelBuffers.filter((levelBuffer) => {
         const sequence = (firsts.get(levelBuffer) ?? levelBuffer.last + 1) - 1
-        const record = sequence > markOf(levelBuffer, level) ? levelBuffer.get(sequence) : undefined
+        const record =
+          sequence > positionOf(levelBuffer, level) ? levelBuffer.get(sequence) : undefined
         if (record === undefined || count >= recordsMax) return false
         if (bytes + record.octets.length > bytesMax) return false
         bytes += record.octets.length
@@ -300,7 +301,7 @@ export class OwnRun implements LogRun {
       text: cut(text === '' ? group : text, TEXT_BYTES_MAX),
       octetsV1: undefined,
     })
-    for (let old = levelBuffer.shed(this.#limits); old; old = levelBuffer.shed(this.#limits))
+    for (let old = levelBuffer.evict(this.#limits); old; old = levelBuffer.evict(this.#limits))
       this.#dropped(old)
   }
 

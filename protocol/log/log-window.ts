@@ -2,14 +2,14 @@
 // of the node queue behind these batches.
 // Spec: log.md 7.3.
 
-import type { Marks } from './log-packing.ts'
+import type { ReadPositions } from './log-packing.ts'
 
 /** A batch that was sent. */
 export interface Sent {
   /** The number whose confirmation covers it: its own, or that of the next batch that has one. */
   readonly number: number
   /** The collector's read positions after this batch. */
-  readonly marks: Marks
+  readonly positions: ReadPositions
   readonly bytes: number
   readonly at: number
   /** Whether an error caused it to be sent without waiting for room in the window. */
@@ -28,24 +28,24 @@ const SAMPLE_MS = 50
 /** The unconfirmed batches for one collector in one session. */
 export class LogWindow {
   /** The oldest first. */
-  readonly flights: Sent[] = []
+  readonly inFlight: Sent[] = []
   #confirmations: { readonly bytes: number; readonly at: number }[] = []
   #bytesMax = WINDOW_BYTES_MIN
   #bytes = 0
 
   /** Negative if errors have exceeded the window, or if it has shrunk. */
-  get roomBytes(): number {
+  get freeBytes(): number {
     return this.#bytesMax - this.#bytes
   }
 
   add(sent: Sent): void {
-    this.flights.push(sent)
+    this.inFlight.push(sent)
     this.#bytes += sent.bytes
   }
 
   /** @returns the last batch that this number confirms for the first time. */
   confirm(number: number, now: number): Sent | undefined {
-    const batches = takeUpTo(this.flights, number)
+    const batches = takeUpTo(this.inFlight, number)
     if (batches.length === 0) return undefined
     const bytes = bytesOf(batches)
     this.#bytes -= bytes

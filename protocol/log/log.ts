@@ -303,7 +303,7 @@ export function collectorOf(
   if (at.host === '*') return formatEndpoint(best, at.port)
   if (isOwn) return isAddress(at.host) ? formatEndpoint(at.host, at.port) : undefined
   // Ignore the zone in the header, which names an interface of the other machine (harmony.md 2.12). Our connection has our zone.
-  const told = withoutZone(at.host)
-  const own = addresses.find((address) => withoutZone(address) === told)
+  const announced = withoutZone(at.host)
+  const own = addresses.find((address) => withoutZone(address) === announced)
   return own === undefined ? undefined : formatEndpoint(own, at.port)
 }

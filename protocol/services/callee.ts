@@ -1,5 +1,5 @@
-// Decides for a node that serves others which calls start, which end, and what is answered. It runs no handlers itself.
-// Spec: calls.md 3 and 4.
+// The server side of calls, as a state machine: decides which calls start and end, and what is answered. It runs no handlers itself. Spec:
+// calls.md 3 and 4.
 
 import type { Uuid } from '../base/bytes.ts'
 import { Queue } from '../base/queue.ts'
@@ -23,7 +23,7 @@ import { REMEMBERED_MS, RememberedCalls } from './remembered-calls.ts'
 const CALLS_MAX = 4 * OPEN_CALLS_MAX
 /** Calls of all callers together. */
 const CALLS_TOTAL_MAX = 65_536
-/** Each caller has this much memory, however full others have made the callee. */
+/** Each caller is guaranteed this much memory, even if others have used up the limit. */
 const CALLER_BYTES_MIN = 262_144
 /** A handler may never return. Its cancelled call is forgotten after this time. */
 const ABANDONED_MS = 10_000
@@ -36,20 +36,20 @@ export class IncomingCall {
   readonly method: string
   readonly args: readonly unknown[]
   readonly isIdempotent: boolean
-  /** Whether its caller reads exact results. */
+  /** Whether its caller accepts exact results, which keep types beyond JSON (calls.md 5). */
   readonly isExact: boolean
   readonly memoryBytes: number
   isRunning = false
   /** Whether next() has handed it out, but its handler waits for a validator. */
   isHeld = false
-  /** Nobody waits for the answer any more. */
+  /** Whether the caller no longer waits for the answer. */
   isAborted = false
   isStream = false
   /** How many values the caller is ready to take. */
   credit = CREDIT_VALUES
-  /** Whether it is the one call of a method that takes one at a time. */
+  /** Whether it holds the lock (the "turn") of a `oneAtATime` method. */
   hasTurn = false
-  /** Whether it has passed on its turn before its answer was sent. */
+  /** Whether it has released that lock before its answer was sent. */
   hasLeftTurn = false
   /** The answer that holdAnswer() has encoded. */
   heldAnswer: Frames | undefined
@@ -89,7 +89,7 @@ export interface CalleeHandlers {
   abort(call: IncomingCall): void
   /** The caller of a stream takes more values. */
   resume(call: IncomingCall): void
-  /** Later calls of its method wait for a call that has no caller, or whose stream is unread. It is repeated while they do. */
+  /** A call without a caller, or with an unread stream, blocks later calls of its method. This repeats while they wait. */
   blocked?(call: IncomingCall, isUnread: boolean): void
 }
 
@@ -126,7 +126,7 @@ export class Callee {
     return this.#memoryBytes
   }
 
-  /** The room of a caller, for the catalog. Eight callers can fill theirs before a call fails. */
+  /** The memory budget of one caller, as announced in the catalog. Eight callers can use up theirs before a call fails. */
   get roomBytes(): number {
     return Math.floor(Math.min(this.#memoryBytesMax / 8, Number.MAX_SAFE_INTEGER))
   }
@@ -155,11 +155,11 @@ export class Callee {
   admit(uuid: Uuid, { id, memoryBytes }: CallHead): boolean {
     const caller = this.#callers.get(uuid)
     const [max, takenBytes] = [this.#memoryBytesMax, caller?.memoryBytes ?? 0]
-    const hasRoom = this.#memoryBytes < max && takenBytes < max / 2
+    const hasMemory = this.#memoryBytes < max && takenBytes < max / 2
     const isSmall = memoryBytes <= SMALL_CALL_BYTES || takenBytes + memoryBytes <= CALLER_BYTES_MIN
     const isKnown = caller?.calls.has(id) || caller?.remembered?.find(id) !== undefined
-    if (hasRoom || isSmall || isKnown) return true
-    // After a refusal, its caller would send it again, behind later calls.
+    if (hasMemory || isSmall || isKnown) return true
+    // This is an error and not a refusal, because the caller would resend a refused call after later ones, out of order.
     const [running, text] = [
       this.#running,
       'the peer has no memory for more calls, so this one has not run',
@@ -244,7 +244,7 @@ export class Callee {
     this.#send(call, encodeCallMessage({ type: 'stream', id: call.id }))
   }
 
-  /** Sends a value of a stream. Only while `call.hasCredit`. @throws TypeError if it cannot travel, and what send() throws. */
+  /** Sends a value of a stream. Only while `call.hasCredit`. @throws TypeError if it cannot be encoded, and what send() throws. */
   sendValue(call: IncomingCall, value: unknown): void {
     const content = encodeCallMessage({ type: 'value', id: call.id, value, isExact: call.isExact })
     this.#send(call, content)
@@ -255,15 +255,15 @@ export class Callee {
     call.untakenBytes += bytes
   }
 
-  /** The stream of a call that has a turn begins or ceases to wait for its caller. */
+  /** The stream of a call that holds a method lock starts or stops waiting for its caller. */
   setUnread(call: IncomingCall, isUnread: boolean): void {
     this.#methodLocks.setUnread(call, isUnread)
   }
 
   /**
-   * The handler of a call that has a turn has ended, but finish() has to wait for its caller. Calls of other callers may start. The
-   * answer is encoded now, because their handlers may change the result.
-   * @throws TypeError if the result cannot travel; the call keeps its turn then.
+   * The handler of a call that holds a method lock has ended, but finish() has to wait for a slow caller. Calls of other callers may start.
+   * The answer is encoded now, because their handlers may change the result.
+   * @throws TypeError if the result cannot be encoded; the call keeps the lock then.
    */
   holdAnswer(call: IncomingCall, outcome: Outcome): void {
     call.heldAnswer = encodeCallMessage(messageOf(outcome, call, this.#running - 1))
@@ -272,8 +272,8 @@ export class Callee {
   }
 
   /**
-   * A call has ended. Then ask for the next one.
-   * @throws TypeError if the result cannot travel, and what send() throws; the call has not ended then.
+   * Ends a call. Call next() afterwards.
+   * @throws TypeError if the result cannot be encoded, and what send() throws; the call has not ended then.
    */
   finish(call: IncomingCall, outcome: Outcome, now: number): void {
     const { uuid, id } = call
@@ -324,13 +324,13 @@ export class Callee {
     }
   }
 
-  /** The turn of a method ends only with its handler, so a call that has it is never forgotten. */
+  /** A method lock is released only when its handler ends, so a call that holds one is never forgotten. */
   #orphan(call: IncomingCall): void {
     if (call.hasTurn) {
       this.#methodLocks.abandon(call)
       return
     }
-    // With other orphans, a time is set already, and looking at all of them for each new one would take too long.
+    // With other orphans, a timeout is set already, and scanning all of them for each new one would be too slow.
     if (this.#orphans.size === 0) this.#orphansDueAt = Number.NEGATIVE_INFINITY
     this.#orphans.set(call, undefined)
   }

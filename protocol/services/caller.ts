@@ -1,5 +1,4 @@
-// Decides for a node that calls others where each call goes, when it goes somewhere else, and when it fails.
-// Spec: calls.md 2.
+// The client side of calls, as a state machine: decides which peer gets each call, and when it is retried or fails. Spec: calls.md 2.
 
 import type { Uuid } from '../base/bytes.ts'
 import { LinkedQueue } from '../base/linked-queue.ts'
@@ -21,7 +20,7 @@ import { type ServerRecord, Servers } from './servers.ts'
 
 /** An idempotent call is not sent twice to the same peer after this time, because that peer may forget it. */
 const REPEATABLE_MS = REMEMBERED_MS - 10_000
-/** After so many exits of its peers, a call may be the reason, because it is too large for them or ends their processes. */
+/** A call fails after this many of its peers have exited, because it may be the cause: too large for them, or crashing them. */
 const EXITS_MAX = 3
 
 /** What to call, and how long to wait. */
@@ -33,7 +32,7 @@ export interface CallRequest {
   /** Only peers with this uuid, name or stable id. Default: any. */
   readonly name?: string | undefined
   readonly isIdempotent: boolean
-  /** Whether arguments and results have to arrive as what they are (calls.md 5). Default: false. */
+  /** Whether arguments and results have to keep types beyond JSON (calls.md 5). Default: false. */
   readonly isExact?: boolean | undefined
   readonly timeoutMs: number
   /** How long to look for a peer that serves it. */
@@ -65,7 +64,7 @@ export interface CallerHandlers {
   send(uuid: Uuid, content: Frames, call?: OutgoingCall): boolean
   /** @throws if no peer can get this content, because it exceeds a limit. */
   check(content: Frames): void
-  /** Whether long messages wait for this peer already. */
+  /** Whether the send queue for this peer is congested. */
   isCongested(uuid: Uuid): boolean
   /** Whether a peer that was quiet still is. */
   isQuiet(uuid: Uuid): boolean
@@ -77,9 +76,9 @@ export interface CallerHandlers {
   catalogOf?(uuid: Uuid): Catalog | undefined
 }
 
-/** What a callee says about itself beside the names of its services. */
+/** What a callee announces in addition to the names of its services. */
 export interface Catalog {
-  /** It takes another call of a caller while that one's calls take less memory. */
+  /** The memory budget per caller: the callee accepts another call while that caller's open calls take less. */
   readonly roomBytes: number
   readonly services: ReadonlyMap<string, CatalogEntry>
 }
@@ -92,17 +91,17 @@ export class OutgoingCall {
   readonly request: CallRequest
   readonly receiver: CallReceiver
   readonly content: Frames
-  /** What it takes at a callee. */
+  /** The memory that it takes at a callee. */
   readonly memoryBytes: number
-  /** The first thing in its arguments that only an exact callee can take. */
+  /** Describes the first argument value that plain JSON cannot hold, so that the call needs an exact callee. */
   beyondJson: string | undefined
-  /** It keeps its place in its line, and is not sent before release(). */
+  /** Whether it keeps its position in its queue, but is not sent before release(). */
   isHeld = false
-  /** The key of the line in which it waits for a place. */
+  /** The key of the queue in which it waits for a server. */
   lineKey: string | undefined
-  /** Nobody waits for the answer any more. */
+  /** Whether the caller no longer waits for the answer. */
   aborted = false
-  /** The peers that have it. */
+  /** The peers that it was sent to and that have not answered. */
   places = NONE
   isStream = false
   /** How many peers exited while they had it. */
@@ -134,7 +133,7 @@ export class Caller {
   readonly servers: Servers
   readonly #handlers: CallerHandlers
   readonly #calls = new Map<number, OutgoingCall>()
-  /** Calls without a place, for each service and peer that they ask for. */
+  /** Queues of calls that wait for a server, one for each requested service and peer. */
   readonly #waiting = new Map<string, LinkedQueue<OutgoingCall>>()
   #nextId: number
   #dueAt = Number.POSITIVE_INFINITY
@@ -156,7 +155,7 @@ export class Caller {
 
   /**
    * Makes a call. If it `isHeld`, it and later calls of its service wait for release().
-   * @throws TypeError if an argument cannot travel, and what check() throws.
+   * @throws TypeError if an argument cannot be encoded, and what check() throws.
    */
   call(
     request: CallRequest,
@@ -178,7 +177,7 @@ export class Caller {
       { type: 'call', id, service, method, value: args, isIdempotent },
       encoded,
     )
-    // The call may wait for a server, and the error would then reach no caller.
+    // Check the size now: if the call has to wait for a server, a later error would not reach the caller.
     this.#handlers.check(content)
     this.#nextId++
     const call = new OutgoingCall({ id, content, now }, request, receiver)
@@ -196,7 +195,7 @@ export class Caller {
     this.handleRoom(now)
   }
 
-  /** The application does not want the answer any more. That may make room: call handleRoom() soon. */
+  /** The application no longer wants the answer. That may free capacity for waiting calls, so call handleRoom() soon. */
   cancel(call: OutgoingCall): void {
     if (!this.#calls.has(call.id)) return
     this.#end(call)
@@ -232,7 +231,7 @@ export class Caller {
     }
     this.handleRoom(now)
     this.#leaveQuietPeers(now)
-    this.#lookAgain(now)
+    this.#recheck(now)
   }
 
   /** A peer is evasive: it has been quiet for a while. */
@@ -247,7 +246,7 @@ export class Caller {
   handleExit(uuid: Uuid, now: number): void {
     const services = this.servers.get(uuid)?.services
     this.servers.remove(uuid)
-    this.#lookAgain(now)
+    this.#recheck(now)
     for (const call of [...this.#calls.values()]) {
       const { service, findMs } = call.request
       if (call.places.length === 0 && services?.has(service)) call.findUntil = now + findMs
@@ -278,7 +277,7 @@ export class Caller {
       }
     }
     this.handleRoom(now)
-    this.#lookAgain(now)
+    this.#recheck(now)
   }
 
   /** This node has stopped. */
@@ -286,15 +285,15 @@ export class Caller {
     for (const call of [...this.#calls.values()]) this.#fail(call, { type: 'stop' })
   }
 
-  /** There may be room for calls that wait for a place. */
+  /** Sends waiting calls, because a server may have capacity now. */
   handleRoom(now: number): void {
-    for (const line of this.#waiting.values()) {
+    for (const queue of this.#waiting.values()) {
       for (
-        let call = line.first;
+        let call = queue.first;
         call !== undefined && this.#advance(call, now);
-        call = line.first
+        call = queue.first
       ) {
-        this.#leaveLine(call)
+        this.#leaveQueue(call)
       }
     }
   }
@@ -358,7 +357,7 @@ export class Caller {
     }
   }
 
-  /** One peer answers, so the others need not. */
+  /** Cancels the call at all other peers, because this one answers. */
   #keepOnly(call: OutgoingCall, uuid: Uuid): void {
     if (call.places.length === 1) return
     for (const other of call.places) if (other !== uuid) this.#cancelAt(call, other)
@@ -371,7 +370,7 @@ export class Caller {
     if (!this.#advance(call, now)) this.#wait(call)
   }
 
-  /** Idempotent calls that only quiet peers have also go to another one. The first answer counts. */
+  /** Hedging: an idempotent call whose peers are all evasive is also sent to another one. The first answer wins. */
   #leaveQuietPeers(now: number): void {
     const isQuiet = (uuid: Uuid) => this.servers.get(uuid)?.isQuiet === true
     for (const call of this.#calls.values()) {
@@ -407,7 +406,7 @@ export class Caller {
     return this.#handlers.catalogOf?.(uuid)?.services.get(request.service)?.isExact === true
   }
 
-  /** Sends a call to the best server. @returns false if there is none with room. */
+  /** Sends a call to the best server. @returns false if none has capacity. */
   #place(call: OutgoingCall, now: number): boolean {
     const { service, uuid } = call.request
     const server = this.servers.choose({
@@ -420,7 +419,7 @@ export class Caller {
     const content = isReadable ? call.content : this.#inPlainJson(call)
     if (content === undefined) return this.#place(call, now)
     if (!this.#handlers.send(server.uuid, content, call)) {
-      // It is about to exit.
+      // The send failed, so the peer is about to exit.
       this.servers.remove(server.uuid)
       return this.#place(call, now)
     }
@@ -431,10 +430,10 @@ export class Caller {
     return true
   }
 
-  /** An exact call for a callee that cannot read it so. @returns undefined if it exceeds a limit in that form. */
+  /** Encodes an exact call as plain JSON, for a callee that is not exact. @returns undefined if that form exceeds a limit. */
   #inPlainJson(call: OutgoingCall): Frames | undefined {
     try {
-      // The arguments of the application may have changed meanwhile.
+      // Decode our own copy, because the application may have changed its arguments meanwhile.
       const message = decodeCallMessage(call.content) as CallMessage & { readonly type: 'call' }
       const content = encodeCallMessage({ ...message, isExact: false })
       this.#handlers.check(content)
@@ -477,27 +476,27 @@ export class Caller {
   }
 
   #wait(call: OutgoingCall): void {
-    // A call that has been somewhere may fit no server, and must not hold up others.
+    // A call that was sent before gets its own queue, because it may fit no server and must not block others.
     const isNew = call.firstSentAt === Number.POSITIVE_INFINITY
     const key = isNew ? keyOf(call.request) : `${call.id}`
-    const line = this.#waiting.get(key) ?? new LinkedQueue()
-    this.#waiting.set(key, line)
-    line.push(call)
+    const queue = this.#waiting.get(key) ?? new LinkedQueue()
+    this.#waiting.set(key, queue)
+    queue.push(call)
     call.lineKey = key
     this.#dueAt = Math.min(this.#dueAt, call.findUntil)
   }
 
-  #leaveLine(call: OutgoingCall): void {
+  #leaveQueue(call: OutgoingCall): void {
     const key = call.lineKey
     if (key === undefined) return
     call.lineKey = undefined
-    const line = this.#waiting.get(key) as LinkedQueue<OutgoingCall>
-    line.delete(call)
-    if (line.first === undefined) this.#waiting.delete(key)
+    const queue = this.#waiting.get(key) as LinkedQueue<OutgoingCall>
+    queue.delete(call)
+    if (queue.first === undefined) this.#waiting.delete(key)
   }
 
-  /** Calls without a place may have to fail soon, because the servers have changed. */
-  #lookAgain(now: number): void {
+  /** Schedules a timeout check now, because waiting calls may have lost their last server. */
+  #recheck(now: number): void {
     if (this.#waiting.size > 0) this.#dueAt = Math.min(this.#dueAt, now)
   }
 
@@ -521,7 +520,7 @@ export class Caller {
   #end(call: OutgoingCall): void {
     this.#calls.delete(call.id)
     call.aborted = true
-    this.#leaveLine(call)
+    this.#leaveQueue(call)
   }
 }
 

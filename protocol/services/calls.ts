@@ -21,9 +21,9 @@ export const NAME_BYTES_MAX = 255
 export const METHODS_MAX = 1_024
 /** The longest list of services or methods as JSON, in which a byte of a name can take six. */
 export const LIST_BYTES_MAX = 4_194_304
-/** A call that takes no more memory than this needs no room at its callee. The limit for their number is enough. */
+/** A call up to this size does not count against the callee's memory budget. The limit on the number of calls is enough. */
 export const SMALL_CALL_BYTES = 4_096
-/** In an exact stream, a callee waits while this many bytes are not taken. */
+/** The flow-control window of an exact stream: the callee waits while this many bytes are unread. */
 export const CREDIT_BYTES = 4_194_304
 /** Longer texts of errors are cut. */
 const ERROR_BYTES_MAX = 65_536
@@ -38,7 +38,7 @@ export interface Encoded {
   readonly isExact?: boolean | undefined
 }
 
-/** What a node says about one of its services. */
+/** What a node announces about one of its services. */
 export interface CatalogEntry {
   readonly name: string
   /** Whether its calls may be exact. */
@@ -85,7 +85,7 @@ export type CalleeMessage =
       readonly running: number
       readonly value: readonly string[]
     }
-  /** More about its services. `roomBytes`: it takes another call of a caller while that one's calls take less. */
+  /** Details about its services. `roomBytes` is the memory budget for the open calls of one caller. */
   | {
       readonly type: 'catalog'
       readonly id: 0
@@ -125,7 +125,7 @@ const TYPES: ReadonlyMap<number, CallMessage['type']> = new Map([
   ...Object.entries(CODES).map(([type, code]) => [code, type as CallMessage['type']] as const),
   [IDEMPOTENT_CALL, 'call'],
 ])
-/** Begins an exact value. No JSON begins with it. */
+/** The first byte of an exact value. JSON never begins with it. */
 const EXACT = 1
 const NO_JSON: JsonSize = { bytes: 0, values: 0, depth: 0 }
 
@@ -140,7 +140,7 @@ export function forbiddenOf(
   return { type: 'error', id, running, code: 'forbidden', text }
 }
 
-/** A value as the frames behind a head. */
+/** An encoded value: the part of a message after its head. */
 export interface EncodedValue {
   /** The end of the first frame. */
   readonly text: string
@@ -149,7 +149,7 @@ export interface EncodedValue {
   readonly beyondJson?: string | undefined
 }
 
-/** @throws TypeError that names what cannot travel. Also what getters and toJSON() throw. */
+/** @throws TypeError that names what cannot be encoded. Also what getters and toJSON() throw. */
 export function encodeCallValue(value: unknown, isExact: boolean | undefined): EncodedValue {
   const parts: Uint8Array[] = []
   if (isExact) {
@@ -173,7 +173,7 @@ export function encodeCallValue(value: unknown, isExact: boolean | undefined): E
  */
 export function encodeCallMessage(
   message: CallMessage,
-  // It comes first, because a toJSON() of the application may make a call, which uses the writer.
+  // The value is encoded first, because a toJSON() of the application may make another call, which uses the shared writer.
   encoded: EncodedValue | undefined = 'value' in message
     ? encodeCallValue(message.value, (message as Encoded).isExact)
     : undefined,
@@ -328,7 +328,7 @@ function readValue(reader: Reader, [, ...frames]: Frames): Encoded & { readonly 
     const tree: unknown = JSON.parse(fromUtf8(text.subarray(1)))
     return { value: fromExactData(tree, inOrder(frames)), isExact: true }
   }
-  // The value itself may be bytes, so it gets a place that a path can lead to.
+  // The value itself may be bytes, so it is wrapped in an array that a path can point into.
   const place: readonly unknown[] = [JSON.parse(fromUtf8(text))]
   const [paths, ...parts] = frames
   if (paths !== undefined) putBytes(place, JSON.parse(fromUtf8(paths)), parts)

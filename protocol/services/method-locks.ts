@@ -1,5 +1,5 @@
-// Gives each method that takes one call at a time to one call, and finds the calls that block a method because their caller is gone or does not read.
-// Spec: calls.md 3.8 to 3.12.
+// The mutexes of `oneAtATime` methods. Also finds the calls that block a method because their caller is gone or does not read. Spec:
+// calls.md 3.8 to 3.12.
 
 import type { Uuid } from '../base/bytes.ts'
 
@@ -9,14 +9,14 @@ const REPORT_MS = 1_000
 const UNREAD_MS = 10_000
 
 /** What MethodLocks needs of a call. */
-interface TurnTaker {
+interface LockingCall {
   readonly uuid: Uuid
   readonly service: string
   readonly method: string
   hasTurn: boolean
 }
 
-interface Turn<Call> {
+interface Lock<Call> {
   holder: Call | undefined
   readonly waiting: Set<Call>
   /** Callers whose last answer is not sent yet. Their calls are passed over, so that answers do not pile up. */
@@ -34,77 +34,77 @@ interface Blocker<Call> {
   readonly isUnread: boolean
 }
 
-/** The turns of one callee. They belong to the names of a service and a method, so they outlast a service that is withdrawn. */
-export class MethodLocks<Call extends TurnTaker> {
-  readonly #turns = new Map<string, Turn<Call>>()
-  /** Turns that a report is due for, now or later. */
-  readonly #blocked = new Set<Turn<Call>>()
+/** The locks of one callee. They are keyed by service and method name, so they outlast a service that is withdrawn. */
+export class MethodLocks<Call extends LockingCall> {
+  readonly #locks = new Map<string, Lock<Call>>()
+  /** Locks that have to be reported as blocked, now or later. */
+  readonly #blocked = new Set<Lock<Call>>()
   #dueAt = Number.POSITIVE_INFINITY
 
-  /** @returns whether the call has the turn. Otherwise it waits. */
+  /** @returns whether the call got the lock. Otherwise it is queued. */
   take(call: Call): boolean {
     const key = keyOf(call)
-    let turn = this.#turns.get(key)
-    if (turn === undefined) {
-      turn = { holder: undefined, waiting: new Set(), slowCallers: new Set(), block: undefined }
-      this.#turns.set(key, turn)
+    let lock = this.#locks.get(key)
+    if (lock === undefined) {
+      lock = { holder: undefined, waiting: new Set(), slowCallers: new Set(), block: undefined }
+      this.#locks.set(key, lock)
     }
-    if (turn.holder === undefined && !turn.slowCallers.has(call.uuid)) this.#give(turn, call)
+    if (lock.holder === undefined && !lock.slowCallers.has(call.uuid)) this.#give(lock, call)
     else {
-      turn.waiting.add(call)
-      this.#watch(turn)
+      lock.waiting.add(call)
+      this.#watch(lock)
     }
     return call.hasTurn
   }
 
   /** A call gives up. @returns whether it was waiting. */
   leave(call: Call): boolean {
-    return this.#turns.get(keyOf(call))?.waiting.delete(call) === true
+    return this.#locks.get(keyOf(call))?.waiting.delete(call) === true
   }
 
-  /** The handler of a holder has ended. @returns the call that has the turn now. */
+  /** Releases the lock, because the holder's handler has ended. @returns the call that holds it now. */
   pass(holder: Call): Call | undefined {
     this.reclaim(holder)
     holder.hasTurn = false
-    this.#turnOf(holder).holder = undefined
+    this.#lockOf(holder).holder = undefined
     return this.#advance(holder)
   }
 
   /** Like pass(), but the calls of the same caller wait for resumeCaller(). */
   passOverCaller(holder: Call): Call | undefined {
-    this.#turnOf(holder).slowCallers.add(holder.uuid)
+    this.#lockOf(holder).slowCallers.add(holder.uuid)
     return this.pass(holder)
   }
 
-  /** The answer of a former holder waits no longer. @returns the call that gets the turn because of that. */
+  /** The answer of a former holder has been sent. @returns the call that gets the lock because of that. */
   resumeCaller(former: Call): Call | undefined {
-    const turn = this.#turnOf(former)
-    turn.slowCallers.delete(former.uuid)
-    return turn.holder === undefined ? this.#advance(former) : undefined
+    const lock = this.#lockOf(former)
+    lock.slowCallers.delete(former.uuid)
+    return lock.holder === undefined ? this.#advance(former) : undefined
   }
 
-  /** No caller waits for the holder of a turn. */
+  /** The caller of the lock holder is gone. */
   abandon(holder: Call): void {
-    const turn = this.#turnOf(holder)
+    const lock = this.#lockOf(holder)
     this.setUnread(holder, false)
-    turn.block ??= { isUnread: false }
-    this.#watch(turn)
+    lock.block ??= { isUnread: false }
+    this.#watch(lock)
   }
 
-  /** The stream of a holder begins or ceases to wait for its caller. */
+  /** The stream of the lock holder starts or stops waiting for its caller. */
   setUnread(holder: Call, isUnread: boolean): void {
-    const turn = this.#turnOf(holder)
+    const lock = this.#lockOf(holder)
     if (isUnread) {
-      turn.block ??= { isUnread }
-      this.#watch(turn)
-    } else if (turn.block?.isUnread) this.reclaim(holder)
+      lock.block ??= { isUnread }
+      this.#watch(lock)
+    } else if (lock.block?.isUnread) this.reclaim(holder)
   }
 
-  /** The caller of the holder of a turn is back. */
+  /** The caller of the lock holder is back. */
   reclaim(holder: Call): void {
-    const turn = this.#turnOf(holder)
-    turn.block = undefined
-    this.#blocked.delete(turn)
+    const lock = this.#lockOf(holder)
+    lock.block = undefined
+    this.#blocked.delete(lock)
   }
 
   /** When handleTimeout() is due. */
@@ -116,50 +116,50 @@ export class MethodLocks<Call extends TurnTaker> {
   handleTimeout(now: number): Blocker<Call>[] {
     const due: Blocker<Call>[] = []
     this.#dueAt = Number.POSITIVE_INFINITY
-    for (const turn of this.#blocked) {
-      const { holder, waiting, block = { isUnread: false } } = turn
+    for (const lock of this.#blocked) {
+      const { holder, waiting, block = { isUnread: false } } = lock
       const { isUnread } = block
       block.beganAt ??= now
       block.reportAt ??= now + (isUnread ? UNREAD_MS : REPORT_MS)
       if (block.reportAt <= now) {
         due.push({ holder: holder as Call, blockedMs: now - block.beganAt, isUnread })
         block.reportAt = now + REPORT_MS
-        if (waiting.size === 0) this.#blocked.delete(turn)
+        if (waiting.size === 0) this.#blocked.delete(lock)
       }
       this.#dueAt = Math.min(this.#dueAt, block.reportAt)
     }
     return due
   }
 
-  #turnOf(holder: Call): Turn<Call> {
-    return this.#turns.get(keyOf(holder)) as Turn<Call>
+  #lockOf(holder: Call): Lock<Call> {
+    return this.#locks.get(keyOf(holder)) as Lock<Call>
   }
 
-  /** Gives the free turn of the method of a former holder to the first call that may have it. */
+  /** Gives the lock that `former` has released to the first waiting call that may have it. */
   #advance(former: Call): Call | undefined {
-    const turn = this.#turnOf(former)
-    for (const call of turn.waiting) {
-      if (turn.slowCallers.has(call.uuid)) continue
-      turn.waiting.delete(call)
-      this.#give(turn, call)
+    const lock = this.#lockOf(former)
+    for (const call of lock.waiting) {
+      if (lock.slowCallers.has(call.uuid)) continue
+      lock.waiting.delete(call)
+      this.#give(lock, call)
       return call
     }
-    if (turn.slowCallers.size === 0) this.#turns.delete(keyOf(former))
+    if (lock.slowCallers.size === 0) this.#locks.delete(keyOf(former))
     return undefined
   }
 
-  #give(turn: Turn<Call>, holder: Call): void {
+  #give(lock: Lock<Call>, holder: Call): void {
     holder.hasTurn = true
-    turn.holder = holder
+    lock.holder = holder
   }
 
-  #watch(turn: Turn<Call>): void {
-    if (turn.block === undefined || turn.waiting.size === 0 || this.#blocked.has(turn)) return
-    this.#blocked.add(turn)
+  #watch(lock: Lock<Call>): void {
+    if (lock.block === undefined || lock.waiting.size === 0 || this.#blocked.has(lock)) return
+    this.#blocked.add(lock)
     this.#dueAt = Number.NEGATIVE_INFINITY
   }
 }
 
-function keyOf({ service, method }: TurnTaker): string {
+function keyOf({ service, method }: LockingCall): string {
   return JSON.stringify([service, method])
 }

@@ -16,7 +16,7 @@ export interface ServerRecord {
   openBytes: number
   /** Whether it has been quiet for a while. */
   isQuiet: boolean
-  /** Our calls are numbered, and this is the last one that it got. */
+  /** The sequence number of the last call that we sent to it, for round-robin among equally busy servers. */
   chosenAt: number
 }
 
@@ -83,12 +83,12 @@ export class Servers {
     this.#servers.delete(uuid)
   }
 
-  /** A peer tells how many calls it runs. Ours are among them, and those that are on their way are not. */
+  /** A peer reports how many calls it runs. That includes ours, except those that are still in transit. */
   report(server: ServerRecord, running: number): void {
     server.others = Math.max(0, running - server.open)
   }
 
-  /** The least busy server with room for a call. Among equal ones, the one that has waited longest for a call of ours. */
+  /** The least busy server with capacity for a call. On a tie, the one that we have used least recently. */
   choose({ service, uuid, isExcluded }: Choice): ServerRecord | undefined {
     let best: ServerRecord | undefined
     for (const server of this.of(service)) {

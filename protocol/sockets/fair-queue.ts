@@ -1,5 +1,4 @@
-// Whose turn it is: which pipe is read next, and which gets the next message.
-// Spec: sockets.md 3.1 and 3.2.
+// Fair queueing for received messages, and round-robin for sent ones. Spec: sockets.md 3.1 and 3.2.
 
 import { Queue } from '../base/queue.ts'
 import type { Frames, Pipe } from './pipe.ts'
@@ -10,8 +9,8 @@ export class FairQueue {
 
   put(pipe: Pipe, frames: Frames): void {
     pipe.put(frames)
-    if (pipe.isInTurn) return
-    pipe.isInTurn = true
+    if (pipe.isInFairQueue) return
+    pipe.isInFairQueue = true
     this.#pipes.push(pipe)
   }
 
@@ -20,7 +19,7 @@ export class FairQueue {
     for (;;) {
       const pipe = this.#pipes.first
       if (pipe === undefined || pipe.first !== undefined) return pipe
-      pipe.isInTurn = false
+      pipe.isInFairQueue = false
       this.#pipes.shift()
     }
   }
@@ -30,7 +29,7 @@ export class FairQueue {
     if (pipe === undefined) return undefined
     const frames = pipe.take()
     this.#pipes.shift()
-    if (pipe.first === undefined) pipe.isInTurn = false
+    if (pipe.first === undefined) pipe.isInFairQueue = false
     else this.#pipes.push(pipe)
     pipe.wake()
     return frames
@@ -47,7 +46,7 @@ export class RoundRobin {
   }
 
   get hasRoom(): boolean {
-    return this.#pipes.some(takesTurn)
+    return this.#pipes.some(isEligible)
   }
 
   add(pipe: Pipe): void {
@@ -65,12 +64,12 @@ export class RoundRobin {
     for (let count = pipes.length; count > 0; count--) {
       if (this.#index >= pipes.length) this.#index = 0
       const pipe = pipes[this.#index++] as Pipe
-      if (takesTurn(pipe)) return pipe
+      if (isEligible(pipe)) return pipe
     }
     return undefined
   }
 }
 
-function takesTurn(pipe: Pipe): boolean {
+function isEligible(pipe: Pipe): boolean {
   return pipe.canWrite && !pipe.isWithdrawn
 }

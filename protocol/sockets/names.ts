@@ -4,14 +4,14 @@
 import { utf8 } from '../base/bytes.ts'
 import { SocketError } from './errors.ts'
 
-/** The beginning of the keys of all announcements. */
+/** The key prefix of all announcements. */
 export const NAME_PREFIX = 'lyre/zeromq/'
 const NAME_BYTES_MAX = 200
 
 /** Where a socket with a name listens. */
 export interface Announcement {
   readonly port: number
-  /** Its type, such as `PULL`, if the value tells it. */
+  /** Its type, such as `PULL`, if the value includes it. */
   readonly type?: string
 }
 

@@ -1,6 +1,5 @@
-// What all socket types have in common. A pattern is a machine with synchronous callbacks: it decides which pipe gets a message,
-// and which message the program gets next.
-// Spec: sockets.md 2 and 3.
+// The base class of all socket types. A pattern is a state machine with synchronous callbacks: it decides which pipe gets a message, and
+// which message the program gets next. Spec: sockets.md 2 and 3.
 
 import { NO_BYTES } from '../base/bytes.ts'
 import type { Subscription } from '../zmtp/subscriptions.ts'
@@ -81,7 +80,7 @@ export class Pattern {
     return true
   }
 
-  /** The pipe has its carrier. Sends what the peer gets before the waiting messages. */
+  /** The pipe has a connection now. Sends the messages that have to precede the queued ones, such as a probe or subscriptions. */
   greet(pipe: Pipe): void {
     if (this.options.probeRouter) pipe.carrier?.offer([NO_BYTES], true)
   }
@@ -109,7 +108,7 @@ export class Pattern {
     pipe.dropUnread()
   }
 
-  /** The array belongs to the pattern now. */
+  /** Takes ownership of the array. */
   handleMessage(pipe: Pipe, frames: Frames): void {
     this.incoming.put(pipe, frames)
     this.handlers.change()
@@ -120,7 +119,7 @@ export class Pattern {
     return true
   }
 
-  /** Whether send() takes this message although a peer that has not ended its handshake may want it. */
+  /** Whether send() would drop this message for a peer that is still in its handshake and may want it. */
   mayMiss(_frames: Frames): boolean {
     return false
   }

@@ -16,7 +16,7 @@ export interface Carrier {
   offer(frames: Frames, isGreeting?: boolean): boolean
   /** Sends a subscription, whatever waits. */
   subscribe(subscription: Subscription): void
-  /** The pipe has room for received messages again. */
+  /** The receive queue has drained, so the connection may read again. */
   resume(): void
 }
 
@@ -33,7 +33,7 @@ const SLAB_BYTES = 8_192
 let slab = new ArrayBuffer(0)
 let slabUsed = SLAB_BYTES
 
-/** A message that can wait, because its small frames are copies. */
+/** Copies the small frames of a message, so that it can be queued while the program reuses its buffers. */
 export function keepFrames(frames: Frames): Frames {
   return frames.map(keepFrame)
 }
@@ -55,33 +55,33 @@ export class Pipe {
   carrier: Carrier | undefined
   /** The name by which a ROUTER or STREAM knows the peer. */
   routingId: Uint8Array | undefined
-  /** Whether the pipe waits for its turn to be read. */
-  isInTurn = false
+  /** Whether the pipe is in the fair queue, waiting to be read. */
+  isInFairQueue = false
   /** Whether the pipe has left its pattern, so that new messages of the peer are dropped. */
   isDetached = false
   /** Whether the program has connected to this peer. */
   isDialled = false
-  /** Whether it is skipped when pipes get messages in turn. */
+  /** Whether round-robin skips this pipe. */
   isWithdrawn = false
   /** The routing id that the program gave in `connect()`. */
   readonly fixedId: Uint8Array | undefined
   readonly #marks: HighWaterMarks
   readonly #conflates: boolean
-  readonly #handleRoom: () => void
+  readonly #handleDrain: () => void
   #inbox = new Queue<Frames>()
   #outbox = new Queue<Frames>()
   #isPaused = false
 
-  /** @param handleRoom is called when waiting messages have left. */
+  /** @param handleDrain is called when waiting messages have left. */
   constructor(
     marks: HighWaterMarks,
     conflates: boolean,
-    handleRoom: () => void,
+    handleDrain: () => void,
     fixedId?: Uint8Array,
   ) {
     this.#marks = marks
     this.#conflates = conflates
-    this.#handleRoom = handleRoom
+    this.#handleDrain = handleDrain
     this.fixedId = fixedId
   }
 
@@ -90,11 +90,11 @@ export class Pipe {
   }
 
   get canWrite(): boolean {
-    const mark = this.#marks.sendHighWaterMark
-    return this.#outbox.length < mark || mark === 0 || this.#conflates
+    const highWaterMark = this.#marks.sendHighWaterMark
+    return this.#outbox.length < highWaterMark || highWaterMark === 0 || this.#conflates
   }
 
-  /** Sends or queues a message, also above the mark. */
+  /** Sends or queues a message, even above the high-water mark. */
   write(frames: Frames): void {
     if (this.#outbox.length === 0 && this.carrier?.offer(frames)) return
     if (this.#conflates) this.#outbox.shift()
@@ -106,13 +106,13 @@ export class Pipe {
     const outbox = this.#outbox
     if (outbox.length === 0) return
     while (outbox.length > 0 && this.carrier?.offer(outbox.first as Frames)) outbox.shift()
-    this.#handleRoom()
+    this.#handleDrain()
   }
 
   /** Removes all waiting messages. */
   *takeUnsent(): Iterable<Frames> {
     while (this.#outbox.length > 0) yield this.#outbox.shift() as Frames
-    this.#handleRoom()
+    this.#handleDrain()
   }
 
   dropUnsent(): void {
@@ -121,18 +121,24 @@ export class Pipe {
 
   /** Whether the carrier has to stop reading. If so, it is resumed later (sockets.md 2.2). */
   mustPause(): boolean {
-    const mark = this.#marks.receiveHighWaterMark
-    if (this.#inbox.length < mark || mark === 0 || this.#conflates || this.isDetached) return false
+    const highWaterMark = this.#marks.receiveHighWaterMark
+    if (
+      this.#inbox.length < highWaterMark ||
+      highWaterMark === 0 ||
+      this.#conflates ||
+      this.isDetached
+    )
+      return false
     this.#isPaused = true
     return true
   }
 
-  /** The oldest received message, which stays. */
+  /** Peeks at the oldest received message. */
   get first(): Frames | undefined {
     return this.#inbox.first
   }
 
-  /** Keeps a received message, also above the mark. */
+  /** Queues a received message, even above the high-water mark. */
   put(frames: Frames): void {
     if (this.#conflates) this.#inbox.shift()
     this.#inbox.push(frames)

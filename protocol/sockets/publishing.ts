@@ -9,9 +9,9 @@ import { TopicTree } from './topics.ts'
 
 /** The most memory for the topics of one peer (sockets.md 6.8). */
 export const PEER_TOPICS_BYTES_MAX = 33_554_432
-/** What a topic counts beside its bytes. */
+/** The memory overhead of a topic, in addition to its bytes. */
 export const TOPIC_COST_BYTES = 256
-/** The lowest receiving mark of an XPUB. Subscriptions have to take effect also if the program never reads their reports. */
+/** The lowest receive high-water mark of an XPUB. Subscriptions have to take effect even if the program never reads their reports. */
 export const UNREAD_REPORTS_MAX = PEER_TOPICS_BYTES_MAX / TOPIC_COST_BYTES
 
 interface Subscriber {
@@ -58,7 +58,7 @@ export class PublisherPattern extends Pattern {
     const topic = known ?? { bytes: bytes.slice(), subscribers: new Set() }
     if (!subscriber.topics.has(topic)) {
       if (subscriber.bytes + costOf(topic) > PEER_TOPICS_BYTES_MAX) {
-        // A dialled pipe has the topics of all its connections, which would keep out the next one too.
+        // A dialled pipe keeps topics across connections, so cancel them all, or the next connection would exceed the limit too.
         this.#cancelAll(subscriber)
         return false
       }
@@ -141,8 +141,8 @@ export class XPublisherPattern extends PublisherPattern {
         return options.sendHighWaterMark
       },
       get receiveHighWaterMark(): number {
-        const mark = options.receiveHighWaterMark
-        return mark && Math.max(mark, UNREAD_REPORTS_MAX)
+        const highWaterMark = options.receiveHighWaterMark
+        return highWaterMark && Math.max(highWaterMark, UNREAD_REPORTS_MAX)
       },
     }
   }

@@ -126,7 +126,7 @@ export class RouterPattern extends Pattern {
     }
   }
 
-  /** The waiting messages were for the peer with the earlier id. */
+  /** Removes the routing id of a pipe, and drops its queued messages, which were meant for the peer with that id. */
   #unname(pipe: Pipe): void {
     this.#forget(pipe)
     pipe.routingId = undefined
@@ -141,7 +141,7 @@ export class RouterPattern extends Pattern {
     }
   }
 
-  /** A pipe with unread messages may have more in its connection. A dialled one would dial again, and take the id back. */
+  /** Closes displaced pipes, except those with unread messages, and dialled ones, which would reconnect and take the id back. */
   #dismissDisplaced(): void {
     for (const pipe of this.#displaced) {
       if (pipe.isDialled || pipe.first !== undefined) continue

@@ -1,6 +1,5 @@
-// Finds the topics with which a message begins. Topics with a common beginning share a path of the tree, so the time depends on
-// the length of the match, and not on the number of topics.
-// Spec: sockets.md 6.1.
+// A radix tree that finds the topics with which a message begins. The time depends on the length of the match, and not on the number of
+// topics. Spec: sockets.md 6.1.
 
 import { concatenate, NO_BYTES } from '../base/bytes.ts'
 import { COMMAND_BYTES_MAX } from '../zmtp/frames.ts'
@@ -77,7 +76,7 @@ export class TopicTree<Value> {
   }
 }
 
-/** The child whose whole label stands at this place of the bytes. */
+/** The child whose whole label matches the bytes at this offset. */
 function childAt<Value>(
   { children }: Branch<Value>,
   bytes: Uint8Array,

@@ -1,4 +1,4 @@
-// Puts together what several nodes report about one cause, for `lyre status` and the dashboard.
+// Merges the reports of several nodes about the same cause, for `lyre status` and the dashboard.
 
 import type { Problem } from './status.ts'
 
@@ -12,7 +12,7 @@ export interface SharedCause<Told> {
 
 type Report = Pick<Problem, 'code' | 'subject' | 'text' | 'severity'>
 
-/** The node that reports one of these is sound. For each, whether a subject can have several causes, which their texts tell apart. */
+/** Codes that blame the subject and not the reporting node. True if one subject can have several causes, which differ in their texts. */
 const ABOUT_OTHERS: ReadonlyMap<string, boolean> = new Map([
   ['outsider', false],
   ['device-refused', false],

@@ -22,7 +22,7 @@ export interface Problem {
   readonly subject: string
   /** The cause and the remedy. It can contain words of peers: remove control characters before you print it. */
   readonly text: string
-  /** `problem`: somebody has to act. `warning`: it may be meant, or do no harm. */
+  /** `problem`: somebody has to act. `warning`: it may be intended, or harmless. */
   readonly severity: 'problem' | 'warning'
   /** For how long it has lasted. For a loss, the time since the last thing was lost. */
   readonly ageMs: number
@@ -30,11 +30,11 @@ export interface Problem {
   readonly count: number | null
 }
 
-/** What a node says about itself. */
+/** The status that a node reports about itself. */
 export interface NodeStatus {
   /** The time since its start(). */
   readonly uptimeMs: number
-  /** The version of the files that its updates keep. Null if it takes none. */
+  /** The version of the files that its updates have installed. Null if it takes no updates. */
   readonly version: string | null
   /** How many of its peers answer, and have been there for a while. */
   readonly peerCount: number
@@ -49,14 +49,14 @@ export interface NodeStatus {
 /** From this difference on, a clock counts as wrong. */
 export const CLOCK_SLACK_MS = 60_000
 
-/** The channel that a node opens to acknowledge the losses of a peer. Their sum is part of it, so that no later loss ends unseen. */
+/** The channel that a node opens to acknowledge a peer's lost data. Its name has the total count, so it cannot acknowledge later losses. */
 export function channelOfAcknowledgement(uuid: string, problems: readonly Problem[]): string {
   return `${STATUS_CHANNEL}/seen/${uuid}/${problems.reduce((sum, { count }) => sum + (count ?? 0), 0)}`
 }
 
 /** The text of a problem, with its subject if the text does not name that. */
 export function wholeTextOf({ subject, text }: Pick<Problem, 'subject' | 'text'>): string {
-  // So that `2` is not found in `I2C`.
+  // Compare whole words, so that `2` is not found in `I2C`.
   const wordsOf = (words: string) => ` ${words.replace(/[\s:,;]+/g, ' ')} `
   return subject === '' || wordsOf(text).includes(wordsOf(subject)) ? text : `${subject}: ${text}`
 }

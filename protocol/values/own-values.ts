@@ -1,5 +1,4 @@
-// The values of this node, and what each peer still has to be told about them.
-// Spec: values.md.
+// The live values of this node, and which of them still have to be sent to each peer. Spec: values.md.
 
 import { type Uuid, utf8 } from '../base/bytes.ts'
 import { isWanted, NO_KEY } from './subscriptions.ts'
@@ -26,11 +25,11 @@ export interface OwnValueRecord {
 
 /** A peer that gets our values. */
 interface Reader {
-  /** Whether it was told nothing yet. */
+  /** Whether it has been sent nothing yet. */
   isNew: boolean
   /** The keys that it has. */
   readonly held: Set<string>
-  /** The keys that it has to be told. */
+  /** The keys whose changes still have to be sent to it. */
   readonly changed: Set<string>
 }
 
@@ -40,7 +39,7 @@ const AGE_MAX_MS = 2 ** 32 - 1
 /** The live values of one node. After each change, call take() for the peers in `pending`. */
 export class OwnValues {
   readonly #isIn: (uuid: Uuid, group: string) => boolean
-  readonly #wishesOf: (uuid: Uuid) => ReadonlySet<string> | undefined
+  readonly #subscriptionsOf: (uuid: Uuid) => ReadonlySet<string> | undefined
   readonly #bytesMax: number
   readonly #values = new Map<string, OwnValueRecord>()
   readonly #readers = new Map<Uuid, Reader>()
@@ -57,7 +56,7 @@ export class OwnValues {
     wishesOf: (uuid: Uuid) => ReadonlySet<string> | undefined = () => undefined,
   ) {
     this.#isIn = isIn
-    this.#wishesOf = wishesOf
+    this.#subscriptionsOf = wishesOf
     this.#bytesMax = Math.max(
       0,
       Math.min(VALUES_BYTES_MAX, messageBytesMax - VALUES_OVERHEAD_BYTES),
@@ -65,7 +64,7 @@ export class OwnValues {
   }
 
   /**
-   * Sets a value, or takes it back if `data` is undefined.
+   * Sets a value, or deletes it if `value` is undefined.
    * @returns the limit that it would exceed, if any (values.md 2.4). Then nothing has changed.
    */
   set(
@@ -83,7 +82,7 @@ export class OwnValues {
     this.#bytes = bytes
     if (value === undefined) this.#values.delete(key)
     else this.#values.set(key, { key, ...value })
-    for (const [uuid, reader] of this.#readers) this.#mark(uuid, reader, key)
+    for (const [uuid, reader] of this.#readers) this.#markChanged(uuid, reader, key)
     return undefined
   }
 
@@ -91,17 +90,17 @@ export class OwnValues {
     return [...this.#values.values()]
   }
 
-  /** The peers that have to be told something. */
+  /** The peers with unsent changes. */
   get pending(): Uuid[] {
     return [...this.#readers.keys()].filter((uuid) => this.isPending(uuid))
   }
 
-  /** Whether a peer has to be told something. */
+  /** Whether a peer has unsent changes. */
   isPending(uuid: Uuid): boolean {
     const reader = this.#readers.get(uuid)
     if (reader === undefined) return false
     if (!reader.isNew) return reader.changed.size > 0
-    const subscriptions = this.#wishesOf(uuid)
+    const subscriptions = this.#subscriptionsOf(uuid)
     return !(subscriptions?.size === 1 && subscriptions.has(NO_KEY))
   }
 
@@ -120,7 +119,7 @@ export class OwnValues {
     const reader = this.#readers.get(uuid)
     if (reader === undefined) return
     for (const value of this.#values.values()) {
-      if (value.group === group) this.#mark(uuid, reader, value.key)
+      if (value.group === group) this.#markChanged(uuid, reader, value.key)
     }
   }
 
@@ -128,14 +127,15 @@ export class OwnValues {
   handleWishes(uuid: Uuid): void {
     const reader = this.#readers.get(uuid)
     if (reader === undefined) return
-    for (const key of this.#values.keys()) if (!reader.held.has(key)) this.#mark(uuid, reader, key)
+    for (const key of this.#values.keys())
+      if (!reader.held.has(key)) this.#markChanged(uuid, reader, key)
   }
 
   /**
-   * The messages that tell a peer all that it does not know. Send them at once and in this order: what was taken back goes first, so
-   * that the peer never holds more than we have.
-   * @param options `withScopes`: whether messages that name the groups of values are among them (values.md 5). PeerValues reads
-   * those, and decodeValues() does not.
+   * The messages that bring a peer up to date. Send them at once and in this order: deletions go first, so that the peer never holds more
+   * values than we have.
+   * @param options `withScopes`: whether to include the messages that name the groups of values (values.md 5). PeerValues reads those, and
+   * decodeValues() does not.
    */
   take(
     uuid: Uuid,
@@ -168,7 +168,7 @@ export class OwnValues {
     return messages
   }
 
-  #mark(uuid: Uuid, { isNew, held, changed }: Reader, key: string): void {
+  #markChanged(uuid: Uuid, { isNew, held, changed }: Reader, key: string): void {
     if (isNew) return
     if (held.has(key) || this.#visible(uuid, key) !== undefined) changed.add(key)
     else changed.delete(key)
@@ -176,7 +176,7 @@ export class OwnValues {
 
   /** The value of a key, if this peer wants it and may know it. */
   #visible(uuid: Uuid, key: string): OwnValueRecord | undefined {
-    const subscriptions = this.#wishesOf(uuid)
+    const subscriptions = this.#subscriptionsOf(uuid)
     if (subscriptions !== undefined && !isWanted(subscriptions, key)) return undefined
     const value = this.#values.get(key)
     if (value?.group === undefined || this.#isIn(uuid, value.group)) return value

@@ -16,7 +16,7 @@ export interface ValueChange {
   readonly previous: unknown
   /** 0 if the value is gone. */
   readonly ageMs: number
-  /** As in PeerValue. Of a value that is gone, it is the last one. */
+  /** As in PeerValue. For a value that is gone, it is the group that it last had. */
   readonly group?: string
   readonly keepMs: number
 }
@@ -56,13 +56,13 @@ interface Owner {
 
 interface FormerOwner extends Owner {
   readonly leftAt: number
-  /** When its next value is gone. */
+  /** When the next of its values expires. */
   expiresAt: number
 }
 
 /** Memory for the values of owners that are gone (values.md 3.6). */
 const OLD_BYTES_MAX = 4_194_304
-/** What each old value counts beside its key and data. */
+/** The memory overhead of a departed owner's value, in addition to its key and data. */
 const OLD_VALUE_BYTES = 256
 
 /** The live values of all peers. Set one timer to pollTimeout() after each call. A message can only make it later. */
@@ -70,14 +70,14 @@ export class PeerValues {
   readonly #owners = new Map<Uuid, Owner>()
   /** In the order in which they left. */
   readonly #former = new Map<Uuid, FormerOwner>()
-  /** The groups of the entries in the next message of each peer, by their places (values.md 5.2). */
+  /** For each peer, the groups of the entries in its next message, by entry index (values.md 5.2). */
   readonly #scopes = new Map<Uuid, Map<number, string>>()
   #oldBytes = 0
   /** How many values were ignored because their owner exceeds the limits. */
   refusedCount = 0
   readonly #allows: (owner: Peer, key: string) => boolean
 
-  /** @param allows whether a peer may set a key. Other values are in no list and no change (values.md 6.1). */
+  /** @param allows whether a peer may set a key. Refused values are left out of lists and changes (values.md 6.1). */
   constructor(allows: (owner: Peer, key: string) => boolean = () => true) {
     this.#allows = allows
   }
@@ -95,7 +95,7 @@ export class PeerValues {
     this.#scopes.delete(peer.uuid)
     const { isAll, entries } = decodeValues(content)
     const arrived = entries.map(({ key, data: view, ageMs, keepMs }, index) => {
-      // The view would keep the whole receive buffer in memory.
+      // Copy, because the view would keep the whole receive buffer in memory.
       const data = view && new Uint8Array(view)
       const stored = data && {
         data,
@@ -225,7 +225,7 @@ export class PeerValues {
     return owner
   }
 
-  /** A device that restarts has a new uuid, unless `keepUuid` is set. Its stable id shows that the old values are its own. */
+  /** Drops the values of a node's earlier runs. A restart changes its uuid unless `keepUuid` is set, so they are matched by stable id. */
   #replaceFormer(peer: Peer): ValueChange[] {
     if (peer.headers[ID_HEADER] === undefined) return []
     return [...this.#former.values()].flatMap((former) =>
@@ -233,7 +233,7 @@ export class PeerValues {
     )
   }
 
-  /** A device that restarts quickly is back before its earlier run has exited. */
+  /** Whether a later run of the owner is here already: a node that restarts quickly enters before its earlier run has exited. */
   #hasSuccessor(owner: Owner): boolean {
     if (owner.peer.headers[ID_HEADER] === undefined) return false
     const runs = [...this.#owners.values()].filter(({ peer }) => isRunOf(peer, owner.peer))

@@ -1,5 +1,4 @@
-// Groups of two nodes. The name says who the members are, so no node joins them and no third node can.
-// Spec: values.md.
+// Private groups of two nodes. The name contains both uuids, so the members need not join, and no third node can. Spec: values.md.
 
 import type { Uuid } from '../base/bytes.ts'
 import type { Peer } from '../peers/peer-record.ts'

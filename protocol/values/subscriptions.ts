@@ -9,11 +9,11 @@ import { groupOfChannel } from '../channels/channels.ts'
 export const SUBSCRIPTIONS_MAX = 128
 /** The subscription for all values. */
 export const EVERY_KEY = '*'
-/** The subscription that no key matches. It tells owners that a node names what it wants. */
+/** The subscription that no key matches. It tells owners to send only the keys that the node subscribes to. */
 export const NO_KEY = ''
 
 const GROUP_START = groupOfChannel('lyre/wish/')
-/** With it, the name of the group is as long as that of a channel can be. */
+/** With the prefix, this makes the longest allowed channel name. */
 const SUBSCRIPTION_BYTES_MAX = 190
 /** The subscriptions of a peer that has too many. */
 const TOO_MANY = new Set([EVERY_KEY])
@@ -21,7 +21,7 @@ const TOO_MANY = new Set([EVERY_KEY])
 /** Whether one of the subscriptions matches this key. */
 export function isWanted(subscriptions: Iterable<string>, key: string): boolean {
   for (const subscription of subscriptions) {
-    // Owners ask this for each value and peer, and most subscriptions are a beginning.
+    // A fast path for prefixes, which most subscriptions are, because owners call this for each value and peer.
     const isStart = subscription !== NO_KEY && subscription.indexOf('*') === subscription.length - 1
     if (isStart ? key.startsWith(subscription.slice(0, -1)) : matches(subscription, key))
       return true
@@ -41,7 +41,10 @@ export function mayBeWanted(subscriptions: readonly string[], pattern: string): 
   )
 }
 
-/** The group for a subscription. If the subscription does not fit into the name of a group, or has a `*` inside, this is the group for its beginning (values.md 4.3). */
+/**
+ * The group for a subscription. If the subscription is too long for a group name, or has a `*` inside, this is the group for its prefix
+ * (values.md 4.3).
+ */
 export function groupOfSubscription(subscription: string): string {
   let beginning = ''
   let bytes = 0

@@ -1,5 +1,4 @@
-// The messages in which nodes tell each other their live values.
-// Spec: values.md.
+// The messages in which nodes send each other their live values. Spec: values.md.
 
 import { fromUtf8, Reader, utf8, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
@@ -24,10 +23,10 @@ const SCOPE = 3
 const JSON_DATA = 1
 const BYTES_DATA = 2
 
-/** A value of one key, or the news that there is none any more. */
+/** The value of one key, or its deletion. */
 export interface ValueEntry {
   readonly key: string
-  /** From encodeValue(). Undefined: the value is taken back. */
+  /** From encodeValue(). Undefined: the value is deleted. */
   readonly data: Uint8Array | undefined
   /** How long ago the owner set it. */
   readonly ageMs: number
@@ -45,7 +44,7 @@ export interface ValuesMessage {
 /** Names the group of some values in the next message (values.md 5). */
 export interface ScopeMessage {
   readonly group: string
-  /** The places of these entries, from 0. */
+  /** The indexes of these entries in that message. */
   readonly indexes: readonly number[]
 }
 

@@ -1,4 +1,4 @@
-// Lets a library wait for the answers of all members of a group, and say whose answers are missing.
+// Lets a library wait for the answers of all members of a group, and name the members that have not answered.
 
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import type { Synced } from '../../protocol/peers/sync.ts'
@@ -8,7 +8,7 @@ import type { Lyre } from '../node/lyre.ts'
 const NAMES_MAX = 5
 
 /**
- * As `lyre.synced()`, for work that has its own way to end.
+ * Like `lyre.synced()`, but an abort or a stop is not an error.
  * @returns undefined if the signal is aborted, or if the node does not run.
  */
 export async function awaitAnswers(

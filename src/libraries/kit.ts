@@ -1,4 +1,5 @@
-// The one door from the libraries to the node, and the tools that they share. docs/internals.md says how to use them. It is not exported.
+// The internal interface from the libraries to the node, and the helpers that they share. docs/internals.md says how to use them. The
+// package does not export it.
 
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
 import { internalsOf } from '../base/internals.ts'
@@ -77,7 +78,7 @@ export { Scope } from './scope.ts'
 export type { StallDetector } from './stall-detector.ts'
 export type { Lyre }
 
-/** State of which each node has its own. @returns a function that gives that of a node, and creates it at the first call. */
+/** Keeps separate state for each node. @returns a function that returns the state of a node, and creates it at the first call. */
 export function perNode<State>(create: (lyre: Lyre) => State): (lyre: Lyre) => State {
   const states = new WeakMap<object, State>()
   return (lyre) => {
@@ -88,7 +89,7 @@ export function perNode<State>(create: (lyre: Lyre) => State): (lyre: Lyre) => S
   }
 }
 
-/** As `lyre.values()`, for a library that follows the changes. It is no question of the program, so it causes no warning. */
+/** Like `lyre.values()`, but without the warning `list-incomplete`, because the library follows later changes itself. */
 export function knownValues(lyre: Lyre, key?: string): PeerValue[] {
   return listsOf(lyre).peek(() => lyre.values(key))
 }

@@ -1,15 +1,15 @@
-// What the things with events have in common that a library opens.
+// The base class of the event emitters that libraries open, such as maps and feeds.
 
 import { EventEmitter } from 'eventemitter3'
 import { warnOfUnknownEvent } from '../base/unknown-options.ts'
 import { UsageError } from '../errors.ts'
 import type { Lyre } from '../node/lyre.ts'
 
-/** It works with `await using`, and warns of a handler for an event that it does not have. */
+/** Supports `await using`, and warns if a handler is added for an unknown event. */
 export abstract class Opened<Events extends object> extends EventEmitter<Events> {
   readonly #check: (type: string | symbol, handler: unknown) => void
 
-  /** @param noun such as `a map`. */
+  /** @param noun what warnings call the object, such as `a map`. */
   constructor(lyre: Lyre, noun: string, events: Readonly<Record<keyof Events, true>>) {
     super()
     this.#check = (type, handler) => {

@@ -1,4 +1,4 @@
-// The lifetime of one thing that a library has opened: a role, a feed, a bridge, a share, a watcher.
+// The lifetime and cleanup of one resource that a library has opened: a role, a feed, a bridge, a share, a watcher.
 
 import type { EventEmitter } from 'eventemitter3'
 import type { Uuid } from '../../protocol/base/bytes.ts'
@@ -16,21 +16,21 @@ import { listen } from '../node/reporting/library-listeners.ts'
 import { type ProblemOptions, Problems } from '../node/reporting/problems.ts'
 import { type WarningCode, type WarningOptions, Warnings } from '../node/reporting/warnings.ts'
 import type { MetricSource } from '../node/status/library-metrics.ts'
-import { StallDetector, type Standstill } from './stall-detector.ts'
+import { StallDetector, type StallProblem } from './stall-detector.ts'
 
-/** As long as waitForPeers() waits for start(). */
+/** The same time that waitForPeers() waits for start(). */
 const START_WAIT_MS = 10_000
 const START_CHECK_MS = 1_000
 
 /**
- * Owns what an open thing has started, and undoes all of it in reverse order when it closes. It closes with close(), with its
- * signal, and with its node. The node's stop() waits for that.
+ * Collects the cleanup functions ("undos") of a resource, and calls them in reverse order when it closes. It closes on close(), when its
+ * signal is aborted, and when its node stops. The node's stop() waits for that.
  */
 export class Scope {
   readonly lyre: Lyre
   readonly #ending = new AbortController()
   readonly #warnings: Warnings
-  /** Each has an object of its own, so that a function can be added twice. */
+  /** Each function is wrapped in an object, so that the same one can be added twice. */
   readonly #undos = new Set<{ readonly undo: () => unknown }>()
   /** The promises that undos have returned. */
   readonly #undoing: Promise<unknown>[] = []
@@ -39,7 +39,7 @@ export class Scope {
   #isHeld = false
   #isClosed = false
 
-  /** A scope that stays open while its node is stopped, for things that go on after the next start. */
+  /** A scope that stays open while its node is stopped, for resources that continue after the next start. */
   static overRestarts(lyre: Lyre, signal?: AbortSignal): Scope {
     return new Scope(lyre, signal, true)
   }
@@ -63,7 +63,7 @@ export class Scope {
     if (signal?.aborted) this.end(signal.reason)
   }
 
-  /** Aborted when the thing has to end. During run() or the hooks of beforeStop(), that is before the scope closes. */
+  /** Aborted when the resource has to end. During run() or the hooks of beforeStop(), that happens before the scope closes. */
   get signal(): AbortSignal {
     return this.#ending.signal
   }
@@ -72,7 +72,7 @@ export class Scope {
     return this.#isClosed
   }
 
-  /** Creates the thing. If that throws, the scope closes, so that nothing of it remains. */
+  /** Creates the resource. If that throws, the scope closes, so that nothing leaks. */
   setUp<Thing>(create: (scope: Scope) => Thing): Thing {
     try {
       return create(this)
@@ -82,7 +82,7 @@ export class Scope {
     }
   }
 
-  /** Runs the main job of the thing. The scope stays open until the job has ended, or the node has stopped, and then closes. */
+  /** Runs the main job of the resource. The scope stays open until the job has ended or the node has stopped, and then closes. */
   async run<Result>(job: () => Promise<Result>): Promise<Result> {
     this.#isHeld = true
     try {
@@ -97,15 +97,15 @@ export class Scope {
 
   /**
    * Waits until the node is started, or the scope has to end.
-   * @param failure what the error says before its advice.
-   * @throws UsageError if the node stays stopped for 10 seconds, because the process would otherwise end without a word.
+   * @param failure the first part of the error message.
+   * @throws UsageError if the node stays stopped for 10 seconds, because the process would otherwise exit silently.
    */
   started(failure: string): Promise<void> {
     const { lyre } = this
     const site = captureSite()
     const wait = Scope.overRestarts(lyre, this.signal)
     return new Promise((resolve, reject) => {
-      // A start that fails has no event, and programs try again after it.
+      // This polls, because a failed start emits no event, and the program may retry it.
       let stoppedMs = 0
       const timer = wait.timer(() => {
         stoppedMs = lyre.state === 'stopped' ? stoppedMs + START_CHECK_MS : 0
@@ -148,7 +148,7 @@ export class Scope {
     return channel
   }
 
-  /** A timer that can be set again. It stays silent after the scope has closed. */
+  /** Creates a resettable timer, which no longer fires after the scope has closed. */
   timer(callback: () => void, base?: TimeBase): ResettableTimer {
     const timer = new ResettableTimer(this.lyre.clock, callback, base)
     this.own(() => timer.close())
@@ -166,12 +166,12 @@ export class Scope {
     return cancel
   }
 
-  /** Calls back in a turn of its own, unless the scope closes before. Call handlers of programs that way, because they may throw. */
+  /** Calls back in a later turn of the event loop, unless the scope closes first. Use it for handlers of programs, which may throw. */
   defer(callback: () => void): void {
     this.lyre.clock.defer(() => this.#isClosed || callback())
   }
 
-  /** Says for which peers messages have to wait. @param free called when such a peer has room again, or has exited. */
+  /** Tracks the peers whose send queues are congested. @param free called when the queue of such a peer has drained, or it has exited. */
   slowPeers(free: (uuid: Uuid) => void): SlowPeers {
     return new SlowPeers(this.lyre, (uuid) => this.#isClosed || free(uuid))
   }
@@ -180,7 +180,7 @@ export class Scope {
     this.own(this.lyre.addMetrics(source))
   }
 
-  /** Lets the thing send or save what it has queued. The node, and the closing of the scope, wait for the hook. */
+  /** Lets the resource send or save what it has queued. The node, and the closing of the scope, wait for the hook. */
   beforeStop(hook: StopHook): void {
     if (this.#stopHooks === undefined) this.own(this.lyre.beforeStop(hook))
     else this.#stopHooks.push(hook)
@@ -191,45 +191,45 @@ export class Scope {
     this.own(joinStop(this.lyre, participant))
   }
 
-  /** Something has failed: emits a warning unless it is a repetition, also after the closing. It is a problem for most of a minute. */
+  /** Reports a failure: emits a rate-limited warning, also after close(), and raises a problem that expires after 50 s. */
   warn(code: WarningCode, text: string, options?: WarningOptions): void {
     this.#warnings.warn(code, text, options)
   }
 
-  /** A bad state has begun, or goes on: emits a warning unless it is a repetition. It is a problem until clear() or the closing. */
+  /** Reports a lasting fault: emits a rate-limited warning, and raises a problem until clear() or close(). */
   raise(code: WarningCode, text: string, options?: WarningOptions): void {
     this.#warnings.raise(code, text, options)
   }
 
-  /** The same without a warning, for states that the program learns of in another way. */
+  /** Like raise(), but without a warning, for faults that the program learns of in another way. */
   note(code: string, text: string, options?: ProblemOptions): void {
     this.#warnings.note(code, text, options)
   }
 
-  /** Only the warning, for a thing that has a problem of another kind, or is none. */
+  /** Emits a rate-limited warning without raising a problem. */
   emitWarning(code: WarningCode, text: string, options?: WarningOptions): void {
     this.#warnings.emit(code, text, options)
   }
 
-  /** The cause of a problem is gone, and the next warning about it is no repetition. */
+  /** Ends a problem and resets its rate limit, so that the next warning about it is emitted at once. */
   clear(code: string, topic?: string): void {
     this.#warnings.clear(code, topic)
   }
 
-  /** Ends a problem that may come and go. Its warnings still count as repetitions. */
+  /** Ends a problem but keeps its rate limit, for faults that come and go. */
   settle(code: string, topic?: string): void {
     this.#warnings.end(code, topic)
   }
 
-  /** Watches one kind of work, which is a problem while some of it waits and none finishes. Close it if it ends before the scope. */
-  progress(standstill: Standstill): StallDetector {
-    const progress = new StallDetector(this.lyre.clock, this.#warnings, standstill)
+  /** Creates a stall detector, which raises a problem while work waits and none finishes. Close it if the work ends before the scope. */
+  progress(problem: StallProblem): StallDetector {
+    const progress = new StallDetector(this.lyre.clock, this.#warnings, problem)
     const forget = this.own(() => progress.close())
     progress.onClose = forget
     return progress
   }
 
-  /** Things were lost for good. That is a problem for a day, also after the closing. */
+  /** Reports data that was lost for good. The problem lasts for a day, also after close(). */
   lose(...loss: Parameters<Problems['lose']>): void {
     Problems.of(this.lyre)?.lose(...loss)
   }
@@ -253,7 +253,7 @@ export class Scope {
     for (const entry of [...this.#undos].reverse()) this.#undo(entry)
   }
 
-  /** Resolves when the promises of the undos so far have settled. */
+  /** Resolves when the promises that cleanup functions have returned so far have settled. */
   async undone(): Promise<void> {
     await Promise.all(this.#undoing)
   }
@@ -270,18 +270,18 @@ export class Scope {
     }
   }
 
-  /** An undo that fails must not stop the others. */
+  /** A cleanup function that throws must not stop the others. */
   #undo(entry: { readonly undo: () => unknown }): void {
     if (!this.#undos.delete(entry)) return
-    const surface = (error: unknown): void =>
+    const rethrow = (error: unknown): void =>
       this.lyre.clock.defer(() => {
         throw error
       })
     try {
       const result = entry.undo()
-      if (result instanceof Promise) this.#undoing.push(result.catch(surface))
+      if (result instanceof Promise) this.#undoing.push(result.catch(rethrow))
     } catch (error) {
-      surface(error)
+      rethrow(error)
     }
   }
 }

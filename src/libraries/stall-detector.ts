@@ -1,17 +1,17 @@
-// Notices work that waits while none of it finishes. Slow progress is no problem.
+// Detects a stall: work is waiting, but none of it finishes. Slow progress is not a stall.
 
 import type { NodeClock } from '../base/node-clock.ts'
 import { ResettableTimer } from '../base/resettable-timer.ts'
 import type { Warnings } from '../node/reporting/warnings.ts'
 
-/** The problem that work has while it stands still. */
-export interface Standstill {
+/** The problem to raise during a stall. */
+export interface StallProblem {
   readonly code: string
   readonly subject: string
   readonly text: string
 }
 
-/** A worn card needs seconds for one sync, and an access point pauses for seconds. */
+/** Long enough for normal delays: a worn SD card needs seconds for one fsync, and an access point pauses for seconds. */
 const STUCK_MS = 30_000
 
 /** The progress of one kind of work. */
@@ -20,16 +20,16 @@ export class StallDetector {
   onClose: () => void = () => {}
   readonly #clock: NodeClock
   readonly #warnings: Warnings
-  readonly #standstill: Standstill
+  readonly #problem: StallProblem
   readonly #timer: ResettableTimer
   #waitingCount = 0
   #movedAt = 0
   #isStuck = false
 
-  constructor(clock: NodeClock, warnings: Warnings, standstill: Standstill) {
+  constructor(clock: NodeClock, warnings: Warnings, problem: StallProblem) {
     this.#clock = clock
     this.#warnings = warnings
-    this.#standstill = standstill
+    this.#problem = problem
     this.#timer = new ResettableTimer(clock, () => this.#check())
   }
 
@@ -50,7 +50,7 @@ export class StallDetector {
   /** A part of the work is done. It is cheap enough for each message. */
   advance(): void {
     this.#movedAt = this.#clock.now()
-    if (this.#isStuck) this.#warnings.end(this.#standstill.code, this.#standstill.subject)
+    if (this.#isStuck) this.#warnings.end(this.#problem.code, this.#problem.subject)
     this.#isStuck = false
     if (this.#waitingCount > 0) this.#timer.by(this.#movedAt + STUCK_MS)
   }
@@ -60,7 +60,7 @@ export class StallDetector {
     this.advance()
   }
 
-  /** The work that waits no longer matters. */
+  /** Stops watching, and ends the problem if there is one. */
   close(): void {
     this.#timer.close()
     this.advance()
@@ -69,7 +69,7 @@ export class StallDetector {
 
   #check(): void {
     const stuckAt = this.#movedAt + STUCK_MS
-    const { code, text, subject } = this.#standstill
+    const { code, text, subject } = this.#problem
     this.#isStuck = this.#clock.now() >= stuckAt
     if (this.#isStuck) this.#warnings.note(code, text, { subject })
     else this.#timer.set(stuckAt)

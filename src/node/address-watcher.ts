@@ -26,7 +26,7 @@ import type { WarningEvent } from './reporting/warning-event.ts'
 import type { PortRange } from './transport/inbox-ports.ts'
 
 /** The addresses that a node uses. */
-export interface Situation extends Whereabouts {
+export interface AddressState extends Whereabouts {
   readonly choice: InterfaceChoice
   readonly homes: readonly OwnEndpoint[]
 }
@@ -50,12 +50,12 @@ export interface Inboxes {
   leave(address: string): void
 }
 
-/** The result of look(). */
-export interface AddressNews {
+/** The result of check(). */
+export interface AddressCheck {
   /** How long the machine or the process slept. 0 if it did not, or only for a moment. */
   readonly sleptMs: number
   /** Whether to call follow(). */
-  readonly isNews: boolean
+  readonly mustFollow: boolean
 }
 
 /** The result of follow(). */
@@ -64,21 +64,21 @@ export interface Move {
   readonly isElsewhere: boolean
   /** A lost address has returned. Its old sockets may no longer receive anything. */
   readonly isBack: boolean
-  /** Why the node keeps its addresses. Empty if nothing is wrong. */
+  /** Why the node could not move to new addresses. Empty if nothing failed. */
   readonly failure: string
 }
 
 type Unlisted = NonNullable<InterfaceChoice['unlisted']>
 
 /** Listing the addresses takes a tenth of a millisecond, and they seldom change. */
-const LOOK_INTERVAL_MS = 2_000
+const CHECK_INTERVAL_MS = 2_000
 /** After a shorter delay, the process was only busy. */
 const SLEEP_MIN_MS = 5_000
-/** How long a lost address is kept: somebody plugs a cable in again, or the machine changes to another access point. */
+/** How long a lost address is kept, because a cable may be plugged in again, or WiFi may roam to another access point. */
 const GRACE_MS = 10_000
 
-/** The situation of a node that has had no interface since its start. No peer is told this endpoint. */
-const NOWHERE: Situation = {
+/** The state of a node that has had no interface since its start. This endpoint is never announced to peers. */
+const OFFLINE: AddressState = {
   choice: { chosen: [], skipped: [] },
   places: [],
   homes: [],
@@ -90,21 +90,21 @@ export class AddressWatcher {
   readonly #host: Host
   readonly #options: AddressWatcherOptions
   readonly #inboxes: Inboxes
-  #situation: Situation | undefined
+  #situation: AddressState | undefined
   /** The last list of interfaces. */
   #interfaces: readonly NetworkInterface[] = []
   /** Set if the operating system has refused to list the interfaces. */
   #unlisted: (Omit<Unlisted, 'msAgo'> & { readonly at: number }) | undefined
-  /** The interfaces at the last look, as text. */
-  #seen = ''
-  /** The time of the last look, by both clocks. */
-  #lookedAt = 0
+  /** The interfaces at the last check, as a string for comparison. */
+  #fingerprint = ''
+  /** The time of the last check, by the monotonic clock and by the wall clock. */
+  #checkedAt = 0
   #wallAt = 0
   /** When each lost address was first missing. */
   readonly #gone = new Map<string, number>()
-  /** The parameter `heard` of the last look. */
+  /** The parameter `heard` of the last check(). */
   #heard: readonly string[] = []
-  #isHurried = false
+  #isDueNow = false
   /** Ends the pause of open(). */
   #endPause: (() => void) | undefined
   #abandoned: { readonly reason: unknown } | undefined
@@ -118,16 +118,16 @@ export class AddressWatcher {
   }
 
   /** The current addresses. Available after open(). */
-  get situation(): Situation {
-    return this.#situation as Situation
+  get addressState(): AddressState {
+    return this.#situation as AddressState
   }
 
   /**
    * Opens an inbox on each interface. With `awaitInterface`, it warns and waits for a fitting interface. Otherwise, if the machine is
-   * offline, it warns and returns a situation without places.
+   * offline, it warns and returns a state without addresses.
    * @throws UsageError if no interface has the wanted name, NetworkError if no inbox can be opened; the reason of `signal` or abandon().
    */
-  async open(signal?: AbortSignal, warn?: (warning: WarningEvent) => void): Promise<Situation> {
+  async open(signal?: AbortSignal, warn?: (warning: WarningEvent) => void): Promise<AddressState> {
     const abort = () => this.abandon(signal?.reason)
     signal?.addEventListener('abort', abort)
     if (signal?.aborted) abort()
@@ -137,18 +137,18 @@ export class AddressWatcher {
           return await this.#open()
         } catch (error) {
           if (!isAbsent(error)) throw error
-          const tell = (code: WarningEvent['code'], plan: string) =>
+          const warnOf = (code: WarningEvent['code'], plan: string) =>
             warn?.({ type: 'warning', code, text: `${error.message}; ${plan}`, causes: [] })
           if (!this.#options.awaitInterface) {
             if (!isOffline(this.#interfaces, this.#options.interfaces)) throw error
-            this.#situation = NOWHERE
+            this.#situation = OFFLINE
             // An address that is listed already may become usable without a change of the list.
             this.#isPartial = error instanceof NetworkError
-            tell('no-interface', 'the node joins the network when an interface comes up')
-            return NOWHERE
+            warnOf('no-interface', 'the node joins the network when an interface comes up')
+            return OFFLINE
           }
           if (this.#abandoned !== undefined) throw this.#abandoned.reason
-          if (count === 0) tell('interface-awaited', 'the node waits for it')
+          if (count === 0) warnOf('interface-awaited', 'the node waits for it')
           await this.#pause()
         }
       }
@@ -168,55 +168,55 @@ export class AddressWatcher {
     const timer = clock.timer(() => this.#endPause?.())
     await new Promise<void>((resolve) => {
       this.#endPause = resolve
-      timer.set(clock.now() + LOOK_INTERVAL_MS)
+      timer.set(clock.now() + CHECK_INTERVAL_MS)
     })
     timer.set(Number.POSITIVE_INFINITY)
     this.#endPause = undefined
   }
 
-  async #open(): Promise<Situation> {
+  async #open(): Promise<AddressState> {
     const interfaces = listInterfaces(this.#host, this.#options.interfaces)
     this.#interfaces = interfaces
-    this.#note(interfaces)
+    this.#remember(interfaces)
     this.#situation = await this.#listen(this.#choose(interfaces, []), interfaces)
     return this.#situation
   }
 
-  /** Makes the next look due at once. */
-  hurry(): void {
-    this.#isHurried = true
+  /** Makes the next check due at once. */
+  checkSoon(): void {
+    this.#isDueNow = true
   }
 
   /**
-   * Compares the addresses of the machine with those at the last look. Does nothing before pollTimeout().
+   * Compares the addresses of the machine with those at the last check. Does nothing before pollTimeout().
    * @param heard see {@link InterfaceChoice}.
    */
-  look(now: number, heard: readonly string[] = []): AddressNews | undefined {
+  check(now: number, heard: readonly string[] = []): AddressCheck | undefined {
     if (now < this.pollTimeout()) return undefined
-    const elapsedMs = now - this.#lookedAt
+    const elapsedMs = now - this.#checkedAt
     // While a machine sleeps, only the wall clock goes on. While a process is paused, both do.
-    const lateMs = elapsedMs - LOOK_INTERVAL_MS
+    const lateMs = elapsedMs - CHECK_INTERVAL_MS
     const jumpMs = this.#host.clock.wall() - this.#wallAt - elapsedMs
     const restMs = Math.max(lateMs, jumpMs)
     const sleptMs = restMs >= SLEEP_MIN_MS ? restMs : 0
-    const seen = this.#seen
+    const seen = this.#fingerprint
     const isHeardElsewhere = heard.join() !== this.#heard.join()
     this.#heard = heard
-    this.#note(this.#list())
+    this.#remember(this.#list())
     const isOver = [...this.#gone.values()].some((since) => now - since >= GRACE_MS)
-    const hasChanged = seen !== this.#seen || isHeardElsewhere
-    return { sleptMs, isNews: hasChanged || this.#isPartial || isOver }
+    const hasChanged = seen !== this.#fingerprint || isHeardElsewhere
+    return { sleptMs, mustFollow: hasChanged || this.#isPartial || isOver }
   }
 
-  /** The time of the next look. */
+  /** The time of the next check. */
   pollTimeout(): number {
-    return this.#isHurried ? this.#lookedAt : this.#lookedAt + LOOK_INTERVAL_MS
+    return this.#isDueNow ? this.#checkedAt : this.#checkedAt + CHECK_INTERVAL_MS
   }
 
   /** Moves the inboxes to the current addresses of the machine. If none fits, the node keeps those that it has. */
   async follow(): Promise<Move> {
     const interfaces = this.#list()
-    const before = this.situation
+    const before = this.addressState
     let isBack = false
     for (const address of this.#gone.keys()) {
       if (!interfaces.some((found) => found.address === address)) continue
@@ -224,7 +224,7 @@ export class AddressWatcher {
       this.#gone.delete(address)
     }
     for (const { chosen } of before.places) {
-      // A socket at a link-local address belongs to the number of its interface.
+      // A socket at a link-local address is tied to the interface index, so it has to be reopened if that changes.
       const now = interfaces.find(({ address }) => address === chosen.address)
       if (now === undefined || now.index === chosen.index) continue
       isBack = true
@@ -239,18 +239,18 @@ export class AddressWatcher {
       this.#isPartial = error instanceof NetworkError
     }
     this.#leave(before.places, interfaces)
-    return { isElsewhere: !isSamePlace(before, this.situation), isBack, failure }
+    return { isElsewhere: !isSamePlace(before, this.addressState), isBack, failure }
   }
 
   /** The interfaces that the node uses, and the others with reasons. */
   diagnostics(): InterfaceChoice {
-    const { choice } = this.situation
+    const { choice } = this.addressState
     if (this.#unlisted === undefined) return choice
     const { at, ...unlisted } = this.#unlisted
     return { ...choice, unlisted: { ...unlisted, msAgo: this.#host.clock.now() - at } }
   }
 
-  /** Returns the last list if there is no new one: listing takes a file, and the process may have too many open for a moment. */
+  /** Returns the last list if listing fails. It needs a file descriptor, and the process may have run out of them for a moment. */
   #list(): readonly NetworkInterface[] {
     try {
       this.#interfaces = this.#host.interfaces()
@@ -262,12 +262,12 @@ export class AddressWatcher {
     return this.#interfaces
   }
 
-  #note(interfaces: readonly NetworkInterface[]): void {
+  #remember(interfaces: readonly NetworkInterface[]): void {
     const { clock } = this.#host
-    this.#lookedAt = clock.now()
-    this.#isHurried = false
+    this.#checkedAt = clock.now()
+    this.#isDueNow = false
     this.#wallAt = clock.wall()
-    this.#seen = interfaces
+    this.#fingerprint = interfaces
       .map(({ name, address, netmask, index }) => `${name} ${address} ${netmask} ${index}`)
       .join()
   }
@@ -282,7 +282,7 @@ export class AddressWatcher {
   async #listen(
     { chosen, skipped }: InterfaceChoice,
     interfaces: readonly NetworkInterface[],
-  ): Promise<Situation> {
+  ): Promise<AddressState> {
     const { advertise, mailboxPorts } = this.#options
     const places: Place[] = []
     const homes: OwnEndpoint[] = []
@@ -303,7 +303,7 @@ export class AddressWatcher {
     }
     const [home] = homes
     if (home === undefined) throw failure
-    // A new address may not be usable at once, so the next look tries again.
+    // A new address may not be usable at once, so the next check tries again.
     this.#isPartial = failed.length > 0
     const choice = { chosen: places.map((place) => place.chosen), skipped: [...skipped, ...failed] }
     const isUsed = (address: string) => choice.chosen.some((one) => one.address === address)
@@ -314,7 +314,7 @@ export class AddressWatcher {
   /** Closes inboxes at addresses that the machine has lost. */
   #leave(before: readonly Place[], interfaces: readonly NetworkInterface[]): void {
     const now = this.#host.clock.now()
-    const { places } = this.situation
+    const { places } = this.addressState
     for (const { chosen } of before) {
       const { address } = chosen
       if (interfaces.some((found) => found.address === address)) {
@@ -350,13 +350,13 @@ function isAbsent(error: unknown): error is Error {
   return cause instanceof Error && 'code' in cause && cause.code === 'EADDRNOTAVAIL'
 }
 
-/** Whether an address may have replaced another. A link-local address exists beside others, so it replaces only its like. */
+/** Whether an address may have replaced another. Link-local addresses exist beside other ones, so they only replace each other. */
 function isInPlaceOf(found: NetworkInterface, gone: NetworkInterface): boolean {
   const isAlike = found.name === gone.name && found.family === gone.family
   return isAlike && isLinkLocal(found.address) === isLinkLocal(gone.address)
 }
 
-function isSamePlace(one: Situation, other: Situation): boolean {
+function isSamePlace(one: AddressState, other: AddressState): boolean {
   if (one.endpoint !== other.endpoint || one.places.length !== other.places.length) return false
   return one.places.every(({ chosen, inboxPort }, index) => {
     const place = other.places[index] as Place

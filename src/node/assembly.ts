@@ -1,4 +1,4 @@
-// Puts a node together. Plain Zyre is the peer machine, its driver, the commands and the dispatcher; all else here is an addition.
+// Wires up the parts of a node. Plain Zyre needs only the peer state machine (Harmony), its driver, the commands and the dispatcher.
 
 import { v4 } from 'uuid'
 import { bytesToUuid, type Uuid } from '../../protocol/base/bytes.ts'
@@ -77,7 +77,7 @@ export class NodeAssembly
   readonly listeners: LibraryListeners
   readonly waiters: Waiters
 
-  // Additions that each node has.
+  // Features beyond Zyre that each node has.
   readonly membership: Membership
   readonly rights: Rights
   readonly problems: Problems
@@ -86,14 +86,14 @@ export class NodeAssembly
   readonly logExchange: LogExchange
   readonly metricSources = new Set<MetricSource>()
 
-  // Additions that depend on options.
+  // Features that depend on options.
   /** The state folder. */
   readonly identity: State | undefined
-  /** Undefined without a state folder, if the disk cannot tell, or with `allowVolatile`. */
+  /** Undefined without a state folder, with `allowVolatile`, or if the disk cannot detect volatile folders. */
   readonly volatile: VolatileFolders | undefined
   readonly device: DeviceNode | undefined
 
-  // Additions that are created at their first use.
+  // Features that are created at their first use.
   siblings: Siblings | undefined
   channels: Channels | undefined
   values: Values | undefined
@@ -104,7 +104,10 @@ export class NodeAssembly
   /** Tells a simulation that a promise may have been settled. */
   readonly #woke: () => void
 
-  /** @param lyre has only its clock so far. @throws UsageError if a key or the state folder cannot be used. */
+  /**
+   * @param lyre is still under construction: only its clock is usable.
+   * @throws UsageError if a key or the state folder cannot be used.
+   */
   constructor(
     lyre: PublicNode,
     settings: Settings,
@@ -201,11 +204,11 @@ export class NodeAssembly
       peer: (uuid) => this.harmony.peer(uuid),
       congested: (options) => this.#lyre.congested(options),
       drained: (options) => this.#lyre.drained(options),
-      tell: (event) => {
+      emit: (event) => {
         this.hooks?.handleEvent(event)
         this.events.emit(event)
       },
-      tellOwn: (change) => this.listeners.emit(OWN_CHANGE, change),
+      emitOwn: (change) => this.listeners.emit(OWN_CHANGE, change),
       warn: (warning) => this.#lyre.clock.defer(() => this.#lyre.emit('warning', warning)),
       count: (reason) => this.harmony.count(reason),
       beforeStop: (hook) => this.#lyre.beforeStop(hook),
@@ -272,7 +275,7 @@ export class NodeAssembly
       clock: this.#lyre.clock,
       emit: (event) => events.dispatch(event),
       started: () => events.emitToHandlers({ type: 'start' }),
-      checked: () => this.quietPeers.look(),
+      checked: () => this.quietPeers.poll(),
       problemsChanged: (changes) => {
         this.statusReporter.handleChange()
         for (const change of changes) events.emitToHandlers(change)

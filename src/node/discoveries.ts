@@ -1,4 +1,4 @@
-// All ways in which a node finds others. Creates those that the settings ask for, and connects them to Harmony.
+// Creates the discovery methods that the settings ask for (beacons, scan, mDNS, gossip, seeds), and connects them to Harmony.
 
 import { parseEndpoint } from '../../protocol/base/endpoints.ts'
 import { NEVER } from '../../protocol/base/time.ts'
@@ -31,7 +31,7 @@ export interface DiscoveriesHandlers extends PartHandlers {
   readonly warn: (warning: WarningEvent) => void
 }
 
-/** The diagnostics of each way. */
+/** The diagnostics of each discovery method. */
 export interface DiscoveriesDiagnostics {
   readonly beacon: BeaconDiagnostics | null
   readonly gossip: GossipDiagnostics | null
@@ -101,7 +101,7 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
     harmony.handleSearch({ ways, ms }, this.#handlers.now())
   }
 
-  /** Whether the hubs and seeds of the options have answered or failed. Until then, silence says nothing (members.md 5.4). */
+  /** Whether the hubs and seeds of the options have answered or failed. Until then, more nodes may turn up (members.md 5.4). */
   contacts(): SyncContacts {
     const isUntried = ({ remembered, state, lastReason }: SeedDiagnostics): boolean =>
       !remembered && lastReason === null && state !== 'entered' && state !== 'self'
@@ -114,7 +114,7 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
     return hubs.some(({ lastError }) => lastError === null) ? 'pending' : 'failed'
   }
 
-  /** Whether the node has no peer, although its program has named one. */
+  /** Whether the node has no peer, although the option `seeds` names another node. */
   #isCutOff(seeds: readonly SeedDiagnostics[]): boolean {
     const isOther = ({ remembered, state }: SeedDiagnostics): boolean =>
       !remembered && state !== 'self'
@@ -159,7 +159,7 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
     return at
   }
 
-  /** Addresses of this machine on whose networks a neighbour beacons that the node receives nowhere else. */
+  /** Local addresses on whose networks the node receives beacons of a neighbour that it hears on no other interface. */
   heardAddresses(): readonly string[] {
     return this.#beacon?.heardAddresses() ?? []
   }
@@ -262,7 +262,7 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
     )
   }
 
-  /** Anybody can invent nodes, so only a few of them are reported. */
+  /** Anybody can announce fake nodes, so the warning is rate-limited. */
   #warnWithheld(text: string): void {
     this.#warnings.warn('not-dialled', text, {
       severity: 'warning',

@@ -76,7 +76,7 @@ export class Dispatcher {
     hooks?.handleEmitted(warning)
   }
 
-  /** An event of the driver goes to the features first, which keep those that are only theirs. */
+  /** Passes an event of the driver to the features first. The program does not get the events that a feature consumes. */
   dispatch(given: LyreEvent): void {
     this.#node.quietPeers.handleEvent(given)
     if (given.type === 'enter') this.#node.siblings?.handleEnter(given.peer.uuid)
@@ -103,7 +103,7 @@ export class Dispatcher {
     return this.#node.rights.refusal(event.peer, 'shout', event.group) !== undefined
   }
 
-  /** For the events that stay out of events(). */
+  /** Emits an event that only handlers get, not the streams of events(). */
   emitToHandlers(event: HandlerEvent): void {
     try {
       if (this.#lyre.emit(event.type, event as never)) this.#node.hooks?.handleWake()
@@ -117,12 +117,12 @@ export class Dispatcher {
     // A stream that a handler of `stop` opens is for the next start, so it must not end here.
     const ending = event.type === 'stop' ? [...this.#streams] : undefined
     if (this.#streams.size > 0) for (const stream of this.#streams) stream.push(event)
-    // Channels have told their handlers about an exit already.
+    // For an exit, the handlers of channels have run already, so the simulation has to be woken too.
     let heard =
       this.#streams.size > 0 || (this.#node.channels !== undefined && event.type === 'exit')
     if (event.type === 'warning') this.#ownWarning = event
     try {
-      // The types of emit() pair each name with its own event, which a union cannot show.
+      // The cast is needed because TypeScript cannot tell that the event name and the event are the same member of the union.
       if (this.#lyre.emit(event.type, event as never)) heard = true
     } catch (error) {
       this.#node.host.surface(error)

@@ -13,7 +13,7 @@ import type { NodeClock } from '../base/node-clock.ts'
 import { SerialQueue } from '../base/serial-queue.ts'
 import type { Waiters } from '../base/waiters.ts'
 import { UsageError } from '../errors.ts'
-import { AddressWatcher, type Situation } from './address-watcher.ts'
+import { type AddressState, AddressWatcher } from './address-watcher.ts'
 import type { NodeContext } from './context.ts'
 import type { ConnectionChange, PeerChange } from './lifecycle/part.ts'
 import { type Linger, Shutdown, type Work } from './lifecycle/shutdown.ts'
@@ -79,16 +79,16 @@ export class Driver {
   readonly #endings = new Set<Linger>()
   /** Calls of start() and stop(), and moves to other addresses. */
   readonly #jobs = new SerialQueue()
-  /** How many calls of stop() wait for their turn. */
+  /** How many calls of stop() wait in `#jobs`. */
   #stopCount = 0
   /** Set while the node looks for its first interface. */
   #opening: AddressWatcher | undefined
   #isDraining = false
-  /** When the first part has something to do. Parts are not asked for each message. */
+  /** The earliest timeout of all parts. It is cached, so that they are not polled for each message. */
   #partsAt = NEVER
-  /** The last time that Harmony got. With an initial number here, V8 would allocate a copy of it for each message. */
-  #toldAt: number
-  /** For how many more commands that time is recent enough. */
+  /** The last time passed to Harmony. It has no initializer, because V8 would then allocate a heap number for each message. */
+  #lastNow: number
+  /** How many more commands may reuse that time. */
   #commandCount = 0
 
   constructor(node: NodeContext, handlers: DriverHandlers) {
@@ -99,13 +99,13 @@ export class Driver {
     this.#emit = emit
     this.#started = started
     this.#checked = checked
-    this.#toldAt = Number.NEGATIVE_INFINITY
+    this.#lastNow = Number.NEGATIVE_INFINITY
     this.#parts = new NodeParts(node, {
       now: () => this.now(),
       run: () => this.run(),
       sooner: () => this.#armParts(),
       heardElsewhere: () => {
-        this.#session?.watcher.hurry()
+        this.#session?.watcher.checkSoon()
         this.#arm()
       },
       diagnostics: () => this.diagnostics(),
@@ -131,7 +131,7 @@ export class Driver {
     return this.#phase
   }
 
-  /** Where the last call of start() or stop() takes the node, and whether it is there. */
+  /** The public state: the target of the last start() or stop(), and whether the node has reached it. */
   get state(): Diagnostics['state'] {
     const isEnding = this.#endings.size > 0
     if (this.#lastStart === undefined) return isEnding ? 'stopping' : 'stopped'
@@ -157,12 +157,12 @@ export class Driver {
 
   /** The endpoint of our inbox. Undefined unless started. */
   get endpoint(): string | undefined {
-    return this.#session?.watcher.situation.endpoint
+    return this.#session?.watcher.addressState.endpoint
   }
 
   /** The endpoints of all inboxes. Undefined unless started. */
-  get homes(): Situation['homes'] | undefined {
-    return this.phase === 'started' ? this.#session?.watcher.situation.homes : undefined
+  get homes(): AddressState['homes'] | undefined {
+    return this.phase === 'started' ? this.#session?.watcher.addressState.homes : undefined
   }
 
   /** Whether the hubs and seeds of the options have answered. */
@@ -170,18 +170,18 @@ export class Driver {
     return this.#phase === 'started' ? this.#parts.discoveries.contacts() : 'pending'
   }
 
-  /** The current time. Harmony gets it too. */
+  /** The current time. It is remembered, so that the time passed to Harmony never goes back. */
   now(): number {
-    this.#toldAt = this.#node.host.clock.now()
-    return this.#toldAt
+    this.#lastNow = this.#node.host.clock.now()
+    return this.#lastNow
   }
 
   /**
-   * The time for a whisper or a shout. It matters only if a mailbox is too full, and asking the clock takes as long as sending a
-   * small message. So several commands share one answer.
+   * A cached time for whispers and shouts, because reading the clock takes as long as sending a small message. The time only matters if a
+   * mailbox is too full.
    */
   commandTime(): number {
-    if (this.#commandCount-- > 0) return this.#toldAt
+    if (this.#commandCount-- > 0) return this.#lastNow
     this.#commandCount = COMMANDS_AT_ONCE - 1
     return this.now()
   }
@@ -196,7 +196,7 @@ export class Driver {
       uuid,
       name,
       state: this.#phase,
-      endpoint: watcher?.situation.endpoint ?? null,
+      endpoint: watcher?.addressState.endpoint ?? null,
       groups: harmony.ownGroups(),
       interface: watcher?.diagnostics() ?? null,
       ...this.#parts.diagnostics(),
@@ -257,12 +257,12 @@ export class Driver {
       const watcher = new AddressWatcher(host, settings, mesh)
       this.#opening = watcher
       if (this.#stopCount > 0) watcher.abandon(stopped())
-      const situation = await watcher.open(call.signal, (warning) => this.#warn(warning))
+      const addressState = await watcher.open(call.signal, (warning) => this.#warn(warning))
       this.#opening = undefined
       const timer = new NodeTimer(host.clock, (lateMs) => this.#handleTimeout(lateMs))
-      this.#startHarmony(situation)
+      this.#startHarmony(addressState)
       this.#session = { mesh, watcher, timer }
-      for (const part of list) await part.start?.(situation)
+      for (const part of list) await part.start?.(addressState)
       this.#phase = 'started'
       this.#hooks?.handleAction({ type: 'start' })
       this.#partsAt = this.#parts.pollTimeout()
@@ -283,8 +283,8 @@ export class Driver {
     this.#started()
   }
 
-  /** Harmony meets nobody until the node has an address that it can tell. */
-  #startHarmony({ endpoint, homes }: Situation): void {
+  /** Harmony starts only once the node has an address to announce to peers. */
+  #startHarmony({ endpoint, homes }: AddressState): void {
     if (homes.length > 0) this.#node.harmony.start(endpoint, homes, this.headers)
   }
 
@@ -299,18 +299,18 @@ export class Driver {
       end: () => {
         this.#session = undefined
         this.#phase = 'stopped'
-        this.#tellStop(linger)
+        this.#emitStop(linger)
       },
     })
   }
 
-  /** The start has not succeeded, but loops, streams and libraries may wait for it. */
+  /** Stops a node whose start has not succeeded, because loops, streams and libraries may be waiting for it. */
   async #closeUnstarted(linger: Linger): Promise<void> {
     await this.shutdown.flushUnstarted(linger)
-    this.#tellStop(linger)
+    this.#emitStop(linger)
   }
 
-  #tellStop(linger: Linger): void {
+  #emitStop(linger: Linger): void {
     this.#endings.delete(linger)
     this.#waiters.reject('the node stopped during this wait')
     this.#emit({ type: 'stop' })
@@ -358,12 +358,12 @@ export class Driver {
         break
       case 'dial': {
         const { connection, endpoint, continues } = effect
-        this.#tellLink(connection, { type: 'dial', endpoint })
+        this.#dispatchLink(connection, { type: 'dial', endpoint })
         mesh?.dial(connection, endpoint, continues)
         break
       }
       case 'close':
-        this.#tellLink(effect.connection, { type: 'closed', reason: effect.reason })
+        this.#dispatchLink(effect.connection, { type: 'closed', reason: effect.reason })
         mesh?.close(effect.connection)
         break
       case 'seed':
@@ -373,12 +373,12 @@ export class Driver {
         this.#trace(effect.trace)
         break
       default:
-        this.#tellPeer(effect)
+        this.#dispatchPeer(effect)
     }
   }
 
   /** The application comes last, so that logs have the event before everything that the application does because of it. */
-  #tellPeer(event: PeerChange): void {
+  #dispatchPeer(event: PeerChange): void {
     const now = this.now()
     if (!('group' in event) || isOfApplication(event.group)) {
       for (const part of this.#parts.list) part.handlePeer?.(event, now)
@@ -387,7 +387,7 @@ export class Driver {
     this.#emit(event)
   }
 
-  #tellLink(connection: ConnectionId, change: ConnectionChange): void {
+  #dispatchLink(connection: ConnectionId, change: ConnectionChange): void {
     // Only for peers that have entered, because parts forget a peer when it exits.
     const uuid = this.#node.harmony.uuidAt(connection)
     const peer = uuid === undefined ? undefined : this.#node.harmony.peer(uuid)?.uuid
@@ -395,7 +395,7 @@ export class Driver {
   }
 
   #trace(trace: Trace): void {
-    for (const part of this.#parts.list) part.handleTrace?.(trace, this.#toldAt)
+    for (const part of this.#parts.list) part.handleTrace?.(trace, this.#lastNow)
   }
 
   #warn(warning: WarningEvent): void {
@@ -425,7 +425,7 @@ export class Driver {
     return {
       link: (connection, change) => {
         // Parts come first, because Harmony may forget the connection.
-        this.#tellLink(connection, change)
+        this.#dispatchLink(connection, change)
         harmony.handleLink(connection, change, this.now())
         if (change.type === 'measured') wire?.handleAnswer(connection)
         this.run()
@@ -458,8 +458,8 @@ export class Driver {
 
   /** When a read began, or the last time that Harmony got if that is later, because its time must not go back. */
   #since(readAt: number): number {
-    if (readAt > this.#toldAt) this.#toldAt = readAt
-    return this.#toldAt
+    if (readAt > this.#lastNow) this.#lastNow = readAt
+    return this.#lastNow
   }
 
   // Time.
@@ -470,7 +470,7 @@ export class Driver {
     const { mesh, watcher, timer } = session
     const machinesAt = Math.min(this.#node.harmony.pollTimeout(), mesh.pollTimeout())
     const at = Math.min(machinesAt, watcher.pollTimeout(), this.#partsAt)
-    timer.set(at, this.#toldAt)
+    timer.set(at, this.#lastNow)
   }
 
   #armParts(): void {
@@ -484,7 +484,7 @@ export class Driver {
     const { harmony } = this.#node
     const { list } = this.#parts
     const now = this.now()
-    const sleptMs = this.#look(session, now)
+    const sleptMs = this.#checkAddresses(session, now)
     for (const part of list) part.handleDelay?.({ lateMs, sleptMs })
     for (const part of list) part.handleTimeout?.(now)
     session.mesh.handleTimeout(now)
@@ -503,13 +503,13 @@ export class Driver {
   // Changes of the machine.
 
   /** Checks the addresses of the machine, if it is time to. @returns how long the machine slept. */
-  #look(session: Session, now: number): number {
+  #checkAddresses(session: Session, now: number): number {
     const { discoveries, list } = this.#parts
-    const news = session.watcher.look(now, discoveries.heardAddresses())
-    if (news === undefined) return 0
-    const { sleptMs, isNews } = news
+    const checkResult = session.watcher.check(now, discoveries.heardAddresses())
+    if (checkResult === undefined) return 0
+    const { sleptMs, mustFollow } = checkResult
     if (sleptMs > 0) this.#trace({ type: 'woke', reason: `slept ${Math.round(sleptMs)} ms` })
-    if (sleptMs === 0 && !isNews && !list.some((part) => part.isPartial)) return 0
+    if (sleptMs === 0 && !mustFollow && !list.some((part) => part.isPartial)) return 0
     this.#jobs
       .take(() => this.#follow(session, sleptMs))
       .catch((error: unknown) => {
@@ -523,14 +523,14 @@ export class Driver {
   async #follow(session: Session, sleptMs: number): Promise<void> {
     if (this.#session !== session || this.#phase !== 'started') return
     const { watcher } = session
-    const wasNowhere = watcher.situation.homes.length === 0
+    const wasOffline = watcher.addressState.homes.length === 0
     const { isElsewhere, isBack, failure } = await watcher.follow()
-    const { situation } = watcher
-    const { endpoint, homes } = situation
-    if (wasNowhere) this.#startHarmony(situation)
+    const { addressState } = watcher
+    const { endpoint, homes } = addressState
+    if (wasOffline) this.#startHarmony(addressState)
     else if (isElsewhere) this.#node.harmony.move(endpoint, homes, this.now())
     const change = { isElsewhere, isBack: isBack || sleptMs > 0 }
-    const followed = this.#parts.list.map((part) => part.follow?.(situation, change))
+    const followed = this.#parts.list.map((part) => part.follow?.(addressState, change))
     if (isElsewhere) {
       const reason = 'the addresses of this machine changed'
       this.#trace({ type: 'interfaces', endpoint, reason })
@@ -542,10 +542,10 @@ export class Driver {
   }
 }
 
-/** Commands that share one look at the clock. */
+/** How many commands share one reading of the clock. */
 const COMMANDS_AT_ONCE = 32
 
-/** Parts do not see the groups behind channels, so that logs and metrics have only what the application does. */
+/** Whether a group belongs to the application and not to a channel. Logs and metrics leave out the groups of channels. */
 function isOfApplication(group: string): boolean {
   return channelOfGroup(group) === undefined
 }
@@ -554,7 +554,7 @@ function stopped(): UsageError {
   return new UsageError('the node was stopped while it waited for an interface')
 }
 
-/** The same message with its own memory. */
+/** A copy of the message that shares no memory with the receive buffer. */
 function copied(event: PeerEvent & { readonly type: 'whisper' | 'shout' }): LyreEvent {
   return { ...event, content: event.content.map((frame) => frame.slice()) }
 }

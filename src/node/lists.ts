@@ -1,4 +1,5 @@
-// The lists of a node, such as its values or its servers: their complete form, and the warning about a snapshot that was too short.
+// Queries for lists that peers contribute to, such as values or servers. find() waits for the complete list; snapshot() returns at once,
+// and warns if its result turns out to be incomplete.
 
 import { NEVER } from '../../protocol/base/time.ts'
 import { groupOfChannel, idleGroupOf } from '../../protocol/channels/channels.ts'
@@ -14,13 +15,13 @@ export interface FindOptions {
   /** Ends the wait, which then fails with the signal's reason. */
   readonly signal?: AbortSignal | undefined
   /**
-   * The longest time to wait, in milliseconds. The result then says who is missing. By default the wait ends after 10 s in which no
-   * missing node has come closer, and after a minute at the latest.
+   * The longest time to wait, in milliseconds. The result then names the missing nodes. By default the wait ends after 10 s without
+   * progress in reaching a missing node, and after a minute at the latest.
    */
   readonly timeoutMs?: number | undefined
 }
 
-/** A list, and the nodes whose part of it may be missing. */
+/** A list, and the nodes whose items may be missing from it. */
 export interface Found<Item> extends Synced {
   /** The items of all nodes that have answered. */
   readonly items: Item[]
@@ -34,7 +35,7 @@ export interface List<Item> {
   readonly findName: string
   /** The channel over which the items arrive. Without one, any node may have some. */
   readonly channel?: string
-  /** The items that are known now. The first call lets the node take part. */
+  /** The items that are known now. The first call makes the node join the exchange of these items. */
   read(): Item[]
   /** Whether the program learns of later items by events. */
   isFollowed?(): boolean
@@ -57,7 +58,7 @@ export interface ListsNode {
 /** A program that asks again within this time polls, and will see the later items. */
 const POLL_MS = 5_000
 
-/** What a node has for listsOf(). */
+/** The node internals that listsOf() needs. */
 export interface WithLists {
   openLists(): Lists
 }
@@ -70,7 +71,7 @@ export function listsOf(node: { readonly clock: object }): Lists {
 /** The lists of one node. */
 export class Lists {
   readonly #node: ListsNode
-  /** The lists that the program has asked for, each with a function that withdraws the warning about its first snapshot. */
+  /** The lists that the program has asked for, each with a function that cancels the pending warning about its first snapshot. */
   readonly #asked = new Map<string, (() => void) | undefined>()
   #isPeeking = false
   /** Whether the node has waited for all nodes, whatever their groups. */
@@ -87,7 +88,7 @@ export class Lists {
     return synced
   }
 
-  /** Says whether this node only asks in a channel. Peers then do not wait for it there, and do not miss it. */
+  /** Declares that this node only sends queries in a channel, so that peers neither wait for its answers nor report it as missing. */
   setIdle(channel: string, isIdle: boolean): void {
     this.#node.setMember(idleGroupOf(groupOfChannel(channel)), isIdle)
   }
@@ -108,14 +109,14 @@ export class Lists {
   /** The items that are known now. If that is too early and the program does not ask again, it gets a warning. */
   snapshot<Item>(list: List<Item>): Item[] {
     const items = this.peek(list.read)
-    // Programs call a list before the start only to take part.
+    // Before start(), programs call a list only to join its exchange, so there is nothing to warn of.
     if (this.#isPeeking || !this.#node.isStarted()) return items
     if (this.#asked.has(list.snapshotName)) this.#asked.get(list.snapshotName)?.()
     else this.#watch(list, items.length)
     return items
   }
 
-  /** Reads lists for Lyre itself, which does not count as a question of the program. */
+  /** Reads lists for Lyre's own use, without the warning about an incomplete snapshot. */
   peek<Result>(read: () => Result): Result {
     const wasPeeking = this.#isPeeking
     this.#isPeeking = true
@@ -138,16 +139,16 @@ export class Lists {
       removeHook()
       this.#asked.set(list.snapshotName, undefined)
     }
-    const judge = (isStopping: boolean): void => {
+    const check = (isStopping: boolean): void => {
       end()
       const isOpen = isStopping && state === 'short' && node.stateOf(list.channel) === 'short'
       const isShort = isOpen || this.peek(list.read).length > count
       if (isShort && !list.isFollowed?.()) node.warn(warningOf(list, count))
     }
-    const timer = node.clock.timer(() => judge(false))
-    const removeHook = node.beforeStop(() => judge(true))
+    const timer = node.clock.timer(() => check(false))
+    const removeHook = node.beforeStop(() => check(true))
     timer.set(node.clock.now() + POLL_MS)
-    // A second call in the same turn cannot know more, so it is no polling.
+    // A second call in the same turn of the event loop cannot see more items, so it does not count as polling.
     node.clock.defer(() => isOver || this.#asked.set(list.snapshotName, end))
   }
 }

@@ -78,7 +78,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
   readonly #driver: Driver
   readonly #commands: Commands
   readonly #events: Dispatcher
-  /** Set if this node is a sibling: those of its parent, and its own entry among them. */
+  /** Set if createSibling() made this node: the siblings of its parent, and its own entry among them. */
   #family: { readonly siblings: Siblings; readonly node: SiblingNode } | undefined
 
   /** @throws UsageError if an option is wrong. */
@@ -156,7 +156,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const { diskPath } = identity
     await disk.mkdir(`${diskPath}/${name}`, { recursive: true })
     await disk.sync(diskPath).catch((error: unknown) => {
-      // An ext4 that has turned read-only after an error refuses each sync, but its files can still be read.
+      // After an error has made ext4 read-only, each fsync fails, but its files can still be read.
       if (codeOf(error) !== 'EROFS') throw error
     })
     if (volatile) await volatile.checkState(disk.path.join(diskPath, name))
@@ -230,7 +230,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const startCount = this.#driver.startCount + 1
     try {
       await this.#driver.start(signal)
-      family?.siblings.look(family.node)
+      family?.siblings.dialAll(family.node)
     } catch (error) {
       this.#leaveFamily(startCount)
       throw error
@@ -268,7 +268,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     this.#leaveFamily(startCount)
   }
 
-  /** A sibling no longer follows its parent, unless start() was called again meanwhile. */
+  /** Detaches a sibling from its parent, unless start() was called again meanwhile. */
   #leaveFamily(startCount: number): void {
     if (startCount === this.#driver.startCount) this.#family?.siblings.delete(this.#family.node)
   }
@@ -367,19 +367,19 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * @throws UsageError if no peer or several have that name, or if the content exceeds `limits.messageBytesMax` or `messageFramesMax`.
    */
   whisper(peer: Uuid | string | Peer, content: Content): number {
-    const word = typeof peer === 'string' ? peer : peer?.uuid
-    // This is #uuidOf() without its call, which each message would pay for.
-    const uuid = word?.length === UUID_DIGITS ? word : this.#uuidOf(peer)
+    const target = typeof peer === 'string' ? peer : peer?.uuid
+    // #uuidOf() is inlined here, to save a call for each message.
+    const uuid = target?.length === UUID_DIGITS ? target : this.#uuidOf(peer)
     const frames = framesOf(content, this.#node.settings.limits)
     const count = this.#commands.whisper(uuid, this.#node.channels?.wrap(uuid, frames) ?? frames)
     // Checking the digits takes as long as all the rest, so it is only done for an unknown uuid.
     return count > 0 || isUuid(uuid) ? count : this.whisper(peerNamed(this.peers(), uuid), content)
   }
 
-  /** A string with the length of a uuid passes for one, because checking its digits takes too long. */
+  /** Any string with the length of a uuid is treated as one, because checking its digits is too slow. */
   #uuidOf(peer: Uuid | string | Peer): Uuid {
-    const word = typeof peer === 'string' ? peer : peer?.uuid
-    return word?.length === UUID_DIGITS ? word : peerNamed(this.peers(), peer).uuid
+    const target = typeof peer === 'string' ? peer : peer?.uuid
+    return target?.length === UUID_DIGITS ? target : peerNamed(this.peers(), peer).uuid
   }
 
   /**
@@ -417,9 +417,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * Says a value about this node to all peers, those of today and those that come later, until the node stops. This also works
-   * before start(), and the values are there again after the next start.
-   * @param value a Uint8Array, or data that JSON can hold. Undefined takes the value back.
+   * Publishes a value about this node to all present and future peers, until the node stops. This also works before start(), and the values
+   * are published again after the next start.
+   * @param value a Uint8Array, or data that JSON can hold. Undefined deletes the value.
    * @throws UsageError if an argument is wrong, or above 256 values or 64 KiB for all of them with their keys.
    */
   set(key: string, value: unknown, options: ValueOptions = {}): void {
@@ -473,7 +473,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     return this.#node.openValues().want(subscriptions)
   }
 
-  /** What this node says with set(). */
+  /** The values that this node has published with set(). */
   ownValues(): OwnValue[] {
     return this.#node.openValues().own()
   }
@@ -567,7 +567,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const startsOf = ({ headers }: Peer) => Number(headers[INCARNATION_HEADER]) || 0
     const peers = this.peersByHeader(ID_HEADER, id)
     if (!this.#node.rights.trustsId(id, peers)) return undefined
-    // Of equal starts the later peer wins, because a node on a read-only card cannot count.
+    // On a tie the later peer wins, because a node on a read-only SD card cannot count its starts.
     return peers.sort((a, b) => startsOf(a) - startsOf(b)).at(-1)
   }
 
@@ -733,7 +733,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * @throws UsageError if an argument has the wrong type.
    */
   log(level: LogLevel, text: string, fields?: LogFields): void {
-    this.#driver.log.say(level, text, fields)
+    this.#driver.log.logText(level, text, fields)
   }
 
   /** The highest level that is logged. You can change it at any time. Default: `off`. */

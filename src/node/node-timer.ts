@@ -1,19 +1,19 @@
-// The one timer of a node. If it fires late because the process stood still, messages that have arrived meanwhile are read first:
-// otherwise their senders would count as silent.
+// The single timer of a node. If it fires late because the process was blocked, messages that have arrived meanwhile are read first.
+// Otherwise their senders would count as silent.
 
 import { NEVER } from '../../protocol/base/time.ts'
 import type { Clock, Timer } from '../host/host.ts'
 
-/** If the timer is later than this, the process stood still. */
+/** If the timer is later than this, the process was blocked or paused. */
 const STANDSTILL_MS = 100
 
-/** Calls back when something in the node is due, and says how late that is. */
+/** Calls back when a timeout of the node is due, and reports how late the call is. */
 export class NodeTimer {
   readonly #clock: Clock
   readonly #timer: Timer
   readonly #fire: (lateMs: number) => void
   #setTo = NEVER
-  /** `#setTo`, or the time at which the timer was set if that was later. */
+  /** The deadline for measuring lateness: `#setTo`, or the time of set() if `#setTo` had already passed. */
   #dueAt = NEVER
   #isReading = false
   #isClosed = false
@@ -27,7 +27,7 @@ export class NodeTimer {
   /** @param now the current time, or a little less. */
   set(at: number, now: number): void {
     if (at === this.#setTo || this.#isClosed) return
-    // After a standstill the timer is about to fire, and has to say how late it is.
+    // After a block, the overdue timer is about to fire. Setting it again would hide how late it is.
     if (now - this.#dueAt >= STANDSTILL_MS) return
     this.#setTo = at
     this.#dueAt = at > now ? at : this.#clock.now()

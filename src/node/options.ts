@@ -165,7 +165,7 @@ export interface LyreOptions {
    * full exits with cause `limit`.
    */
   readonly overflow?: Readonly<Record<string, OverflowPolicy>> | undefined
-  /** Limits of what others, or a slow application, can make grow. */
+  /** Limits on the resources that other nodes, or a slow application, can use up. */
   readonly limits?:
     | { readonly [Limit in keyof LyreLimits]?: LyreLimits[Limit] | undefined }
     | undefined
@@ -204,8 +204,7 @@ export interface LyreLimits {
    */
   readonly dialsMax: number
   /**
-   * Accepted connections that have not said who they are. Default: 1,024. Beyond it, the address with the most of them
-   * makes room.
+   * Accepted connections that have not identified themselves yet. Default: 1,024. Beyond it, the address with the most of them loses one.
    */
   readonly arrivalsMax: number
   /**

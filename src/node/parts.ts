@@ -1,4 +1,4 @@
-// The list of the parts of a node. A new feature gets one line here.
+// The list of all parts (lifecycle plugins) of a node. A new feature gets one line here.
 
 import { LOG_HEADER } from '../../protocol/log/log.ts'
 import { LOG_CHANNEL_HEADER } from '../../protocol/log/log-batches.ts'
@@ -10,7 +10,7 @@ import type { NodePart } from './lifecycle/part.ts'
 import { Observer, type ObserverHandlers } from './log/observer.ts'
 import { Traces } from './log/traces.ts'
 import { CloneWarning } from './status/clone-warning.ts'
-import { ContactProblems } from './status/contact-problems.ts'
+import { DeliveryProblems } from './status/contact-problems.ts'
 import type { Diagnostics } from './status/diagnostics.ts'
 import { ExpectedPeers } from './status/expected-peers.ts'
 import { FindingProblems } from './status/finding-problems.ts'
@@ -76,10 +76,10 @@ export class NodeParts {
       identity && new CloneWarning(identity, handlers),
       node.volatile,
       new FindingProblems(problems, handlers),
-      new ContactProblems(problems, () => harmony.jams(), handlers.warn),
+      new DeliveryProblems(problems, () => harmony.jams(), handlers.warn),
       missing,
       ...(node.deviceParts ?? []),
-      // After the state folder, which they need from their start to their stop.
+      // These come after the state folder, because they need it from their start to their stop.
       identity && new ExpectedPeers(identity, missing, handlers.clock),
       this.status,
       // Starts after discovery, because its record `start` says that others can find the node.
@@ -88,7 +88,7 @@ export class NodeParts {
     this.list = list.filter((part) => part !== undefined)
   }
 
-  /** When the first part has something to do. */
+  /** The earliest timeout of all parts. */
   pollTimeout(): number {
     let at = Number.POSITIVE_INFINITY
     for (const part of this.list) at = Math.min(at, part.pollTimeout?.() ?? at)
@@ -109,13 +109,13 @@ function createLog(
   meter: Meter,
 ): Observer {
   const { logRecordsMax: recordsMax, logBytesMax: bytesMax } = settings.limits
-  const { [LOG_HEADER]: header, [LOG_CHANNEL_HEADER]: mark } = settings.headers
+  const { [LOG_HEADER]: header, [LOG_CHANNEL_HEADER]: channelHeader } = settings.headers
   const node = {
     uuid,
     name,
     stableId: identity?.id,
     epoch: identity?.epoch,
-    header: mark === undefined ? header : undefined,
+    header: channelHeader === undefined ? header : undefined,
   }
   return new Observer(
     host,
@@ -140,11 +140,11 @@ function createLog(
   )
 }
 
-/** A callback of the application that may throw without harm to the node. */
-function guarded<Told>(host: Host, callback: (told: Told) => void): (told: Told) => void {
-  return (told) => {
+/** Wraps a callback of the application, so that its errors become uncaught exceptions and do not disrupt the node. */
+function guarded<Value>(host: Host, callback: (value: Value) => void): (value: Value) => void {
+  return (value) => {
     try {
-      callback(told)
+      callback(value)
     } catch (error) {
       host.surface(error)
     }

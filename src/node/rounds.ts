@@ -1,4 +1,4 @@
-// The loop of every(): periodic work of a program, which outlives its errors and ends with the node.
+// The loop behind every(). It continues after a round throws, and ends when the node stops.
 
 import { checkSignal, checkType } from '../base/checks.ts'
 import type { NodeClock } from '../base/node-clock.ts'
@@ -15,9 +15,9 @@ export type Round = (context: { readonly signal: AbortSignal }) => unknown
 /** What the loop needs of its node. */
 type LoopNode = RunningNode & WarningNode & { readonly clock: NodeClock }
 
-/** A round is stuck after this time, and after this multiple of the interval and of the longest round before it. */
+/** A round counts as stuck once it exceeds both this time and this multiple of the interval or of the longest round so far. */
 const [STUCK_MS_MIN, STUCK_FACTOR] = [30_000, 3]
-/** One round that fails is no problem if the next one succeeds within this time. */
+/** A failed round raises no problem if the next one succeeds within this time. */
 const FAILING_MS = 5_000
 
 /** See `Lyre.every()`. */

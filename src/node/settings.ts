@@ -255,7 +255,7 @@ function resolveHeaders(
     }
     headers[key] = value
   }
-  // With equal numbers of starts, peers ask the earlier node whether it is still there (harmony.md 9.2).
+  // If two nodes have the same stable id and start count, peers probe whether the earlier one is still alive (harmony.md 9.2).
   if (stableId !== undefined)
     Object.assign(headers, { [ID_HEADER]: stableId, [INCARNATION_HEADER]: '1' })
   return Object.freeze(headers)

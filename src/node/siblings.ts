@@ -1,4 +1,5 @@
-// Siblings: nodes that another node creates in its process and its network. They meet the peers of that parent, and stop with it.
+// Siblings are extra nodes that a parent node creates in its own process and network, for example for browser tabs. They connect to the
+// peers of the parent, and stop with it.
 
 import { NIL, v5 } from 'uuid'
 import { type Uuid, utf8 } from '../../protocol/base/bytes.ts'
@@ -56,8 +57,8 @@ export interface SiblingNode {
   stop(linger: Linger): Promise<void>
 }
 
-/** How often a sibling looks for peers of its parent that it has lost. */
-const LOOK_INTERVAL_MS = 1_000
+/** How often a sibling redials the peers of its parent that it is not connected to. */
+const REDIAL_INTERVAL_MS = 1_000
 
 const OPTIONS: OptionNames<SiblingOptions> = {
   name: true,
@@ -87,7 +88,7 @@ export class Siblings {
       throw new UsageError('a sibling runs only while its parent does: start the parent first')
     }
     if (this.#running.has(node.uuid)) return
-    this.#running.set(node.uuid, { node, timer: node.clock.timer(() => this.look(node)) })
+    this.#running.set(node.uuid, { node, timer: node.clock.timer(() => this.dialAll(node)) })
   }
 
   /** A sibling has stopped, or its start has failed. */
@@ -97,8 +98,8 @@ export class Siblings {
   }
 
   /** Lets a sibling dial all nodes that it should know. */
-  look(node: SiblingNode): void {
-    this.#running.get(node.uuid)?.timer.set(node.clock.now() + LOOK_INTERVAL_MS)
+  dialAll(node: SiblingNode): void {
+    this.#running.get(node.uuid)?.timer.set(node.clock.now() + REDIAL_INTERVAL_MS)
     for (const { uuid, endpoint } of this.#parent.addresses()) {
       if (endpoint !== undefined && this.#meets(node, uuid)) node.meet(uuid, endpoint)
     }
@@ -161,7 +162,7 @@ export function optionsOfSibling(
     limits,
     beacon: parent.beacon && !lightweight,
     interface: interfaces,
-    // A single port is taken by the parent.
+    // If the parent has one fixed port, the sibling cannot use it.
     mailboxPort: mailboxPorts.from < mailboxPorts.to ? mailboxPorts : undefined,
   }
 }

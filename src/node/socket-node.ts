@@ -26,7 +26,7 @@ export function createSocketNode(lyre: PublicNode, parts: SocketNodeParts): Sock
   const warnings = new Warnings(lyre)
   const addresses = () => homes()?.flatMap(({ endpoint }) => hostOf(endpoint) ?? [])
   const rights = Rights.of(lyre)
-  // The handshake proves a device, and no uuid. Each side checks both rights, so that both name the missing rule.
+  // The handshake proves the device, not the uuid. Each side checks the rights of both, so that both can name the missing rule.
   const termsOf = (name: string, own: 'bind' | 'connect', other: 'bind' | 'connect'): Terms => ({
     permits(device) {
       const refusals = [rights.refusal({ device }, other, name), rights.refusal(lyre, own, name)]
@@ -54,17 +54,17 @@ export function createSocketNode(lyre: PublicNode, parts: SocketNodeParts): Sock
     set: (key, value) => lyre.set(key, value),
     has: (wanted) => lyre.ownValues().some(({ key }) => key === wanted),
     follow(prefix, listener) {
-      const tellOwn = ({ key, value }: Omit<FollowedValue, 'owner'>) =>
+      const notifyOwn = ({ key, value }: Omit<FollowedValue, 'owner'>) =>
         key.startsWith(prefix) && listener({ owner: lyre, key, value })
       const unwant = values().wantUnseen([`${prefix}*`], ({ peer, key, value }) =>
         listener({ owner: peer, key, value }),
       )
-      for (const own of lyre.ownValues()) tellOwn(own)
-      return all([unwant, listenToOwnValues(lyre, tellOwn)])
+      for (const own of lyre.ownValues()) notifyOwn(own)
+      return all([unwant, listenToOwnValues(lyre, notifyOwn)])
     },
     warn: (text) => warnings.warn('socket-unreachable', text),
     raise(code, text, subject) {
-      // Several sockets can have one problem, and each ends its own.
+      // Several sockets can have the same problem, so each gets its own topic and can end it separately.
       const topic = `${++problemCount}`
       const severity = code === 'socket-unbound' ? 'warning' : 'problem'
       warnings.note(code, text, { subject, topic, severity })

@@ -49,34 +49,36 @@ const REFUSALS: readonly unknown[] = [
 /** The state folder of one node. */
 export class State implements NodePart<{ readonly identity: StateDiagnostics }> {
   readonly id: string
-  /** The uuid of the first node of this folder, for those that keep it. */
+  /** The uuid of the first node that used this folder. Nodes with `keepUuid` reuse it. */
   readonly uuid: Uuid
-  /** With `keepUuid`, the epoch of the log: the time, but above that of the last start, which may have had the same time. */
+  /**
+   * With `keepUuid`, the epoch of the log: the current time, but always above the last epoch, because the clock may repeat after a boot.
+   */
   readonly epoch: number | undefined
   readonly #path: string
   readonly #folder: Folder
   readonly #storage: Storage
   readonly #problems: string[] = []
-  /** By stable id or endpoint, the last seen peer last. Undefined without `remember`. */
+  /** Keyed by stable id or endpoint, with the most recently seen peer last. Undefined without `remember`. */
   readonly #peers: RecentMap<string, RememberedPeer> | undefined
   #incarnation: number
-  /** The number of starts that the folder has. */
+  /** The start count that is saved in the folder. */
   #savedCount: number
-  #book: Problems | undefined
+  #nodeProblems: Problems | undefined
   #warn: ((warning: WarningEvent) => void) | undefined
-  /** The first failure to write since all was well, until it is reported; null from then on. */
+  /** The first write failure since the last recovery. It becomes null once it has been reported. */
   #failure: string | null | undefined
   #hasWarned = false
   /** Why the lock may not hold, as last reported. */
-  #doubt: string | undefined
+  #lockFailure: string | undefined
   /** The texts of the files that could not be written, by their names. */
   readonly #unwritten = new Map<string, string>()
-  /** The texts that are written without stopping the process, by the names of their files. */
+  /** Pending background writes, by file name. */
   readonly #pending = new Map<string, { readonly text: string; hasBegun: boolean }>()
   #isStarted = false
   #checkAt = NEVER
   #retryAt = NEVER
-  /** Why the identity lasts only as long as this object, if it does. */
+  /** Why the identity could not be saved, if so. It then exists only in memory. */
   #unsaved: string | undefined
   #release: (() => void) | undefined
   #writeAt = NEVER
@@ -130,10 +132,10 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     return peers.map(({ endpoint }) => ({ endpoint, remembered: true }))
   }
 
-  /** Sets who gets the warning and the problem `state-unwritten`. */
-  reportTo(warn: (warning: WarningEvent) => void, book: Problems): void {
+  /** Sets where the warning and the problem `state-unwritten` are reported. */
+  reportTo(warn: (warning: WarningEvent) => void, nodeProblems: Problems): void {
     this.#warn = warn
-    this.#book = book
+    this.#nodeProblems = nodeProblems
   }
 
   /** The losses that an earlier start has saved. */
@@ -146,7 +148,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     this.#saveSoon(LOSSES, fileOf('losses', saved))
   }
 
-  /** The nodes that an earlier start has expected. */
+  /** The peers that this node expected in an earlier run. */
   get expected(): SavedExpected | undefined {
     return this.#readOptional(EXPECTED, asExpected)
   }
@@ -168,7 +170,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     return canWait || this.#save(LOG, text)
   }
 
-  /** Calls back while this node has the folder, also if it is not started. Does nothing if another node has it. */
+  /** Calls `use` while holding the lock on the folder, also if this node is not started. Does nothing if another node holds it. */
   borrow(use: () => void): void {
     let release = (): void => {}
     try {
@@ -181,7 +183,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     }
   }
 
-  /** The public half of the last former network key that has ended on this node. */
+  /** The public key of the last replaced network key whose grace period has ended on this node. */
   get endedKey(): string | undefined {
     return this.#readOptional(FORMER_KEY, asPublicKey)
   }
@@ -209,7 +211,10 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     if (this.#save(STARTS, fileOf('starts', { count, epoch: this.epoch }))) this.#savedCount = count
   }
 
-  /** A started node that could not lock its folder tries again. @throws UsageError if another node has it now, or it was moved away. */
+  /**
+   * Retries the lock if a started node could not take it.
+   * @throws UsageError if another node holds it now, or the folder was moved away.
+   */
   checkOwner(): void {
     try {
       if (this.#isStarted) this.#release ??= this.#folder.claim()
@@ -227,13 +232,13 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     this.#checkAt = NEVER
     this.#recover()
     this.#hasWarned = false
-    this.#doubt = undefined
+    this.#lockFailure = undefined
     const release = this.#release
     this.#release = undefined
     try {
       release?.()
     } catch (error) {
-      this.#complain((error as Error).message)
+      this.#noteError((error as Error).message)
     }
   }
 
@@ -266,7 +271,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     const causes = [ofState(this.#path, this.#failure)]
     this.#failure = null
     this.#retryAt = now + RETRY_MS
-    this.#book?.raise(this, 'state-unwritten', `${text}: ${causes[0]?.remedy}`)
+    this.#nodeProblems?.raise(this, 'state-unwritten', `${text}: ${causes[0]?.remedy}`)
     if (this.#hasWarned) return
     this.#hasWarned = true
     this.#warn?.({ type: 'warning', code: 'state-unwritten', text, causes })
@@ -290,7 +295,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
       const { message, cause } = error as Error
       if (!REFUSALS.includes(Object(cause).code)) throw error
       this.#unsaved = message
-      this.#complain(message)
+      this.#noteError(message)
       return fresh
     }
   }
@@ -313,7 +318,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     const text = this.#folder.read(name)
     if (text === undefined) return undefined
     const content = parse(text, as)
-    if (content === undefined) this.#complain(`${name} is damaged and is replaced by a new one`)
+    if (content === undefined) this.#noteError(`${name} is damaged and is replaced by a new one`)
     return content
   }
 
@@ -325,7 +330,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     try {
       return this.#read(name, as)
     } catch (error) {
-      this.#complain((error as Error).message)
+      this.#noteError((error as Error).message)
       return undefined
     }
   }
@@ -336,7 +341,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     this.#saveSoon(PEERS, fileOf('peers', { peers: [...(this.#peers?.values() ?? [])] }))
   }
 
-  /** One sync can take longer than the lease of a leader, or the patience of peers. */
+  /** Writes in the background if possible, because one fsync can block for longer than a leader's lease or the timeouts of peers. */
   #saveSoon(name: string, text: string): void {
     const canWait = this.#release !== undefined && this.#folder.writeSoon !== undefined
     this.#unwritten.delete(name)
@@ -361,13 +366,13 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     }
   }
 
-  /** No event says that the folder was moved away. */
+  /** Polls the folder, because no event reports that it was moved away. */
   #check(now: number): void {
     this.#checkAt = now + RETRY_MS
     if (this.#unsaved !== undefined) return
     try {
       if (this.#folder.read(IDENTITY)?.includes(this.id)) {
-        this.#book?.clear(this, 'state-unwritten', IDENTITY)
+        this.#nodeProblems?.clear(this, 'state-unwritten', IDENTITY)
         this.#checkLock()
         return
       }
@@ -376,21 +381,21 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
       return
     }
     const text = `${this.#path} has lost the identity of this node, so it was moved or emptied: stop the node and put the folder back, or restart it with a new identity`
-    this.#book?.raise(this, 'state-unwritten', text, { topic: IDENTITY })
+    this.#nodeProblems?.raise(this, 'state-unwritten', text, { topic: IDENTITY })
   }
 
-  /** A node may write nothing for months, while a cleaner or a restored backup removes its lock. */
+  /** Renews the lock, because a cleanup job or a restored backup may remove it while the node writes nothing for months. */
   #checkLock(): void {
-    const before = this.#doubt
+    const before = this.#lockFailure
     try {
-      this.#doubt = this.#folder.renew?.()
+      this.#lockFailure = this.#folder.renew?.()
     } catch (error) {
-      this.#doubt = (error as Error).message
+      this.#lockFailure = (error as Error).message
     }
-    const text = this.#doubt
-    if (text === undefined) this.#book?.clear(this, 'state-unwritten', LOCK_TOPIC)
+    const text = this.#lockFailure
+    if (text === undefined) this.#nodeProblems?.clear(this, 'state-unwritten', LOCK_TOPIC)
     else {
-      this.#book?.raise(this, 'state-unwritten', text, { topic: LOCK_TOPIC })
+      this.#nodeProblems?.raise(this, 'state-unwritten', text, { topic: LOCK_TOPIC })
       if (text !== before)
         this.#warn?.({ type: 'warning', code: 'state-unwritten', text, causes: [] })
     }
@@ -411,7 +416,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     }
   }
 
-  /** Makes up for all that has failed. What another node has written meanwhile stays. */
+  /** Retries all failed writes, but does not overwrite what another node has written meanwhile. */
   #retry(now: number): void {
     this.#retryAt = now + RETRY_MS
     try {
@@ -423,7 +428,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
       }
       if ((this.#read(STARTS, asCount) ?? 0) >= this.#incarnation) this.#unwritten.delete(STARTS)
     } catch (error) {
-      // The cause has changed.
+      // Report the failure again, because its cause has changed.
       if (isTaken(error)) this.#failure = undefined
       this.#fail(error)
       return
@@ -435,16 +440,16 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
   #recover(): void {
     this.#failure = undefined
     this.#retryAt = NEVER
-    this.#book?.clear(this)
+    this.#nodeProblems?.clear(this)
   }
 
   #fail(error: unknown): void {
     const { message } = error as Error
-    this.#complain(message)
+    this.#noteError(message)
     if (this.#failure === undefined) this.#failure = message
   }
 
-  #complain(problem: string): void {
+  #noteError(problem: string): void {
     if (this.#problems.includes(problem) || this.#problems.length >= PROBLEMS_MAX) return
     this.#problems.push(problem)
   }

@@ -18,7 +18,7 @@ export interface SyncingNode {
   readonly waiters: Waiters
 }
 
-/** How often a wait looks at the node if no event comes. */
+/** How often a wait polls the node if no event comes. */
 const STEP_MS = 100
 
 /** Waits until the node is in sync, or until `timeoutMs` has passed. @throws TimeoutError if the node stops; the signal's reason. */
@@ -32,7 +32,7 @@ export async function awaitSync(
   const sync = harmony.sync(options, driver.now())
   let result: Synced | undefined
   let isDue = false
-  // Each step has a turn of its own, so that the libraries have sent what follows from an event.
+  // Each step runs in a later turn of the event loop, so that libraries have first sent their reactions to an event.
   const timer = clock.timer(() => {
     const now = driver.now()
     const { isFinal, isComplete, missing } = sync.step(driver.contacts(), now)
@@ -58,8 +58,8 @@ export async function awaitSync(
 const START_WAIT_MS = 10_000
 
 /**
- * Waits until the node is started. While it is stopped, a timer keeps the process alive, which would otherwise end without a
- * word. Each call of start() renews its time, because programs try again when a start fails.
+ * Waits until the node is started. While it is stopped, a timer keeps the process from exiting silently. Each call of start() restarts that
+ * timer, because programs retry a failed start.
  * @returns what is left of `timeoutMs`.
  */
 export async function awaitStart(

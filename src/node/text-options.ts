@@ -1,4 +1,4 @@
-// The options of a node that a text can set, and how such texts are read. startLyre() and the command both use this file, so a
+// The options of a node that flags and environment variables can set, and their parsers. startLyre() and the command share this file, so a
 // variable means the same for both. The command loads it for --version too, so it must not import the node.
 
 import { copyOptions } from '../base/copy-options.ts'
@@ -175,7 +175,7 @@ export function withOption(
   return { ...options, log }
 }
 
-/** Any character can be meant in a secret, and a shell reads the quotes of a command itself. */
+/** Quotes are not stripped from these variables: a secret can contain any character, and a shell parses the quotes of a command. */
 const VERBATIM = /_(PASSWORD|TOKEN|THEN)$/
 /** Names that people guess for LYRE_KEY_FILE. */
 const STRAY_KEY = /^LYRE_(NETWORK_?)?KEY(_?(FILE|PATH))?$/
@@ -218,7 +218,7 @@ export function splitList(text: string): string[] {
   return text.split(/(?<!\\),/).map((value) => unquoted(value).replaceAll('\\,', ','))
 }
 
-/** Reads the variable of a flag that repeats. An empty value counts as little as an empty variable. @throws UsageError */
+/** Parses the variable of a flag that repeats. Empty items are ignored, like an empty variable. @throws UsageError */
 export function parseList<Value>(text: string, parse: (text: string) => Value): Value[] {
   const values = splitList(text).filter((value) => value !== '')
   if (values.length === 0) throw new UsageError('A list needs at least one value.')

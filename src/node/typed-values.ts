@@ -1,4 +1,4 @@
-// typedValues(): the live values of a node, behind the validators and the types of their keys.
+// typedValues(): a wrapper around the live values of a node that validates and types them by key.
 
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
 import { isWanted } from '../../protocol/values/subscriptions.ts'
@@ -160,7 +160,7 @@ class ValidatedValues {
   }
 }
 
-/** Peers validate what JSON has made of a value, such as the text of a Date. */
+/** Peers validate a value after its JSON round trip, in which a Date becomes a string, for example. */
 function asReceived(value: unknown): unknown {
   try {
     return decodeValue(encodeValueOrThrow(value))

@@ -39,7 +39,7 @@ export function withVariables(
   }
   const isOpen = take('LYRE_OPEN', parseSwitch)
   let options = copyNodeOptions(given)
-  // An option such as `remember` may need a variable, so only an error that a variable brings is its fault.
+  // An option such as `remember` may be invalid until a variable is applied, so a variable is blamed only for an error that it causes.
   let fault = faultOf(options)
   for (const row of Object.values<TextOption>(TEXT_OPTIONS)) {
     if (isOpen && (row === TEXT_OPTIONS.key || row === TEXT_OPTIONS.deviceKey)) continue

@@ -4,7 +4,7 @@ import { fromUtf8, utf8 } from '../../protocol/base/bytes.ts'
 import { ZAP_NAME } from '../../protocol/security/zap.ts'
 import type { Frames } from '../../protocol/sockets/pipe.ts'
 import { AHEAD_BYTES_MAX, MemoryBudget } from '../../protocol/zmtp/memory-budget.ts'
-import { createSurroundings } from '../../src/libraries/zeromq/sockets/context.ts'
+import { createContextState } from '../../src/libraries/zeromq/sockets/context.ts'
 import { CoreSocket } from '../../src/libraries/zeromq/sockets/socket.ts'
 import { Random } from './random.ts'
 import { topicOf } from './socket-formats.ts'
@@ -40,7 +40,7 @@ class SocketTrial implements Trial {
   #sentCount = 0
 
   constructor(random: Random, tally: Tally) {
-    const context = createSurroundings(this.#world.host)
+    const context = createContextState(this.#world.host)
     const type = random.pick(PATTERN_TYPES)
     const isPlain = type !== 'STREAM' && random.once(3)
     this.#tally = tally

@@ -19,7 +19,7 @@ import { SEARCH_MS, Searches, warnOfSilent } from './automerge-searches.ts'
 import { DocumentChannel } from './document-channel.ts'
 import { costOfCbor } from './memory-cost.ts'
 
-/** What can be in the head of a message. Nothing of it is sure. */
+/** The fields of a message head. They come from a peer, and are not validated yet. */
 interface Head {
   readonly type?: unknown
   readonly senderId?: unknown
@@ -33,7 +33,7 @@ interface Head {
 }
 
 const TYPES_WITH_DATA: readonly unknown[] = ['sync', 'request', 'ephemeral']
-/** A head has ids and hashes. This is room for a thousand of them. */
+/** A head contains ids and hashes. This is enough for a thousand of them. */
 const HEAD_BYTES_MAX = 65_536
 /** A Repo collects changes for 100 ms before it sends them. */
 const QUIET_MS = 120
@@ -237,7 +237,7 @@ function readHead(head: Uint8Array): Head | undefined {
   }
   if (!isObject(message) || 'data' in message) return undefined
   const { type, senderId, documentId, sessionId, add = [], remove = [], newHeads }: Head = message
-  // A repo checks none of these fields, and would end the process.
+  // A Repo validates none of these fields, and a wrong one would crash the process.
   if (!isId(senderId) || (type === 'ephemeral' && !isId(sessionId))) return undefined
   if (documentId !== undefined && !isId(documentId)) return undefined
   if (type === 'remote-subscription-change') {
@@ -254,7 +254,7 @@ function isObject(value: unknown): value is object {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-/** A repo uses ids as the keys of plain objects. */
+/** A Repo uses ids as keys of plain objects, so names such as `__proto__` are refused. */
 function isId(value: unknown): value is string {
   return typeof value === 'string' && !(value in Object.prototype)
 }

@@ -37,7 +37,7 @@ export interface DocumentChannelHandlers {
 }
 
 const PART_BYTES = 16_384
-/** Room for the head of a message. */
+/** Space reserved for the head of a message. */
 const HEAD_BYTES = 1_024
 /**
  * The bytes of all messages that are being put together, and of those that wait for one peer behind the first. Yjs and Automerge cannot
@@ -93,7 +93,7 @@ export class DocumentChannel {
     }
     const scope = Scope.overRestarts(lyre)
     const channel = scope.channel(name)
-    // It goes to nobody, but its size is checked. Otherwise an edit of the user would throw later.
+    // A send to our own uuid reaches no peer, but checks the size limit. Otherwise a later edit of the user would throw.
     scope.setUp(() => channel.send(lyre.uuid, new Uint8Array(PART_BYTES + HEAD_BYTES)))
     this.#scope = scope
     this.#channel = channel

@@ -1,4 +1,4 @@
-// The awareness of a Yjs document: which states a node passes on, and which member speaks for the others.
+// The awareness of a Yjs document: which states this node relays, and which member owns each of the others.
 
 import {
   type Awareness,
@@ -11,7 +11,7 @@ import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { DocumentChannel } from './document-channel.ts'
 import { costOfAwareness } from './memory-cost.ts'
 
-/** The states of one member may take this share of the memory that a message may take. They stay, and there are many members. */
+/** The states of one member may take this share of a message's memory limit. It is small because they are kept, for many members. */
 const MEMBER_SHARE = 1 / 32
 
 /** The Yjs clients in an event of an awareness. */
@@ -28,7 +28,7 @@ export class SharedAwareness {
   readonly #send: (update: Uint8Array) => void
   /** The clients of other providers. */
   readonly #relayed: Set<number>
-  /** The clients that each member speaks for, with the cost of their states. */
+  /** The Yjs clients whose states each member sends, with the cost of these states. */
   readonly #members = new Map<Uuid, Map<number, number>>()
 
   /** @param origin marks the changes that come from members. @param send sends an update to all members. */
@@ -41,7 +41,7 @@ export class SharedAwareness {
     awareness.on('update', this.#handleChange)
   }
 
-  /** An update with all states that this node speaks for. */
+  /** An update with this node's own state and those that it relays. */
   encode(): Uint8Array {
     return encodeAwarenessUpdate(this.#awareness, [this.#awareness.clientID, ...this.#relayed])
   }
@@ -67,7 +67,7 @@ export class SharedAwareness {
     }
   }
 
-  /** Removes the states for which only this member spoke. */
+  /** Removes the states that only this member has sent. */
   handleExit(uuid: Uuid): void {
     const clients = [...(this.#members.get(uuid)?.keys() ?? [])]
     this.#members.delete(uuid)
@@ -101,7 +101,7 @@ export class SharedAwareness {
   }
 }
 
-/** Reads all of an update. An error while it is applied is then one of the application. */
+/** Parses an update without applying it, so that an error while it is applied can only come from the application. */
 function isReadable(update: Uint8Array): boolean {
   try {
     modifyAwarenessUpdate(update, (state) => {

@@ -26,7 +26,7 @@ const MESSAGE_KINDS = {
   missed: 4,
   /** Another member is gone. The receiver should ask for the document, and pass on what is new to it. */
   compare: 5,
-  /** The summary of the sender's document, after others have changed it. The receiver may be unable to reach these. */
+  /** A size and checksum of the sender's document after others changed it, because the receiver may be unable to reach them. */
   summary: 6,
 } as const
 
@@ -76,7 +76,7 @@ export class YjsSession {
   readonly #updates: ForeignUpdates
   readonly #members = new Map<Uuid, Member>()
   #isClosed = false
-  /** Whether others may lack what the message says that is being applied. */
+  /** Whether the update that is being applied has to be relayed, because other members may lack it. */
   #isPassingOn = false
   /** Set while a summary is due. */
   #cancelSummary: (() => void) | undefined
@@ -134,7 +134,7 @@ export class YjsSession {
     }
   }
 
-  /** A single member has all changes that this node gets from it. */
+  /** With only one member no summary is needed, because all remote changes came from that member. */
   #planSummary(): void {
     if (this.#members.size < 2) return
     this.#cancelSummary ??= this.#lyre.clock.schedule(SUMMARY_MS, () => {

@@ -33,7 +33,7 @@ function measure(doc: Doc): { size: number; checksum: number } {
       hash = mix(mix(hash, clock), len)
       size += len
     }
-    // Each document has its clients in another order.
+    // XOR, because the order of the clients differs between copies of a document.
     checksum ^= hash
   }
   return { size, checksum }

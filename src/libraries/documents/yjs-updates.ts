@@ -1,5 +1,5 @@
-// Applies the updates of members to a Yjs document. Yjs keeps an update aside until those before it have come, without a limit, and
-// merges all that it keeps with each further one. So only a little may wait here.
+// Applies the updates of members to a Yjs document. Yjs buffers out-of-order updates without a limit, and merges the whole buffer with each
+// further one, so this file limits that buffer.
 
 import { applyUpdate, ContentType, type Doc, type GC, Item, type Transaction } from 'yjs'
 import { JSON_DEPTH_MAX } from '../../../protocol/base/json-size.ts'

@@ -133,7 +133,7 @@ export class YjsProvider extends EventEmitter<YjsProviderEvents> {
 
   readonly #handleDestroy = () => this.close()
 
-  /** Emits one change at a time and looks again, because a handler may connect or disconnect. */
+  /** Emits one change at a time and then rereads the state, because a handler may connect or disconnect. */
   #settle(): void {
     for (;;) {
       const session = this.#session
@@ -176,7 +176,7 @@ export function shareYjs(
 
 function createAwareness(doc: Doc): Awareness {
   const awareness = new Awareness(doc)
-  // Others ignore the very first state.
+  // Set the state again, because others ignore its very first version.
   awareness.setLocalState(awareness.getLocalState())
   // Its timer renews the state of this node. A stopped node must not keep the process alive.
   const timer = awareness._checkInterval as { unref?(): void }

@@ -29,12 +29,12 @@ export class CallToAll {
   readonly #called = new Set<Uuid>()
   /** Set while more servers may turn up. */
   #search: Scope | undefined
-  /** Whether the search for a first server lasts at least until all nodes have answered. */
+  /** Whether to wait beyond `findMs` for a first server, until all nodes have answered. */
   readonly #isPatient: boolean
   /** The running wait for all nodes. */
-  #census: Promise<void> | undefined
+  #syncWait: Promise<void> | undefined
   /** The result of a wait that found no server. */
-  #vain: Synced | undefined
+  #emptyResult: Synced | undefined
 
   constructor(
     hub: Hub,
@@ -51,7 +51,7 @@ export class CallToAll {
     this.#target = target
     this.#args = args
     this.#site = site
-    if (hub.census.isCurrent && hub.serversOf(target.service).length > 0) this.#callNew()
+    if (hub.serverSync.isCurrent && hub.serversOf(target.service).length > 0) this.#callNew()
     else this.#beginSearch()
   }
 
@@ -67,26 +67,26 @@ export class CallToAll {
     })
     if (scope.isClosed) return
     const endAt = lyre.clock.now() + timeoutMs
-    scope.own(this.#hub.watch(() => this.#look(endAt - lyre.clock.now())))
+    scope.own(this.#hub.watch(() => this.#callAndSync(endAt - lyre.clock.now())))
     scope.after(Math.min(findMs, timeoutMs), () => {
-      const census = this.#isPatient ? this.#census : undefined
-      if (census === undefined) this.#failUnlessCalled('unserved')
-      else void census.then(() => this.#failUnlessCalled('unserved'))
+      const serverSync = this.#isPatient ? this.#syncWait : undefined
+      if (serverSync === undefined) this.#failUnlessCalled('unserved')
+      else void serverSync.then(() => this.#failUnlessCalled('unserved'))
     })
     scope.on(lyre, 'stop', () => this.#failUnlessCalled('stop'))
-    this.#look(timeoutMs)
+    this.#callAndSync(timeoutMs)
   }
 
-  /** A first server that comes after the wait needs another one, because servers that start together announce themselves together. */
-  #look(leftMs: number): void {
+  /** If the first server appears after the wait for all nodes, wait again, because servers that start together announce together. */
+  #callAndSync(leftMs: number): void {
     this.#callNew()
-    if (this.#called.size === 0 && this.#vain !== undefined) return
+    if (this.#called.size === 0 && this.#emptyResult !== undefined) return
     const end = (synced: Synced): void => {
-      this.#census = undefined
+      this.#syncWait = undefined
       if (this.#called.size > 0) this.#endSearch(synced)
-      else this.#vain = synced
+      else this.#emptyResult = synced
     }
-    this.#census ??= this.#hub.census.take(this.#target.timeoutMs, Math.max(0, leftMs)).then(
+    this.#syncWait ??= this.#hub.serverSync.take(this.#target.timeoutMs, Math.max(0, leftMs)).then(
       end,
       // The node has stopped, which each running call reports by itself.
       () => end({ isComplete: true, missing: [] }),
@@ -98,7 +98,7 @@ export class CallToAll {
     const peers = hub
       .serversOf(this.#target.service)
       .flatMap((uuid) => (this.#called.has(uuid) ? [] : (hub.peer(uuid) ?? [])))
-    // It warns of a server that is left out.
+    // Called for its side effect: it warns of a server that is left out for lack of a right.
     if (peers.length > 0) hub.rights.refusalOfServers(this.#target)
     for (const call of peers.map((peer) => this.#createCall(peer))) call.start(this.#args)
   }
@@ -139,10 +139,10 @@ export class CallToAll {
   }
 
   #reportMissing({ isComplete, missing }: Synced): void {
-    const { census, lyre } = this.#hub
+    const { serverSync, lyre } = this.#hub
     const request = this.#target
     for (const peer of missing) {
-      if (this.#called.has(peer.uuid) || census.hasHeard(peer.uuid)) continue
+      if (this.#called.has(peer.uuid) || serverSync.hasHeard(peer.uuid)) continue
       const error = new CallError(
         'unreachable',
         `${peer.name} did not answer, and may serve it`,
@@ -161,7 +161,8 @@ export class CallToAll {
 
   #failUnlessCalled(type: 'unserved' | 'stop'): void {
     if (this.#called.size > 0 || this.#search === undefined) return
-    if (type === 'unserved' && this.#vain?.missing.length) this.#reportMissing(this.#vain)
+    if (type === 'unserved' && this.#emptyResult?.missing.length)
+      this.#reportMissing(this.#emptyResult)
     this.#hub.meter.count('out', this.#target, type)
     const request = this.#target
     this.#search?.close()

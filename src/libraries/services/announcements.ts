@@ -1,5 +1,4 @@
-// What this node and its peers serve. Each says it to the others when they meet, and when it changes.
-// Spec: calls.md.
+// Tracks which services this node and its peers serve. Each announces them when a peer enters, and after a change. Spec: calls.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
@@ -15,7 +14,7 @@ import { type Frames, fits } from '../../../protocol/zre/zre.ts'
 import type { Channel, Lyre, ResettableTimer, Scope } from '../kit.ts'
 import type { CallRights } from './call-rights.ts'
 
-/** How often a node says at most how busy it is. Answers say it as well. */
+/** The shortest time between two announcements of a node's load. Answers carry the load as well. */
 const LOAD_MS = 1_000
 
 /** A peer and what it serves. */
@@ -29,7 +28,7 @@ export interface Server {
 /** The announcements of one node and of its peers. */
 export class Announcements {
   readonly #lyre: Lyre
-  readonly #look: ResettableTimer
+  readonly #loadTimer: ResettableTimer
   readonly #channel: Channel
   readonly #roomBytes: number
   readonly #rights: CallRights
@@ -38,20 +37,20 @@ export class Announcements {
   /** Those of the announced services that each peer may serve. */
   readonly #theirServices = new Map<Uuid, readonly string[]>()
   readonly #theirCatalogs = new Map<Uuid, Catalog>()
-  #said = 0
+  #announcedLoad = 0
   #running = 0
-  /** The lowest number of running calls since the last look. Short calls do not count, because each would be news. */
+  /** The lowest number of running calls since the last check. Using the minimum keeps short calls from causing announcements. */
   #lowest = 0
 
-  /** @param roomBytes the room of each caller at this node. */
+  /** @param roomBytes the memory budget of each caller at this node. */
   constructor(scope: Scope, channel: Channel, roomBytes: number, rights: CallRights) {
     this.#rights = rights
     this.#roomBytes = roomBytes
-    this.#look = scope.timer(() => this.#sayLoad())
+    this.#loadTimer = scope.timer(() => this.#announceLoad())
     this.#channel = channel
     this.#lyre = scope.lyre
-    scope.on(scope.lyre, 'stop', () => this.#rest())
-    // A problem ends after a minute, and a peer such as `lyre status` has to see it.
+    scope.on(scope.lyre, 'stop', () => this.#stopTimer())
+    // Raise the problem again, because it expires after a minute, and a new peer such as `lyre status` has to see it.
     if (rights.hasDevices) scope.on(scope.lyre, 'enter', () => this.checkOwn())
   }
 
@@ -90,7 +89,7 @@ export class Announcements {
     this.#channel.send(uuid, this.#encode())
   }
 
-  /** The names of the services follow it. */
+  /** Stores the catalog of a peer. Its `services` message arrives next. */
   handleCatalog(
     uuid: Uuid,
     { roomBytes, value }: CalleeMessage & { readonly type: 'catalog' },
@@ -103,7 +102,7 @@ export class Announcements {
   handleServices(peer: Peer, announced: readonly string[]): boolean {
     const { uuid } = peer
     const before = this.servicesOf(uuid)
-    const services = this.#rights.sift(peer, announced)
+    const services = this.#rights.filterAllowed(peer, announced)
     this.#announced.set(uuid, announced)
     this.#theirServices.set(uuid, services)
     return before.length !== services.length || before.some((name, at) => name !== services[at])
@@ -130,50 +129,50 @@ export class Announcements {
     let count = methods.length
     for (const other of this.#services.values()) count += other.methods?.length ?? 0
     this.#services.set(entry.name, { ...entry, methods: count > METHODS_MAX ? null : methods })
-    this.#sayChange()
+    this.#announceChange()
   }
 
   delete(service: string): void {
     this.#services.delete(service)
-    this.#sayChange()
+    this.#announceChange()
   }
 
   /** The number of running calls has changed. */
   handleLoad(running: number): void {
     this.#running = running
-    if (this.#lyre.state === 'stopped') this.#rest()
+    if (this.#lyre.state === 'stopped') this.#stopTimer()
     if (running < this.#lowest) this.#lowest = running
-    if (this.#look.isSet || running === this.#said) return
+    if (this.#loadTimer.isSet || running === this.#announcedLoad) return
     this.#lowest = running
-    this.#look.within(LOAD_MS)
+    this.#loadTimer.within(LOAD_MS)
   }
 
-  /** A stopped node has no peers to tell, and its timer would keep the process alive. */
-  #rest(): void {
-    this.#look.clear()
-    this.#said = this.#running
+  /** A stopped node has no peers to notify, and its timer would keep the process alive. */
+  #stopTimer(): void {
+    this.#loadTimer.clear()
+    this.#announcedLoad = this.#running
   }
 
-  #sayLoad(): void {
-    if (this.#lowest !== this.#said) {
-      this.#said = this.#lowest
-      this.#say()
+  #announceLoad(): void {
+    if (this.#lowest !== this.#announcedLoad) {
+      this.#announcedLoad = this.#lowest
+      this.#announce()
     }
     this.handleLoad(this.#running)
   }
 
-  #sayChange(): void {
+  #announceChange(): void {
     this.#channel.shout(this.#encodeCatalog())
-    this.#say()
+    this.#announce()
   }
 
-  #say(): void {
+  #announce(): void {
     this.#channel.shout(this.#encode())
   }
 
   #encode(): Frames {
     const value = [...this.#services.keys()]
-    return encodeCallMessage({ type: 'services', id: 0, running: this.#said, value })
+    return encodeCallMessage({ type: 'services', id: 0, running: this.#announcedLoad, value })
   }
 
   #encodeCatalog(): Frames {

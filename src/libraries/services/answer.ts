@@ -25,13 +25,13 @@ export class Answer extends Promise<unknown> implements AsyncIterable<unknown> {
 
   /** The values of a stream, or the one result. */
   [Symbol.asyncIterator](): AsyncIterator<unknown> {
-    // The loop gets the error.
+    // The `for await` loop gets the error, so avoid an unhandled rejection.
     this.catch(() => {})
     return (this.filler as AnswerFiller).open()
   }
 }
 
-// then() returns ordinary promises, and `await` takes an answer for one. Otherwise it would take two more turns.
+// With this constructor, then() returns plain promises, and `await` treats an answer as one, which saves two microtasks.
 Object.defineProperty(Answer.prototype, 'constructor', { value: Promise })
 
 /** Fills an answer. */

@@ -26,7 +26,7 @@ export class CallRights {
     this.#rights = rights
     this.hasDevices = rights.hasDevices
     if (!rights.hasDevices) return
-    // Siblings share the list with their parent, so a lasting watch would keep each former tab in memory.
+    // Watch only while the node runs: siblings share the list with their parent, so the watch would keep each closed tab in memory.
     let unwatch = lyre.state === 'stopped' ? undefined : rights.watch(changed)
     scope.on(lyre, 'start', () => {
       unwatch ??= rights.watch(changed)
@@ -46,7 +46,7 @@ export class CallRights {
   }
 
   /** A peer announces its services, or exits with none. @returns those that it may serve. */
-  sift(peer: Peer, services: readonly string[]): readonly string[] {
+  filterAllowed(peer: Peer, services: readonly string[]): readonly string[] {
     if (!this.hasDevices) return services
     const mayServe = (service: string): boolean => this.#rights.allows(peer, 'serve', service)
     const refused = services.filter((service) => !mayServe(service))

@@ -68,7 +68,7 @@ export class Call implements CallReceiver {
     }
   }
 
-  /** Nobody waits for the answer any more. */
+  /** The application no longer waits for the answer. */
   cancel(): void {
     this.#end('cancelled')
   }
@@ -87,7 +87,7 @@ export class Call implements CallReceiver {
         if (this.#isStream) this.#handleValue(message.value as UnreadValue)
         break
       case 'end':
-        this.#atLast(() => this.#end('ok') && this.#sink.end())
+        this.#runLast(() => this.#end('ok') && this.#sink.end())
     }
   }
 
@@ -103,7 +103,7 @@ export class Call implements CallReceiver {
         ? slowValidator('arguments', this.#target)
         : errorOf(failure, this.#target, { peer: this.#peer, refusal, lyre: this.#hub.lyre })
     const outcome = failure.type === 'error' || failure.type === 'refusal' ? 'failed' : failure.type
-    this.#atLast(() => this.#fail(error, outcome))
+    this.#runLast(() => this.#fail(error, outcome))
   }
 
   #send(args: readonly unknown[], isHeld: boolean): void {
@@ -123,13 +123,13 @@ export class Call implements CallReceiver {
       const problem = this.#untakenCount > CREDIT_VALUES ? 'it was asked for' : 'this node can keep'
       const error = new CallError('result', `${this.#peer?.name} sent more values than ${problem}`)
       if (this.#call !== undefined) this.#hub.cancel(this.#call)
-      this.#atLast(() => this.#fail(error))
+      this.#runLast(() => this.#fail(error))
       return
     }
-    this.#inTurn(() => {
+    this.#runInOrder(() => {
       this.#isWaiting = true
       const pass = (): void => this.#pass(unread)
-      // Many loops may ask at once. Each uses a heavy value before the next one is parsed.
+      // Many loops may ask at once. Defer heavy values, so that each is consumed before the next one is parsed.
       this.#sink.offer(unread.isHeavy ? () => this.#hub.lyre.clock.defer(pass) : pass)
     })
   }
@@ -176,7 +176,7 @@ export class Call implements CallReceiver {
       (error) => this.#refuse(error),
     )
     if (!this.#listen() || this.#isStream) return
-    // The caller machine has ended the call, so it no longer watches the time and the node.
+    // The Caller has ended the call, so the timeout and the node's stop have to be watched here while the validator runs.
     const { lyre } = this.#hub
     const leftMs = this.#beganAt + this.#target.timeoutMs - lyre.clock.now()
     const cancel = lyre.clock.schedule(leftMs, () =>
@@ -189,7 +189,7 @@ export class Call implements CallReceiver {
     }
   }
 
-  #inTurn(step: () => void): void {
+  #runInOrder(step: () => void): void {
     if (this.#isOver) return
     if (!this.#isWaiting) step()
     else {
@@ -198,10 +198,10 @@ export class Call implements CallReceiver {
     }
   }
 
-  /** The peer sends nothing more. The application may never take what has arrived, so its signal must not keep that in memory. */
-  #atLast(step: () => void): void {
+  /** Queues the last step. The application may never read the stream, so the abort listener must not keep its values in memory. */
+  #runLast(step: () => void): void {
     if (this.#target.options.result === undefined) this.#stopListening?.()
-    this.#inTurn(step)
+    this.#runInOrder(step)
   }
 
   /** @returns false if the signal is aborted already, which ends the call. */

@@ -1,5 +1,5 @@
-// Knows whether all nodes have said what they serve. Calls share its waits, so that a program that calls often does not ask often.
-// Spec: calls.md.
+// Tracks whether all nodes have announced their services. Calls share its waits, so that frequent calls cause no frequent syncs. Spec:
+// calls.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { groupOfChannel } from '../../../protocol/channels/channels.ts'
@@ -12,8 +12,8 @@ const GROUP = groupOfChannel(CALLS_CHANNEL)
 /** How long a result is reused while the peers stay the same. A new node that only this one cannot reach causes no event here. */
 const REUSE_MS = 2_000
 
-/** What one node knows about the completeness of its servers. */
-export class Census {
+/** Whether one node knows all servers. */
+export class ServerSync {
   readonly #lyre: Lyre
   readonly #channel: Channel
   readonly #isServer: (uuid: Uuid) => boolean
@@ -28,7 +28,7 @@ export class Census {
   #changeCount = 0
   /** Whether a search of this start has ended. */
   #hasListened = false
-  /** Until when the first burst of calls waits for more servers. Undefined before that burst. */
+  /** Until when the first burst of calls waits for more servers to spread over. Undefined before that burst. */
   #spreadsUntil: number | undefined
 
   /** @param handlers `spread`: the calls that waited for more servers can go. */
@@ -104,7 +104,7 @@ export class Census {
 
   async #wait(timeoutMs: number): Promise<Synced> {
     const changeCount = this.#changeCount
-    // A node that has listened ever since knows as much as one that begins now, and its calls should not take seconds.
+    // A node that has been listening since its last search need not listen again, which would delay its calls by seconds.
     const listens = this.#hasListened ? 'start' : 'now'
     const synced = await listsOf(this.#lyre).sync({ group: GROUP, listens, timeoutMs })
     const missing = new Set(synced.missing.map(({ uuid }) => uuid))

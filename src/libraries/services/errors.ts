@@ -46,7 +46,7 @@ export interface CallOrigin {
   readonly site: CallSite
 }
 
-/** Makes an error of Lyre tell its call: in fields, in its stack, and in its message unless that names the call already. */
+/** Adds the call to an error of Lyre: as fields, in its stack, and in its message unless that names the call already. */
 export function withOrigin(error: Error, { request, peer, site }: CallOrigin): Error {
   const { service, method, isExact } = request
   const what = `${service}.${method}`
@@ -108,7 +108,7 @@ export function noMethod(service: string, method: string): CallError {
   return new CallError('method', `${service} has no method ${method}`)
 }
 
-/** Why the calls of a method wait that takes one at a time. @param what such as `motor.move`. */
+/** The warning text for a `oneAtATime` method that an abandoned call blocks. @param what such as `motor.move`. */
 export function whyBlocked(what: string, callerName: string): string {
   const problem = `${what} takes one call at a time, and later calls wait for a call of ${callerName} that no caller waits for any more`
   return `${problem}. Let its handler end when the signal of its call is aborted`
@@ -140,7 +140,7 @@ export function whyNotSent(
   return `the ${part} of ${service}.${method} ${problem}: ${describeError(error).text}`
 }
 
-/** What crosses the network of an error that a handler threw. Its stack does not. */
+/** The code and text of a handler's error, which are sent to the caller. The stack is not sent. */
 export function describeError(error: unknown): { readonly code: string; readonly text: string } {
   try {
     const { code = 'failed', message = String(error) } =

@@ -1,4 +1,4 @@
-// Tells a serving program that a handler has failed, or blocks its method.
+// Reports to the serving program that a handler has thrown, or blocks its method.
 
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { IncomingCall } from '../../../protocol/services/callee.ts'

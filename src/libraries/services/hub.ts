@@ -30,14 +30,14 @@ import {
 } from '../kit.ts'
 import { Announcements, type Server } from './announcements.ts'
 import { CallRights } from './call-rights.ts'
-import { Census } from './census.ts'
+import { ServerSync } from './census.ts'
 import { JsonGuard } from './json-guard.ts'
 import { CallMeter, NAMELESS } from './meter.ts'
 import { Runner } from './runner.ts'
 
-/** Ids of calls begin with the time of day, so that those of a restarted node are new. A millisecond has room for this many. */
+/** Call ids start at the wall clock times this factor, so that a restarted node does not reuse ids. */
 const IDS_PER_MS = 2_048
-/** After this time, a node reads what has arrived before it starts more calls. */
+/** After starting calls for this long, a node yields to the event loop to read incoming messages. */
 const TURN_MS = 10
 
 /** The hub of a node. It is created at the first use of services. */
@@ -55,7 +55,7 @@ export class Hub {
   readonly lyre: Lyre
   readonly runner: Runner
   readonly rights: CallRights
-  readonly census: Census
+  readonly serverSync: ServerSync
   readonly meter = new CallMeter()
   /** How many bytes of one stream may wait for the application. */
   readonly streamBytesMax: number
@@ -71,7 +71,7 @@ export class Hub {
   /** The peer whose exit is being handled. */
   #exiting: Peer | undefined
   #isStarting = false
-  #isMakingRoom = false
+  #isSendDeferred = false
 
   constructor(lyre: Lyre) {
     const { clock, limits } = lyre
@@ -79,24 +79,24 @@ export class Hub {
     this.lyre = lyre
     this.rights = new CallRights(scope, () => this.#reconsider())
     this.#timer = scope.timer(() => this.#handleTimeout())
-    this.#slowPeers = scope.slowPeers(() => this.#handleRoom())
+    this.#slowPeers = scope.slowPeers(() => this.#sendWaiting())
     this.streamBytesMax = Math.max(limits.unreadBytesMax, 2 * limits.messageBytesMax)
     this.#guard = new JsonGuard(limits.jsonBytesMax, lyre.name)
     this.#channel = scope.channel(CALLS_CHANNEL)
-    this.census = new Census(scope, this.#channel, {
+    this.serverSync = new ServerSync(scope, this.#channel, {
       isServer: (uuid) => this.#caller.servers.get(uuid) !== undefined,
-      spread: () => this.#handleRoom(),
+      spread: () => this.#sendWaiting(),
     })
     this.#caller = new Caller(
       { uuid: lyre.uuid, firstId: clock.wall() * IDS_PER_MS },
       {
         send: (uuid, content, call) =>
           (call !== undefined && this.#holdsBack(uuid, call)) || this.#send(uuid, content, call),
-        // It goes to nobody, but its size is checked.
+        // A send to our own uuid reaches no peer, but checks the size.
         check: (content) => this.#sendChecked(lyre.uuid, content),
         catalogOf: (uuid) => this.#announcements.catalogOf(uuid),
         isCongested: (uuid) => this.#slowPeers.mustWait(uuid),
-        awaitsServers: (call, now) => this.census.awaitsServers(call, now),
+        awaitsServers: (call, now) => this.serverSync.awaitsServers(call, now),
         isQuiet: (uuid) => lyre.peer(uuid)?.state !== 'entered',
         isNamed: (uuid, name) => this.rights.isNamed(lyre.peer(uuid), name),
       },
@@ -148,7 +148,7 @@ export class Hub {
     this.#announcements.delete(service)
   }
 
-  /** @throws TypeError if an argument cannot travel, UsageError if they are too large. */
+  /** @throws TypeError if an argument cannot be encoded, UsageError if they are too large. */
   call(request: CallRequest, given: Parameters<Caller['call']>[1]): OutgoingCall {
     const call = this.#caller.call(request, given, this.lyre.clock.now())
     this.#arm()
@@ -164,12 +164,12 @@ export class Hub {
   cancel(call: OutgoingCall): void {
     if (call.aborted) return
     this.#caller.cancel(call)
-    if (!this.#caller.isWaiting || this.#isMakingRoom) return
-    // Not at once, because one signal may cancel the waiting calls as well.
-    this.#isMakingRoom = true
+    if (!this.#caller.isWaiting || this.#isSendDeferred) return
+    // Deferred, because the same signal may be about to cancel the waiting calls too.
+    this.#isSendDeferred = true
     this.lyre.clock.defer(() => {
-      this.#isMakingRoom = false
-      this.#handleRoom()
+      this.#isSendDeferred = false
+      this.#sendWaiting()
     })
   }
 
@@ -208,7 +208,7 @@ export class Hub {
     return this.#watchers.size > 0
   }
 
-  #tellWatchers(): void {
+  #notifyWatchers(): void {
     for (const callback of this.#watchers) callback()
   }
 
@@ -241,7 +241,7 @@ export class Hub {
     const { uuid } = peer
     switch (message.type) {
       case 'call':
-        if (this.#turnsAway(peer, message)) return
+        if (this.#refuses(peer, message)) return
         this.#callee.handleMessage(uuid, message, memoryBytes)
         this.#startSoon()
         return
@@ -249,10 +249,10 @@ export class Hub {
         this.#announcements.handleCatalog(uuid, message)
         return
       case 'services': {
-        const isNews = this.#announcements.handleServices(peer, message.value)
-        const news = { services: this.#announcements.servicesOf(uuid), running: message.running }
-        this.#caller.handleServices(uuid, news, this.lyre.clock.now())
-        if (isNews) this.#tellWatchers()
+        const hasChanged = this.#announcements.handleServices(peer, message.value)
+        const update = { services: this.#announcements.servicesOf(uuid), running: message.running }
+        this.#caller.handleServices(uuid, update, this.lyre.clock.now())
+        if (hasChanged) this.#notifyWatchers()
         break
       }
       case 'cancel':
@@ -266,7 +266,7 @@ export class Hub {
   }
 
   /** Answers a call that arrives, if a right is missing (calls.md 6). */
-  #turnsAway(peer: Peer, call: CallerMessage & { readonly type: 'call' }): boolean {
+  #refuses(peer: Peer, call: CallerMessage & { readonly type: 'call' }): boolean {
     const { rights } = this
     if (!rights.hasDevices) return false
     const ofCaller = rights.refusalToCall(peer, call)
@@ -311,7 +311,7 @@ export class Hub {
       return peer && rights.refusalToServe(peer, service)
     }, lyre.clock.now())
     this.#callee.forbid((call) => this.#refusalOf(call))
-    if (changed.length > 0) this.#tellWatchers()
+    if (changed.length > 0) this.#notifyWatchers()
     this.#handleCalleeChange()
   }
 
@@ -327,13 +327,13 @@ export class Hub {
     this.#callee.handleExit(peer.uuid)
     this.#caller.handleExit(peer.uuid, this.lyre.clock.now())
     this.#exiting = undefined
-    if (hasServed) this.#tellWatchers()
+    if (hasServed) this.#notifyWatchers()
     this.#arm()
   }
 
   #handleCalleeChange(): void {
     this.#announcements.handleLoad(this.#callee.running)
-    // The next call of a method that takes one at a time.
+    // A call may have got the lock of a `oneAtATime` method.
     if (this.#callee.isReady) this.#startSoon()
     this.#arm()
   }
@@ -384,7 +384,7 @@ export class Hub {
     }
   }
 
-  #handleRoom(): void {
+  #sendWaiting(): void {
     this.#caller.handleRoom(this.lyre.clock.now())
     this.#arm()
   }
@@ -398,7 +398,7 @@ export class Hub {
   }
 
   #arm(): void {
-    // What a stopped node has yet to forget must not keep its process alive.
+    // A stopped node sets no timer for expiring remembered calls, because it would keep the process alive.
     const forgetAt = this.lyre.state === 'stopped' ? NEVER : this.#callee.pollTimeout()
     this.#timer.by(Math.min(this.#caller.pollTimeout(), forgetAt))
   }

@@ -31,8 +31,8 @@ type Start = (target: CallTarget, args: readonly unknown[], site: CallSite) => u
 /** `await`, loggers and test runners call these on any object, so they are no methods of a service. */
 const PROBED: ReadonlySet<string> = new Set(['then', 'asymmetricMatch'])
 /**
- * pino reads these in a row to find out whether it logs an HTTP request or response, and then calls methods of one. A service may have
- * any of them, so the last two are only missing in this row.
+ * pino reads these properties in this order to detect an HTTP request or response, and would then call methods of one. A service may have
+ * methods with these names, so the last two are hidden only when they are read in this order.
  */
 const HTTP_PROBE: readonly string[] = ['method', 'headers', 'socket', 'setHeader']
 const METHOD_OF = Symbol('methodOf')

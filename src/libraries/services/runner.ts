@@ -62,7 +62,7 @@ export class Runner {
   readonly #changed: () => void
   readonly #failures: HandlerFailures
   readonly #order = new ValidationOrder()
-  /** The callee forgets a call whose handler never returns. */
+  /** Weak, because the callee forgets a call whose handler never returns. */
   readonly #runs = new WeakMap<IncomingCall, Run>()
 
   /** @param changed called when the callee may have a call to start, or a new timeout. */
@@ -81,7 +81,7 @@ export class Runner {
     Context.abort(run.context)
     run.wake?.()
     if (!this.#order.has(call)) return
-    // The calls behind it may be cancelled next.
+    // Deferred, because the calls behind it may be cancelled next.
     this.#lyre.clock.defer(() => this.#order.settle(call, () => this.#finish(run, { type: 'end' })))
   }
 
@@ -107,7 +107,7 @@ export class Runner {
     const peer = this.#lyre.peer(call.uuid)
     const served = this.services.get(call.service)
     if (peer === undefined || served === undefined) {
-      this.#turnAway(call, new CallError('exit', 'the caller has exited'))
+      this.#reject(call, new CallError('exit', 'the caller has exited'))
       return
     }
     const beganAt = this.#lyre.clock.now()
@@ -115,7 +115,7 @@ export class Runner {
     const schema = optionsOf(served.service, call.method).arguments
     try {
       if (handlerOf(served.handlers, call.method) === undefined) {
-        this.#turnAway(call, noMethod(call.service, call.method))
+        this.#reject(call, noMethod(call.service, call.method))
         return
       }
       this.#runs.set(call, run)
@@ -187,7 +187,7 @@ export class Runner {
         if (!call.isAborted) outcome = this.#send(run, () => this.#callee.sendValue(call, sent))
       }
     }
-    // A generator that still runs ends before the next call of a method that takes one at a time.
+    // Wait for the generator to end, so that it does not overlap with the next call of a `oneAtATime` method.
     await leave()
     return outcome ?? { type: 'end' }
   }
@@ -234,7 +234,7 @@ export class Runner {
   }
 
   /** Answers a call that reaches no handler. */
-  #turnAway(call: IncomingCall, error: CallError): void {
+  #reject(call: IncomingCall, error: CallError): void {
     this.#meter.count('in', NAMELESS, 'failed')
     this.#callee.finish(call, { type: 'error', ...describeError(error) }, this.#lyre.clock.now())
     this.#changed()
@@ -260,7 +260,7 @@ export class Runner {
     this.#changed()
   }
 
-  /** Passes on the turn of a call whose answer has to wait. @returns the outcome that its caller will get. */
+  /** Releases the method lock of a call whose answer has to wait. @returns the outcome that its caller will get. */
   #holdAnswer(run: Run, outcome: Outcome): Outcome {
     const failure = this.#send(run, () => this.#callee.holdAnswer(run.call, outcome))
     if (failure !== undefined) this.#callee.holdAnswer(run.call, failure)

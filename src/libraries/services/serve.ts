@@ -60,7 +60,7 @@ export function startServing(lyre: Lyre, served: ServedService): Serving {
   )
   const methods = methodsOf(served)
   if (methods?.length) {
-    // The options of a misspelt method would protect nothing.
+    // Warn of options for unknown methods, because those of a misspelt method would have no effect.
     const names = Object.fromEntries(methods.map((method) => [method, true]))
     warnOfUnknownOptions(lyre, `the service ${name}`, service.methods, names)
   }

@@ -37,7 +37,7 @@ export interface ServiceDefinition<Methods extends object, Served extends object
   extends Definition<Methods> {
   /** Only for the compiler. */
   readonly '~served'?: Served
-  /** Handlers get exactly the arguments of their callers, and data arrives as what it is. */
+  /** Handlers get exactly the arguments of their callers, and data keeps its types beyond JSON. */
   readonly isExact: true
 }
 

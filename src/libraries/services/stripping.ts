@@ -1,5 +1,5 @@
-// Leaves out of a result what its validator strips, so that it never leaves the server. The output of the validator cannot be sent in its
-// place, because the caller validates the result too, and would transform it twice.
+// Removes the fields that a validator would strip from a result, so that they never leave the server. The validator's output cannot be sent
+// instead, because the caller validates the result too, and would transform it twice.
 
 import { decodeCallMessage, encodeCallMessage } from '../../../protocol/services/calls.ts'
 import { formatIssues, isPromise, type SchemaResult, type StandardSchema } from '../kit.ts'
@@ -38,7 +38,7 @@ function* searchIn(given: object, isExact: boolean): Search {
     !other.issues && textOf(other.value) === textOf(first.value)
   const all = [...paths.values()]
   if (isSame(yield without(value, all))) return without(value, all)
-  // A transformation reads fields that its output does not have.
+  // A transformation may read fields that its output lacks, so try removing each field separately.
   const needless: Path[] = []
   for (const path of all) if (isSame(yield without(value, [...needless, path]))) needless.push(path)
   return without(value, needless)
@@ -78,7 +78,7 @@ function without(value: unknown, paths: readonly Path[]): unknown {
   return Object.setPrototypeOf(Object.fromEntries(entries), Object.getPrototypeOf(value))
 }
 
-/** Also an instance of a class, unless it decides itself what is sent. */
+/** Whether it is a plain object, or a class instance without toJSON(). */
 function isRecord(value: unknown): value is object {
   return Object.prototype.toString.call(value) === '[object Object]' && !('toJSON' in Object(value))
 }

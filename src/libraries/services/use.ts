@@ -153,8 +153,8 @@ export function watchServers(lyre: Lyre, callback: (servers: Server[]) => void):
   const hub = callerHubOf(lyre)
   const scope = Scope.overRestarts(lyre)
   let isDue = false
-  // One callback tells all changes of a turn.
-  const tellSoon = () => {
+  // Changes in the same turn of the event loop are coalesced into one callback.
+  const notifySoon = () => {
     if (isDue) return
     isDue = true
     scope.defer(() => {
@@ -162,6 +162,6 @@ export function watchServers(lyre: Lyre, callback: (servers: Server[]) => void):
       callback(hub.servers())
     })
   }
-  scope.own(hub.watch(tellSoon))
+  scope.own(hub.watch(notifySoon))
   return subscription(() => scope.close())
 }

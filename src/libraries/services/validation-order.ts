@@ -4,13 +4,13 @@ import { Queue } from '../../../protocol/base/queue.ts'
 import type { IncomingCall } from '../../../protocol/services/callee.ts'
 
 interface Place {
-  /** What happens at its turn. Undefined while its validator runs. */
+  /** What to run when the call reaches the front of its queue. Undefined while its validator runs. */
   act: (() => void) | undefined
 }
 
 /** The calls that wait for a validator, their own or that of an earlier call. */
 export class ValidationOrder {
-  readonly #lines = new Map<string, Queue<Place>>()
+  readonly #queues = new Map<string, Queue<Place>>()
   readonly #held = new Map<IncomingCall, Place>()
 
   /** Whether the validator of this call holds up others. */
@@ -20,29 +20,29 @@ export class ValidationOrder {
 
   /** Acts at once, or after all earlier calls. */
   pass(call: IncomingCall, act: () => void): void {
-    const line = this.#lines.size === 0 ? undefined : this.#lines.get(keyOf(call))
-    if (line === undefined) act()
-    else line.push({ act })
+    const queue = this.#queues.size === 0 ? undefined : this.#queues.get(keyOf(call))
+    if (queue === undefined) act()
+    else queue.push({ act })
   }
 
-  /** Keeps the place of a call until settle(). */
+  /** Reserves the position of a call in its queue until settle(). */
   hold(call: IncomingCall): void {
     const place: Place = { act: undefined }
-    const line = this.#lines.get(keyOf(call)) ?? new Queue()
-    this.#lines.set(keyOf(call), line)
-    line.push(place)
+    const queue = this.#queues.get(keyOf(call)) ?? new Queue()
+    this.#queues.set(keyOf(call), queue)
+    queue.push(place)
     this.#held.set(call, place)
   }
 
-  /** Says what happens at the turn of a held call. Only the first time counts. */
+  /** Sets what runs when a held call reaches the front of its queue. Only the first settle() counts. */
   settle(call: IncomingCall, act: () => void): void {
     const place = this.#held.get(call)
     if (place === undefined) return
     this.#held.delete(call)
     place.act = act
-    const line = this.#lines.get(keyOf(call)) as Queue<Place>
-    while (line.first?.act !== undefined) line.shift()?.act?.()
-    if (line.length === 0) this.#lines.delete(keyOf(call))
+    const queue = this.#queues.get(keyOf(call)) as Queue<Place>
+    while (queue.first?.act !== undefined) queue.shift()?.act?.()
+    if (queue.length === 0) this.#queues.delete(keyOf(call))
   }
 }
 

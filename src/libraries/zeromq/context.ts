@@ -14,10 +14,10 @@ import {
   toBoolean,
   toNumber,
 } from './properties.ts'
-import { createSurroundings, shareWithThreads } from './sockets/context.ts'
+import { createContextState, shareWithThreads } from './sockets/context.ts'
 import { socketHostOf } from './sockets/node-host.ts'
 import type { ContextSettings } from './sockets/options.ts'
-import type { Surroundings } from './sockets/types.ts'
+import type { ContextState } from './sockets/types.ts'
 
 /** The options of `new Context()`. */
 export type ContextOptions = Partial<Omit<Context, 'maxSocketsLimit'>> & {
@@ -26,9 +26,9 @@ export type ContextOptions = Partial<Omit<Context, 'maxSocketsLimit'>> & {
 }
 
 const SOCKETS_MAX = 65_535
-const surroundings = new WeakMap<Context, Surroundings>()
-/** For each context without a node, what it is to each simulated process. */
-const simulated = new WeakMap<Context, WeakMap<object, Surroundings>>()
+const contextStates = new WeakMap<Context, ContextState>()
+/** For each context without a node, its separate state in each simulated process. */
+const simulated = new WeakMap<Context, WeakMap<object, ContextState>>()
 
 /** A group of sockets that share the names of `inproc` and a ZAP handler. Most programs need only the default one, `context`. */
 export class Context {
@@ -56,23 +56,23 @@ export class Context {
     if (lyre !== undefined && node === undefined) {
       throw new TypeError('The option lyre must be a node of this copy of Lyre: await startLyre()')
     }
-    surroundings.set(this, createSurroundings(node ? hostOf(node) : systemSocketHost, node))
+    contextStates.set(this, createContextState(node ? hostOf(node) : systemSocketHost, node))
     if (node === undefined) simulated.set(this, new WeakMap())
     assignOptions(this, others)
   }
 }
 
 /** @internal @throws SocketError if this is no context. */
-export function surroundingsOf(context: Context): Surroundings {
-  const found = surroundings.get(context)
+export function contextStateOf(context: Context): ContextState {
+  const found = contextStates.get(context)
   if (found === undefined) throw new SocketError('EINVAL')
   const byProcess = simulated.get(context)
   const lyre = callingLyre()
   if (byProcess === undefined || lyre === undefined) return found
   let own = byProcess.get(lyre)
   if (own === undefined) {
-    // It gets no names, because it has none when it is deployed.
-    own = createSurroundings(hostOf(socketNodeOf(lyre) as SocketNode))
+    // It gets no node for `lyre://` names, because it would have none outside the simulation either.
+    own = createContextState(hostOf(socketNodeOf(lyre) as SocketNode))
     Object.assign(own.settings, found.settings)
     byProcess.set(lyre, own)
   }
@@ -86,7 +86,7 @@ function hostOf(node: SocketNode): SocketHost {
 function setting<Name extends keyof ContextSettings>(
   name: Name,
   check: (value: unknown) => ContextSettings[Name],
-): Property<Surroundings> {
+): Property<ContextState> {
   return {
     get: ({ settings }) => settings[name],
     set({ settings }, value) {
@@ -107,9 +107,9 @@ defineProperties(
     threadPriority: ignored(-1, toNumber(-1)),
     threadSchedulingPolicy: ignored(-1, toNumber(-1)),
   },
-  surroundingsOf,
+  contextStateOf,
 )
 
 /** The context of all sockets that name no other. All threads share its names of `inproc`, and its ZAP handler. */
 export const context: Context = new Context()
-shareWithThreads(surroundings.get(context) as Surroundings)
+shareWithThreads(contextStates.get(context) as ContextState)

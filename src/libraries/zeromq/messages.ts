@@ -14,7 +14,7 @@ export type Message = typeof globalThis extends {
 export type MessageLike = ArrayBufferView | ArrayBuffer | SharedArrayBuffer | string | number | null
 
 const EMPTY = new Uint8Array(0)
-/** V8 keeps arrays up to this size in its heap, where clearing them costs nothing. */
+/** V8 allocates arrays up to this size on its heap, where zero-filling them costs nothing. */
 const HEAP_BYTES_MAX = 64
 
 /** @throws TypeError if there is no frame. */

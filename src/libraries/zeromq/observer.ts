@@ -7,7 +7,7 @@ import { coreOf } from './cores.ts'
 import { iterate } from './iteration.ts'
 import type { Event } from './sockets/events.ts'
 import type { CoreSocket } from './sockets/socket.ts'
-import { Waiting } from './sockets/waiting.ts'
+import { PendingCall } from './sockets/waiting.ts'
 
 /** The names of all events. */
 export type EventType = Event['type']
@@ -39,14 +39,14 @@ const EMITTING =
 export class Observer implements EventSubscriber {
   readonly #core: CoreSocket
   readonly #events = new Queue<Event>()
-  readonly #waiting: Waiting
+  readonly #waiting: PendingCall
   #emitter: EventEmitter | undefined
   #isClosed = false
   #isWaking = false
 
   constructor(socket: { readonly events: Observer }) {
     this.#core = coreOf(socket)
-    this.#waiting = new Waiting(this.#core.context.host)
+    this.#waiting = new PendingCall(this.#core.context.host)
     if (this.#core.isClosed) this.#events.push({ type: 'end' })
     else this.#core.monitors.add(this.#handleEvent)
   }

@@ -80,7 +80,7 @@ export function checkOptions(options: unknown): void {
   }
 }
 
-/** From now on, a misspelt option is a TypeError. So is `undefined`, because a key from a missing variable must not switch off security. */
+/** Seals the instance, so that a misspelt option is a TypeError. So is `undefined`: a missing key variable must not switch off security. */
 export function assignOptions(instance: object, options: object): void {
   Object.preventExtensions(instance)
   Object.assign(instance, options)

@@ -37,7 +37,7 @@ function live<Name extends keyof SocketSettings>(
   }
 }
 
-/** An option that existing endpoints do not see. */
+/** An option that only applies to later calls of bind() and connect(). */
 function early({ get, set }: Required<Option>): Required<Option> {
   return {
     get,
@@ -109,7 +109,7 @@ function key(name: 'curvePublicKey' | 'curveSecretKey' | 'curveServerKey'): Opti
   }))
 }
 
-/** An option that Lyre does not have. Ignoring it would change who gets data. */
+/** An unsupported option. It throws, because ignoring it would change who gets data. */
 function refused(name: string, initial: null | false): Option {
   return {
     get: () => initial,

@@ -2,7 +2,7 @@
 
 import { SocketError } from '../../../protocol/sockets/errors.ts'
 import type { PatternType } from '../../../protocol/sockets/sockets.ts'
-import { type Context, context as defaultContext, surroundingsOf } from './context.ts'
+import { type Context, contextStateOf, context as defaultContext } from './context.ts'
 import { coreOf, setCore } from './cores.ts'
 import { framesOf, type MessageLike } from './messages.ts'
 import { Observer } from './observer.ts'
@@ -141,7 +141,7 @@ export abstract class Socket {
     const { context = defaultContext, ...others } = options as { readonly context?: Context }
     const name = SOCKET_TYPES[type]
     if (name === undefined) throw new SocketError('EINVAL')
-    const core = new CoreSocket(name, surroundingsOf(context))
+    const core = new CoreSocket(name, contextStateOf(context))
     this.#context = context
     setCore(this, core)
     try {

@@ -66,10 +66,10 @@ export class Channel extends EventEmitter<ChannelEvents> {
     options: { readonly signal?: Withdrawal | undefined } = {},
   ): number {
     warnOfUnknownOptions(undefined, 'send()', options, SEND_OPTIONS)
-    const word = typeof peer === 'string' ? peer : peer?.uuid
-    const count = this.#node.send(word, content, options.signal)
-    if (count > 0 || isUuid(word)) return count
-    return this.#node.send(peerNamed(this.peers(), word).uuid, content, options.signal)
+    const target = typeof peer === 'string' ? peer : peer?.uuid
+    const count = this.#node.send(target, content, options.signal)
+    if (count > 0 || isUuid(target)) return count
+    return this.#node.send(peerNamed(this.peers(), target).uuid, content, options.signal)
   }
 
   /** Sends a message to all peers in the channel. @returns for how many it was queued. */

@@ -52,10 +52,10 @@ export class Channels {
   readonly #channels = new Map<string, Channel>()
   readonly #book: ChannelBook
   /**
-   * Withdraws what waits for a peer when it exits. Messages of the application wait until the peer is back, but it is not in the
-   * channel then, and would take them for content.
+   * One abort flag per peer, which cancels its queued messages when it exits. They would otherwise be delivered when it returns, and it
+   * would take them for application messages, because it is no longer in the channel.
    */
-  readonly #contacts = new Map<Uuid, { aborted: boolean }>()
+  readonly #sessions = new Map<Uuid, { aborted: boolean }>()
   /** The peer of the event that is being handled. It may have exited already. */
   #peer: Peer | undefined
 
@@ -63,9 +63,9 @@ export class Channels {
     this.#node = node
     this.#book = new ChannelBook(node.uuid, {
       whisper: (uuid, content) => {
-        node.whisper(uuid, content, this.#contactWith(uuid))
+        node.whisper(uuid, content, this.#sessionWith(uuid))
       },
-      event: (event) => this.#tell(event),
+      event: (event) => this.#emit(event),
     })
   }
 
@@ -84,14 +84,14 @@ export class Channels {
       )
     }
     const group = groupOfChannel(name)
-    const mark = encodeMark({ type: 'message', name })
+    const prefix = encodeMark({ type: 'message', name })
     const channel = new Channel(name, {
       send: (uuid, content, signal) => {
         const frames = this.#node.frames(content)
         if (signal?.aborted || !this.#book.isMember(name, uuid)) return 0
-        const contact = this.#contactWith(uuid)
-        const withdrawal = signal === undefined ? contact : new EitherWithdrawal(signal, contact)
-        return this.#node.whisper(uuid, [mark, ...frames], withdrawal)
+        const session = this.#sessionWith(uuid)
+        const withdrawal = signal === undefined ? session : new EitherWithdrawal(signal, session)
+        return this.#node.whisper(uuid, [prefix, ...frames], withdrawal)
       },
       shout: (content) => {
         const frames = this.#node.frames(content)
@@ -118,8 +118,8 @@ export class Channels {
   /** Sends a message to a peer that has opened a channel, whether or not this node has. */
   answer(uuid: Uuid, name: string, message: Uint8Array): void {
     this.#book.openTo(uuid, name)
-    const mark = encodeMark({ type: 'message', name })
-    this.#node.whisper(uuid, [mark, message], this.#contactWith(uuid))
+    const prefix = encodeMark({ type: 'message', name })
+    this.#node.whisper(uuid, [prefix, message], this.#sessionWith(uuid))
   }
 
   /** Whether a peer that answers is in the group of an open channel, and has not opened the channel to this node yet. */
@@ -154,9 +154,9 @@ export class Channels {
       case 'leader':
         return channelOfGroup(event.group) === undefined ? event : undefined
       case 'exit':
-        // A node that stops still sends what waits, before its goodbye.
-        if (event.cause !== 'stop') this.#contactWith(peer.uuid).aborted = true
-        this.#contacts.delete(peer.uuid)
+        // If this node is stopping, it still sends the queued messages before its goodbye.
+        if (event.cause !== 'stop') this.#sessionWith(peer.uuid).aborted = true
+        this.#sessions.delete(peer.uuid)
         this.#book.handleExit(peer.uuid)
         return event
       default:
@@ -164,16 +164,16 @@ export class Channels {
     }
   }
 
-  #contactWith(uuid: Uuid): { aborted: boolean } {
-    let contact = this.#contacts.get(uuid)
-    if (contact === undefined) {
-      contact = { aborted: false }
-      this.#contacts.set(uuid, contact)
+  #sessionWith(uuid: Uuid): { aborted: boolean } {
+    let session = this.#sessions.get(uuid)
+    if (session === undefined) {
+      session = { aborted: false }
+      this.#sessions.set(uuid, session)
     }
-    return contact
+    return session
   }
 
-  #tell({ type, name, uuid, content }: ChannelEvent): void {
+  #emit({ type, name, uuid, content }: ChannelEvent): void {
     const channel = this.#channels.get(name)
     const peer = this.#peer?.uuid === uuid ? this.#peer : this.#node.peer(uuid)
     if (channel === undefined || peer === undefined) return

@@ -3,7 +3,7 @@
 import { channelOfGroup } from '../../../protocol/channels/channels.ts'
 import { internalsOf } from '../../base/internals.ts'
 
-/** What a node has for peerChannelsOf(). */
+/** The node internals that peerChannelsOf() needs. */
 export interface WithPeerGroups {
   readonly harmony: { peerGroups(): string[] }
 }

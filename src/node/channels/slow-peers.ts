@@ -1,4 +1,4 @@
-// Holds back what is meant for a peer with a long queue, because the node would drop that peer at its limit.
+// Backpressure: holds back messages for a peer with a long send queue, because the node would drop that peer at the queue limit.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 
@@ -14,7 +14,7 @@ export class SlowPeers {
   readonly #free: (uuid: Uuid) => void
   readonly #waits = new Map<Uuid, Promise<void>>()
 
-  /** @param free called once for each wait: when the peer has room again or has exited, or when the node has stopped. */
+  /** @param free called once for each wait: when the queue has drained, the peer has exited, or the node has stopped. */
   constructor(queues: Queues, free: (uuid: Uuid) => void) {
     this.#queues = queues
     this.#free = free
@@ -32,7 +32,7 @@ export class SlowPeers {
     return true
   }
 
-  /** Whether a call of `free` is due for the peer. */
+  /** Whether `free` will still be called for this peer. */
   isAwaited(uuid: Uuid): boolean {
     return this.#waits.has(uuid)
   }

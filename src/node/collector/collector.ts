@@ -167,7 +167,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
   /** Leaves the network and emits the records that it still holds. You can start the collector again. */
   async stop(): Promise<void> {
     this.#stopCount++
-    this.#hurry()
+    this.#stopNode()
     await this.#jobs.take(async () => {
       this.#stopCount--
       const session = this.#session
@@ -194,7 +194,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
   }
 
   /** Stops a node that still waits for its interface, because stop() would otherwise wait for it too. */
-  #hurry(): void {
+  #stopNode(): void {
     this.#session?.lyre.stop().catch(() => {})
   }
 
@@ -214,11 +214,11 @@ export class Collector extends EventEmitter<CollectorEvents> {
       { level: this.#level, ...options },
       {
         event: (collected) => this.#emit(lineOf(collected)),
-        keep: () => this.#tellKeep(),
+        keep: () => this.#emitKeep(),
         sooner: () => timer.set(receiver.pollTimeout()),
       },
     )
-    const at = this.#listen === undefined ? this.#place() : addressOf(this.#listen)
+    const at = this.#listen === undefined ? this.#defaultAddress() : addressOf(this.#listen)
     const bound = parseEndpoint(await receiver.listen(at))
     const endpoint = `tcp://${at.address === ANY ? '*' : at.address}:${bound?.port}`
     // The headers of a node cannot change, so the node is created only now that the port is known.
@@ -230,7 +230,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
       lyre.beforeStop(() => receiver.finish())
       this.emit('starting', lyre)
       const started = lyre.start({ signal })
-      if (this.#stopCount > 0) this.#hurry()
+      if (this.#stopCount > 0) this.#stopNode()
       await started
     } catch (error) {
       this.#session = undefined
@@ -240,7 +240,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
   }
 
   /** All addresses, or a loopback address if the node uses only loopback, so that other machines cannot connect. */
-  #place(): Address {
+  #defaultAddress(): Address {
     const { interfaces, awaitInterface } = resolveOptions(this.#node)
     const listed = listInterfaces(this.#host, interfaces)
     try {
@@ -269,7 +269,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
     })
   }
 
-  #tellKeep(): void {
+  #emitKeep(): void {
     try {
       this.emit('keep')
     } catch (error) {

@@ -59,7 +59,7 @@ export interface NodePart<Fields = object> extends StopParticipant {
   /** Whether start() could not do everything. The node then calls follow() every two seconds. */
   readonly isPartial?: boolean
 
-  // Time. If pollTimeout() becomes sooner outside of these methods, the part has to report that (`PartHandlers.sooner`).
+  // Timers. If pollTimeout() moves earlier outside of these methods, the part has to call `PartHandlers.sooner`.
 
   /** When to call handleTimeout(). Infinity: never. */
   pollTimeout?(): number
@@ -93,10 +93,10 @@ export interface NodePart<Fields = object> extends StopParticipant {
 
 /** The callbacks from a part to its node. */
 export interface PartHandlers {
-  /** The current time. Harmony gets it too. */
+  /** The current time, in step with the time that Harmony gets. */
   readonly now: () => number
   /** Call this after each command to Harmony. */
   readonly run: () => void
-  /** pollTimeout() may be sooner than before. */
+  /** Tells the node to reset its timer, because pollTimeout() may have moved earlier. */
   readonly sooner: () => void
 }

@@ -1,4 +1,5 @@
-// Lets a thing end with its node. After `stop(); start()`, a new thing belongs to the next run, so it has to skip the stop that is under way.
+// Ties a resource to one run of its node. After `stop(); start()`, a new resource belongs to the next run, so it has to ignore the stop
+// that is still under way.
 
 import type { EventEmitter } from 'eventemitter3'
 import type { LyreEvents } from '../reporting/events.ts'
@@ -9,13 +10,16 @@ import type { StopParticipant } from './stop-participant.ts'
 /** A node, with its state and its events. */
 export type RunningNode = EventEmitter<LyreEvents> & { readonly state: string }
 
-/** A thing that lasts for one run of its node. */
+/** A resource that lasts for one run of its node. */
 export interface RunParticipant extends Pick<StopParticipant, 'endLoop' | 'flush'> {
-  /** The node has stopped. A thing that began during the stop has missed the other steps, and they may run out of time. */
+  /** The node has stopped. The other steps may not have run: the resource may have opened during the stop, or time ran out. */
   end(): void
 }
 
-/** Like joinStop(), but only for the stop of the run that is under way, or that was asked for last. @returns a function that ends this. */
+/**
+ * Like joinStop(), but only for the stop that ends the current or most recently requested run.
+ * @returns a function that removes the participant.
+ */
 export function joinStopOfRun(
   node: RunningNode,
   { endLoop, flush, end }: RunParticipant,

@@ -39,7 +39,7 @@ interface Ending {
   end(): void
 }
 
-/** What a node has for joinStop(). */
+/** The node internals that joinStop() needs. */
 export interface WithShutdown {
   readonly shutdown: Shutdown
 }
@@ -50,7 +50,7 @@ export const LINGER_MS = 1_000
 /** How long stop() waits by default for running work of the program. After this time, a handler counts as stuck. */
 const WORK_MS = 30_000
 
-/** Libraries wait for running rounds for this share of the time, because a round may still use them. */
+/** The share of the time in which running rounds of every() may finish before libraries close, because a round may still use them. */
 const ROUNDS_SHARE = 1 / 3
 
 /** The share of `lingerMs` in which hooks may send, and peers may read what was sent to them. The goodbye needs the rest. */
@@ -108,7 +108,7 @@ export class Shutdown {
     let timeoutMs = lingerMs * READ_SHARE
     const sending = this.#flush({ signal, timeoutMs })
     if (sending !== undefined) {
-      // Foreign peers confirm meanwhile, because a hook may use up all the time.
+      // Ask non-Lyre peers for their confirmations now, because a hook may use up all the time.
       harmony.askForeign()
       run()
       await sending
@@ -163,12 +163,12 @@ export class Shutdown {
         late: () => LATE,
       })
     } catch {
-      // The library reports the work that it has to cut off.
+      // On a timeout, the library itself reports the work that it has to cut off.
     }
     return this.#node.now() - beganAt
   }
 
-  /** Foreign nodes discard unread messages when we say goodbye, so they get time to read them (harmony.md 6.6). */
+  /** Non-Lyre nodes discard unread messages when we say goodbye, so they get time to read them (harmony.md 6.6). */
   async #letRead(limits: WaitLimits): Promise<void> {
     const { harmony, run } = this.#node
     harmony.askForeign()
@@ -213,7 +213,7 @@ export class Shutdown {
       try {
         await wait(timeoutMs * ROUNDS_SHARE, haveRoundsEnded)
       } catch {
-        // A round may end only when its library closes.
+        // Go on after the timeout: a round may not end until its library closes.
       }
       leftMs = Math.max(0, timeoutMs - (this.#node.now() - beganAt))
     }
@@ -224,7 +224,7 @@ export class Shutdown {
     try {
       await wait(leftMs, () => haveHooksEnded() && haveRoundsEnded())
     } catch (reason) {
-      // A caller that allows no time expects losses.
+      // No warning if the caller allowed no time or aborted, because it expects losses then.
       if (timeoutMs > 0 && !signal?.aborted) this.#node.warn(haveHooksEnded() ? LATE_ROUND : LATE)
       patience.abort(reason)
     }

@@ -1,4 +1,4 @@
-// The interfaces and addresses at which a node is. The node tells its parts about them when it starts, and when they change.
+// The interfaces and addresses that a node uses. The node passes them to its parts when it starts, and when they change.
 
 import type { OwnEndpoint } from '../../../protocol/base/endpoints.ts'
 import type { NetworkInterface } from '../../host/host.ts'
@@ -31,6 +31,6 @@ export interface Whereabouts {
   readonly places: readonly Place[]
   /** Interfaces of this machine that the node does not use. It may receive beacons there. */
   readonly unused?: readonly NetworkInterface[]
-  /** The endpoint on each network. */
+  /** The node's own endpoint on each of its networks. */
   readonly homes?: readonly OwnEndpoint[]
 }

@@ -58,7 +58,7 @@ export interface Reading {
 
 const NO_SUBSCRIPTION = { level: 0, keeps: false }
 
-/** What a node has for `LogExchange.of()`. */
+/** The node internals that `LogExchange.of()` needs. */
 export interface WithLogExchange {
   readonly logExchange: LogExchange
 }
@@ -68,8 +68,8 @@ export class LogExchange {
   readonly #node: ExchangeNode
   readonly #readers = new Map<number, LogReader>()
   /** The peers that have sent a batch since they entered, each with the number of its session (`contact`). */
-  readonly #contacts = new Map<Uuid, number>()
-  #contactCount = 0
+  readonly #sessions = new Map<Uuid, number>()
+  #sessionCount = 0
   #server: LogServer | undefined
   #channel: Channel | undefined
 
@@ -84,7 +84,7 @@ export class LogExchange {
 
   /** The nodes that send their logs to this one. */
   get senderCount(): number {
-    return this.#contacts.size
+    return this.#sessions.size
   }
 
   /** Registers the node's log, and invites the known collectors to subscribe. */
@@ -101,17 +101,17 @@ export class LogExchange {
     this.#open({ joins: true })
     const id = new Reader(this.#node.random(4), '').u32()
     this.#readers.set(id, reader)
-    const tell = (uuids: readonly Uuid[], subscription = reader.subscription()) => {
-      for (const uuid of uuids) this.#subscription(uuid, id, subscription)
+    const subscribeTo = (uuids: readonly Uuid[], subscription = reader.subscription()) => {
+      for (const uuid of uuids) this.#sendSubscription(uuid, id, subscription)
     }
-    tell(known)
+    subscribeTo(known)
     return {
-      renew: () => tell(this.#members()),
+      renew: () => subscribeTo(this.#members()),
       keep: ({ uuid, contact }, kept) => {
-        if (this.#contacts.get(uuid) === contact)
-          this.#subscription(uuid, id, { ...reader.subscription(), kept })
+        if (this.#sessions.get(uuid) === contact)
+          this.#sendSubscription(uuid, id, { ...reader.subscription(), kept })
       },
-      close: () => this.#readers.delete(id) && tell(this.#members(), NO_SUBSCRIPTION),
+      close: () => this.#readers.delete(id) && subscribeTo(this.#members(), NO_SUBSCRIPTION),
     }
   }
 
@@ -132,16 +132,17 @@ export class LogExchange {
       .on('enter', ({ peer }) => this.#ask(peer.uuid))
       .on('message', ({ peer, content }) => this.#read(peer, content[0] ?? NO_BYTES))
       .on('exit', ({ peer }) => {
-        this.#contacts.delete(peer.uuid)
+        this.#sessions.delete(peer.uuid)
         this.#server?.handleExit(peer.uuid)
       })
   }
 
   #ask(uuid: Uuid): void {
-    for (const [id, reader] of this.#readers) this.#subscription(uuid, id, reader.subscription())
+    for (const [id, reader] of this.#readers)
+      this.#sendSubscription(uuid, id, reader.subscription())
   }
 
-  #subscription(
+  #sendSubscription(
     uuid: Uuid,
     reader: number,
     subscription: Pick<LogSubscription, 'level' | 'keeps'> & Partial<LogSubscription>,
@@ -167,14 +168,17 @@ export class LogExchange {
   #take({ uuid, endpoint, headers }: Sender, batch: LogBatch): void {
     const reader = this.#readers.get(batch.reader)
     if (reader === undefined) {
-      this.#subscription(uuid, batch.reader, NO_SUBSCRIPTION)
+      this.#sendSubscription(uuid, batch.reader, NO_SUBSCRIPTION)
       return
     }
-    const contact = this.#contacts.get(uuid) ?? ++this.#contactCount
-    this.#contacts.set(uuid, contact)
+    const contact = this.#sessions.get(uuid) ?? ++this.#sessionCount
+    this.#sessions.set(uuid, contact)
     const address = parseEndpoint(endpoint)?.host ?? ''
     reader.take({ uuid, address, stableId: headers[ID_HEADER], contact }, batch)
     if (batch.number === 0 || !this.#readers.has(batch.reader)) return
-    this.#subscription(uuid, batch.reader, { ...reader.subscription(), confirmed: batch.number })
+    this.#sendSubscription(uuid, batch.reader, {
+      ...reader.subscription(),
+      confirmed: batch.number,
+    })
   }
 }

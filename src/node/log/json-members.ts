@@ -3,7 +3,7 @@
 
 import { ELLIPSIS } from '../../../protocol/log/field-parts.ts'
 
-/** The longest member, in characters. The fields of a record have less room than this. */
+/** The longest member, in characters. A record cannot hold more than this in its fields anyway. */
 const MEMBER_CHARS_MAX = 32_768
 /** After this many characters, only members that matter are kept, up to as many again. */
 const CHARS_MAX = 262_144
@@ -37,10 +37,10 @@ export class JsonMembers {
   /** The JSON of the shortened object. Undefined unless the text was exactly one object. */
   get json(): string | undefined {
     if (this.#state !== 'after') return undefined
-    const marks = this.#omittedCount > 0 ? [`"${ELLIPSIS}":"${this.#omittedCount} more"`] : []
+    const markers = this.#omittedCount > 0 ? [`"${ELLIPSIS}":"${this.#omittedCount} more"`] : []
     // The count of omitted members comes early, because a record keeps only its first fields.
     const [first, ...others] = this.#members
-    return `{${[first ?? [], marks, others].flat()}}`
+    return `{${[first ?? [], markers, others].flat()}}`
   }
 
   add(text: string): this {
@@ -73,8 +73,8 @@ export class JsonMembers {
   }
 
   #extend(text: string, from: number, to: number): void {
-    const room = MEMBER_CHARS_MAX + 1 - this.#member.length
-    this.#member += text.slice(from, Math.min(to, from + room))
+    const leftChars = MEMBER_CHARS_MAX + 1 - this.#member.length
+    this.#member += text.slice(from, Math.min(to, from + leftChars))
   }
 
   #endMember(): void {
@@ -88,14 +88,14 @@ export class JsonMembers {
       return
     }
     const value = member.slice(head.length)
-    const kept = `${key}:${member.length > MEMBER_CHARS_MAX ? markedOf(value) : value.trim()}`
+    const kept = `${key}:${member.length > MEMBER_CHARS_MAX ? truncated(value) : value.trim()}`
     this.#members.push(kept)
     this.#chars += kept.length
   }
 }
 
 /** The beginning of a value as a JSON string. */
-function markedOf(beginning: string): string {
+function truncated(beginning: string): string {
   for (let cut = 0; beginning.startsWith('"') && cut <= ESCAPE_CHARS_MAX; cut++) {
     try {
       const text: string = JSON.parse(`${beginning.slice(0, beginning.length - cut)}"`)

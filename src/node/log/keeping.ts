@@ -1,6 +1,5 @@
 // Schedules the acknowledgements by which a collector tells nodes that their records are saved. The nodes then erase the copies in their
-// state folders (last-words.ts).
-// Spec: log.md 7.5.
+// state folders. Spec: log.md 7.5.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
@@ -8,21 +7,21 @@ import { isSevere, type LogBatch } from '../../../protocol/log/log-batches.ts'
 import type { LoggingPeer } from '../../../protocol/log/log-collector.ts'
 
 /** The latest batch of a peer, to be acknowledged as saved. */
-export interface Receipt {
+export interface Acknowledgement {
   readonly peer: LoggingPeer
   readonly number: number
 }
 
 /** Each round of acknowledgements may cost an fsync. Nodes wait only for those of errors and warnings, so others can come late. */
-const [SEVERE_MS, CHATTER_MS] = [500, 30_000]
+const [SEVERE_MS, ROUTINE_MS] = [500, 30_000]
 
 /** The batches that one collector has not yet acknowledged as saved. */
-export class Keeping {
+export class SaveAcknowledgements {
   readonly #holdMs: number
-  #fresh = new Map<Uuid, Receipt>()
+  #fresh = new Map<Uuid, Acknowledgement>()
   #freshAt = NEVER
   /** The current round. Records are held for `holdMs`, so those of these batches have all been emitted by `at`. */
-  #round: { readonly receipts: readonly Receipt[]; readonly at: number } | undefined
+  #round: { readonly acknowledgements: readonly Acknowledgement[]; readonly at: number } | undefined
   #beganAt = -NEVER
 
   constructor(holdMs: number) {
@@ -32,7 +31,7 @@ export class Keeping {
   handleBatch(peer: LoggingPeer, { number, entries }: LogBatch, now: number): void {
     if (number === 0) return
     this.#fresh.set(peer.uuid, { peer, number })
-    const at = entries.some(isSevere) ? Math.max(now, this.#beganAt + SEVERE_MS) : now + CHATTER_MS
+    const at = entries.some(isSevere) ? Math.max(now, this.#beganAt + SEVERE_MS) : now + ROUTINE_MS
     this.#freshAt = Math.min(this.#freshAt, at)
   }
 
@@ -41,17 +40,17 @@ export class Keeping {
   }
 
   /** The batches whose records have all been emitted by `now`. Pass Infinity to get all batches. */
-  poll(now: number): readonly Receipt[] {
+  poll(now: number): readonly Acknowledgement[] {
     const isOver = this.#round !== undefined && now >= this.#round.at
-    const due = isOver ? (this.#round?.receipts ?? []) : []
+    const due = isOver ? (this.#round?.acknowledgements ?? []) : []
     if (isOver) this.#round = undefined
     if (this.#round !== undefined || now < this.#freshAt) return due
-    const receipts = [...this.#fresh.values()]
+    const acknowledgements = [...this.#fresh.values()]
     this.#fresh = new Map()
     this.#freshAt = NEVER
-    if (now === NEVER) return [...due, ...receipts]
+    if (now === NEVER) return [...due, ...acknowledgements]
     this.#beganAt = now
-    this.#round = { receipts, at: now + this.#holdMs }
+    this.#round = { acknowledgements, at: now + this.#holdMs }
     return due
   }
 }

@@ -1,6 +1,5 @@
-// Saves a node's "last words", the records that have reached no collector, so that its next start can send them. A node writes nothing
-// while its collector is reachable.
-// Spec: log.md 8.
+// Saves the records that have reached no collector ("last words") in the state folder, so that the next start can send them. A node writes
+// nothing while its collector is reachable. Spec: log.md 8.
 
 import { NEVER } from '../../../protocol/base/time.ts'
 import { CLOCK_SET_MS_MIN } from '../../../protocol/log/clock-offset.ts'
@@ -16,7 +15,7 @@ import {
 import type { Clock, Timer } from '../../host/host.ts'
 
 /** The file in the state folder. */
-export interface LastWordsFile {
+export interface UnsentRecordsFile {
   /** @param as throws if the content is damaged. @returns undefined if the file is absent or damaged. */
   readLog<Content>(as: (saved: SavedRuns) => Content): Content | undefined
   /** @returns false if the write failed. With `canWait`, the file retries a failed write itself. */
@@ -29,7 +28,7 @@ interface Saving {
   /** Whether the present run is saved too. */
   readonly withOwn: boolean
   readonly isEnd: boolean
-  /** The write goes on in the background, because one sync can take seconds. */
+  /** Write in the background, because one fsync can take seconds. */
   readonly canWait: boolean
 }
 
@@ -40,8 +39,8 @@ const PAUSE_MS_MAX = 600_000
 /** How many runs are kept only for levels that the last collector did not want, in case a later one wants them. */
 const UNWANTED_RUNS_MAX = 4
 
-/** What the last words need of their node. */
-interface LastWordsNode {
+/** What UnsentRecords needs of its node. */
+interface UnsentRecordsNode {
   readonly own: LogRun
   readonly courier: LogCourier
   readonly clock: Pick<Clock, 'now' | 'timer'>
@@ -52,7 +51,7 @@ interface LastWordsNode {
 }
 
 /** Exponential backoff between writes. */
-class Pause {
+class Backoff {
   #beganAt = -NEVER
   #ms = 0
 
@@ -61,39 +60,39 @@ class Pause {
   }
 
   begin(now: number): void {
-    const isCalm = now - this.#beganAt > 2 * PAUSE_MS_MAX
-    this.#ms = isCalm ? UNCONFIRMED_MS : Math.min(PAUSE_MS_MAX, 2 * this.#ms)
+    const wasIdle = now - this.#beganAt > 2 * PAUSE_MS_MAX
+    this.#ms = wasIdle ? UNCONFIRMED_MS : Math.min(PAUSE_MS_MAX, 2 * this.#ms)
     this.#beganAt = now
   }
 }
 
-/** The last words of one node. */
-export class LastWords {
-  readonly #file: LastWordsFile
+/** Saves and restores the unsent records of one node. */
+export class UnsentRecords {
+  readonly #file: UnsentRecordsFile
   readonly #own: LogRun
   readonly #courier: LogCourier
-  readonly #node: LastWordsNode
+  readonly #node: UnsentRecordsNode
   /** Schedules the next check for unsaved records. It also runs while the node is not started. */
   readonly #timer: Timer
   #earlier: DatedRun[] = []
-  /** A fingerprint of the file's content, from essenceOf(). Undefined after a failed write. */
+  /** A fingerprint of the file's content. Undefined after a failed write. */
   #saved: string | undefined = ''
-  #lookAt = NEVER
+  #checkAt = NEVER
   /** Whether something severe was logged since the last check. */
   #hasSevere = false
   /** Whether the last write may not have ended. */
   #isPending = false
-  readonly #pause = new Pause()
+  readonly #backoff = new Backoff()
   /** The backoff for writes of severe records only, so that routine records do not delay saving the first error. */
-  readonly #severePause = new Pause()
+  readonly #severeBackoff = new Backoff()
 
-  constructor(file: LastWordsFile, node: LastWordsNode) {
+  constructor(file: UnsentRecordsFile, node: UnsentRecordsNode) {
     const { own, courier, clock, instant } = node
     this.#file = file
     this.#own = own
     this.#courier = courier
     this.#node = node
-    this.#timer = clock.timer(() => this.#look(instant()))
+    this.#timer = clock.timer(() => this.#check(instant()))
     this.#timer.unref?.()
   }
 
@@ -104,63 +103,63 @@ export class LastWords {
     const fresh = runs.filter((run) => !known.includes(keyOf(run)))
     if (fresh.length === 0) return
     this.#earlier = [...this.#earlier, ...fresh]
-    this.#saved = essenceOf(runs)
-    this.#courier.carry(this.#earlier)
+    this.#saved = fingerprintOf(runs)
+    this.#courier.setEarlierRuns(this.#earlier)
   }
 
   /** Something was logged, or a collector has confirmed records. */
   handleChange({ isSevere }: { readonly isSevere: boolean }): void {
     // The first severe record reschedules the check, because an earlier check would find that it is not yet overdue.
-    if (this.#lookAt < NEVER && (this.#hasSevere || !isSevere)) return
+    if (this.#checkAt < NEVER && (this.#hasSevere || !isSevere)) return
     this.#hasSevere = isSevere
-    const pause = isSevere ? this.#severePause : this.#pause
-    this.#setTimer(Math.max(this.#node.clock.now() + UNCONFIRMED_MS, pause.endAt))
+    const backoff = isSevere ? this.#severeBackoff : this.#backoff
+    this.#setTimer(Math.max(this.#node.clock.now() + UNCONFIRMED_MS, backoff.endAt))
   }
 
   /** The node stops, or its process ends. @returns whether the records that matter are safe now. */
   end(instant: LogInstant): boolean {
     this.#setTimer(NEVER)
     if (this.#isPending) this.#saved = undefined
-    const withOwn = this.#courier.hasStranded || urgentOf(this.#own).length > 0
+    const withOwn = this.#courier.hasUndelivered || urgentOf(this.#own).length > 0
     return this.#save(instant, { withOwn, isEnd: true, canWait: false }) !== 'failed'
   }
 
   #setTimer(at: number): void {
-    this.#lookAt = at
+    this.#checkAt = at
     this.#timer.set(at)
   }
 
-  #look(instant: LogInstant): void {
+  #check(instant: LogInstant): void {
     const { now, at } = instant
     const isSevere = this.#hasSevere
-    this.#lookAt = NEVER
+    this.#checkAt = NEVER
     this.#hasSevere = false
-    const level = this.#courier.hasKeeper(now) ? 0 : (this.#courier.keptLevel ?? NEVER)
+    const level = this.#courier.hasSavingCollector(now) ? 0 : (this.#courier.keptLevel ?? NEVER)
     const urgent = urgentOf(this.#own)
-    const stranded = [...this.#own.levelBuffers].flatMap(([its, levelBuffer]) =>
+    const undelivered = [...this.#own.levelBuffers].flatMap(([its, levelBuffer]) =>
       its <= level && levelBuffer.last > levelBuffer.given ? [levelBuffer] : [],
     )
-    const isLate = (levelBuffer: LevelBuffer, mark: number) =>
-      at - (levelBuffer.get(mark + 1)?.at ?? -NEVER) >= 0.9 * UNCONFIRMED_MS
+    const isLate = (levelBuffer: LevelBuffer, position: number) =>
+      at - (levelBuffer.get(position + 1)?.at ?? -NEVER) >= 0.9 * UNCONFIRMED_MS
     const withOwn =
       urgent.some((levelBuffer) => isLate(levelBuffer, levelBuffer.safe)) ||
-      stranded.some((levelBuffer) => isLate(levelBuffer, levelBuffer.given))
+      undelivered.some((levelBuffer) => isLate(levelBuffer, levelBuffer.given))
     const result = this.#save(instant, { withOwn, isEnd: false, canWait: !isSevere })
-    if (result !== 'same') this.#pause.begin(now)
-    if (result !== 'same' && isSevere) this.#severePause.begin(now)
-    if (result === 'failed' || (!withOwn && urgent.length + stranded.length > 0))
+    if (result !== 'same') this.#backoff.begin(now)
+    if (result !== 'same' && isSevere) this.#severeBackoff.begin(now)
+    if (result === 'failed' || (!withOwn && urgent.length + undelivered.length > 0))
       this.handleChange({ isSevere: urgent.length > 0 })
   }
 
   #save(instant: LogInstant, how: Saving): 'same' | 'written' | 'failed' {
-    if (essenceOf(this.#unsafe(instant, how)) === this.#saved) return 'same'
+    if (fingerprintOf(this.#unsafe(instant, how)) === this.#saved) return 'same'
     let isWritten = false
     this.#file.borrow(() => {
       // Another process may have used the folder while this node was not started.
       this.restore()
       const runs = this.#unsafe(instant, how)
       isWritten = this.#file.saveLog(saveRuns(runs), how)
-      this.#saved = isWritten ? essenceOf(runs) : undefined
+      this.#saved = isWritten ? fingerprintOf(runs) : undefined
       this.#isPending = how.canWait
     })
     if (how.canWait) this.#node.sooner()
@@ -170,11 +169,11 @@ export class LastWords {
   #unsafe({ at, timeMs }: LogInstant, { withOwn, isEnd }: Saving): DatedRun[] {
     const level = this.#courier.keptLevel ?? NEVER
     // A short job exits before its routine records are acknowledged as saved, and would resend them after each start.
-    const markOf = ({ safe, given }: LevelBuffer) => (isEnd ? Math.max(safe, given) : safe)
+    const positionOf = ({ safe, given }: LevelBuffer) => (isEnd ? Math.max(safe, given) : safe)
     const hasUnsafe = (run: LogRun, levelMax: number) =>
       urgentOf(run).length > 0 ||
       [...run.levelBuffers].some(
-        ([its, levelBuffer]) => its <= levelMax && levelBuffer.last > markOf(levelBuffer),
+        ([its, levelBuffer]) => its <= levelMax && levelBuffer.last > positionOf(levelBuffer),
       )
     const unsafe = this.#earlier.filter((run) => hasUnsafe(run, NEVER))
     const surplus = unsafe.filter((run) => !hasUnsafe(run, level)).slice(0, -UNWANTED_RUNS_MAX)
@@ -192,10 +191,10 @@ function keyOf({ node, epoch }: LogRun): string {
 }
 
 /** A fingerprint that changes when a level is fully saved, and with each record except `status`, which would wear out an SD card. */
-function essenceOf(runs: readonly LogRun[]): string {
+function fingerprintOf(runs: readonly LogRun[]): string {
   const lastsOf = ({ levelBuffers }: LogRun) =>
-    Array.from(levelBuffers, ([level, { last, lastNews, safe }]) => {
-      const its = level === LOG_LEVELS.error ? last : lastNews
+    Array.from(levelBuffers, ([level, { last, lastNonStatus, safe }]) => {
+      const its = level === LOG_LEVELS.error ? last : lastNonStatus
       return its > safe ? [`${level}:${its}`] : []
     })
   return runs.map((run) => `${keyOf(run)} ${lastsOf(run).flat()}`).join('\n')

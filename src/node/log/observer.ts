@@ -169,7 +169,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
   #hasCrashed = false
   #hasEnded = false
   /** Whether an error, or any record of the application, was logged since the last stop. */
-  #hasNews = false
+  #hasImportant = false
   #hasUnsent = false
   /** A field keeps this handler alive, because the host holds it only weakly. */
   readonly #endHandler = (end: ProcessEnd): void => this.#handleEnd(end)
@@ -248,7 +248,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
   }
 
   /** Records a text of the application. @throws UsageError if an argument has the wrong type. */
-  say(level: LogLevel, text: string, fields: LogFields | undefined): void {
+  logText(level: LogLevel, text: string, fields: LogFields | undefined): void {
     if (!Object.hasOwn(LOG_LEVELS, level)) {
       const levels = Object.keys(LOG_LEVELS).join(', ')
       throw new UsageError(`a record has one of the levels ${levels}, not ${String(level)}`)
@@ -484,8 +484,8 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
 
   /** Saves undelivered records in the state folder, or warns the program that they are lost. */
   #save(): void {
-    const isLost = !this.#outlets?.save() && this.#hasUnsent && this.#hasNews
-    this.#hasNews = false
+    const isLost = !this.#outlets?.save() && this.#hasUnsent && this.#hasImportant
+    this.#hasImportant = false
     if (!isLost) return
     this.#handlers.warn({ type: 'warning', code: 'log-unsent', text: UNSENT, causes: [] })
   }
@@ -514,7 +514,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
     const { peer, group = '', text = '', fields } = rest
     if (this.#isRecorded(level)) {
       const [number, what] = [LOG_LEVELS[level], LOG_EVENTS[event]]
-      this.#hasNews ||= level === 'error' || event === 'text'
+      this.#hasImportant ||= level === 'error' || event === 'text'
       this.#outlets?.log({ level: number, event: what, peer, group, text, fields })
     }
     const channel = CHANNELS[event]

@@ -5,12 +5,12 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import { LOG_EVENTS, LOG_LEVELS, type LogLevel } from '../../../protocol/log/log.ts'
-import { LogCourier, type Parcel } from '../../../protocol/log/log-courier.ts'
+import { LogCourier, type PeerMessage } from '../../../protocol/log/log-courier.ts'
 import type { LogEntry } from '../../../protocol/log/log-run.ts'
 import type { Host } from '../../host/host.ts'
 import type { Problems } from '../reporting/problems.ts'
 import type { LogExchange } from './exchange.ts'
-import { LastWords, type LastWordsFile } from './last-words.ts'
+import { UnsentRecords, type UnsentRecordsFile } from './last-words.ts'
 import {
   LogSender,
   type LogSenderDiagnostics,
@@ -23,10 +23,10 @@ export interface OutletsNode {
   readonly exchange: LogExchange
   readonly problems: Problems
   /** Undefined without a state folder. */
-  readonly file: LastWordsFile | undefined
+  readonly file: UnsentRecordsFile | undefined
   bootId(): string
   endpointOf(uuid: Uuid): string | undefined
-  /** pollTimeout() may be sooner than before. */
+  /** Tells the node to reset its timer, because pollTimeout() may have moved earlier. */
   sooner(): void
   /** Writes all that is queued for peers now, because the process may end. */
   write(): void
@@ -34,7 +34,7 @@ export interface OutletsNode {
   settle(): void
 }
 
-/** Collectors answer the first beacon of a node within the shorter time. If that is lost, they answer the second one. */
+/** How long collectors take to answer a new node: the shorter time after its first beacon, the longer one if that beacon is lost. */
 const [MET_MS, SOUGHT_MS] = [300, 1_500]
 /** A collector that is a peer, and has no connection after this time, is a problem. */
 const UNREACHED_MS = 15_000
@@ -45,7 +45,7 @@ export class LogOutlets {
   readonly #host: Host
   readonly #node: OutletsNode
   readonly #courier: LogCourier
-  readonly #lastWords: LastWords | undefined
+  readonly #unsentRecords: UnsentRecords | undefined
   #isOff = false
   /** Undefined unless the node is started. */
   #startedAt: number | undefined
@@ -60,9 +60,9 @@ export class LogOutlets {
     const own = this.sender.run
     const courier = new LogCourier(own)
     this.#courier = courier
-    this.#lastWords =
+    this.#unsentRecords =
       node.file &&
-      new LastWords(node.file, {
+      new UnsentRecords(node.file, {
         own,
         courier,
         clock: host.clock,
@@ -75,13 +75,13 @@ export class LogOutlets {
   /** Whether stop() need not wait any longer. */
   get isFlushed(): boolean {
     const courier = this.#courier
-    const isDone = courier.isDone && (this.#lastWords === undefined || !courier.isSaving)
-    return this.#isOff || (isDone && this.#host.clock.now() >= this.#metAt)
+    const isDone = courier.isDone && (this.#unsentRecords === undefined || !courier.isSaving)
+    return this.#isOff || (isDone && this.#host.clock.now() >= this.#discoveryEndAt)
   }
 
   /** Whether new records would evict none that a collector still needs. False if a collector has its own port: those send no acks. */
   get isSent(): boolean {
-    const isSent = this.#courier.isSent && this.#host.clock.now() >= this.#metAt
+    const isSent = this.#courier.isSent && this.#host.clock.now() >= this.#discoveryEndAt
     return !this.sender.hasCollector && (this.#isOff || isSent)
   }
 
@@ -102,7 +102,7 @@ export class LogOutlets {
   start(endpoint: string): void {
     this.#startedAt = this.#host.clock.now()
     this.sender.start(endpoint)
-    this.#lastWords?.restore()
+    this.#unsentRecords?.restore()
     if (!this.#isServing) this.#serve()
     this.#sendSoon()
   }
@@ -113,7 +113,7 @@ export class LogOutlets {
     if (level === LOG_LEVELS.error) this.rush()
     const isSevere =
       level === LOG_LEVELS.error || (level === LOG_LEVELS.warning && event === LOG_EVENTS.text)
-    this.#lastWords?.handleChange({ isSevere })
+    this.#unsentRecords?.handleChange({ isSevere })
     this.#sendSoon()
   }
 
@@ -125,11 +125,14 @@ export class LogOutlets {
 
   pollTimeout(): number {
     if (this.#startedAt === undefined) return NEVER
-    const metAt = this.#isFinishing && this.#metAt > this.#host.clock.now() ? this.#metAt : NEVER
+    const discoveryEndAt =
+      this.#isFinishing && this.#discoveryEndAt > this.#host.clock.now()
+        ? this.#discoveryEndAt
+        : NEVER
     return Math.min(
       this.sender.pollTimeout(),
       this.#isOff ? NEVER : this.#courier.pollTimeout(),
-      metAt,
+      discoveryEndAt,
     )
   }
 
@@ -158,9 +161,9 @@ export class LogOutlets {
   /** Sends the new records now, because the process may end before its next turn. */
   rush(): void {
     if (this.#startedAt === undefined || this.#isOff) return
-    const parcels = this.#courier.rush(this.sender.clock.read())
-    this.#post(parcels)
-    if (parcels.length > 0) this.#node.write()
+    const messages = this.#courier.rush(this.sender.clock.read())
+    this.#post(messages)
+    if (messages.length > 0) this.#node.write()
   }
 
   /** Sends the latest records, because there is no time to wait for collectors. */
@@ -171,7 +174,7 @@ export class LogOutlets {
 
   /** @returns whether the records that matter have reached a collector that keeps them, or the state folder. */
   save(): boolean {
-    return this.#isOff || (this.#lastWords?.end(this.sender.clock.read()) ?? false)
+    return this.#isOff || (this.#unsentRecords?.end(this.sender.clock.read()) ?? false)
   }
 
   async stop(lingerMs: number): Promise<void> {
@@ -193,11 +196,11 @@ export class LogOutlets {
   }
 
   /** Until when a node that has just started waits to discover collectors. It waits only if it has errors or application records. */
-  get #metAt(): number {
-    const hasNews = this.#courier.runs.some(({ levelBuffers }) =>
+  get #discoveryEndAt(): number {
+    const hasImportant = this.#courier.runs.some(({ levelBuffers }) =>
       [...levelBuffers].some(([level, { lastText }]) => lastText > 0 || level === LOG_LEVELS.error),
     )
-    if (this.#startedAt === undefined || !hasNews) return -NEVER
+    if (this.#startedAt === undefined || !hasImportant) return -NEVER
     const hasMet = this.#courier.readerCount > 0 || this.sender.hasCollector
     return this.#startedAt + (hasMet ? MET_MS : SOUGHT_MS)
   }
@@ -207,7 +210,7 @@ export class LogOutlets {
     this.#node.exchange.serve({
       handleSubscription: (uuid, subscription) => {
         this.#courier.handleSubscription(uuid, subscription, this.sender.clock.read())
-        this.#lastWords?.handleChange({ isSevere: false })
+        this.#unsentRecords?.handleChange({ isSevere: false })
         this.#send()
       },
       handleExit: (uuid) => this.#courier.handleExit(uuid),
@@ -230,7 +233,7 @@ export class LogOutlets {
     if (this.#isFinishing) this.#node.settle()
   }
 
-  #post(parcels: readonly Parcel[]): void {
-    for (const parcel of parcels) this.#node.exchange.send(parcel.uuid, parcel.message)
+  #post(messages: readonly PeerMessage[]): void {
+    for (const outgoing of messages) this.#node.exchange.send(outgoing.uuid, outgoing.message)
   }
 }

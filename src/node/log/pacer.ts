@@ -28,16 +28,16 @@ const WAITING_BYTES_MAX = 33_554_432
 const LINE_BYTES = 200
 const POLL_MS = 5
 /** How long to wait for a collector that makes no progress. Each timeout halves it, because the collector may have stopped reading. */
-const PATIENCE_MS = 1_000
+const TIMEOUT_MS = 1_000
 /** The minimum timeout for a collector that took part of the last slice. It may not want the levels of the other lines. */
-const READING_PATIENCE_MS = 250
+const READING_TIMEOUT_MS = 250
 
 interface Reader {
   /** The collector's record count before this slice, and (`taken`) at the last poll. */
   readonly before: number
   readonly taken: number
   readonly movedAt: number
-  readonly patienceMs: number
+  readonly timeoutMs: number
 }
 
 const pacers = new WeakMap<LogExchange, Pacer>()
@@ -125,8 +125,8 @@ export class Pacer {
     for (const callback of this.#waiters.splice(0)) callback()
   }
 
-  /** @param isFirstLook false during a wait. @returns false if a collector is still taking the last slice. */
-  #beginSlice(isFirstLook: boolean): boolean {
+  /** @param isFirstCheck false during a wait. @returns false if a collector is still taking the last slice. */
+  #beginSlice(isFirstCheck: boolean): boolean {
     const now = this.#log.clock.now()
     const { records, collectors } = this.#log.diagnostics()
     // The node leaves out lines below its level.
@@ -137,19 +137,19 @@ export class Pacer {
     for (const [index, { endpoint, state, sent, dropped }] of collectors.entries()) {
       if (state !== 'connected') continue
       const [key, taken] = [`${index} ${endpoint}`, sent + dropped]
-      const known = former.get(key) ?? { before: 0, taken, movedAt: now, patienceMs: PATIENCE_MS }
-      const movedAt = isFirstLook || taken !== known.taken ? now : known.movedAt
+      const known = former.get(key) ?? { before: 0, taken, movedAt: now, timeoutMs: TIMEOUT_MS }
+      const movedAt = isFirstCheck || taken !== known.taken ? now : known.movedAt
       readers.set(key, { ...known, taken, movedAt })
     }
     const isDelivered = this.#log.isDelivered()
     const isBehind = ({ before, taken }: Reader) => !isDelivered && taken - before < due
     for (const reader of readers.values()) {
-      if (isBehind(reader) && now - reader.movedAt < reader.patienceMs) return false
+      if (isBehind(reader) && now - reader.movedAt < reader.timeoutMs) return false
     }
     for (const [key, reader] of readers) {
-      const leastMs = reader.taken > reader.before ? READING_PATIENCE_MS : POLL_MS
-      const patienceMs = isBehind(reader) ? Math.max(leastMs, reader.patienceMs / 2) : PATIENCE_MS
-      readers.set(key, { before: reader.taken, taken: reader.taken, movedAt: now, patienceMs })
+      const leastMs = reader.taken > reader.before ? READING_TIMEOUT_MS : POLL_MS
+      const timeoutMs = isBehind(reader) ? Math.max(leastMs, reader.timeoutMs / 2) : TIMEOUT_MS
+      readers.set(key, { before: reader.taken, taken: reader.taken, movedAt: now, timeoutMs })
     }
     this.#slice = { lines: 0, chars: 0, records }
     return true

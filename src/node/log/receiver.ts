@@ -23,7 +23,7 @@ import type { Address, Host, Stream, StreamServer } from '../../host/host.ts'
 import type { Membership } from '../security/membership.ts'
 import { ServiceConnections } from '../transport/service-connections.ts'
 import type { LogExchange, Reading } from './exchange.ts'
-import { Keeping } from './keeping.ts'
+import { SaveAcknowledgements } from './keeping.ts'
 
 /** The settings of a receiver. */
 export interface LogReceiverOptions {
@@ -42,7 +42,7 @@ export interface LogReceiverHandlers {
   event(event: CollectedEvent): void
   /** Called just before the receiver tells nodes that all events so far are saved. */
   keep?(): void
-  /** pollTimeout() may be sooner than before. */
+  /** Asks the owner to reset its timer, because pollTimeout() may have moved earlier. */
   sooner(): void
 }
 
@@ -75,7 +75,7 @@ export class LogReceiver {
   readonly #collector: LogCollector
   readonly #connections: ServiceConnections
   readonly #servers = new Map<string, StreamServer>()
-  readonly #keeping: Keeping
+  readonly #acknowledgements: SaveAcknowledgements
   #level: LogLevel
   #keeps = false
   #exchange: LogExchange | undefined
@@ -88,7 +88,7 @@ export class LogReceiver {
     this.#host = host
     this.#handlers = handlers
     this.#level = level
-    this.#keeping = new Keeping(holdMs)
+    this.#acknowledgements = new SaveAcknowledgements(holdMs)
     const limits = { heldMax: HELD_MAX, nodesMax: NODES_MAX }
     this.#collector = new LogCollector({ level, holdMs, ...limits })
     this.#connections = new ServiceConnections(
@@ -152,7 +152,7 @@ export class LogReceiver {
       take: (peer, batch) => {
         const now = clock.now()
         this.#collector.handleBatch(peer, batch, { now, timeMs: clock.wall() })
-        if (this.#keeps) this.#keeping.handleBatch(peer, batch, now)
+        if (this.#keeps) this.#acknowledgements.handleBatch(peer, batch, now)
         this.#settle(now)
       },
       refuse: () => this.#unreadableCount++,
@@ -163,7 +163,7 @@ export class LogReceiver {
   setKeeps(keeps: boolean): void {
     if (keeps === this.#keeps || this.#exchange === undefined) return
     this.#keeps = keeps
-    this.#keeping.poll(NEVER)
+    this.#acknowledgements.poll(NEVER)
     if (!keeps) {
       this.#reading?.renew()
       return
@@ -207,7 +207,7 @@ export class LogReceiver {
     return Math.min(
       this.#connections.pollTimeout(),
       this.#collector.pollTimeout(),
-      this.#keeping.pollTimeout(),
+      this.#acknowledgements.pollTimeout(),
     )
   }
 
@@ -253,12 +253,12 @@ export class LogReceiver {
   }
 
   #keep(now: number): void {
-    const receipts = this.#keeping.poll(now)
-    if (receipts.length === 0 || this.#isStopped) return
+    const acknowledgements = this.#acknowledgements.poll(now)
+    if (acknowledgements.length === 0 || this.#isStopped) return
     const reading = this.#reading
     this.#handlers.keep?.()
     if (this.#keeps && reading === this.#reading)
-      for (const { peer, number } of receipts) reading?.keep(peer, number)
+      for (const { peer, number } of acknowledgements) reading?.keep(peer, number)
   }
 
   #settle(now: number): void {

@@ -233,8 +233,8 @@ export class LogSender {
   diagnostics(): LogSenderDiagnostics {
     const { connections, records, kept, keptBytes } = this.#publisher.diagnostics()
     const collectors = this.#connections.targets.map(({ endpoint, state, line, lastError }) => {
-      const told = connections.find(({ connection }) => connection === line?.connection)
-      return { endpoint, state, lastError, sent: told?.sent ?? 0, dropped: told?.dropped ?? 0 }
+      const counts = connections.find(({ connection }) => connection === line?.connection)
+      return { endpoint, state, lastError, sent: counts?.sent ?? 0, dropped: counts?.dropped ?? 0 }
     })
     return { records, kept, keptBytes, collectors, counters: this.#connections.counters }
   }
@@ -275,7 +275,7 @@ export class LogSender {
     }
   }
 
-  /** Writes as much as the stream has room for. @returns whether more records wait for it. */
+  /** Writes until the stream reaches its high-water mark. @returns whether more records are waiting. */
   #write({ connection, zmtp, stream }: ServiceConnection): boolean {
     for (let backlogBytes = stream.backlogBytes; backlogBytes < BACKLOG_BYTES_MAX; ) {
       while (zmtp.outputBytes < CHUNK_BYTES) {

@@ -35,7 +35,7 @@ class Registered {
   }
 
   /** Reads the metrics once for each scrape: a registry asks for one metric after the other, all in one turn. */
-  look(): Metrics {
+  read(): Metrics {
     if (this.#seen !== undefined) return this.#seen
     this.#seen = this.#lyre.metrics()
     void Promise.resolve().then(() => {
@@ -63,7 +63,7 @@ class Collector {
   get() {
     const { help } = METRICS[this.#metric]
     const values = [...this.#nodes.values()].flatMap((node) =>
-      valuesOf(this.#metric, node.look()[this.#metric]).map((value) => ({
+      valuesOf(this.#metric, node.read()[this.#metric]).map((value) => ({
         ...value,
         labels: { ...node.labels, ...value.labels },
       })),
@@ -83,7 +83,7 @@ interface Registration {
 
 const registrations = new WeakMap<PrometheusRegistry, Registration>()
 
-/** Undefined if the registry has none of our metrics. The application may have called its clear(), which tells nobody. */
+/** Undefined if the registry has none of our metrics. The application may have called its clear(), which emits no event. */
 function registrationOf(registry: PrometheusRegistry): Registration | undefined {
   const registration = registrations.get(registry)
   if (registration === undefined || registry.getSingleMetric === undefined) return registration
@@ -123,9 +123,9 @@ export function registerMetrics(
   const registration = registrationOf(registry) ?? register(registry)
   const { nodes, collectors } = registration
   if (nodes.has(lyre)) throw new UsageError('this registry already has the metrics of this node')
-  const told = ({ labels }: Pick<Registered, 'labels'>) =>
+  const keyOf = ({ labels }: Pick<Registered, 'labels'>) =>
     JSON.stringify(Object.entries(labels).sort())
-  if ([...nodes.values()].some((other) => told(other) === told({ labels }))) {
+  if ([...nodes.values()].some((other) => keyOf(other) === keyOf({ labels }))) {
     throw new UsageError(
       'another node in this registry has the same labels: pass different `labels` for each node',
     )

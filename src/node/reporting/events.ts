@@ -13,7 +13,7 @@ export interface ValueEvent {
   /** Its owner, which may have exited already. */
   readonly peer: Peer
   readonly key: string
-  /** Undefined if the value was taken back, or if its owner is gone. */
+  /** Undefined if the value was deleted, or if its owner is gone. */
   readonly value: unknown
   /** Undefined if the value is new. */
   readonly previous: unknown
@@ -25,7 +25,7 @@ export interface ValueEvent {
   readonly keepMs: number
 }
 
-/** An evasive or silent peer has given a sign of life. Only handlers get this event: it is no {@link LyreEvent} of events(). */
+/** An evasive or silent peer has been heard again. Only handlers get this event: it is not a {@link LyreEvent} of events(). */
 export interface HeardEvent {
   readonly type: 'heard'
   readonly peer: Peer
@@ -36,7 +36,7 @@ export interface StartEvent {
   readonly type: 'start'
 }
 
-/** The events that stay out of events(). */
+/** The events that only handlers get, not the streams of events(). */
 export type HandlerEvent = HeardEvent | StartEvent | ProblemEvent
 
 /** Any event in the stream of a node: about a peer, a live value, a warning, or `stop`, after which the node is stopped. */
@@ -191,7 +191,7 @@ export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEve
     return true
   }
 
-  /** Also corrects the sum: an event weighs less after the application has transferred its content. */
+  /** Also resets the byte count, which drifts if the application transfers the buffer of a queued event. */
   #clear(): void {
     this.#events = []
     this.#eventIndex = 0
@@ -250,7 +250,7 @@ export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEve
   }
 }
 
-/** Counts each text again for each snapshot that holds it, because any of them may be the last. */
+/** Strings are counted again for each snapshot of a peer, because any snapshot may be the last one that keeps them alive. */
 function bytesOfPeer({ name, endpoint, headers, groups }: Peer): number {
   let bytes = bytesOfText(name) + bytesOfText(endpoint)
   for (const group of groups) bytes += COSTS.item + bytesOfText(group)

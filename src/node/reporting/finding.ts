@@ -1,4 +1,4 @@
-// The type of a finding.
+// The type of a finding: one result of diagnosing why a node does or does not find peers.
 
 /** How bad a finding is. `problem`: it keeps peers away. `warning`: it may be why there are no peers. `note`: it does no harm. */
 export type Severity = 'problem' | 'warning' | 'note' | 'ok'

@@ -12,7 +12,7 @@ interface ListenerHandlers {
   readonly surface: (error: unknown) => void
 }
 
-/** What a node has for `LibraryListeners.of()`. */
+/** The node internals that `LibraryListeners.of()` needs. */
 export interface WithListeners {
   readonly listeners: LibraryListeners
 }
@@ -20,7 +20,7 @@ export interface WithListeners {
 /** The listeners that libraries have on one node. */
 export class LibraryListeners {
   readonly #handlers: ListenerHandlers
-  /** A list is replaced at each change, so that an event goes to those that listened when it began. */
+  /** Copy-on-write, so that an event goes to the listeners that were registered when it was emitted. */
   readonly #byType = new Map<unknown, readonly { readonly listener: Listener }[]>()
 
   /** Undefined unless `emitter` is a node. */
@@ -50,7 +50,7 @@ export class LibraryListeners {
 
   /** @returns whether the event has a listener. */
   emit(type: unknown, event: unknown): boolean {
-    // Most nodes have no library, and a lookup for each message would cost a hundredth of it.
+    // Most nodes have no library listeners, and a lookup would add 1% to the cost of each message.
     const entries = this.#byType.size > 0 ? this.#byType.get(type) : undefined
     if (entries === undefined) return false
     for (const { listener } of entries) {

@@ -1,4 +1,4 @@
-// What is wrong with a node right now. The owner of a state raises and clears its problem; a loss stays for a day.
+// The current problems of a node. The part that owns a problem raises and clears it. A problem about lost data stays for a day.
 
 import { cut } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
@@ -17,34 +17,34 @@ export interface ProblemEvent {
   readonly isOver: boolean
 }
 
-/** What an owner says about a problem, beside its code and its text. */
+/** The options of a problem, in addition to its code and its text. */
 export interface ProblemOptions {
   readonly subject?: string | undefined
   /** Tells apart several problems of one owner with the same code. Default: the subject. */
   readonly topic?: string | undefined
   /** Default: `problem`. */
   readonly severity?: Problem['severity'] | undefined
-  /** It shows only after this time, because it usually ends by itself. */
+  /** The problem shows only after this time, because it usually ends by itself. */
   readonly afterMs?: number | undefined
-  /** It ends after this time unless it is raised again, because its owner cannot see its end. */
+  /** The problem expires after this time unless it is raised again, for owners that cannot detect its end. */
   readonly lastsMs?: number | undefined
   /** For how long it has lasted already. */
   readonly ageMs?: number | undefined
 }
 
-/** A loss, as the state folder keeps it. */
+/** A problem about lost data, as the state folder saves it. */
 export interface Loss extends Problem {
   readonly topic: string
 }
 
-/** For how long a loss is a problem. */
+/** How long lost data stays listed as a problem. */
 export const LOSS_MS = 86_400_000
-/** Of one owner and code. Peers can cause problems at will. */
+/** The most problems of one owner and code, because peers can cause any number of them. */
 export const KIND_ENTRIES_MAX = 1_024
 const ENTRIES_MAX = 8_192
-/** The problem that stands for all that have found no room. */
+/** The code of the problem that stands in for all that exceeded the limits. */
 const OMITTED = 'problems-omitted'
-/** In a list, the others of a kind come last, so that they do not push other kinds out of a status. */
+/** Further problems with the same code are listed last, so that they do not push other codes out of a status message. */
 const PROMINENT_MAX = 16
 
 interface Entry {
@@ -58,7 +58,7 @@ interface Entry {
 /** The entries of one owner and code, by their topic. */
 type Kind = Map<string, Entry>
 
-/** What a node has for `Problems.of()`. */
+/** The node internals that `Problems.of()` needs. */
 export interface WithProblems {
   readonly problems: Problems
 }
@@ -68,12 +68,12 @@ export class Problems {
   /** Called after each change. It must not call back at once. */
   onChange: () => void = () => {}
   readonly #now: () => number
-  /** Losses belong to this object. */
+  /** The problems by owner and code. This object itself owns those about lost data. */
   readonly #owners = new Map<object, Map<string, Kind>>()
   #entryCount = 0
   readonly #versions = new Map<object, string>()
-  /** What takeEvents() has last said about each entry. */
-  #told = new Map<Entry, Entry['fields']>()
+  /** The fields of each entry as takeEvents() last reported them. */
+  #reported = new Map<Entry, Entry['fields']>()
 
   /** Undefined unless `node` is a node. */
   static of(node: object): Problems | undefined {
@@ -105,7 +105,7 @@ export class Problems {
     this.#remove((entry) => !keys.includes(entry.topic), owner, code)
   }
 
-  /** Adds to the count of a loss. @param textOf gets the sum. */
+  /** Adds to the count of a problem about lost data. @param textOf makes its text from the new total. */
   lose(
     code: string,
     count: number,
@@ -125,12 +125,12 @@ export class Problems {
     if (entry !== undefined) entry.beganAt = now
   }
 
-  /** An operator has seen the losses. */
+  /** Ends the problems about lost data, because an operator has acknowledged them. */
   endLosses(): void {
     this.#remove(({ fields }) => fields.count !== null, this)
   }
 
-  /** Takes over a loss of an earlier process. */
+  /** Restores a problem about lost data that an earlier process has saved. */
   restore({ code, text, count, ...options }: Loss): void {
     this.#put(this, { code, text, count }, { ...options, lastsMs: LOSS_MS - options.ageMs })
   }
@@ -159,7 +159,7 @@ export class Problems {
       .map((entry) => ({ ...problemOf(entry, now), topic: entry.topic }))
   }
 
-  /** The versions that updates keep, which a status shows beside the problems. */
+  /** The versions of the files that updates have installed, which a status shows beside the problems. */
   get version(): string | null {
     const versions = [...this.#versions.values()].join(', ')
     return versions === '' ? null : cut(versions, PROBLEM_WORD_BYTES_MAX)
@@ -176,22 +176,22 @@ export class Problems {
   takeEvents(): ProblemEvent[] {
     const now = this.#now()
     for (const owner of this.#owners.keys()) this.#remove(({ endsAt }) => now >= endsAt, owner)
-    const before = this.#told
-    this.#told = new Map(this.#shown(now).map((entry) => [entry, entry.fields]))
+    const before = this.#reported
+    this.#reported = new Map(this.#shown(now).map((entry) => [entry, entry.fields]))
     const eventOf = (entry: Entry): ProblemEvent => {
-      return { type: 'problem', problem: problemOf(entry, now), isOver: !this.#told.has(entry) }
+      return { type: 'problem', problem: problemOf(entry, now), isOver: !this.#reported.has(entry) }
     }
-    return [...new Set([...before.keys(), ...this.#told.keys()])]
-      .filter((entry) => before.get(entry) !== this.#told.get(entry))
+    return [...new Set([...before.keys(), ...this.#reported.keys()])]
+      .filter((entry) => before.get(entry) !== this.#reported.get(entry))
       .map(eventOf)
   }
 
-  /** When time alone changes the list. */
+  /** When the next problem appears or expires by itself. */
   pollTimeout(): number {
     let at = NEVER
     for (const kind of this.#kinds()) {
       for (const entry of kind.values()) {
-        at = Math.min(at, this.#told.has(entry) ? NEVER : entry.shownAt, entry.endsAt)
+        at = Math.min(at, this.#reported.has(entry) ? NEVER : entry.shownAt, entry.endsAt)
       }
     }
     return at
@@ -232,10 +232,11 @@ export class Problems {
     const fields = { code, ...shown, severity, count }
     const shownAt = now + afterMs
     const entry = known ?? { topic: key, beganAt: now - ageMs, shownAt, endsAt: now, fields }
-    const isNews = known === undefined || shownAt < known.shownAt || !isSame(known.fields, fields)
+    const hasChanged =
+      known === undefined || shownAt < known.shownAt || !isSame(known.fields, fields)
     entry.shownAt = Math.min(entry.shownAt, shownAt)
     entry.endsAt = now + lastsMs
-    if (!isNews) return entry
+    if (!hasChanged) return entry
     if (known === undefined) this.#entryCount++
     entry.fields = fields
     kind.set(key, entry)

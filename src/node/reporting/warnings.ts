@@ -1,4 +1,5 @@
-// Raises the problems of one owner, and emits warnings without filling a log. A sensor may stay broken for a year, and peers can cause many warnings at will.
+// Raises the problems of one owner, and emits rate-limited warnings. A sensor may stay broken for a year, and peers can cause any number of
+// warnings.
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
@@ -14,7 +15,7 @@ export interface WarningNode {
   emit(type: 'warning', warning: WarningEvent): boolean
 }
 
-/** When a warning counts as a repetition, and what else it carries. */
+/** The rate limit of a warning, and its other options. */
 export interface WarningOptions extends Omit<ProblemOptions, 'topic' | 'lastsMs'> {
   /** What it is about, such as a peer or a file. Default: its text, and for a lasting problem its subject. */
   readonly topic?: string | undefined
@@ -35,7 +36,7 @@ const TOPIC_LENGTH_MAX = 600
 /** The recent warnings of one code. */
 interface Recent {
   readonly quietUntil: RecentMap<string, number>
-  /** The instants of those of the last minute, oldest first. */
+  /** The times of those in the last minute, oldest first. */
   readonly ats: number[]
 }
 
@@ -51,30 +52,30 @@ export class Warnings {
     this.#problems = problems
   }
 
-  /** Something has failed, and may fail again. It is a problem until it has not for a while. */
+  /** Reports a failure that may recur. Its problem expires when it has not recurred for a while. */
   warn(code: WarningCode, text: string, options: WarningOptions = {}): void {
     const passing = { ...options, topic: `passing ${options.subject}`, lastsMs: PASSING_MS }
     this.note(code, text, passing)
     this.emit(code, text, options)
   }
 
-  /** A state has begun, or goes on. It is a problem until clear() or close(). */
+  /** Reports a lasting fault. Its problem stays until clear() or close(). */
   raise(code: WarningCode, text: string, options: WarningOptions = {}): void {
     this.note(code, text, options)
     this.emit(code, text, options)
   }
 
-  /** The same without a warning. */
+  /** Like raise(), but without a warning. */
   note(code: string, text: string, options?: ProblemOptions): void {
     if (!this.#isClosed) this.#problems?.raise(this, code, text, options)
   }
 
-  /** Ends a problem that may come and go. Its warnings still count as repetitions. */
+  /** Ends a problem but keeps its rate limit, for faults that come and go. */
   end(code: string, topic?: string): void {
     this.#problems?.clear(this, code, topic)
   }
 
-  /** The cause is gone: the problem about this topic, or each with this code, ends, and the next warning is no repetition. */
+  /** Ends the problem with this topic, or all with this code, and resets the rate limit, so that the next warning is emitted at once. */
   clear(code: string, topic?: string): void {
     this.end(code, topic)
     if (topic === undefined) this.#codes.delete(code)
@@ -87,7 +88,7 @@ export class Warnings {
     this.#problems?.clear(this)
   }
 
-  /** Only emits a warning. That happens in a turn of its own, so that a handler that throws cannot break off the work of the caller. */
+  /** Emits a warning without raising a problem. It is deferred, so that a handler that throws cannot interrupt the caller. */
   emit(code: WarningCode, text: string, options: WarningOptions = {}): void {
     if (!this.#admit(code, options.topic ?? text, options)) return
     const error = 'error' in options ? { error: options.error } : undefined

@@ -1,4 +1,4 @@
-// The problems of contacts: messages that do not get through, and messages that were dropped without an event.
+// Reports delivery problems: sessions with peers that are stalled (`Jam`), and messages that were dropped without an event.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
@@ -17,10 +17,10 @@ const CAUSES: Readonly<Record<Jam['cause'], string>> = {
     'each connection breaks before the message ends: send smaller messages, or share a file, which goes on after a break',
 }
 
-/** The contacts of one node. */
-export class ContactProblems implements NodePart {
+/** The delivery problems of one node. */
+export class DeliveryProblems implements NodePart {
   readonly #problems: Problems
-  readonly #jams: () => Jam[]
+  readonly #stalls: () => Jam[]
   readonly #warn: (warning: WarningEvent) => void
   #topics: readonly string[] = []
   /** The names of peers that have exited, because their messages are dropped later. */
@@ -28,7 +28,7 @@ export class ContactProblems implements NodePart {
 
   constructor(problems: Problems, jams: () => Jam[], warn: (warning: WarningEvent) => void) {
     this.#problems = problems
-    this.#jams = jams
+    this.#stalls = jams
     this.#warn = warn
   }
 
@@ -58,7 +58,7 @@ export class ContactProblems implements NodePart {
 
   /** The node calls this at least once a second while it has peers. */
   report(): void {
-    const jams = this.#jams()
+    const jams = this.#stalls()
     const before = this.#topics
     if (jams.length + before.length === 0) return
     this.#topics = jams.map(topicOf)

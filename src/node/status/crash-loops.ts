@@ -7,23 +7,23 @@ import { ID_HEADER } from '../../../protocol/zre/zre.ts'
 import type { Problems } from '../reporting/problems.ts'
 import { ownedId } from './recognition.ts'
 
-/** So many new starts after a crash within this time are a loop. */
+/** This many restarts after a crash, within this time, count as a crash loop. */
 const [RESTARTS_MAX, RESTARTS_MS] = [3, 600_000]
-/** A loop is over if its program has run for this multiple of its last life, and at least a minute. */
+/** A crash loop is over once the program has run for this multiple of its previous run time, and for at least a minute. */
 const [LIVES_FACTOR, RUNNING_MS_MIN] = [2, 60_000]
 const NODES_MAX = 256
 
 /** Counts the restarts of the peers of one node. */
 export class CrashLoops {
   readonly #problems: Problems
-  /** By stable id and device, or else by name. The last time is last. */
+  /** Restart times, oldest first, keyed by stable id and device, or else by name. */
   readonly #restartAts = new RecentMap<string, readonly number[]>(NODES_MAX)
 
   constructor(problems: Problems) {
     this.#problems = problems
   }
 
-  /** A peer has taken the place of one that has gone without a goodbye. */
+  /** A peer has replaced one that vanished without a goodbye. */
   handleReturn(
     former: {
       readonly uuid: Uuid | undefined

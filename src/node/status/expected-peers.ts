@@ -1,5 +1,4 @@
-// Keeps in the state folder which installed nodes this one expects. Otherwise nobody would miss a node that does not come up
-// after a power cut.
+// Saves the peers with a stable id in the state folder. Otherwise a node that does not come up after a power cut would go unnoticed.
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
@@ -10,12 +9,12 @@ import type { NodePart, PeerChange } from '../lifecycle/part.ts'
 import { KIND_ENTRIES_MAX, LOSS_MS } from '../reporting/problems.ts'
 import type { Expected, MissingPeers } from './missing-peers.ts'
 
-/** Commands have left after this time. */
+/** Short-lived peers such as `lyre` commands have left after this time, so they are not saved. */
 const SETTLED_MS = 10_000
-/** The pause between two writes grows with the uptime, up to this time, so that peers that come and go do not wear out the card. */
+/** The pause between two writes grows with the uptime, up to this time, so that peers that come and go do not wear out the SD card. */
 const PAUSE_MS_MAX = 600_000
 
-/** The nodes that a node expects, and when they had been missing for these times. */
+/** The nodes that a node expects. The stamp is the instant at which their `missingMs` was measured. */
 export interface SavedExpected extends Stamp {
   readonly nodes: readonly Expected[]
 }
@@ -31,11 +30,11 @@ export class ExpectedPeers implements NodePart {
   readonly #state: ExpectedStore
   readonly #missing: MissingPeers
   readonly #clock: NodeClock
-  /** Undefined unless the state folder is ours. */
+  /** Undefined unless this node holds the state folder. */
   #startedAt: number | undefined
-  /** The nodes in the file, without their times. */
+  /** A fingerprint of the nodes in the file, without their times. */
   #saved = ''
-  /** The nodes at the goodbye. They are written after it, because a card can be slow. */
+  /** The nodes at the time of the goodbye. They are written after it, because an SD card can be slow. */
   #last: readonly Expected[] | undefined
   readonly #met = new RecentMap<string, true>(KIND_ENTRIES_MAX)
   #saveAt = NEVER
@@ -51,7 +50,7 @@ export class ExpectedPeers implements NodePart {
     const now = this.#clock.now()
     this.#startedAt = now
     const saved = this.#state.expected
-    this.#saved = essenceOf(saved?.nodes ?? [])
+    this.#saved = fingerprintOf(saved?.nodes ?? [])
     if (saved === undefined || saved.nodes.length === 0) return
     const ms = msSince(saved, this.#clock)
     const nodes = saved.nodes.map((node) =>
@@ -64,7 +63,7 @@ export class ExpectedPeers implements NodePart {
     this.#saveAt = now + PAUSE_MS_MAX
   }
 
-  /** A peer may have died a moment ago, or not come back from a common reboot. */
+  /** Remembers the peers before they exit, because one may have died a moment ago, or may not come back from a shared reboot. */
   leave(): void {
     if (this.#startedAt !== undefined) this.#last = this.#missing.expected(this.#clock.now())
   }
@@ -72,7 +71,7 @@ export class ExpectedPeers implements NodePart {
   stop(): void {
     const nodes = this.#last
     const hasTimes = nodes?.some(({ missingMs }) => missingMs !== null)
-    if (nodes !== undefined && (hasTimes || essenceOf(nodes) !== this.#saved)) this.#save(nodes)
+    if (nodes !== undefined && (hasTimes || fingerprintOf(nodes) !== this.#saved)) this.#save(nodes)
     this.#last = undefined
     this.#startedAt = undefined
     this.#saveAt = NEVER
@@ -83,7 +82,7 @@ export class ExpectedPeers implements NodePart {
     if (type !== 'enter' && type !== 'exit') return
     const id = peer.headers[ID_HEADER]
     if (id === undefined) return
-    // A node that was installed a moment ago does not wait for the pause.
+    // A new node is saved without waiting for the pause.
     if (!this.#met.has(id)) this.#pausedUntil = -NEVER
     this.#met.set(id, true)
     this.#saveAt = Math.min(this.#saveAt, Math.max(now + SETTLED_MS, this.#pausedUntil))
@@ -96,20 +95,20 @@ export class ExpectedPeers implements NodePart {
   report(now: number): void {
     if (now < this.#saveAt || this.#startedAt === undefined) return
     const nodes = this.#missing.expected(now)
-    // No event says that an absence is over.
+    // Poll while nodes are missing, because no event reports that an absence has expired.
     this.#saveAt = nodes.some(({ missingMs }) => missingMs !== null) ? now + PAUSE_MS_MAX : NEVER
-    if (essenceOf(nodes) === this.#saved) return
+    if (fingerprintOf(nodes) === this.#saved) return
     this.#pausedUntil = now + Math.min(PAUSE_MS_MAX, now - this.#startedAt)
     this.#save(nodes)
   }
 
   #save(nodes: readonly Expected[]): void {
-    this.#saved = essenceOf(nodes)
+    this.#saved = fingerprintOf(nodes)
     this.#state.saveExpected({ ...stampOf(this.#clock), nodes })
   }
 }
 
-function essenceOf(nodes: readonly Expected[]): string {
+function fingerprintOf(nodes: readonly Expected[]): string {
   return nodes
     .map(({ id, name, missingMs }) => `${id} ${name} ${missingMs === null}`)
     .sort()

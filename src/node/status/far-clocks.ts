@@ -3,7 +3,7 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { CLOCK_SLACK_MS, type Problem } from '../../../protocol/status/status.ts'
 
-/** The wall clock of a peer now, and how long ago it was told. */
+/** The wall clock of a peer now, and how long ago the peer reported it. */
 export interface PeerClock {
   readonly uuid: Uuid
   readonly wallMs: number

@@ -1,4 +1,4 @@
-// Makes problems of the findings that `lyre doctor` has about a running node, once they have lasted.
+// Runs the checks of `lyre doctor` on a running node, and raises problems for findings that persist.
 
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { Problem } from '../../../protocol/status/status.ts'
@@ -10,9 +10,9 @@ import type { Diagnostics } from './diagnostics.ts'
 import { findingsOf } from './findings.ts'
 
 const CHECK_MS = 10_000
-/** So a finding has to be there at two checks. */
+/** Longer than CHECK_MS, so a finding has to persist over two checks. */
 const AFTER_MS = 15_000
-/** A node that cannot be reached counts only while its beacons arrive, or gossip has its lease. Otherwise it may just be gone. */
+/** An unreachable node counts only while its beacons arrive or its gossip lease is valid. Otherwise it may just be gone. */
 const BEACON_MS_MAX = 5_000
 
 /** The findings that count although they are not of the severity `problem`. The others only explain why a node has no peers. */

@@ -330,7 +330,7 @@ export class Meter implements NodePart {
   /** By peer. Undefined until the first call of metrics(), because a node in a large mesh has many peers. */
   #roundTripsByPeer: Map<Uuid, Histogram> | undefined
   /** Totals at the last status(). */
-  #told = { sent: 0, received: 0, dropped: 0 }
+  #reported = { sent: 0, received: 0, dropped: 0 }
 
   handleLink(connection: ConnectionId, change: ConnectionChange, uuid: Uuid | undefined): void {
     if (change.type !== 'measured') {
@@ -367,8 +367,8 @@ export class Meter implements NodePart {
     const contents = ({ whisper, shout }: Counts) => whisper.messages + shout.messages
     const [sent, received] = [contents(this.traffic.sent), contents(this.traffic.received)]
     const dropped = lost + leftOut
-    const told = this.#told
-    this.#told = { sent, received, dropped }
+    const before = this.#reported
+    this.#reported = { sent, received, dropped }
     return {
       peers,
       evasive,
@@ -379,9 +379,9 @@ export class Meter implements NodePart {
         roundTripMaxMs: thousandths(max),
       }),
       lagMaxMs: thousandths(this.#lags.take().max),
-      sent: sent - told.sent,
-      received: received - told.received,
-      dropped: dropped - told.dropped,
+      sent: sent - before.sent,
+      received: received - before.received,
+      dropped: dropped - before.dropped,
     }
   }
 

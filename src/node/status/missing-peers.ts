@@ -1,4 +1,4 @@
-// The problem `peer-missing`. A node that has crashed cannot say so, and its peers do that for it.
+// The problem `peer-missing`. A crashed node cannot report itself, so its peers do.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
@@ -26,7 +26,7 @@ const REASONS = {
 /** A node that others expect. */
 export interface Expected {
   readonly name: string
-  /** Its stable id. A node that has one is installed, and others may be laptops. */
+  /** Its stable id. A node that has one counts as permanently installed; others may be laptops. */
   readonly id: string | undefined
   /** The id of its device, if it has one. */
   readonly device?: string | undefined
@@ -49,12 +49,12 @@ interface Absence extends Omit<Expected, 'missingMs'> {
 
 interface Newcomer {
   readonly peer: Peer
-  /** When it entered, without the time in which this node has not run. An heir gets the time of the peer that it follows. */
+  /** When it entered, on a clock that excludes pauses of this node. A successor inherits the time of the peer that it replaces. */
   enteredAt: number
 }
 
 /** What the part needs of its node. */
-export interface Witness {
+export interface MissingPeersNode {
   peers(): Peer[]
   peer(uuid: Uuid): Peer | undefined
 }
@@ -69,23 +69,23 @@ interface Own extends SilenceTimeouts {
 /** Watches the peers that have a name or a stable id. */
 export class MissingPeers implements NodePart {
   readonly #problems: Problems
-  readonly #node: Witness
+  readonly #node: MissingPeersNode
   readonly #own: Own
   readonly #loops: CrashLoops
   /** By stable id and device, or else by uuid. */
   readonly #absences = new Map<string, Absence>()
-  /** The peers whose id was not known, and that took the place of no missing node, in the order of their entry. */
+  /** The peers with an unknown id that replaced no missing node, in the order in which they entered. */
   readonly #newcomers = new Map<Uuid, Newcomer>()
   readonly #ids = new RecentMap<string, true>(KIND_ENTRIES_MAX)
-  /** The present peers that are silent, with the keys of their absences. Those whose place was taken have none. */
+  /** The present peers that are silent, with the keys of their absences. A peer that was replaced has no absence. */
   readonly #silent = new Map<Uuid, string>()
   #overAt = NEVER
   /** The time between two checks of the peers. */
   readonly #checkMs: number
   #awakeMs = 0
-  #lookedAt = -NEVER
+  #checkedAt = -NEVER
 
-  constructor(problems: Problems, node: Witness, own: Own) {
+  constructor(problems: Problems, node: MissingPeersNode, own: Own) {
     this.#problems = problems
     this.#node = node
     this.#own = own
@@ -133,7 +133,7 @@ export class MissingPeers implements NodePart {
     else if (event.type === 'silent') this.#handleLoss(peer, 'silence', now)
     else if (event.type === 'exit') {
       const { cause } = event
-      // The queue for a dead peer may be full before it is silent. One that only reads slowly comes back at once.
+      // The queue for a dead peer may overflow before the peer counts as silent. A peer that is merely slow reconnects at once.
       if (cause === 'expired' || cause === 'limit') this.#handleLoss(peer, 'silence', now)
       else if (cause === 'link' || cause === 'restart') this.#handleLoss(peer, 'crash', now)
       else if (cause !== 'stop' && this.#silent.has(peer.uuid)) this.#end(keyOf(peer))
@@ -165,10 +165,10 @@ export class MissingPeers implements NodePart {
     }
   }
 
-  /** For how long this node has run. A longer gap than between two checks was a pause, in which it could notice no loss. */
+  /** How long this node has run. Gaps longer than the check interval are pauses, in which it could notice no loss, and do not count. */
   #countAwakeMs(now: number): number {
-    this.#awakeMs += Math.min(now - this.#lookedAt, this.#checkMs)
-    this.#lookedAt = now
+    this.#awakeMs += Math.min(now - this.#checkedAt, this.#checkMs)
+    this.#checkedAt = now
     return this.#awakeMs
   }
 
@@ -190,11 +190,12 @@ export class MissingPeers implements NodePart {
   #handleLoss(peer: Peer, reason: 'silence' | 'crash', now: number): void {
     const { uuid } = peer
     const others = this.#node.peers().filter((other) => other.uuid !== uuid && isWatched(other))
-    const heir = this.#silent.has(uuid) ? undefined : this.#heirOf(peer, others, now)
+    const successor = this.#silent.has(uuid) ? undefined : this.#successorOf(peer, others, now)
     const known = this.#absences.get(keyOf(peer))
-    if (heir !== undefined) this.#loops.handleReturn({ uuid, ...identityOf(peer) }, heir, now)
-    // Its place was taken, now or while it was silent.
-    if (heir !== undefined || (this.#silent.has(uuid) && known === undefined)) {
+    if (successor !== undefined)
+      this.#loops.handleReturn({ uuid, ...identityOf(peer) }, successor, now)
+    // A successor has replaced it, now or while it was silent.
+    if (successor !== undefined || (this.#silent.has(uuid) && known === undefined)) {
       this.#silent.set(uuid, uuid)
       return
     }
@@ -207,7 +208,7 @@ export class MissingPeers implements NodePart {
     this.#begin(absence, REASONS[reason], { afterMs, now })
   }
 
-  /** A run that has crashed stays for a moment, because the end of the run before it may be noticed later. */
+  /** A newcomer that has crashed is kept for a moment, because the crash of its predecessor may be noticed later. */
   #forgetNewcomers(left: Uuid | undefined, now: number): void {
     const oldAt = this.#countAwakeMs(now) - this.#own.silentTimeoutMs - this.#checkMs
     for (const [uuid, { enteredAt }] of this.#newcomers) {
@@ -221,8 +222,8 @@ export class MissingPeers implements NodePart {
     return others.some((other) => other.name === peer.name && keyOf(other) !== keyOf(peer))
   }
 
-  /** A program that has crashed may be back before its earlier run is missed. In a crash loop, each run follows the one before it. */
-  #heirOf(peer: Peer, others: readonly Peer[], now: number): Peer | undefined {
+  /** The peer that replaces a lost one. A crashed program may restart before its loss is noticed, even several times in a crash loop. */
+  #successorOf(peer: Peer, others: readonly Peer[], now: number): Peer | undefined {
     const { name, id, isVisitor } = identityOf(peer)
     const enteredAt = this.#newcomers.get(peer.uuid)?.enteredAt ?? -NEVER
     // A silence is noticed up to one check late.
@@ -234,10 +235,10 @@ export class MissingPeers implements NodePart {
       one.enteredAt > since &&
       canReplace(identityOf(one.peer), { name, id, isVisitor, isTwin: false })
     // The next run may have exited too.
-    const heir = others.findLast(isSame) ?? [...this.#newcomers.values()].find(follows)?.peer
-    const newcomer = heir && this.#newcomers.get(heir.uuid)
+    const successor = others.findLast(isSame) ?? [...this.#newcomers.values()].find(follows)?.peer
+    const newcomer = successor && this.#newcomers.get(successor.uuid)
     if (newcomer !== undefined) newcomer.enteredAt = enteredAt
-    return heir
+    return successor
   }
 
   #begin(
@@ -261,7 +262,7 @@ export class MissingPeers implements NodePart {
   }
 }
 
-/** Tabs come and go with their server, and a node with neither a name nor an id is another one after each start. */
+/** Skips browser tabs, which come and go, and nodes with neither a name nor an id, which cannot be recognized after a restart. */
 function isWatched({ uuid, name, headers }: Peer): boolean {
   if (Object.hasOwn(headers, BROWSER_HEADER)) return false
   return !isNameless({ uuid, name }) || Object.hasOwn(headers, ID_HEADER)
@@ -282,8 +283,8 @@ function keyOfAbsence({ uuid, id, device }: Absence): string {
 }
 
 /**
- * An installed node with a new card has another id. Among twins, that cannot be told from the restart of another one. A node whose
- * machine was paired meanwhile has the same id on another device.
+ * Whether a new peer can be a missing node. A new SD card gives a node another id, which is ambiguous if several nodes share its name. A
+ * node whose machine was paired meanwhile has the same id on another device.
  */
 function canReplace(
   { name, id, isVisitor }: Identity,

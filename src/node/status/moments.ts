@@ -1,9 +1,9 @@
-// The story of a simulated run, for people. The simulator tells it, and lyre/web shows it.
+// The timeline of a simulated run, for people to read. The simulator produces it, and lyre/web shows it.
 
 /** `trouble`: a node has noticed a problem. `fault`: the simulator has caused one. */
 export type MomentKind = 'change' | 'message' | 'trouble' | 'fault'
 
-/** How a node is. */
+/** The condition of a node. */
 export type NodeCondition = 'here' | 'evasive' | 'silent' | 'asleep' | 'crashed' | 'gone'
 
 /** The state of the node on one machine. */

@@ -11,7 +11,7 @@ import { ofOutsider } from './findings/outsiders.ts'
 
 /** Anybody can forge beacons from many addresses. */
 const OUTSIDERS_MAX = 16
-/** A command with the wrong key ends before it is a problem. */
+/** The delay keeps a short-lived command with the wrong key from raising a problem. */
 const LASTING = { afterMs: 15_000, lastsMs: 10_000 }
 const WORDS: Readonly<Record<OutsiderKind, string>> = {
   open: 'does not encrypt, and this node does',
@@ -63,14 +63,14 @@ export class OutsiderWarning implements NodePart {
     if (change.type !== 'refused' || change.address === undefined) return
     const { rule = '', reason, address } = change
     if (isRefusalOfList(reason) && this.#membership.gate === undefined) this.#handleKeyOnly()
-    // If the other side refuses us, its reason is part of ours.
+    // If the other side refuses us, our reason quotes its rule.
     if (`${rule} ${reason}`.includes('curve.md 4')) this.handleOutsider('other-key', address)
     else if (rule === 'zmtp.md 2.4') {
       this.handleOutsider(this.#membership.isSealed ? 'open' : 'sealed', address)
     }
   }
 
-  /** A node with a device key has the list, and knows why it is refused. */
+  /** Warns a refused node that has only the network key. A node with a device key has the list, and knows why it is refused. */
   #handleKeyOnly(): void {
     const text =
       'the devices of this network refuse this node, because it has only the network key, and it obeys none of their rules. If the machine is a device, give the node the path of the key file or deviceKey (--device-key); otherwise an owner admits it with lyre pair --as NAME'

@@ -1,4 +1,4 @@
-// The event `heard`. The peer machine ends a silence without an effect, because it would have to check that for each read.
+// Emits the event `heard` when a quiet peer is heard again. Harmony has no effect for that, because it would cost a check per read.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
@@ -24,7 +24,7 @@ export class QuietPeers {
   }
 
   /** Finds the peers that have sent only beacons or answers. Call it whenever the node checks its timeouts. */
-  look(): void {
+  poll(): void {
     for (const uuid of this.#uuids) this.#check(this.#peerOf(uuid))
   }
 

@@ -1,4 +1,4 @@
-// What a node is recognized by over its restarts.
+// Helpers to recognize a node across its restarts.
 
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 

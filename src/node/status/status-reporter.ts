@@ -1,5 +1,4 @@
-// Tells the status of this node to the peers that ask for it.
-// Spec: status.md.
+// Sends the status of this node to the peers that ask for it. Spec: status.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { groupOfChannel } from '../../../protocol/channels/channels.ts'
@@ -15,52 +14,52 @@ import { ResettableTimer } from '../../base/resettable-timer.ts'
 import { type Queues, SlowPeers } from '../channels/slow-peers.ts'
 import type { LyreEvent } from '../reporting/events.ts'
 
-/** What the teller needs of its node. */
+/** What the reporter needs of its node. */
 export interface ReporterNode extends Queues {
   readonly clock: NodeClock
   readonly messageBytesMax: number
   statusFor(uuid: Uuid): NodeStatus
-  /** Whether a peer has promised to understand a status. Some programs join every group. */
+  /** Whether a peer has announced support for status messages. Joining the group is not enough: some programs join every group. */
   tellsStatus(uuid: Uuid): boolean
   send(uuid: Uuid, message: Uint8Array): void
-  /** Ends the losses of the node, if the peer may ask for that, and this group acknowledges them. */
+  /** Ends the problems about lost data, if this group acknowledges them and the peer has the right to do so. */
   acknowledge(peer: Peer, group: string): void
 }
 
 const GROUP = groupOfChannel(STATUS_CHANNEL)
 const INTERVAL_MS = 1_000
-/** No event tells that the wall clock has been set. */
+/** The wall clock is polled, because no event reports that it was set. */
 const CLOCK_CHECK_MS = 10_000
-/** What a message has beside its content: the header of a WHISPER and the mark of the channel. */
+/** The overhead of a message: the header of a WHISPER and the channel prefix. */
 const HEADER_BYTES = 64
 
-/** The peers that ask one node. */
+/** Serves the status of one node to its watchers. */
 export class StatusReporter {
   readonly #node: ReporterNode
   readonly #askers = new Set<Uuid>()
   readonly #slowPeers: SlowPeers
   readonly #timer: ResettableTimer
   readonly #clockTimer: ResettableTimer
-  #toldAt = Number.NEGATIVE_INFINITY
+  #sentAt = Number.NEGATIVE_INFINITY
   /** The wall clock minus the monotonic one, at the last check. */
   #offsetMs = 0
 
   constructor(node: ReporterNode) {
     this.#node = node
-    this.#slowPeers = new SlowPeers(node, (uuid) => this.#tell(uuid))
+    this.#slowPeers = new SlowPeers(node, (uuid) => this.#send(uuid))
     this.#timer = new ResettableTimer(node.clock, () => {
-      this.#toldAt = node.clock.now()
-      for (const uuid of this.#askers) this.#tell(uuid)
+      this.#sentAt = node.clock.now()
+      for (const uuid of this.#askers) this.#send(uuid)
     })
     this.#clockTimer = new ResettableTimer(node.clock, () => this.#watchClock(true))
   }
 
-  /** The node has this event, which may be about a group that the application does not see. */
+  /** Handles any event of the node, including those about groups that the application does not see. */
   handleEvent(event: LyreEvent): void {
     if (event.type === 'join' && event.group === GROUP) {
       const { uuid } = event.peer
       if (this.#node.tellsStatus(uuid)) this.#askers.add(uuid)
-      this.#tell(uuid)
+      this.#send(uuid)
       this.#watchClock(this.#askers.size > 1)
     } else if (event.type === 'join' && event.group.startsWith(`${GROUP}/`)) {
       this.#node.acknowledge(event.peer, event.group)
@@ -75,10 +74,10 @@ export class StatusReporter {
   /** The problems or the version have changed. */
   handleChange(): void {
     if (this.#askers.size > 0)
-      this.#timer.by(Math.max(this.#node.clock.now(), this.#toldAt + INTERVAL_MS))
+      this.#timer.by(Math.max(this.#node.clock.now(), this.#sentAt + INTERVAL_MS))
   }
 
-  /** @param isKnown whether a peer has been told the clock before. */
+  /** @param isKnown whether a peer has already received our wall clock. */
   #watchClock(isKnown: boolean): void {
     const { clock } = this.#node
     const offsetMs = clock.wall() - clock.now()
@@ -87,7 +86,7 @@ export class StatusReporter {
     if (this.#askers.size > 0) this.#clockTimer.within(CLOCK_CHECK_MS)
   }
 
-  #tell(uuid: Uuid): void {
+  #send(uuid: Uuid): void {
     if (!this.#askers.has(uuid) || this.#slowPeers.mustWait(uuid)) return
     const node = this.#node
     node.send(uuid, encodeStatus(node.statusFor(uuid), node.messageBytesMax - HEADER_BYTES))

@@ -16,14 +16,14 @@ import type { Channel, ChannelMessage } from '../channels/channel.ts'
 import type { LyreEvent } from '../reporting/events.ts'
 import { clockProblems } from './far-clocks.ts'
 
-/** What a peer has said about itself. */
+/** The status that a peer has reported. */
 export interface PeerStatus {
   readonly peer: Peer
   /** `pending`: its answer has not come yet. `unknown`: it is a Zyre node or an earlier Lyre, and cannot answer. */
   readonly state: 'known' | 'pending' | 'unknown'
   /** The time since its start(). Null unless it is `known`. */
   readonly uptimeMs: number | null
-  /** The version of the files that its updates keep, if it takes any. */
+  /** The version of the files that its updates have installed. Null if it takes no updates. */
   readonly version: string | null
   /** How many peers it had when it answered, without newcomers and evasive ones. */
   readonly peerCount: number
@@ -35,7 +35,7 @@ export interface PeerStatus {
 
 /** The handler of each event, for `watch.on(type, handler)`. */
 export interface StatusWatchEvents {
-  /** A peer has entered, exited, or told its status. */
+  /** A peer has entered, exited, or sent its status. */
   change: (event: { readonly peer: Peer }) => void
 }
 
@@ -85,7 +85,7 @@ export class StatusWatch extends EventEmitter<StatusWatchEvents> {
     }
   }
 
-  /** Peers stop telling when the last watch of the node is closed. It is idempotent. */
+  /** Peers stop sending their status when the last watch of the node is closed. It is idempotent. */
   close(): void {
     this.#close()
   }
@@ -100,7 +100,7 @@ export class StatusWatch extends EventEmitter<StatusWatchEvents> {
 export class StatusWatches {
   readonly #node: WatchingNode
   readonly #watches = new Set<StatusWatch>()
-  readonly #told = new Map<Uuid, { readonly status: NodeStatus; readonly at: number }>()
+  readonly #received = new Map<Uuid, { readonly status: NodeStatus; readonly at: number }>()
   #channel: Channel | undefined
 
   constructor(node: WatchingNode) {
@@ -122,20 +122,20 @@ export class StatusWatches {
   }
 
   handleEvent(event: LyreEvent): void {
-    if (event.type === 'exit') this.#told.delete(event.peer.uuid)
-    if (event.type === 'exit' || event.type === 'enter') this.#tell(event.peer)
+    if (event.type === 'exit') this.#received.delete(event.peer.uuid)
+    if (event.type === 'exit' || event.type === 'enter') this.#emitChange(event.peer)
   }
 
   #close(watch: StatusWatch): void {
     if (!this.#watches.delete(watch) || this.#watches.size > 0) return
     this.#channel?.close()
     this.#channel = undefined
-    this.#told.clear()
+    this.#received.clear()
   }
 
   #read({ peer, content }: ChannelMessage): void {
     try {
-      this.#told.set(peer.uuid, {
+      this.#received.set(peer.uuid, {
         status: decodeStatus(content[0] ?? NO_BYTES),
         at: this.#node.now(),
       })
@@ -144,12 +144,12 @@ export class StatusWatches {
       this.#node.count('status-refused')
       return
     }
-    this.#tell(peer)
+    this.#emitChange(peer)
   }
 
   #list(): PeerStatus[] {
     const now = this.#node.now()
-    const clocks = [...this.#told].flatMap(
+    const clocks = [...this.#received].flatMap(
       ([
         uuid,
         {
@@ -170,20 +170,20 @@ export class StatusWatches {
   }
 
   #statusOf(peer: Peer): PeerStatus {
-    const told = this.#told.get(peer.uuid)
-    if (told === undefined) {
+    const received = this.#received.get(peer.uuid)
+    if (received === undefined) {
       return { peer, state: this.#node.tellsStatus(peer.uuid) ? 'pending' : 'unknown', ...NOTHING }
     }
     const {
       status: { wallMs: _, ...status },
       at,
-    } = told
+    } = received
     const ms = Math.round(this.#node.now() - at)
     const problems = status.problems.map((problem) => ({ ...problem, ageMs: problem.ageMs + ms }))
     return { peer, state: 'known', ...status, uptimeMs: status.uptimeMs + ms, problems }
   }
 
-  #tell(peer: Peer): void {
+  #emitChange(peer: Peer): void {
     for (const watch of [...this.#watches]) {
       try {
         watch.emit('change', { peer })

@@ -1,4 +1,4 @@
-// Makes events, metrics and a status of the problems of a node, and keeps its losses in the state folder.
+// Turns the problems of a node into events, metrics and status messages, and saves those about lost data in the state folder.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
@@ -10,12 +10,12 @@ import type { NodePart } from '../lifecycle/part.ts'
 import type { Loss, ProblemEvent, Problems } from '../reporting/problems.ts'
 import type { MetricSource } from './library-metrics.ts'
 
-/** A flood of losses must not wear out the card. */
+/** Limits the writes, so that a flood of losses does not wear out the SD card. */
 const SAVE_INTERVAL_MS = 60_000
-/** Commands and other visitors have left after this time. */
+/** Short-lived peers such as `lyre` commands have left after this time, so they are not counted. */
 const SETTLED_MS = 10_000
 
-/** The losses of a node, and when they had these ages. */
+/** The problems about lost data. The stamp is the instant at which their `ageMs` was measured. */
 export interface SavedLosses extends Stamp {
   readonly losses: readonly Loss[]
 }
@@ -47,7 +47,7 @@ export class Status implements NodePart {
   #isDeferred = false
   #changeAt = NEVER
   #hasRestored = false
-  /** Whether the state folder is ours. */
+  /** Whether this node holds the state folder. */
   #isPrepared = false
   #saveAt = NEVER
   #savedAt = -NEVER
@@ -59,7 +59,7 @@ export class Status implements NodePart {
     node.problems.onChange = () => this.#handleChange()
   }
 
-  /** What this node tells a peer. */
+  /** The status that this node sends to a peer. */
   of(asker: Uuid): NodeStatus {
     const { problems, harmony } = this.#node
     const now = this.#clock.now()
@@ -114,7 +114,7 @@ export class Status implements NodePart {
     if (now >= this.#saveAt) this.#save(this.#node.problems.losses())
   }
 
-  /** Handlers run in a turn of their own, so that they cannot break off the work of an owner. */
+  /** Handlers are deferred, so that one that throws cannot interrupt the code that raised the problem. */
   #handleChange(): void {
     if (this.#isDeferred) return
     this.#isDeferred = true
@@ -135,9 +135,9 @@ export class Status implements NodePart {
         Math.max(this.#clock.now(), this.#savedAt + SAVE_INTERVAL_MS),
       )
     }
-    const isNews = events.length > 0 || problems.version !== this.#version
+    const hasChanged = events.length > 0 || problems.version !== this.#version
     this.#version = problems.version
-    if (isNews) this.#handlers.changed(events)
+    if (hasChanged) this.#handlers.changed(events)
   }
 
   #save(losses: readonly Loss[]): void {

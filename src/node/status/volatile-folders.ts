@@ -8,7 +8,7 @@ const CODE = 'disk-volatile'
 const REMEDY =
   'use a folder on a disk, or turn off the overlay file system. If you mean it, set allowVolatile (--allow-volatile)'
 
-/** What decides which folders of a node are checked. */
+/** The parts of a node that decide which folders are checked. */
 interface Saver {
   readonly host: Pick<Host, 'disk'>
   readonly settings: { readonly allowVolatile: boolean }
@@ -22,10 +22,10 @@ export class VolatileFolders implements NodePart {
   readonly #statePath: string | undefined
   /** The problems of the state folder and of the folders in it. */
   readonly #ofState: Warnings
-  /** By their paths, whether these are in memory. Each start looks again, because mounts change. */
+  /** Whether each path is in memory. Each start checks again, because mounts change. */
   readonly #answers = new Map<string, Promise<boolean>>()
 
-  /** Undefined if there is nothing to report: the disk cannot tell, or the user means it. */
+  /** Undefined if there is nothing to report: the disk cannot detect volatile folders, or `allowVolatile` is set. */
   static of(
     node: WarningNode,
     { host: { disk }, settings, identity }: Saver,
@@ -73,7 +73,7 @@ export class VolatileFolders implements NodePart {
       if (why) warnings.raise(CODE, `${why}: ${REMEDY}`, { subject: path, topic: path })
       return Boolean(why)
     } catch {
-      // The disk of a user may fail any call. The code that saves reports that.
+      // A custom disk may fail any call. The code that saves files reports that.
       return false
     }
   }

@@ -63,7 +63,7 @@ export class WireReporter implements NodePart {
   readonly #report: (event: WireEvent) => void
   /** The sequence of the last `confirmed` event of each connection. */
   readonly #read = new Map<ConnectionId, number>()
-  /** The peer of each connection, because a node that stops has forgotten it when it says goodbye. */
+  /** The peer of each connection, because Harmony has already forgotten it when a stopping node says goodbye. */
   readonly #peers = new Map<ConnectionId, Uuid>()
 
   constructor(

@@ -39,21 +39,21 @@ export type KeyOf<Keys> = KeysMatching<NamesOf<Keys>>
 /** A key that has a validator, or a pattern. */
 export type PatternOf<Keys> = KeyOf<Keys> | `${string}*${string}`
 
-/** Those of the patterns that match a key. */
+/** Filters a union of patterns to those that match a key. */
 export type PatternsAround<Pattern, Key> = Pattern extends unknown
   ? Key extends KeysMatching<Pattern>
     ? Pattern
     : never
   : never
 
-/** Those of the patterns whose keys are all among the given keys. */
+/** Filters a union of patterns to those whose keys are all among the given keys. */
 export type PatternsWithin<Pattern, Key> = Pattern extends unknown
   ? KeysMatching<Pattern> extends Key
     ? Pattern
     : never
   : never
 
-/** Those of the patterns that contain no other one. */
+/** Filters a union of patterns to the most specific ones, which contain no other. */
 export type NarrowestPattern<Pattern, All = Pattern> = Pattern extends unknown
   ? [PatternsWithin<Exclude<All, Pattern>, KeysMatching<Pattern>>] extends [never]
     ? Pattern
@@ -95,7 +95,7 @@ export type Validated =
   | { readonly value: unknown; readonly failure?: undefined }
   | {
       readonly failure: string
-      /** The validator has failed, so the value may be valid. */
+      /** The validator itself threw or was asynchronous, so the value may be valid. */
       readonly isUndecided?: true
     }
 

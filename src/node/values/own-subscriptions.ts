@@ -1,5 +1,4 @@
-// The subscriptions of this node: those of the option `want`, and those of want(). It keeps the node in the group of each.
-// Spec: values.md 4.
+// The subscriptions of this node, from the option `want` and from want(). The node joins one group for each. Spec: values.md 4.
 
 import {
   EVERY_KEY,

@@ -1,10 +1,11 @@
-// Lets a library want values without the program seeing them. A program may take each event `value` for one of the keys that it wants.
+// Lets a library subscribe to values without the program seeing them, because a program may assume that each `value` event is for one of
+// its own keys.
 
 import type { ValueChange } from '../../../protocol/values/peer-values.ts'
 import { internalsOf } from '../../base/internals.ts'
 import type { Values } from './values.ts'
 
-/** What a node has for wantUnseen(). */
+/** The node internals that wantUnseen() needs. */
 export interface WithValues {
   openValues(): Values
 }

@@ -68,7 +68,7 @@ interface Actor {
   readonly device?: KeyHolder
 }
 
-/** What values ask of the class `Rights`. */
+/** The part of the class `Rights` that values use. */
 interface ValueRights {
   readonly hasDevices: boolean
   allows(actor: Actor, right: 'join', name: string): boolean
@@ -93,9 +93,9 @@ export interface ValuesNode extends SubscriptionsNode, Queues {
   members(group: string): Peer[]
   peer(uuid: Uuid): Peer | undefined
   /** Passes an event to the application. */
-  tell(event: ValueEvent): void
+  emit(event: ValueEvent): void
   /** Passes a call of set() to the parts of Lyre that follow them. */
-  tellOwn(change: OwnChange): void
+  emitOwn(change: OwnChange): void
   /** Emits a warning in a later turn. */
   warn(warning: WarningEvent): void
   /** Counts something that was ignored. */
@@ -104,7 +104,7 @@ export interface ValuesNode extends SubscriptionsNode, Queues {
   beforeStop(hook: () => unknown): void
 }
 
-/** What a message has beside its content: the header of a WHISPER and the mark of the channel. */
+/** The overhead of a message: the header of a WHISPER and the channel prefix. */
 const HEADER_BYTES_MAX = 512
 /** The channel of live values. */
 export const VALUES_CHANNEL = 'lyre/values'
@@ -124,10 +124,10 @@ export class Values {
   readonly #timer: Timer
   readonly #ownSubscriptions: OwnSubscriptions
   readonly #peerSubscriptions = new PeerSubscriptions()
-  /** The subscriptions whose values the application sees. They follow #ownWishes in the next turn, so that want() itself emits no event. */
+  /** The subscriptions whose values the application sees. They follow #ownSubscriptions a turn later, so that want() emits no event. */
   #shown: readonly string[]
   readonly #showTimer: Timer
-  /** Peers with a long queue. What changes meanwhile is sent once, when there is room. */
+  /** Peers with a long send queue. Changes for them are coalesced, and sent when the queue has drained. */
   readonly #slowPeers: SlowPeers
   readonly #unseenListeners = new Set<(change: ValueChange) => void>()
   readonly #changeCounts = { in: 0, out: 0 }
@@ -138,8 +138,8 @@ export class Values {
     this.#node = node
     this.#slowPeers = new SlowPeers(node, (uuid) => this.#write(uuid))
     const isIn = (uuid: Uuid, group: string) => isMember(node.peer(uuid), group)
-    const wishesOf = (uuid: Uuid) => this.#peerSubscriptions.of(uuid)
-    this.#own = new OwnValues(isIn, node.messageBytesMax - HEADER_BYTES_MAX, wishesOf)
+    const subscriptionsOf = (uuid: Uuid) => this.#peerSubscriptions.of(uuid)
+    this.#own = new OwnValues(isIn, node.messageBytesMax - HEADER_BYTES_MAX, subscriptionsOf)
     this.#timer = node.clock.timer(() => this.#forget(this.#theirs.handleTimeout(node.clock.now())))
     this.#showTimer = node.clock.timer(() => this.#show())
     // Before the channel opens, or peers would send everything (values.md 4.2).
@@ -198,7 +198,7 @@ export class Values {
     }
     if (data !== undefined) this.#maySet(this.#node.self, key)
     this.#changeCounts.out++
-    this.#node.tellOwn({ key, data, ageMs })
+    this.#node.emitOwn({ key, data, ageMs })
     this.#writeAll()
   }
 
@@ -210,7 +210,7 @@ export class Values {
   }
 
   list(key: string | undefined): PeerValue[] {
-    // Libraries look for their keys also where no part of them wants these.
+    // Libraries may read their keys without a subscription, so only the program's keys cause the warning.
     const isOfProgram = typeof key === 'string' && !key.startsWith(LIBRARY_PREFIX)
     if (isOfProgram && !this.#hasWarned && !mayBeWanted(this.#ownSubscriptions.list(), key)) {
       this.#hasWarned = true
@@ -232,7 +232,7 @@ export class Values {
     }
   }
 
-  /** See wantUnseen() of unseen-wishes.ts. */
+  /** See the exported function wantUnseen(). */
   wantUnseen(
     subscriptions: readonly string[],
     listener: (change: ValueChange) => void,
@@ -249,7 +249,7 @@ export class Values {
     }
   }
 
-  /** The node has this event, which may be about a group that the application does not see. */
+  /** Handles any event of the node, including those about groups that the application does not see. */
   handleEvent(event: LyreEvent): void {
     if (event.type === 'join' || event.type === 'leave') {
       const { uuid } = event.peer
@@ -263,14 +263,14 @@ export class Values {
       if (this.#own.isPending(uuid)) this.#send(uuid)
     } else if (event.type === 'exit') this.#peerSubscriptions.handleExit(event.peer.uuid)
     else if (event.type === 'stop') this.#forget(this.#theirs.clear())
-    // A problem ends after a minute, and a peer such as `lyre status` has to see it.
+    // Raise the problem again, because it expires after a minute, and a new peer such as `lyre status` has to see it.
     else if (event.type === 'enter' && this.#node.rights.hasDevices) this.#checkOwn()
   }
 
   /** The list of devices has changed. */
   reconsider(): void {
     this.#checkOwn()
-    this.#tell(this.#theirs.reconsider(this.#node.clock.now()))
+    this.#notify(this.#theirs.reconsider(this.#node.clock.now()))
   }
 
   /** Warns of each value that peers refuse. They get it all the same, and show it when a rule allows it. */
@@ -278,7 +278,7 @@ export class Values {
     for (const { key } of this.#own.list()) this.#maySet(this.#node.self, key)
   }
 
-  /** values.md 6.1 and 6.2. */
+  /** Whether a peer has the right to set this key (values.md 6.1 and 6.2). */
   #allows(owner: Peer, key: string): boolean {
     const { rights } = this.#node
     if (!rights.hasDevices) return true
@@ -291,7 +291,7 @@ export class Values {
     return key.startsWith(LIBRARY_PREFIX) || !this.#node.rights.refusal(actor, 'set', key)
   }
 
-  /** Tells the application of the values that a new subscription shows, and of those that a withdrawn one hides (values.md 4.6). */
+  /** Emits events for the values that a new subscription shows, and for those that a withdrawn one hides (values.md 4.6). */
   #show(): void {
     const [before, after] = [this.#shown, this.#ownSubscriptions.list()]
     if (
@@ -311,7 +311,7 @@ export class Values {
   }
 
   #sendLast(): Promise<void> | undefined {
-    // A long queue holds back no value at the end: all of them together are small.
+    // Ignore backpressure at the stop, because all values together are small.
     const send = () => {
       for (const uuid of this.#own.pending) this.#send(uuid)
     }
@@ -321,19 +321,19 @@ export class Values {
       !this.#node.awaitsOpening(VALUES_CHANNEL)
     )
       return undefined
-    // A sensor stops as soon as it has a peer, and the channel opens half a round trip after that.
+    // Wait for the channel: a sensor may stop as soon as it has a peer, but the channel opens half a round trip later.
     const { clock } = this.#node
     return new Promise((resolve) => {
-      const look = () => this.#node.awaitsOpening(VALUES_CHANNEL) || end()
+      const check = () => this.#node.awaitsOpening(VALUES_CHANNEL) || end()
       const end = () => {
         timer.set(NEVER)
-        this.#channel.off('enter', look)
+        this.#channel.off('enter', check)
         send()
         resolve()
       }
       const timer = clock.timer(end)
       timer.set(clock.now() + OPENING_MS)
-      this.#channel.on('enter', look)
+      this.#channel.on('enter', check)
     })
   }
 
@@ -348,7 +348,7 @@ export class Values {
     }
   }
 
-  /** The first values do not wait for a long queue, because the peer takes the end of that queue for our whole answer. */
+  /** The first values ignore backpressure, because the peer assumes that it has our whole answer once it has read our queue. */
   #enter({ uuid }: Peer): void {
     this.#own.handleEnter(uuid)
     this.#send(uuid)
@@ -359,7 +359,7 @@ export class Values {
     try {
       const changes = this.#theirs.handleMessage(peer, content, this.#node.clock.now())
       if (this.#theirs.refusedCount > refusedCount) this.#node.count('values-limit')
-      this.#tell(changes)
+      this.#notify(changes)
     } catch (error) {
       if (!(error instanceof WireError)) throw error
       this.#node.count('values-refused')
@@ -380,20 +380,20 @@ export class Values {
     }
   }
 
-  /** Tells that values of gone peers have ended. A message never makes the next one end sooner, so it need not set the timer. */
+  /** Emits the values of departed peers that have ended, and resets the expiry timer. Messages never move an expiry earlier. */
   #forget(changes: readonly ValueChange[]): void {
     this.#timer.set(this.#theirs.pollTimeout())
-    this.#tell(changes)
+    this.#notify(changes)
   }
 
-  #tell(changes: readonly ValueChange[]): void {
+  #notify(changes: readonly ValueChange[]): void {
     for (const listener of this.#unseenListeners) changes.forEach(listener)
     this.#emit(changes.filter(({ key }) => isWanted(this.#shown, key)))
   }
 
   #emit(changes: readonly ValueChange[]): void {
     this.#changeCounts.in += changes.length
-    for (const change of changes) this.#node.tell({ type: 'value', ...change })
+    for (const change of changes) this.#node.emit({ type: 'value', ...change })
   }
 }
 

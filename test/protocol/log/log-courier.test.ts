@@ -367,7 +367,7 @@ t.test('the last words of a run come before the restart (log.md 6.6, 7.7, 8.1)',
     world.now = endedAt
     world.log(ERROR, 'out of memory', former)
     world.now += HOUR_MS
-    world.courier.carry(carry([former], boot))
+    world.courier.setEarlierRuns(carry([former], boot))
     const events = world.deliver()
     t.has(
       events.find(({ record }) => record),
@@ -406,7 +406,7 @@ t.test('the saved file has the errors of each run before any chatter (log.md 8.1
     for (let count = 0; count < 50; count++) world.log(INFO, 'chatter', run)
     return run
   })
-  world.courier.carry(carry([...carry(runs.slice(0, 36)), ...runs.slice(36)]))
+  world.courier.setEarlierRuns(carry([...carry(runs.slice(0, 36)), ...runs.slice(36)]))
   const events = world.deliver()
   const crashes = wordsOf(events).filter((text) => text.startsWith('crash'))
   t.same([crashes.length, crashes[7], crashes[8]], [32, 'crash 7', 'crash 16'])
@@ -425,7 +425,7 @@ t.test('healthy runs push no crash out, and old ones are only counted (log.md 8.
     world.log(index === 10 ? ERROR : INFO, `run ${index}`, run)
     runs = carry([...runs, run])
   }
-  world.courier.carry(runs)
+  world.courier.setEarlierRuns(runs)
   const events = world.deliver()
   const told = wordsOf(events).filter((text) => text.startsWith('run'))
   t.same([told.length, told[0], told[1]], [9, 'run 10', 'run 52'])
@@ -445,7 +445,7 @@ t.test(
       run.levelBuffers.get(ERROR).given = 1
       return run
     })
-    world.courier.carry(carry([...carry(runs.slice(0, 20)), ...runs.slice(20)]))
+    world.courier.setEarlierRuns(carry([...carry(runs.slice(0, 20)), ...runs.slice(20)]))
     t.notOk(world.deliver().some(({ type }) => type === 'gap'))
   },
 )
@@ -460,7 +460,7 @@ t.test(
       run.add({ ...entry, fields: { stack: 'x'.repeat(12_000) } }, 0, 0)
       return run
     })
-    world.courier.carry(carry(runs))
+    world.courier.setEarlierRuns(carry(runs))
     t.ok(wordsOf(world.deliver()).includes('crash 0'))
   },
 )
@@ -470,7 +470,7 @@ t.test(
   async (t) => {
     const world = create()
     const { courier, run } = world
-    const state = () => [courier.hasKeeper(world.now), courier.hasStranded]
+    const state = () => [courier.hasSavingCollector(world.now), courier.hasUndelivered]
     const logOwn = () => run.add({ level: INFO, event: LOG_EVENTS.stop }, 0, 0)
     logOwn()
     world.deliver({ keeps: false })
@@ -499,7 +499,7 @@ t.test('a viewer gets a saved run again only if it has errors (log.md 8.4)', asy
       run.levelBuffers.get(level).seen = 1
       return run
     })
-    world.courier.carry(carry(runs))
+    world.courier.setEarlierRuns(carry(runs))
     const counts = world.deliver({ keeps }).map((one) => one.count ?? Number('record' in one))
     t.equal(
       counts.reduce((sum, count) => sum + count, 0),

@@ -51,10 +51,10 @@ class Tested {
   async after(ms: number, ...interfaces: readonly NetworkInterface[]) {
     this.world.interfaces = interfaces
     this.world.now += ms
-    const news = this.watcher.look(this.world.now)
-    const move = news?.isNews ? await this.watcher.follow() : undefined
+    const checkResult = this.watcher.check(this.world.now)
+    const move = checkResult?.mustFollow ? await this.watcher.follow() : undefined
     const told = this.told.splice(0)
-    return { ...news, ...move, told, endpoint: this.watcher.situation.endpoint }
+    return { ...checkResult, ...move, told, endpoint: this.watcher.addressState.endpoint }
   }
 }
 
@@ -69,8 +69,8 @@ async function opened(...interfaces: readonly NetworkInterface[]): Promise<Teste
 t.test('the interfaces are read every two seconds, and no change has no effect', async (t) => {
   const tested = await opened(LO, ETH)
   t.equal(tested.watcher.pollTimeout(), 2_000)
-  const quiet = { sleptMs: 0, isNews: false, told: [], endpoint: 'tcp://10.0.0.1:7000' }
-  t.match(await tested.after(1_999, LO), { isNews: undefined }, 'it does not look before')
+  const quiet = { sleptMs: 0, mustFollow: false, told: [], endpoint: 'tcp://10.0.0.1:7000' }
+  t.match(await tested.after(1_999, LO), { mustFollow: undefined }, 'it does not look before')
   t.same(await tested.after(1, LO, ETH), quiet)
   t.equal(tested.watcher.pollTimeout(), 4_000)
 })
@@ -78,22 +78,22 @@ t.test('the interfaces are read every two seconds, and no change has no effect',
 t.test('a sleep is noticed by the wall clock', async (t) => {
   const tested = await opened(LO, ETH)
   tested.world.wallAheadMs += 600_000
-  t.match(await tested.after(2_000, LO, ETH), { sleptMs: 600_000, isNews: false })
+  t.match(await tested.after(2_000, LO, ETH), { sleptMs: 600_000, mustFollow: false })
   t.match(await tested.after(2_000, LO, ETH), { sleptMs: 0 }, 'once')
 })
 
 t.test('a process that did not run is noticed by a late timer', async (t) => {
   const tested = await opened(LO, ETH)
-  t.match(await tested.after(42_000, LO, ETH), { sleptMs: 40_000, isNews: false })
+  t.match(await tested.after(42_000, LO, ETH), { sleptMs: 40_000, mustFollow: false })
   t.match(await tested.after(6_900, LO, ETH), { sleptMs: 0 }, 'one that was busy is no sleeper')
 })
 
 t.test('a clock set back, or a little ahead, is not taken for a sleep', async (t) => {
   const tested = await opened(LO, ETH)
   tested.world.wallAheadMs -= 3_600_000
-  t.match(await tested.after(2_000, LO, ETH), { sleptMs: 0, isNews: false })
+  t.match(await tested.after(2_000, LO, ETH), { sleptMs: 0, mustFollow: false })
   tested.world.wallAheadMs += 4_000
-  t.match(await tested.after(2_000, LO, ETH), { sleptMs: 0, isNews: false })
+  t.match(await tested.after(2_000, LO, ETH), { sleptMs: 0, mustFollow: false })
   tested.world.wallAheadMs += 3_600_000
   t.match(
     await tested.after(2_000, LO, ETH),
@@ -106,11 +106,11 @@ t.test('changes of unused interfaces have no effect', async (t) => {
   const tested = await opened(LO, ETH)
   const docker = interfaceOf('docker0', '172.17.0.1')
   t.match(await tested.after(2_000, LO, ETH, docker), {
-    isNews: true,
+    mustFollow: true,
     isElsewhere: false,
     told: [],
   })
-  t.match(tested.watcher.situation.choice.skipped, [{ name: 'docker0' }, { name: 'lo' }])
+  t.match(tested.watcher.addressState.choice.skipped, [{ name: 'docker0' }, { name: 'lo' }])
   t.match(await tested.after(2_000, LO, ETH), { isElsewhere: false, isBack: false, told: [] })
 })
 
@@ -120,8 +120,8 @@ t.test('an IPv6 interface has a global and a link-local address', async (t) => {
   const global = { ...interfaceOf('eth0', 'fd00:7::1'), ...V6 }
   const link = { ...interfaceOf('eth0', 'fe80::1%eth0'), ...V6 }
   const tested = await opened(LO, link)
-  t.equal(tested.watcher.situation.endpoint, 'tcp://[fe80::1]:7000', 'others are told no zone')
-  t.match(tested.watcher.situation.homes, [{ endpoint: 'tcp://[fe80::1%eth0]:7000' }])
+  t.equal(tested.watcher.addressState.endpoint, 'tcp://[fe80::1]:7000', 'others are told no zone')
+  t.match(tested.watcher.addressState.homes, [{ endpoint: 'tcp://[fe80::1%eth0]:7000' }])
   t.match(await tested.after(2_000, LO, link, global), {
     told: ['listen fd00:7::1'],
     endpoint: 'tcp://[fd00:7::1]:7000',
@@ -164,7 +164,7 @@ t.test('a lost address is kept for a moment in case it returns', async (t) => {
   await tested.after(2_000, LO, ETH)
   t.match(await tested.after(9_999, LO, ETH), { told: [] })
   const left = await tested.after(2_000, LO, ETH)
-  t.match(left, { isNews: true, isElsewhere: false, told: ['leave 10.0.1.1'] }, 'not for ever')
+  t.match(left, { mustFollow: true, isElsewhere: false, told: ['leave 10.0.1.1'] }, 'not for ever')
   t.match(await tested.after(2_000, LO, ETH, WLAN), { isBack: false, told: ['listen 10.0.1.1'] })
 })
 
@@ -192,15 +192,15 @@ t.test('an address that cannot be opened is tried again', async (t) => {
   const tested = await opened(LO, ETH)
   tested.unusable.add('10.0.1.1')
   t.match(await tested.after(2_000, LO, ETH, WLAN), { isElsewhere: false, told: [] })
-  const { skipped } = tested.watcher.situation.choice
+  const { skipped } = tested.watcher.addressState.choice
   t.match(skipped.at(-1), { name: 'wlan0', reason: '10.0.1.1 cannot be had' })
-  t.match(await tested.after(2_000, LO, ETH, WLAN), { isNews: true, told: [] })
+  t.match(await tested.after(2_000, LO, ETH, WLAN), { mustFollow: true, told: [] })
   tested.unusable.clear()
   t.match(await tested.after(2_000, LO, ETH, WLAN), {
     isElsewhere: true,
     told: ['listen 10.0.1.1'],
   })
-  t.match(await tested.after(2_000, LO, ETH, WLAN), { isNews: false })
+  t.match(await tested.after(2_000, LO, ETH, WLAN), { mustFollow: false })
 })
 
 t.test('without a usable address the node stays, and tries again', async (t) => {
@@ -216,14 +216,14 @@ t.test('an unreadable list of interfaces is counted, without effect', async (t) 
   const tested = await opened(LO, ETH)
   t.equal(tested.watcher.diagnostics().unlisted, undefined)
   tested.world.interfacesError = new NetworkError('EMFILE: too many open files')
-  t.match(await tested.after(2_000), { isNews: false, told: [] })
-  t.match(await tested.after(2_000), { isNews: false, told: [] })
+  t.match(await tested.after(2_000), { mustFollow: false, told: [] })
+  t.match(await tested.after(2_000), { mustFollow: false, told: [] })
   const code = 'files-exhausted'
   const unlisted = { count: 2, error: 'EMFILE: too many open files', code, msAgo: 0 }
   t.same(tested.watcher.diagnostics().unlisted, unlisted)
   t.match(await tested.watcher.follow(), { isElsewhere: false, failure: '' })
   tested.world.interfacesError = undefined
-  t.match(await tested.after(2_000, LO, ETH, WLAN), { isNews: true, told: ['listen 10.0.1.1'] })
+  t.match(await tested.after(2_000, LO, ETH, WLAN), { mustFollow: true, told: ['listen 10.0.1.1'] })
 })
 
 t.test('a node with an address starts even if interfaces cannot be listed', async (t) => {

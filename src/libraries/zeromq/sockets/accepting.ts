@@ -28,7 +28,7 @@ export class Acceptor {
     const connection = new Connection(session, stream, address, () => {})
     if (owner.pattern.takesPeer) connection.start()
     else {
-      // Without a handshake, the peer keeps its messages for its next attempt.
+      // Close before the handshake, so that the peer keeps its messages for its next attempt.
       owner.warn(SECOND_PEER)
       connection.close()
     }

@@ -9,7 +9,7 @@ export class Backlog {
   readonly #clock: SocketHost['clock']
   readonly #handleRead: () => void
   #state: 'unread' | 'reading' | 'read' = 'unread'
-  #hasArrival = false
+  #hasInput = false
   #takenAt: number
   #endAt = 0
 
@@ -21,17 +21,17 @@ export class Backlog {
   }
 
   /** A connection has read some bytes. */
-  handleArrival(): void {
-    this.#hasArrival = true
+  handleInput(): void {
+    this.#hasInput = true
   }
 
-  /** Whether a whole turn has brought no bytes. If not, it waits for one, at most for as long as the backlog has had to grow. */
+  /** Whether a whole turn of the event loop has brought no bytes. If not, it waits for one, at most for the time since the last message. */
   isRead(): boolean {
     if (this.#state !== 'unread') return this.#state === 'read'
     const now = this.#clock.now()
     this.#state = 'reading'
     this.#endAt = now + Math.min(now - this.#takenAt, READING_MS_MAX)
-    this.#hasArrival = true
+    this.#hasInput = true
     this.#clock.defer(this.#endTurn)
     return false
   }
@@ -44,11 +44,11 @@ export class Backlog {
 
   readonly #endTurn = (): void => {
     if (this.#state !== 'reading') return
-    if (this.#hasArrival && this.#clock.now() < this.#endAt) this.#clock.defer(this.#endTurn)
+    if (this.#hasInput && this.#clock.now() < this.#endAt) this.#clock.defer(this.#endTurn)
     else {
       this.#state = 'read'
       this.#handleRead()
     }
-    this.#hasArrival = false
+    this.#hasInput = false
   }
 }

@@ -9,10 +9,10 @@ import { TurnBudget } from './pace.ts'
 import { Polling } from './polling.ts'
 import { Sessions } from './sessions.ts'
 import { ipcTransport, tcpTransport } from './stream-transports.ts'
-import type { Surroundings, Transport } from './types.ts'
+import type { ContextState, Transport } from './types.ts'
 
 /** @param node finds the names of `lyre://`. */
-export function createSurroundings(host: SocketHost, node?: SocketNode): Surroundings {
+export function createContextState(host: SocketHost, node?: SocketNode): ContextState {
   const settings = { ...CONTEXT_SETTINGS }
   const transports = new Map<string, Transport>([
     ['tcp', tcpTransport],
@@ -34,6 +34,6 @@ export function createSurroundings(host: SocketHost, node?: SocketNode): Surroun
 }
 
 /** Lets `inproc` reach the other threads of the host. One context of a thread may do so, before it has sockets. */
-export function shareWithThreads({ host, transports }: Surroundings): void {
+export function shareWithThreads({ host, transports }: ContextState): void {
   transports.set('inproc', new InprocTransport(host.threads))
 }

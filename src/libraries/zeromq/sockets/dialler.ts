@@ -5,13 +5,13 @@ import { MessageConnection } from './message-connection.ts'
 import { RawConnection } from './raw-connection.ts'
 import { Session } from './session.ts'
 import type { Outcome } from './stream-connection.ts'
-import { deadlineOf, NEVER, patientTimer, weakTimer } from './timers.ts'
+import { deadlineOf, deferredTimer, NEVER, weakTimer } from './timers.ts'
 import type { Endpoint, EndpointOwner } from './types.ts'
 
 /** Opens a stream. The handlers get the result, always after this function has returned. */
 export type Dial = (handlers: StreamHandlers) => Stream
 
-/** libzmq never dials again after a refusal. We do, because the operator may mend the other side, but we wait at least this long. */
+/** libzmq never redials after a refusal. We do, because the operator may fix the other side, but we wait at least this long. */
 export const REFUSED_RETRY_MS = 1_000
 
 export class Dialler implements Endpoint {
@@ -24,7 +24,7 @@ export class Dialler implements Endpoint {
   /** The stream that is not open yet. */
   #opening: Stream | undefined
   #failureCount = 0
-  /** The turn of the program that has kept it from noticing the end of its last connection. */
+  /** How long a blocked event loop delayed noticing the end of the last connection. */
   #lateMs = 0
 
   /** @param locate is called for each attempt. It rejects if the address cannot be found now. */
@@ -34,7 +34,7 @@ export class Dialler implements Endpoint {
     this.#owner = owner
     this.#locate = locate
     this.#retry = weakTimer(host, () => this.#attempt())
-    this.#timeout = patientTimer(host, () => this.#opening?.destroy())
+    this.#timeout = deferredTimer(host, () => this.#opening?.destroy())
     this.#session = new Session(owner, {
       kind: owner.settings.immediate ? 'immediate' : 'lasting',
       delaysExit: true,
@@ -121,7 +121,7 @@ export class Dialler implements Endpoint {
     this.#owner.report({ type: 'connect:retry', address: this.address, interval })
   }
 
-  /** As in libzmq: it doubles if there is a maximum, and otherwise has a random part, so that clients do not return together. */
+  /** As in libzmq: exponential backoff if there is a maximum, and otherwise jitter, so that clients do not reconnect together. */
   #nextIntervalMs(): number {
     const { reconnectInterval: firstMs, reconnectMaxInterval: lastMs } = this.#owner.settings
     if (lastMs > firstMs) return Math.min(lastMs, firstMs * 2 ** Math.min(31, this.#failureCount++))

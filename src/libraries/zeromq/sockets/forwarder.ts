@@ -20,7 +20,7 @@ export class Forwarder {
   readonly #pace: LoopPace
   #isPaused = false
   #isEnded = false
-  /** Whether it waits for the next turn. */
+  /** Whether it has yielded to the event loop. */
   #isYielding = false
 
   constructor(

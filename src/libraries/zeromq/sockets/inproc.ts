@@ -120,7 +120,7 @@ function join(dialled: Session, binder: Binder, handleEnd: () => void): void {
     close()
     return
   }
-  // Starting may end a session that lingers, so the side without waiting messages is first.
+  // The side without queued messages starts first, because starting the other one may end a lingering session.
   accepted.start()
   dialled.start()
 }

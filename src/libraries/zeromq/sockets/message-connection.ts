@@ -17,7 +17,7 @@ import type { StreamHandlers, Timer } from '../../../host/host.ts'
 import { brokenHandshake, failedHandshake } from './failures.ts'
 import { BLOCK_MS, LONG_BLOCK_MS, type Pause } from './polling.ts'
 import { StreamConnection } from './stream-connection.ts'
-import { NEVER, patientTimer } from './timers.ts'
+import { deferredTimer, NEVER } from './timers.ts'
 import type { EndpointOwner, Handshake } from './types.ts'
 
 /** An empty frame takes memory, too. So a message may have one frame for this many bytes of its limit, within this range. */
@@ -44,9 +44,9 @@ export class MessageConnection extends StreamConnection {
   /** The pipe of its session, which may outlive both. */
   #pipe: Pipe | undefined
   #hasFailed = false
-  /** The last pause that has brought a PING. */
+  /** The last pause (see Polling) during which a PING arrived. */
   #pingedPause: Pause | undefined
-  readonly #timer: Timer = patientTimer(this.host, () => this.#handleTimeout())
+  readonly #timer: Timer = deferredTimer(this.host, () => this.#handleTimeout())
   #timerAt = NEVER
   #pingAt = NEVER
   /** When the peer counts as gone, unless something arrives. */
@@ -57,10 +57,10 @@ export class MessageConnection extends StreamConnection {
       ...super.handlers,
       room: () => this.#zmtp?.room(),
       filled: (count) => {
-        this.noteArrival()
+        this.noteInput()
         if (this.isClosed) return
         this.#zmtp?.filled(count, this.host.clock.now())
-        this.#handleArrival()
+        this.#handleInput()
       },
     }
   }
@@ -103,7 +103,7 @@ export class MessageConnection extends StreamConnection {
       return
     }
     this.#zmtp.handleBytes(bytes, this.host.clock.now())
-    this.#handleArrival()
+    this.#handleInput()
   }
 
   protected encode(frames: Frames): void {
@@ -176,7 +176,7 @@ export class MessageConnection extends StreamConnection {
   protected stop(): void {
     this.#timer.set(NEVER)
     this.#cancelZap?.()
-    // The list may have ended this connection, and tells its watchers in the next turn.
+    // A change of the device list may have closed this connection, and its watchers are only notified in the next turn.
     if (this.#unwatch !== undefined) this.host.clock.defer(this.#unwatch)
     this.#zmtp?.close()
     if (this.outcome === 'worked' || this.#hasFailed || this.session.isEnded) return
@@ -203,13 +203,13 @@ export class MessageConnection extends StreamConnection {
     this.resume()
   }
 
-  /** What a revoked device has sent must not reach the program later. */
+  /** Discards unread messages, because those of a revoked device must not reach the program later. */
   #handleRefusal(): void {
     if (this.#pipe !== undefined) this.owner.pattern.discard(this.#pipe)
     if (!this.isClosed) this.abort()
   }
 
-  #handleArrival(): void {
+  #handleInput(): void {
     this.#silentAt = NEVER
     if (this.outcome !== 'worked') this.lateMs = Math.max(this.lateMs, this.polling.turnMs)
     if (!this.isPaused) this.read(false)
@@ -237,7 +237,7 @@ export class MessageConnection extends StreamConnection {
     if (this.lateMs >= BLOCK_MS) this.owner.handleLatePeer(this.lateMs)
     zmtp.allowMessages(limitsOf(this.owner).messageBytesMax)
     if (heartbeatInterval > 0 && zmtp.heartbeats) this.#pingAt = now + heartbeatInterval
-    // The peer judges our silence only after it has seen a PING, so the first one goes at once.
+    // The peer checks our heartbeats only after it has seen a PING, so the first one is sent at once.
     if (this.owner.hasDefaultHeartbeats && zmtp.heartbeats) zmtp.ping(NO_BYTES)
     this.session.start()
   }

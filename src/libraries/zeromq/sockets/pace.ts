@@ -1,4 +1,4 @@
-// Decides when a loop over a socket has to let the event loop run. Otherwise, a loop with `await` would stop all I/O and timers.
+// Decides when a loop over a socket has to yield to the event loop. Otherwise, a loop with `await` would starve all I/O and timers.
 
 import type { SocketHost } from '../../../host/socket-host.ts'
 
@@ -7,7 +7,7 @@ const STEPS_MAX = 512
 /** The longest turn, including the program's own work between the steps. */
 const TURN_MS = 5
 
-/** How much loops may still do in the present turn. */
+/** The steps and time that loops may still use in the current turn of the event loop. */
 export class TurnBudget {
   readonly #clock: SocketHost['clock']
   #stepCount = 0
@@ -29,7 +29,7 @@ export class TurnBudget {
   }
 }
 
-/** The pace of one loop. Each waits for a turn of its own, so that a slow loop does not throttle the others. */
+/** Yielding for one loop. Each waits for its own next turn, so that a slow loop does not throttle the others. */
 export class LoopPace {
   readonly #clock: SocketHost['clock']
   readonly #budget: TurnBudget

@@ -1,24 +1,24 @@
-// Read before writing. While a program computes, a peer may close its connection, and a message that is written before that end has
-// been read is lost. So after a long turn of the event loop, messages wait until the loop has polled.
+// Holds back sends after the event loop was blocked. A peer may have closed its connection meanwhile, and a message that is written before
+// that close has been read is lost. So after a long turn of the event loop, messages wait until it has polled for I/O.
 
 import type { Timer } from '../../../host/host.ts'
 import type { SocketHost } from '../../../host/socket-host.ts'
 import { deadlineOf, NEVER, weakTimer } from './timers.ts'
 
-/** A peer that closes during a shorter turn is like one that closes while the message travels. */
+/** After a shorter turn, the risk is no greater than that of a peer closing while a message is in transit. */
 const LONG_TURN_MS = 100
-/** From this time on, a turn explains a loss. */
+/** A turn of at least this length is reported as the cause of lost messages. */
 export const BLOCK_MS = 200
-/** From this time on, a turn is worth a warning also if only the peer can know of a loss. */
+/** A turn of at least this length causes a warning even if only the peer can know of a loss. */
 export const LONG_BLOCK_MS = 1_000
-/** Without traffic, many short turns would look like a long one. */
+/** A timer samples the loop this often, because without traffic many short turns would look like a long one. */
 const PROBE_MS = 500
 /** The end of a stream comes one poll after its last bytes. Peers that keep sending must not prolong the wait. */
 const POLLS_MAX = 3
-/** The busy time is asked for at most so often. */
+/** The shortest time between two samples of the event loop's busy time. */
 const SAMPLE_MS = 5
 
-/** One wait for the event loop. */
+/** One wait for the event loop to poll after a long turn. */
 export interface Pause {
   readonly beganAt: number
   /** How long the turn before it has lasted, at most. */
@@ -39,7 +39,7 @@ export class Polling {
   #busyMs = 0
   #pollCount = 0
   #heldCount = 0
-  #hasArrival = false
+  #hasInput = false
 
   constructor(host: SocketHost) {
     this.#host = host
@@ -62,39 +62,39 @@ export class Polling {
 
   /**
    * Call it before a message is sent.
-   * @param mark the size of the socket's queues, or 0. A burst must not fill them, because a publisher would drop the rest.
+   * @param highWaterMark of the socket's queues, or 0. A held burst must not fill them, because a publisher would drop the rest.
    */
-  handleSend(mark: number): void {
+  handleSend(highWaterMark: number): void {
     const now = this.#host.clock.now()
     if (this.pause === undefined) this.#check(now)
     else if (
-      2 * ++this.#heldCount >= (mark || Number.POSITIVE_INFINITY) ||
+      2 * ++this.#heldCount >= (highWaterMark || Number.POSITIVE_INFINITY) ||
       this.stuckMs >= LONG_TURN_MS
     )
       this.release()
   }
 
   /** The loop has delivered an event of a stream, or has ended a turn. */
-  handleEvent(isArrival: boolean): void {
-    this.#hasArrival ||= isArrival
+  handleEvent(isInput: boolean): void {
+    this.#hasInput ||= isInput
     const now = this.#host.clock.now()
     if (this.pause !== undefined || now - this.#polledAt < SAMPLE_MS) return
     this.#check(now)
     if (this.pause === undefined) this.#reset()
   }
 
-  /** The turn before the present pause, or 0. */
+  /** The length of the turn before the present pause, or 0. */
   get turnMs(): number {
     return this.pause?.turnMs ?? 0
   }
 
-  /** For how long the program has kept the loop from beginning the pause. */
+  /** How long the program has gone on blocking the event loop since the pause began. */
   get stuckMs(): number {
     const { pause } = this
     return pause === undefined || this.#pollCount > 0 ? 0 : this.#host.clock.now() - pause.beganAt
   }
 
-  /** Whether a message waits. The program gets no new one then, because its next job would delay that message. */
+  /** Whether a send is held back. The program receives nothing meanwhile, because its next job would delay that send. */
   get hasHeld(): boolean {
     return this.#waiting.size > 0
   }
@@ -130,11 +130,11 @@ export class Polling {
     clock.defer(this.#endTurn)
   }
 
-  /** No poll may have come before the first call. A program that stays busy gets no further ones, because each costs a long turn. */
+  /** The first call may come before any poll, so it waits for another. A program that stays busy gets no more: each costs a long turn. */
   readonly #endTurn = (): void => {
     const isLong = (this.#host.busyMs?.() ?? 0) - this.#busyMs >= LONG_TURN_MS
-    const isRead = this.#pollCount > 0 && (isLong || !this.#hasArrival)
-    this.#hasArrival = false
+    const isRead = this.#pollCount > 0 && (isLong || !this.#hasInput)
+    this.#hasInput = false
     this.#reset()
     if (!isRead && this.#pollCount++ < POLLS_MAX) {
       this.#host.clock.defer(this.#endTurn)

@@ -8,7 +8,7 @@ import { SocketError } from '../../../../protocol/sockets/errors.ts'
 import type { Mechanism } from '../../../../protocol/zmtp/mechanism.ts'
 import type { SocketHost } from '../../../host/socket-host.ts'
 import type { SocketSettings } from './options.ts'
-import type { EndpointOwner, Handshake, Surroundings } from './types.ts'
+import type { ContextState, EndpointOwner, Handshake } from './types.ts'
 import { askHandler } from './zap-client.ts'
 
 type Settings = Readonly<SocketSettings>
@@ -40,7 +40,7 @@ export function checkKeys({ settings, context }: EndpointOwner): void {
 export function secure(
   inner: Mechanism,
   settings: Settings,
-  context: Surroundings,
+  context: ContextState,
 ): Handshake | Promise<Handshake> {
   if (settings.mechanism === 'CURVE') return secureWithCurve(inner, settings, context)
   if (settings.mechanism === 'NULL') return withZap(inner, () => [], settings, context)
@@ -54,7 +54,7 @@ export function secure(
 async function secureWithCurve(
   inner: Mechanism,
   settings: Settings,
-  context: Surroundings,
+  context: ContextState,
 ): Promise<Handshake> {
   const { host } = context
   const loading = loadedCiphers.get(host) ?? host.ciphers()
@@ -81,7 +81,7 @@ function withZap(
   inner: Mechanism,
   credentialsOf: Credentials,
   { zapDomain: domain, zapEnforceDomain: enforcesDomain, routingId: identity }: Settings,
-  context: Surroundings,
+  context: ContextState,
 ): Handshake {
   const use = zapUse(inner.name, { hasDomain: domain.length > 0, enforcesDomain })
   if (use === 'none') return { mechanism: inner }

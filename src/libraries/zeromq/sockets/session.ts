@@ -1,4 +1,4 @@
-// A session joins a pipe to the connections that serve it, one after the other. It outlives its endpoint while messages linger.
+// A session links a pipe to its successive connections. It outlives its endpoint while messages linger.
 
 import type { Carrier, Frames, Pipe } from '../../../../protocol/sockets/pipe.ts'
 import type { Subscription } from '../../../../protocol/zmtp/subscriptions.ts'
@@ -14,7 +14,7 @@ export interface Connection extends Carrier {
   readonly hasSent: boolean
   /** Writes what was gathered. */
   flush(): void
-  /** Ends our side. It calls `lose()` of its session later, when the peer has read everything. It is idempotent. */
+  /** Half-closes the connection. It calls `lose()` of its session later, when the peer has read everything. It is idempotent. */
   part(): void
   /** It calls `lose()` of its session before it returns. */
   close(): void
@@ -25,7 +25,7 @@ export interface SessionOptions {
   readonly kind: 'accepted' | 'lasting' | 'immediate'
   /** Whether the end of the program waits for its messages. */
   readonly delaysExit: boolean
-  /** The end of the program waits no longer, so nothing of this session may keep the process alive. */
+  /** The linger time at process exit has run out, so nothing of this session may keep the process alive. */
   handleExpiry?(): void
   /** Called once, and never by the constructor. */
   handleEnd(): void
@@ -148,7 +148,7 @@ export class Session {
     else if (this.#state !== 'ended') this.pump()
   }
 
-  /** Only what is written during this call can leave. */
+  /** Called on process exit, when only synchronous writes can still leave. */
   handleProcessEnd(): void {
     this.#connection?.flush()
     const isLost = this.#options.delaysExit && this.#hasUnsent && this.owner.lingerMs() !== 0
@@ -160,7 +160,7 @@ export class Session {
     if (this.#pipe !== undefined) this.owner.pattern.setWithdrawn(this.#pipe, isWithdrawn)
   }
 
-  /** The program gives up this peer, with the messages that it has not read. */
+  /** The program disconnects from this peer, and its unread messages are dropped. */
   leave(): void {
     if (this.#pipe !== undefined) this.owner.pattern.discard(this.#pipe)
     this.linger()
@@ -188,7 +188,7 @@ export class Session {
     this.#deliver()
   }
 
-  /** The end of the program waits no longer. The program may go on after all, so an open socket keeps its peer. */
+  /** Process exit no longer waits for this session. The program may continue after all, so an open socket keeps its peer. */
   stay(): void {
     this.#isExiting = false
     if (this.#state !== 'working') return

@@ -7,7 +7,7 @@ import type { ContextSettings } from './options.ts'
 import type { Polling } from './polling.ts'
 import { deadlineOf, NEVER, weakTimer } from './timers.ts'
 
-/** After this time, the person who waits for the end of the program learns why. */
+/** If process exit is delayed for this long, a warning says why. */
 const WARNING_MS = 500
 const WARNING = 'Waiting for queued ZeroMQ messages to be delivered.'
 const ADVICE = " Set 'context.blocky = false' to change this behaviour."

@@ -7,7 +7,7 @@ import { socketErrorOf } from './failures.ts'
 import { checkKeys } from './security.ts'
 import type { Binding, Endpoint, EndpointOwner, Transport } from './types.ts'
 
-/** As in libzmq, these types ignore a second `connect()` to an address, which would double messages or turns. */
+/** As in libzmq, these types ignore a second `connect()` to an address, which would duplicate messages or skew round-robin. */
 const DIALS_ONCE: readonly PatternType[] = ['DEALER', 'SUB', 'PUB', 'REQ']
 
 interface Entry {

@@ -13,8 +13,8 @@ import { LoopPace } from './pace.ts'
 import { BLOCK_MS, LONG_BLOCK_MS } from './polling.ts'
 import { secure } from './security.ts'
 import { SocketEndpoints } from './socket-endpoints.ts'
-import type { EndpointOwner, Surroundings } from './types.ts'
-import { Waiting } from './waiting.ts'
+import type { ContextState, EndpointOwner } from './types.ts'
+import { PendingCall } from './waiting.ts'
 
 const DONE = Promise.resolve()
 const TOO_MANY =
@@ -27,7 +27,7 @@ const STUCK =
   'A socket sends in a loop that never returns to the event loop, so no new peer can connect, and its messages are dropped. Await each send(), or continue with setImmediate().'
 /** A loop that sends for so long is probably endless. */
 const STUCK_MS = 2_000
-/** A peer that was waiting ends its handshake within this time. */
+/** A peer that connected while the event loop was blocked finishes its handshake within this time. */
 const LATE_MS = 1_000
 const BUSY_WRITING =
   'Socket is busy writing; only one send operation may be in progress at any time'
@@ -37,27 +37,27 @@ const BUSY_READING =
 /** Its methods throw a SocketError. Frames that it returns may be views of shared memory. */
 export class CoreSocket {
   readonly type: PatternType
-  readonly context: Surroundings
+  readonly context: ContextState
   /** The caller checks the values. Endpoints keep those that they began with. */
   readonly settings: SocketSettings
-  /** They get the events during the work of the socket, so they must only queue them. */
+  /** Monitors are called in the middle of socket operations, so they must only queue the events. */
   readonly monitors: Set<(event: Event) => void> = new Set()
   readonly #pattern: Pattern
   readonly #endpoints: SocketEndpoints
-  readonly #sending: Waiting
-  readonly #receiving: Waiting
+  readonly #sending: PendingCall
+  readonly #receiving: PendingCall
   readonly #pace: LoopPace
   readonly #backlog: Backlog
   readonly #warnings = new Set<string>()
   #watcher: (() => void) | undefined
-  /** Passes on the message that waits for a poll, so that the pattern chooses among the peers that are still there. */
+  /** Sends the message that is held until the event loop has polled, so that the pattern only chooses peers that are still connected. */
   #sendHeld: (() => void) | undefined
-  /** When it last sent a message after a block that a peer in its handshake may have wanted. */
+  /** The last send after a blocked event loop that a peer in its handshake may have missed. */
   #missedAt = Number.NEGATIVE_INFINITY
   #isWaking = false
   #state: 'open' | 'binding' | 'closing' | 'closed' = 'open'
 
-  constructor(type: PatternType, context: Surroundings) {
+  constructor(type: PatternType, context: ContextState) {
     const { blocky, ipv6, maxSockets } = context.settings
     if (context.socketCount >= maxSockets) {
       context.host.warn(TOO_MANY)
@@ -72,8 +72,8 @@ export class CoreSocket {
       dismiss: (pipe) => context.sessions.dismiss(pipe),
     })
     this.#endpoints = new SocketEndpoints(context.transports)
-    this.#sending = new Waiting(context.host)
-    this.#receiving = new Waiting(context.host)
+    this.#sending = new PendingCall(context.host)
+    this.#receiving = new PendingCall(context.host)
     this.#pace = new LoopPace(context.host, context.budget)
     this.#backlog = new Backlog(context.host, () => this.handleChange())
   }
@@ -165,7 +165,7 @@ export class CoreSocket {
     return polling.hasHeld
   }
 
-  /** Whether waiting can help after trySend() has failed. As in `zeromq`, a ROUTER that has no peer with room waits for one. */
+  /** Whether waiting can help after trySend() has failed. As in `zeromq`, a ROUTER with no writable peer waits for one. */
   mayPass(result: SendResult): boolean {
     if (result === 'EHOSTUNREACH') return !this.#pattern.isWritable
     return result === 'EAGAIN' || result === 'EFSM'
@@ -246,7 +246,7 @@ export class CoreSocket {
     if (this.#sending.isBusy) throw new SocketError('EBUSY', BUSY_WRITING)
   }
 
-  /** Notices a long turn before a message is sent. */
+  /** Detects a blocked event loop before a message is sent. */
   #prepare(frames: Frames): void {
     const { polling, host } = this.context
     polling.handleSend(this.settings.sendHighWaterMark)
@@ -343,7 +343,7 @@ export class CoreSocket {
       lingerMs: () => this.settings.linger,
       secure: (inner) => secure(inner, settings, context),
       report: (event) => this.#report(event),
-      handleArrival: () => this.#backlog.handleArrival(),
+      handleInput: () => this.#backlog.handleInput(),
       handleLatePeer: (lateMs) => this.#handleLatePeer(lateMs),
       warn: (message, isUrgent) => this.#warn(message, isUrgent),
     }

@@ -9,7 +9,7 @@ import type { Connection, Session } from './session.ts'
 import { deadlineOf, NEVER, weakTimer } from './timers.ts'
 import type { EndpointOwner } from './types.ts'
 
-/** So many messages of a turn are written one by one, because the program may be busy for long after each of them. */
+/** This many messages per turn are written one by one, because the program may be busy for long after each of them. */
 const PROMPT_MESSAGES_MAX = 16
 /** Gathered messages are written when they reach this size. */
 const GATHERED_BYTES_MAX = 65_536
@@ -28,7 +28,7 @@ export type Outcome = 'refused' | 'lost' | 'worked'
 
 export abstract class StreamConnection implements Connection {
   hasSent = false
-  /** The longest turn of the program that has delayed its beginning. */
+  /** The longest block of the event loop that has delayed the start of this connection. */
   lateMs = 0
   protected readonly session: Session
   protected readonly owner: EndpointOwner
@@ -49,7 +49,7 @@ export abstract class StreamConnection implements Connection {
   #isGathering = false
   /** Destroys the stream after our end. */
   #ending: Timer | undefined
-  /** Whether the connection is closed, but the session has not been told. */
+  /** Whether the connection is half-closed, and the session has not been notified yet. */
   #isParting = false
 
   constructor(
@@ -73,7 +73,7 @@ export abstract class StreamConnection implements Connection {
     return {
       open: () => {},
       receive: (bytes) => {
-        this.noteArrival()
+        this.noteInput()
         if (!this.isClosed) this.receive(bytes)
       },
       drain: () => this.#handleDrain(),
@@ -90,14 +90,14 @@ export abstract class StreamConnection implements Connection {
   /** Bytes that wait for write(). */
   protected abstract get outputBytes(): number
 
-  /** Begins to talk. */
+  /** Starts the handshake, if there is one. */
   abstract start(): void
   abstract subscribe(subscription: Subscription): void
   protected abstract receive(bytes: Uint8Array): void
   protected abstract encode(frames: Frames): void
   /** Passes all output to the stream. @returns whether it has left. */
   protected abstract write(): boolean
-  /** Handles what has arrived. @param isLast whether the stream has ended, so that marks no longer count. */
+  /** Handles what has arrived. @param isLast whether the stream has ended, so that high-water marks no longer apply. */
   protected abstract read(isLast: boolean): void
   /** The stream no longer needs what was written. */
   protected abstract drained(): void
@@ -151,13 +151,13 @@ export abstract class StreamConnection implements Connection {
     this.#finish()
   }
 
-  protected noteArrival(): void {
+  protected noteInput(): void {
     this.polling.handleEvent(true)
     if (this.#isParting) this.#ending?.set(deadlineOf(this.host, this.#silenceMs))
-    else this.owner.handleArrival()
+    else this.owner.handleInput()
   }
 
-  /** The peer has closed during a long turn. @returns the warning, if that has cost messages. */
+  /** The peer closed while the event loop was blocked. @returns the warning, if messages were lost because of that. */
   protected lossIn(pause: Pause): string | undefined {
     const { session } = this
     const dropsQueue = !session.isLasting && (session.pipe?.unsentCount ?? 0) > 0
@@ -170,7 +170,7 @@ export abstract class StreamConnection implements Connection {
     this.stream.pause()
   }
 
-  /** Writes the first messages of a turn at once. After a turn with more of them, it gathers until a turn has fewer. */
+  /** Writes the first messages of a turn at once. After a turn with more of them, it batches writes until a turn has fewer. */
   protected writeSoon(): void {
     if (this.#turnMessages++ === 0 && !this.#isGathering) this.host.clock.defer(this.#endTurn)
     const isPrompt = !this.#isGathering && this.#turnMessages <= PROMPT_MESSAGES_MAX

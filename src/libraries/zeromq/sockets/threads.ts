@@ -27,7 +27,7 @@ export function threadOwnerOf(owner: EndpointOwner): EndpointOwner {
     },
     secure: (mechanism) => ({ mechanism }),
     report(event) {
-      // Types that do not match have no other sign.
+      // This event is the only sign of incompatible socket types.
       if (event.type === 'handshake:error:protocol') owner.report(event)
     },
   }

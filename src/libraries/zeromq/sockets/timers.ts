@@ -11,12 +11,12 @@ export function weakTimer({ clock }: SocketHost, callback: () => void): Timer {
   return timer
 }
 
-/** For a deadline of the peer. It calls back only after everything that has arrived was read, because we may have been busy. */
-export function patientTimer(host: SocketHost, callback: () => void): Timer {
+/** A timer for a peer's deadline. It fires only after pending input was read, because this process may have been blocked. */
+export function deferredTimer(host: SocketHost, callback: () => void): Timer {
   return weakTimer(host, () => host.clock.defer(callback))
 }
 
-/** The instant at which a time ends, where a negative time is for ever. */
+/** The deadline for a timeout. A negative timeout means never. */
 export function deadlineOf({ clock }: SocketHost, ms: number): number {
   return ms < 0 ? NEVER : clock.now() + ms
 }

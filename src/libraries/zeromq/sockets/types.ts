@@ -11,15 +11,15 @@ import type { TurnBudget } from './pace.ts'
 import type { Polling } from './polling.ts'
 import type { Sessions } from './sessions.ts'
 
-/** What the parts of a socket use of its context. */
-export interface Surroundings {
+/** The state that all sockets of a context share. */
+export interface ContextState {
   readonly host: SocketHost
   readonly settings: ContextSettings
   /** By the name before `://`. */
   readonly transports: Map<string, Transport>
   readonly sessions: Sessions
   readonly polling: Polling
-  /** With one for each socket, a loop over two sockets would pass one message in two turns of a busy program. */
+  /** Shared, because with one budget per socket, a loop over two sockets would pass only one message in two turns of a busy program. */
   readonly budget: TurnBudget
   socketCount: number
 }
@@ -48,14 +48,14 @@ export interface Binding extends Endpoint {
 
 /** A socket, as one of its endpoints sees it. A transport may pass on a changed copy. */
 export interface EndpointOwner {
-  readonly context: Surroundings
+  readonly context: ContextState
   readonly type: PatternType
   readonly pattern: Pattern
   /** As they were at `bind()` or `connect()`. */
   readonly settings: Readonly<SocketSettings>
   /** The id that a ROUTER or STREAM gave to this peer in `connect()`. */
   readonly peerId?: Uint8Array | undefined
-  /** Whether the heartbeats are a default of Lyre, which must not cost the messages of a peer that has none. */
+  /** Whether Lyre chose the heartbeats. They must then not close the connection to a busy peer that sends none. */
   readonly hasDefaultHeartbeats?: boolean
   /** The present value of the option `linger`. */
   lingerMs(): number
@@ -63,10 +63,10 @@ export interface EndpointOwner {
   secure(inner: Mechanism): Handshake | Promise<Handshake>
   report(event: Event): void
   /** A connection has read some bytes. */
-  handleArrival(): void
-  /** A peer has ended a handshake that a long turn of the program has delayed by this time. */
+  handleInput(): void
+  /** A peer has finished a handshake that a blocked event loop delayed by this time. */
   handleLatePeer(lateMs: number): void
-  /** Tells the person who runs the program, once for each message and socket. @param isUrgent as for the host. */
+  /** Prints a warning, once for each message and socket. @param isUrgent see `SocketHost.warn()`. */
   warn(message: string, isUrgent?: boolean): void
 }
 

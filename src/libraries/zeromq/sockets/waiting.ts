@@ -3,7 +3,7 @@
 import { SocketError, type SocketErrorCode } from '../../../../protocol/sockets/errors.ts'
 import type { Timer } from '../../../host/host.ts'
 import type { SocketHost } from '../../../host/socket-host.ts'
-import { deadlineOf, NEVER, patientTimer } from './timers.ts'
+import { deadlineOf, deferredTimer, NEVER } from './timers.ts'
 
 /** A call that could not finish at once. */
 export interface Call {
@@ -14,8 +14,8 @@ export interface Call {
   reject(error: SocketError): void
 }
 
-/** It keeps the process alive while it has a call. */
-export class Waiting {
+/** Holds the pending call, and keeps the process alive while there is one. */
+export class PendingCall {
   readonly #host: SocketHost
   readonly #timer: Timer
   #call: Call | undefined
@@ -23,7 +23,7 @@ export class Waiting {
 
   constructor(host: SocketHost) {
     this.#host = host
-    this.#timer = patientTimer(host, () => this.#handleTimeout())
+    this.#timer = deferredTimer(host, () => this.#handleTimeout())
   }
 
   get isBusy(): boolean {

@@ -10,11 +10,11 @@ import {
 } from '../../../../protocol/security/zap.ts'
 import { createPattern } from '../../../../protocol/sockets/sockets.ts'
 import { SOCKET_SETTINGS } from './options.ts'
-import type { Endpoint, Surroundings, Transport } from './types.ts'
+import type { ContextState, Endpoint, Transport } from './types.ts'
 
 /** Calls back later, at most once. @returns a function that gives up. */
 export function askHandler(
-  context: Surroundings,
+  context: ContextState,
   request: ZapRequest,
   answer: (verdict: ZapVerdict) => void,
 ): () => void {
@@ -49,7 +49,7 @@ export function askHandler(
       secure: (mechanism) => ({ mechanism }),
       report: () => {},
       handleLatePeer: () => {},
-      handleArrival: () => {},
+      handleInput: () => {},
       warn: context.host.warn,
     })
     pattern.send(encodeZapRequest(request))

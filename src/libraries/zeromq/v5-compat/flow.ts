@@ -18,7 +18,7 @@ interface Outgoing {
   readonly callbacks: Callback[]
 }
 
-/** It keeps the process alive from the start. */
+/** Keeps the process alive from its creation on. */
 export class Flow {
   readonly core: CoreSocket
   readonly #emitter: EventEmitter
@@ -31,7 +31,7 @@ export class Flow {
   #isPaused = false
   #isTurnPlanned = false
   #isHolding = false
-  /** It outlasts close(), whose events are emitted a turn later. */
+  /** Stays set after close(), whose events are emitted a turn later. */
   #isMonitored = false
   #isClosed = false
 
@@ -107,7 +107,7 @@ export class Flow {
 
   close(): void {
     if (this.#isClosed) return
-    // The queue lingers with the other messages, if there is a peer for it.
+    // Lift the high-water mark, so that our queue lingers with the other messages, if there is a peer for it.
     this.core.settings.sendHighWaterMark = 0
     this.#write()
     this.keepAlive(false)

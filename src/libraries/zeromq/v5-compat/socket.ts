@@ -2,7 +2,7 @@
 
 import { EventEmitter } from 'node:events'
 import { SocketError } from '../../../../protocol/sockets/errors.ts'
-import { context, surroundingsOf } from '../context.ts'
+import { context, contextStateOf } from '../context.ts'
 import { frameOf, type MessageLike } from '../messages.ts'
 import { checkAddress, SOCKET_TYPES } from '../socket.ts'
 import { CoreSocket } from '../sockets/socket.ts'
@@ -102,7 +102,7 @@ export const Socket = function Socket(this: Socket, type: SocketType): void {
   if (name === undefined) throw new SocketError('EINVAL', `Invalid socket type: ${type}`)
   Reflect.apply(EventEmitter, this, [])
   this.type = type
-  const core = new CoreSocket(name, surroundingsOf(context))
+  const core = new CoreSocket(name, contextStateOf(context))
   Object.defineProperty(this, FLOW, { value: new Flow(core, this) })
 } as SocketConstructor
 

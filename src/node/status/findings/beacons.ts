@@ -43,30 +43,30 @@ export function ofBeacons(evidence: Evidence, beacon: BeaconDiagnostics): Findin
   const { interface: choice } = evidence
   // Quiet addresses send no beacons.
   const chosen = choice?.chosen.filter(({ quiet }) => quiet === undefined) ?? []
-  const telling = tellingBeacons(evidence, beacon)
-  const { alive, secure, open = 0, foreign, otherVersion, impostor } = telling.heard
+  const relevant = relevantBeacons(evidence, beacon)
+  const { alive, secure, open = 0, foreign, otherVersion, impostor } = relevant.heard
   const failing = beacon.failures.map((failure) => ofFailure(beacon, failure))
   const lately = beacon.failures.filter(({ msAgo }) => !isOver(beacon, msAgo))
   const hearing = chosen.filter((each) => isHeardBack(beacon, each))
-  // On a network without room for neighbours, silence is normal.
+  // On a /32 network there are no neighbours, so silence is normal.
   const isOpen = !hearing.every(hasNoNeighbours)
   // A beacon that was not sent cannot come back.
   const unsent = lately.map(({ address }) => address)
   const deaf = chosen.filter((each) => !hearing.includes(each) && !unsent.includes(each.address))
   const elsewhere = ofElsewhere(evidence, beacon)
   const strangeCount = secure + open + foreign + otherVersion + impostor
-  const isHeardElsewhere = elsewhere.length > 0 && telling.last.elsewhere !== undefined
-  const found = [...failing, ...deaf.map((each) => ofDeafness(beacon, each)), ...elsewhere]
-  if (alive > 0) found.push(ofNeighbours(telling, isCutOff(evidence)))
+  const isHeardElsewhere = elsewhere.length > 0 && relevant.last.elsewhere !== undefined
+  const found = [...failing, ...deaf.map((each) => ofOwnBeaconsMissing(beacon, each)), ...elsewhere]
+  if (alive > 0) found.push(ofNeighbours(relevant, isCutOff(evidence)))
   // Any received beacon shows that the network carries broadcasts.
   else if (isOpen && strangeCount === 0 && !isHeardElsewhere) {
-    found.push(ofSolitude(evidence, beacon, hearing))
+    found.push(ofOnlyOwnBeacons(evidence, beacon, hearing))
   }
-  return [...found, ...ofStrangers(evidence, beacon)]
+  return [...found, ...ofUnusableBeacons(evidence, beacon)]
 }
 
-/** The beacons that tell why peers are missing. For a node that has peers, those of its own machine do not. */
-function tellingBeacons(evidence: Evidence, beacon: BeaconDiagnostics): BeaconDiagnostics {
+/** The beacons that can explain why peers are missing. If the node has peers, beacons from its own machine are left out. */
+function relevantBeacons(evidence: Evidence, beacon: BeaconDiagnostics): BeaconDiagnostics {
   if (isOnLoopback(evidence) || reachOf(evidence) === 'nobody') return beacon
   return { ...beacon, ...beacon.remote }
 }
@@ -135,7 +135,7 @@ function isOver({ intervalMs }: BeaconDiagnostics, msAgo: number): boolean {
   return msAgo > Math.max(MISSED_MIN_MS, MISSED_COUNT * intervalMs)
 }
 
-function ofDeafness(beacon: BeaconDiagnostics, chosen: ChosenInterface): Finding {
+function ofOwnBeaconsMissing(beacon: BeaconDiagnostics, chosen: ChosenInterface): Finding {
   const { port, networks } = beacon
   const others = networks[networkOf(chosen)]?.alive ?? 0
   const code = 'own-beacons-missing'
@@ -161,7 +161,7 @@ function ofDeafness(beacon: BeaconDiagnostics, chosen: ChosenInterface): Finding
   }
 }
 
-function ofSolitude(
+function ofOnlyOwnBeacons(
   evidence: Evidence,
   { port, heard }: BeaconDiagnostics,
   hearing: readonly ChosenInterface[],
@@ -227,7 +227,7 @@ function severityOf(
   beacon: BeaconDiagnostics,
   { kind, alone }: { readonly kind: BeaconKind; readonly alone: Severity },
 ): Severity {
-  const last = tellingBeacons(evidence, beacon).last[kind]
+  const last = relevantBeacons(evidence, beacon).last[kind]
   // Old beacons do not explain the current state.
   if (last === undefined || isOver(beacon, last.msAgo)) return 'note'
   // A developer may run all nodes on one laptop, beside the network of somebody else.
@@ -235,7 +235,7 @@ function severityOf(
 }
 
 /** Beacons that do not lead to a peer. */
-function ofStrangers(evidence: Evidence, beacon: BeaconDiagnostics): Finding[] {
+function ofUnusableBeacons(evidence: Evidence, beacon: BeaconDiagnostics): Finding[] {
   const { security } = evidence
   const { heard, last, port } = beacon
   const found: Finding[] = []

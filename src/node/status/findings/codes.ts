@@ -1,5 +1,5 @@
-// Adds the codes of reasons that have only a text, so that findings compare codes. Diagnostics that an older version saved as JSON
-// lack them, and so do unreachable peers: Harmony keeps the text alone.
+// Derives codes for reasons that have only a text, so that findings can compare codes. Diagnostics that an older version saved as JSON have
+// no codes, and neither have unreachable peers, for which Harmony keeps only the text.
 
 import type { PeerDiagnostics } from '../../../../protocol/peers/peer-record.ts'
 import { type FailureCode, failureCodeOf } from '../../discovery/failure-codes.ts'
@@ -47,7 +47,7 @@ function choiceWithCodes(choice: InterfaceChoice): InterfaceChoice {
   }
 }
 
-/** Findings treat all codes alike, except the first two. */
+/** Findings only distinguish `cannot-listen` and `ipv6-off`, so all other reasons share one code. */
 function skipCodeOf(reason: string): SkipCode {
   if (reason.startsWith('cannot listen')) return 'cannot-listen'
   return reason === 'IPv6 is switched off' ? 'ipv6-off' : 'other-kind'

@@ -28,7 +28,7 @@ export interface Evidence {
   } | null
 }
 
-/** A seed. */
+/** The state of one seed address. */
 export interface SeedEvidence {
   readonly endpoint: string
   /** Whether it comes from an earlier start, by the option `remember`. */

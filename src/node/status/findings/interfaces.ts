@@ -72,7 +72,7 @@ function ofChosen(chosen: ChosenInterface, choice: InterfaceChoice): Finding {
   return { severity: 'warning', seen, ...WORSE[kind] }
 }
 
-/** Whether the netmask leaves room for this machine alone, as in many clouds. Beacons of IPv6 ask for no network. */
+/** Whether the netmask is /32, as in many clouds. IPv6 beacons do not depend on the netmask. */
 export function hasNoNeighbours(chosen: ChosenInterface): boolean {
   return chosen.family === 'IPv4' && !chosen.loopback && prefixOf(chosen) === 32
 }
@@ -91,7 +91,7 @@ function ofHost(chosen: ChosenInterface, evidence: Evidence): Finding {
   }
 }
 
-/** A list that was refused for longer than this is available again. */
+/** If listing the interfaces last failed longer ago than this, it works again. */
 const UNLISTED_MS = 5_000
 
 function ofUnlisted(
@@ -116,7 +116,7 @@ function isNetwork(chosen: ChosenInterface): boolean {
   return kindOf(chosen) === 'network'
 }
 
-/** @param names of the interfaces that are used, by another of their addresses. */
+/** @param names the interfaces that the node uses. A skipped address may belong to one of them. */
 function ofSkipped(
   reason: string,
   { all, names }: { readonly all: readonly SkippedInterface[]; readonly names: readonly string[] },

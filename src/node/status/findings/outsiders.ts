@@ -32,7 +32,7 @@ export function ofOutsider(
   return { severity, seen, ...ADVICE[kind] }
 }
 
-/** Connections that failed because of the key. Beacons of the same nodes say it too, if they arrive. */
+/** Connections that failed because of the network key. They are left out if beacons already show the same cause. */
 export function ofRefusedKeys({ counters = {}, beacon }: Evidence): Finding[] {
   const refused = Object.entries(counters).filter(([reason]) =>
     reason.startsWith('refused: curve.md 4'),

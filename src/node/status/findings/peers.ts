@@ -47,7 +47,7 @@ export function ofPeers(evidence: CodedEvidence): Finding[] {
     })
   }
   const shared = there.filter(({ connections }) => connections.inbound === connections.outbound)
-  // The sign says who dialled: this node has accepted the negative ones.
+  // Accepted connections have negative ids, so these peers dialled this node.
   const undialled = shared.filter(({ connections }) => connections.inbound < 0)
   if (undialled.length > 0) found.push(ofOneWay(undialled))
   if (reachOf(evidence) === 'machine') found.push(ONLY_LOCAL)

@@ -1,11 +1,11 @@
-// How far the peers of a node reach. Two programs of one machine see each other also while the machine is cut off.
+// Whether the peers of a node are on other machines. Local peers prove nothing, because they connect even if the network is down.
 
 import { isLoopback } from '../../../../protocol/base/addresses.ts'
 import { parseEndpoint } from '../../../../protocol/base/endpoints.ts'
 import type { Evidence } from './evidence.ts'
 import { isThere } from './words.ts'
 
-/** `nobody`: the node has no peer. `machine`: it looks for peers on a network, but all that it has run on its own machine. */
+/** `nobody`: the node has no peer. `machine`: it looks for peers on a network, but all its peers run on its own machine. */
 export type Reach = 'nobody' | 'machine' | 'network'
 
 /** How far the present peers reach. */
@@ -25,7 +25,7 @@ export function isOnLoopback({ interface: choice }: Evidence): boolean {
   return choice?.chosen.every(({ loopback }) => loopback) ?? true
 }
 
-/** Whether a node at this address says nothing about the network, because it runs on this machine. */
+/** Whether an address belongs to this machine, so that a node there does not prove that the network works. */
 export function isLocalAddress(evidence: Evidence, address: string): boolean {
   if (isOnLoopback(evidence)) return false
   const { chosen = [], skipped = [] } = evidence.interface ?? {}

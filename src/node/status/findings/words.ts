@@ -38,7 +38,7 @@ export function listOf(names: readonly string[]): string {
   return names.length > NAMED_MAX ? `${shown} and ${names.length - NAMED_MAX} more` : shown
 }
 
-/** How many there are, with the right word. */
+/** A count with its singular or plural noun. */
 export function countOf(list: readonly unknown[], one: string, several: string): string {
   return `${list.length} ${list.length === 1 ? one : several}`
 }

@@ -6,7 +6,7 @@ import { setImmediate } from 'node:timers/promises'
 import t, { type Test } from 'tap'
 import { systemSocketHost } from '../../../../src/host/system/socket-host.ts'
 import * as zmq from '../../../../src/libraries/zeromq/index.ts'
-import { createSurroundings } from '../../../../src/libraries/zeromq/sockets/context.ts'
+import { createContextState } from '../../../../src/libraries/zeromq/sockets/context.ts'
 import { CoreSocket } from '../../../../src/libraries/zeromq/sockets/socket.ts'
 import { Heard } from '../../../support/heard.ts'
 import { framesOf } from '../../../support/patterns.ts'
@@ -23,7 +23,7 @@ function blocking(t: Test, type: CoreSocket['type']) {
     busyMs: () => blockedMs,
     warn: (text: string) => warnings.add(text),
   }
-  const socket = new CoreSocket(type, createSurroundings(host))
+  const socket = new CoreSocket(type, createContextState(host))
   Object.assign(socket.settings, { linger: 0, reconnectInterval: 1 })
   t.teardown(() => socket.close())
   return {

@@ -4,7 +4,7 @@ import t, { type Test } from 'tap'
 import { systemSocketHost } from '../../../../src/host/system/socket-host.ts'
 import { SocketStream } from '../../../../src/host/system/socket-stream.ts'
 import * as zmq from '../../../../src/libraries/zeromq/index.ts'
-import { createSurroundings } from '../../../../src/libraries/zeromq/sockets/context.ts'
+import { createContextState } from '../../../../src/libraries/zeromq/sockets/context.ts'
 import { CoreSocket } from '../../../../src/libraries/zeromq/sockets/socket.ts'
 import {
   ANY_PORT,
@@ -28,7 +28,7 @@ async function countingPush(t: Test) {
   }
   const push = new CoreSocket(
     'PUSH',
-    createSurroundings({ ...systemSocketHost, connect, busyMs: undefined }),
+    createContextState({ ...systemSocketHost, connect, busyMs: undefined }),
   )
   t.teardown(() => push.close())
   await pull.bind(ANY_PORT)
@@ -171,7 +171,7 @@ t.test('with conflate, receive() first reads what waits in the system', async (t
 t.test('a socket warns once of a peer that it refuses again and again', async (t) => {
   const warnings: string[] = []
   const host = { ...systemSocketHost, warn: (message: string) => warnings.push(message) }
-  const router = new CoreSocket('ROUTER', createSurroundings(host))
+  const router = new CoreSocket('ROUTER', createContextState(host))
   t.teardown(() => router.close())
   await router.bind(ANY_PORT)
   // It keeps the process alive.

@@ -1,5 +1,4 @@
-// A socket that has bound a name. It listens at the addresses of its node, and tells its port in a live value.
-// Spec: names.md.
+// A socket that has bound a name. It listens at the addresses of its node, and announces its port in a live value. Spec: names.md.
 
 import { SocketError } from '../../../../../protocol/sockets/errors.ts'
 import { freeKeyOf } from '../../../../../protocol/sockets/names.ts'
@@ -11,8 +10,8 @@ import { socketErrorOf } from '../failures.ts'
 import { deadlineOf, NEVER, weakTimer } from '../timers.ts'
 import type { Binding, EndpointOwner } from '../types.ts'
 
-/** As often as a node looks at its addresses. */
-const LOOK_MS = 2_000
+/** The same interval at which a node checks its addresses. */
+const POLL_MS = 2_000
 
 export class NamedBinding implements Binding {
   readonly address: string
@@ -44,8 +43,8 @@ export class NamedBinding implements Binding {
         secure: (inner) => ({ mechanism: node.secure(inner, at.name), watch: node.watchRights }),
       }),
     })
-    this.#timer = weakTimer(owner.context.host, () => this.#look())
-    this.#unwatch = node.watch(() => this.#look())
+    this.#timer = weakTimer(owner.context.host, () => this.#update())
+    this.#unwatch = node.watch(() => this.#update())
     this.listening = this.#follow().then(
       () => owner.report({ type: 'bind', address: this.address }),
       (failure: unknown) => {
@@ -70,7 +69,7 @@ export class NamedBinding implements Binding {
     this.#timer.set(NEVER)
   }
 
-  #look(): void {
+  #update(): void {
     const clear = (): void => {
       this.#endProblem?.()
       this.#endProblem = undefined
@@ -90,9 +89,9 @@ export class NamedBinding implements Binding {
     const addresses = this.#node.addresses()
     this.#leaveAllBut(addresses ?? [])
     if (addresses === undefined) return this.#acceptor.close()
-    // It only warns. The socket listens all the same, because a later rule may allow it.
+    // Called only for its warning. The socket listens anyway, because a later rule may allow it.
     this.#node.refusal('bind', this.#name)
-    this.#timer.set(deadlineOf(this.#owner.context.host, LOOK_MS))
+    this.#timer.set(deadlineOf(this.#owner.context.host, POLL_MS))
     const failures: unknown[] = []
     for (const address of addresses) {
       if (this.#servers.has(address) || this.#isClosed) continue

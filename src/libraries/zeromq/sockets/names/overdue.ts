@@ -1,4 +1,4 @@
-// A wait that is normal for a while, and then a problem.
+// Raises a problem when a wait lasts too long.
 
 import type { Timer } from '../../../../host/host.ts'
 import type { SocketHost } from '../../../../host/socket-host.ts'
@@ -6,7 +6,7 @@ import { deadlineOf, NEVER, weakTimer } from '../timers.ts'
 
 const PATIENCE_MS = 10_000
 
-export class Overdue {
+export class OverdueTimer {
   readonly #host: SocketHost
   readonly #timer: Timer
   #isWaiting = false

@@ -1,5 +1,4 @@
-// The way to one socket that a node has announced.
-// Spec: names.md.
+// The connection to one socket that a node has announced. Spec: names.md.
 
 import { formatTcpAddress } from '../../../../../protocol/sockets/addresses.ts'
 import { SocketError } from '../../../../../protocol/sockets/errors.ts'
@@ -10,7 +9,7 @@ import { Dialler } from '../dialler.ts'
 import type { Event } from '../events.ts'
 import { dialOf } from '../stream-transports.ts'
 import type { EndpointOwner } from '../types.ts'
-import { Overdue } from './overdue.ts'
+import { OverdueTimer } from './overdue.ts'
 
 /** An announced socket. */
 export interface Target extends Announcement {
@@ -25,7 +24,7 @@ const CONNECT_MS = 5_000
 export class NamedPeer {
   readonly #node: SocketNode
   readonly #dialler: Dialler
-  readonly #unreachable: Overdue
+  readonly #unreachable: OverdueTimer
   readonly #handleEnd: () => void
   /** The announcements of this socket, with the newest last. Two runs of `lyre set` can name one socket, for example. */
   readonly #targets = new Set<Target>()
@@ -45,7 +44,7 @@ export class NamedPeer {
     this.#node = node
     this.#target = target
     this.#handleEnd = handleEnd
-    this.#unreachable = new Overdue(owner.context.host, () => {
+    this.#unreachable = new OverdueTimer(owner.context.host, () => {
       const { uuid, nodeName } = this.#target
       const at = formatTcpAddress({ host: node.addressOf(uuid) ?? nodeName, port })
       const cause =
@@ -58,7 +57,7 @@ export class NamedPeer {
       settings: { ...owner.settings, connectTimeout: owner.settings.connectTimeout || CONNECT_MS },
       ...(node.isSealed && {
         secure: (inner) => {
-          // The other side refuses first, and its error names no rule.
+          // Called for its warning, because the other side refuses first, and its error does not name the missing rule.
           node.refusal('connect', name)
           const mechanism = node.secure(inner, name, `${this.#target.uuid} ${port}`)
           return { mechanism, watch: node.watchRights }

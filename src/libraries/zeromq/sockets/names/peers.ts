@@ -5,10 +5,10 @@ import { SocketError } from '../../../../../protocol/sockets/errors.ts'
 import { isKeyOf, NAME_PREFIX, readAnnouncement } from '../../../../../protocol/sockets/names.ts'
 import type { FollowedValue, SocketNode } from '../../../../base/socket-node.ts'
 import type { Endpoint, EndpointOwner } from '../types.ts'
-import { Overdue } from './overdue.ts'
+import { OverdueTimer } from './overdue.ts'
 import { NamedPeer, type Target } from './peer.ts'
 
-/** A neighbour with a bug must not take all file descriptors. */
+/** Keeps a buggy neighbour from using up all file descriptors. */
 const PEERS_MAX = 1_024
 
 export class NamedPeers implements Endpoint {
@@ -22,7 +22,7 @@ export class NamedPeers implements Endpoint {
   readonly #all = new Set<NamedPeer>()
   /** The values for this name, by the same ids. The list of devices decides which of them count. */
   readonly #values = new Map<string, FollowedValue>()
-  readonly #unbound: Overdue
+  readonly #unbound: OverdueTimer
   readonly #unwatch: () => void
   readonly #unfollow: () => void
   #endExcess: (() => void) | undefined
@@ -32,7 +32,7 @@ export class NamedPeers implements Endpoint {
     this.#node = node
     this.#owner = owner
     this.#name = name
-    this.#unbound = new Overdue(owner.context.host, () => {
+    this.#unbound = new OverdueTimer(owner.context.host, () => {
       const [refusal] = Array.from(this.#values.values()).flatMap(
         (value) => node.refusal('bind', name, value.owner) ?? [],
       )
