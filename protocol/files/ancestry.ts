@@ -1,9 +1,9 @@
-// Which version of an offer replaces which. No clock decides: each version lists ("names") its ancestors in its ancestry.
+// Orders the versions of an offer without trusting clocks: each version lists its ancestors, and `at` is a logical timestamp.
 // Spec: releases.md.
 
 const DIGITS = 8
-const NAMED_MAX = 8
-const START = /^(?:[\da-f]{8})?$/
+const ANCESTORS_MAX = 8
+const ID_PREFIX = /^(?:[\da-f]{8})?$/
 
 /**
  * The ancestors of a version. Each key is the prefix of a plain id, and covers the versions with that id up to the given `at`.
@@ -12,11 +12,11 @@ const START = /^(?:[\da-f]{8})?$/
 export type Ancestry = Readonly<Record<string, number>>
 
 /** The metadata of a version that decides its order among the others. */
-export interface Edition {
+export interface VersionMetadata {
   readonly id: string
   readonly plain?: { readonly id: string } | undefined
   readonly at: number
-  /** Absent if an earlier Lyre has published the version, or has passed it on. */
+  /** Absent if a node with an older release of Lyre has published or relayed the version. */
   readonly replaces?: Ancestry | undefined
 }
 
@@ -24,26 +24,34 @@ export interface Edition {
 export function readAncestry(value: unknown): Ancestry | undefined {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return undefined
   const entries = Object.entries(value)
-  const isRight = entries.every(([start, at]) => START.test(start) && Number.isSafeInteger(at))
+  const isRight = entries.every(
+    ([prefix, at]) => ID_PREFIX.test(prefix) && Number.isSafeInteger(at),
+  )
   return isRight ? joinAncestries([value as Ancestry]) : undefined
 }
 
 /** The `at` up to which the ancestry of a version covers `other`, if it lists its id. */
-export function namedAt({ replaces }: Edition, other: Edition): number | undefined {
-  return replaces?.[startOf(other)]
+export function coveredAt(
+  { replaces }: VersionMetadata,
+  other: VersionMetadata,
+): number | undefined {
+  return replaces?.[idPrefixOf(other)]
 }
 
 /** Whether a machine that has `other` may switch to `one` (releases.md 2.2 and 2.3). */
-export function replaces(one: Edition, other: Edition): boolean {
+export function replaces(one: VersionMetadata, other: VersionMetadata): boolean {
   if (one.at <= other.at) return false
   if (other.replaces === undefined) return true
-  if (one.replaces === undefined) return namedAt(other, one) === undefined
-  return other.at <= Math.max(namedAt(one, other) ?? -1, one.replaces[''] ?? -1)
+  if (one.replaces === undefined) return coveredAt(other, one) === undefined
+  return other.at <= Math.max(coveredAt(one, other) ?? -1, one.replaces[''] ?? -1)
 }
 
 /** Raises `at` and extends the ancestry of `own`, so that it also replaces `others` and all their ancestors (releases.md 2.4). */
-export function outdo<Own extends Edition>(own: Own, others: readonly Edition[]): Own {
-  const named = others.flatMap((other) => [other.replaces ?? {}, { [startOf(other)]: other.at }])
+export function supersede<Own extends VersionMetadata>(
+  own: Own,
+  others: readonly VersionMetadata[],
+): Own {
+  const named = others.flatMap((other) => [other.replaces ?? {}, { [idPrefixOf(other)]: other.at }])
   const at = others.reduce((latest, other) => Math.max(latest, other.at + 1), own.at)
   return {
     ...own,
@@ -52,20 +60,20 @@ export function outdo<Own extends Edition>(own: Own, others: readonly Edition[])
   }
 }
 
-/** The union of ancestries. Beyond NAMED_MAX ids, the oldest are merged into the empty key. */
+/** The union of ancestries. Beyond ANCESTORS_MAX ids, the oldest are merged into the empty key. */
 export function joinAncestries(ancestries: readonly Ancestry[]): Ancestry {
   const joined = new Map<string, number>()
-  for (const [start, at] of ancestries.flatMap((ancestry) => Object.entries(ancestry))) {
-    joined.set(start, Math.max(at, joined.get(start) ?? at))
+  for (const [prefix, at] of ancestries.flatMap((ancestry) => Object.entries(ancestry))) {
+    joined.set(prefix, Math.max(at, joined.get(prefix) ?? at))
   }
   const named = [...joined]
-    .filter(([start]) => start !== '')
+    .filter(([prefix]) => prefix !== '')
     .sort(([one, oneAt], [other, otherAt]) => otherAt - oneAt || (one < other ? -1 : 1))
-  const floor = Math.max(joined.get('') ?? -1, named[NAMED_MAX]?.[1] ?? -1)
-  const kept = named.slice(0, NAMED_MAX)
+  const floor = Math.max(joined.get('') ?? -1, named[ANCESTORS_MAX]?.[1] ?? -1)
+  const kept = named.slice(0, ANCESTORS_MAX)
   return Object.fromEntries(floor < 0 ? kept : [...kept, ['', floor]])
 }
 
-function startOf({ id, plain }: Edition): string {
+function idPrefixOf({ id, plain }: VersionMetadata): string {
   return (plain?.id ?? id).slice(0, DIGITS)
 }

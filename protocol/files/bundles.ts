@@ -11,11 +11,11 @@ export const BUNDLED_BYTES_MAX = 16_384
 
 const BUNDLE = 9
 const KINDS = { request: 3, part: 4, taken: 7 } as const
-/** The kind, the piece, and the size of a part. */
+/** The header of an item: its kind, its piece number and, for a `part`, its size. */
 const HEAD_BYTES = 9
 const ID_BYTES = 32
 
-/** What a bundle can hold. A part is a whole piece. */
+/** The messages that fit into a bundle. In a bundle, a `part` always contains a whole piece. */
 export type BundledMessage =
   | { readonly type: 'request' | 'taken'; readonly id: OfferId; readonly piece: number }
   | Extract<FilesMessage, { readonly type: 'part' }>

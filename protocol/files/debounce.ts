@@ -1,11 +1,10 @@
-// Debounces file changes. A file has "rested" when it has stayed unchanged long enough to be offered, and is "restless" if it
-// keeps changing.
+// Debounces file changes. A file is offered once it has stayed unchanged for a while. One that keeps changing is "unstable".
 // Spec: files.md.
 
-/** How long entries have to stay as they are. */
-export const REST_MS = 2_000
-/** An entry that keeps changing for this long is restless, and no longer delays the others. */
-const RESTLESS_MS = 8_000
+/** How long an entry has to stay unchanged before it is offered. */
+export const DEBOUNCE_MS = 2_000
+/** An entry that keeps changing for this long is unstable, and no longer delays the others. */
+const UNSTABLE_MS = 8_000
 /** A version is offered after this time, also if other entries change all the time. */
 const WAIT_MS_MAX = 60_000
 /** A file that grows faster counts as a copy in progress. At this rate, a log would have 1.4 GB after a day. */
@@ -14,7 +13,7 @@ const COPY_BYTES_PER_MS = 16
 const COPY_MS_MAX = 1_800_000
 
 /** The reason for leaving out a file that has no version to offer, such as a log. */
-export const RESTLESS = 'it changes all the time'
+export const UNSTABLE = 'it changes all the time'
 /** The reason for leaving out a file that a later version will have (files.md 6.3). */
 export const UNFINISHED = 'it is still being written'
 
@@ -25,13 +24,13 @@ interface Change {
   readonly since: number
   /** When it last changed. */
   at: number
-  isRestless: boolean
+  isUnstable: boolean
   /** Its smallest size since just before the change, and its last one. */
   size?: { readonly bytesMin: number; readonly bytes: number }
 }
 
-/** The entries of shared folders that have not rested since their last change (files.md 6.1 and 6.2). */
-export class Changes {
+/** The entries of shared folders whose debounce time has not passed yet (files.md 6.1 and 6.2). */
+export class ChangeDebouncer {
   readonly #changes = new Map<string, Change>()
   /** Since when a change waits to be offered. */
   #waitingSince: number | undefined
@@ -42,20 +41,20 @@ export class Changes {
     return this.#changes.size === 0
   }
 
-  /** The fingerprint of an entry at its last change, unless it has rested since. */
+  /** The fingerprint of an entry at its last change, unless its debounce time has passed. */
   versionOf(name: string): string | undefined {
     return this.#changes.get(name)?.version
   }
 
   /** Records a change of an entry. The same `version` again does not restart its debounce time. */
   handleChange(name: string, version: string, now: number): void {
-    const change = this.#changes.get(name) ?? { version, since: now, at: now, isRestless: false }
+    const change = this.#changes.get(name) ?? { version, since: now, at: now, isUnstable: false }
     this.#changes.set(name, change)
-    if (!change.isRestless) this.#waitingSince ??= now
+    if (!change.isUnstable) this.#waitingSince ??= now
     if (change.version === version) return
     change.version = version
     change.at = Math.max(change.at, now)
-    if (now - change.since >= RESTLESS_MS) change.isRestless = true
+    if (now - change.since >= UNSTABLE_MS) change.isUnstable = true
   }
 
   /** The sizes around the last change of an entry. One that does not exist has 0 bytes. */
@@ -66,19 +65,19 @@ export class Changes {
   }
 
   /** An entry has changed during each attempt to read it. */
-  handleRestless(name: string, now: number): void {
+  handleUnstable(name: string, now: number): void {
     const known = this.#changes.get(name)
-    this.#changes.set(name, { since: now, ...known, version: '', at: now, isRestless: true })
+    this.#changes.set(name, { since: now, ...known, version: '', at: now, isUnstable: true })
   }
 
-  /** Why each restless entry is left out of a version that is made now. */
-  judgeRestless(now: number): Map<string, string> {
-    const restless = [...this.#changes].filter(([, { isRestless }]) => isRestless)
-    const isCopying = restless.some(([, change]) => isCopy(change, now))
+  /** Why each unstable entry is left out of a version that is made now. */
+  unstableReasons(now: number): Map<string, string> {
+    const unstable = [...this.#changes].filter(([, { isUnstable }]) => isUnstable)
+    const isCopying = unstable.some(([, change]) => isCopy(change, now))
     this.#copyingSince = isCopying ? (this.#copyingSince ?? now) : undefined
     const mayWait = now - (this.#copyingSince ?? now) < COPY_MS_MAX
     return new Map(
-      restless.map(([name, one]) => [name, mayWait && isCopy(one, now) ? UNFINISHED : RESTLESS]),
+      unstable.map(([name, one]) => [name, mayWait && isCopy(one, now) ? UNFINISHED : UNSTABLE]),
     )
   }
 
@@ -86,9 +85,9 @@ export class Changes {
   isDue(now: number): boolean {
     if (this.isOverdue(now)) return true
     let isDue = this.#waitingSince !== undefined
-    for (const { at, isRestless } of this.#changes.values()) {
-      if (at + REST_MS <= now) isDue = true
-      else if (!isRestless) return false
+    for (const { at, isUnstable } of this.#changes.values()) {
+      if (at + DEBOUNCE_MS <= now) isDue = true
+      else if (!isUnstable) return false
     }
     return isDue
   }
@@ -100,19 +99,19 @@ export class Changes {
 
   /**
    * A full scan has ended, and its changes were handled.
-   * @returns whether they can be offered, except the restless ones.
+   * @returns whether they can be offered, except the unstable ones.
    */
-  handleLook(begunAt: number): boolean {
-    let isCalm = true
+  handleScan(begunAt: number): boolean {
+    let isSettled = true
     for (const [name, change] of this.#changes) {
-      if (change.at + REST_MS <= begunAt) this.#changes.delete(name)
-      else if (this.isOverdue(begunAt)) change.isRestless = true
-      else if (!change.isRestless) isCalm = false
+      if (change.at + DEBOUNCE_MS <= begunAt) this.#changes.delete(name)
+      else if (this.isOverdue(begunAt)) change.isUnstable = true
+      else if (!change.isUnstable) isSettled = false
     }
-    return isCalm
+    return isSettled
   }
 
-  /** The result of the last scan is on offer, or cannot be offered. */
+  /** Call it when the result of the last scan has been offered, or cannot be offered. */
   handleOffered(): void {
     this.#waitingSince = undefined
   }
@@ -121,6 +120,6 @@ export class Changes {
 /** Whether an entry has just appeared, or grows fast. */
 function isCopy({ since, size }: Change, now: number): boolean {
   if (size === undefined) return false
-  if (size.bytesMin === 0 && now - since < RESTLESS_MS) return true
+  if (size.bytesMin === 0 && now - since < UNSTABLE_MS) return true
   return size.bytes - size.bytesMin > COPY_BYTES_PER_MS * (now - since)
 }

@@ -1,8 +1,8 @@
-// Merges the version metadata ("editions") that holders announce. Ancestry and stage only grow, so the order of arrival is irrelevant.
+// Merges the version metadata that holders announce. Ancestry and stage only grow, so the order of arrival is irrelevant.
 // Spec: releases.md.
 
 import { RecentMap } from '../base/recent-map.ts'
-import { type Edition, joinAncestries } from './ancestry.ts'
+import { joinAncestries, type VersionMetadata } from './ancestry.ts'
 import type { OfferValue } from './files.ts'
 import type { Stop } from './machines.ts'
 import { laterOf, type Release } from './releases.ts'
@@ -11,15 +11,15 @@ import { laterSigned, type SignedFacts } from './signatures.ts'
 const KNOWN_MAX = 1_024
 
 /** The metadata of a version, with its release and its signature if it has them. */
-export interface ReleasedEdition extends Edition {
+export interface ReleaseMetadata extends VersionMetadata {
   readonly release?: Release | undefined
   readonly signed?: SignedFacts | undefined
 }
 
-type Facts = Omit<ReleasedEdition, 'id' | 'plain'>
+type Facts = Omit<ReleaseMetadata, 'id' | 'plain'>
 
-/** The versions that one node has heard of. Keys are those of the offers. */
-export class Editions {
+/** The metadata of all versions that this node has seen, by the key of their offer. */
+export class VersionCatalog {
   readonly #facts = new RecentMap<string, Facts>(KNOWN_MAX)
   /** The stopped releases, by their deploy id (`mark`). */
   readonly #stops = new RecentMap<string, Stop>(KNOWN_MAX)
@@ -30,10 +30,10 @@ export class Editions {
     this.#isEnforced = isEnforced
   }
 
-  /** A holder has described a version. */
-  learn(key: string, edition: ReleasedEdition): void {
-    const { at, replaces, release, signed } = this.complete(key, edition)
-    this.#facts.set(this.#nameOf(key, edition), { at, replaces, release, signed })
+  /** Records the metadata that a holder has announced for a version. */
+  learn(key: string, metadata: ReleaseMetadata): void {
+    const { at, replaces, release, signed } = this.complete(key, metadata)
+    this.#facts.set(this.#nameOf(key, metadata), { at, replaces, release, signed })
   }
 
   /** A machine has reported that a release has failed there (releases.md 3.4). */
@@ -41,8 +41,8 @@ export class Editions {
     this.#stops.set(stop.mark, stop)
   }
 
-  /** The version with all that is known about it. */
-  complete<Given extends ReleasedEdition>(key: string, given: Given): Given {
+  /** Returns the version, merged with all metadata that is known about it. */
+  complete<Given extends ReleaseMetadata>(key: string, given: Given): Given {
     const known = this.#facts.get(this.#nameOf(key, given))
     const signed = given.signed ? laterSigned(given.signed, known?.signed) : known?.signed
     if (signed && this.#isEnforced()) return this.#withStop(withSignedFacts(given, signed))
@@ -57,16 +57,19 @@ export class Editions {
   }
 
   /** Adds known metadata to peers' offers. Drops a copy relayed by an earlier Lyre if a better description is known (releases.md 3.5). */
-  versionsIn(key: string, said: readonly OfferValue[]): OfferValue[] {
-    const all = said.map((value) => this.complete(key, value))
+  versionsIn(key: string, announced: readonly OfferValue[]): OfferValue[] {
+    const all = announced.map((value) => this.complete(key, value))
     if (all.every(({ replaces }) => replaces !== undefined)) return all
-    const better: Edition[] = [...all.filter(({ replaces }) => replaces), ...this.#stops.values()]
+    const better: VersionMetadata[] = [
+      ...all.filter(({ replaces }) => replaces),
+      ...this.#stops.values(),
+    ]
     const isKnown = (value: OfferValue): boolean =>
       better.some((one) => isSameContent(one, value) && one.at >= value.at)
     return all.filter((value) => value.replaces !== undefined || !isKnown(value))
   }
 
-  #withStop<Given extends ReleasedEdition>(given: Given): Given {
+  #withStop<Given extends ReleaseMetadata>(given: Given): Given {
     const { release } = given
     const stop = release && this.#stops.get(release.mark)
     if (release === undefined || stop === undefined) return given
@@ -76,15 +79,15 @@ export class Editions {
     }
   }
 
-  #nameOf(key: string, edition: ReleasedEdition): string {
+  #nameOf(key: string, metadata: ReleaseMetadata): string {
     return this.#isEnforced()
-      ? `${edition.signed?.signer} ${nameOf(key, edition)}`
-      : nameOf(key, edition)
+      ? `${metadata.signed?.signer} ${nameOf(key, metadata)}`
+      : nameOf(key, metadata)
   }
 }
 
 /** A version with the metadata that its publisher has signed, whatever its holder claims. */
-export function withSignedFacts<Given extends ReleasedEdition>(
+export function withSignedFacts<Given extends ReleaseMetadata>(
   given: Given,
   signed: SignedFacts,
 ): Given {
@@ -98,10 +101,10 @@ export function withSignedFacts<Given extends ReleasedEdition>(
 }
 
 /** Whether two versions have the same id, or one is the plain version of the other. */
-export function isSameContent(one: Edition, other: Edition): boolean {
+export function isSameContent(one: VersionMetadata, other: VersionMetadata): boolean {
   return one.id === other.id || one.plain?.id === other.id || one.id === other.plain?.id
 }
 
-function nameOf(key: string, { id, replaces, release }: ReleasedEdition): string {
+function nameOf(key: string, { id, replaces, release }: ReleaseMetadata): string {
   return `${id} ${release?.mark ?? (replaces === undefined ? 'earlier' : 'shared')} ${key}`
 }

@@ -1,4 +1,4 @@
-// Which names stay inside the folder of the receiver, and which of those every system can write.
+// Validates file names: against path traversal, and for portability to all operating systems.
 // Spec: files.md.
 
 import { utf8 } from '../base/bytes.ts'

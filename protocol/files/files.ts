@@ -86,10 +86,10 @@ export interface LinkEntry extends Attributes {
   readonly target: string
 }
 
-/** An entry of a shared folder that does not arrive. */
+/** An entry of a shared folder that the publisher could not offer. */
 export interface LeftOutEntry {
   readonly name: string
-  /** For people: `it changes all the time`. */
+  /** Human-readable, such as `it changes all the time`. */
   readonly reason: string
 }
 
@@ -100,7 +100,7 @@ export interface Manifest {
   readonly hashes: Uint8Array
   /** All of them, also empty ones. Each comes after the folder that it is in. */
   readonly folders: readonly FolderEntry[]
-  /** They may lead anywhere: see leavingLinks(). */
+  /** Their targets are not validated here: see leavingLinks(). */
   readonly links: readonly LinkEntry[]
   /** What the publisher could not offer. These names are only for comparing and showing. */
   readonly leftOut: readonly LeftOutEntry[]
@@ -121,11 +121,14 @@ export interface PlainVersion {
 /** What a node announces about an offer in its live value. */
 export interface OfferValue {
   readonly id: OfferId
-  /** Above that of each version that this one replaces, and at least the time of publishing in milliseconds since 1970. */
+  /**
+   * A logical timestamp: at least the time of publishing in milliseconds since 1970, and higher than in each version that this one
+   * replaces.
+   */
   readonly at: number
   /** Whether the node is the publisher. */
   readonly source: boolean
-  /** For people. */
+  /** A human-readable title. */
   readonly name: string
   /** The name of the publisher. */
   readonly from: string
@@ -134,11 +137,11 @@ export interface OfferValue {
   readonly pieces: number
   /** How many pieces the node has. */
   readonly held: number
-  /** Whether the node waits for room on its disk. */
+  /** Whether the node waits for free disk space. */
   readonly full: boolean
   /** Absent if the version is plain itself. A node that fetches the version repeats this. */
   readonly plain?: PlainVersion | undefined
-  /** Absent if an earlier Lyre has published the version, or passes it on. */
+  /** Absent if a node with an older release of Lyre has published or relayed the version. */
   readonly replaces?: Ancestry | undefined
   /** Present if `deploy` has published the version. */
   readonly release?: Release | undefined
@@ -344,14 +347,14 @@ export function seriesOf(key: string): SeriesId {
 }
 
 /** Reads the live value of an offer. @returns undefined if it is not a valid offer (files.md 2.5). */
-export function readOffer(said: unknown): OfferValue | undefined {
-  const value: unknown = Object(said).hidden ?? said
+export function readOffer(announced: unknown): OfferValue | undefined {
+  const value: unknown = Object(announced).hidden ?? announced
   const offer = readOpenOffer(value)
   if (offer === undefined) return undefined
   const given: Partial<Record<'replaces' | 'release' | 'turn' | 'signed', unknown>> = Object(value)
   const [replaces, release] = [readAncestry(given.replaces), readRelease(given.release)]
   // Ignore a hidden offer without a valid release: it may be in a stage that only a later Lyre knows.
-  if (release === undefined && value !== said) return undefined
+  if (release === undefined && value !== announced) return undefined
   const isTurn = offer.source && release !== undefined && Array.isArray(given.turn)
   const turn = isTurn && (given.turn as unknown[]).filter(isTitle).slice(0, TURN_MAX)
   const signed = readSigned(given.signed)

@@ -34,9 +34,9 @@ export interface FleetStatus {
   readonly place?: number | undefined
   /** Whether the node will not try the failed version again. */
   readonly isFinal?: boolean | undefined
-  /** Why it failed, for people. */
+  /** A human-readable reason for the failure. */
   readonly reason?: string | undefined
-  /** What it could not write. */
+  /** The entries that the node could not write. */
   readonly entries?: readonly FailedEntry[] | undefined
   /** How many further entries it could not write. */
   readonly more?: number | undefined

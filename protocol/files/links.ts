@@ -1,4 +1,4 @@
-// Which links of an offer stay inside their shared folder.
+// Finds the symlinks of an offer that would escape from their shared folder.
 // Spec: files.md.
 
 import { parentOf } from './file-names.ts'

@@ -2,7 +2,7 @@
 // Spec: releases.md.
 
 import { type OfferId, type OfferValue, readOffer, type SeriesId } from './files.ts'
-import { isData, isMark, readReason, readStage, type Stage } from './releases.ts'
+import { isData, isDeployId, readReason, readStage, type Stage } from './releases.ts'
 import { type Proof, readProof } from './signatures.ts'
 
 /** It has the prefix of offer keys, so all nodes that use files get the value. Earlier versions of Lyre ignore it. */
@@ -18,16 +18,16 @@ const STATES: readonly MachineState[] = [
   'failed',
 ]
 const ASIDE_MAX = 3
-/** The reason of an answer has room for the last lines of two commands. */
+/** Large enough for the last output lines of two failed commands. */
 const ANSWER_LENGTH_MAX = 2_000
 
-/** How far a machine is with a release. `refused`: its program does not accept the offer. `waiting`: for its turn. */
+/** How far a machine is with a release. `refused`: its program does not accept the offer. `waiting`: the rollout has not reached it yet. */
 export type MachineState = 'refused' | 'waiting' | 'fetching' | 'trying' | 'done' | 'failed'
 
 /** A version that a machine has on its disk. */
 export type KeptVersion = Pick<OfferValue, 'id' | 'at' | 'files' | 'bytes' | 'pieces' | 'plain'> & {
   readonly proof?: Proof | undefined
-  /** The last stage that the machine has heard of. A version that was shared is `open`. */
+  /** The last stage that the machine has heard of. A version from `lyre share` counts as `open`. */
   readonly stage?: Stage | undefined
 }
 
@@ -44,7 +44,7 @@ export interface AsideSummary {
   /** The names of the first entries. */
   readonly names: readonly string[]
   readonly count: number
-  /** Why the first one was put aside. */
+  /** Why the first one was moved. */
   readonly reason: string
 }
 
@@ -63,7 +63,7 @@ export interface MachineValue {
   readonly series: SeriesId
   /** The name of the offer. */
   readonly name: string
-  /** Whether it has a check for the probation. */
+  /** Whether it has a health check, which runs for a while (the probation) after each update. */
   readonly hasCheck: boolean
   readonly hasTrial: boolean
   readonly current?: KeptVersion | undefined
@@ -74,7 +74,7 @@ export interface MachineValue {
   readonly data?: readonly string[] | undefined
   readonly answer?: Answer | undefined
   readonly stop?: Stop | undefined
-  /** The proof whose `at` a new version has to exceed. */
+  /** Replay protection: a new version needs a higher `at` than this signed one. */
   readonly floor?: Proof | undefined
 }
 
@@ -158,7 +158,7 @@ function readKept(value: unknown): KeptVersion | undefined {
 function readAnswer(value: unknown): Answer | undefined {
   const { mark, state, stage, reason, aside }: Record<string, unknown> = Object(value)
   const known = STATES.find((one) => one === state)
-  if (!isMark(mark) || known === undefined) return undefined
+  if (!isDeployId(mark) || known === undefined) return undefined
   const { names, count, reason: why }: Record<string, unknown> = Object(aside)
   const hasAside = Array.isArray(names) && Number.isSafeInteger(count)
   return {
@@ -178,6 +178,6 @@ function readAnswer(value: unknown): Answer | undefined {
 
 function readStop(value: unknown): Stop | undefined {
   const { mark, id, at, reason }: Record<string, unknown> = Object(value)
-  if (!isMark(mark) || typeof id !== 'string' || id.length !== 64) return undefined
+  if (!isDeployId(mark) || typeof id !== 'string' || id.length !== 64) return undefined
   return typeof at === 'number' ? { mark, id, at, reason: readReason(reason) ?? '' } : undefined
 }

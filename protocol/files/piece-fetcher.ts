@@ -1,4 +1,4 @@
-// Decides which piece to request from which holder, and puts the parts together.
+// Decides which piece to request from which holder (a peer that has pieces), and puts the parts together.
 // Spec: files.md.
 
 import { isEqual, type Uuid } from '../base/bytes.ts'
@@ -17,8 +17,8 @@ const HOLDER_REQUESTS_MAX = 64
 /** The most pieces that are requested or being written, because each write needs an open file. */
 const OPEN_MAX = 256
 const STALL_MS = 15_000
-const REST_MIN_MS = 1_000
-const REST_MAX_MS = 300_000
+const BACKOFF_MIN_MS = 1_000
+const BACKOFF_MAX_MS = 300_000
 /** The assumed time per piece for a holder that has not sent one yet. */
 const PIECE_MS = 5_000
 /** A holder is slow if a piece takes this much longer than from another one. */
@@ -79,8 +79,8 @@ interface SlowRequest {
 interface PieceSource {
   readonly uuid: Uuid
   /** How many pieces it has announced. */
-  said: number
-  /** What `said` was when we asked for its pieces. */
+  announced: number
+  /** The value of `announced` when we last asked for its pieces. */
   askedAt: number
   /** Its pieces. Undefined until it answers an `ask`, which is not needed if it has all. */
   has: PieceSet | undefined
@@ -94,8 +94,8 @@ interface PieceSource {
   pieceMs: number
   failureCount: number
   /** The end of its backoff, during which it gets no requests. 0: no backoff. */
-  restsUntil: number
-  /** Whether it has nothing that is wanted. */
+  backoffUntil: number
+  /** Whether it has none of the pieces that we still need. */
   isExhausted: boolean
 }
 
@@ -123,15 +123,22 @@ export class PieceFetcher {
   }
 
   /** A peer announces how many pieces it has. */
-  handleHolder(uuid: Uuid, said: number, now: number): void {
+  handleHolder(uuid: Uuid, announced: number, now: number): void {
     let holder = this.#holders.get(uuid)
     if (holder === undefined) {
       const progress = { askedAt: 0, has: undefined, requestedBytes: 0, heardAt: now }
-      const health = { pieceMs: PIECE_MS, failureCount: 0, restsUntil: 0, isExhausted: false }
-      holder = { uuid, said, requests: new Map(), lastPiece: undefined, ...progress, ...health }
+      const health = { pieceMs: PIECE_MS, failureCount: 0, backoffUntil: 0, isExhausted: false }
+      holder = {
+        uuid,
+        announced,
+        requests: new Map(),
+        lastPiece: undefined,
+        ...progress,
+        ...health,
+      }
       this.#holders.set(uuid, holder)
     }
-    holder.said = said
+    holder.announced = announced
     holder.isExhausted = false
     this.#fill(now)
   }
@@ -177,7 +184,7 @@ export class PieceFetcher {
     } else {
       this.#effects.push({ type: 'damaged', uuid })
       this.#release(holder, piece)
-      this.#rest(holder, now)
+      this.#backOff(holder, now)
     }
     this.#fill(now)
   }
@@ -187,7 +194,7 @@ export class PieceFetcher {
     const holder = this.#holders.get(uuid)
     if (!holder?.requests.has(piece)) return
     this.#release(holder, piece)
-    this.#rest(holder, now)
+    this.#backOff(holder, now)
     this.#fill(now)
   }
 
@@ -215,19 +222,19 @@ export class PieceFetcher {
   /** When to call handleTimeout(). Infinity: never. */
   pollTimeout(): number {
     let at = NEVER
-    for (const { requests, heardAt, restsUntil } of this.#holders.values()) {
+    for (const { requests, heardAt, backoffUntil } of this.#holders.values()) {
       if (requests.size > 0) at = Math.min(at, heardAt + STALL_MS)
-      if (restsUntil > 0) at = Math.min(at, restsUntil)
+      if (backoffUntil > 0) at = Math.min(at, backoffUntil)
     }
     return Math.min(at, this.#slowest()?.lateAt ?? NEVER)
   }
 
   handleTimeout(now: number): void {
     for (const holder of this.#holders.values()) {
-      if (holder.restsUntil <= now) holder.restsUntil = 0
+      if (holder.backoffUntil <= now) holder.backoffUntil = 0
       if (holder.requests.size === 0 || now < holder.heardAt + STALL_MS) continue
       this.#cancel(holder)
-      this.#rest(holder, now)
+      this.#backOff(holder, now)
     }
     this.#fill(now)
   }
@@ -244,8 +251,8 @@ export class PieceFetcher {
       const piece = this.#nextInRun(holder) ?? this.#choose(holder)
       if (piece === undefined) {
         holder.isExhausted = true
-        if (holder.said === this.#pieces.count || holder.said === holder.askedAt) continue
-        holder.askedAt = holder.said
+        if (holder.announced === this.#pieces.count || holder.announced === holder.askedAt) continue
+        holder.askedAt = holder.announced
         this.#effects.push({ type: 'ask', uuid: holder.uuid })
         continue
       }
@@ -281,11 +288,11 @@ export class PieceFetcher {
     if (this.#wanted.size > 0) return undefined
     let slowest: SlowRequest | undefined
     for (const holder of this.#holders.values()) {
-      if (holder.requests.size > 0 || holder.restsUntil > 0) continue
+      if (holder.requests.size > 0 || holder.backoffUntil > 0) continue
       for (const other of this.#holders.values()) {
         for (const [piece, request] of other.requests) {
           const lateAt = request.at + SLOW_FACTOR * holder.pieceMs + SLOW_MS
-          if (lateAt >= (slowest?.lateAt ?? NEVER) || !this.#isAt(holder, piece)) continue
+          if (lateAt >= (slowest?.lateAt ?? NEVER) || !this.#hasPiece(holder, piece)) continue
           slowest = { holder, other, piece, request, lateAt }
         }
       }
@@ -297,7 +304,7 @@ export class PieceFetcher {
   #freeHolder(): PieceSource | undefined {
     let best: PieceSource | undefined
     for (const holder of this.#holders.values()) {
-      if (holder.isExhausted || holder.restsUntil > 0) continue
+      if (holder.isExhausted || holder.backoffUntil > 0) continue
       if (holder.requests.size >= HOLDER_REQUESTS_MAX) continue
       // A whole piece still has to fit.
       if (holder.requestedBytes > HOLDER_BYTES_MAX / 2) continue
@@ -315,7 +322,7 @@ export class PieceFetcher {
     if (lastPiece === undefined) return undefined
     const piece = lastPiece + 1
     if (piece % RUN_PIECES === 0 || !this.#wanted.has(piece)) return undefined
-    if (!this.#isAt(holder, piece)) return undefined
+    if (!this.#hasPiece(holder, piece)) return undefined
     if (this.#holders.size === 1) return piece
     if (this.#pieces.bytesOf(piece) > BUNDLED_BYTES_MAX) return undefined
     return this.#holdersOf(piece) <= this.#holdersOf(lastPiece) ? piece : undefined
@@ -328,7 +335,7 @@ export class PieceFetcher {
     const { size } = this.#wanted
     for (let count = 0; count < SAMPLES; count++) {
       const piece = this.#wanted.at(this.#wanted.draw())
-      if (!this.#isAt(holder, piece)) continue
+      if (!this.#hasPiece(holder, piece)) continue
       const holders = this.#holdersOf(piece)
       if (holders >= fewest) continue
       fewest = holders
@@ -336,19 +343,19 @@ export class PieceFetcher {
     }
     for (let place = 0; place < size && rarest === undefined; place++) {
       const piece = this.#wanted.at(place)
-      if (this.#isAt(holder, piece)) rarest = piece
+      if (this.#hasPiece(holder, piece)) rarest = piece
     }
     return rarest
   }
 
   #holdersOf(piece: number): number {
     let count = 0
-    for (const holder of this.#holders.values()) if (this.#isAt(holder, piece)) count++
+    for (const holder of this.#holders.values()) if (this.#hasPiece(holder, piece)) count++
     return count
   }
 
-  #isAt({ said, has }: PieceSource, piece: number): boolean {
-    return said === this.#pieces.count || has?.has(piece) === true
+  #hasPiece({ announced, has }: PieceSource, piece: number): boolean {
+    return announced === this.#pieces.count || has?.has(piece) === true
   }
 
   #cancel(holder: PieceSource): void {
@@ -358,7 +365,7 @@ export class PieceFetcher {
     }
   }
 
-  /** A piece is wanted again. Holders that had nothing else may have it. */
+  /** Puts a requested piece back among the wanted ones. Exhausted holders may have it, so they are tried again. */
   #release(holder: PieceSource, piece: number): void {
     const size = this.#pieces.bytesOf(piece)
     holder.requests.delete(piece)
@@ -369,11 +376,11 @@ export class PieceFetcher {
     for (const other of this.#holders.values()) other.isExhausted = false
   }
 
-  #rest(holder: PieceSource, now: number): void {
+  #backOff(holder: PieceSource, now: number): void {
     // Back off only once, because all open requests may fail for the same reason.
-    if (holder.restsUntil > now) return
-    const ms = Math.min(REST_MAX_MS, REST_MIN_MS * 2 ** holder.failureCount++)
-    holder.restsUntil = now + ms
+    if (holder.backoffUntil > now) return
+    const ms = Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** holder.failureCount++)
+    holder.backoffUntil = now + ms
   }
 }
 
@@ -381,6 +388,6 @@ function compare(one: PieceSource, other: PieceSource): number {
   return (
     one.failureCount - other.failureCount ||
     one.requestedBytes - other.requestedBytes ||
-    one.said - other.said
+    one.announced - other.announced
   )
 }

@@ -5,14 +5,14 @@ import { isSafeName } from './file-names.ts'
 
 /** How many data paths a release can name, and how long they may be together. Each holder repeats them in a live value. */
 export const DATA_MAX = { paths: 32, length: 2_048 }
-/** How many machines can have their turn at once. */
+/** How many machines a rollout can let update at the same time. */
 export const TURN_MAX = 64
-/** The probation of a version for which no time was given. */
+/** The default probation: how long the health check has to keep succeeding after an update. */
 export const PROBATION_MS = 30_000
-/** Timers have this limit. */
+/** The longest delay that setTimeout() accepts. */
 export const PROBATION_MS_MAX = 2 ** 31 - 1
 const REASON_LENGTH_MAX = 300
-const MARK = /^[\da-f]{16}$/
+const DEPLOY_ID = /^[\da-f]{16}$/
 /** In the order in which they follow each other. */
 const STAGES: readonly Stage[] = ['staged', 'open', 'stopped']
 
@@ -30,16 +30,16 @@ export interface Release {
   /** How long the check has to succeed after the trial. */
   readonly probationMs: number
   readonly stage: Stage
-  /** Why it is stopped, for people. */
+  /** A human-readable reason for the stage `stopped`. */
   readonly reason?: string | undefined
 }
 
 /** Whether a value is a valid deploy id (`mark`). */
-export function isMark(value: unknown): value is string {
-  return typeof value === 'string' && MARK.test(value)
+export function isDeployId(value: unknown): value is string {
+  return typeof value === 'string' && DEPLOY_ID.test(value)
 }
 
-/** A reason of a peer, cut to its limit. */
+/** Reads a reason string from a peer, and truncates it. */
 export function readReason(value: unknown, lengthMax = REASON_LENGTH_MAX): string | undefined {
   return typeof value === 'string' ? value.slice(0, lengthMax) : undefined
 }
@@ -58,7 +58,7 @@ export function isLaterStage(one: Stage, other: Stage): boolean {
 export function readRelease(value: unknown): Release | undefined {
   const { mark, data, notData, probationMs, stage, reason }: Record<string, unknown> = Object(value)
   const known = readStage(stage)
-  if (!isMark(mark) || known === undefined || !isData(data)) return undefined
+  if (!isDeployId(mark) || known === undefined || !isData(data)) return undefined
   if (typeof probationMs !== 'number' || !(probationMs >= 0 && probationMs <= PROBATION_MS_MAX)) {
     return undefined
   }
@@ -66,7 +66,7 @@ export function readRelease(value: unknown): Release | undefined {
   return known === 'stopped' ? { ...release, reason: readReason(reason) ?? '' } : release
 }
 
-/** Of two reports about one release, that with the later stage (releases.md 3.3). */
+/** Returns whichever of two reports about one release has the later stage (releases.md 3.3). */
 export function laterOf(one: Release, other: Release | undefined): Release {
   return other && isLaterStage(other.stage, one.stage) ? other : one
 }

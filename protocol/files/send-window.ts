@@ -32,7 +32,7 @@ export class SendWindow {
   #measuredAt = Number.NEGATIVE_INFINITY
 
   /** Whether another part of this size may be sent. */
-  hasRoomFor(bytes: number): boolean {
+  hasCapacityFor(bytes: number): boolean {
     return this.#sentBytes + bytes <= this.#window
   }
 

@@ -1,4 +1,4 @@
-// The signature of a publisher, which travels with its offer, and the proofs by which a fetcher remembers what it has had.
+// The publisher's signature on an offer. A fetcher saves it as a "proof", so that an old version cannot be replayed.
 // Spec: signatures.md.
 
 import { utf8 } from '../base/bytes.ts'
@@ -45,7 +45,7 @@ interface Size {
   readonly pieces: number
 }
 
-/** The files of a version. */
+/** The ids and sizes of a version, which the digest `content` covers. */
 export interface Content extends Size {
   readonly plain?: Size | undefined
 }

@@ -2,16 +2,16 @@
 // Spec: releases.md, updater.md.
 
 import type { Uuid } from '../base/bytes.ts'
-import { type Edition, namedAt, replaces } from './ancestry.ts'
-import { type Editions, isSameContent, type ReleasedEdition } from './editions.ts'
+import { coveredAt, replaces, type VersionMetadata } from './ancestry.ts'
+import { isSameContent, type ReleaseMetadata, type VersionCatalog } from './editions.ts'
 import type { OfferId, OfferValue } from './files.ts'
 import type { Proof } from './signatures.ts'
 import { FOUND, idOf, isSame, type UpdateState, type Version } from './update-state.ts'
 
-/** What a node knows about the offers of its peers now. Keys are those of the offers. */
-export interface Knowledge {
+/** What a node currently knows about the offers of its peers. Each `key` is that of an offer's live value. */
+export interface KnownOffers {
   readonly lyre: { readonly uuid: Uuid }
-  readonly editions: Pick<Editions, 'complete'>
+  readonly catalog: Pick<VersionCatalog, 'complete'>
   readonly signatures: {
     readonly isEnforced: boolean
     allows(
@@ -46,7 +46,7 @@ export type Verdict =
 /** A verdict, with the other version of a conflict. */
 export interface Choice {
   readonly verdict: Verdict
-  readonly rival?: Edition
+  readonly rival?: VersionMetadata
 }
 
 /** An offered version. */
@@ -56,18 +56,18 @@ export interface Candidate {
 }
 
 /** A stored version, with all that the node has learnt about it since. */
-export function editionOf(
-  known: Knowledge,
+export function metadataOf(
+  known: KnownOffers,
   key: string,
   version: Version,
-): Version & ReleasedEdition {
+): Version & ReleaseMetadata {
   const { plainId: id } = version
-  return known.editions.complete(key, { ...version, plain: id === undefined ? undefined : { id } })
+  return known.catalog.complete(key, { ...version, plain: id === undefined ? undefined : { id } })
 }
 
 /** Whether a stored version is unsigned under an enforced device list, or its signer has lost the right. Ordering then ignores it. */
-export function hasLapsed(
-  known: Knowledge,
+export function isUnauthorized(
+  known: KnownOffers,
   { key, name, from }: UpdateState,
   version: Version | undefined,
 ): boolean {
@@ -79,7 +79,7 @@ export function hasLapsed(
 
 /** The `at` that a new version has to exceed if the device list is enforced. Undefined in other networks. */
 export function floorAt(
-  { signatures }: Knowledge,
+  { signatures }: KnownOffers,
   { name, proofs }: UpdateState,
 ): number | undefined {
   if (!signatures.isEnforced) return undefined
@@ -98,15 +98,15 @@ export function failureIn(
 
 /** @param overwrite whether the user lets other publishers replace the folder. */
 export function choose(
-  known: Knowledge,
+  known: KnownOffers,
   state: UpdateState,
-  { key, value: said }: Candidate,
+  { key, value: announced }: Candidate,
   overwrite: boolean,
 ): Choice {
-  const value = known.editions.complete(key, said)
+  const value = known.catalog.complete(key, announced)
   if (!known.signatures.allows(key, value, 'update')) return { verdict: 'refused' }
   const floor = floorAt(known, state) ?? -1
-  const current = state.current && editionOf(known, state.key, state.current)
+  const current = state.current && metadataOf(known, state.key, state.current)
   const hasPublisher = known.hasPublisher(key, value.id)
   const isHere = isSame(state.current, value)
   if (failureIn(state, value) !== undefined && !isHere) return { verdict: 'failed' }
@@ -123,12 +123,12 @@ export function choose(
   // The state is lost, so the version that is visible may be the later one.
   const isUnknown = current?.at === 0 && current.id !== FOUND.id && idOf(current) === undefined
   if (isUnknown && !hasPublisher) return { verdict: 'conflict', rival: current }
-  const valid = hasLapsed(known, state, state.current) ? undefined : current
+  const valid = isUnauthorized(known, state, state.current) ? undefined : current
   if (valid !== undefined && replaces(valid, value)) return { verdict: 'outdated' }
   // This machine may never have had the versions that its own has replaced, and so has no proof of them.
-  const isNamed = current !== undefined && value.at <= (namedAt(current, value) ?? -1)
+  const isNamed = current !== undefined && value.at <= (coveredAt(current, value) ?? -1)
   if (valid !== current && isNamed && !hasPublisher) return { verdict: 'outdated' }
-  const others: Edition[] = [
+  const others: VersionMetadata[] = [
     // A locally installed version need not be in the ancestry, because only this machine has it.
     ...(valid && !valid.isLocal ? [valid] : []),
     ...known.admitted(key).filter(({ at }) => at > floor),
@@ -138,8 +138,8 @@ export function choose(
 }
 
 /** While its publisher is connected, a machine waits for its turn, even if the release is `open`. */
-function hasTurn(known: Knowledge, key: string, said: OfferValue): boolean {
-  const { release } = known.editions.complete(key, said)
+function hasTurn(known: KnownOffers, key: string, announced: OfferValue): boolean {
+  const { release } = known.catalog.complete(key, announced)
   if (release === undefined) return true
   if (release.stage === 'stopped') return false
   const publisher = known
@@ -152,7 +152,9 @@ function hasTurn(known: Knowledge, key: string, said: OfferValue): boolean {
  * A publisher with an earlier Lyre sends no ancestry, so it is trusted for being connected. But if it has only answered our version
  * with the next `at`, its user has left it running by mistake, and does not want a rollback.
  */
-function isTrusted(value: OfferValue, current: Edition | undefined): boolean {
+function isTrusted(value: OfferValue, current: VersionMetadata | undefined): boolean {
   if (value.replaces !== undefined) return false
-  return current === undefined || namedAt(current, value) === undefined || value.at > current.at + 1
+  return (
+    current === undefined || coveredAt(current, value) === undefined || value.at > current.at + 1
+  )
 }

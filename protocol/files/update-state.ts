@@ -2,7 +2,7 @@
 // taken, so that it can be repeated after a crash.
 // Spec: updater.md.
 
-import { type Ancestry, outdo } from './ancestry.ts'
+import { type Ancestry, supersede } from './ancestry.ts'
 import type { OfferId, OfferValue } from './files.ts'
 import type { Release } from './releases.ts'
 import { type Proof, type SignedFacts, withProof } from './signatures.ts'
@@ -15,7 +15,7 @@ export interface Version {
   readonly id: string
   /** The id under which earlier versions of Lyre pass on the plain files of this version. */
   readonly plainId?: string | undefined
-  /** Above that of the versions that it replaces. */
+  /** A logical timestamp, higher than in the versions that it replaces. */
   readonly at: number
   readonly replaces?: Ancestry | undefined
   readonly release?: Release | undefined
@@ -26,7 +26,7 @@ export interface Version {
   readonly proof?: Proof | undefined
 }
 
-/** What is stored of an offer. */
+/** The fields of an offer that are saved in the state. */
 export function versionOf({ id, plain, at, replaces, release, signed }: OfferValue): Version {
   return { id, plainId: plain?.id, at, replaces, release, ...(signed && { signed }) }
 }
@@ -36,12 +36,12 @@ export function localVersionOf(
   { current, failed }: UpdateState,
   { id, plain }: Pick<OfferValue, 'id' | 'plain'>,
 ): Version {
-  // Local versions stay out of each other's ancestry, so that any number of them leaves room for the next deploy.
+  // Local versions stay out of each other's ancestry, so that they never raise `at` above the next deploy.
   const start = current?.isLocal ? current : { at: 0, replaces: {} }
   const had = [...(current ? [current] : []), ...failed]
     .filter((one) => !one.isLocal && idOf(one) !== undefined)
     .map((one) => ({ ...one, plain: { id: one.plainId ?? one.id } }))
-  const { at, replaces } = outdo({ id, at: start.at, replaces: start.replaces }, had)
+  const { at, replaces } = supersede({ id, at: start.at, replaces: start.replaces }, had)
   return { id, plainId: plain?.id, at, replaces, isLocal: true }
 }
 
@@ -63,14 +63,16 @@ export function isSame(one: Version | undefined, other: Version): boolean {
 /** Stands for the files that were in the folder before the first update. */
 export const FOUND: Version = { id: 'found', at: 0 }
 
-/** A switch of versions that is not over. */
+/** An unfinished switch from one version to another. */
 export interface Pending {
   /** `trial`: the version is visible. `return`: a rollback, because it has failed. The current one is visible again. */
   readonly kind: 'trial' | 'return'
   readonly version: Version
   /** How often the trial has begun. */
   readonly attempts: number
-  /** What moves along with the switch: our copies of what the publisher could not offer, and shipped databases that are in use. */
+  /**
+   * The entries that move along with the switch: our copies of files that the publisher left out, and shipped databases that are in use.
+   */
   readonly leftOut: readonly string[]
   /** The data paths of the version, if its release withdraws some (`notData`). */
   readonly data?: readonly string[] | undefined
@@ -86,7 +88,7 @@ export interface UpdateState {
   readonly key: string
   readonly name: string
   readonly from: string
-  /** The last version that has passed. */
+  /** The last version that has passed its trial. */
   readonly current?: Version | undefined
   readonly previous?: Version | undefined
   readonly pending?: Pending | undefined
@@ -96,7 +98,7 @@ export interface UpdateState {
   readonly data?: readonly string[] | undefined
   /** Paths that are no longer data, until their content has been moved to a backup. */
   readonly retired?: readonly string[] | undefined
-  /** The local entries from before the first release. They move to each version that becomes visible and does not ship them. */
+  /** Local files that existed before the first deploy. They are carried over to each new active version that does not ship them. */
   readonly carried?: readonly string[] | undefined
   /** Set if the node has learnt the current version's release from peers, until its local entries are listed in `carried`. */
   readonly inherits?: true | undefined
@@ -104,17 +106,17 @@ export interface UpdateState {
   readonly needsStart?: true | undefined
   /** The highest proof of each device whose versions have run here. */
   readonly proofs?: readonly Proof[] | undefined
-  /** The oldest first. */
+  /** The versions that have failed here, the oldest first. */
   readonly failed: readonly (Version & { readonly reason: string })[]
 }
 
-/** The version that users of the folder see. */
+/** The active version, which the links in the folder point to. */
 export function visibleIn({ pending, current }: UpdateState): Version | undefined {
   return pending?.kind === 'trial' ? pending.version : current
 }
 
 /** The version that was visible before the pending switch. */
-export function leftIn({ pending, current }: UpdateState): Version | undefined {
+export function outgoingIn({ pending, current }: UpdateState): Version | undefined {
   return pending?.kind === 'trial' ? current : pending?.version
 }
 
@@ -141,7 +143,7 @@ export function withProofs(state: UpdateState): UpdateState {
   return signed ? { ...state, proofs: withProof(state.proofs ?? [], signed) } : state
 }
 
-/** The state stores no empty lists of paths. */
+/** Returns undefined for an empty list, because the state stores none. */
 export function unlessEmpty<Item>(list: readonly Item[]): readonly Item[] | undefined {
   return list.length > 0 ? list : undefined
 }

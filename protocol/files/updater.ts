@@ -1,4 +1,4 @@
-// Chooses the next step in the updates of one folder. Its caller takes the step, and then asks for the next one.
+// The state machine for the updates of one folder. Its caller performs each step, and then asks for the next one.
 // Spec: updater.md.
 
 import { NEVER } from '../base/time.ts'
@@ -6,16 +6,16 @@ import {
   type Candidate,
   type Choice,
   choose,
-  editionOf,
-  hasLapsed,
-  type Knowledge,
+  isUnauthorized,
+  type KnownOffers,
+  metadataOf,
   type Verdict,
 } from './update-choice.ts'
 import { idOf, type Pending, type UpdateState, type Version, versionOf } from './update-state.ts'
 
 const WAIT_MS = 500
 /** How long to wait for a new publisher to add this machine's version to its ancestry. If it takes longer, the update follows later. */
-const NAMING_MS = 10_000
+const ANCESTRY_WAIT_MS = 10_000
 const RETRY_MS_MIN = 30_000
 const RETRY_MS_MAX = 3_600_000
 
@@ -23,9 +23,9 @@ const RETRY_MS_MAX = 3_600_000
 export type Delay = 'turn' | 'unfinished' | 'plain'
 
 /** How a step has failed. `halted`: the offer may no longer be taken. `superseded`: another offer has come. */
-export type Setback = 'halted' | 'superseded' | 'error'
+export type StepFailure = 'halted' | 'superseded' | 'error'
 
-/** One thing to do. updater.md has their meanings. */
+/** A step that the caller has to perform. updater.md explains each kind. */
 export type Step<Offer> =
   | { readonly kind: 'show' | 'fetching' }
   | { readonly kind: 'open'; readonly offer: Offer | undefined }
@@ -40,19 +40,19 @@ type Steps<Offer, Result = void> = Generator<Step<Offer>, Result, void>
 
 /** The queries and callbacks of the state machine. All are synchronous. */
 export interface UpdateContext<Offer> {
-  readonly known: Knowledge
+  readonly known: KnownOffers
   /** Whether the user lets other publishers replace the folder. */
   readonly overwrite: boolean
   /** The stored state, after all steps so far. */
   state(): UpdateState
   describe(offer: Offer): Candidate
-  /** Whether a peer has pieces of it. */
+  /** Whether a peer has pieces of the offer. */
   hasPeers(offer: Offer): boolean
   /** Whether its manifest names files that are still being written. */
   isUnfinished(offer: Offer): boolean
-  /** A deploy expects an answer to the release with this id (`mark`). */
-  onRelease(mark: string): void
-  /** There may be steps to take. */
+  /** Called when a deploy expects an answer to its release. */
+  onRelease(deployId: string): void
+  /** Called when pollStep() may have a new step. */
   onDue(): void
 }
 
@@ -62,13 +62,13 @@ export class UpdateMachine<Offer> {
   /** The latest offer, until it is done or has failed its trial. */
   #wanted: Offer | undefined
   /** Why `#wanted` is not taken for now. Updates from peers can change this. */
-  #doubt: Verdict | undefined
+  #deferral: Verdict | undefined
   /** The highest `at` of the offers that were installed or have failed since the start. */
   #handledAt = -1
   /** The last release that a deploy has offered since the start. */
   #offered: Version | undefined
   #round: Steps<Offer> | undefined
-  /** The offer that the round installs. */
+  /** The offer that the current round installs. */
   #taken: Offer | undefined
   #isDue = false
   #retryAt = NEVER
@@ -96,7 +96,7 @@ export class UpdateMachine<Offer> {
   handleOffer(offer: Offer | undefined = this.#wanted): void {
     if (offer !== undefined && this.#prefersWanted(offer)) return
     this.#wanted = offer
-    this.#doubt = undefined
+    this.#deferral = undefined
     this.#retryAt = NEVER
     if (offer !== undefined) this.#noteRelease(offer)
     this.#wake()
@@ -111,12 +111,12 @@ export class UpdateMachine<Offer> {
   /** The holders of an offer that it follows have changed. */
   handleHolders(): void {
     const wanted = this.#wanted
-    if (wanted !== undefined && this.#doubt !== undefined) {
+    if (wanted !== undefined && this.#deferral !== undefined) {
       if (!this.#context.hasPeers(wanted) && !this.#hasPublisher(wanted)) return
-      if (this.choose(wanted).verdict !== this.#doubt) this.handleOffer()
+      if (this.choose(wanted).verdict !== this.#deferral) this.handleOffer()
     }
     // During a backoff, leave the next round to the retry timer.
-    if (this.#retryMs === RETRY_MS_MIN && this.#news() !== undefined) this.#wake()
+    if (this.#retryMs === RETRY_MS_MIN && this.#unsavedMetadata() !== undefined) this.#wake()
   }
 
   /** The list of devices has changed. */
@@ -128,12 +128,12 @@ export class UpdateMachine<Offer> {
   }
 
   /** The last step has failed, which ends the round (updater.md 3.1 and 3.2). */
-  handleSetback(setback: Setback, now: number): void {
+  handleFailure(failure: StepFailure, now: number): void {
     this.#round = undefined
-    if (setback === 'halted') {
+    if (failure === 'halted') {
       this.#conclude('held')
       this.#retryMs = RETRY_MS_MIN
-    } else if (setback === 'error' && !this.#isDue) {
+    } else if (failure === 'error' && !this.#isDue) {
       this.#retryAt = Math.min(this.#retryAt, now + this.#retryMs)
       this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS_MAX)
     }
@@ -168,14 +168,14 @@ export class UpdateMachine<Offer> {
 
   *#steps(): Steps<Offer> {
     const { state } = this.#context
-    const offer = this.#doubt === undefined ? this.#wanted : undefined
+    const offer = this.#deferral === undefined ? this.#wanted : undefined
     if (state().pending === undefined) yield { kind: 'show' }
     // Skip `open` if there is nothing to write: a machine that only serves its version may have a read-only SD card.
-    if ((offer ?? state().pending ?? this.#news()) !== undefined) {
+    if ((offer ?? state().pending ?? this.#unsavedMetadata()) !== undefined) {
       yield { kind: 'open', offer }
       const { pending } = state()
       if (pending !== undefined) yield { kind: 'resume', pending }
-      const change = this.#news()
+      const change = this.#unsavedMetadata()
       if (change !== undefined) yield { kind: 'amend', change }
       this.#taken = offer
       if (offer !== undefined && offer === this.#wanted) this.#conclude(yield* this.#install(offer))
@@ -183,11 +183,11 @@ export class UpdateMachine<Offer> {
     this.#retryMs = RETRY_MS_MIN
   }
 
-  /** @param doubt why the offer of the round is not taken for now. */
-  #conclude(doubt: Verdict | undefined): void {
+  /** @param deferral why the offer of the round is not taken for now. */
+  #conclude(deferral: Verdict | undefined): void {
     if (this.#taken !== this.#wanted) return
-    this.#doubt = doubt
-    if (doubt === undefined) this.#wanted = undefined
+    this.#deferral = deferral
+    if (deferral === undefined) this.#wanted = undefined
     // The holders may have changed during the round.
     else this.handleHolders()
   }
@@ -219,9 +219,10 @@ export class UpdateMachine<Offer> {
     for (let waitedMs = 0; ; waitedMs += WAIT_MS) {
       const choice = this.choose(offer)
       const { verdict } = choice
-      const isUnnamed = (verdict === 'conflict' || verdict === 'outdated') && waitedMs < NAMING_MS
+      const awaitsAncestry =
+        (verdict === 'conflict' || verdict === 'outdated') && waitedMs < ANCESTRY_WAIT_MS
       const isInLine = verdict === 'held' && this.#valueOf(offer).release?.stage !== 'stopped'
-      if (!(isUnnamed || isInLine) || offer !== this.#wanted || !this.#hasPublisher(offer))
+      if (!(awaitsAncestry || isInLine) || offer !== this.#wanted || !this.#hasPublisher(offer))
         return choice
       if (isInLine && waitedMs === 0) yield { kind: 'waiting', offer, delay: 'turn' }
       yield { kind: 'pause', ms: WAIT_MS }
@@ -230,25 +231,25 @@ export class UpdateMachine<Offer> {
 
   *#replace(offer: Offer): Steps<Offer> {
     const { known, describe } = this.#context
-    const delay = this.#lackOf(offer)
+    const delay = this.#delayOf(offer)
     if (delay !== undefined) {
       yield { kind: 'waiting', offer, delay }
       do {
         yield { kind: 'pause', ms: WAIT_MS }
         if (offer !== this.#wanted) yield { kind: 'superseded', offer }
-      } while (this.#lackOf(offer) !== undefined)
+      } while (this.#delayOf(offer) !== undefined)
       yield { kind: 'fetching' }
     }
     const [state, { id }] = [this.#context.state(), describe(offer).value]
     const failed = state.failed.filter(
-      (one) => ![one.id, one.plainId].includes(id) && !hasLapsed(known, state, one),
+      (one) => ![one.id, one.plainId].includes(id) && !isUnauthorized(known, state, one),
     )
     if (failed.length < state.failed.length) yield { kind: 'amend', change: { failed } }
     yield { kind: 'replace', offer }
   }
 
   /** Why an offer may be only a part of a version, if it may (updater.md 2.3). */
-  #lackOf(offer: Offer): Delay | undefined {
+  #delayOf(offer: Offer): Delay | undefined {
     const { state, describe, isUnfinished } = this.#context
     if (isUnfinished(offer)) return 'unfinished'
     const { current } = state()
@@ -259,10 +260,10 @@ export class UpdateMachine<Offer> {
   }
 
   /** The metadata from peers that the stored state lacks. A folder without a version has nothing to store. */
-  #news(): Pick<UpdateState, 'current' | 'offered'> | undefined {
+  #unsavedMetadata(): Pick<UpdateState, 'current' | 'offered'> | undefined {
     const { key, current, offered: stored } = this.#context.state()
     if (current === undefined) return undefined
-    const { at, replaces, release, signed } = editionOf(this.#context.known, key, current)
+    const { at, replaces, release, signed } = metadataOf(this.#context.known, key, current)
     const { offered } = this
     const before = JSON.stringify([current.at, current.replaces, current.release, stored?.at])
     const isKnown = JSON.stringify([at, replaces, release, offered?.at]) === before
@@ -274,7 +275,7 @@ export class UpdateMachine<Offer> {
     const { known, onRelease } = this.#context
     const value = this.#valueOf(offer)
     const hasPublisher = this.#hasPublisher(offer)
-    // Peers offer an earlier release again when a later one has stopped, whose publisher still waits for the answer.
+    // After a release has stopped, peers offer the previous one again. But the publisher of the stopped one still waits for our answer.
     const isAwaited = known.keys().some((key) => known.hasPublisher(key, this.#offered?.id ?? ''))
     if (value.release === undefined || (isAwaited && !hasPublisher)) return
     if (hasPublisher || value.at > (this.offered?.at ?? 0)) {
@@ -301,7 +302,7 @@ export class UpdateMachine<Offer> {
   /** The offer, with all metadata that peers have announced since it was made. */
   #valueOf(offer: Offer): Candidate['value'] {
     const { key, value } = this.#context.describe(offer)
-    return this.#context.known.editions.complete(key, value)
+    return this.#context.known.catalog.complete(key, value)
   }
 
   #hasPublisher(offer: Offer): boolean {

@@ -7,8 +7,8 @@ import { offers, publish } from '../../src/libraries/files/index.ts'
 import { internalsOf, Offer } from '../../src/libraries/files/offer.ts'
 import { createStore } from '../../src/libraries/files/store.ts'
 import { Installer } from '../../src/libraries/files/updates/installer.ts'
-import { supplyOf } from '../../src/libraries/files/updates/supply.ts'
-import { Versions } from '../../src/libraries/files/updates/versions.ts'
+import { versionSourceOf } from '../../src/libraries/files/updates/supply.ts'
+import { VersionStore } from '../../src/libraries/files/updates/versions.ts'
 import { pause, Scope } from '../../src/libraries/kit.ts'
 
 export const hash = (bytes) => new Uint8Array(createHash('sha256').update(bytes).digest())
@@ -68,7 +68,7 @@ export async function createMachine({ seed = 1, home = '.lyre-0123abcd', ...opti
       offers(lyre, 'G', (offer) => void seen.set(offer.id, offer))
       await lyre.start()
       store = createStore(lyre.disk, hash)
-      machine.versions = new Versions({ store, storage: undefined }, '/opt', home)
+      machine.versions = new VersionStore({ store, storage: undefined }, '/opt', home)
       scope = Scope.overRestarts(lyre)
       const state = { key: '', name: 'app', from: 'ada', failed: [] }
       installer = new Installer(contextOf(machine, scope), machine.versions, state)
@@ -102,7 +102,7 @@ export async function createMachine({ seed = 1, home = '.lyre-0123abcd', ...opti
     begin({ key, value: said }, data = undefined, confirm = () => {}) {
       const value = laterThan(installer.state, said, data)
       const offer = new Offer(store, filesOf(lyre), { key, value })
-      return installer.replace(supplyOf(offer, scope, machine.options), confirm)
+      return installer.replace(versionSourceOf(offer, scope, machine.options), confirm)
     },
     /** @returns the last step. */
     async install(offer, data = undefined) {

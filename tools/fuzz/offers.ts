@@ -1,7 +1,7 @@
 /** Signed offers and the values of machines: whatever is accepted can be passed on without a change of what was signed. */
 
 import { toHex, utf8 } from '../../protocol/base/bytes.ts'
-import { Editions } from '../../protocol/files/editions.ts'
+import { VersionCatalog } from '../../protocol/files/editions.ts'
 import { type OfferValue, readOffer, writeOffer } from '../../protocol/files/files.ts'
 import { readMachine } from '../../protocol/files/machines.ts'
 import { PieceSet } from '../../protocol/files/piece-set.ts'
@@ -51,9 +51,9 @@ export const offersTarget: Target = statelessTarget('offers', (random, tally) =>
   expect(readProofs(all).length === all.length, 'a proof can be read again')
   const offer = readOffer(said)
   if (offer === undefined) return
-  const editions = new Editions(() => true)
-  editions.learn('key', offer)
-  const passed = writeOffer(editions.complete('key', offer), PieceSet.full(offer.pieces))
+  const catalog = new VersionCatalog(() => true)
+  catalog.learn('key', offer)
+  const passed = writeOffer(catalog.complete('key', offer), PieceSet.full(offer.pieces))
   const again = readOffer(JSON.parse(JSON.stringify(passed)))
   expect(signedBytesOf(again) === signedBytesOf(offer), 'a holder keeps the signature valid')
 })

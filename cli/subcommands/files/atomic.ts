@@ -1,4 +1,4 @@
-// `lyre fetch --atomic` and `--then`: updates that are all or nothing, and what a person sees of them.
+// `lyre fetch --atomic` and `--then`: runs atomic updates, and prints their progress.
 
 import {
   type Offer,
@@ -16,18 +16,18 @@ import type { Fetches, FetchSettings } from './fetches.ts'
 import { runTrial } from './trial.ts'
 
 const TRIAL_MS = 60_000
-/** runTrial() keeps the time itself, so that it can say what a command that hangs has printed. */
+/** No timeout here: runTrial() has its own, so that it can report the output of a command that hangs. */
 const NO_LIMIT_MS = 2 ** 31 - 1
 
 interface AtomicOptions extends Pick<Surroundings, 'variables'>, Pick<UpdateOptions, 'accept'> {
   readonly settings: FetchSettings
   readonly group: string
-  /** Of the offers that it takes. Empty for all. */
+  /** The names of the offers to accept. Empty for all. */
   readonly names: readonly string[]
 }
 
 /** The updates of one command. */
-export class Atomic {
+export class AtomicUpdates {
   readonly #visit: Visit
   readonly #fetches: Fetches
   readonly #updates: Updates
@@ -84,7 +84,7 @@ export class Atomic {
     if (offer !== undefined && state === 'fetching') {
       this.#fetching.add(offer)
       fetches.begin(offer)
-    } else if (offer !== undefined && state === 'full') fetches.awaitRoom(offer)
+    } else if (offer !== undefined && state === 'full') fetches.awaitSpace(offer)
     else if (offer !== undefined) {
       this.#fetching.delete(offer)
       fetches.end(offer)

@@ -125,7 +125,7 @@ function run(
       batch: settings.batch,
       probationMs: settings.probation,
       waitMs: settings.wait,
-      onRollout: report.look.bind(report),
+      onRollout: report.update.bind(report),
     }
     const cancel = network.schedule(SILENCE_MS, () => {
       if (!report.hasBegun) say(`looking for the machines of ${clean(group)}. Ctrl-C ends this`)

@@ -24,7 +24,7 @@ import { counted } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
 import { sizeOf } from '../../terminal/progress-bar.ts'
 import { parseSize } from '../log/settings.ts'
-import { Atomic } from './atomic.ts'
+import { AtomicUpdates } from './atomic.ts'
 import { Fetches, type FetchSettings } from './fetches.ts'
 
 const WAIT_MS = 10_000
@@ -122,12 +122,12 @@ function fetch(
     const fetches = new Fetches(visit, settings, to ?? '')
     const { variables } = surroundings
     const atomic = isAtomic
-      ? new Atomic(visit, fetches, { settings, group, names, accept, variables })
+      ? new AtomicUpdates(visit, fetches, { settings, group, names, accept, variables })
       : undefined
     const work = atomic ?? fetches
     offers(lyre, group, (offer) => {
       if (!accept(offer)) return
-      // Each offer would keep its manifest in memory for as long as the command watches.
+      // Do not collect offers with --watch, because each would keep its manifest in memory until the command ends.
       if (!settings.watch) found.push(offer)
       if (list !== true && atomic === undefined) fetches.add(offer)
       else if (list && settings.watch) show(visit, offer)

@@ -1,4 +1,4 @@
-// The fetches of one `lyre fetch`, and what a person sees of them.
+// Runs the fetches of one `lyre fetch`, and prints their progress.
 
 import {
   type FetchProgress,
@@ -41,13 +41,13 @@ export interface FetchSettings extends NodeSettings, WaitSettings {
   readonly max?: number
 }
 
-/** How often the bar is drawn, and how often a program learns of the progress. */
+/** The interval of progress bar updates and of JSON progress events. */
 const TICK_MS = 1_000
 /** After this time without a piece, the user learns why nothing happens. */
 const WAITING_MS = 10_000
-/** So many fetches wait for a holder to return. Peers can invent offers without end. */
+/** How many fetches may wait for a holder to return. Bounded, because peers can create any number of offers. */
 const ORPHANS_MAX = 64
-/** So many entries are named for a person. Lines of JSON have all. */
+/** How many entries the text output lists. JSON output has all. */
 const ENTRIES_MAX = 100
 
 interface RunningFetch {
@@ -57,10 +57,10 @@ interface RunningFetch {
   progress: FetchProgress
   /** When the last piece came. */
   movedAt: number
-  /** What the user was told about this pause. */
-  said: 'full' | 'waiting' | undefined
-  /** Whether its update waits for room, before or after the pieces come. */
-  needsRoom?: boolean
+  /** The reason for this pause that was last printed. */
+  reported: 'full' | 'waiting' | undefined
+  /** Whether its update waits for disk space, before or after the pieces come. */
+  needsSpace?: boolean
 }
 
 /** All fetches of one command. */
@@ -112,7 +112,7 @@ export class Fetches {
     const giveUp = new AbortController()
     const movedAt = network.now
     if (this.#running.size === 0) this.#tick()
-    this.#running.set(offer, { offer, giveUp, name, progress, movedAt, said: undefined })
+    this.#running.set(offer, { offer, giveUp, name, progress, movedAt, reported: undefined })
     if (signal.aborted) giveUp.abort(signal.reason)
     return giveUp.signal
   }
@@ -123,15 +123,15 @@ export class Fetches {
     if (next.bytes !== running.progress.bytes) running.movedAt = this.#visit.network.now
     const isNews = next.isDiskFull !== running.progress.isDiskFull
     running.progress = next
-    running.needsRoom = false
+    running.needsSpace = false
     if (isNews) this.#explain(running)
     this.#draw()
   }
 
   /** The update of an offer has found the disk full, so no peer is to blame for the pause. */
-  awaitRoom(offer: Offer): void {
+  awaitSpace(offer: Offer): void {
     const running = this.#running.get(offer)
-    if (running !== undefined) running.needsRoom = true
+    if (running !== undefined) running.needsSpace = true
   }
 
   /** Stops showing a fetch, and names what its publisher has left out. */
@@ -203,15 +203,15 @@ export class Fetches {
     })
   }
 
-  /** Says once why nothing happens. */
+  /** Prints why a fetch is stalled, once for each reason. */
   #explain(running: RunningFetch): void {
     const { network, say, tell } = this.#visit
     const { bytes, total, holders, isDiskFull, isChecking } = running.progress
     const isWaiting = (!isChecking || holders === 0) && network.now - running.movedAt >= WAITING_MS
-    if (running.needsRoom) return
+    if (running.needsSpace) return
     const state = isDiskFull ? 'full' : isWaiting ? 'waiting' : undefined
-    if (state === running.said) return
-    running.said = state
+    if (state === running.reported) return
+    running.reported = state
     if (state === undefined) return
     this.#progress.clear()
     const name = clean(running.name)
@@ -234,7 +234,7 @@ export class Fetches {
 
   #draw(): void {
     const { bytes, total, holders, isChecking } = this.#sum()
-    // Reading is faster than fetching.
+    // Restart the rate estimate, because checking local files is faster than fetching.
     if (isChecking !== this.#wasChecking) this.#progress.restart()
     this.#wasChecking = isChecking
     const fact = isChecking ? 'looking at what is here' : `from ${counted(holders, 'peer')}`

@@ -1,4 +1,4 @@
-// What `lyre share` says about its versions and about the machines that fetch them.
+// Prints the output of `lyre share`: its versions, and the machines that fetch them.
 
 import type { JsonLine } from '../../../json/json.ts'
 import type { FleetFailure, FleetMember, Share } from '../../../src/libraries/files/index.ts'
@@ -6,16 +6,16 @@ import type { Visit } from '../../shared/visit.ts'
 import { counted } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
 import { ProgressBar, sizeOf } from '../../terminal/progress-bar.ts'
-import type { Standing } from './goal.ts'
+import type { GoalStatus } from './goal.ts'
 import { describeOmissions, shortOf, tableOfMachines } from './words.ts'
 
-/** Says each change once. */
+/** Prints each change once. */
 export class FleetReport {
   readonly #visit: Visit
   readonly #share: Share
   readonly #progress: ProgressBar
-  /** What was said last about each member, by uuid. */
-  #said = new Map<string, { readonly member: string; readonly holder: string | undefined }>()
+  /** The last printed state of each member, by uuid. */
+  #reported = new Map<string, { readonly member: string; readonly holder: string | undefined }>()
   #id: string | undefined
   #rival: string | undefined
 
@@ -25,10 +25,10 @@ export class FleetReport {
     this.#progress = new ProgressBar(visit.network)
   }
 
-  /** Says what has changed. */
-  look(fleet: readonly FleetMember[]): void {
+  /** Prints what has changed since the last call. */
+  update(fleet: readonly FleetMember[]): void {
     this.#checkVersion()
-    this.#said = new Map(fleet.map((member) => [member.peer.uuid, this.#report(member)]))
+    this.#reported = new Map(fleet.map((member) => [member.peer.uuid, this.#report(member)]))
     const active = fleet.filter(
       ({ isHere, state }) => isHere && state !== 'behind' && state !== 'failed',
     )
@@ -44,7 +44,7 @@ export class FleetReport {
     this.#progress.draw({ bytes: sent, total: active.length * bytes }, [`to ${names}`])
   }
 
-  /** Says where each machine stands. */
+  /** Prints the final table of machines. */
   end(fleet: readonly FleetMember[], missing: readonly string[]): void {
     this.#progress.clear()
     if (fleet.length === 0 && missing.length === 0) return
@@ -56,8 +56,8 @@ export class FleetReport {
     this.#visit.say(tableOfMachines(rows, missing))
   }
 
-  /** Writes the last line for a program. */
-  tellResult(fleet: readonly FleetMember[], { isSuccess: ok, missing }: Standing): void {
+  /** Writes the final JSON line. */
+  writeResult(fleet: readonly FleetMember[], { isSuccess: ok, missing }: GoalStatus): void {
     const [{ id }, members] = [this.#share, fleet.map(jsonOf)]
     this.#visit.tell({ event: 'fleet', time: Date.now(), id, ok, members, missing })
   }
@@ -69,16 +69,16 @@ export class FleetReport {
       this.#progress.clear()
       const size = `${counted(files, 'file')}, ${sizeOf(bytes)}`
       if (this.#id === undefined) {
-        // A warning names what later versions leave out.
+        // Only for the first version. Later versions report their omissions in a warning.
         for (const line of describeOmissions(omissions)) say(line)
         say(`${size}, for ${clean(group)}. Ctrl-C ends this`)
         say(`this is version ${shortOf(id)}`)
       } else say(`the files have changed: ${size}, as version ${shortOf(id)}`)
       tell({ event: 'share', time: Date.now(), id, group, files, bytes, leftOut: omissions })
       this.#id = id
-      this.#said.clear()
+      this.#reported.clear()
     }
-    // A clone takes another series in a moment.
+    // A clone (a peer with our stable id) is no conflict, because one of the two soon moves to another series.
     const isClone = lyre.stableId !== undefined && rival?.headers['X-LYRE-ID'] === lyre.stableId
     if (rival !== undefined && rival.uuid !== this.#rival && !isClone) {
       const who = clean(rival.name)
@@ -92,16 +92,16 @@ export class FleetReport {
   #report(member: FleetMember) {
     const { peer, state, version, progress, isDiskFull, lacks, failure } = member
     const { say, tell } = this.#visit
-    const said = this.#said.get(peer.uuid)
+    const reported = this.#reported.get(peer.uuid)
     const stage = isDiskFull ? 'full' : state === 'done' ? 'done' : 'busy'
     const now = {
       member: JSON.stringify([state, version, isDiskFull, failure]),
       holder: state === 'behind' || state === 'failed' ? undefined : stage,
     }
-    if (said?.member === now.member) return now
+    if (reported?.member === now.member) return now
     this.#progress.clear()
     const time = Date.now()
-    if (now.holder !== undefined && now.holder !== said?.holder) {
+    if (now.holder !== undefined && now.holder !== reported?.holder) {
       tell({ event: 'holder', time, name: peer.name, uuid: peer.uuid, progress, isDiskFull })
     }
     tell({ event: 'member', time, id: this.#id, ...jsonOf(member) })
@@ -130,9 +130,9 @@ function stateOf({ state, progress, isHere, isDiskFull }: FleetMember): string {
 }
 
 /** The entries that the reason does not name already. */
-function entriesOf({ reason: told, entries, more }: FleetFailure): string[] {
+function entriesOf({ reason: reported, entries, more }: FleetFailure): string[] {
   const unnamed = entries.filter(
-    ({ name, reason }) => !told.includes(name) || !told.includes(reason),
+    ({ name, reason }) => !reported.includes(name) || !reported.includes(reason),
   )
   const lines = unnamed.map(({ name, reason }) => `${clean(name)}: ${clean(reason)}`)
   return more > 0 ? [...lines, `and ${more} more`] : lines

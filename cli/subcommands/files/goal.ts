@@ -15,21 +15,21 @@ export interface Goal {
 }
 
 /** How far the fleet is from the goal. */
-export interface Standing {
+export interface GoalStatus {
   /** Whether all machines that the goal asks for are done. */
   readonly isReached: boolean
   /** Whether the goal is out of reach, and no machine is still at work. */
   readonly isLost: boolean
   /** Whether the command ends with 0 if it ends now. */
   readonly isSuccess: boolean
-  /** Expected names of which nothing was heard. */
+  /** The names in --expect that match no known machine. */
   readonly missing: readonly string[]
 }
 
 /** Compares the fleet with the goal. */
-export function standingOf(fleet: readonly FleetMember[], goal: Goal): Standing {
+export function goalStatusOf(fleet: readonly FleetMember[], goal: Goal): GoalStatus {
   const { count = 0, expect = [], wait } = goal
-  // Without a limit, a script waits for a machine that fetches again after its user has made room.
+  // Without --wait and --expect, keep waiting for a failed machine, because its user may fix the cause and fetch again.
   const isPatient = wait === undefined && expect.length === 0
   const isDone = ({ state }: FleetMember) => state === 'done'
   const isOver = (member: FleetMember) =>

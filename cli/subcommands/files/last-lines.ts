@@ -1,4 +1,4 @@
-// Chooses what a failure repeats of the output of its command.
+// Extracts the last lines of a failed command's output for the error message.
 
 import { stripVTControlCharacters } from 'node:util'
 import { hideSecrets } from '../../../src/index.ts'
@@ -9,10 +9,10 @@ const LINE_LENGTH_MAX = 240
 /** The failure of a version and that of its rollback have to fit into one answer of a machine. */
 const LENGTH_MAX = 700
 const SEPARATOR = ' | '
-/** Node.js ends the report of an error with so many of these lines that they would push its message out. */
+/** Matches blank lines and Node.js stack frames, which would crowd out the error message. */
 const NOISE = /^[\s^{}]*$|^\s+at |^Node\.js v\d/
 
-/** The last lines that say something, as one line. Peers get it, so it has no secrets. */
+/** The last meaningful lines, joined into one. Secrets are masked, because peers receive the text. */
 export function lastLinesOf(output: string): string {
   const lines = hideSecrets(stripVTControlCharacters(output))
     .split(/[\r\n]/)

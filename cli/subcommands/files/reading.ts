@@ -12,11 +12,11 @@ export function showReading({ network, say }: Visit): {
   clear(): void
 } {
   const bar = new ProgressBar(network)
-  let isSaid = false
+  let isPrinted = false
   return {
     onProgress(progress) {
-      if (!isSaid && progress.total >= LARGE_BYTES) say(`reading ${sizeOf(progress.total)}`)
-      isSaid = true
+      if (!isPrinted && progress.total >= LARGE_BYTES) say(`reading ${sizeOf(progress.total)}`)
+      isPrinted = true
       if (progress.bytes < progress.total) bar.draw(progress, ['reading'])
       else bar.clear()
     },

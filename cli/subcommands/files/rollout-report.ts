@@ -1,4 +1,4 @@
-// What `lyre deploy` says about its version and the machines.
+// Prints the output of `lyre deploy`: its version, and the progress of the machines.
 
 import type { JsonLine } from '../../../json/json.ts'
 import type { Rollout, RolloutMachine } from '../../../src/libraries/files/index.ts'
@@ -9,14 +9,14 @@ import { ProgressBar, sizeOf } from '../../terminal/progress-bar.ts'
 import { VolatileMachines } from './volatile-machines.ts'
 import { listOf, shortOf, tableOfMachines } from './words.ts'
 
-/** Says each change once. */
+/** Prints each change once. */
 export class RolloutReport {
   readonly #visit: Visit
   readonly #progress: ProgressBar
   readonly #volatile: VolatileMachines
   #last: Rollout | undefined
-  /** What was said last about each machine, by uuid. */
-  #said = new Map<string, string>()
+  /** The last printed state of each machine, by uuid. */
+  #reported = new Map<string, string>()
 
   constructor(visit: Visit) {
     this.#visit = visit
@@ -32,8 +32,8 @@ export class RolloutReport {
     return (this.#last?.machines.length ?? 0) > 0
   }
 
-  /** Says what has changed. */
-  look(rollout: Rollout): void {
+  /** Prints what has changed since the last call. */
+  update(rollout: Rollout): void {
     const { say, tell } = this.#visit
     const { id, name, files, bytes, data, stage, machines } = rollout
     this.#progress.clear()
@@ -42,12 +42,12 @@ export class RolloutReport {
       if (data.length > 0) say(`data that all versions share: ${clean(data.join(', '))}`)
       tell({ event: 'deploy', time: Date.now(), id, name, files, bytes, data })
     }
-    this.#said = new Map(
+    this.#reported = new Map(
       machines.map((machine) => [machine.peer.uuid, this.#report(machine, rollout)]),
     )
     if (stage !== this.#last?.stage) {
       tell({ event: 'stage', time: Date.now(), id, stage })
-      if (stage === 'open') this.#sayOpening(rollout)
+      if (stage === 'open') this.#printOpening(rollout)
     }
     this.#last = rollout
     const busy = machines.filter(({ isHere, state }) => isHere && state === 'fetching')
@@ -56,7 +56,7 @@ export class RolloutReport {
     else this.#progress.draw({ bytes: sent, total: busy.length * bytes }, [`to ${namesOf(busy)}`])
   }
 
-  /** Says where each machine stands. */
+  /** Prints the final table of machines. */
   end({ id, stage, machines, missing }: Rollout, ok: boolean): void {
     const { say, tell, warn } = this.#visit
     this.#progress.clear()
@@ -99,7 +99,7 @@ export class RolloutReport {
       )
   }
 
-  #sayOpening({ machines, missing }: Rollout): void {
+  #printOpening({ machines, missing }: Rollout): void {
     const { say } = this.#visit
     const others = machines.filter(({ isStaged }) => !isStaged)
     say(
@@ -112,7 +112,7 @@ export class RolloutReport {
   #report(machine: RolloutMachine, { id, data, machines, missing }: Rollout): string {
     const { peer, state, isHere, reason, isStaged, putAside } = machine
     const { say, tell } = this.#visit
-    const former = this.#said.get(peer.uuid)
+    const former = this.#reported.get(peer.uuid)
     const now = JSON.stringify([state, isHere, reason, putAside])
     if (now === former) return now
     tell({ event: 'machine', time: Date.now(), id, ...jsonOf(machine) })

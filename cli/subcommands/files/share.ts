@@ -24,12 +24,12 @@ import { expandWildcards } from '../../shared/wildcards.ts'
 import { counted } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
 import { FleetReport } from './fleet-report.ts'
-import { type Goal, standingOf } from './goal.ts'
+import { type Goal, goalStatusOf } from './goal.ts'
 import { showReading } from './reading.ts'
 import { listOf } from './words.ts'
 
 const NAME = `${USER_NAME}; a new version needs the same one`
-/** How often it looks for a new version. */
+/** How often the command polls for a new version. */
 const TICK_MS = 2_000
 /** The time limit of --expect. */
 const WAIT_MS = 600_000
@@ -93,12 +93,12 @@ function share(
     let share: Share | undefined
     lyre.on('warning', ({ code, text }) => {
       if (code !== 'offer-failed') return
-      // The report tells a person about each failed machine. A program gets both lines.
+      // The text report already names each failed machine, so skip the duplicate warning. JSON output has both.
       const isAbout = ({ peer, state }: FleetMember) =>
         state === 'failed' && text.startsWith(`${peer.name} has not got `)
       if (settings.json || !share?.fleet.some(isAbout)) complain(clean(text), [])
     })
-    if (lyre.device !== undefined) await learnRules(visit)
+    if (lyre.device !== undefined) await syncDeviceList(visit)
     const { onProgress, clear } = showReading(visit)
     share = await publish(lyre, group, paths, { signal, name: as, exclude, onProgress }).finally(
       clear,
@@ -106,10 +106,10 @@ function share(
     await lyre.start({ signal })
     const report = new FleetReport(visit, share)
     const { fleet, isLate } = await follow(visit, { share, report, goal })
-    // Warnings come in a later turn, and belong before the result.
+    // Warnings are emitted in a later tick of the event loop, and should be printed before the result.
     await new Promise<void>((resolve) => lyre.clock.defer(resolve))
-    const standing = standingOf(fleet, goal)
-    const { isSuccess, missing } = standing
+    const status = goalStatusOf(fleet, goal)
+    const { isSuccess, missing } = status
     report.end(fleet, missing)
     if (!isSuccess) {
       const why = shortfallOf(fleet, { missing, count })
@@ -120,13 +120,13 @@ function share(
       complain(`the version lacks ${listOf(leftOut)}: repair that, or exclude it (--exclude)`, [])
     }
     const isWhole = isSuccess && leftOut.length === 0
-    report.tellResult(fleet, { ...standing, isSuccess: isWhole })
+    report.writeResult(fleet, { ...status, isSuccess: isWhole })
     return isWhole ? 0 : 1
   })
 }
 
-/** The right may have been given while this machine was off. Its peers bring the latest list of devices. */
-async function learnRules({ lyre, signal }: Visit): Promise<void> {
+/** Syncs the list of devices first, because this machine may have been granted the right to share while it was off. */
+async function syncDeviceList({ lyre, signal }: Visit): Promise<void> {
   await lyre.start({ signal })
   await lyre.synced({ signal })
 }
@@ -144,22 +144,22 @@ function follow(
     const end = (isLate: boolean) => {
       cancelTick()
       cancelLate?.()
-      lyre.off('value', look).off('warning', look)
+      lyre.off('value', update).off('warning', update)
       resolve({ fleet: sortedFleet(share), isLate })
     }
-    const look = () => {
+    const update = () => {
       cancelTick()
-      cancelTick = network.schedule(TICK_MS, look)
+      cancelTick = network.schedule(TICK_MS, update)
       const fleet = sortedFleet(share)
-      report.look(fleet)
-      const { isReached, isLost } = standingOf(fleet, goal)
+      report.update(fleet)
+      const { isReached, isLost } = goalStatusOf(fleet, goal)
       if (isReached || isLost || signal.aborted) end(false)
     }
     const { wait } = goal
     const cancelLate = wait === undefined ? undefined : network.schedule(wait, () => end(true))
     signal.addEventListener('abort', () => end(false))
-    lyre.on('value', look).on('warning', look)
-    look()
+    lyre.on('value', update).on('warning', update)
+    update()
   })
 }
 

@@ -9,11 +9,11 @@ import type { Trial } from '../../../src/libraries/files/index.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import { lastLinesOf } from './last-lines.ts'
 
-/** A shell ends with this plus the number of the signal that ended its program. */
+/** A shell exits with 128 + N if signal N has killed its program. */
 const SIGNALLED = 128
 /** A shutdown sends its signal to the command and to this process within this time. */
 const SHUTDOWN_MS = 1_000
-/** The rest of the output has arrived after this time. Its end does not come if the command has left a daemon behind. */
+/** How long to wait for remaining output. The stream never ends if the command has left a daemon running. */
 const OUTPUT_MS = 1_000
 const OUTPUT_LENGTH_MAX = 16_384
 const STDERR = 2

@@ -1,4 +1,4 @@
-// Describes versions, machines, and entries of a folder that do not arrive.
+// Formats versions, machines and omitted entries for the terminal.
 
 import type { FailedEntry } from '../../../src/libraries/files/index.ts'
 import { compareTexts, sorted } from '../../shared/order.ts'
@@ -6,7 +6,7 @@ import { clean } from '../../terminal/controls.ts'
 import { tableOf } from '../../terminal/table.ts'
 
 const NAMES_MAX = 5
-/** So many digits of its id name a version for people. */
+/** How many digits of a version id are shown. */
 const VERSION_LENGTH = 8
 
 /** A line for each reason why entries are not offered. */
@@ -26,18 +26,18 @@ export function listOf(names: readonly string[]): string {
   return clean(sorted(names).slice(0, NAMES_MAX).join(', ')) + more
 }
 
-/** A version for people. */
+/** The abbreviated id of a version. */
 export function shortOf(id: string | undefined): string {
   return id?.slice(0, VERSION_LENGTH) ?? '-'
 }
 
-/** A row for each machine. @param missing the names of which nothing was heard. */
+/** A row for each machine. @param missing the expected names that match no known machine. */
 export function tableOfMachines(
   machines: readonly { name: string; version: string | undefined; state: string }[],
   missing: readonly string[],
 ): string {
-  const unheard = missing.map((name) => ({ name, version: undefined, state: 'missing' }))
-  const rows = [...machines, ...unheard].map(({ name, version, state }) => [
+  const absent = missing.map((name) => ({ name, version: undefined, state: 'missing' }))
+  const rows = [...machines, ...absent].map(({ name, version, state }) => [
     clean(name),
     shortOf(version),
     state,

@@ -26,9 +26,9 @@ export interface Membership {
   readonly devices: readonly ListedDevice[] | undefined
 }
 
-/** The way of one machine into the network. */
+/** The planned step that lets one machine join the network. */
 export interface Admission {
-  /** For people. */
+  /** The description of the step that is printed. */
   readonly what: string
   /** The name that the list of devices has for it. */
   readonly name?: string

@@ -48,13 +48,15 @@ const UNPACK = `
   });
   console.log("${PREFIX}{}");`.replaceAll(/\n */g, ' ')
 
-/** The files of Lyre in one piece. All are text. */
+/** Packs the files of Lyre into one gzipped JSON array. All of them are text files. */
 export function packLyre(folder: string): Uint8Array {
   const files = Array.from(ownFiles(folder), ([name, path]) => [name, readFileSync(path, 'utf8')])
   return gzipSync(JSON.stringify(files))
 }
 
-/** The braces make the shell read all of it first. Nothing else may be sent before the first reply, because the shell would read that too. */
+/**
+ * The braces make the shell read all of it first. Nothing else may be sent before the first reply, because the shell would read that too.
+ */
 export function bootstrapOf(app: string, pack: Uint8Array): string {
   const fail = (error: string): string =>
     `{ echo ${shellWord(PREFIX + JSON.stringify({ error }))}; exit 1; }`

@@ -1,4 +1,4 @@
-// Looks at a machine from the network, as `lyre status` does.
+// Checks the health of a machine over the network, as `lyre status` does.
 
 import type { Peer, PeerStatus, Problem } from '../../../src/index.ts'
 import { hintsOfSearch } from '../../shared/peer-flags.ts'
@@ -6,13 +6,13 @@ import type { Visit } from '../../shared/visit.ts'
 import { isNameless, isVisitor } from '../../shared/visitors.ts'
 
 /** How the network sees a machine. */
-export interface Presence {
+export interface Health {
   /** Why it is not ok. */
   readonly faults: readonly string[]
   readonly warnings: readonly string[]
 }
 
-/** A sound program has these problems while its partners on other machines are not installed yet. */
+/** A healthy program has these problems while its peers on other machines are not installed yet. */
 const ABOUT_OTHERS = [
   'no-majority',
   'no-leader',
@@ -25,21 +25,21 @@ const ABOUT_OTHERS = [
 const POLL_MS = 200
 
 /** Waits until the updater and all other nodes of a machine have answered, and have no problem. */
-export async function awaitPresence(
+export async function awaitHealth(
   { lyre, network, signal, pause }: Visit,
   machine: { readonly name: string; readonly addresses: readonly string[] },
   waitMs: number,
-): Promise<Presence> {
+): Promise<Health> {
   const { name, addresses } = machine
   const watch = lyre.watchStatus()
   const isThere = (peer: Peer): boolean => addresses.includes(addressOf(peer))
-  const look = (): Presence => {
+  const check = (): Health => {
     const all = watch.list()
     const own = all.filter(({ peer }) => isThere(peer) && !(isVisitor(peer) && isNameless(peer)))
     const twin = all.find(({ peer }) => peer.name === name && !isThere(peer))
     const isFault = ({ severity, code }: Problem): boolean =>
       severity === 'problem' && !ABOUT_OTHERS.includes(code)
-    const told = (isChosen: (problem: Problem) => boolean): string[] =>
+    const describe = (isChosen: (problem: Problem) => boolean): string[] =>
       own.flatMap(({ peer, problems }) =>
         problems.filter(isChosen).map(({ text, code }) => `${peer.name}: ${text} [${code}]`),
       )
@@ -47,7 +47,7 @@ export async function awaitPresence(
       ...own
         .filter(({ state }) => state === 'pending')
         .map(({ peer }) => `${peer.name} does not answer`),
-      ...told(isFault),
+      ...describe(isFault),
     ]
     if (twin !== undefined) {
       faults.push(
@@ -57,13 +57,13 @@ export async function awaitPresence(
     if (!own.some(({ peer }) => peer.name === name)) {
       faults.push(`this computer does not find ${name} in the network`, ...hintsOfSearch(lyre))
     }
-    return { faults, warnings: told((problem) => !isFault(problem)) }
+    return { faults, warnings: describe((problem) => !isFault(problem)) }
   }
   await lyre.start({ signal })
   const endAt = network.now + waitMs
   await lyre.synced({ signal, timeoutMs: waitMs })
-  while (look().faults.length > 0 && network.now < endAt) await pause(POLL_MS)
-  return look()
+  while (check().faults.length > 0 && network.now < endAt) await pause(POLL_MS)
+  return check()
 }
 
 /** A warning if these machines run different versions. A new machine takes the last deploy from those that are not installed yet. */

@@ -1,11 +1,11 @@
-// The hidden `lyre installer APP`, which `lyre install` starts on a machine over ssh. It answers calls of the installer, a line of JSON each.
+// The hidden `lyre installer APP`, which `lyre install` starts on a machine over ssh. It answers calls of the installer, as JSON lines.
 
 import { createInterface } from 'node:readline'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import { createInstaller, type Installer } from './machine/installer.ts'
 
-/** Begins each line of ours, because the shell of the user may print others. */
+/** Starts each reply line, because the user's shell may print other lines. */
 export const PREFIX = 'lyre-install '
 
 /** A call of a method. */

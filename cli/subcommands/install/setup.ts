@@ -1,4 +1,4 @@
-// Takes one machine through an installation, and says what happens.
+// Takes one machine through an installation, and prints each step.
 
 import { listVersion, type Proof, signVersion } from '../../../src/libraries/files/index.ts'
 import { readSwitch, TEXT_OPTIONS } from '../../../src/node/text-options.ts'
@@ -12,12 +12,12 @@ import type { InstallFlags } from './flags.ts'
 import type { Findings } from './machine/installer.ts'
 import { APPS, INSTALLATIONS, KEYS, NETWORK_KEY } from './machine/machine.ts'
 import { unitOf, updatesUnitOf } from './machine/units.ts'
-import { awaitPresence, describeSplit } from './presence.ts'
+import { awaitHealth, describeSplit } from './presence.ts'
 import { type Changes, commandOf, merge, type Settings } from './settings.ts'
 import type { Target } from './ssh.ts'
 import { checkPrograms, findMain, send } from './version.ts'
 
-/** The work on one machine. */
+/** The context for installing one machine. */
 export interface Setup {
   readonly target: Target
   readonly app: string
@@ -30,7 +30,7 @@ export interface Setup {
   warn(line: string): void
 }
 
-/** What has become of a machine. */
+/** The outcome for one machine. */
 export interface Result {
   readonly state: 'ok' | 'written' | 'planned' | 'removed'
   readonly name?: string
@@ -45,7 +45,7 @@ const ALLOW_VOLATILE = TEXT_OPTIONS.allowVolatile.variable
 export async function install(setup: Setup, membership: Membership): Promise<Result> {
   const { target, app, folder, flags, surroundings, names, say, warn } = setup
   const { signal } = surroundings
-  const findings = await look(setup)
+  const findings = await inspect(setup)
   const wanted = merge({ main: findMain(folder) }, findings.settings, changesOf(flags))
   const admission = planAdmission(flags, membership, findings, wanted.name ?? findings.hostName)
   const settings = { ...wanted, name: admission.name ?? wanted.name }
@@ -98,7 +98,7 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
 /** @throws as install() */
 export async function remove(setup: Setup): Promise<Result> {
   const { target, app, flags, say } = setup
-  const { units } = await look(setup)
+  const { units } = await inspect(setup)
   const listed = units.map(({ name }) => name).join(', ')
   if (!flags.dryRun) await target.remove()
   if (units.length === 0) say(`${app} has no services there`)
@@ -109,7 +109,7 @@ export async function remove(setup: Setup): Promise<Result> {
   return { state: flags.dryRun ? 'planned' : 'removed' }
 }
 
-async function look({ target, flags }: Setup): Promise<Findings> {
+async function inspect({ target, flags }: Setup): Promise<Findings> {
   const findings = await target.look()
   const { isBooted, whyVolatile, settings } = findings
   if (!isBooted && !flags.local)
@@ -192,7 +192,7 @@ async function verify(
     }),
   }
   await visit({ ...networkFlags(flags), ...own }, surroundings, async (visitor) => {
-    const { faults, warnings } = await awaitPresence(
+    const { faults, warnings } = await awaitHealth(
       visitor,
       { name, addresses },
       flags.wait ?? WAIT_MS,
@@ -206,7 +206,7 @@ async function verify(
   surroundings.signal.throwIfAborted()
 }
 
-/** Looks at the installed machines together. @returns a warning, if there is one. */
+/** Compares the versions of the installed machines. @returns a warning if they differ. */
 export async function compare(
   flags: InstallFlags,
   surroundings: Surroundings,

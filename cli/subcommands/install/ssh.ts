@@ -22,7 +22,7 @@ interface SshOptions extends Pick<Surroundings, 'variables' | 'signal'> {
 const KEEP_ALIVE = ['-o', 'ServerAliveInterval=10', '-o', 'ServerAliveCountMax=6']
 const ERROR_LINES_MAX = 20
 
-/** Uses one connection, so ssh asks for a password or passphrase at most once. @throws Error with the last words of ssh or sudo. */
+/** Uses one connection, so ssh asks for a password or passphrase at most once. @throws Error with the last error lines of ssh or sudo. */
 export async function connect(host: string, options: SshOptions): Promise<Target> {
   const { app, pack, variables, signal, askPassword } = options
   const child = spawn('ssh', ['-T', ...KEEP_ALIVE, '--', host, 'sh'], { env: variables, signal })
@@ -32,7 +32,7 @@ export async function connect(host: string, options: SshOptions): Promise<Target
   let attempt = 0
   let isConnected = false
   child.on('error', ({ message }) => errors.push(`cannot run ssh: ${message}`))
-  // The end of the output reports a broken connection.
+  // Ignore write errors, because exchange() reports a broken connection when the output ends.
   child.stdin.on('error', () => {})
   createInterface({ input: child.stderr }).on('line', (line) => {
     if (!line.endsWith(PASSWORD_PROMPT)) return void errors.push(line)

@@ -10,7 +10,7 @@ import type { Target } from './ssh.ts'
 const MAIN_FILES = ['main', 'index'].flatMap((name) =>
   ['mjs', 'js', 'cjs'].map((end) => `${name}.${end}`),
 )
-/** The machine keeps one call in its memory. */
+/** The payload size of one call, which the target machine has to hold in memory. */
 const CALL_BYTES = 2 ** 20
 
 /** The file that runs unless a flag names one. */

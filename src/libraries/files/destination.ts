@@ -1,5 +1,5 @@
-// The folder into which a version is fetched, and the order of the steps: scan, record, write, rename, delete, fsync. The parts in
-// target/ do them.
+// The folder into which a version is fetched, and the order of the steps: scan, record, write, rename, delete, fsync. The classes in
+// receiving/ implement them.
 
 import type { Manifest, OfferId, SeriesId } from '../../../protocol/files/files.ts'
 import { leavingLinks } from '../../../protocol/files/links.ts'
@@ -8,11 +8,11 @@ import type { PieceTable } from '../../../protocol/files/piece-table.ts'
 import type { Proof } from '../../../protocol/files/signatures.ts'
 import { forEachAtOnce, UsageError } from '../kit.ts'
 import { AttributeWriter } from './receiving/attributes.ts'
-import { Drafts } from './receiving/drafts.ts'
-import { concernsEntry, Failures, type Insist, inTheWay } from './receiving/failures.ts'
+import { TempFiles } from './receiving/drafts.ts'
+import { concernsEntry, Failures, inTheWay, type RetryWhileFull } from './receiving/failures.ts'
 import { Folders } from './receiving/folders.ts'
-import { isWithin, misfitOf, twinsAmong } from './receiving/names.ts'
-import { Placing, type Schedule, type WantedFile } from './receiving/placing.ts'
+import { caseCollisionsAmong, isWithin, whyUnwritable } from './receiving/names.ts'
+import { FilePlacer, type Schedule, type WantedFile } from './receiving/placing.ts'
 import {
   type EntryState,
   fileStateOf,
@@ -20,8 +20,8 @@ import {
   type WriteRecord,
 } from './receiving/record.ts'
 import { removeFormer } from './receiving/removal.ts'
-import type { Site } from './receiving/site.ts'
-import { type Finding, Survey } from './receiving/survey.ts'
+import type { FetchContext } from './receiving/site.ts'
+import { type Finding, FolderInspector } from './receiving/survey.ts'
 import type { FileStore } from './store.ts'
 
 const HASH_BYTES = 32
@@ -50,12 +50,12 @@ export interface DestinationOptions {
   readonly delete: boolean
   /** Keeps the write record in memory, so the folder gets neither a record file nor a list of pieces. */
   readonly memory?: RecordMemory | undefined
-  /** The series in the names of the temporary files (drafts). Default: `series`. */
-  readonly draftSeries?: SeriesId
+  /** The series in the names of the temporary files. Default: `series`. */
+  readonly tempSeries?: SeriesId
   readonly signal: AbortSignal
-  readonly insist: Insist
+  readonly retryWhileFull: RetryWhileFull
   readonly schedule: Schedule
-  /** Called with the bytes that are there already, after each piece that was read. */
+  /** Reports how many bytes are already on the disk. Called after each piece that check() reads. */
   readonly onCheck: (bytes: number) => void
 }
 
@@ -65,10 +65,10 @@ export class Destination {
   readonly held: PieceSet
   readonly pieces: PieceTable
   readonly #options: DestinationOptions
-  readonly #site: Site
-  readonly #drafts: Drafts
+  readonly #context: FetchContext
+  readonly #tempFiles: TempFiles
   readonly #folders: Folders
-  readonly #placing: Placing
+  readonly #placer: FilePlacer
   readonly #offered: ReadonlySet<string>
   /** The files as in the manifest, then folders and links. Empty before check() and after close(). */
   #wanted: EntryState[] = []
@@ -78,35 +78,35 @@ export class Destination {
   #foundBytes = 0
 
   constructor(store: FileStore, options: DestinationOptions) {
-    const { folder, like, series, manifest, overwrite, insist } = options
-    const survey = new Survey(store, folder, series, options.memory)
+    const { folder, like, series, manifest, overwrite, retryWhileFull } = options
+    const inspector = new FolderInspector(store, folder, series, options.memory)
     const entries = [...manifest.files, ...manifest.folders, ...manifest.links]
     this.#options = options
     this.#offered = new Set(entries.map(({ name }) => name))
-    this.#site = {
+    this.#context = {
       store,
-      survey,
-      like: like === undefined ? undefined : new Survey(store, like, series),
+      inspector,
+      like: like === undefined ? undefined : new FolderInspector(store, like, series),
       attributes: new AttributeWriter(store, folder, series),
-      failures: new Failures(insist),
+      failures: new Failures(retryWhileFull),
       overwrite,
     }
-    this.#drafts = new Drafts(store, survey, {
+    this.#tempFiles = new TempFiles(store, inspector, {
       ...options,
-      series: options.draftSeries ?? series,
+      series: options.tempSeries ?? series,
       offered: this.#offered,
       hasList: options.memory === undefined,
     })
-    this.#folders = new Folders(this.#site)
-    this.#placing = new Placing(this.#site, this.#drafts, options.schedule)
-    this.held = this.#drafts.held
-    this.pieces = this.#drafts.pieces
+    this.#folders = new Folders(this.#context)
+    this.#placer = new FilePlacer(this.#context, this.#tempFiles, options.schedule)
+    this.held = this.#tempFiles.held
+    this.pieces = this.#tempFiles.pieces
   }
 
   /** The paths of all files, and then of all links. */
   get paths(): string[] {
     const { files, links } = this.#options.manifest
-    return [...files, ...links].map(({ name }) => this.#site.survey.pathOf(name))
+    return [...files, ...links].map(({ name }) => this.#context.inspector.pathOf(name))
   }
 
   /**
@@ -115,54 +115,54 @@ export class Destination {
    */
   async check(): Promise<void> {
     const { folder, name, inherits, checkOrder } = this.#options
-    const { store, survey, like, failures } = this.#site
-    // The user may name a link to a folder.
-    if ((await store.look(folder))?.kind === 'file') {
+    const { store, inspector, like, failures } = this.#context
+    // Only a file is refused, because the user may name a symlink to a folder.
+    if ((await store.stat(folder))?.kind === 'file') {
       throw new UsageError(`${folder} is a file: name a folder`)
     }
-    await survey.record.load()
-    if (inherits && name !== undefined) await survey.record.inherit(name)
-    checkOrder(survey.record)
+    await inspector.record.load()
+    if (inherits && name !== undefined) await inspector.record.inherit(name)
+    checkOrder(inspector.record)
     await like?.record.load()
     this.#wanted = this.#describe()
     for (const wanted of this.#wanted) {
-      const reason = misfitOf(store, wanted)
+      const reason = whyUnwritable(store, wanted)
       if (reason !== undefined) failures.add(wanted.name, reason)
     }
-    await this.#judgeAll(survey, this.#here, folder)
-    if (like !== undefined) await this.#judgeAll(like, this.#earlier, this.#options.like ?? '')
+    await this.#compareAll(inspector, this.#here, folder)
+    if (like !== undefined) await this.#compareAll(like, this.#earlier, this.#options.like ?? '')
     const needed = this.#options.manifest.files.flatMap(({ name }, index) =>
       this.#isNeeded(name) ? [index] : [],
     )
-    await this.#drafts.check(needed, (bytes) => this.#handleFound(bytes))
+    await this.#tempFiles.check(needed, (bytes) => this.#handleFound(bytes))
   }
 
   /** Records the version, makes its folders, and uses what is here. @returns the pieces that need not be fetched. */
   async begin(): Promise<PieceSet> {
-    const { insist, signal, manifest } = this.#options
-    const { survey, like, attributes, failures } = this.#site
-    const settled = new Set(this.#wanted.filter((wanted) => survey.record.isSettled(wanted)))
-    await insist(() => this.#refuseTwins())
-    await insist(() => this.#folders.plan(this.#writable('folder')))
+    const { retryWhileFull, signal, manifest } = this.#options
+    const { inspector, like, attributes, failures } = this.#context
+    const settled = new Set(this.#wanted.filter((wanted) => inspector.record.isSettled(wanted)))
+    await retryWhileFull(() => this.#refuseCaseCollisions())
+    await retryWhileFull(() => this.#folders.plan(this.#writable('folder')))
     for (const wanted of this.#writable()) {
       const { name, kind } = wanted
       // An entry that we did not write has the mode of new entries, unless the user has changed it.
-      const isUnknown = survey.record.statesOf(name, kind).length === 0
+      const isUnknown = inspector.record.statesOf(name, kind).length === 0
       if (isUnknown && this.#here.get(name)?.entry?.kind === kind) {
-        survey.record.expect({ name, kind })
+        inspector.record.expect({ name, kind })
       }
-      survey.record.expect(wanted)
+      inspector.record.expect(wanted)
     }
     // Our copies of entries that the publisher left out move here with the switch, and a later version must be able to replace them.
     const leftOut = new Set(manifest.leftOut.map(({ name }) => name))
     for (const name of like?.record.names() ?? []) {
-      if (like !== undefined && isWithin(name, leftOut)) survey.record.adopt(like.record, name)
+      if (like !== undefined && isWithin(name, leftOut)) inspector.record.adopt(like.record, name)
     }
-    survey.record.begin(this.#options)
-    await insist(() => survey.record.save())
-    this.#placing.begin(this.#writable('file').filter(({ name }) => this.#isNeeded(name)))
+    inspector.record.begin(this.#options)
+    await retryWhileFull(() => inspector.record.save())
+    this.#placer.begin(this.#writable('file').filter(({ name }) => this.#isNeeded(name)))
     await this.#folders.open(signal)
-    await insist(() => this.#drafts.begin(attributes))
+    await retryWhileFull(() => this.#tempFiles.begin(attributes))
     await forEachAtOnce(manifest.files.keys(), (index) => {
       const file = this.#fileAt(index)
       return failures.attempt(file.wanted.name, () => this.#prepare(file, settled.has(file.wanted)))
@@ -179,73 +179,71 @@ export class Destination {
   async write(piece: number, content: Uint8Array): Promise<void> {
     const file = this.#fileAt(this.pieces.placeOf(piece).file)
     let isLast = false
-    await this.#site.failures.attempt(file.wanted.name, async () => {
+    await this.#context.failures.attempt(file.wanted.name, async () => {
       if (!this.held.has(piece)) {
-        if (await this.#placing.addWhole(file, content)) return
-        isLast = await this.#drafts.write(piece, content)
-        if (!isLast) await this.#placing.handleGrowth(file, content.length)
+        if (await this.#placer.addWhole(file, content)) return
+        isLast = await this.#tempFiles.write(piece, content)
+        if (!isLast) await this.#placer.handleGrowth(file, content.length)
       }
-      if (isLast) await this.#placing.add(file)
+      if (isLast) await this.#placer.add(file)
     })
   }
 
-  /**
-   * All pieces have come. Resolves when the version would survive a power cut.
-   * @throws IncompleteFetchError if entries are missing.
-   */
+  /** Call it when all pieces have arrived. Resolves when the version is fsynced. @throws IncompleteFetchError if entries are missing. */
   async end(): Promise<void> {
-    const { folder, manifest, insist, signal } = this.#options
-    const { survey, failures } = this.#site
-    await this.#placing.settled()
+    const { folder, manifest, retryWhileFull, signal } = this.#options
+    const { inspector, failures } = this.#context
+    await this.#placer.settled()
     const folders = manifest.folders.filter(({ name }) => !failures.has(name))
     for (const { name, reason } of leavingLinks({ ...manifest, folders }))
       failures.add(name, reason)
     await forEachAtOnce(this.#writable('link'), (link) =>
-      failures.attempt(link.name, () => this.#placing.link(link)),
+      failures.attempt(link.name, () => this.#placer.link(link)),
     )
     signal.throwIfAborted()
     const deletes = this.#options.delete && failures.isEmpty
-    const gone = await removeFormer(this.#site, manifest, this.#offered, deletes)
-    if (failures.isEmpty) await this.#drafts.end()
+    const gone = await removeFormer(this.#context, manifest, this.#offered, deletes)
+    if (failures.isEmpty) await this.#tempFiles.end()
     await this.#folders.close((paths) => this.#sync(paths))
     for (const wanted of this.#writable()) {
-      // A folder may be the reason why others have failed, and is judged the same way next time.
-      if (failures.isEmpty || wanted.kind !== 'folder') survey.record.settle(wanted)
+      // A folder may be the reason why others have failed, so its state stays unconfirmed for the next fetch.
+      if (failures.isEmpty || wanted.kind !== 'folder') inspector.record.settle(wanted)
     }
-    for (const name of gone) survey.record.forget(name)
-    await insist(() => survey.record.save())
+    for (const name of gone) inspector.record.forget(name)
+    await retryWhileFull(() => inspector.record.save())
     failures.check(folder, this.#offered)
   }
 
   /** Ends all writing, also after an error, and frees what read() does not need. */
   async close(): Promise<void> {
-    await this.#placing.close()
+    await this.#placer.close()
     await this.#folders.close().catch(() => undefined)
     this.#wanted = []
     this.#here.clear()
     this.#earlier.clear()
-    for (const survey of [this.#site.survey, this.#site.like]) survey?.record.clear()
+    for (const inspector of [this.#context.inspector, this.#context.like]) inspector?.record.clear()
   }
 
   /** Reads a piece. @returns undefined if it is not there any more. */
   read(piece: number): Promise<Uint8Array | undefined> {
-    return this.#drafts.read(piece)
+    return this.#tempFiles.read(piece)
   }
 
   /** An entry for which the publisher has no mode keeps the last one that it had. */
   #describe(): EntryState[] {
     const { files, folders, links, hashes } = this.#options.manifest
-    const { store, survey, like } = this.#site
+    const { store, inspector, like } = this.#context
     const withMode = (state: EntryState): EntryState => {
       const { name, kind } = state
-      const mode = state.mode ?? survey.record.modeOf(name, kind) ?? like?.record.modeOf(name, kind)
+      const mode =
+        state.mode ?? inspector.record.modeOf(name, kind) ?? like?.record.modeOf(name, kind)
       return mode === state.mode || mode === undefined ? state : { ...state, mode }
     }
     return [
       ...files.map((file, index) => {
         const [first, end] = this.pieces.rangeOf(index)
         const own = hashes.subarray(HASH_BYTES * first, HASH_BYTES * end)
-        return withMode(fileStateOf(store, file, own, (like ?? survey).record))
+        return withMode(fileStateOf(store, file, own, (like ?? inspector).record))
       }),
       ...folders.map((folder) => withMode({ ...folder, kind: 'folder' })),
       ...links.map(
@@ -256,7 +254,7 @@ export class Destination {
 
   /** The entries that have not failed. */
   #writable(kind?: EntryState['kind']): EntryState[] {
-    const { failures } = this.#site
+    const { failures } = this.#context
     return this.#wanted.filter((one) => (kind ?? one.kind) === one.kind && !failures.has(one.name))
   }
 
@@ -276,7 +274,11 @@ export class Destination {
     if (bytes > 0) this.#options.onCheck(this.#foundBytes)
   }
 
-  async #judgeAll(survey: Survey, findings: Map<string, Finding>, folder: string): Promise<void> {
+  async #compareAll(
+    inspector: FolderInspector,
+    findings: Map<string, Finding>,
+    folder: string,
+  ): Promise<void> {
     const { signal, overwrite } = this.#options
     await forEachAtOnce(this.#writable(), async (wanted) => {
       signal.throwIfAborted()
@@ -285,11 +287,13 @@ export class Destination {
         readBytes += bytes
         this.#handleFound(bytes)
       }
-      const found = await survey.judge(wanted, { overwrite, onRead }).catch((error: unknown) => {
-        // Treat the name as unused: writing the entry will fail, unless its folder has become accessible by then.
-        if (signal.aborted || !concernsEntry(error)) throw error
-        return FREE
-      })
+      const found = await inspector
+        .compare(wanted, { overwrite, onRead })
+        .catch((error: unknown) => {
+          // Treat the name as unused: writing the entry will fail, unless its folder has become accessible by then.
+          if (signal.aborted || !concernsEntry(error)) throw error
+          return FREE
+        })
       if (found.verdict !== 'same' || findings === this.#earlier) this.#foundBytes -= readBytes
       if (found.verdict !== 'free') findings.set(wanted.name, found)
     })
@@ -301,36 +305,37 @@ export class Destination {
     )
   }
 
-  async #refuseTwins(): Promise<void> {
-    const twins = twinsAmong(this.#wanted)
-    if (twins.length === 0 || !(await this.#site.attributes.traits()).ignoresCase) return
-    for (const { name, reason } of twins) this.#site.failures.add(name, reason)
+  async #refuseCaseCollisions(): Promise<void> {
+    const collisions = caseCollisionsAmong(this.#wanted)
+    if (collisions.length === 0 || !(await this.#context.attributes.traits()).ignoresCase) return
+    for (const { name, reason } of collisions) this.#context.failures.add(name, reason)
   }
 
   /** Reuses as much of a file as is already on this disk. */
   async #prepare(file: WantedFile, isSettled: boolean): Promise<void> {
-    const { survey, like } = this.#site
+    const { inspector, like } = this.#context
     const { index, wanted, found } = file
     const { name } = wanted
     this.#options.signal.throwIfAborted()
     const earlier = this.#earlier.get(name) ?? FREE
     const isPlaced =
       found.verdict === 'same'
-        ? await this.#placing.keep(file, found.entry, isSettled)
+        ? await this.#placer.keep(file, found.entry, isSettled)
         : earlier.verdict === 'same' &&
-          (await this.#placing.share(file, earlier.entry, like?.pathOf(name) ?? ''))
-    if (isPlaced) return this.#drafts.handlePlaced(index)
+          (await this.#placer.share(file, earlier.entry, like?.pathOf(name) ?? ''))
+    if (isPlaced) return this.#tempFiles.handlePlaced(index)
     const onFound = (bytes: number) => this.#handleFound(found.verdict === 'same' ? 0 : bytes)
-    if (found.entry?.kind === 'file') await this.#drafts.reuse(index, survey.pathOf(name), onFound)
+    if (found.entry?.kind === 'file')
+      await this.#tempFiles.reuse(index, inspector.pathOf(name), onFound)
     if (earlier.entry?.kind === 'file') {
-      await this.#drafts.reuse(index, like?.pathOf(name) ?? '', onFound)
+      await this.#tempFiles.reuse(index, like?.pathOf(name) ?? '', onFound)
     }
-    if (this.#drafts.isComplete(index)) await this.#placing.add(file)
+    if (this.#tempFiles.isComplete(index)) await this.#placer.add(file)
   }
 
   async #sync(folders: readonly string[]): Promise<void> {
-    const { store, survey } = this.#site
-    await store.syncAll([...this.#placing.unsynced.splice(0), ...folders, survey.pathOf('.')])
-    await store.syncFolder(survey.pathOf('..'))
+    const { store, inspector } = this.#context
+    await store.syncAll([...this.#placer.unsynced.splice(0), ...folders, inspector.pathOf('.')])
+    await store.syncFolder(inspector.pathOf('..'))
   }
 }

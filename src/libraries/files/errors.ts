@@ -17,7 +17,10 @@ export class IncompleteFetchError extends UsageError {
   }
 }
 
-/** There is a newer version of the files, which the handler of offers() gets as a new offer. From read(): the file has changed, or no peer has it any more. */
+/**
+ * There is a newer version of the files, which the handler of offers() gets as a new offer. From read(): the file has changed, or no peer
+ * has it any more.
+ */
 export class OfferEndedError extends LyreError {
   override readonly name = 'OfferEndedError'
   readonly code = 'ERR_LYRE_OFFER_ENDED'

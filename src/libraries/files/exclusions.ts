@@ -1,4 +1,4 @@
-// Users name an entry to exclude by its path, as a shell completes it. In a .gitignore, such a pattern would match nothing.
+// Converts `exclude` patterns that are written as shell paths into .gitignore patterns. Unconverted, they would match nothing.
 
 import type { FileStore } from './store.ts'
 
@@ -7,7 +7,7 @@ const NEGATION = /^!/
 const LITERAL = /^[\s'"]|(?<!\\),/
 
 /** Why a pattern may not match what its user meant. */
-export function doubtAbout(pattern: string): string | undefined {
+export function warningAbout(pattern: string): string | undefined {
   if (pattern.trim() === '' || pattern.startsWith('#') || !LITERAL.test(pattern)) return undefined
   return `exclude reads the quotes, commas and spaces in ${JSON.stringify(pattern)} as part of a name: give each pattern alone`
 }
@@ -46,7 +46,7 @@ export async function relativeTo(
   if (start === undefined || steps.length === 1) return undefined
   const [first = ''] = start
   const isPath = body.startsWith('./') || first === '..'
-  if (!isPath && (await store.look(store.join(path, first)).catch(() => undefined))) {
+  if (!isPath && (await store.stat(store.join(path, first)).catch(() => undefined))) {
     return undefined
   }
   const rest = steps.slice(start.length).join('/')

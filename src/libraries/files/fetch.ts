@@ -13,7 +13,7 @@ import type { FileStore } from './store.ts'
 /** How long to wait before a full disk is tried again. */
 const FULL_MS = 5_000
 /** The shortest interval at which a node announces how many pieces it has. */
-const SAY_MS = 1_000
+const ANNOUNCE_MS = 1_000
 
 /** How far a fetch is. */
 export interface FetchProgress {
@@ -23,7 +23,7 @@ export interface FetchProgress {
   readonly total: number
   /** How many peers have pieces of the offer. */
   readonly holders: number
-  /** Whether the disk is full. The fetch goes on when there is room. */
+  /** Whether the disk is full. The fetch continues when space is freed. */
   readonly isDiskFull: boolean
   /** Whether files of an earlier fetch are being read, to find out what is here already. */
   readonly isChecking: boolean
@@ -34,7 +34,7 @@ export interface FetchSubject {
   readonly key: string
   readonly version: Omit<OfferValue, 'source' | 'pieces' | 'held' | 'full' | 'turn'>
   readonly manifest: Uint8Array
-  readonly where: Omit<DestinationOptions, 'insist' | 'schedule'>
+  readonly where: Omit<DestinationOptions, 'retryWhileFull' | 'schedule'>
 }
 
 /** One fetch of an offer. */
@@ -42,7 +42,7 @@ export class Fetch implements Holding {
   readonly key: string
   readonly manifest: Uint8Array
   readonly held: PieceSet
-  /** Check it before run(). */
+  /** Call its check() before run(). */
   readonly destination: Destination
   /** Ending this scope also aborts all waits for disk space. */
   readonly #scope: Scope
@@ -50,7 +50,7 @@ export class Fetch implements Holding {
   readonly #hub: FilesHub
   readonly #version: FetchSubject['version']
   #heldBytes = 0
-  /** How many writes wait for room on the disk. */
+  /** How many writes wait for free disk space. */
   #stuckCount = 0
   #isOnDisk = false
   #report = () => {}
@@ -62,7 +62,7 @@ export class Fetch implements Holding {
     this.#version = version
     this.destination = new Destination(disk, {
       ...where,
-      insist: (act) => this.#insist(act),
+      retryWhileFull: (act) => this.#retryWhileFull(act),
       schedule: (ms, callback) => hub.lyre.clock.schedule(ms, callback),
     })
     this.key = key
@@ -102,7 +102,7 @@ export class Fetch implements Holding {
       this.#hub.remove(this)
       // An aborted wait for disk space throws the disk's error, so report the cause of the abort instead.
       if (!isFull(error)) throw error
-      throw signal.aborted ? signal.reason : (this.#ending() ?? error)
+      throw signal.aborted ? signal.reason : (this.#supersededError() ?? error)
     } finally {
       await this.destination.close()
     }
@@ -114,14 +114,14 @@ export class Fetch implements Holding {
   ): Promise<void> {
     const scope = this.#scope
     const { pieces } = this.destination
-    const saying = scope.timer(() => this.#hub.say(this))
+    const announceTimer = scope.timer(() => this.#hub.announce(this))
     // Progress is reported for each piece, so the holders are counted again only when they change.
     let holders = 0
     const countHolders = () => {
       holders = this.#hub.holders(this.key, this.id).length
     }
     this.#report = () => {
-      saying.within(SAY_MS)
+      announceTimer.within(ANNOUNCE_MS)
       onProgress?.({
         bytes: this.#heldBytes,
         total: this.#version.bytes,
@@ -134,7 +134,7 @@ export class Fetch implements Holding {
     const handleHolders = (key: string) => {
       if (key !== this.key) return
       countHolders()
-      if (this.#ending()) cancel()
+      if (this.#supersededError()) cancel()
     }
     scope.own(this.#hub.watch(handleHolders))
     this.#hub.add(this)
@@ -155,12 +155,12 @@ export class Fetch implements Holding {
     await this.destination.end()
     this.#isOnDisk = true
     // Announce completion at once, because the program may stop its node now.
-    this.#hub.say(this)
+    this.#hub.announce(this)
     this.#hub.trim()
   }
 
   /** Retries `act` while the disk is full. */
-  async #insist(act: () => Promise<unknown>): Promise<void> {
+  async #retryWhileFull(act: () => Promise<unknown>): Promise<void> {
     for (;;) {
       try {
         await act()
@@ -172,8 +172,8 @@ export class Fetch implements Holding {
     }
   }
 
-  /** A transfer notices a newer version itself, but a full disk can also hold up the steps around it. */
-  #ending(): OfferEndedError | undefined {
+  /** Returns an error if there is a newer version. A transfer detects that itself, but a full disk can also block the steps around it. */
+  #supersededError(): OfferEndedError | undefined {
     const newest = this.#hub.newest(this.key)
     if (newest === undefined || newest.id === this.id || !isNewer(newest, this.value)) return
     return new OfferEndedError(`there is a newer version of ${newest.name}`)

@@ -23,7 +23,7 @@ const MEMBERS_MAX = 4_096
 
 /** A machine that has fetched a version of an offer, or has begun to. */
 export interface FleetMember {
-  /** Its latest node. */
+  /** The most recent node that ran on the machine. */
   readonly peer: Peer
   /** False after that node has exited. The other fields are then its last ones. */
   readonly isHere: boolean
@@ -33,7 +33,7 @@ export interface FleetMember {
   readonly version: OfferId | undefined
   /** How much of the latest version it has, from 0 to 1. */
   readonly progress: number
-  /** Whether its disk is full. It goes on when there is room. */
+  /** Whether its disk is full. It continues when space is freed. */
   readonly isDiskFull: boolean
   /** What it cannot get of the latest version, because it runs an earlier Lyre. */
   readonly lacks: readonly LeftOutEntry[]
@@ -76,7 +76,7 @@ interface MemberRecord {
 
 const NOTHING: Transferred = { progress: 0, isDiskFull: false, lacks: [] }
 
-/** The fleet of one offer. */
+/** Tracks the fleet of one offer: all machines that fetch it. */
 export class FleetView {
   readonly #hub: FilesHub
   readonly #published: () => Published | undefined
@@ -138,10 +138,10 @@ export class FleetView {
       for (const { peer, value } of knownValues(lyre, statusKey(key)))
         this.#handleStatus(peer, value)
     }
-    const speakers = new Set(knownValues(lyre, statusKey(key)).map(({ peer }) => peer.uuid))
+    const reporters = new Set(knownValues(lyre, statusKey(key)).map(({ peer }) => peer.uuid))
     for (const { peer, value } of knownValues(lyre, key)) {
       // A peer with a status but no record is the old node of a restarted machine, so it must not be added again.
-      if (speakers.has(peer.uuid) && !this.#records.has(peer.uuid)) continue
+      if (reporters.has(peer.uuid) && !this.#records.has(peer.uuid)) continue
       this.#handleOffer(peer, value, published)
     }
     return published
@@ -155,7 +155,10 @@ export class FleetView {
       // One message can have both values, and the event of the status may be the next one.
       if (!this.#records.has(peer.uuid)) {
         const statuses = knownValues(this.#hub.lyre, statusKey(key))
-        this.#handleStatus(peer, statuses.find((said) => said.peer.uuid === peer.uuid)?.value)
+        this.#handleStatus(
+          peer,
+          statuses.find((announced) => announced.peer.uuid === peer.uuid)?.value,
+        )
       }
       this.#handleOffer(peer, value, published)
     }

@@ -23,7 +23,7 @@ export const fleetOf = perNode((lyre) => new OwnStatuses(lyre))
 export class OwnStatuses {
   readonly #lyre: Lyre
   /** By the key of the offer, the oldest first. */
-  readonly #said = new Map<string, { readonly status: FleetStatus; readonly bytes: number }>()
+  readonly #published = new Map<string, { readonly status: FleetStatus; readonly bytes: number }>()
   readonly #outcomes = { done: 0, failed: 0 }
 
   constructor(lyre: Lyre) {
@@ -44,8 +44,8 @@ export class OwnStatuses {
    * @param given `has` defaults to `id` if the state is `done`, and else to its last value. `to` defaults to its last value.
    * Undefined withdraws the status.
    */
-  say(key: string, given: OwnStatus | undefined): void {
-    const former = this.#said.get(key)?.status
+  announce(key: string, given: OwnStatus | undefined): void {
+    const former = this.#published.get(key)?.status
     const has = given?.has ?? (given?.state === 'done' ? given.id : former?.has)
     const place = given?.to === undefined ? former?.place : placeOf(given.to)
     const status = given && readStatus({ ...given, has, place })
@@ -53,38 +53,38 @@ export class OwnStatuses {
     if (wasOpen && (status?.state === 'done' || status?.state === 'failed')) {
       this.#outcomes[status.state]++
     }
-    this.#said.delete(key)
+    this.#published.delete(key)
     if (status !== undefined) {
-      this.#said.set(key, { status, bytes: utf8(key + JSON.stringify(status)).length })
+      this.#published.set(key, { status, bytes: utf8(key + JSON.stringify(status)).length })
       this.#trim()
     }
     try {
       this.#lyre.set(statusKey(key), status, { group: groupOfOffer(key) })
     } catch (error) {
-      // The program has used up the live values. A fetch must not fail for that.
+      // The program has reached the limit on live values. A fetch must not fail because of that.
       if (!(error instanceof UsageError)) throw error
     }
   }
 
   /** A fetch begins to overwrite the node's version. Clears `has` unless it is the same one, because the folder then has a mixture. */
   handleWriting(key: string): void {
-    const said = this.#said.get(key)
-    if (said?.status.has === undefined || said.status.has === said.status.id) return
-    const status = { ...said.status, has: undefined }
-    this.#said.set(key, { ...said, status })
-    this.say(key, status)
+    const published = this.#published.get(key)
+    if (published?.status.has === undefined || published.status.has === published.status.id) return
+    const status = { ...published.status, has: undefined }
+    this.#published.set(key, { ...published, status })
+    this.announce(key, status)
   }
 
   #count(state: FleetStatus['state']): number {
-    return [...this.#said.values()].filter(({ status }) => status.state === state).length
+    return [...this.#published.values()].filter(({ status }) => status.state === state).length
   }
 
   #trim(): void {
-    let bytes = [...this.#said.values()].reduce((sum, said) => sum + said.bytes, 0)
-    for (const [key, said] of this.#said) {
-      if (bytes <= BYTES_MAX && this.#said.size <= STATUSES_MAX) return
-      bytes -= said.bytes
-      this.say(key, undefined)
+    let bytes = [...this.#published.values()].reduce((sum, published) => sum + published.bytes, 0)
+    for (const [key, published] of this.#published) {
+      if (bytes <= BYTES_MAX && this.#published.size <= STATUSES_MAX) return
+      bytes -= published.bytes
+      this.announce(key, undefined)
     }
   }
 }

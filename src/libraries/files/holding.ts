@@ -1,4 +1,4 @@
-// Files that this node or a peer can send, as a whole or in part.
+// The types for a version that this node (Holding) or a peer (Holder) can serve, completely or in part.
 
 import type { LeftOutEntry, OfferValue } from '../../../protocol/files/files.ts'
 import type { PieceSet } from '../../../protocol/files/piece-set.ts'
@@ -26,7 +26,7 @@ export interface Holder {
   readonly peer: Peer
   /** How much it has, from 0 to 1. */
   readonly progress: number
-  /** Whether its disk is full. It goes on when there is room. */
+  /** Whether its disk is full. It continues when space is freed. */
   readonly isDiskFull: boolean
   /** What it cannot get, because it runs an earlier version of Lyre. Such a peer gets no dates and permissions either. */
   readonly lacks: readonly LeftOutEntry[]

@@ -5,7 +5,7 @@ import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { decodeBundle } from '../../../protocol/files/bundles.ts'
-import { Editions } from '../../../protocol/files/editions.ts'
+import { VersionCatalog } from '../../../protocol/files/editions.ts'
 import {
   decodeFilesMessage,
   FILES_CHANNEL,
@@ -53,7 +53,7 @@ const RECORDS_MAX = 256
 /** The key of a live value has at most 255 bytes, and the series is in it. */
 const GROUP_BYTES_MAX = 255 - offerKey('0'.repeat(32), '').length
 
-/** The files of a node. They are created at the first use. */
+/** Returns the FilesHub of a node, and creates it on first use. */
 export const filesOf = perNode((lyre) =>
   Scope.overRestarts(lyre).setUp((scope) => new FilesHub(scope)),
 )
@@ -69,7 +69,7 @@ export class FilesHub {
   readonly lyre: Lyre
   readonly problems: PeerProblems
   readonly signatures: OfferSignatures
-  readonly editions = new Editions(() => this.signatures.isEnforced)
+  readonly catalog = new VersionCatalog(() => this.signatures.isEnforced)
   readonly machines = new Machines()
   /** The records of fetches with the option `memory`, by the paths that they would have. */
   readonly records = new RecentMap<string, string>(RECORDS_MAX)
@@ -80,7 +80,7 @@ export class FilesHub {
   readonly #uploads: Uploads
   readonly #holdings = new Map<string, Holding>()
   /** The ancestry and the stage that were last announced for each holding. */
-  readonly #saidFacts = new WeakMap<Holding, string>()
+  readonly #announcedFacts = new WeakMap<Holding, string>()
   readonly #holders = new Map<string, Map<Uuid, HolderRecord>>()
   /** The offers that are refused, because their signer lacks a right or is unknown. */
   readonly #refused = new Map<string, Map<Uuid, HolderRecord>>()
@@ -109,10 +109,10 @@ export class FilesHub {
     this.#uploads = new Uploads(lyre, this.#outbox, this.#metrics, (uuid, id) =>
       this.#find(uuid, id),
     )
-    scope.on(this.#channel, 'enter', ({ peer }) => this.#tellTransfers(peer.uuid))
+    scope.on(this.#channel, 'enter', ({ peer }) => this.#updateTransfers(peer.uuid))
     scope.on(this.#channel, 'exit', ({ peer }) => {
       this.#uploads.handleExit(peer.uuid)
-      this.#tellTransfers(peer.uuid)
+      this.#updateTransfers(peer.uuid)
     })
     scope.on(this.#channel, 'message', ({ peer, content }) => this.#read(peer.uuid, content))
     scope.own(lyre.want(OFFERS_SUBSCRIPTION))
@@ -133,7 +133,7 @@ export class FilesHub {
     }
   }
 
-  /** The right that the signer of an offer needs. */
+  /** The permission that the signer of an offer needs in the list of devices. */
   rightFor(key: string, { name, release }: OfferValue): OfferRight {
     const group = groupOfOffer(key) ?? ''
     const isUpdate = release ?? [...this.#installers].some((installs) => installs(group, name))
@@ -156,20 +156,20 @@ export class FilesHub {
 
   /** @throws UsageError or OfferEndedError if the version is refused. */
   checkRight(key: string, value: OfferValue): void {
-    if (!this.#counts(key, value)) throw this.#errorOfRefusal(key, value)
+    if (!this.#isAccepted(key, value)) throw this.#errorOfRefusal(key, value)
   }
 
   /** Checks the rights for all offers again, also for those of this node. */
   reconsider(): void {
     if (!this.signatures.rights.hasDevices) return
     if (this.signatures.isEnforced) this.signatures.forgetUnsigned()
-    const said = knownValues(this.lyre).filter(({ key }) => groupOfOffer(key) !== undefined)
-    for (const { peer, key, value } of said) this.#record(peer, key, value)
-    for (const holding of this.#holdings.values()) this.say(holding)
+    const announced = knownValues(this.lyre).filter(({ key }) => groupOfOffer(key) !== undefined)
+    for (const { peer, key, value } of announced) this.#record(peer, key, value)
+    for (const holding of this.#holdings.values()) this.announce(holding)
     for (const transfer of this.#transfers.keys()) this.#checkVersion(transfer)
-    for (const { peer } of said) this.#tellTransfers(peer.uuid)
-    for (const key of new Set([...said.map(({ key }) => key), ...this.ownKeys()]))
-      this.#handleNews(key)
+    for (const { peer } of announced) this.#updateTransfers(peer.uuid)
+    for (const key of new Set([...announced.map(({ key }) => key), ...this.ownKeys()]))
+      this.#handleOfferChange(key)
   }
 
   /** The refused offers of peers under this key. */
@@ -204,7 +204,7 @@ export class FilesHub {
    */
   add(holding: Holding): void {
     const { key } = holding
-    this.editions.learn(key, this.#signedOf(holding))
+    this.catalog.learn(key, this.#signedOf(holding))
     this.#set(holding)
     // Insert it at the end, because trim() takes the order of the map as the age of the holdings.
     this.#holdings.delete(key)
@@ -221,7 +221,7 @@ export class FilesHub {
   }
 
   /** Announces the state of a holding to peers, in its live value. */
-  say(holding: Holding): void {
+  announce(holding: Holding): void {
     if (!this.has(holding)) return
     try {
       this.#set(holding)
@@ -265,11 +265,11 @@ export class FilesHub {
 
   /** What each peer offers with a key, with all that is known about it. */
   versions(key: string): OfferValue[] {
-    const said = [...(this.#holders.get(key)?.values() ?? [])].map(({ value }) => value)
-    return this.editions.versionsIn(key, said)
+    const announced = [...(this.#holders.get(key)?.values() ?? [])].map(({ value }) => value)
+    return this.catalog.versionsIn(key, announced)
   }
 
-  /** The same, without the releases that this node may not take now. */
+  /** Like versions(), but without the releases that this node may not take now. */
   admitted(key: string): OfferValue[] {
     return this.versions(key).filter(
       ({ release, turn }) =>
@@ -320,7 +320,7 @@ export class FilesHub {
   }
 
   /** Runs the fetches of one key one after the other, because they write the same files. */
-  async inTurn<Result>(key: string, act: () => Promise<Result>): Promise<Result> {
+  async runExclusively<Result>(key: string, act: () => Promise<Result>): Promise<Result> {
     const jobs = this.#fetches.get(key) ?? new SerialQueue()
     this.#fetches.set(key, jobs)
     try {
@@ -376,7 +376,7 @@ export class FilesHub {
     const unlisten = onAbort(signal, () => transfer.fail(signal.reason))
     this.#transfers.set(transfer, { key, version })
     this.#checkVersion(transfer)
-    for (const { peer } of this.holders(key, version.id)) this.#tell(transfer, peer.uuid)
+    for (const { peer } of this.holders(key, version.id)) this.#updateHolder(transfer, peer.uuid)
     try {
       await progress.watch(transfer.done)
     } finally {
@@ -409,31 +409,31 @@ export class FilesHub {
     const machine = this.machines.handleValue(peer, key, value)
     // Any member can claim a failure, so with an enforced device list only the publisher stops a release.
     const stop = this.signatures.isEnforced ? undefined : machine?.value.stop
-    if (stop !== undefined) this.editions.stop(stop)
-    if (machine !== undefined) this.#handleNews(machine.offerKey)
+    if (stop !== undefined) this.catalog.stop(stop)
+    if (machine !== undefined) this.#handleOfferChange(machine.offerKey)
     if (groupOfOffer(key) === undefined) return
     this.#record(peer, key, value)
     for (const [transfer, wanted] of this.#transfers) {
       if (wanted.key !== key) continue
-      this.#tell(transfer, peer.uuid)
+      this.#updateHolder(transfer, peer.uuid)
       this.#checkVersion(transfer)
     }
-    this.#handleNews(key)
+    this.#handleOfferChange(key)
   }
 
-  #record(peer: Peer, key: string, said: unknown): void {
+  #record(peer: Peer, key: string, announced: unknown): void {
     const group = groupOfOffer(key) ?? ''
     if (pairOf(group) !== undefined && !isMember(peer, group)) return
-    const read = readOffer(said)
+    const read = readOffer(announced)
     const value = read && this.signatures.verify(peer, key, read)
-    const counts = value !== undefined && this.#counts(key, value)
-    if (counts) this.editions.learn(key, value)
-    if (counts && value.signed) this.signatures.forgetUnsigned(value.name)
-    putRecord(this.#holders, key, peer, counts ? value : undefined)
-    putRecord(this.#refused, key, peer, counts ? undefined : value)
+    const isAccepted = value !== undefined && this.#isAccepted(key, value)
+    if (isAccepted) this.catalog.learn(key, value)
+    if (isAccepted && value.signed) this.signatures.forgetUnsigned(value.name)
+    putRecord(this.#holders, key, peer, isAccepted ? value : undefined)
+    putRecord(this.#refused, key, peer, isAccepted ? undefined : value)
   }
 
-  #counts(key: string, value: OfferValue): boolean {
+  #isAccepted(key: string, value: OfferValue): boolean {
     const { signatures } = this
     return !signatures.rights.hasDevices || signatures.allows(key, value, this.rightFor(key, value))
   }
@@ -445,15 +445,15 @@ export class FilesHub {
 
   /** The offer that this node announces for a holding. Undefined if the version is refused, and so must not be passed on. */
   #offerOf(holding: Holding): OfferValue | undefined {
-    const value = this.editions.complete(holding.key, this.#signedOf(holding))
-    return this.#counts(holding.key, value) ? value : undefined
+    const value = this.catalog.complete(holding.key, this.#signedOf(holding))
+    return this.#isAccepted(holding.key, value) ? value : undefined
   }
 
   /** Announces the metadata that peers have added to this node's version, so that it survives their exit. Then notifies watchers. */
-  #handleNews(key: string): void {
+  #handleOfferChange(key: string): void {
     const holding = this.#holdings.get(key)
-    if (holding !== undefined && this.#factsOf(holding) !== this.#saidFacts.get(holding))
-      this.say(holding)
+    if (holding !== undefined && this.#factsOf(holding) !== this.#announcedFacts.get(holding))
+      this.announce(holding)
     for (const callback of this.#watchers) callback(key)
   }
 
@@ -461,7 +461,7 @@ export class FilesHub {
     const { key, held } = holding
     const value = this.#offerOf(holding)
     this.lyre.set(key, value && writeOffer(value, held), { group: groupOfOffer(key) })
-    this.#saidFacts.set(holding, this.#factsOf(holding))
+    this.#announcedFacts.set(holding, this.#factsOf(holding))
   }
 
   #factsOf(holding: Holding): string {
@@ -472,7 +472,7 @@ export class FilesHub {
   /** Fails a transfer whose version is refused or superseded, even if a peer still has it: the user wants the latest. */
   #checkVersion(transfer: Transfer): void {
     const wanted = this.#transfers.get(transfer)
-    if (wanted !== undefined && !this.#counts(wanted.key, wanted.version)) {
+    if (wanted !== undefined && !this.#isAccepted(wanted.key, wanted.version)) {
       transfer.fail(this.#errorOfRefusal(wanted.key, wanted.version))
       return
     }
@@ -482,12 +482,12 @@ export class FilesHub {
     transfer.fail(new OfferEndedError(`there is a newer version of ${newest.name}`))
   }
 
-  #tellTransfers(uuid: Uuid): void {
-    for (const transfer of this.#transfers.keys()) this.#tell(transfer, uuid)
+  #updateTransfers(uuid: Uuid): void {
+    for (const transfer of this.#transfers.keys()) this.#updateHolder(transfer, uuid)
   }
 
-  /** A peer can be asked while it offers the version and is in the channel. */
-  #tell(transfer: Transfer, uuid: Uuid): void {
+  /** Updates a transfer's view of a peer. The peer is a holder while it offers the version and is in the channel. */
+  #updateHolder(transfer: Transfer, uuid: Uuid): void {
     const wanted = this.#transfers.get(transfer)
     const value = wanted && this.#holders.get(wanted.key)?.get(uuid)?.value
     const isHere = this.#channel.peers().some((peer) => peer.uuid === uuid)

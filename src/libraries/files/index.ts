@@ -149,10 +149,11 @@ export function updates(lyre: Lyre, group: string, options: UpdateOptions): Upda
 }
 
 /**
- * Makes a folder of this machine the active version in the folder of updates(), without a network and without a trial. Data and local
- * files stay, and the version before is kept. Peers do not get the version, and any deploy that the machine has not had replaces it.
+ * Makes a folder of this machine the active version in the folder of updates(), without a network and without a trial. Data and local files
+ * stay, and the version before is kept. Peers do not get the version, and any deploy that the machine has not had replaces it.
  * @returns when the version would survive a power cut. After a cut, the next call or updates() finishes the switch.
- * @throws UsageError if an option is wrong, the folder cannot be read completely or has addons for other machines, the disk is full, or updates() has the folder.
+ * @throws UsageError if an option is wrong, the folder cannot be read completely or has addons for other machines, the disk is full, or
+ * updates() has the folder.
  */
 export async function installVersion(
   folder: string,
@@ -221,7 +222,8 @@ export async function listVersion(
 }
 
 /**
- * Signs the entries of listVersion() with the device key of this node, for the option `signature` of installVersion(). This node joins the group.
+ * Signs the entries of listVersion() with the device key of this node, for the option `signature` of installVersion(). This node joins the
+ * group.
  * @returns undefined in a network without device keys. @throws as listVersion(); UsageError if the node does not run.
  */
 export async function signVersion(

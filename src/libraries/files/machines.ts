@@ -26,10 +26,10 @@ export class Machines {
   readonly #records = new Map<string, MachineRecord>()
 
   /** @returns the record that was set or removed, or undefined if the live value is not that of a machine. */
-  handleValue(peer: Peer, key: string, said: unknown): MachineRecord | undefined {
+  handleValue(peer: Peer, key: string, announced: unknown): MachineRecord | undefined {
     const group = groupOfMachine(key)
     if (group === undefined) return undefined
-    const [name, value] = [peer.uuid + key, readMachine(said)]
+    const [name, value] = [peer.uuid + key, readMachine(announced)]
     const former = this.#records.get(name)
     if (value === undefined) this.#records.delete(name)
     else

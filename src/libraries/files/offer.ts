@@ -93,7 +93,7 @@ export interface VersionOptions extends FetchOptions {
   readonly series?: string | undefined
 }
 
-/** What other parts of `lyre/files` need of an offer. */
+/** The internal interface of an offer, for the other modules of `lyre/files`. */
 export interface OfferInternals {
   readonly key: string
   readonly version: OfferValue
@@ -104,7 +104,7 @@ export interface OfferInternals {
   encodedManifest(signal: AbortSignal | undefined): Promise<Uint8Array>
   /** Supplies the manifest from the disk, so that no peer has to send it. */
   setManifest(encoded: Uint8Array): void
-  /** Like fetch() of the offer, but the fleet is not told that this node is done. */
+  /** Like fetch() of the offer, but does not report the status `done` to the publisher. */
   fetch(options: VersionOptions): Promise<FetchedFile[]>
 }
 
@@ -125,7 +125,7 @@ export interface FetchedFile {
 export class Offer {
   readonly id: OfferId
   readonly group: string
-  /** What it is, for people: `photos, notes.txt`. The text comes from a peer. */
+  /** A human-readable title, such as `photos, notes.txt`. The text comes from a peer. */
   readonly name: string
   /** The name of the peer that has published it. */
   readonly from: string
@@ -157,7 +157,7 @@ export class Offer {
       key,
       version: value,
       renew: () => {
-        this.#version = hub.editions.complete(key, value)
+        this.#version = hub.catalog.complete(key, value)
         own.version = this.#version
         return own
       },
@@ -165,7 +165,7 @@ export class Offer {
       encodedManifest: async (signal) =>
         (await this.#untilAborted(signal, (ending) => this.#load(ending))).encoded,
       setManifest: (encoded) => void this.#setManifest(encoded),
-      fetch: (options) => this.#fetchInTurn(options),
+      fetch: (options) => this.#fetchExclusively(options),
     }
     internals.set(this, own)
   }
@@ -247,8 +247,8 @@ export class Offer {
 
   /**
    * Fetches all files, from all peers that have them. Then this node serves them to others, until it stops or has fetched 64 later offers.
-   * @throws IncompleteFetchError if entries are in the way or cannot be written; UsageError if the folder is forbidden, or the offer is too large or unsafe; OfferEndedError if there is a newer version; the signal's
-   * reason; TimeoutError if the node stops.
+   * @throws IncompleteFetchError if entries are in the way or cannot be written; UsageError if the folder is forbidden, or the offer is too
+   * large or unsafe; OfferEndedError if there is a newer version; the signal's reason; TimeoutError if the node stops.
    */
   async fetch(options: FetchOptions): Promise<FetchedFile[]> {
     warnOfUnknownOptions(this.#hub.lyre, 'fetch()', options, FETCH_OPTIONS)
@@ -256,8 +256,8 @@ export class Offer {
     if (this.#hub.holding(this.#key, this.id)?.value.source) {
       throw new UsageError(`this node publishes ${this.name} itself, so it cannot fetch it`)
     }
-    const fetched = await this.#fetchInTurn(copyOptions(options, FETCH_OPTIONS), options.to)
-    fleetOf(this.#hub.lyre).say(this.#key, { state: 'done', id: this.id })
+    const fetched = await this.#fetchExclusively(copyOptions(options, FETCH_OPTIONS), options.to)
+    fleetOf(this.#hub.lyre).announce(this.#key, { state: 'done', id: this.id })
     return fetched
   }
 
@@ -275,21 +275,26 @@ export class Offer {
     return (await this.#untilAborted(signal, (ending) => this.#load(ending))).decoded
   }
 
-  /** @param home the folder by which the fleet knows this node. */
-  async #fetchInTurn(options: VersionOptions, home?: string): Promise<FetchedFile[]> {
+  /** @param statusFolder the folder that identifies this node in its fleet status. */
+  async #fetchExclusively(options: VersionOptions, statusFolder?: string): Promise<FetchedFile[]> {
     return await this.#untilAborted(options.signal, async (signal) => {
       try {
-        return await this.#hub.inTurn(this.#key, () => {
-          const to = home && this.#disk.disk.path.resolve(home)
-          fleetOf(this.#hub.lyre).say(this.#key, { state: 'fetching', id: this.id, to })
-          return this.#fetch({ ...options, signal }, home !== undefined)
+        return await this.#hub.runExclusively(this.#key, () => {
+          const to = statusFolder && this.#disk.disk.path.resolve(statusFolder)
+          fleetOf(this.#hub.lyre).announce(this.#key, { state: 'fetching', id: this.id, to })
+          return this.#fetch({ ...options, signal }, statusFolder !== undefined)
         })
       } catch (error) {
         if (signal.aborted || error instanceof OfferEndedError) throw error
         const explained = explain(error, { name: this.name, to: options.to })
         const reason = explained instanceof Error ? explained.message : String(explained)
         const entries = error instanceof IncompleteFetchError ? error.entries : []
-        fleetOf(this.#hub.lyre).say(this.#key, { state: 'failed', id: this.id, reason, entries })
+        fleetOf(this.#hub.lyre).announce(this.#key, {
+          state: 'failed',
+          id: this.id,
+          reason,
+          entries,
+        })
         this.#hub.report(this.#key, this.id, problemOf(error))
         throw explained
       }
@@ -338,7 +343,7 @@ export class Offer {
       ...(isOn(options.memory) && {
         memory: this.#hub.records,
         // A publisher with a temporary identity, such as a chat, has another series after each start.
-        draftSeries: seriesFor(this.#disk.hash, `${this.from}\0${this.name}`),
+        tempSeries: seriesFor(this.#disk.hash, `${this.from}\0${this.name}`),
       }),
       signal,
       onCheck: (bytes: number) =>
@@ -371,7 +376,7 @@ export class Offer {
   #checkOrder({ to, overwrite }: FetchOptions, { latest, proofs }: WriteRecord): void {
     const { signatures } = this.#hub
     const { isEnforced } = signatures
-    const { at, plain } = this.#hub.editions.complete(this.#key, this.#version)
+    const { at, plain } = this.#hub.catalog.complete(this.#key, this.#version)
     if (latest === undefined || latest.id === (plain?.id ?? this.id)) return
     const right = this.#hub.rightFor(this.#key, this.#version)
     const floor = signatures.floorOf(this.name, right, proofs)

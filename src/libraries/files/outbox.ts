@@ -6,7 +6,7 @@ import { Bundle, type BundledMessage } from '../../../protocol/files/bundles.ts'
 import { encodeFilesMessage, type FilesMessage } from '../../../protocol/files/files.ts'
 import type { Channel, Lyre } from '../kit.ts'
 
-/** What one node sends in the channel of files. */
+/** Sends the messages of one node on the channel `lyre/files`. */
 export class FileOutbox {
   readonly #clock: Lyre['clock']
   readonly #channel: Channel

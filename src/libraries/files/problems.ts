@@ -16,7 +16,7 @@ export function problemOf(error: unknown): FilesProblem {
   return code === 'EACCES' || code === 'EPERM' || code === 'EROFS' ? 'no-rights' : 'other'
 }
 
-/** The error of a fetch in words for the user of the receiver. */
+/** Converts the error of a fetch into one with advice for the receiving user. */
 export function explain(error: unknown, { name, to }: { name: string; to: string }): unknown {
   if (error instanceof UsageError) return error
   const problem = problemOf(error)

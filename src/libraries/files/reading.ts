@@ -1,4 +1,4 @@
-// Reads the pieces of one file in their order, without the disk of this node.
+// Streams one file of an offer from peers, piece by piece, without writing to the disk.
 
 import { isEqual } from '../../../protocol/base/bytes.ts'
 import { isNewer, type Manifest, type OfferValue } from '../../../protocol/files/files.ts'

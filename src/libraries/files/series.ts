@@ -18,7 +18,7 @@ import type { Holding } from './holding.ts'
 import { type FilesHub, filesOf } from './hub.ts'
 
 /** Of two clones, the one with the later version changes its series. An earlier Lyre never does, so the other waits only this long. */
-const PATIENCE_MS = 3_000
+const CLONE_WAIT_MS = 3_000
 /** The subfolder of the state folder in which a changed series is saved. */
 const FOLDER = 'lyre-files'
 const SERIES = /^[0-9a-f]{32}$/
@@ -34,7 +34,7 @@ export function usualSeries(lyre: Lyre, hash: Hash, name: string): SeriesId {
 export interface OwnOffer {
   /** What is offered now. */
   holding(): Holding | undefined
-  /** Offers this in its place. The key may be another one. */
+  /** Replaces the offered holding. The new one may have another key. */
   replace(holding: Holding): void
 }
 
@@ -44,7 +44,7 @@ export class OwnSeries {
   readonly #hub: FilesHub
   readonly #hash: Hash
   readonly #offer: OwnOffer
-  readonly #patience: ResettableTimer
+  readonly #cloneTimer: ResettableTimer
   /** The usual series for the name of the offer, and the one that is used in its place. */
   #chosen: { readonly usual: SeriesId; series: SeriesId } | undefined
   /** While this node waits for a clone to give way: the version of that clone. */
@@ -55,7 +55,7 @@ export class OwnSeries {
     this.#hub = filesOf(scope.lyre)
     this.#hash = hash
     this.#offer = offer
-    this.#patience = scope.timer(() => this.#look(true))
+    this.#cloneTimer = scope.timer(() => this.#checkForClone(true))
   }
 
   /** Finds out the series for an offer with this name. Call it before key(). */
@@ -63,7 +63,7 @@ export class OwnSeries {
     const { lyre } = this.#hub
     const usual = usualSeries(lyre, this.#hash, name)
     if (this.#chosen?.usual === usual) return
-    const saved = await this.#atState(usual, (path) => lyre.disk.readFile(path, 'utf8'))
+    const saved = await this.#withSeriesFile(usual, (path) => lyre.disk.readFile(path, 'utf8'))
     this.#chosen = { usual, series: saved !== undefined && SERIES.test(saved) ? saved : usual }
   }
 
@@ -72,28 +72,28 @@ export class OwnSeries {
     const enforced = this.#hub.signatures.keyOf(group, name)
     if (enforced !== undefined) return enforced
     const key = offerKey(this.#chosen?.series ?? '', group)
-    return this.#cloneAt(key, id) === undefined ? key : this.#giveWay(group)
+    return this.#cloneAt(key, id) === undefined ? key : this.#changeSeries(group)
   }
 
   /** Begins to watch for clones. */
   open(): void {
-    this.#scope.own(this.#hub.watch(() => this.#look()))
+    this.#scope.own(this.#hub.watch(() => this.#checkForClone()))
   }
 
   /** @param isLate whether the wait for the clone to change its series has timed out. */
-  #look(isLate = false): void {
+  #checkForClone(isLate = false): void {
     const own = this.#offer.holding()
     if (own === undefined || !this.#hub.has(own) || this.#hub.signatures.isEnforced) return
     const theirs = this.#cloneAt(own.key, own.value.id)
     const awaited = this.#awaited
     if (theirs !== undefined && !isLate && isNewer(theirs, own.value)) {
-      this.#patience.within(PATIENCE_MS)
+      this.#cloneTimer.within(CLONE_WAIT_MS)
       this.#awaited = theirs
     } else {
-      this.#patience.clear()
+      this.#cloneTimer.clear()
       this.#awaited = undefined
       if (theirs !== undefined) {
-        this.#offer.replace({ ...own, key: this.#giveWay(groupOfOffer(own.key) ?? '') })
+        this.#offer.replace({ ...own, key: this.#changeSeries(groupOfOffer(own.key) ?? '') })
       } else if (awaited !== undefined) {
         // Peers may have begun to fetch the version of the clone in this series.
         const at = Math.max(own.value.at, awaited.at + 1)
@@ -113,12 +113,12 @@ export class OwnSeries {
   }
 
   /** Takes a series that no other node has, and keeps it for later starts. @returns the new key. */
-  #giveWay(group: string): string {
+  #changeSeries(group: string): string {
     const { lyre } = this.#hub
     const { usual = '', series: former } = this.#chosen ?? {}
     const series = seriesFor(this.#hash, `${lyre.uuid}\0${former}`)
     this.#chosen = { usual, series }
-    void this.#atState(usual, async (path) => {
+    void this.#withSeriesFile(usual, async (path) => {
       await lyre.disk.writeFile(path, series, { flush: true })
       await lyre.disk.sync(lyre.disk.path.dirname(path))
     })
@@ -126,7 +126,7 @@ export class OwnSeries {
   }
 
   /** Reads or writes the saved series. Errors are ignored, because the clones then resolve their conflict again after the next start. */
-  async #atState<Result>(
+  async #withSeriesFile<Result>(
     usual: SeriesId,
     act: (path: string) => Promise<Result>,
   ): Promise<Result | undefined> {

@@ -1,6 +1,6 @@
 // Files that the user offers to a group. When they change, the new version is offered.
 
-import { outdo } from '../../../protocol/files/ancestry.ts'
+import { supersede } from '../../../protocol/files/ancestry.ts'
 import {
   isNewer,
   type LeftOutEntry,
@@ -26,15 +26,15 @@ import { OwnSeries } from './series.ts'
 import { SourceTree } from './source-tree.ts'
 import { EmptyShareError, type ReadProgress, type Snapshot } from './sources.ts'
 import type { FileStore } from './store.ts'
-import { rivalsOf, Succession } from './succession.ts'
+import { rivalsOf, VersionOrder } from './succession.ts'
 import { listOf, shortId } from './title.ts'
-import { Versions } from './versions.ts'
-import { tellOfOffer, warnOfOffer } from './warnings.ts'
+import { ShareVersions } from './versions.ts'
+import { emitOfferWarning, warnOfOffer } from './warnings.ts'
 
 /** How to offer files. */
 export interface PublishOptions {
   /**
-   * What it is, for people. A node that publishes again under this name replaces what it has offered before. Default: the names of the
+   * A human-readable title. A node that publishes again under this name replaces what it has offered before. Default: the names of the
    * files and folders.
    */
   readonly name?: string | undefined
@@ -74,11 +74,11 @@ export class Share {
   readonly #fleet: FleetView
   readonly #series: OwnSeries
   readonly #tree: SourceTree
-  readonly #versions: Versions
+  readonly #versions: ShareVersions
   readonly #options: PublishOptions
   #name = ''
   #holding: Holding | undefined
-  #succession: Succession | undefined
+  #versionOrder: VersionOrder | undefined
   #snapshot: Snapshot | undefined
   /** The peers with an earlier Lyre that the user was already warned about, for this version. */
   #warned = new Set<string>()
@@ -117,19 +117,21 @@ export class Share {
       replace: (holding) => this.#replace(holding),
     })
     this.#tree = new SourceTree(disk, paths, options.exclude)
-    this.#versions = new Versions(scope, disk, this.#tree, {
+    this.#versions = new ShareVersions(scope, disk, this.#tree, {
       onVersion: (snapshot) => this.#offer(snapshot),
       onProblem: (error, warning) => this.#warn(error, warning),
     })
     this.#options = options
   }
 
-  /** The SHA-256 of the manifest. It changes when an entry does, also its date or mode. Undefined before the first file, and after close(). */
+  /**
+   * The SHA-256 of the manifest. It changes when an entry does, also its date or mode. Undefined before the first file, and after close().
+   */
   get id(): OfferId | undefined {
     return this.#value?.id
   }
 
-  /** What it is, for people. */
+  /** A human-readable title. */
   get name(): string {
     return this.#value?.name ?? ''
   }
@@ -199,7 +201,8 @@ export class Share {
       const refusal = this.#checkRight()
       // A node that has not started may have an outdated device list, which its first peer will update.
       if (refusal !== undefined && this.#hub.lyre.state === 'started') throw new UsageError(refusal)
-      for (const doubt of this.#tree.doubts()) tellOfOffer(this.#scope, `${this.#name}: ${doubt}`)
+      for (const warning of this.#tree.patternWarnings())
+        emitOfferWarning(this.#scope, `${this.#name}: ${warning}`)
       await this.#series.load(this.#name)
       if (snapshot !== undefined) this.#offer(snapshot)
     } catch (error) {
@@ -229,7 +232,7 @@ export class Share {
     if (own === undefined || !this.#hub.has(own)) return
     const key = this.#hub.signatures.presentKey(own.key, this.#name)
     if (key !== own.key) this.#replace({ ...own, key })
-    this.#outdo()
+    this.#supersedePeers()
   }
 
   /** The offer as this node announces it. Also undefined if the node has published again under the same name. */
@@ -253,7 +256,7 @@ export class Share {
 
   #handleHolders(key: string): void {
     if (key !== this.#holding?.key) return
-    this.#outdo()
+    this.#supersedePeers()
     this.#warnOfLacks()
   }
 
@@ -283,15 +286,15 @@ export class Share {
       held: PieceSet.full(version.pieces),
       read: (piece) => this.#read(piece),
       release: (content) => this.#disk.release(content),
-      value: outdo(value, [
+      value: supersede(value, [
         ...earlier,
-        ...(this.#succession?.successor ? rivalsOf(this.#hub, key, false) : []),
+        ...(this.#versionOrder?.successor ? rivalsOf(this.#hub, key, false) : []),
       ]),
     }
-    this.#succession = new Succession(this.#hub)
+    this.#versionOrder = new VersionOrder(this.#hub)
     this.#replace(holding)
     this.#warned.clear()
-    this.#outdo()
+    this.#supersedePeers()
     if (former !== undefined) this.#warnOfOmissions(former)
     for (const folder of snapshot.emptyFolders) {
       if (former?.emptyFolders.includes(folder)) continue
@@ -320,19 +323,19 @@ export class Share {
   #handleStale(): void {
     if (!isOn(this.#options.once)) this.#versions.handleStale()
     else if (!this.#scope.isClosed) {
-      tellOfOffer(this.#scope, `${this.#name} has changed or is gone, so its offer ends`)
+      emitOfferWarning(this.#scope, `${this.#name} has changed or is gone, so its offer ends`)
       this.close()
     }
   }
 
   /** Lets this version replace those of the peers, unless a later one has replaced it. */
-  #outdo(): void {
-    const [own, succession] = [this.#holding, this.#succession]
-    if (own === undefined || succession === undefined || !this.#hub.has(own)) return
-    const isKnown = succession.successor !== undefined
-    const value = succession.renew(own.value, [own.key])
+  #supersedePeers(): void {
+    const [own, versionOrder] = [this.#holding, this.#versionOrder]
+    if (own === undefined || versionOrder === undefined || !this.#hub.has(own)) return
+    const isKnown = versionOrder.successor !== undefined
+    const value = versionOrder.renew(own.value, [own.key])
     if (value !== undefined) this.#replace({ ...own, value })
-    const { successor } = succession
+    const { successor } = versionOrder
     // A rival publisher that is connected needs no warning here, because the command line reports it.
     if (isKnown || successor === undefined || successor.source) return
     const later = `version ${shortId(successor.id)} of ${successor.from}`

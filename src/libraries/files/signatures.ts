@@ -36,7 +36,7 @@ const DAY_MS = 86_400_000
 export type OfferRight = 'share' | 'update'
 
 /** The fields that decide whether an offer is accepted. */
-type Judged = Pick<OfferValue, 'name' | 'from' | 'signed'>
+type OfferIdentity = Pick<OfferValue, 'name' | 'from' | 'signed'>
 
 /** The signatures of the offers that one node sees. Without a device key, it signs nothing and allows everything. */
 export class OfferSignatures {
@@ -109,13 +109,17 @@ export class OfferSignatures {
   }
 
   /** Whether an offer is accepted. Its signature has to be verified before. It never warns. */
-  allows(key: string, { name, signed }: Judged, right: OfferRight): boolean {
+  allows(key: string, { name, signed }: OfferIdentity, right: OfferRight): boolean {
     if (signed === undefined) return !this.isEnforced
     return this.presentKey(key, name) === key && this.rights.allows(signerOf(signed), right, name)
   }
 
   /** Like allows(), for an offer that this node would take. It warns as Rights.refusal() does. @returns why it is refused. */
-  refusal(key: string, { name, from, signed }: Judged, right: OfferRight): string | undefined {
+  refusal(
+    key: string,
+    { name, from, signed }: OfferIdentity,
+    right: OfferRight,
+  ): string | undefined {
     if (!this.rights.hasDevices) return undefined
     if (signed !== undefined) {
       const refusal = this.rights.refusal(signerOf(signed), right, name)

@@ -2,7 +2,7 @@
 
 import { parentOf } from '../../../protocol/files/file-names.ts'
 import { codeOf, isMissing } from '../kit.ts'
-import type { LookHooks, Place, SourceTree } from './source-tree.ts'
+import type { Place, ScanHooks, SourceTree } from './source-tree.ts'
 import type { FileStore } from './store.ts'
 
 /** Above this many events, one scan replaces a stat for each entry. Operating systems also drop events in a flood. */
@@ -53,7 +53,7 @@ export class SourceEvents {
   }
 
   /** Runs a scan, and watches each folder before it is listed, so that no change is missed in between. */
-  async during<Result>(look: (hooks: LookHooks) => Promise<Result>): Promise<Result> {
+  async during<Result>(scan: (hooks: ScanHooks) => Promise<Result>): Promise<Result> {
     const { dirname, resolve } = this.#store.disk.path
     const former = this.#watchers
     const watchers = new Map<string, () => void>()
@@ -69,7 +69,7 @@ export class SourceEvents {
       if (end !== undefined) watchers.set(key, end)
     }
     try {
-      return await look({
+      return await scan({
         onFolder: ({ name, path, version }) => {
           folders.add(name)
           const key = `${name}\0${path}\0${version}`
@@ -80,7 +80,7 @@ export class SourceEvents {
           this.#tops.set(resolve(path), name)
           if (parents.has(folder)) return
           parents.add(folder)
-          const entry = await this.#store.look(folder).catch(() => undefined)
+          const entry = await this.#store.stat(folder).catch(() => undefined)
           watch(`${folder}\0${entry?.version}`, folder, (inner) => this.#handleTop(folder, inner))
         },
         onExcluded: (name) => void this.#noisy.add(parentOf(name)),

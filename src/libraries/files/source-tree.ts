@@ -4,7 +4,7 @@ import ignore, { type Ignore } from 'ignore'
 import { fits, isSafeName, parentOf } from '../../../protocol/files/file-names.ts'
 import { FILES_MAX, NAME_BYTES_MAX } from '../../../protocol/files/files.ts'
 import { codeOf, forEachAtOnce, isMissing, UsageError } from '../kit.ts'
-import { anchored, doubtAbout, relativeTo, type Top } from './exclusions.ts'
+import { anchored, relativeTo, type Top, warningAbout } from './exclusions.ts'
 import type { FileStore, StoreEntry } from './store.ts'
 
 /** In names from the disk, each byte that is not valid UTF-8 appears as a lone surrogate. */
@@ -31,8 +31,8 @@ export interface SourceEntry
 /** All entries at one moment, by name. */
 export type Listing = ReadonlyMap<string, SourceEntry>
 
-/** The callbacks of look(), which scans all shared paths. */
-export interface LookHooks {
+/** The callbacks of scan(), which scans all shared paths. */
+export interface ScanHooks {
   readonly signal?: AbortSignal | undefined
   /** The entry from an earlier scan, if it is certain that it has not changed. */
   readonly known?: ((name: string, folder: SourceEntry) => SourceEntry | undefined) | undefined
@@ -48,14 +48,14 @@ export function leaveOut({ name, path }: Place, reason: string, version = ''): S
   return { name, path, kind: 'other', bytes: 0, mode: 0, modifiedAt: 0, version, reason }
 }
 
-/** An error of the disk as a reason. Peers get it, so it has no path. */
+/** Converts a disk error into a reason for leaving out an entry. It has no path, because peers receive it. */
 export function reasonOf(error: unknown): string {
   const code = codeOf(error)
   if (code === 'EACCES' || code === 'EPERM') return 'the publisher may not read it'
   return typeof code === 'string' ? `it cannot be read (${code})` : 'it cannot be read'
 }
 
-/** Files and folders by the paths that the user gave. */
+/** Scans the files and folders below the paths that the user gave. */
 export class SourceTree {
   readonly #store: FileStore
   readonly #paths: readonly string[]
@@ -63,7 +63,7 @@ export class SourceTree {
   /** The patterns relative to each shared path, by its name. They are computed once, so that a new entry cannot undo an exclusion. */
   readonly #relative = new Map<string, (string | undefined)[]>()
   readonly #settled = new Set<string>()
-  /** The paths that scans have excluded, in the form that the rules match. Collected until doubts() is called. */
+  /** The paths that scans have excluded, in the form that the rules match. Collected until patternWarnings() is called. */
   #excluded: Set<string> | undefined = new Set()
   #rules: Ignore | undefined
   /** Used instead of `#rules` for each shared path that a pattern begins with. */
@@ -80,7 +80,7 @@ export class SourceTree {
   }
 
   /** Finds all entries. @throws UsageError if a path is missing, or two have the same name; the signal's reason. */
-  async look(hooks: LookHooks): Promise<Listing> {
+  async scan(hooks: ScanHooks): Promise<Listing> {
     const listing = new Map<string, SourceEntry>()
     const counts = { file: 0, folder: 0, link: 0, other: 0 }
     let places: (Place | SourceEntry)[] = await this.#tops(hooks)
@@ -107,9 +107,9 @@ export class SourceTree {
     return listing
   }
 
-  /** As look(), for a caller that does not watch the entries. */
+  /** As scan(), for a caller that does not watch the entries. */
   list(signal: AbortSignal | undefined): Promise<Listing> {
-    return this.look({ signal, onFolder() {}, async onTop() {}, onExcluded() {} })
+    return this.scan({ signal, onFolder() {}, async onTop() {}, onExcluded() {} })
   }
 
   /** Patterns are relative to each shared folder, like a .gitignore in it. They also filter several shared paths, as in `share *`. */
@@ -128,7 +128,7 @@ export class SourceTree {
    * Warnings about patterns that may not do what their user meant. Call it once, after the first scan.
    * @param mayMiss whether a pattern is also meant for other entries than these.
    */
-  doubts(mayMiss: (pattern: string) => boolean = () => false): string[] {
+  patternWarnings(mayMiss: (pattern: string) => boolean = () => false): string[] {
     const excluded = [...(this.#excluded ?? [])]
     this.#excluded = undefined
     return this.#patterns.flatMap((pattern, index) => {
@@ -136,10 +136,10 @@ export class SourceTree {
       const rules = ignore({ ignoreCase: false }).add([anchored(pattern), ...relative])
       const isExempt = /^\s*$|^[#!]/.test(pattern) || mayMiss(pattern)
       if (isExempt || excluded.some((path) => rules.ignores(path))) {
-        return doubtAbout(pattern) ?? []
+        return warningAbout(pattern) ?? []
       }
       return (
-        doubtAbout(pattern) ??
+        warningAbout(pattern) ??
         `exclude (--exclude) ${JSON.stringify(pattern)} matches nothing: check its spelling`
       )
     })
@@ -168,7 +168,7 @@ export class SourceTree {
     this.#settled.add(top.typed)
   }
 
-  async #tops({ onTop }: LookHooks): Promise<Place[]> {
+  async #tops({ onTop }: ScanHooks): Promise<Place[]> {
     const tops = new Map<string, Place>()
     for (const typed of this.#paths) {
       const name = this.#store.nameOf(typed)
@@ -186,12 +186,12 @@ export class SourceTree {
   }
 
   /** Adds the places in a folder to `inner`. @returns undefined if the entry is gone or excluded. */
-  async #visit(place: Place, inner: Place[], hooks: LookHooks): Promise<SourceEntry | undefined> {
+  async #visit(place: Place, inner: Place[], hooks: ScanHooks): Promise<SourceEntry | undefined> {
     const { name, path } = place
     const store = this.#store
     let found: StoreEntry | undefined
     try {
-      found = await store.look(path)
+      found = await store.stat(path)
       if (found === undefined) return undefined
       const { kind, bytes, mode, modifiedAt, version, isLinked } = found
       if (this.isExcluded(name, kind === 'folder')) return void hooks.onExcluded(name)
@@ -217,7 +217,7 @@ export class SourceTree {
     const target = await disk.readlink(entry.path)
     const reason = flawOf(target, 'target')
     if (reason !== undefined) return leaveOut(entry, reason, entry.version)
-    // With this, a target such as C:\data is absolute on every system.
+    // A leading slash makes a target such as C:\data absolute on every system.
     const root = disk.path.isAbsolute(target) && !target.startsWith('/') ? '/' : ''
     return { ...entry, target: root + target.replaceAll(disk.path.sep, '/') }
   }

@@ -1,7 +1,7 @@
 // Reads the files that the user shares, and describes them in a manifest.
 
 import { concatenate, cut, isEqual } from '../../../protocol/base/bytes.ts'
-import { RESTLESS } from '../../../protocol/files/debounce.ts'
+import { UNSTABLE } from '../../../protocol/files/debounce.ts'
 import { foldersOf, parentOf, sortOutPlain } from '../../../protocol/files/file-names.ts'
 import {
   type Attributes,
@@ -25,7 +25,14 @@ import type { FileStore } from './store.ts'
 import { listOf } from './title.ts'
 
 /** Transient errors: a retry can succeed although the file has not changed. */
-const PASSING: readonly unknown[] = ['EBUSY', 'EMFILE', 'ENFILE', 'ENOMEM', 'EAGAIN', 'ETIMEDOUT']
+const TRANSIENT_CODES: readonly unknown[] = [
+  'EBUSY',
+  'EMFILE',
+  'ENFILE',
+  'ENOMEM',
+  'EAGAIN',
+  'ETIMEDOUT',
+]
 /**
  * Opening a small file takes longer than sending it, and each receiver would cause that again. So an offer with many files keeps the
  * small ones in memory.
@@ -64,14 +71,14 @@ export interface Reading {
   readonly isProvisional: boolean
 }
 
-/** What can be offered. */
+/** A version of the shared files that is ready to be offered. */
 export interface Snapshot {
   readonly manifest: Uint8Array
   readonly version: Pick<OfferValue, 'id' | 'files' | 'bytes' | 'pieces' | 'plain'>
   readonly leftOut: readonly LeftOutEntry[]
   /** The shared folders that have no entries. The manifest also lists them as left out, so that receivers keep their copies. */
   readonly emptyFolders: readonly string[]
-  /** What does not reach earlier versions of Lyre. */
+  /** The entries that peers with an older release of Lyre cannot receive. */
   readonly lacks: readonly LeftOutEntry[]
   /** Reads a piece. @returns undefined if the file has changed. @throws if the disk fails. */
   read(piece: number): Promise<Uint8Array | undefined>
@@ -80,7 +87,7 @@ export interface Snapshot {
 /** The shared folders have no entries. */
 export class EmptyShareError extends UsageError {}
 
-/** The content of shared files. */
+/** Reads and hashes shared files, and caches the hashes of unchanged ones. */
 export class Sources {
   readonly #store: FileStore
   /** The results of the last read(), by keyOf(). */
@@ -118,8 +125,8 @@ export class Sources {
       if (result !== undefined && 'hashes' in result) return void reads.set(keyOf(file), result)
       const hasChanged = result === undefined || isMissing(result.error)
       if (hasChanged) changed.push(file)
-      isProvisional ||= PASSING.includes(codeOf(result?.error))
-      entries.set(file.name, leaveOut(file, hasChanged ? RESTLESS : reasonOf(result.error)))
+      isProvisional ||= TRANSIENT_CODES.includes(codeOf(result?.error))
+      entries.set(file.name, leaveOut(file, hasChanged ? UNSTABLE : reasonOf(result.error)))
     }
     await forEachAtOnce(
       unread.filter(({ bytes }) => bytes <= PIECE_BYTES),
@@ -202,7 +209,7 @@ export class Sources {
       else store.release(content)
       report(content.length)
     }
-    const after = await store.look(path).catch(failed)
+    const after = await store.stat(path).catch(failed)
     if (after !== undefined && 'error' in after) return after
     return after?.version === version ? { hashes: concatenate(hashes), content: kept } : undefined
   }
@@ -229,12 +236,12 @@ function readerOf(
       if (!isMissing(error)) throw error
     })
     if (content && isEqual(store.hash(content), pieces.hashOf(piece))) return content
-    if ((await store.look(path))?.version !== version) return undefined
+    if ((await store.stat(path))?.version !== version) return undefined
     throw new Error(`${path} is damaged on the disk: replace it with a good copy`)
   }
 }
 
-/** A shared folder is empty while a program fills it again, or if its disk is not mounted. Receivers would delete everything. */
+/** Refuses an empty share, because receivers would delete everything. The folder may only be being refilled, or its disk unmounted. */
 function checkContent({ files, folders, links, leftOut }: Manifest): void {
   if (files.length + links.length > 0) return
   if (leftOut.length > 0) throw new UsageError(`there are no files to share: ${listOf(leftOut)}`)

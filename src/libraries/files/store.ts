@@ -9,9 +9,9 @@ import {
   isMissing,
 } from '../kit.ts'
 
-/** The files of users, which can be large. Errors have the `code` of the system, for example `ENOSPC`. */
+/** File operations for the possibly large files of users. Errors have the `code` of the system, for example `ENOSPC`. */
 export interface FileStore {
-  /** For all other calls. */
+  /** The underlying disk, for operations that this interface lacks. */
   readonly disk: Disk
   /** SHA-256. */
   hash(bytes: Uint8Array): Uint8Array
@@ -21,8 +21,8 @@ export interface FileStore {
   nameOf(path: string): string
   /** The path without links. Fails if there is nothing. */
   resolve(path: string): Promise<string>
-  /** What is at a path, without following a link there. Undefined: nothing. */
-  look(path: string): Promise<StoreEntry | undefined>
+  /** Like lstat, so it follows no symlink. Returns undefined if the path does not exist. */
+  stat(path: string): Promise<StoreEntry | undefined>
   /** The names in a folder. */
   list(folder: string): Promise<readonly string[]>
   /** Reads up to this many bytes, fewer only at the end of the file. */
@@ -43,7 +43,7 @@ export interface FileStore {
   remove(path: string): Promise<void>
 }
 
-/** What is at a path. */
+/** The result of stat(). */
 export interface StoreEntry {
   readonly kind: 'file' | 'folder' | 'link' | 'other'
   readonly bytes: number
@@ -53,7 +53,7 @@ export interface StoreEntry {
   readonly modifiedAt: number
   /** Whether a file has other hard links. */
   readonly isLinked: boolean
-  /** Differs after each change. */
+  /** A fingerprint of inode, size and timestamps, which differs after each change. */
   readonly version: string
 }
 
@@ -61,12 +61,12 @@ export interface StoreEntry {
 const SPARE_BYTES = 1_048_576
 const spare: WeakRef<ArrayBufferLike>[] = []
 
-/** The files of users on a disk. */
+/** Creates a FileStore on a disk. */
 export function createStore(disk: Disk, hash: FileStore['hash']): FileStore {
   const { join, basename, dirname, resolve } = disk.path
   const writeTo = (path: string, flag: DiskFlags, offset: number, content: Uint8Array) => {
     const options = { flag, mode: 0o600, followLink: false }
-    // Most files have one piece, and this costs less than an open file.
+    // Most files have one piece, and writeFile() is cheaper than opening a file handle.
     if (offset === 0) return disk.writeFile(path, content, options)
     return closeAfter(disk.open(path, flag, options), async (file) => {
       await file.write(content, 0, content.length, offset)
@@ -82,7 +82,7 @@ export function createStore(disk: Disk, hash: FileStore['hash']): FileStore {
     join,
     nameOf: (path) => basename(resolve(path)),
     resolve: (path) => disk.realpath(path),
-    async look(path) {
+    async stat(path) {
       try {
         const stats = await disk.lstat(path)
         const { size, mtimeMs, ctimeMs, ino } = stats

@@ -2,11 +2,11 @@
 // Spec: releases.md.
 
 import {
-  type Edition,
+  coveredAt,
   joinAncestries,
-  namedAt,
-  outdo,
   replaces,
+  supersede,
+  type VersionMetadata,
 } from '../../../protocol/files/ancestry.ts'
 import { isSameContent } from '../../../protocol/files/editions.ts'
 import { isNewer, type OfferValue } from '../../../protocol/files/files.ts'
@@ -26,7 +26,7 @@ export function rivalsOf(hub: FilesHub, key: string, isRelease: boolean): OfferV
 }
 
 /** Orders one version of this publisher among the other versions of its series. */
-export class Succession {
+export class VersionOrder {
   readonly #hub: FilesHub
   /** Each `at` that this publisher has given the version. The same files may have been published before, with another one. */
   readonly #ats = new Set<number>()
@@ -66,9 +66,9 @@ export class Succession {
       .filter(({ at }) => !isEnforced || at < raised.at)
     // A version may have an ancestry even if its peer announces none.
     const unnamed = [...others, ...kept.filter((one) => !this.#isPassedOn(one, own))].filter(
-      (one: Edition) => !replaces(raised, { ...one, replaces: {} }),
+      (one: VersionMetadata) => !replaces(raised, { ...one, replaces: {} }),
     )
-    const renewed = outdo(raised, unnamed)
+    const renewed = supersede(raised, unnamed)
     return JSON.stringify(renewed) === JSON.stringify(own) ? undefined : renewed
   }
 
@@ -102,7 +102,7 @@ export class Succession {
   }
 
   /** Whether a peer has this same version, but announces it without an ancestry. */
-  #isPassedOn(one: Edition, own: OfferValue): boolean {
+  #isPassedOn(one: VersionMetadata, own: OfferValue): boolean {
     const isOwn = own.release === undefined || this.#ats.has(one.at)
     return one.replaces === undefined && isSameContent(one, own) && isOwn
   }
@@ -110,6 +110,6 @@ export class Succession {
   /** A version that only replaces earlier publications of the same files is no successor: the user is rolling back to those files. */
   #isSuccessor(other: OfferValue, own: OfferValue): boolean {
     if (other.replaces === undefined || !replaces(other, own)) return false
-    return other.source || this.#wasTaken || this.#ats.has(namedAt(other, own) ?? -1)
+    return other.source || this.#wasTaken || this.#ats.has(coveredAt(other, own) ?? -1)
   }
 }

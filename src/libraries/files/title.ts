@@ -1,8 +1,8 @@
-// Names an offer and its entries for people.
+// Formats the names of offers, entries and versions for messages.
 
 import type { LeftOutEntry } from '../../../protocol/files/files.ts'
 
-/** A live value should stay small. */
+/** Titles are truncated, because they are sent in live values. */
 const LENGTH_MAX = 60
 /** How many entries a message lists. */
 const NAMES_MAX = 5

@@ -32,14 +32,14 @@ interface OpenRequest extends Request {
 
 /** The parts in flight to one peer. */
 interface Traffic {
-  readonly pace: SendWindow
+  readonly sendWindow: SendWindow
   /** A callback for each part in flight, run on its acknowledgement (`taken`). Until then the node may have to send it again. */
-  readonly untaken: (() => void)[]
-  /** Wakes the sender if it waits for room in the send window. */
+  readonly ackCallbacks: (() => void)[]
+  /** Wakes the sender if it waits for capacity in the send window. */
   wake: () => void
 }
 
-/** What one node sends of its files. */
+/** Serves the piece requests of all peers. */
 export class Uploads {
   readonly #lyre: Lyre
   readonly #outbox: FileOutbox
@@ -86,8 +86,8 @@ export class Uploads {
   /** The peer has acknowledged a part. */
   handleTaken(uuid: Uuid): void {
     const traffic = this.#traffic.get(uuid)
-    traffic?.pace.handleTaken(this.#lyre.clock.now())
-    traffic?.untaken.shift()?.()
+    traffic?.sendWindow.handleTaken(this.#lyre.clock.now())
+    traffic?.ackCallbacks.shift()?.()
     traffic?.wake()
   }
 
@@ -144,16 +144,16 @@ export class Uploads {
       if (!isWanted()) return
       const traffic = this.#trafficWith(uuid)
       const part = content.subarray(offset, offset + PART_BYTES)
-      while (isWanted() && !traffic.pace.hasRoomFor(part.length)) {
+      while (isWanted() && !traffic.sendWindow.hasCapacityFor(part.length)) {
         await new Promise<void>((resolve) => {
           traffic.wake = resolve
         })
       }
       if (!isWanted()) return
-      traffic.pace.handleSent(part.length, this.#lyre.clock.now())
+      traffic.sendWindow.handleSent(part.length, this.#lyre.clock.now())
       this.#metrics.bytes.out += part.length
       const isLast = offset + part.length === size && piece !== MANIFEST_PIECE
-      traffic.untaken.push(() => isLast && this.#find(uuid, id)?.release(content))
+      traffic.ackCallbacks.push(() => isLast && this.#find(uuid, id)?.release(content))
       const message = { type: 'part', id, piece, offset, size, content: part } as const
       if (isBundled) this.#outbox.bundle(uuid, message)
       else this.#outbox.send(uuid, message)
@@ -163,7 +163,7 @@ export class Uploads {
   #trafficWith(uuid: Uuid): Traffic {
     let traffic = this.#traffic.get(uuid)
     if (traffic === undefined) {
-      traffic = { pace: new SendWindow(), untaken: [], wake: () => {} }
+      traffic = { sendWindow: new SendWindow(), ackCallbacks: [], wake: () => {} }
       this.#traffic.set(uuid, traffic)
     }
     return traffic

@@ -2,7 +2,7 @@
 // Spec: files.md.
 
 import { NEVER } from '../../../protocol/base/time.ts'
-import { Changes } from '../../../protocol/files/debounce.ts'
+import { ChangeDebouncer } from '../../../protocol/files/debounce.ts'
 import {
   forEachAtOnce,
   type NodeClock,
@@ -23,9 +23,9 @@ const STEP_MS = 250
 const ATTEMPTS_MAX = 3
 const ATTEMPT_MS = 1_000
 /** The shortest interval of periodic full scans. They are needed because file watchers miss changes, as on network drives. */
-const LOOK_MS = 2_000
+const SCAN_MS = 2_000
 /** The largest fraction of the time that periodic scans may take. The second limit applies if a folder cannot be watched. */
-const LOOK_SHARE = 0.002
+const SCAN_SHARE = 0.002
 const UNWATCHED_SHARE = 0.05
 /** The same limit for the scans that new folders trigger, while a program creates many. */
 const SOON_SHARE = 0.5
@@ -40,7 +40,7 @@ export interface VersionHandlers {
 }
 
 /** The versions of one share. */
-export class Versions {
+export class ShareVersions {
   readonly #scope: Scope
   readonly #store: FileStore
   readonly #clock: NodeClock
@@ -49,7 +49,7 @@ export class Versions {
   readonly #sources: Sources
   readonly #events: SourceEvents
   readonly #handlers: VersionHandlers
-  readonly #changes = new Changes()
+  readonly #changes = new ChangeDebouncer()
   /** The result of the last scan. */
   #seen: Listing = new Map()
   /** What the last version was made from. Undefined: it has to be made again. */
@@ -57,13 +57,13 @@ export class Versions {
   /** The earliest time for a scan that an event triggers. */
   #soonAt = 0
   /** When the next full scan is due. */
-  #lookAt = 0
+  #scanAt = 0
   /** Aborted while nothing is watched. */
   #running = new AbortController()
   #isBusy = false
   #isTouched = false
   /** Whether the last scan found a change that the watchers had not reported. */
-  #isSurprised = false
+  #hasMissedChange = false
 
   constructor(scope: Scope, store: FileStore, tree: SourceTree, handlers: VersionHandlers) {
     this.#scope = scope
@@ -81,7 +81,7 @@ export class Versions {
     scope.own(() => this.stop())
   }
 
-  /** The files and folders of the last scan, for people. */
+  /** The default title of the offer, from the entries of the last scan. */
   get title(): string {
     const entries = [...this.#seen.values()]
     const files = entries.filter(({ kind }) => kind === 'file')
@@ -91,7 +91,7 @@ export class Versions {
   /** Reads all files for the first time. @throws UsageError if there is nothing to offer; the signal's reason. */
   async first(options: ReadOptions): Promise<Snapshot> {
     for (let attempt = 1; ; attempt++) {
-      this.#seen = await this.#look(options.signal)
+      this.#seen = await this.#scan(options.signal)
       const reading = await this.#sources.read(this.#seen, options)
       for (const { name, bytes } of reading.changed) {
         this.#changes.handleChange(name, '', this.#clock.now())
@@ -101,7 +101,7 @@ export class Versions {
         await pause(this.#clock, ATTEMPT_MS, options.signal ?? this.#scope.signal)
         continue
       }
-      return this.#conclude(reading)
+      return this.#makeSnapshot(reading)
     }
   }
 
@@ -115,7 +115,7 @@ export class Versions {
 
   /** A file differs from what was offered. Schedules a scan, because the watchers may have missed the change. */
   handleStale(): void {
-    this.#lookSoon()
+    this.#scanSoon()
     this.#plan()
   }
 
@@ -129,17 +129,17 @@ export class Versions {
     this.#running.abort()
     this.#timer.clear()
     this.#events.close()
-    this.#lookAt = 0
+    this.#scanAt = 0
   }
 
-  #lookSoon(): void {
-    this.#lookAt = Math.min(this.#lookAt, this.#soonAt)
+  #scanSoon(): void {
+    this.#scanAt = Math.min(this.#scanAt, this.#soonAt)
   }
 
   #plan(): void {
     if (this.#isBusy || this.#running.signal.aborted) return
     const isIdle = this.#changes.isEmpty && !this.#isTouched
-    this.#timer.by(Math.max(isIdle ? this.#lookAt : 0, this.#clock.now() + STEP_MS))
+    this.#timer.by(Math.max(isIdle ? this.#scanAt : 0, this.#clock.now() + STEP_MS))
   }
 
   async #step(): Promise<void> {
@@ -149,7 +149,7 @@ export class Versions {
       await this.#checkReports()
       const now = this.#clock.now()
       if (signal.aborted) return
-      if (now >= this.#lookAt || this.#changes.isDue(now)) await this.#renew(signal)
+      if (now >= this.#scanAt || this.#changes.isDue(now)) await this.#renew(signal)
     } catch (error) {
       if (signal.aborted) return
       this.#changes.handleOffered()
@@ -164,13 +164,13 @@ export class Versions {
   async #checkReports(): Promise<void> {
     this.#isTouched = false
     await forEachAtOnce(this.#events.take(), async ({ name, path }) => {
-      const entry = await this.#store.look(path).catch(() => undefined)
+      const entry = await this.#store.stat(path).catch(() => undefined)
       const seen = this.#seen.get(name)
       const version = entry?.version ?? GONE
       const isFolder = entry?.kind === 'folder'
       if (version === (this.#changes.versionOf(name) ?? seen?.version ?? GONE)) return
       // Scan soon, because the debounce time of a new folder's entries starts only when a scan finds them.
-      if (isFolder && seen === undefined && !this.#tree.isExcluded(name, true)) this.#lookSoon()
+      if (isFolder && seen === undefined && !this.#tree.isExcluded(name, true)) this.#scanSoon()
       this.#changes.handleChange(name, version, this.#clock.now())
       this.#changes.handleSizes(name, seen?.bytes ?? 0, entry?.bytes ?? 0)
     })
@@ -181,63 +181,63 @@ export class Versions {
     const begunAt = this.#clock.now()
     let failure: unknown
     // A failed scan counts as a change like any other, because programs remove a file for a moment when they save it.
-    const isQuick = begunAt < this.#lookAt && this.#events.isComplete && !this.#isSurprised
-    const listing = await this.#look(signal, isQuick).catch((error: unknown): Listing => {
+    const isQuick = begunAt < this.#scanAt && this.#events.isComplete && !this.#hasMissedChange
+    const listing = await this.#scan(signal, isQuick).catch((error: unknown): Listing => {
       signal.throwIfAborted()
       failure = error
       return new Map()
     })
-    this.#isSurprised = false
+    this.#hasMissedChange = false
     for (const name of differences(this.#seen, listing)) {
       const version = listing.get(name)?.version ?? GONE
-      this.#isSurprised ||= this.#seen.has(name) && version !== this.#changes.versionOf(name)
+      this.#hasMissedChange ||= this.#seen.has(name) && version !== this.#changes.versionOf(name)
       this.#changes.handleChange(name, version, begunAt)
       const [former, later] = [this.#seen.get(name), listing.get(name)]
       this.#changes.handleSizes(name, former?.bytes ?? 0, later?.bytes ?? 0)
     }
     this.#seen = listing
     this.#warnOfWatching()
-    if (!this.#changes.handleLook(begunAt)) return
-    const rested = this.#rested()
-    if (this.#isOffered(rested)) return this.#changes.handleOffered()
+    if (!this.#changes.handleScan(begunAt)) return
+    const stable = this.#stableListing()
+    if (this.#isOffered(stable)) return this.#changes.handleOffered()
     if (failure !== undefined) {
-      this.#offered = rested
+      this.#offered = stable
       throw failure
     }
-    const reading = await this.#sources.read(rested, { signal })
+    const reading = await this.#sources.read(stable, { signal })
     const now = this.#clock.now()
     if (reading.changed.length > 0 && !this.#changes.isOverdue(now)) {
       for (const { name } of reading.changed) this.#changes.handleChange(name, '', now)
       return
     }
     this.#changes.handleOffered()
-    this.#handlers.onVersion(this.#conclude(reading))
+    this.#handlers.onVersion(this.#makeSnapshot(reading))
   }
 
   /** Makes a version from the files that were read, except those that changed while they were read. */
-  #conclude(reading: Reading): Snapshot {
+  #makeSnapshot(reading: Reading): Snapshot {
     const changed = new Set(reading.changed.map(({ name }) => name))
-    for (const name of changed) this.#changes.handleRestless(name, this.#clock.now())
-    const rested = this.#rested()
-    this.#offered = reading.isProvisional ? undefined : rested
+    for (const name of changed) this.#changes.handleUnstable(name, this.#clock.now())
+    const stable = this.#stableListing()
+    this.#offered = reading.isProvisional ? undefined : stable
     const entries = reading.entries.map((entry) =>
-      changed.has(entry.name) ? (rested.get(entry.name) ?? entry) : entry,
+      changed.has(entry.name) ? (stable.get(entry.name) ?? entry) : entry,
     )
     return this.#sources.describe({ ...reading, entries })
   }
 
   /** @param isQuick whether to skip the stat of files that had no watch event. */
-  async #look(signal: AbortSignal | undefined, isQuick = false): Promise<Listing> {
+  async #scan(signal: AbortSignal | undefined, isQuick = false): Promise<Listing> {
     const known = isQuick ? this.#known.bind(this) : undefined
     const begunAt = this.#clock.now()
     try {
-      return await this.#events.during((hooks) => this.#tree.look({ ...hooks, signal, known }))
+      return await this.#events.during((hooks) => this.#tree.scan({ ...hooks, signal, known }))
     } finally {
-      const share = this.#events.failure === undefined ? LOOK_SHARE : UNWATCHED_SHARE
+      const share = this.#events.failure === undefined ? SCAN_SHARE : UNWATCHED_SHARE
       const now = this.#clock.now()
       this.#soonAt = now + (now - begunAt) / SOON_SHARE
-      const lookAt = now + Math.max(LOOK_MS, (now - begunAt) / share)
-      this.#lookAt = isQuick && this.#events.isComplete ? this.#lookAt : lookAt
+      const scanAt = now + Math.max(SCAN_MS, (now - begunAt) / share)
+      this.#scanAt = isQuick && this.#events.isComplete ? this.#scanAt : scanAt
     }
   }
 
@@ -250,15 +250,15 @@ export class Versions {
   }
 
   /** The last scan, without the files and links that change all the time. */
-  #rested(): Listing {
-    const restless = this.#changes.judgeRestless(this.#clock.now())
-    if (restless.size === 0) return this.#seen
-    const rested = new Map(this.#seen)
-    for (const [name, reason] of restless) {
-      const entry = rested.get(name)
-      if (entry !== undefined && entry.kind !== 'folder') rested.set(name, leaveOut(entry, reason))
+  #stableListing(): Listing {
+    const unstable = this.#changes.unstableReasons(this.#clock.now())
+    if (unstable.size === 0) return this.#seen
+    const stable = new Map(this.#seen)
+    for (const [name, reason] of unstable) {
+      const entry = stable.get(name)
+      if (entry !== undefined && entry.kind !== 'folder') stable.set(name, leaveOut(entry, reason))
     }
-    return rested
+    return stable
   }
 
   /** Entries that are not offered change the date of their folder, too. That alone is no new version. */

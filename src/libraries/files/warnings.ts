@@ -32,7 +32,7 @@ export function warnOfOffer(scope: Scope, text: string, options?: WarningOptions
 }
 
 /** Emits only the warning, for a failure that should not also be listed as the problem `offer-failed`. */
-export function tellOfOffer(scope: Scope, text: string): void {
+export function emitOfferWarning(scope: Scope, text: string): void {
   scope.emitWarning('offer-failed', text, { perMinuteMax: PER_MINUTE_MAX })
 }
 
@@ -57,13 +57,13 @@ export class PeerProblems {
     let reason = REASONS[problem]
     if (problem !== 'damaged') {
       for (const listener of this.#listeners) listener(uuid, key, reason)
-      const said = knownValues(lyre, statusKey(key)).find(({ peer }) => peer.uuid === uuid)
-      const { entries = [], more = 0, reason: told } = readStatus(said?.value) ?? {}
+      const announced = knownValues(lyre, statusKey(key)).find(({ peer }) => peer.uuid === uuid)
+      const { entries = [], more = 0, reason: reported } = readStatus(announced?.value) ?? {}
       const names = entries.map(({ name }) => name).join(', ')
       if (names !== '') {
         const start = problem === 'other' ? 'it cannot write' : `${reason}:`
         reason = `${start} ${names}${more > 0 ? ` and ${more} more` : ''}`
-      } else if (problem === 'other' && told) reason = told
+      } else if (problem === 'other' && reported) reason = reported
     }
     warnOfOffer(
       this.#scope,

@@ -25,7 +25,7 @@ export function knownOffers(disk: FileStore, lyre: Lyre): Offer[] {
   })
 }
 
-/** In place of a group: the offers that peers make to this node alone. */
+/** Pass this instead of a group name to get the offers that peers make to this node alone. */
 export const PRIVATE = Symbol('private')
 
 /** As offers(), with the files on `disk`. @param pick chooses the version of an offer. */
@@ -71,7 +71,7 @@ export function watchOffers(
     scope.note('forbidden', text, { subject: value.name, topic: key })
     // Report the refusal to the publisher, which does not know the device list if it has no device key.
     if (hub.signatures.presentKey(key, value.name) === key || !value.source) return
-    fleetOf(lyre).say(key, { state: 'failed', id: value.id, reason: text, isFinal: true })
+    fleetOf(lyre).announce(key, { state: 'failed', id: value.id, reason: text, isFinal: true })
   }
   const handle = async (key: string, value: OfferValue) => {
     const offer = new Offer(disk, hub, { key, value })
@@ -84,7 +84,7 @@ export function watchOffers(
       const hasStopped = stopCount > stopsBefore || lyre.state !== 'started'
       if (hasStopped && error instanceof TimeoutError) {
         if (known.get(key) === nameOf(value)) known.delete(key)
-        look(key)
+        checkOffer(key)
         return
       }
       const text = `${offer.name}: ${error instanceof Error ? error.message : String(error)}`
@@ -94,7 +94,7 @@ export function watchOffers(
       }
     }
   }
-  const look = (key: string) => {
+  const checkOffer = (key: string) => {
     if (scope.isClosed || lyre.state !== 'started' || !isWatched(key)) return
     showRefusal(key)
     const newest = pick(key)
@@ -106,14 +106,14 @@ export function watchOffers(
     hub.refusal(key, newest)
     void handle(key, newest)
   }
-  scope.own(hub.watch(look))
+  scope.own(hub.watch(checkOffer))
   // Deferred, so that offers() or start() returns before the handler is called.
-  const lookAtAll = () =>
+  const checkAllOffers = () =>
     scope.defer(() => {
-      for (const key of new Set([...hub.keys(), ...hub.refusedKeys()])) look(key)
+      for (const key of new Set([...hub.keys(), ...hub.refusedKeys()])) checkOffer(key)
     })
   scope.on(lyre, 'stop', () => stopCount++)
-  scope.on(lyre, 'start', lookAtAll)
-  lookAtAll()
+  scope.on(lyre, 'start', checkAllOffers)
+  checkAllOffers()
   return closable(() => scope.close())
 }

@@ -1,8 +1,8 @@
 /** The order of versions, releases, and the values of machines. */
 
 import t from 'tap'
-import { outdo, readAncestry, replaces } from '../../../protocol/files/ancestry.ts'
-import { Editions } from '../../../protocol/files/editions.ts'
+import { readAncestry, replaces, supersede } from '../../../protocol/files/ancestry.ts'
+import { VersionCatalog } from '../../../protocol/files/editions.ts'
 import { readOffer, writeOffer } from '../../../protocol/files/files.ts'
 import {
   asksForPackages,
@@ -26,10 +26,10 @@ const releaseAt = (stage) => ({ mark: MARK, data: ['app/data/'], probationMs: 5,
 t.test(
   'a version replaces those that it names, whatever the clocks say (releases.md 2.2 and 2.4)',
   async (t) => {
-    const one = outdo(offerOf(1, 1_000), [])
-    const two = outdo(offerOf(2, 5), [one])
-    const back = outdo(offerOf(1, 0), [two])
-    const beside = outdo(offerOf(3, 9_000), [one])
+    const one = supersede(offerOf(1, 1_000), [])
+    const two = supersede(offerOf(2, 5), [one])
+    const back = supersede(offerOf(1, 0), [two])
+    const beside = supersede(offerOf(3, 9_000), [one])
     t.same([two.at, back.at], [1_001, 1_002])
     t.same([replaces(two, one), replaces(back, two), replaces(back, one)], [true, true, true])
     t.same(
@@ -43,7 +43,7 @@ t.test(
 t.test(
   'without a lineage the date decides, but brings nothing back (releases.md 2.3)',
   async (t) => {
-    const two = outdo(offerOf(2, 0), [offerOf(9, 1_000, { plain: { id: idOf(1) } })])
+    const two = supersede(offerOf(2, 0), [offerOf(9, 1_000, { plain: { id: idOf(1) } })])
     t.same([replaces(two, offerOf(3, 500)), replaces(offerOf(3, 2_000), two)], [true, true])
     t.notOk(replaces(offerOf(1, 2_000), two))
   },
@@ -52,9 +52,9 @@ t.test(
 t.test(
   'a long lineage stays short, and still names its first version (releases.md 2.1)',
   async (t) => {
-    const first = outdo(offerOf(0, 0), [])
+    const first = supersede(offerOf(0, 0), [])
     let last = first
-    for (let number = 1; number < 100; number++) last = outdo(offerOf(number, 0), [last])
+    for (let number = 1; number < 100; number++) last = supersede(offerOf(number, 0), [last])
     t.same([Object.keys(last.replaces).length, replaces(last, first)], [9, true])
     t.same(readAncestry(last.replaces), last.replaces)
     for (const wrong of [null, [], 'x', { abc: 1 }, { '': '1' }])
@@ -90,24 +90,24 @@ t.test('a wrong release is ignored, and a hidden offer with it (releases.md 3.1)
 t.test(
   'the latest stage and all lineages count, in any order (releases.md 3.3 and 3.4)',
   async (t) => {
-    const editions = new Editions()
+    const catalog = new VersionCatalog()
     const said = (stage, at, replaces) => offerOf(1, at, { replaces, release: releaseAt(stage) })
-    editions.learn('key', said('open', 7, { bbbbbbbb: 1, aaaaaaaa: 1 }))
-    editions.learn('key', said('staged', 5, { cccccccc: 2 }))
+    catalog.learn('key', said('open', 7, { bbbbbbbb: 1, aaaaaaaa: 1 }))
+    catalog.learn('key', said('staged', 5, { cccccccc: 2 }))
     const known = said('open', 7, { cccccccc: 2, aaaaaaaa: 1, bbbbbbbb: 1 })
-    t.same(editions.complete('key', said('staged', 5, {})), known)
-    editions.stop({ mark: MARK, id: idOf(1), at: 7, reason: 'why' })
-    t.has(editions.complete('key', known).release, { stage: 'stopped', reason: 'why' })
+    t.same(catalog.complete('key', said('staged', 5, {})), known)
+    catalog.stop({ mark: MARK, id: idOf(1), at: 7, reason: 'why' })
+    t.has(catalog.complete('key', known).release, { stage: 'stopped', reason: 'why' })
   },
 )
 
 t.test('an earlier node does not pass a stopped release on (releases.md 3.5)', async (t) => {
-  const editions = new Editions()
+  const catalog = new VersionCatalog()
   const whole = offerOf(1, 5, { replaces: {}, plain: { id: idOf(2) } })
-  t.same(editions.versionsIn('key', [whole]), [whole])
-  t.same(editions.versionsIn('key', [offerOf(2, 5), whole, offerOf(1, 6)]), [whole, offerOf(1, 6)])
-  editions.stop({ mark: MARK, id: idOf(3), at: 5, reason: '' })
-  t.same(editions.versionsIn('key', [offerOf(3, 5)]), [])
+  t.same(catalog.versionsIn('key', [whole]), [whole])
+  t.same(catalog.versionsIn('key', [offerOf(2, 5), whole, offerOf(1, 6)]), [whole, offerOf(1, 6)])
+  catalog.stop({ mark: MARK, id: idOf(3), at: 5, reason: '' })
+  t.same(catalog.versionsIn('key', [offerOf(3, 5)]), [])
 })
 
 t.test(

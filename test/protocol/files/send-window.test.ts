@@ -21,7 +21,7 @@ function send(
       pace.handleTaken(now)
       if (now > 10_000) delayMs = Math.max(delayMs, now - next.sentAt)
     }
-    while (pace.hasRoomFor(PART)) {
+    while (pace.hasCapacityFor(PART)) {
       pace.handleSent(PART, now)
       freeAt = Math.max(freeAt, now) + PART / bytesPerMs
       arrivals.push({ at: freeAt + latencyMs(now), sentAt: now })
@@ -43,5 +43,5 @@ t.test('parts use the whole link, and delay others little (files.md 5.1)', async
   t.ok(use > 0.6, `with 200 ms more: ${use}`)
   const pace = new SendWindow()
   pace.handleTaken(0)
-  t.ok(pace.hasRoomFor(PART), 'an answer to nothing is ignored')
+  t.ok(pace.hasCapacityFor(PART), 'an answer to nothing is ignored')
 })

@@ -1,7 +1,7 @@
 /** Signed offers. The rules that need a list of devices are also tested with nodes, in test/src/libraries/files/rights.heavy.test.ts. */
 
 import t from 'tap'
-import { Editions } from '../../../protocol/files/editions.ts'
+import { VersionCatalog } from '../../../protocol/files/editions.ts'
 import { readOffer } from '../../../protocol/files/files.ts'
 import { readMachine } from '../../../protocol/files/machines.ts'
 import {
@@ -65,12 +65,12 @@ t.test('the later signature of a device counts, and no holder (signatures.md 2.3
   for (const [index, later] of order.slice(1).entries()) {
     t.same([laterSigned(order[index], later), laterSigned(later, order[index])], [later, later])
   }
-  const editions = new Editions(() => true)
+  const catalog = new VersionCatalog(() => true)
   const said = (signed) => ({ ...SIZE, at: 99, replaces: { '': 98 }, release: RELEASE, signed })
-  editions.learn('key', said(signedOf({ ...proofOf('2', 1e15), stage: 'open' })))
-  t.match(editions.complete('key', said(order[0])), { at: 7, release: { stage: 'staged' } })
-  editions.learn('key', said(order[3]))
-  t.match(editions.complete('key', said(order[0])).release, { stage: 'stopped', reason: 'why' })
+  catalog.learn('key', said(signedOf({ ...proofOf('2', 1e15), stage: 'open' })))
+  t.match(catalog.complete('key', said(order[0])), { at: 7, release: { stage: 'staged' } })
+  catalog.learn('key', said(order[3]))
+  t.match(catalog.complete('key', said(order[0])).release, { stage: 'stopped', reason: 'why' })
 })
 
 t.test('a revocation frees only the numbers of the thief (signatures.md 3.1)', async (t) => {

@@ -2,16 +2,16 @@
 
 import t from 'tap'
 import { NEVER } from '../../../protocol/base/time.ts'
-import { outdo } from '../../../protocol/files/ancestry.ts'
-import { Editions } from '../../../protocol/files/editions.ts'
+import { supersede } from '../../../protocol/files/ancestry.ts'
+import { VersionCatalog } from '../../../protocol/files/editions.ts'
 import { choose } from '../../../protocol/files/update-choice.ts'
 import {
   afterTrial,
   carriesAll,
   FOUND,
   failureOf,
-  leftIn,
   localVersionOf,
+  outgoingIn,
   versionOf,
   visibleIn,
   withProofs,
@@ -20,7 +20,7 @@ import { UpdateMachine } from '../../../protocol/files/updater.ts'
 
 const idOf = (number) => number.toString(16).padStart(2, '0').repeat(32)
 const offerOf = (number, earlier = [], more = {}) =>
-  outdo(
+  supersede(
     { id: idOf(number), plain: { id: idOf(100 + number) }, at: number, source: false, ...more },
     earlier,
   )
@@ -43,7 +43,7 @@ function createFolder(current = ONE, more = {}) {
   const versions = (key) => folder.said.flatMap((one) => (one.key === key ? one.value : []))
   const known = {
     lyre: { uuid: 'me' },
-    editions: new Editions(),
+    catalog: new VersionCatalog(),
     signatures: { isEnforced: false, allows: (_, { signed }) => !signed?.isRevoked, floorOf() {} },
     keys: () => folder.said.map(({ key }) => key),
     versions,
@@ -135,7 +135,7 @@ t.test('only news make an idle machine open its folder (updater.md 1.2 and 1.3)'
   machine.handleOffer()
   machine.handleHolders()
   t.same([folder.run(), machine.follows('k'), machine.follows('other')], ['', true, false])
-  folder.known.editions.learn('k', { ...released(ONE, 'open'), signed: SIGNED })
+  folder.known.catalog.learn('k', { ...released(ONE, 'open'), signed: SIGNED })
   machine.handleHolders()
   t.equal(folder.run(), 'open amend')
   t.match(folder.state.current, { release: { stage: 'open' }, signed: SIGNED })
@@ -160,7 +160,7 @@ t.test('only a version that has passed becomes the current one (updater.md 1.4)'
   t.match(passed, { current: version, previous: { id: ONE.id }, retired: ['app/b'] })
   t.same([passed.proofs.length, carriesAll(trying), carriesAll(passed)], [1, true, false])
   const returning = withProofs(afterTrial({ ...trying, failed: [{ id: 'x' }] }, 'broken'))
-  const sides = (state) => [visibleIn(state).id, leftIn(state).id]
+  const sides = (state) => [visibleIn(state).id, outgoingIn(state).id]
   t.same(sides(trying), [TWO.id, ONE.id])
   t.same(sides(returning), [ONE.id, TWO.id])
   const back = afterTrial(returning, undefined)
@@ -212,7 +212,7 @@ t.test('a declined offer is taken when its verdict changes (updater.md 2.4)', as
   const { machine } = folder
   const offer = folder.offer(released(TWO, 'staged'))
   t.same([folder.run(), machine.isDue], ['open amend held', false])
-  folder.known.editions.learn('k', released(TWO, 'open'))
+  folder.known.catalog.learn('k', released(TWO, 'open'))
   folder.said = []
   machine.handleHolders()
   t.notOk(machine.isDue, 'no peer has it')
@@ -259,7 +259,7 @@ t.test('the pause after an error doubles, up to an hour (updater.md 3.1)', async
   folder.offer(TWO)
   for (let now = 0; pauses.length < 9; machine.handleTimeout(now)) {
     folder.run('replace')
-    machine.handleSetback('error', now)
+    machine.handleFailure('error', now)
     pauses.push((machine.pollTimeout() - now) / 1_000)
     now = machine.pollTimeout()
     machine.handleTimeout(now - 1)
@@ -268,7 +268,7 @@ t.test('the pause after an error doubles, up to an hour (updater.md 3.1)', async
   t.same(pauses, [30, 60, 120, 240, 480, 960, 1_920, 3_600, 3_600])
   folder.run('replace')
   folder.offer(offerOf(4, [TWO]))
-  machine.handleSetback('error', 0)
+  machine.handleFailure('error', 0)
   t.same([machine.pollTimeout(), folder.run()], [NEVER, 'open replace'])
 })
 
@@ -277,12 +277,12 @@ t.test('a stopped or superseded offer has no retry (updater.md 3.2)', async (t) 
   const { machine } = folder
   folder.offer(released(TWO, 'open'))
   folder.run('replace')
-  folder.known.editions.stop({ mark: 'a', reason: '' })
-  machine.handleSetback('halted', 0)
+  folder.known.catalog.stop({ mark: 'a', reason: '' })
+  machine.handleFailure('halted', 0)
   t.same([machine.pollTimeout(), machine.isDue], [NEVER, false])
   folder.offer(offerOf(4, [TWO]))
   folder.run('replace')
   const last = folder.offer(offerOf(5))
-  for (const setback of ['superseded', 'halted']) machine.handleSetback(setback, 0)
+  for (const failure of ['superseded', 'halted']) machine.handleFailure(failure, 0)
   t.same([machine.pollTimeout(), machine.wanted], [NEVER, last])
 })

@@ -20,9 +20,9 @@ import {
   variablesFile,
 } from './units.ts'
 
-/** A service cannot see these folders, or their content does not last. */
+/** Folders that are hidden from a sandboxed service, or whose content is temporary. */
 const UNUSABLE = ['/home/', '/root/', '/tmp/', '/var/tmp/', '/run/', `${INSTALLATIONS}/`]
-/** A command in a shell needs these to find the services. It cannot share others with them, such as a port to listen at. */
+/** The variables that `lyre` in a shell needs to find the services. Others, such as a listening port, must not be shared. */
 const SHARED_VARIABLES: readonly string[] = (
   ['interface', 'port', 'connect', 'gossipConnect', 'mdns', 'scan', 'ipv6'] as const
 ).map((key) => TEXT_OPTIONS[key].variable)
@@ -67,7 +67,7 @@ export async function writeGeneration(
   const variables: Variable[] = [
     ['LYRE_AWAIT_INTERFACE', '1'],
     ['LYRE_KEY_FILE', NETWORK_KEY],
-    // A device does not start without its key, so it never runs without rules.
+    // With this variable set, a device refuses to start without its key, so it never runs without access rules.
     ...(isDevice ? [['LYRE_DEVICE_KEY', DEVICE_KEY] as const] : []),
     ...settings.variables,
   ]

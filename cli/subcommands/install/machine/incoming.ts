@@ -18,7 +18,7 @@ export interface Piece {
   readonly content?: string
 }
 
-/** The calls block, because on one slow core the way through the thread pool costs more than they do. */
+/** Uses synchronous calls, because on one slow core the thread pool costs more than the calls themselves. */
 export function writePieces(folder: string, pieces: readonly Piece[]): void {
   mkdirSync(folder, { recursive: true })
   for (const { entry, content = '' } of pieces) {
@@ -26,7 +26,7 @@ export function writePieces(folder: string, pieces: readonly Piece[]): void {
     if (entry.kind === 'folder') mkdirSync(path)
     else if (entry.kind === 'link') symlinkSync(entry.target, path)
     else {
-      // The service runs as another user, and Windows lets everybody write.
+      // Normalize the mode, because the service runs as another user, and Windows reports files as writable for everyone.
       appendFileSync(path, content, {
         encoding: 'base64',
         mode: entry.mode & 0o100 ? 0o755 : 0o644,

@@ -51,11 +51,11 @@ export interface Findings {
   readonly units: readonly Omit<FoundUnit, 'text'>[]
 }
 
-/** This file is gone if a later run has removed the files that had arrived. */
+/** A marker file. It is missing if a later run has deleted the received files. */
 const BEGUN = '.begun'
 const PLACES = [APPS, KEYS, UNITS, '/var/lib']
-/** The names of folders that a run writes for itself. */
-const OF_A_RUN = /^[\da-f]{12}(\.incoming)?$/
+/** Matches the folders that one run of the installer creates. */
+const RUN_FOLDER = /^[\da-f]{12}(\.incoming)?$/
 
 /** The installer of this process. @throws Error unless it runs as root on Linux. */
 export function createInstaller(app: string, { file, variables }: Surroundings): Installer {
@@ -72,7 +72,7 @@ export function createInstaller(app: string, { file, variables }: Surroundings):
 export class Installer {
   readonly #machine: Machine
   readonly #app: string
-  readonly #home: string
+  readonly #installFolder: string
   readonly #id = randomBytes(6).toString('hex')
   #prepared: Promise<void> | undefined
   #services: Services | undefined
@@ -80,7 +80,7 @@ export class Installer {
   constructor(machine: Machine, app: string) {
     this.#machine = machine
     this.#app = app
-    this.#home = `${INSTALLATIONS}/${app}`
+    this.#installFolder = `${INSTALLATIONS}/${app}`
   }
 
   /** Changes nothing. @throws Error if the name of the application is taken. */
@@ -102,7 +102,7 @@ export class Installer {
 
   async receive(pieces: readonly Piece[]): Promise<void> {
     this.#prepared ??= this.#locked(async () => {
-      // A run that was interrupted has left its files, and the card may have no room for more.
+      // A run that was interrupted has left its files, and the SD card may have no space for another copy.
       await this.#tidy()
       await this.#machine.write(`${this.#incoming}/${BEGUN}`, '')
     })
@@ -135,7 +135,7 @@ export class Installer {
       const isInvited = machine.read(INVITATION) !== undefined
       const installation = { app, settings, isInvited, groups: [...machine.groups().keys()] }
       const units = unitsOf(installation)
-      await writeGeneration(machine, `${this.#home}/${this.#id}`, installation)
+      await writeGeneration(machine, `${this.#installFolder}/${this.#id}`, installation)
       if (isBooted) await machine.attempt('systemctl', 'stop', updatesUnitOf(app))
       const warnings: string[] = []
       try {
@@ -160,7 +160,7 @@ export class Installer {
         await this.#services.restart()
       }
       // With --local, this process may run from the former generation, and still load parts of it.
-      if (!machine.options.lyre.startsWith(this.#home)) await this.#tidy()
+      if (!machine.options.lyre.startsWith(this.#installFolder)) await this.#tidy()
 
       return warnings
     })
@@ -198,11 +198,11 @@ export class Installer {
   async close(): Promise<void> {
     const isCurrent = (await this.#machine.targetOf(currentOf(this.#app))) === this.#id
     await this.#machine.remove(this.#incoming)
-    if (!isCurrent) await this.#machine.remove(`${this.#home}/${this.#id}`)
+    if (!isCurrent) await this.#machine.remove(`${this.#installFolder}/${this.#id}`)
   }
 
   get #incoming(): string {
-    return `${this.#home}/${this.#id}.incoming`
+    return `${this.#installFolder}/${this.#id}.incoming`
   }
 
   async #switchTo(
@@ -258,7 +258,7 @@ export class Installer {
       await machine.remove(path)
   }
 
-  /** Lets the command `lyre` be that of an application, or removes it. @returns warnings. */
+  /** Points the command `lyre` to the copy of an application, or removes it. @returns warnings. */
   async #linkCommand(app: string | undefined): Promise<string[]> {
     const machine = this.#machine
     const isOurs = (await machine.targetOf(COMMAND))?.startsWith(INSTALLATIONS)
@@ -275,8 +275,9 @@ export class Installer {
   async #tidy(): Promise<void> {
     const machine = this.#machine
     const current = await machine.targetOf(currentOf(this.#app))
-    for (const name of machine.list(this.#home)) {
-      if (OF_A_RUN.test(name) && name !== current) await machine.remove(`${this.#home}/${name}`)
+    for (const name of machine.list(this.#installFolder)) {
+      if (RUN_FOLDER.test(name) && name !== current)
+        await machine.remove(`${this.#installFolder}/${name}`)
     }
   }
 
@@ -287,7 +288,7 @@ export class Installer {
 
   /** The lock is an abstract socket, which ends with its process, so no power cut leaves one behind. */
   async #locked<Result>(act: () => Promise<Result>): Promise<Result> {
-    const name = createHash('sha256').update(this.#machine.at(this.#home)).digest('hex')
+    const name = createHash('sha256').update(this.#machine.at(this.#installFolder)).digest('hex')
     const lock = createServer().listen(`\0lyre-install-${name}`)
     await once(lock, 'listening').catch(() => {
       throw new Error(

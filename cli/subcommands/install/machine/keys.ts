@@ -21,7 +21,7 @@ export interface PairingCode {
   readonly from: string
 }
 
-/** Both sides wait this long for each other. */
+/** The pairing timeout of both sides. */
 export const PAIRING_MS = 180_000
 
 export function publicKeysOf(machine: Machine): PublicKeys {

@@ -18,7 +18,7 @@ export const COMMAND = '/usr/local/bin/lyre'
 /** The Unix group that may read the keys. */
 export const KEY_GROUP = 'lyre'
 
-/** The end of a command. */
+/** The result of a command that has exited. */
 export interface Outcome {
   readonly isOk: boolean
   readonly output: string
@@ -39,7 +39,7 @@ export interface MachineOptions {
   readonly run: (command: string, args: readonly string[]) => Promise<Outcome>
 }
 
-/** The link to everything of an installation that one rename switches. */
+/** The path of the symlink to the active generation: the folder with Lyre, Node.js, the settings and the scripts. */
 export function currentOf(app: string): string {
   return `${INSTALLATIONS}/${app}/current`
 }
@@ -100,11 +100,11 @@ export class Machine {
   }
 
   async link(path: string, target: string): Promise<void> {
-    const draft = `${dirname(path)}/.lyre-link.draft`
+    const tempPath = `${dirname(path)}/.lyre-link.draft`
     await this.makeFolder(dirname(path))
-    await rm(this.at(draft), { force: true })
-    await symlink(target, this.at(draft))
-    await this.move(draft, path)
+    await rm(this.at(tempPath), { force: true })
+    await symlink(target, this.at(tempPath))
+    await this.move(tempPath, path)
   }
 
   async move(from: string, to: string): Promise<void> {

@@ -8,12 +8,12 @@ type Properties = ReadonlyMap<string, string>
 
 const ENDED = /^(dead|failed|auto-restart)/
 const ROUND_MS = 1_000
-/** A program has started when it mostly waited in so many rounds in a row. */
+/** A program counts as started after it was mostly idle for this many polls in a row. */
 const QUIET_ROUNDS = 3
-/** A program may also compute for ever. */
+/** Limits the wait, because a program may never become idle. */
 const ROUNDS_MAX = 90
 const JOURNAL_LINES = 30
-/** The frames of Node.js itself would push the message of an error out of sight. */
+/** Matches blank lines and internal stack frames of Node.js, which would crowd out the error message. */
 const NOISE = /^( *at .*node:.*)?\n/gm
 
 /** The units of an installation, from their restart on. */
@@ -27,7 +27,7 @@ export class Services {
     this.#units = units
   }
 
-  /** check() reports a failure, with the journal. */
+  /** Restarts the units. It ignores a failure, because check() reports that with the journal. */
   async restart(): Promise<void> {
     await this.#machine.attempt('systemctl', 'restart', ...this.#units)
     for (const unit of this.#units) {
@@ -63,7 +63,7 @@ export class Services {
     return pids
   }
 
-  /** A sentence, and the last lines. */
+  /** The last lines of the journal, with a heading. */
   async journal(units = this.#units): Promise<string> {
     // Older entries may have later dates, because a clock without a battery goes back at each boot.
     const flags = ['--boot', '--quiet', '--no-pager', '--output=cat', `--lines=${JOURNAL_LINES}`]

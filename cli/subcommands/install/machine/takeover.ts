@@ -4,7 +4,7 @@ import { existsSync, lstatSync } from 'node:fs'
 import { TEXT_OPTIONS, type TextOption } from '../../../../src/node/text-options.ts'
 import { type Changes, type Program, splitWords, type Variable } from '../settings.ts'
 import { APPS, ENABLED, INSTALLATIONS, type Machine, UNITS } from './machine.ts'
-import { MARK, updatesUnitOf } from './units.ts'
+import { GENERATED_HEADER, updatesUnitOf } from './units.ts'
 
 /** A unit with a name that the application uses. */
 export interface FoundUnit {
@@ -15,7 +15,7 @@ export interface FoundUnit {
   readonly author: 'install' | 'hand' | 'other'
 }
 
-/** The units of lyre install have their own values for these. */
+/** Matches the settings that the generated units define themselves. */
 const REPLACED = /^(ExecStart|Type|Restart|RestartSec|KillMode|RuntimeDirectory)=/
 const NETWORK_FLAGS: readonly TextOption[] = Object.values(TEXT_OPTIONS).filter(
   ({ option }) => !['name', 'state', 'remember', 'networkKey', 'deviceKey'].includes(option),
@@ -42,7 +42,8 @@ export function findUnits(machine: Machine, app: string): FoundUnit[] {
 }
 
 function authorOf(app: string, text: string): FoundUnit['author'] {
-  if (text.startsWith(MARK)) return text.includes(`${INSTALLATIONS}/${app}/`) ? 'install' : 'other'
+  if (text.startsWith(GENERATED_HEADER))
+    return text.includes(`${INSTALLATIONS}/${app}/`) ? 'install' : 'other'
   return text.includes(`${APPS}/${app}`) || text.includes(`lyre fetch ${app} `) ? 'hand' : 'other'
 }
 
@@ -64,7 +65,7 @@ export function refuseForeign(machine: Machine, app: string, found: readonly Fou
   )
 }
 
-/** The settings that units of a person have. */
+/** Extracts the settings from hand-written units. */
 export function settingsOf(app: string, found: readonly FoundUnit[]): Changes {
   const units = found.filter(({ author, name }) => author === 'hand' && name !== `${app}@.service`)
   const updates = units.find(({ name }) => name === updatesUnitOf(app))
@@ -95,7 +96,7 @@ function programOf(app: string, { name: unit, text }: FoundUnit): Program {
   return index < 0 ? { name } : { name, command: [file.slice(folder.length), ...args] }
 }
 
-/** Saves a unit of a person before it is replaced or removed. @param staying whether its other settings go into a drop-in. */
+/** Saves a hand-written unit before it is replaced or removed. @param staying whether its other settings go into a drop-in. */
 export async function preserve(
   machine: Machine,
   app: string,

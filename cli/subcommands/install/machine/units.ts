@@ -13,7 +13,7 @@ export interface Installation {
   readonly isInvited: boolean
 }
 
-export const MARK =
+export const GENERATED_HEADER =
   '# Written by lyre install, which replaces this file. Add settings with systemctl edit.'
 export const MAIN = 'lyre/dist/src/cli/main.js'
 const HARDWARE_GROUPS = ['gpio', 'i2c', 'spi', 'dialout', 'video', 'audio']
@@ -72,7 +72,7 @@ function updatesUnit({ app, settings: { name, group }, isInvited }: Installation
 }
 
 function unit(app: string, name: string, description: string, lines: readonly string[]): string {
-  return `${MARK}
+  return `${GENERATED_HEADER}
 
 [Unit]
 Description=${description}

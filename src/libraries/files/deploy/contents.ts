@@ -1,4 +1,4 @@
-// Lists what a version of a folder has, for programs that bring it to a machine in their own way.
+// Lists the entries of a version, for programs that copy it to a machine themselves, such as `lyre install`.
 
 import { leavingLinks } from '../../../../protocol/files/links.ts'
 import { UsageError } from '../../kit.ts'

@@ -1,10 +1,10 @@
-// Decides which paths a release names as data.
+// Decides which paths a release declares as application data, which all versions on a machine share.
 // Spec: releases.md and signatures.md.
 
 import { decodeManifest } from '../../../../protocol/files/files.ts'
 import { DATA_MAX, isData, type Release } from '../../../../protocol/files/releases.ts'
 import { UsageError } from '../../kit.ts'
-import type { Past } from './past.ts'
+import type { DeployHistory } from './past.ts'
 import type { FolderSnapshot } from './snapshot.ts'
 
 /** Paths, keyed by their name without the trailing `/`. */
@@ -15,12 +15,12 @@ type Paths = Map<string, string>
  * @throws UsageError if there are too many, or they do not fit those of earlier releases.
  */
 export function dataOf(
-  past: Past,
+  history: DeployHistory,
   snapshot: FolderSnapshot | undefined,
   warn: (text: string) => void,
 ): Pick<Release, 'data' | 'notData'> {
-  const [data, notData] = [byName(past.data), byName(past.notData)]
-  const claimed = byName(past.claims.flatMap(({ paths }) => paths))
+  const [data, notData] = [byName(history.data), byName(history.notData)]
+  const claimed = byName(history.claims.flatMap(({ paths }) => paths))
   for (const [name, path] of byName(snapshot?.data)) {
     data.set(name, path)
     notData.delete(name)
@@ -31,13 +31,13 @@ export function dataOf(
     }
     notData.set(name, data.get(name) ?? path)
   }
-  for (const { machine, paths } of past.claims) {
+  for (const { machine, paths } of history.claims) {
     const open = [...byName(paths)].filter(([name]) => !data.has(name) && !notData.has(name))
     if (open.length === 0 || snapshot === undefined) continue
-    const doubted = past.hasNamedMachines ? open : open.filter(shippedBy(snapshot))
-    const doubt = `${machine} has ${doubted.map(([, path]) => path).join(', ')} as data, but no signed version says so: name each path with --data, or with --not-data`
-    if (past.hasNamedMachines) warn(doubt)
-    else if (doubted.length > 0) throw new UsageError(doubt)
+    const unconfirmed = history.hasNamedMachines ? open : open.filter(shippedBy(snapshot))
+    const warning = `${machine} has ${unconfirmed.map(([, path]) => path).join(', ')} as data, but no signed version says so: name each path with --data, or with --not-data`
+    if (history.hasNamedMachines) warn(warning)
+    else if (unconfirmed.length > 0) throw new UsageError(warning)
     else for (const [name, path] of open) data.set(name, path)
   }
   for (const name of notData.keys()) data.delete(name)
@@ -45,7 +45,7 @@ export function dataOf(
   const [top] = lists.data.find((path) => !path.startsWith(`${snapshot?.name}/`))?.split('/') ?? []
   if (snapshot !== undefined && top !== undefined) {
     throw new UsageError(
-      `the machines have the data of ${past.name} in the folder ${top}, and ${snapshot.name} would begin without it: deploy a link that is called ${top}`,
+      `the machines have the data of ${history.name} in the folder ${top}, and ${snapshot.name} would begin without it: deploy a link that is called ${top}`,
     )
   }
   if (Object.values(lists).every(isData)) return lists

@@ -2,7 +2,7 @@
 // Spec: releases.md.
 
 import { bytesToUuid } from '../../../../protocol/base/bytes.ts'
-import { outdo } from '../../../../protocol/files/ancestry.ts'
+import { supersede } from '../../../../protocol/files/ancestry.ts'
 import { offerKey, TITLE_LENGTH_MAX } from '../../../../protocol/files/files.ts'
 import { FLEET_SUBSCRIPTION } from '../../../../protocol/files/fleet.ts'
 import { asksForPackages } from '../../../../protocol/files/machines.ts'
@@ -20,14 +20,14 @@ import { filesOf } from '../hub.ts'
 import { usualSeries } from '../series.ts'
 import { Sources } from '../sources.ts'
 import type { FileStore } from '../store.ts'
-import { tellOfOffer } from '../warnings.ts'
+import { emitOfferWarning } from '../warnings.ts'
 import { dataOf } from './data-paths.ts'
 import { Deployment, WAIT_MS } from './deployment.ts'
 import { checkOptions, type DeployOptions, type Rollout } from './options.ts'
-import { Past } from './past.ts'
+import { DeployHistory } from './past.ts'
 import { type FolderSnapshot, takeSnapshot } from './snapshot.ts'
 
-const LOOK_MS = 100
+const POLL_MS = 100
 
 /** What to deploy. */
 export interface DeployOrder extends DeployOptions {
@@ -57,20 +57,22 @@ export async function runDeploy(
         ? undefined
         : await takeSnapshot(store, sources, { ...order, folder, packages, signal })
     let snapshot = await take(order.packages)
-    for (const doubt of snapshot?.doubts ?? []) tellOfOffer(scope, doubt)
+    for (const warning of snapshot?.patternWarnings ?? []) emitOfferWarning(scope, warning)
     await scope.started('deploy() needs a node that runs')
-    await lookAround(scope, order)
+    await awaitMembers(scope, order)
     const name =
-      order.name ?? snapshot?.name.slice(0, TITLE_LENGTH_MAX) ?? Past.onlyNameIn(hub, group)
+      order.name ??
+      snapshot?.name.slice(0, TITLE_LENGTH_MAX) ??
+      DeployHistory.onlyNameIn(hub, group)
     const refusal = hub.signatures.ownRefusal('update', name)
     if (refusal !== undefined) throw new UsageError(`${name} cannot be deployed: ${refusal}`)
     if (order.packages === undefined && arePackagesWanted(lyre, group, name)) {
       snapshot = await take(true)
     }
-    const past = new Past(hub, group, name, order.expect)
-    past.refuseRival()
-    const paths = dataOf(past, snapshot, (text) => tellOfOffer(scope, text))
-    const version = snapshot?.version ?? past.previous()
+    const history = new DeployHistory(hub, group, name, order.expect)
+    history.refuseRival()
+    const paths = dataOf(history, snapshot, (text) => emitOfferWarning(scope, text))
+    const version = snapshot?.version ?? history.previous()
     const release = {
       mark: bytesToUuid(lyre.randomBytes(16)).slice(0, 16),
       ...paths,
@@ -89,9 +91,9 @@ export async function runDeploy(
       turn: [],
     }
     const content = {
-      key: past.keys[0] ?? offerKey(usualSeries(lyre, store.hash, name), group),
+      key: history.keys[0] ?? offerKey(usualSeries(lyre, store.hash, name), group),
       group,
-      value: outdo(value, past.editions),
+      value: supersede(value, history.knownVersions),
       read: snapshot?.read,
       manifest: snapshot?.manifest ?? new Uint8Array(),
       release: store.release,
@@ -106,7 +108,7 @@ function arePackagesWanted(lyre: Lyre, group: string, name: string): boolean {
 }
 
 /** Waits until the group has a member, and all members have reported their state. @throws TimeoutError; the signal's reason. */
-async function lookAround(
+async function awaitMembers(
   { lyre, signal }: Scope,
   { group, waitMs = WAIT_MS }: DeployOrder,
 ): Promise<void> {
@@ -122,6 +124,6 @@ async function lookAround(
         `no machine is in the group ${group}: start lyre fetch there, or wait longer (--wait)`,
       )
     }
-    await pause(clock, LOOK_MS, signal)
+    await pause(clock, POLL_MS, signal)
   }
 }

@@ -1,4 +1,4 @@
-// Offers one release, and leads it through its stages.
+// Runs a staged rollout: offers one release, and advances it from stage to stage.
 // Spec: releases.md.
 
 import { groupOfChannel } from '../../../../protocol/channels/channels.ts'
@@ -11,10 +11,10 @@ import { awaitAnswers, type ResettableTimer, type Scope } from '../../kit.ts'
 import { FleetView } from '../fleet-view.ts'
 import type { Holding } from '../holding.ts'
 import type { FilesHub } from '../hub.ts'
-import { Succession } from '../succession.ts'
+import { VersionOrder } from '../succession.ts'
 import { shortId } from '../title.ts'
 import { type Rollout, RolloutError, type RolloutMachine, type RolloutOptions } from './options.ts'
-import { Past } from './past.ts'
+import { DeployHistory } from './past.ts'
 import { isCalled, isOpen, RolloutTable } from './rollout-table.ts'
 
 const BATCH = 5
@@ -23,8 +23,8 @@ const TRIAL_MS = 60_000
 /** How long to wait while no machine makes progress. */
 export const WAIT_MS = 600_000
 /**
- * A machine answers an offer after it has read its disk, and other members never do. One that takes longer still gets a turn, or takes
- * the version from its peers.
+ * How long to wait for machines to read their disks and answer an offer. Other group members never answer. A slower machine still gets its
+ * turn, or takes the version from its peers.
  */
 const DISK_MS = 2_000
 /** Changes that come within this time are handled together. */
@@ -40,7 +40,7 @@ export interface Content extends Pick<Holding, 'key' | 'manifest' | 'release'> {
 
 interface Search {
   readonly stage: Stage
-  /** Undefined until it has ended. */
+  /** Undefined until the wait has ended. */
   result?: Synced & { readonly at: number }
 }
 
@@ -52,17 +52,17 @@ export class Deployment {
   readonly #group: string
   readonly #rolloutTable: RolloutTable
   readonly #fleet: FleetView
-  readonly #succession: Succession
+  readonly #versionOrder: VersionOrder
   readonly #timer: ResettableTimer
   #holding: Holding & Pick<Content, 'value'>
-  /** The JSON of the last rollout passed to `onRollout`. #movedAt is the time of its last change. */
+  /** The JSON of the last rollout passed to `onRollout`. #changedAt is the time of its last change. */
   #shown = ''
-  #movedAt = 0
+  #changedAt = 0
   /** Tracks the wait until all members have received the offer in its current stage. */
   #search: Search | undefined
   /** When the first search of this stage ended. No machine can make progress before, so that time does not count for `waitMs`. */
   #searchedAt = Number.POSITIVE_INFINITY
-  /** Why the rollout cannot go on, if no machine is to blame. */
+  /** Why the rollout cannot continue, if the cause is not the failure of a machine. */
   #obstacle: string | undefined
   /** Why a machine has failed. The release has only the beginning of this text. */
   #failure: string | undefined
@@ -78,16 +78,16 @@ export class Deployment {
     const { isEnforced } = hub.signatures
     const { expect = [], batch = BATCH } = options
     const isExpected = (peer: Peer): boolean => expect.some((one) => this.#isCalled(peer, one))
-    const isVouched = isEnforced && expect.length > 0 ? isExpected : undefined
+    const isTrusted = isEnforced && expect.length > 0 ? isExpected : undefined
     this.#rolloutTable = new RolloutTable({
       id,
       name,
       mark: value.release.mark,
       batch,
       isEnforced,
-      isVouched,
+      isTrusted,
     })
-    this.#succession = new Succession(hub)
+    this.#versionOrder = new VersionOrder(hub)
     this.#timer = scope.timer(() => this.#step())
     this.#fleet = new FleetView(hub, () => ({
       key,
@@ -130,7 +130,7 @@ export class Deployment {
 
   get #release(): Release {
     const { key, value } = this.#holding
-    return this.#hub.editions.complete(key, value).release
+    return this.#hub.catalog.complete(key, value).release
   }
 
   get #rollout(): Rollout {
@@ -138,12 +138,12 @@ export class Deployment {
     const { data, stage } = this.#release
     const { machines } = this.#rolloutTable
     const expected = this.#options.expect ?? []
-    const unheard = (this.#search?.result?.missing ?? []).filter(
+    const unanswered = (this.#search?.result?.missing ?? []).filter(
       (member) =>
         !machines.some(({ peer }) => peer.uuid === member.uuid || peer.name === member.name) &&
         !expected.some((one) => this.#isCalled(member, one)),
     )
-    const missing = [...new Set([...this.#absent, ...unheard.map((member) => member.name)])]
+    const missing = [...new Set([...this.#absent, ...unanswered.map((member) => member.name)])]
     return { id, name, files, bytes, data, stage, machines, missing }
   }
 
@@ -159,14 +159,14 @@ export class Deployment {
     const now = this.#scope.lyre.clock.now()
     const records = this.#hub.machines.list().filter(({ group }) => group === this.#group)
     this.#rolloutTable.update(records, this.#fleet.list())
-    this.#steer(now)
+    this.#advance(now)
     if (this.#search?.stage !== this.#release.stage) {
       this.#searchedAt = Number.POSITIVE_INFINITY
       void this.#ask()
     }
     const rollout = this.#rollout
     const shown = JSON.stringify(rollout, (key, value) => (key === 'peer' ? value.uuid : value))
-    if (shown !== this.#shown) this.#movedAt = now
+    if (shown !== this.#shown) this.#changedAt = now
     try {
       if (shown !== this.#shown) this.#options.onRollout?.(rollout)
     } catch (error) {
@@ -179,7 +179,7 @@ export class Deployment {
     )
     const trialMs = isTrying ? TRIAL_MS + this.#release.probationMs : 0
     const lateAt =
-      Math.max(this.#movedAt, this.#searchedAt) + trialMs + (this.#options.waitMs ?? WAIT_MS)
+      Math.max(this.#changedAt, this.#searchedAt) + trialMs + (this.#options.waitMs ?? WAIT_MS)
     const isOver = this.#isOver(rollout, now)
     if (isOver || now >= lateAt) this.#end(this.#errorOf(rollout, !isOver))
     else this.#timer.by(Math.min(lateAt, now + DISK_MS / 4))
@@ -229,21 +229,23 @@ export class Deployment {
   }
 
   /** Chooses the machines that may update next, and changes the stage. */
-  #steer(now: number): void {
+  #advance(now: number): void {
     const rolloutTable = this.#rolloutTable
     const former = this.#holding
-    const { keys } = new Past(this.#hub, this.#group, former.value.name)
-    const named = this.#succession.renew(former.value, keys) ?? former.value
-    const { successor } = this.#succession
+    const { keys } = new DeployHistory(this.#hub, this.#group, former.value.name)
+    const named = this.#versionOrder.renew(former.value, keys) ?? former.value
+    const { successor } = this.#versionOrder
     if (successor !== undefined) {
       this.#obstacle ??= `version ${shortId(successor.id)} of ${successor.from} has replaced it`
     }
     this.#obstacle ??= this.#refusal()
     let release = this.#release
-    // The failure of a machine that takes no turns may be from an earlier deploy of the same files.
+    // A machine without support for staged rollouts may still report a failure from an earlier deploy of the same files.
     const failed = rolloutTable.machines.find(
       ({ peer, state, isStaged }) =>
-        state === 'failed' && (isStaged || release.stage === 'open') && rolloutTable.isHeard(peer),
+        state === 'failed' &&
+        (isStaged || release.stage === 'open') &&
+        rolloutTable.canStopRollout(peer),
     )
     const reason = failed && `it has failed on ${failed.peer.name}: ${failed.reason}`
     const enter = (stage: Stage, why?: string): void => {
@@ -252,10 +254,11 @@ export class Deployment {
     this.#failure = reason ?? this.#failure
     if (release.stage !== 'stopped' && reason !== undefined) enter('stopped', reason)
     const goesOn = release.stage !== 'stopped' && this.#obstacle === undefined
-    const hasAnswers = this.#hasWaited(now) || (this.#knowsMachines(now) && !rolloutTable.isAsking)
-    if (goesOn && (hasAnswers || (rolloutTable.hasPassed && !rolloutTable.isAsking)))
+    const hasAnswers =
+      this.#hasWaited(now) || (this.#knowsMachines(now) && !rolloutTable.awaitsAnswers)
+    if (goesOn && (hasAnswers || (rolloutTable.hasPassed && !rolloutTable.awaitsAnswers)))
       rolloutTable.advance()
-    const isDue = goesOn && release.stage === 'staged' && rolloutTable.isThrough
+    const isDue = goesOn && release.stage === 'staged' && rolloutTable.isFinished
     if (isDue && (rolloutTable.hasPassed || this.#isUnstaged(now))) enter('open')
     const value = { ...named, release, turn: goesOn ? rolloutTable.turn : [] }
     if (JSON.stringify(value) === JSON.stringify(former.value)) return
@@ -263,7 +266,7 @@ export class Deployment {
     this.#hub.add(this.#holding)
   }
 
-  /** The list of devices may change during a rollout. */
+  /** Why this node may no longer deploy. The list of devices may change during a rollout. */
   #refusal(): string | undefined {
     const { signatures } = this.#hub
     const { key, value } = this.#holding
@@ -288,7 +291,7 @@ export class Deployment {
       (machine.isHere || expect.some((name) => this.#isCalled(machine.peer, name)))
     if (machines.length === 0 || this.#absent.length > 0 || machines.some(isAwaited)) return false
     return (
-      this.#rolloutTable.isThrough &&
+      this.#rolloutTable.isFinished &&
       this.#rolloutTable.hasStored(stage) &&
       this.#knowsMachines(now)
     )

@@ -77,12 +77,12 @@ export const DEPLOY_OPTIONS: OptionNames<DeployOptions> = {
 
 /** A machine of a rollout. */
 export interface RolloutMachine {
-  /** Its latest node. */
+  /** The most recent node that ran on the machine. */
   readonly peer: Peer
   /** False after that node has exited. The other fields are then its last ones. */
   readonly isHere: boolean
   readonly state: MachineState
-  /** The id of the version that has passed there last. */
+  /** The id of the last version that has passed its trial there. */
   readonly version: OfferId | undefined
   /** How much of the new version it has, from 0 to 1. */
   readonly progress: number
@@ -115,7 +115,7 @@ export interface Rollout {
 export class RolloutError extends LyreError {
   override readonly name = 'RolloutError'
   readonly code = 'ERR_LYRE_ROLLOUT'
-  /** How far it has come. */
+  /** The state of the rollout when it ended. */
   readonly rollout: Rollout
 
   constructor(message: string, rollout: Rollout) {

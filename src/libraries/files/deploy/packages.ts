@@ -12,10 +12,13 @@ import { namesPackages, type Package, readProject } from './project.ts'
 const NO_PART_OF_A_PACKAGE = ['/node_modules', '.git', '.npmrc', 'node_gyp_bins']
 /** Only about 140 of Lyre's thousands of files are needed at run time. A Pi would write each of the others twice per version. */
 const NO_PART_OF_LYRE = ['/*', '!/package.json', '!/LICENSE', '!/dist', '*.ts', '*.mts', '*.map']
-/** Other patterns are meant for the application: `test/` or `*.md` may break a package. */
+/**
+ * Matches the `exclude` patterns that apply to packages. Others apply only to the application, because `test/` or `*.md` may break a
+ * package.
+ */
 const PACKAGE_PATTERN = /^\/?node_modules\/[^*]/
 
-/** Where the packages lie in a version. */
+/** The paths of the packages within a version. */
 interface Layout {
   readonly places: Map<Package, string>
   /** From the name of each link to that of its target. */
@@ -51,7 +54,7 @@ export async function withPackages(
   return new Map(Array.from(all, ([name, entry]) => [name, { ...entry, mode: modeOf(entry) }]))
 }
 
-/** The listing stays as it is if the folder belongs to no project, or has packages that no package.json of its own names. */
+/** Returns the listing unchanged if the folder belongs to no project, or has a node_modules but no package.json with dependencies. */
 async function addPackages(
   store: FileStore,
   listing: Listing,

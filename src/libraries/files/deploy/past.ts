@@ -1,6 +1,6 @@
 // What the machines of a group have of an application before a deploy: its series, its versions and its data paths.
 
-import type { ReleasedEdition } from '../../../../protocol/files/editions.ts'
+import type { ReleaseMetadata } from '../../../../protocol/files/editions.ts'
 import { groupOfOffer, type OfferValue } from '../../../../protocol/files/files.ts'
 import type { KeptVersion, MachineValue } from '../../../../protocol/files/machines.ts'
 import { latestOf, type MachineVersions, rollbackOf } from '../../../../protocol/files/rollback.ts'
@@ -11,12 +11,12 @@ import { rivalsOf } from '../succession.ts'
 import { shortId } from '../title.ts'
 import { isCalled } from './rollout-table.ts'
 
-/** One application, as the peers show it now. */
-export class Past {
+/** The deployed versions of one application, as peers report them now. */
+export class DeployHistory {
   readonly name: string
   /** The keys of its offers. The key that most peers follow comes first. */
   readonly keys: readonly string[]
-  /** Whether the user has said which machines count. */
+  /** Whether the user has named the machines in `expect`. */
   readonly hasNamedMachines: boolean
   /** The data paths that untrusted machines report. */
   readonly claims: readonly { readonly machine: string; readonly paths: readonly string[] }[]
@@ -24,9 +24,9 @@ export class Past {
   readonly #hub: FilesHub
   readonly #machines: readonly MachineRecord[]
   /** The machines whose reports are trusted. None if the device list is enforced, because the publisher would sign their claims. */
-  readonly #believed: readonly MachineRecord[]
+  readonly #trusted: readonly MachineRecord[]
   /** The machines whose data paths are trusted. This includes those named in `expect`. */
-  readonly #vouched: readonly MachineRecord[]
+  readonly #trustedForData: readonly MachineRecord[]
 
   constructor(hub: FilesHub, group: string, name: string, expect: readonly string[] = []) {
     const keys = hub.keys().filter((key) => groupOfOffer(key) === group)
@@ -40,13 +40,13 @@ export class Past {
     this.#machines = hub.machines
       .list()
       .filter((one) => one.group === group && one.value.name === name)
-    this.#believed = enforced === undefined ? this.#machines : []
-    const isVouched = ({ peer }: MachineRecord): boolean =>
+    this.#trusted = enforced === undefined ? this.#machines : []
+    const isTrusted = ({ peer }: MachineRecord): boolean =>
       enforced === undefined || expect.some((one) => isCalled(peer, one, true))
     this.hasNamedMachines = expect.length > 0
-    this.#vouched = this.#machines.filter(isVouched)
+    this.#trustedForData = this.#machines.filter(isTrusted)
     this.claims = this.#machines.flatMap((one) =>
-      isVouched(one) ? [] : { machine: one.peer.name, paths: one.value.data ?? [] },
+      isTrusted(one) ? [] : { machine: one.peer.name, paths: one.value.data ?? [] },
     )
     // Machines with an earlier Lyre only offer, and cannot change their series. Others can, so they count less.
     const votes = new Map<string, number>()
@@ -74,8 +74,8 @@ export class Past {
   }
 
   /** All versions that are or were offered, run, or have failed. */
-  get editions(): ReleasedEdition[] {
-    const kept = this.#believed.flatMap(({ value }) =>
+  get knownVersions(): ReleaseMetadata[] {
+    const kept = this.#trusted.flatMap(({ value }) =>
       [value.current ?? [], value.offered ?? [], value.stop ?? []].flat(),
     )
     return [...this.#offered, ...kept]
@@ -85,7 +85,7 @@ export class Past {
   get data(): string[] {
     return [
       ...this.#offered.flatMap(({ release }) => release?.data ?? []),
-      ...this.#vouched.flatMap(({ value }) => value.data ?? []),
+      ...this.#trustedForData.flatMap(({ value }) => value.data ?? []),
     ]
   }
 
@@ -96,7 +96,7 @@ export class Past {
     // A later release may have named a path again, although it has not reached all machines.
     const again = [
       ...this.#offered.flatMap((one) => (one.at > at && one.release?.data) || []),
-      ...this.#believed.flatMap(({ value }) => ((value.current?.at ?? 0) > at && value.data) || []),
+      ...this.#trusted.flatMap(({ value }) => ((value.current?.at ?? 0) > at && value.data) || []),
     ]
     const bare = (path: string): string => path.replace(/\/$/, '')
     return release?.notData?.filter((path) => !again.map(bare).includes(bare(path))) ?? []

@@ -12,7 +12,7 @@ export interface Package {
   readonly folder: string
   /** The content of its package.json. */
   readonly fields: Readonly<Record<string, unknown>>
-  /** By the names under which it imports them. */
+  /** Keyed by import name. */
   readonly dependencies: Map<string, Package>
   /** Whether a name of this package resolves to a different package from the project's folder. */
   isShadowed?: boolean

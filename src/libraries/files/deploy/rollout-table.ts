@@ -23,7 +23,7 @@ export interface RolloutTableSubject {
   /** Whether the list of devices is enforced. */
   readonly isEnforced?: boolean
   /** Selects the trusted machines. They update first, and no other machine can speed up or stop their updates. */
-  readonly isVouched?: ((peer: Peer) => boolean) | undefined
+  readonly isTrusted?: ((peer: Peer) => boolean) | undefined
 }
 
 interface Row extends RolloutMachine {
@@ -33,11 +33,11 @@ interface Row extends RolloutMachine {
   readonly hasAnswered: boolean
   /** The stage that it has stored. */
   readonly stage: Stage | undefined
-  /** How well it tests a version: 0 if not at all. */
-  readonly rigour: number
+  /** How thoroughly it tests a version: 1 point for a trial, and 2 for a health check. */
+  readonly testStrength: number
   /** Whether it has the files as its previous version. */
   readonly hasFiles: boolean
-  /** `free`: it ran the version before, so it proves nothing. */
+  /** `given`: the rollout has let it update. `free`: it already ran the version, so its success proves nothing. */
   turn: 'given' | 'free' | undefined
   /** How many machines were known when it got its turn, or else when it was found. None of those can be this machine restarted. */
   countAtTurn: number
@@ -46,7 +46,7 @@ interface Row extends RolloutMachine {
 /** The progress of each machine. */
 export class RolloutTable {
   readonly #subject: RolloutTableSubject
-  /** By name, address and folder, which stay when a machine restarts. */
+  /** Keyed by name, address and folder, because those survive a restart of the machine. */
   readonly #rows = new RecentMap<string, Row>(MACHINES_MAX)
   /** The names and addresses that those machines have had. */
   readonly #places = new RecentMap<string, true>(MACHINES_MAX)
@@ -61,7 +61,7 @@ export class RolloutTable {
   /** Sorted by name. */
   get machines(): RolloutMachine[] {
     const rows = [...this.#rows.values()].map(
-      ({ number, countAtTurn, hasAnswered, stage, rigour, hasFiles, turn, ...row }) => row,
+      ({ number, countAtTurn, hasAnswered, stage, testStrength, hasFiles, turn, ...row }) => row,
     )
     return [...rows, ...this.#others].sort(byName)
   }
@@ -71,8 +71,8 @@ export class RolloutTable {
     return this.#busy.flatMap(({ isHere, peer }) => (isHere ? peer.uuid : [])).slice(0, TURN_MAX)
   }
 
-  /** Whether all machines that take turns and are here have had theirs. */
-  get isThrough(): boolean {
+  /** Whether every connected machine with support for staged rollouts has had its turn. */
+  get isFinished(): boolean {
     return (
       this.#busy.length === 0 &&
       !this.#all.some(({ isHere, state }) => isHere && state === 'waiting')
@@ -81,17 +81,17 @@ export class RolloutTable {
 
   /** Whether a machine has passed, or ran the version before. */
   get hasPassed(): boolean {
-    return this.#front.some(({ state }) => state === 'done')
+    return this.#eligible.some(({ state }) => state === 'done')
   }
 
-  /** Whether a machine that is here has still to answer. */
-  get isAsking(): boolean {
-    return this.#front.some(({ isHere, hasAnswered }) => isHere && !hasAnswered)
+  /** Whether a connected machine has not answered the offer yet. */
+  get awaitsAnswers(): boolean {
+    return this.#eligible.some(({ isHere, hasAnswered }) => isHere && !hasAnswered)
   }
 
   /** Whether the failure of a machine can stop the rollout now. */
-  isHeard(peer: Peer): boolean {
-    return !this.#isGuarded || this.#subject.isVouched?.(peer) === true
+  canStopRollout(peer: Peer): boolean {
+    return !this.#awaitsTrusted || this.#subject.isTrusted?.(peer) === true
   }
 
   /** Whether all machines that run the version, and are here, would remember this stage after a power cut. */
@@ -99,7 +99,7 @@ export class RolloutTable {
     return this.#all.every((row) => !row.isHere || row.state !== 'done' || row.stage === stage)
   }
 
-  /** @param fleet all that fetch the series, in any way. */
+  /** @param fleet all peers that fetch the series, with or without --atomic. */
   update(all: readonly MachineRecord[], fleet: readonly FleetMember[]): void {
     const { id, mark, name } = this.#subject
     const members = new Map(fleet.map((member) => [member.peer.uuid, member]))
@@ -138,7 +138,7 @@ export class RolloutTable {
         number: former?.number ?? ++this.#count,
         countAtTurn: former?.countAtTurn ?? this.#count,
         hasAnswered: answer !== undefined,
-        rigour: 2 * Number(value.hasCheck) + Number(value.hasTrial),
+        testStrength: 2 * Number(value.hasCheck) + Number(value.hasTrial),
         hasFiles: value.previous?.id === id,
         turn: former?.turn ?? (value.current?.id === id ? 'free' : undefined),
       })
@@ -151,16 +151,16 @@ export class RolloutTable {
   /** Begins the next batch if the last one has passed. The first batch is a single machine, the canary. */
   advance(): void {
     if (this.#busy.some(({ turn }) => turn === 'given')) return
-    const waiting = this.#front.filter(
+    const waiting = this.#eligible.filter(
       (row) => row.isHere && row.hasAnswered && row.state === 'waiting' && !row.turn,
     )
     // Success on a machine with weaker tests (no trial or check) proves nothing for machines with stronger ones.
-    const needed = waiting.reduce((most, { rigour }) => Math.max(most, rigour), 0)
+    const needed = waiting.reduce((most, { testStrength }) => Math.max(most, testStrength), 0)
     const isProven = this.#all.some(
-      (row) => row.turn === 'given' && row.state === 'done' && row.rigour >= needed,
+      (row) => row.turn === 'given' && row.state === 'done' && row.testStrength >= needed,
     )
     // A machine with the files can serve the others, and one with a check finds more faults.
-    const rankOf = (row: Row): number => 4 * Number(row.hasFiles) + row.rigour
+    const rankOf = (row: Row): number => 4 * Number(row.hasFiles) + row.testStrength
     waiting.sort((one, other) => rankOf(other) - rankOf(one) || byName(one, other))
     for (const row of waiting.slice(0, isProven ? this.#subject.batch : 1)) {
       row.turn = 'given'
@@ -172,16 +172,16 @@ export class RolloutTable {
   #mergeReturned(): void {
     for (const [place, gone] of [...this.#rows]) {
       if (gone.isHere || !isOpen(gone.state)) continue
-      const heir = this.#all.find(({ isHere, peer, state, turn, number }) => {
+      const successor = this.#all.find(({ isHere, peer, state, turn, number }) => {
         const hasBegun =
           gone.turn === 'given' && turn !== 'given' && state !== 'waiting' && state !== 'refused'
         // A machine in a trial would resume it, so a waiting machine with the same name is a different one.
-        const isNamesake = peer.name === gone.peer.name && gone.state !== 'trying'
+        const hasSameName = peer.name === gone.peer.name && gone.state !== 'trying'
         const isSameDevice = !this.#subject.isEnforced || peer.device?.id === gone.peer.device?.id
-        return isHere && isSameDevice && number > gone.countAtTurn && (hasBegun || isNamesake)
+        return isHere && isSameDevice && number > gone.countAtTurn && (hasBegun || hasSameName)
       })
-      if (heir === undefined) continue
-      if (gone.turn === 'given') heir.turn = 'given'
+      if (successor === undefined) continue
+      if (gone.turn === 'given') successor.turn = 'given'
       this.#rows.delete(place)
     }
   }
@@ -191,25 +191,25 @@ export class RolloutTable {
   }
 
   /** Whether the machines that the user has named still have to go first. */
-  get #isGuarded(): boolean {
-    const { isVouched } = this.#subject
-    if (isVouched === undefined) return false
-    const named = this.#all.filter(({ peer }) => isVouched(peer))
+  get #awaitsTrusted(): boolean {
+    const { isTrusted } = this.#subject
+    if (isTrusted === undefined) return false
+    const named = this.#all.filter(({ peer }) => isTrusted(peer))
     const isAwaited = ({ isHere, state, turn }: Row): boolean =>
       isOpen(state) && (isHere || turn === 'given')
     return !named.some(({ state }) => state === 'done') || named.some(isAwaited)
   }
 
   /** The machines that can get a turn now. */
-  get #front(): Row[] {
-    return this.#isGuarded
-      ? this.#all.filter(({ peer }) => this.#subject.isVouched?.(peer))
+  get #eligible(): Row[] {
+    return this.#awaitsTrusted
+      ? this.#all.filter(({ peer }) => this.#subject.isTrusted?.(peer))
       : this.#all
   }
 
   /** A machine that leaves in its turn stays busy, because the version may have taken it down. */
   get #busy(): Row[] {
-    return this.#front.filter(
+    return this.#eligible.filter(
       ({ turn, state, isHere }) =>
         turn !== undefined && isOpen(state) && (isHere || turn === 'given'),
     )

@@ -15,14 +15,14 @@ import { isAboutPackages, withPackages } from './packages.ts'
 const KEPT_BYTES_MAX = 268_435_456
 const JOURNAL = /-(?:wal|shm|journal)$/
 
-/** A folder at one moment. */
+/** A consistent snapshot of a folder. */
 export interface FolderSnapshot extends Pick<Snapshot, 'manifest' | 'version' | 'read'> {
   readonly name: string
   /** The data paths, in the form that a release uses. */
   readonly data: readonly string[]
   readonly notData: readonly string[]
   /** Patterns of `exclude` that may not do what their user meant. */
-  readonly doubts: readonly string[]
+  readonly patternWarnings: readonly string[]
 }
 
 /**
@@ -36,15 +36,17 @@ export async function takeSnapshot(
 ): Promise<FolderSnapshot> {
   const { folder, signal, packages, exclude = [] } = options
   const tree = new SourceTree(store, [folder], exclude)
-  const look = async (): Promise<Listing> => {
+  const scan = async (): Promise<Listing> => {
     const own = await tree.list(signal)
     return packages ? await withPackages(store, own, options) : own
   }
-  const [name, listing] = [store.nameOf(folder), await look()]
+  const [name, listing] = [store.nameOf(folder), await scan()]
   if (listing.get(name)?.kind === 'file') {
     throw new UsageError(`${folder} is a file: deploy the folder that it is in`)
   }
-  const doubts = tree.doubts((pattern) => packages !== false && isAboutPackages(pattern))
+  const patternWarnings = tree.patternWarnings(
+    (pattern) => packages !== false && isAboutPackages(pattern),
+  )
   const reading = await sources.read(listing, options)
   const refuseChange = (changed: string | undefined): void => {
     if (changed === undefined) return
@@ -65,7 +67,7 @@ export async function takeSnapshot(
     bytes += piece?.length ?? 0
     kept.push(piece)
   }
-  refuseChange(firstDifference(listing, await look()))
+  refuseChange(firstDifference(listing, await scan()))
   const pathsOf = (typed: readonly string[] = []): Promise<string[]> =>
     Promise.all(typed.map((path) => dataPathOf(store, folder, path)))
   const [data, notData] = [await pathsOf(options.data), await pathsOf(options.notData)]
@@ -79,7 +81,7 @@ export async function takeSnapshot(
     read,
     data,
     notData,
-    doubts,
+    patternWarnings,
   }
 }
 
@@ -124,7 +126,7 @@ async function dataPathOf(store: FileStore, folder: string, typed: string): Prom
       `data (--data) has to be one path inside ${folder}, such as data/ or shop.db, and not ${JSON.stringify(typed)}`,
     )
   }
-  const found = await store.look(store.join(top.path, steps.join('/'))).catch(() => undefined)
+  const found = await store.stat(store.join(top.path, steps.join('/'))).catch(() => undefined)
   const isFolder = found
     ? found.kind === 'folder'
     : portable.endsWith('/') || !steps.at(-1)?.includes('.')

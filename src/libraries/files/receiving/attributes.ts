@@ -3,9 +3,9 @@
 import type { Attributes, SeriesId } from '../../../../protocol/files/files.ts'
 import { codeOf } from '../../kit.ts'
 import type { FileStore, StoreEntry } from '../store.ts'
-import { markOf } from './record.ts'
+import { seriesPrefixOf } from './record.ts'
 
-/** How FAT, network drives and others refuse what they cannot store. */
+/** The error codes with which FAT, network drives and others reject an unsupported attribute. */
 const REFUSALS: readonly unknown[] = ['EPERM', 'EACCES', 'EINVAL', 'ENOSYS', 'ENOTSUP']
 
 /** What the file system of a folder supports. */
@@ -18,7 +18,7 @@ export interface DiskTraits {
 }
 
 /** Attributes to set. Those that are undefined stay as they are. */
-export type Subscription = { readonly [Key in keyof Attributes]?: number | undefined }
+export type DesiredAttributes = { readonly [Key in keyof Attributes]?: number | undefined }
 
 /** The modes and dates in one folder. */
 export class AttributeWriter {
@@ -33,7 +33,7 @@ export class AttributeWriter {
     this.hasModes = store.disk.path.sep === '/'
     this.#store = store
     this.#folder = folder
-    this.#probe = `.lyre-${markOf(series)}.probe`
+    this.#probe = `.lyre-${seriesPrefixOf(series)}.probe`
   }
 
   /** The first call writes a file into the folder, and removes it again. */
@@ -51,22 +51,25 @@ export class AttributeWriter {
   }
 
   /** The wanted attributes in which the entry differs. @returns undefined if all of them match. */
-  lacking(entry: StoreEntry, subscription: Subscription): Subscription | undefined {
-    const mode = this.hasModes && subscription.mode !== entry.mode ? subscription.mode : undefined
-    const modifiedAt =
-      subscription.modifiedAt === entry.modifiedAt ? undefined : subscription.modifiedAt
+  lacking(entry: StoreEntry, desired: DesiredAttributes): DesiredAttributes | undefined {
+    const mode = this.hasModes && desired.mode !== entry.mode ? desired.mode : undefined
+    const modifiedAt = desired.modifiedAt === entry.modifiedAt ? undefined : desired.modifiedAt
     return (mode ?? modifiedAt) === undefined ? undefined : { mode, modifiedAt }
   }
 
   /** Sets the attributes of a file or folder. */
-  async set(path: string, { mode, modifiedAt }: Subscription = {}): Promise<void> {
+  async set(path: string, { mode, modifiedAt }: DesiredAttributes = {}): Promise<void> {
     const { disk } = this.#store
     if (modifiedAt !== undefined) {
       const seconds = secondsOf(modifiedAt)
-      await disk.utimes(path, seconds, seconds).catch((error) => this.excuse(error, 'keepsDates'))
+      await disk
+        .utimes(path, seconds, seconds)
+        .catch((error) => this.throwUnlessUnsupported(error, 'keepsDates'))
     }
     if (mode !== undefined && this.hasModes) {
-      await disk.chmod(path, mode).catch((error) => this.excuse(error, 'keepsModes'))
+      await disk
+        .chmod(path, mode)
+        .catch((error) => this.throwUnlessUnsupported(error, 'keepsModes'))
     }
   }
 
@@ -78,7 +81,7 @@ export class AttributeWriter {
   }
 
   /** @throws the error, unless the disk refuses this attribute for all files. */
-  async excuse(error: unknown, trait: 'keepsModes' | 'keepsDates'): Promise<void> {
+  async throwUnlessUnsupported(error: unknown, trait: 'keepsModes' | 'keepsDates'): Promise<void> {
     if (!REFUSALS.includes(codeOf(error)) || (await this.traits())[trait]) throw error
   }
 
@@ -89,11 +92,11 @@ export class AttributeWriter {
     await store.remove(path)
     await store.disk.writeFile(path, '', { mode: 0o777, followLink: false })
     try {
-      const newMode = (await store.look(path))?.mode ?? 0o755
-      const twin = await store.look(store.join(this.#folder, this.#probe.toUpperCase()))
+      const newMode = (await store.stat(path))?.mode ?? 0o755
+      const twin = await store.stat(store.join(this.#folder, this.#probe.toUpperCase()))
       const keepsDates = await isAccepted(store.disk.utimes(path, 1e9, 1e9))
       await isAccepted(store.disk.chmod(path, 0o604))
-      const keepsModes = (await store.look(path))?.mode === 0o604
+      const keepsModes = (await store.stat(path))?.mode === 0o604
       return { newMode, keepsModes, keepsDates, ignoresCase: twin !== undefined }
     } finally {
       await store.remove(path)

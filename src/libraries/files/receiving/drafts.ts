@@ -1,5 +1,5 @@
-// Tracks the received pieces of a version. Each file is written to a draft, a temporary file that only its owner can read, and then
-// renamed. A resumed fetch verifies the drafts, so it does not matter what happened to them meanwhile.
+// Tracks the received pieces of a version. Each file is written to a temporary file that only its owner can read, and then renamed. A
+// resumed fetch verifies the temporary files, so it does not matter what happened to them meanwhile.
 
 import { isEqual } from '../../../../protocol/base/bytes.ts'
 import { parentOf } from '../../../../protocol/files/file-names.ts'
@@ -15,19 +15,19 @@ import { PieceTable } from '../../../../protocol/files/piece-table.ts'
 import { forEachAtOnce, isMissing, UsageError } from '../../kit.ts'
 import type { FileStore } from '../store.ts'
 import type { AttributeWriter } from './attributes.ts'
-import { draftNameOf, isDraftName } from './names.ts'
+import { isTempName, tempNameOf } from './names.ts'
 import { PieceListFile } from './piece-list.ts'
-import { markOf } from './record.ts'
-import type { Survey } from './survey.ts'
+import { seriesPrefixOf } from './record.ts'
+import type { FolderInspector } from './survey.ts'
 
-/** The version that the drafts belong to. */
-export interface DraftsOptions {
+/** The version that the temporary files belong to. */
+export interface TempFilesOptions {
   readonly series: SeriesId
   readonly id: OfferId
   readonly manifest: Manifest
   /** The names of all its entries. */
   readonly offered: ReadonlySet<string>
-  /** Whether a list of the received pieces is kept on disk. Without it, a resumed fetch reads each draft in full. */
+  /** Whether a list of the received pieces is kept on disk. Without it, a resumed fetch reads each temporary file in full. */
   readonly hasList: boolean
 }
 
@@ -35,35 +35,35 @@ export interface DraftsOptions {
 type OnFound = (bytes: number) => void
 
 /** The pieces of one fetch. A `file` is an index in the manifest. */
-export class Drafts {
+export class TempFiles {
   readonly pieces: PieceTable
   readonly held: PieceSet
   readonly #store: FileStore
-  readonly #survey: Survey
-  readonly #options: DraftsOptions
+  readonly #inspector: FolderInspector
+  readonly #options: TempFilesOptions
   readonly #list: PieceListFile | undefined
   /** How many pieces each file has here. */
   readonly #counts: Uint32Array
   /** The files that are at their final path. */
   readonly #placed = new Set<number>()
-  /** The drafts of earlier fetches, and whether each has reusable pieces. */
+  /** The temporary files of earlier fetches, and whether each has reusable pieces. */
   readonly #found = new Map<string, boolean>()
 
-  constructor(store: FileStore, survey: Survey, options: DraftsOptions) {
+  constructor(store: FileStore, inspector: FolderInspector, options: TempFilesOptions) {
     const { manifest, series, id } = options
     this.pieces = new PieceTable(manifest)
     this.held = new PieceSet(this.pieces.count)
     this.#store = store
-    this.#survey = survey
+    this.#inspector = inspector
     this.#options = options
-    const path = survey.pathOf(`.lyre-${markOf(series)}.pieces`)
+    const path = inspector.pathOf(`.lyre-${seriesPrefixOf(series)}.pieces`)
     this.#list = options.hasList ? new PieceListFile(store, path, id) : undefined
     this.#counts = new Uint32Array(manifest.files.length)
   }
 
-  /** The path of the draft of a file or link. */
+  /** The path of the temporary file of a file or link. */
   pathOf(name: string): string {
-    return this.#survey.pathOf(this.#nameOf(name))
+    return this.#inspector.pathOf(this.#nameOf(name))
   }
 
   /** Whether all pieces of a file are here. */
@@ -72,7 +72,7 @@ export class Drafts {
     return this.#counts[file] === end - first
   }
 
-  /** All pieces of a file were written in another way. */
+  /** Records that all pieces of a file were written without write(), as by the bulk writer. */
   handleWritten(file: number): void {
     const [first, end] = this.pieces.rangeOf(file)
     for (let piece = first; piece < end; piece++) this.#add(file, piece)
@@ -84,37 +84,37 @@ export class Drafts {
     this.#placed.add(file)
   }
 
-  /** Finds the drafts of earlier fetches, and the pieces in those of the `needed` files. It writes nothing. */
+  /** Finds the temporary files of earlier fetches, and the pieces in those of the `needed` files. It writes nothing. */
   async check(needed: readonly number[], onFound: OnFound): Promise<void> {
     const { offered, series } = this.#options
-    const { record } = this.#survey
+    const { record } = this.#inspector
     const folders = new Set([...offered, ...record.names()].map(parentOf))
     await forEachAtOnce(folders, async (folder) => {
       for (const inner of await this.#namesIn(folder).catch(() => [])) {
         const name = folder === '' ? inner : `${folder}/${inner}`
-        if (!isDraftName(name, series) || offered.has(name)) continue
+        if (!isTempName(name, series) || offered.has(name)) continue
         if (record.statesOf(name, 'file').length === 0) this.#found.set(name, false)
       }
     })
     if (this.#found.size === 0) return
     const listed = await this.#list?.read()
-    await forEachAtOnce(needed, (file) => this.#checkDraft(file, listed, onFound))
+    await forEachAtOnce(needed, (file) => this.#checkTempFile(file, listed, onFound))
   }
 
-  /** Removes the drafts that are of no use, and makes the others private. */
+  /** Removes the temporary files that are of no use, and makes the others private. */
   async begin(attributes: AttributeWriter): Promise<void> {
     await forEachAtOnce(this.#found, async ([name, isOfUse]) => {
-      const path = this.#survey.pathOf(name)
-      // If this fails, so does the file that needs the draft.
+      const path = this.#inspector.pathOf(name)
+      // An error is ignored here, because writing the file will then fail and report it.
       const done = isOfUse ? attributes.set(path, { mode: 0o600 }) : this.#store.remove(path)
       await done.catch(() => undefined)
     })
     this.#found.clear()
-    const drafted: number[] = []
+    const inTempFile: number[] = []
     for (let piece = 0; piece < this.pieces.count; piece++) {
-      if (this.held.has(piece)) drafted.push(piece)
+      if (this.held.has(piece)) inTempFile.push(piece)
     }
-    await this.#list?.begin(drafted)
+    await this.#list?.begin(inTempFile)
   }
 
   /** Writes a correct piece. If this fails, it can be called again. @returns whether it has completed its file. */
@@ -151,9 +151,9 @@ export class Drafts {
   async read(piece: number): Promise<Uint8Array | undefined> {
     const { file } = this.pieces.placeOf(piece)
     const { name } = this.#fileAt(file)
-    const drafted = this.#placed.has(file) ? undefined : this.#readFrom(this.pathOf(name), piece)
-    // The draft may be renamed during the read.
-    return (await drafted) ?? this.#readFrom(this.#survey.pathOf(name), piece)
+    const inTempFile = this.#placed.has(file) ? undefined : this.#readFrom(this.pathOf(name), piece)
+    // The temporary file may be renamed during the read.
+    return (await inTempFile) ?? this.#readFrom(this.#inspector.pathOf(name), piece)
   }
 
   /** Call it when all files are at their final paths. */
@@ -166,12 +166,12 @@ export class Drafts {
   }
 
   #nameOf(name: string): string {
-    return draftNameOf(this.#store, name, this.#options.series, this.#options.offered)
+    return tempNameOf(this.#store, name, this.#options.series, this.#options.offered)
   }
 
   async #namesIn(folder: string): Promise<readonly string[]> {
-    const survey = this.#survey
-    return (await survey.isFolder(folder)) ? this.#store.list(survey.pathOf(folder)) : []
+    const inspector = this.#inspector
+    return (await inspector.isFolder(folder)) ? this.#store.list(inspector.pathOf(folder)) : []
   }
 
   #add(file: number, piece: number): void {
@@ -180,8 +180,8 @@ export class Drafts {
     this.#counts[file] = (this.#counts[file] as number) + 1
   }
 
-  /** Without a list, the draft may be of an earlier version, so each piece is hashed. Single-piece files are never listed. */
-  async #checkDraft(
+  /** Without a list, the temporary file may be of an earlier version, so each piece is hashed. Single-piece files are never listed. */
+  async #checkTempFile(
     file: number,
     listed: ReadonlySet<number> | undefined,
     onFound: OnFound,
@@ -189,7 +189,7 @@ export class Drafts {
     const { name, bytes } = this.#fileAt(file)
     if (!this.#found.has(this.#nameOf(name))) return
     const path = this.pathOf(name)
-    const entry = await this.#store.look(path)
+    const entry = await this.#store.stat(path)
     if (entry?.kind !== 'file' || entry.isLinked || entry.bytes > bytes) return
     const [first, end] = this.pieces.rangeOf(file)
     for (let piece = first; piece < end && (piece - first) * PIECE_BYTES < entry.bytes; piece++) {

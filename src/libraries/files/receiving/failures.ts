@@ -25,9 +25,9 @@ const REASONS: ReadonlyMap<string, string> = new Map([
 export const IN_THE_WAY = 'something else is in the way'
 
 /** Retries an operation while the disk is full. It throws the disk-full error only when the fetch is over. */
-export type Insist = (act: () => Promise<unknown>) => Promise<void>
+export type RetryWhileFull = (act: () => Promise<unknown>) => Promise<void>
 
-/** Whether an error says that the disk has no room. */
+/** Whether an error means that the disk or the quota is full. */
 export function isFull(error: unknown): boolean {
   return codeOf(error) === 'ENOSPC' || codeOf(error) === 'EDQUOT'
 }
@@ -43,11 +43,11 @@ export function concernsEntry(error: unknown): boolean {
 /** Collects what fails, entry by entry. */
 export class Failures {
   readonly #reasons = new Map<string, string>()
-  readonly #insist: Insist
+  readonly #retryWhileFull: RetryWhileFull
   #firstError: unknown
 
-  constructor(insist: Insist) {
-    this.#insist = insist
+  constructor(retryWhileFull: RetryWhileFull) {
+    this.#retryWhileFull = retryWhileFull
   }
 
   get isEmpty(): boolean {
@@ -66,11 +66,11 @@ export class Failures {
     this.#reasons.set(name, typeof why === 'string' ? why : reasonOf(why))
   }
 
-  /** Works on an entry, unless it has failed. An error of the disk makes it fail, and a full disk makes this wait. */
+  /** Runs `act` for an entry that has not failed yet. A disk error marks the entry as failed, and a full disk causes retries. */
   async attempt(name: string, act: () => Promise<unknown>): Promise<void> {
     if (this.has(name)) return
     try {
-      await this.#insist(act)
+      await this.#retryWhileFull(act)
     } catch (error) {
       if (!concernsEntry(error)) throw error
       this.add(name, error)

@@ -1,9 +1,9 @@
-// The folders of one fetch. Their owner may write into them while it runs, and they get their modes and dates at its end.
+// Creates the folders of one fetch. They stay writable for their owner while it runs, and get their final modes and dates at its end.
 
 import { forEachAtOnce, UsageError } from '../../kit.ts'
 import { IN_THE_WAY } from './failures.ts'
 import type { EntryState } from './record.ts'
-import { type Site, userModeOf } from './site.ts'
+import { type FetchContext, userModeOf } from './site.ts'
 
 const OWNER = 0o700
 const LISTABLE = 0o500
@@ -18,27 +18,27 @@ interface Folder {
 
 /** The folders of this version and of earlier ones. */
 export class Folders {
-  readonly #site: Site
+  readonly #context: FetchContext
   #folders: Folder[] = []
   /** Those that open() has reached. */
   #opened: Folder[] = []
 
-  constructor(site: Site) {
-    this.#site = site
+  constructor(context: FetchContext) {
+    this.#context = context
   }
 
   /** Chooses the final modes, and records the temporary ones. Call it before the new version is added to the record. */
   async plan(offered: readonly EntryState[]): Promise<void> {
-    const { survey } = this.#site
-    const { record } = survey
+    const { inspector } = this.#context
+    const { record } = inspector
     const wanted = new Map(offered.map((state) => [state.name, state]))
     const former = record.names().filter((name) => record.statesOf(name, 'folder').length > 0)
     const temporary: EntryState[] = []
     this.#folders = []
     for (const name of new Set([...wanted.keys(), ...former])) {
       const state = { name, kind: 'folder', isTemporary: true } as const
-      const entry = await survey.look(name).catch(() => undefined)
-      const userMode = await userModeOf(this.#site, state, entry)
+      const entry = await inspector.stat(name).catch(() => undefined)
+      const userMode = await userModeOf(this.#context, state, entry)
       const offeredMode = wanted.get(name)?.mode ?? record.modeOf(name, 'folder')
       // A folder that the user created before our first fetch keeps its permissions.
       const isForeign =
@@ -74,18 +74,18 @@ export class Folders {
 
   /** Gives the folders their dates and modes. @param sync gets their paths, while their owner can still open them. */
   async close(sync?: (paths: string[]) => Promise<void>): Promise<void> {
-    const { survey, attributes } = this.#site
+    const { inspector, attributes } = this.#context
     const paths: string[] = []
     const unlistable: Folder[] = []
     await forEachAtOnce(this.#opened, async (folder) => {
       const { name, wanted, mode } = folder
       await this.#attempt(folder, async () => {
-        const entry = await survey.look(name)
+        const entry = await inspector.stat(name)
         if (entry?.kind !== 'folder') return
         const isListable = mode === undefined || (mode & LISTABLE) === LISTABLE
-        const subscription = { mode: isListable ? mode : undefined, modifiedAt: wanted?.modifiedAt }
-        await attributes.set(survey.pathOf(name), attributes.lacking(entry, subscription))
-        paths.push(survey.pathOf(name))
+        const desired = { mode: isListable ? mode : undefined, modifiedAt: wanted?.modifiedAt }
+        await attributes.set(inspector.pathOf(name), attributes.lacking(entry, desired))
+        paths.push(inspector.pathOf(name))
         if (!isListable) unlistable.push(folder)
       })
     })
@@ -93,33 +93,33 @@ export class Folders {
     // Children first, because the final mode of a parent may block access to them.
     for (const folder of unlistable.sort((one, other) => other.name.length - one.name.length)) {
       const { name, mode } = folder
-      await this.#attempt(folder, () => attributes.set(survey.pathOf(name), { mode }))
+      await this.#attempt(folder, () => attributes.set(inspector.pathOf(name), { mode }))
     }
     this.#opened = []
   }
 
-  /** A folder that is not on offer is no reason to fail. */
+  /** Ignores errors for folders that only earlier versions had. */
   #attempt({ name, wanted }: Folder, act: () => Promise<void>): Promise<void> {
-    if (wanted !== undefined) return this.#site.failures.attempt(name, act)
+    if (wanted !== undefined) return this.#context.failures.attempt(name, act)
     return act().catch(() => undefined)
   }
 
   async #open({ name, wanted, mode }: Folder): Promise<void> {
-    const { store, survey, attributes } = this.#site
-    const path = survey.pathOf(name)
-    const entry = await survey.look(name)
+    const { store, inspector, attributes } = this.#context
+    const path = inspector.pathOf(name)
+    const entry = await inspector.stat(name)
     if (entry?.kind !== 'folder') {
       if (wanted === undefined) return
       if (entry !== undefined) {
-        if (!(await survey.isOurs(name))) throw new UsageError(IN_THE_WAY)
+        if (!(await inspector.isOurs(name))) throw new UsageError(IN_THE_WAY)
         await store.remove(path)
       }
       await store.disk.mkdir(path, mode === undefined ? 0o777 : OWNER).catch(async (error) => {
         // Another offer may have the same folder.
-        if ((await survey.look(name))?.kind !== 'folder') throw error
+        if ((await inspector.stat(name))?.kind !== 'folder') throw error
       })
     }
-    survey.handleChange(name, true)
+    inspector.handleChange(name, true)
     if (mode !== undefined && entry?.mode !== (mode | OWNER)) {
       await attributes.set(path, { mode: mode | OWNER })
     }

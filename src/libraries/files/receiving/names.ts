@@ -1,22 +1,22 @@
-// Checks which names of an offer are valid on this machine, and names their drafts (temporary files). The disk itself refuses
+// Checks which names of an offer are valid on this machine, and names their temporary files. The disk itself refuses
 // names that only its file system forbids.
 
 import { utf8 } from '../../../../protocol/base/bytes.ts'
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import { bytesToId, type LeftOutEntry, type SeriesId } from '../../../../protocol/files/files.ts'
 import type { FileStore } from '../store.ts'
-import { type EntryState, markOf } from './record.ts'
+import { type EntryState, seriesPrefixOf } from './record.ts'
 
 const NAME_BYTES_MAX = 255
-/** Records, lists of pieces and the versions of updates. */
+/** Matches the names that Lyre reserves for its write records, piece lists and install roots. */
 const RESERVED = /^\.lyre-[\da-f]{8}|^lyre-[\da-f]+~\d/i
-/** Windows would not refuse all of them: it takes some for other files, for streams or for devices. */
+/** Checked here, because Windows accepts some of these names as aliases of other files, as alternate data streams or as devices. */
 const NOT_ON_WINDOWS =
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what it looks for.
   /[\u0000-\u001f<>:"\\|?*]|[. ]$|^(con|prn|aux|nul|conin\$|conout\$|(com|lpt)[0-9¹²³]) *(\.|$)/i
 
 /** Why this system cannot store an entry, or undefined if it can. */
-export function misfitOf(
+export function whyUnwritable(
   store: FileStore,
   { name, kind, content }: EntryState,
 ): string | undefined {
@@ -33,7 +33,7 @@ export function foldedName(name: string): string {
 }
 
 /** The entries whose names collide with an earlier one on a case-insensitive disk. */
-export function twinsAmong(entries: readonly EntryState[]): LeftOutEntry[] {
+export function caseCollisionsAmong(entries: readonly EntryState[]): LeftOutEntry[] {
   const firsts = new Map<string, string>()
   return entries.flatMap(({ name }) => {
     const folded = foldedName(name)
@@ -44,19 +44,19 @@ export function twinsAmong(entries: readonly EntryState[]): LeftOutEntry[] {
   })
 }
 
-/** Whether a name is that of a draft. */
-export function isDraftName(name: string, series: SeriesId): boolean {
-  return name.endsWith(`.${markOf(series)}.part`)
+/** Whether a name is that of a temporary file. */
+export function isTempName(name: string, series: SeriesId): boolean {
+  return name.endsWith(`.${seriesPrefixOf(series)}.part`)
 }
 
 /** `NAME.SERIES.part`, with a hash in place of the name if that would be too long, or is on offer itself. */
-export function draftNameOf(
+export function tempNameOf(
   store: FileStore,
   name: string,
   series: SeriesId,
   offered: ReadonlySet<string>,
 ): string {
-  const end = `.${markOf(series)}.part`
+  const end = `.${seriesPrefixOf(series)}.part`
   const folder = name.slice(0, name.lastIndexOf('/') + 1)
   const own = name.slice(folder.length) + end
   const fits = 3 * own.length <= NAME_BYTES_MAX || utf8(own).length <= NAME_BYTES_MAX

@@ -1,4 +1,4 @@
-// A file that lists the pieces in the drafts (temporary files) of a version: the version's id, then the number of each piece.
+// A file that lists the pieces in the temporary files of a version: the version's id, then the number of each piece.
 // It only saves reading, because a resumed fetch still verifies each listed piece.
 
 import { isEqual } from '../../../../protocol/base/bytes.ts'
@@ -8,7 +8,7 @@ import type { FileStore } from '../store.ts'
 const NUMBER_BYTES = 4
 const ID_BYTES = 32
 
-/** The list of one version. */
+/** The on-disk list of the received pieces of one version. */
 export class PieceListFile {
   readonly #store: FileStore
   readonly #path: string
@@ -26,7 +26,7 @@ export class PieceListFile {
 
   /** @returns undefined if there is no list of this version. */
   async read(): Promise<ReadonlySet<number> | undefined> {
-    const entry = await this.#store.look(this.#path)
+    const entry = await this.#store.stat(this.#path)
     if (entry?.kind !== 'file') return undefined
     // A crash can cut the last number.
     const bytes = entry.bytes - (entry.bytes % NUMBER_BYTES)

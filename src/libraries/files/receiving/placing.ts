@@ -1,4 +1,4 @@
-// Renames drafts (temporary files) to their final paths, but only after content, mode and date are fsynced. Files that become
+// Renames temporary files to their final paths, but only after content, mode and date are fsynced. Files that become
 // complete during an fsync, or soon after it, are batched into the next one.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
@@ -11,17 +11,17 @@ import {
   UsageError,
 } from '../../kit.ts'
 import type { StoreEntry } from '../store.ts'
-import { type Subscription, secondsOf } from './attributes.ts'
-import type { Drafts } from './drafts.ts'
+import { type DesiredAttributes, secondsOf } from './attributes.ts'
+import type { TempFiles } from './drafts.ts'
 import { IN_THE_WAY } from './failures.ts'
 import { foldedName } from './names.ts'
 import type { EntryState } from './record.ts'
-import { type Site, userModeOf } from './site.ts'
+import { type FetchContext, userModeOf } from './site.ts'
 import type { Finding } from './survey.ts'
 
 /** The pause between fsync batches. An fsync delays other writes, and takes little longer for many files than for one. */
-const REST_MS = 1_000
-/** A large draft is fsynced whenever it has grown by this much, so that the final fsync, for which the user waits, is short. */
+const PAUSE_MS = 1_000
+/** A large temporary file is fsynced whenever it has grown by this much, so that the final fsync, for which the user waits, is short. */
 const UNSYNCED_BYTES_MAX = 33_554_432
 /** With at least this many files, listing their folder is faster than a stat of each name. */
 const LISTED_MIN = 4
@@ -45,12 +45,12 @@ export interface WantedFile {
   readonly found: Finding
 }
 
-/** The last step of each file and link. */
-export class Placing {
+/** Moves each complete file and link to its final path. */
+export class FilePlacer {
   /** The paths of kept or hard-linked files that this fetch has not fsynced yet. */
   readonly unsynced: string[] = []
-  readonly #site: Site
-  readonly #drafts: Drafts
+  readonly #context: FetchContext
+  readonly #tempFiles: TempFiles
   #waiting: WantedFile[] = []
   #work: Promise<void> = Promise.resolve()
   readonly #schedule: Schedule
@@ -63,17 +63,17 @@ export class Placing {
   #earlySync: Promise<unknown> = Promise.resolve()
   #writer: Promise<BulkWriter | undefined> | undefined
 
-  constructor(site: Site, drafts: Drafts, schedule: Schedule) {
+  constructor(context: FetchContext, tempFiles: TempFiles, schedule: Schedule) {
     this.#schedule = schedule
-    this.#site = site
-    this.#drafts = drafts
+    this.#context = context
+    this.#tempFiles = tempFiles
   }
 
   /** Prepares for the files that have to be written. Their folder has to exist. */
   begin(missing: readonly EntryState[]): void {
-    const { store, survey } = this.#site
+    const { store, inspector } = this.#context
     if (missing.filter(isSmall).length < BULK_FILES_MIN) return
-    this.#writer = bulkWritersOf.get(store.disk)?.(survey.pathOf('.'))
+    this.#writer = bulkWritersOf.get(store.disk)?.(inspector.pathOf('.'))
   }
 
   /**
@@ -81,22 +81,22 @@ export class Placing {
    * @returns false if that would also change other hard links to the file.
    */
   async keep({ wanted }: WantedFile, entry: StoreEntry, isSettled: boolean): Promise<boolean> {
-    const { survey, attributes } = this.#site
-    const subscription = await this.#subscriptionFor(wanted, entry)
-    const lacking = attributes.lacking(entry, subscription)
+    const { inspector, attributes } = this.#context
+    const desired = await this.#desiredFor(wanted, entry)
+    const lacking = attributes.lacking(entry, desired)
     if (lacking !== undefined && entry.isLinked) return false
-    await attributes.set(survey.pathOf(wanted.name), lacking)
+    await attributes.set(inspector.pathOf(wanted.name), lacking)
     if (lacking !== undefined || !isSettled)
-      this.#syncLater(wanted.name, subscription.mode ?? entry.mode)
+      this.#syncLater(wanted.name, desired.mode ?? entry.mode)
     return true
   }
 
   /** Hard-links the identical file of the earlier version. @returns false if its attributes differ, or the link fails. */
   async share({ wanted }: WantedFile, entry: StoreEntry, from: string): Promise<boolean> {
-    const { store, survey, attributes } = this.#site
-    if (attributes.lacking(entry, await this.#subscriptionFor(wanted, undefined))) return false
+    const { store, inspector, attributes } = this.#context
+    if (attributes.lacking(entry, await this.#desiredFor(wanted, undefined))) return false
     try {
-      await store.disk.link(from, survey.pathOf(wanted.name))
+      await store.disk.link(from, inspector.pathOf(wanted.name))
     } catch {
       return false
     }
@@ -104,7 +104,7 @@ export class Placing {
     return true
   }
 
-  /** Counts the bytes added to a draft, and may fsync it in the background. Waits for the previous fsync, as backpressure. */
+  /** Counts the bytes added to a temporary file, and may fsync it in the background. Waits for the previous fsync, as backpressure. */
   async handleGrowth(file: WantedFile, bytes: number): Promise<void> {
     const unsynced = (this.#unsyncedBytes.get(file.index) ?? 0) + bytes
     this.#unsyncedBytes.set(file.index, unsynced % UNSYNCED_BYTES_MAX)
@@ -114,42 +114,41 @@ export class Placing {
     await before
   }
 
-  /** Sets the attributes of a complete draft. It is fsynced and renamed in the background. */
+  /** Sets the attributes of a complete temporary file. It is fsynced and renamed in the background. */
   async add(file: WantedFile): Promise<void> {
-    const { store, attributes } = this.#site
+    const { store, attributes } = this.#context
     const { wanted, found } = file
-    const draft = this.#drafts.pathOf(wanted.name)
-    if (wanted.bytes === 0) await store.write(draft, 0, new Uint8Array())
-    const subscription = await this.#subscriptionFor(wanted, found.entry)
-    const mode = subscription.mode ?? (await attributes.newModeOf('file'))
-    if (mode & READABLE) await attributes.set(draft, { ...subscription, mode })
+    const tempPath = this.#tempFiles.pathOf(wanted.name)
+    if (wanted.bytes === 0) await store.write(tempPath, 0, new Uint8Array())
+    const desired = await this.#desiredFor(wanted, found.entry)
+    const mode = desired.mode ?? (await attributes.newModeOf('file'))
+    if (mode & READABLE) await attributes.set(tempPath, { ...desired, mode })
     else {
       await this.#earlySync
-      if (this.#site.failures.has(wanted.name)) return
+      if (this.#context.failures.has(wanted.name)) return
       // The mode forbids reading, so a later fsync could not open the file.
-      await closeAfter(store.disk.open(draft, 'r+'), async (opened) => {
-        await attributes.set(draft, { ...subscription, mode })
+      await closeAfter(store.disk.open(tempPath, 'r+'), async (opened) => {
+        await attributes.set(tempPath, { ...desired, mode })
         await opened.sync()
       })
-      return this.#name(file)
+      return this.#rename(file)
     }
-    this.#nameLater(file)
+    this.#renameLater(file)
   }
 
-  /** Writes the draft of a small file and adds it, in one step. @returns false if it needs the usual steps. */
+  /** Writes the temporary file of a small file and adds it, in one step. @returns false if it needs the usual steps. */
   async addWhole(file: WantedFile, content: Uint8Array): Promise<boolean> {
     const { index, wanted, found } = file
     const writer = this.#writer && isSmall(wanted) ? await this.#writer : undefined
     if (writer === undefined) return false
-    const subscription = await this.#subscriptionFor(wanted, found.entry)
-    const mode = subscription.mode ?? (await this.#site.attributes.newModeOf('file'))
+    const desired = await this.#desiredFor(wanted, found.entry)
+    const mode = desired.mode ?? (await this.#context.attributes.newModeOf('file'))
     if (!(mode & READABLE)) return false
-    const seconds =
-      subscription.modifiedAt === undefined ? undefined : secondsOf(subscription.modifiedAt)
-    const draft = this.#drafts.pathOf(wanted.name)
-    if (!(await writer.create(draft, { content, mode, seconds }))) return false
-    this.#drafts.handleWritten(index)
-    this.#nameLater(file)
+    const seconds = desired.modifiedAt === undefined ? undefined : secondsOf(desired.modifiedAt)
+    const tempPath = this.#tempFiles.pathOf(wanted.name)
+    if (!(await writer.create(tempPath, { content, mode, seconds }))) return false
+    this.#tempFiles.handleWritten(index)
+    this.#renameLater(file)
     return true
   }
 
@@ -170,95 +169,96 @@ export class Placing {
 
   /** Creates a symlink, and renames it atomically over whatever is at its path. */
   async link(wanted: EntryState): Promise<void> {
-    const { store, survey, attributes, overwrite } = this.#site
+    const { store, inspector, attributes, overwrite } = this.#context
     const { name, content = '', modifiedAt } = wanted
-    const found = await survey.judge(wanted, { overwrite })
+    const found = await inspector.compare(wanted, { overwrite })
     if (found.verdict === 'same') {
       if (found.entry.modifiedAt === modifiedAt) return
-      return attributes.dateLink(survey.pathOf(name), modifiedAt)
+      return attributes.dateLink(inspector.pathOf(name), modifiedAt)
     }
     if (found.verdict === 'blocked') throw new UsageError(IN_THE_WAY)
-    const draft = this.#drafts.pathOf(name)
-    await store.remove(draft)
-    await store.disk.symlink(content, draft).catch((error: unknown) => {
+    const tempPath = this.#tempFiles.pathOf(name)
+    await store.remove(tempPath)
+    await store.disk.symlink(content, tempPath).catch((error: unknown) => {
       if (!NO_LINKS.includes(codeOf(error))) throw error
       throw new UsageError(`this disk has no links, or this user may make none: ${codeOf(error)}`)
     })
-    await attributes.dateLink(draft, modifiedAt)
+    await attributes.dateLink(tempPath, modifiedAt)
     await this.#replace(name, found)
   }
 
-  async #subscriptionFor(wanted: EntryState, entry: StoreEntry | undefined): Promise<Subscription> {
-    const mode = (await userModeOf(this.#site, wanted, entry)) ?? wanted.mode
+  async #desiredFor(wanted: EntryState, entry: StoreEntry | undefined): Promise<DesiredAttributes> {
+    const mode = (await userModeOf(this.#context, wanted, entry)) ?? wanted.mode
     return { mode, modifiedAt: wanted.modifiedAt }
   }
 
   #syncLater(name: string, mode: number): void {
-    if (mode & READABLE) this.unsynced.push(this.#site.survey.pathOf(name))
+    if (mode & READABLE) this.unsynced.push(this.#context.inspector.pathOf(name))
   }
 
-  #nameLater(file: WantedFile): void {
+  #renameLater(file: WantedFile): void {
     if (this.#waiting.push(file) > 1) return
-    this.#work = this.#work.then(() => this.#nameWaiting()).then(() => this.#rest())
+    this.#work = this.#work.then(() => this.#renameWaiting()).then(() => this.#pause())
     // The error comes out of settled().
     this.#work.catch(() => undefined)
   }
 
-  async #rest(): Promise<void> {
+  async #pause(): Promise<void> {
     if (this.#isEnding) return
     let cancel = () => {}
     await new Promise<void>((resolve) => {
       this.#wake = resolve
-      cancel = this.#schedule(REST_MS, resolve)
+      cancel = this.#schedule(PAUSE_MS, resolve)
     })
     cancel()
   }
 
   /** @returns false if the files have failed. */
   async #sync(files: readonly WantedFile[]): Promise<boolean> {
-    const { store, failures } = this.#site
-    const drafts = files.map(({ wanted }) => this.#drafts.pathOf(wanted.name))
+    const { store, failures } = this.#context
+    const tempFiles = files.map(({ wanted }) => this.#tempFiles.pathOf(wanted.name))
     try {
-      await store.syncAll(drafts)
+      await store.syncAll(tempFiles)
       return true
     } catch (error) {
       // A second sync would report no error, although the content may be lost.
       for (const { wanted } of files) failures.add(wanted.name, error)
-      await forEachAtOnce(drafts, (draft) => store.remove(draft).catch(() => undefined))
+      await forEachAtOnce(tempFiles, (tempPath) => store.remove(tempPath).catch(() => undefined))
       return false
     }
   }
 
-  async #nameWaiting(): Promise<void> {
+  async #renameWaiting(): Promise<void> {
     const files = this.#waiting
     this.#waiting = []
     // The background fsync may be the only one that reports a write error for these files.
     await this.#earlySync
     if (!(await this.#sync(files))) return
     const folders = new Map<string, WantedFile[]>()
-    for (const file of this.#writer ? await this.#nameInBulk(files) : files) {
+    for (const file of this.#writer ? await this.#renameInBulk(files) : files) {
       const folder = parentOf(file.wanted.name)
       if (folders.get(folder)?.push(file) === undefined) folders.set(folder, [file])
     }
-    await forEachAtOnce(folders, ([folder, inside]) => this.#nameIn(folder, inside))
+    await forEachAtOnce(folders, ([folder, inside]) => this.#renameIn(folder, inside))
   }
 
   /** Renames the files whose paths were free and still are. @returns the other files. */
-  async #nameInBulk(files: readonly WantedFile[]): Promise<WantedFile[]> {
-    const { survey, failures } = this.#site
+  async #renameInBulk(files: readonly WantedFile[]): Promise<WantedFile[]> {
+    const { inspector, failures } = this.#context
     const writer = await this.#writer
     const renamings = files.map(({ wanted: { name }, found }) => {
       const isFree = found.verdict === 'free' && !failures.has(name)
-      return isFree && writer?.rename(this.#drafts.pathOf(name), survey.pathOf(name))
+      return isFree && writer?.rename(this.#tempFiles.pathOf(name), inspector.pathOf(name))
     })
-    const named = await Promise.all(renamings)
-    for (const [at, { index }] of files.entries()) if (named[at]) this.#drafts.handlePlaced(index)
-    return files.filter((_, at) => !named[at])
+    const renamed = await Promise.all(renamings)
+    for (const [at, { index }] of files.entries())
+      if (renamed[at]) this.#tempFiles.handlePlaced(index)
+    return files.filter((_, at) => !renamed[at])
   }
 
-  async #nameIn(folder: string, files: readonly WantedFile[]): Promise<void> {
-    const { store, survey, failures } = this.#site
-    const listing = files.length < LISTED_MIN ? undefined : store.list(survey.pathOf(folder))
+  async #renameIn(folder: string, files: readonly WantedFile[]): Promise<void> {
+    const { store, inspector, failures } = this.#context
+    const listing = files.length < LISTED_MIN ? undefined : store.list(inspector.pathOf(folder))
     const names = await listing?.catch(() => undefined)
     const taken = names && new Set(names.map(foldedName))
     await forEachAtOnce(files, (file) => {
@@ -266,38 +266,38 @@ export class Placing {
       const own = foldedName(name.slice(name.lastIndexOf('/') + 1))
       let isFree = file.found.verdict === 'free' && taken?.has(own) === false
       return failures.attempt(name, () => {
-        const named = this.#name(file, isFree)
+        const renamed = this.#rename(file, isFree)
         // A retry after a full disk must not trust the stale folder listing.
         isFree = false
-        return named
+        return renamed
       })
     })
   }
 
   /** The user, or another program that fetches the same, may have taken the name since the fetch began. */
-  async #name({ index, wanted, found }: WantedFile, isFree = false): Promise<void> {
-    const { store, survey, attributes, overwrite } = this.#site
-    const draft = this.#drafts.pathOf(wanted.name)
-    const now = isFree ? found : await survey.judge(wanted, { overwrite })
+  async #rename({ index, wanted, found }: WantedFile, isFree = false): Promise<void> {
+    const { store, inspector, attributes, overwrite } = this.#context
+    const tempPath = this.#tempFiles.pathOf(wanted.name)
+    const now = isFree ? found : await inspector.compare(wanted, { overwrite })
     if (now.verdict === 'blocked') throw new UsageError(IN_THE_WAY)
-    if (now.verdict === 'same' && (await store.look(draft)) === undefined) {
-      return this.#drafts.handlePlaced(index)
+    if (now.verdict === 'same' && (await store.stat(tempPath)) === undefined) {
+      return this.#tempFiles.handlePlaced(index)
     }
     if (now.entry !== undefined && now.entry.mode !== found.entry?.mode) {
-      await attributes.set(draft, { mode: await userModeOf(this.#site, wanted, now.entry) })
+      await attributes.set(tempPath, { mode: await userModeOf(this.#context, wanted, now.entry) })
     }
     await this.#replace(wanted.name, now)
-    this.#drafts.handlePlaced(index)
+    this.#tempFiles.handlePlaced(index)
   }
 
   async #replace(name: string, { entry }: Finding): Promise<void> {
-    const { store, survey } = this.#site
-    const path = survey.pathOf(name)
+    const { store, inspector } = this.#context
+    const path = inspector.pathOf(name)
     if (entry?.kind === 'folder') {
       await store.disk.rm(path, { recursive: true })
-      survey.handleChange(name, false)
+      inspector.handleChange(name, false)
     }
-    await store.rename(this.#drafts.pathOf(name), path)
+    await store.rename(this.#tempFiles.pathOf(name), path)
   }
 }
 

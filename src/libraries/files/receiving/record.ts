@@ -30,7 +30,7 @@ export interface EntryState {
 }
 
 /** A version of the offer, and when it was published. */
-export interface Edition {
+export interface VersionStamp {
   readonly id: string
   readonly at: number
 }
@@ -39,13 +39,13 @@ export interface Edition {
 export type RecordMemory = RecentMap<string, string>
 
 /** The prefix of a series id that appears in the names of Lyre's own files. */
-export function markOf(series: SeriesId): string {
+export function seriesPrefixOf(series: SeriesId): string {
   return series.slice(0, 8)
 }
 
 /** The name of the record in its folder. */
 export function recordName(series: SeriesId): string {
-  return `.lyre-${markOf(series)}.files`
+  return `.lyre-${seriesPrefixOf(series)}.files`
 }
 
 /** Identifies the content of a file: the hash of its only piece, or else the hash of the hashes of all pieces. */
@@ -87,7 +87,7 @@ export class WriteRecord {
   readonly #states = new Map<string, EntryState | EntryState[]>()
   /** Whether it may differ from what is safely on the disk. A crash may have come before the sync of a file that was loaded. */
   #isChanged = true
-  #latest: Edition | undefined
+  #latest: VersionStamp | undefined
   /** The name of the offer. */
   #name: string | undefined
   #proofs: readonly Proof[] = []
@@ -102,7 +102,7 @@ export class WriteRecord {
   /** Damaged lines are skipped, so their entries become untracked. @throws UsageError if a later Lyre has written the file. */
   async load(): Promise<void> {
     let text = this.#memory?.get(this.#path)
-    if (this.#memory === undefined && (await this.#store.look(this.#path))?.kind === 'file') {
+    if (this.#memory === undefined && (await this.#store.stat(this.#path))?.kind === 'file') {
       text = await this.#store.disk.readFile(this.#path, 'utf8')
     }
     if (text === undefined) return
@@ -122,9 +122,9 @@ export class WriteRecord {
   async inherit(name: string): Promise<void> {
     if (this.#latest !== undefined) return
     for (const file of await this.#store.list(this.#folder).catch(() => [])) {
-      const [, mark] = RECORD.exec(file) ?? []
-      if (mark === undefined) continue
-      const other = new WriteRecord(this.#store, this.#folder, mark)
+      const [, seriesPrefix] = RECORD.exec(file) ?? []
+      if (seriesPrefix === undefined) continue
+      const other = new WriteRecord(this.#store, this.#folder, seriesPrefix)
       // The record of another user cannot be read, and its files are then in the way.
       await other.load().catch(() => undefined)
       const files = other.names().filter((one) => other.statesOf(one, 'file').length > 0)
@@ -142,7 +142,7 @@ export class WriteRecord {
   }
 
   /** The version that the last fetch has begun to write. */
-  get latest(): Edition | undefined {
+  get latest(): VersionStamp | undefined {
     return this.#latest
   }
 
@@ -159,7 +159,7 @@ export class WriteRecord {
     at,
     name,
     proof,
-  }: Edition & { name?: string | undefined; proof?: Proof | undefined }): void {
+  }: VersionStamp & { name?: string | undefined; proof?: Proof | undefined }): void {
     this.#name = name ?? this.#name
     this.#proofs = withProof(this.#proofs, proof)
     if (id !== this.#latest?.id || at > this.#latest.at) this.#latest = { id, at }
@@ -226,25 +226,25 @@ export class WriteRecord {
   async save(): Promise<void> {
     const store = this.#store
     if (!this.#isChanged) return
-    const draft = `${this.#path}.new`
+    const tempPath = `${this.#path}.new`
     await store.disk.mkdir(this.#folder, { recursive: true })
     if (this.#memory !== undefined) {
       this.#memory.set(this.#path, [...this.#texts()].join(''))
       return
     }
     try {
-      // It has the names and hashes of private files.
+      // Only the owner may read the record, because it has the names and hashes of private files.
       await closeAfter(
-        store.disk.open(draft, 'w', { mode: 0o600, followLink: false }),
+        store.disk.open(tempPath, 'w', { mode: 0o600, followLink: false }),
         async (file) => {
           for (const text of this.#texts()) await file.write(text)
           await file.sync()
         },
       )
-      await store.rename(draft, this.#path)
+      await store.rename(tempPath, this.#path)
     } catch (error) {
-      await store.remove(draft).catch(() => undefined)
-      // Another program that fetches the same offer may have renamed the draft.
+      await store.remove(tempPath).catch(() => undefined)
+      // Another program that fetches the same offer may have renamed the temporary file.
       if (!isMissing(error)) throw error
     }
     await store.syncFolder(this.#folder)
@@ -256,7 +256,7 @@ export class WriteRecord {
     return Array.isArray(states) ? states : [states]
   }
 
-  /** The file in parts, because all of it would take much memory. */
+  /** Yields the content of the file in chunks, to save memory. */
   *#texts(): Iterable<string> {
     const proofs = this.#proofs.length > 0 ? this.#proofs : undefined
     const head = { version: VERSION, latest: this.#latest, name: this.#name, proofs }

@@ -1,9 +1,9 @@
-// Removes what earlier versions had and this one lacks.
+// Deletes the entries that earlier versions had and the new version lacks.
 
 import type { Manifest } from '../../../../protocol/files/files.ts'
 import { codeOf, forEachAtOnce } from '../../kit.ts'
 import { foldedName, isWithin } from './names.ts'
-import type { Site } from './site.ts'
+import type { FetchContext } from './site.ts'
 
 /**
  * Entries that the user has changed stay, and so do the folders around them.
@@ -11,12 +11,12 @@ import type { Site } from './site.ts'
  * @returns the names that are gone.
  */
 export async function removeFormer(
-  { store, survey, attributes, failures }: Site,
+  { store, inspector, attributes, failures }: FetchContext,
   { leftOut, isPlain }: Manifest,
   offered: ReadonlySet<string>,
   deletes: boolean,
 ): Promise<string[]> {
-  const { record } = survey
+  const { record } = inspector
   // An older Lyre relays only the plain part of a version, and does not say which entries it dropped.
   const mayRemove = deletes && !(isPlain && record.hasAttributes)
   const spared = new Set(leftOut.map(({ name }) => name))
@@ -26,25 +26,25 @@ export async function removeFormer(
   const gone: string[] = []
   if (!mayRemove) {
     await forEachAtOnce(former, async (name) => {
-      if ((await survey.look(name).catch(() => true)) === undefined) gone.push(name)
+      if ((await inspector.stat(name).catch(() => true)) === undefined) gone.push(name)
     })
     return gone
   }
   await forEachAtOnce(former, (name) =>
     failures.attempt(name, async () => {
-      const entry = await survey.look(name)
+      const entry = await inspector.stat(name)
       const isRenamed = folded.has(foldedName(name)) && (await attributes.traits()).ignoresCase
       if (entry === undefined || isRenamed) return void gone.push(name)
-      if (!(await survey.isOurs(name))) return
+      if (!(await inspector.isOurs(name))) return
       if (entry.kind === 'folder') return void folders.push(name)
-      await store.remove(survey.pathOf(name))
+      await store.remove(inspector.pathOf(name))
       gone.push(name)
     }),
   )
   for (const name of folders.sort().reverse()) {
     await failures.attempt(name, async () => {
       try {
-        await store.disk.rmdir(survey.pathOf(name))
+        await store.disk.rmdir(inspector.pathOf(name))
         gone.push(name)
       } catch (error) {
         if (codeOf(error) !== 'ENOTEMPTY' && codeOf(error) !== 'EEXIST') throw error

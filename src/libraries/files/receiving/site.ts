@@ -4,14 +4,14 @@ import type { FileStore, StoreEntry } from '../store.ts'
 import type { AttributeWriter } from './attributes.ts'
 import type { Failures } from './failures.ts'
 import type { EntryState } from './record.ts'
-import type { Survey } from './survey.ts'
+import type { FolderInspector } from './survey.ts'
 
 /** The target folder of a fetch, with its helpers and options. */
-export interface Site {
+export interface FetchContext {
   readonly store: FileStore
-  readonly survey: Survey
+  readonly inspector: FolderInspector
   /** The folder of an earlier version, from which content and the modes of the user come. */
-  readonly like: Survey | undefined
+  readonly like: FolderInspector | undefined
   readonly attributes: AttributeWriter
   readonly failures: Failures
   readonly overwrite: boolean
@@ -19,12 +19,13 @@ export interface Site {
 
 /** The mode that the user has chosen for an entry, here or in the earlier version. @param entry what is at its path here. */
 export async function userModeOf(
-  { survey, like, attributes }: Site,
+  { inspector, like, attributes }: FetchContext,
   { name, kind }: Pick<EntryState, 'name' | 'kind'>,
   entry: StoreEntry | undefined,
 ): Promise<number | undefined> {
-  const here = entry?.kind === kind ? await survey.userModeOf(name, entry, attributes) : undefined
+  const here =
+    entry?.kind === kind ? await inspector.userModeOf(name, entry, attributes) : undefined
   if (here !== undefined || like === undefined) return here
-  const earlier = await like.look(name).catch(() => undefined)
+  const earlier = await like.stat(name).catch(() => undefined)
   return earlier?.kind === kind ? like.userModeOf(name, earlier, attributes) : undefined
 }

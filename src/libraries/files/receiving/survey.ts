@@ -1,11 +1,11 @@
-// Inspects a folder, and tells entries that the record tracks (ours) from the user's. It changes nothing, and never follows symlinks.
+// Inspects a folder, and distinguishes tracked entries (ours) from the user's. It changes nothing, and never follows symlinks.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import { PIECE_BYTES, piecesOf, type SeriesId } from '../../../../protocol/files/files.ts'
 import { codeOf } from '../../kit.ts'
 import type { FileStore, StoreEntry } from '../store.ts'
 import type { AttributeWriter } from './attributes.ts'
-import { foldedName, isDraftName } from './names.ts'
+import { foldedName, isTempName } from './names.ts'
 import { contentOf, type EntryState, type RecordMemory, WriteRecord } from './record.ts'
 
 const HASH_BYTES = 32
@@ -17,8 +17,8 @@ export type Finding =
   | { readonly verdict: 'free'; readonly entry?: undefined }
   | { readonly verdict: 'same' | 'replaceable' | 'blocked'; readonly entry: StoreEntry }
 
-/** How to judge an entry. */
-export interface JudgeOptions {
+/** The options of compare(). */
+export interface CompareOptions {
   /** Whether a file may be replaced, and a link by a link, although they are the user's. */
   readonly overwrite?: boolean
   /** Called with the size of each piece that was read. It may throw to end the reading. */
@@ -26,7 +26,7 @@ export interface JudgeOptions {
 }
 
 /** One folder, as the fetches of one offer see it. Names are relative to it. */
-export class Survey {
+export class FolderInspector {
   readonly record: WriteRecord
   readonly #store: FileStore
   readonly #folder: string
@@ -41,10 +41,10 @@ export class Survey {
   #spellings: Map<string, string[]> | undefined
 
   /** The folder and its record need not exist. */
-  static async of(store: FileStore, folder: string, series: SeriesId): Promise<Survey> {
-    const survey = new Survey(store, folder, series)
-    await survey.record.load()
-    return survey
+  static async of(store: FileStore, folder: string, series: SeriesId): Promise<FolderInspector> {
+    const inspector = new FolderInspector(store, folder, series)
+    await inspector.record.load()
+    return inspector
   }
 
   /** Load the record before any other call. */
@@ -63,21 +63,21 @@ export class Survey {
   }
 
   /** @returns undefined if nothing is there, or if the name leads through a link. */
-  async look(name: string): Promise<StoreEntry | undefined> {
-    return (await this.isFolder(parentOf(name))) ? this.#store.look(this.pathOf(name)) : undefined
+  async stat(name: string): Promise<StoreEntry | undefined> {
+    return (await this.isFolder(parentOf(name))) ? this.#store.stat(this.pathOf(name)) : undefined
   }
 
   /** Whether a name is a folder with no symlink in its path. The answer is cached until handleChange(). */
   isFolder(name: string): Promise<boolean> {
     const known = name === '' ? Promise.resolve(true) : this.#folders.get(name)
     if (known !== undefined) return known
-    const answer = this.look(name).then((entry) => entry?.kind === 'folder')
+    const answer = this.stat(name).then((entry) => entry?.kind === 'folder')
     this.#folders.set(name, answer)
     answer.catch(() => this.#folders.delete(name))
     return answer
   }
 
-  /** A folder was made or removed. */
+  /** Updates the cache of isFolder() after a folder was created or removed. */
   handleChange(name: string, isFolder: boolean): void {
     if (isFolder) this.#folders.set(name, Promise.resolve(true))
     else this.#folders.clear()
@@ -85,16 +85,16 @@ export class Survey {
 
   /** Whether we made this folder, or wrote this file or link and it has that content still. */
   async isOurs(name: string): Promise<boolean> {
-    const entry = await this.look(name)
+    const entry = await this.stat(name)
     if (entry === undefined) return false
     const states = this.record.statesOf(name, entry.kind)
     return (await this.#match(name, entry, states, {})) !== undefined
   }
 
   /** Compares an offered entry with what is at its path. */
-  async judge(wanted: EntryState, options: JudgeOptions): Promise<Finding> {
+  async compare(wanted: EntryState, options: CompareOptions): Promise<Finding> {
     const { name, kind } = wanted
-    const entry = await this.look(name)
+    const entry = await this.stat(name)
     if (entry === undefined) return { verdict: 'free' }
     const isSameKind = entry.kind === kind
     const mayOverwrite = entry.kind === 'file' ? kind !== 'folder' : isSameKind
@@ -136,10 +136,10 @@ export class Survey {
     return (await this.#match(name, entry, states, {})) !== undefined
   }
 
-  /** Whether all that is in a folder is ours. */
+  /** Whether Lyre wrote everything in a folder, recursively. */
   async #ownsAll(folder: string): Promise<boolean> {
     for (const inner of await this.#store.list(this.pathOf(folder))) {
-      if (isDraftName(inner, this.#series)) continue
+      if (isTempName(inner, this.#series)) continue
       const name = `${folder}/${inner}`
       if (!(await this.isOurs(name))) return false
       if ((await this.isFolder(name)) && !(await this.#ownsAll(name))) return false
@@ -152,7 +152,7 @@ export class Survey {
     name: string,
     entry: StoreEntry,
     states: readonly EntryState[],
-    { onRead }: JudgeOptions,
+    { onRead }: CompareOptions,
   ): Promise<EntryState | undefined> {
     if (entry.kind === 'folder' || states.length === 0) return states[0]
     if (entry.kind === 'link') {
@@ -182,7 +182,7 @@ export class Survey {
   async #contentOf(
     name: string,
     { bytes, version }: StoreEntry,
-    onRead: JudgeOptions['onRead'],
+    onRead: CompareOptions['onRead'],
   ): Promise<string> {
     const known = this.#contents.get(name)
     if (known?.version === version) return known.content

@@ -1,11 +1,11 @@
-// What a machine answers to the last release that a deploy has offered it.
+// Tracks the status that a machine reports (its "answer") for the last release that a deploy has offered it.
 // Spec: releases.md.
 
 import type { Answer } from '../../../../protocol/files/machines.ts'
 import type { UpdateState, Version } from '../../../../protocol/files/update-state.ts'
 import type { Update } from './options.ts'
 
-/** The answer of one folder. */
+/** The reported status of one updated folder. */
 export class Answers {
   /** The part of the answer that cannot be derived from the stored state. */
   #last: Answer | undefined
@@ -27,7 +27,7 @@ export class Answers {
     this.#last = { mark, state: 'refused', reason }
   }
 
-  /** A step of a release. @param isIdle whether the machine does not work on it. */
+  /** Records a step of the update to a release. @param isIdle whether the machine is not working on it. */
   handleUpdate(
     mark: string,
     { state, error, putAside = [] }: Pick<Update, 'state' | 'error' | 'putAside'>,
@@ -46,7 +46,7 @@ export class Answers {
     }
   }
 
-  /** The answer in this state. */
+  /** Derives the answer from the stored state. */
   answerIn({ current, pending, failed }: UpdateState): Answer | undefined {
     const last = this.#last
     if (last === undefined) return undefined

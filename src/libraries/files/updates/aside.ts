@@ -2,7 +2,6 @@
 // A carried entry (a local file from before the first deploy) moves back when the visible version no longer ships its name.
 
 import {
-  COMPANIONS,
   changeFolder,
   foldersAbove,
   isSameFile,
@@ -10,17 +9,18 @@ import {
   OWNER,
   orAbsent,
   readList,
+  SIDECAR_SUFFIXES,
   targetAt,
 } from './entries.ts'
-import { ASIDE, CURRENT, type Home, linkTo } from './home.ts'
+import { BACKUP_FOLDER, CURRENT, type InstallRoot, linkTo } from './home.ts'
 import type { Move, Mover } from './moves.ts'
 import type { PutAside } from './options.ts'
-import type { Tree } from './tree.ts'
+import type { ReleaseFolder } from './tree.ts'
 
 /** The file that maps each carried entry that a shipped one displaced to its backup folder. */
 const DISPLACED = 'displaced.json'
 
-/** Why an entry is reported. */
+/** The reasons that are reported for entries that were backed up, or could not be moved. */
 export const REASONS = {
   leftOver: 'it was left over: if it is data, name it with --data',
   inTheWay: 'it was in the way of the version',
@@ -32,18 +32,18 @@ export const REASONS = {
   stuck: 'this user cannot move it, so it stays in an earlier version: move or remove it there',
 } as const
 
-/** The folder `aside` of a home, and the entries that have come there since the last report. */
-export class Aside {
-  readonly #home: Home
+/** Moves entries to the backup folder `aside`, and remembers them until the next report. */
+export class Backups {
+  readonly #root: InstallRoot
   readonly #mover: Mover
   #unreported: PutAside[] = []
 
-  constructor(home: Home, mover: Mover) {
-    this.#home = home
+  constructor(root: InstallRoot, mover: Mover) {
+    this.#root = root
     this.#mover = mover
   }
 
-  /** Each entry is returned once. */
+  /** Returns the entries that were backed up since the last call. */
   takeReport(): PutAside[] {
     return this.#unreported.splice(0)
   }
@@ -56,33 +56,33 @@ export class Aside {
 
   /** Backs up a file as a hard link, so that an atomic rename can replace the original. */
   async keep(folder: string, name: string, reason: string): Promise<void> {
-    const { disk } = this.#home
-    const path = this.#home.at(await this.#findPlace(disk.path.basename(folder), name), name)
+    const { disk } = this.#root
+    const path = this.#root.at(await this.#findPlace(disk.path.basename(folder), name), name)
     await disk.link(disk.path.join(folder, name), path)
     await disk.sync(disk.path.dirname(path))
     this.#unreported.push({ name, path, reason })
   }
 
   /**
-   * Moves entries of a tree here, and leaves links for a program that still runs there.
+   * Moves entries of a release folder here, and leaves links for a program that still runs there.
    * @param isDisplaced whether putBack() has to find an entry.
    * @returns the names that cannot move.
    */
   async takeFrom(
-    tree: string,
+    releaseFolder: string,
     names: readonly string[],
     reasonOf: (name: string) => string,
     isDisplaced: (name: string) => boolean,
   ): Promise<string[]> {
-    const home = this.#home
+    const root = this.#root
     const moves = new Map<string, Move>()
     const displaced: [string, string][] = []
     for (const name of names) {
-      const place = await this.#findPlace(tree, name)
+      const place = await this.#findPlace(releaseFolder, name)
       if (isDisplaced(name)) displaced.push([name, place])
       moves.set(name, {
-        from: home.at(tree, name),
-        to: home.at(place, name),
+        from: root.at(releaseFolder, name),
+        to: root.at(place, name),
         link: linkTo(place, name),
       })
     }
@@ -91,21 +91,21 @@ export class Aside {
     }
     const errors = await this.#mover.moveAll([...moves.values()])
     for (const [name, move] of moves) {
-      if (errors.has(move)) home.chores.fail(`put aside ${move.from}`, errors.get(move))
+      if (errors.has(move)) root.bestEffort.fail(`put aside ${move.from}`, errors.get(move))
       else this.#unreported.push({ name, path: move.to, reason: reasonOf(name) })
     }
     return [...moves].flatMap(([name, move]) => (errors.has(move) ? [name] : []))
   }
 
-  /** Gives the visible tree the displaced entries whose names are free again, and reports those that cannot move. */
-  async putBack(visible: Tree, isData: (name: string) => boolean): Promise<void> {
+  /** Moves displaced entries back into the visible release folder once their names are free, and reports those that cannot move. */
+  async putBack(visible: ReleaseFolder, isData: (name: string) => boolean): Promise<void> {
     const displaced = await this.#readDisplaced()
     const count = displaced.size
     for (const [name, place] of displaced) {
       if (visible.isShipped(name) || isData(name)) continue
-      const path = this.#home.at(place, name)
+      const path = this.#root.at(place, name)
       const moving = this.#moveBack(name, place, visible)
-      if (await this.#home.chores.attempt(`bring back ${path}`, moving)) displaced.delete(name)
+      if (await this.#root.bestEffort.attempt(`bring back ${path}`, moving)) displaced.delete(name)
       else this.#unreported.push({ name, path, reason: REASONS.notBack })
     }
     if (displaced.size < count) await this.#writeDisplaced(displaced)
@@ -116,18 +116,18 @@ export class Aside {
    * @param successor the path of the entry that will take the name. Hard links to its files are left from an interrupted move.
    */
   async clear(folder: string, name: string, reason: string, successor?: string): Promise<void> {
-    const { disk } = this.#home
+    const { disk } = this.#root
     const { join, dirname, basename } = disk.path
     const path = join(folder, name)
     let place: string | undefined
-    for (const ending of ['', ...COMPANIONS]) {
+    for (const ending of ['', ...SIDECAR_SUFFIXES]) {
       if ((await orAbsent(disk.lstat(path + ending))) === undefined) continue
       if (successor !== undefined && (await isSameFile(disk, path + ending, successor + ending))) {
         await changeFolder(disk, dirname(path), () => disk.unlink(path + ending))
         continue
       }
       place ??= await this.#findPlace(basename(folder), name)
-      const to = this.#home.at(place, name + ending)
+      const to = this.#root.at(place, name + ending)
       await changeFolder(disk, dirname(path), () => disk.rename(path + ending, to))
       this.#unreported.push({ name: name + ending, path: to, reason })
       await disk.sync(dirname(to))
@@ -135,22 +135,22 @@ export class Aside {
     }
   }
 
-  /** Leaves a symlink behind, because a former tree links to the backup. @returns false if the entry stays here. */
-  async #moveBack(name: string, place: string, visible: Tree): Promise<boolean> {
-    const home = this.#home
-    const { disk, store } = home
-    const [from, to] = [home.at(place, name), visible.pathOf(name)]
+  /** Leaves a symlink behind, because a former release folder links to the backup. @returns false if the entry stays here. */
+  async #moveBack(name: string, place: string, visible: ReleaseFolder): Promise<boolean> {
+    const root = this.#root
+    const { disk, store } = root
+    const [from, to] = [root.at(place, name), visible.pathOf(name)]
     const link = `../${linkTo(CURRENT, name)}`
-    if ((await store.look(from)) === undefined) return true
+    if ((await store.stat(from)) === undefined) return true
     if ((await targetAt(disk, from)) === link) return true
     if (!(await makeFoldersAbove(disk, visible.folder, name, visible.folder))) return false
-    if ((await store.look(to)) !== undefined && !(await isSameFile(disk, from, to))) return false
+    if ((await store.stat(to)) !== undefined && !(await isSameFile(disk, from, to))) return false
     for (const error of (await this.#mover.moveAll([{ from, to, link }])).values()) throw error
     return true
   }
 
   async #readDisplaced(): Promise<Map<string, string>> {
-    const list = await readList<[string, string]>(this.#home.disk, this.#home.at(DISPLACED))
+    const list = await readList<[string, string]>(this.#root.disk, this.#root.at(DISPLACED))
     return new Map(
       list.filter(
         (one) => Array.isArray(one) && [one[0], one[1]].every((text) => typeof text === 'string'),
@@ -159,34 +159,34 @@ export class Aside {
   }
 
   async #writeDisplaced(displaced: ReadonlyMap<string, string>): Promise<void> {
-    const { disk, path } = this.#home
-    const [file, draft] = [this.#home.at(DISPLACED), this.#home.at(`${DISPLACED}.new`)]
-    await disk.writeFile(draft, JSON.stringify([...displaced]), { mode: 0o600, flush: true })
-    await disk.rename(draft, file)
+    const { disk, path } = this.#root
+    const [file, tempPath] = [this.#root.at(DISPLACED), this.#root.at(`${DISPLACED}.new`)]
+    await disk.writeFile(tempPath, JSON.stringify([...displaced]), { mode: 0o600, flush: true })
+    await disk.rename(tempPath, file)
     await disk.sync(path)
   }
 
-  /** Makes a backup folder in which a name and those of its SQLite sidecar files are free. @returns its name in the home. */
+  /** Makes a backup folder in which a name and those of its SQLite sidecar files are free. @returns its name in the install root. */
   async #findPlace(label: string, name: string): Promise<string> {
-    const home = this.#home
+    const root = this.#root
     for (let count = 1; ; count++) {
-      const place = `${ASIDE}/${label}${count === 1 ? '' : `-${count}`}`
+      const place = `${BACKUP_FOLDER}/${label}${count === 1 ? '' : `-${count}`}`
       if (!(await this.#makeFolders(`${place}/${name}`))) continue
-      const looks = ['', ...COMPANIONS].map((ending) =>
-        home.store.look(home.at(place, name + ending)),
+      const entries = ['', ...SIDECAR_SUFFIXES].map((ending) =>
+        root.store.stat(root.at(place, name + ending)),
       )
-      if ((await Promise.all(looks)).every((entry) => entry === undefined)) return place
+      if ((await Promise.all(entries)).every((entry) => entry === undefined)) return place
     }
   }
 
   /** Creates private parent folders, because the entries lose the protection of their original folders. */
   async #makeFolders(name: string): Promise<boolean> {
-    const { disk, store } = this.#home
+    const { disk, store } = this.#root
     for (const folder of foldersAbove(name)) {
-      const path = this.#home.at(folder)
+      const path = this.#root.at(folder)
       // The operator may have linked `aside` to another place.
-      const there = await orAbsent(folder === ASIDE ? disk.stat(path) : disk.lstat(path))
-      if (there?.isDirectory() === false && folder !== ASIDE) return false
+      const there = await orAbsent(folder === BACKUP_FOLDER ? disk.stat(path) : disk.lstat(path))
+      if (there?.isDirectory() === false && folder !== BACKUP_FOLDER) return false
       if (there?.isDirectory()) continue
       await disk.mkdir(path, OWNER)
       await store.syncFolder(disk.path.dirname(path))

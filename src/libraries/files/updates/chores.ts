@@ -1,10 +1,10 @@
 // Best-effort steps, such as removing an old version. A failure is reported as a problem, and does not block an update or a rollback.
 
-/** The failed steps of one home. */
-export class Chores {
+/** Runs the best-effort steps of one install root, and remembers their failures. */
+export class BestEffortSteps {
   readonly #failures = new Map<string, string>()
 
-  /** Sentences for people, such as `cannot remove PATH: EIO`. */
+  /** Messages for the user, such as `cannot remove PATH: EIO`. */
   get failures(): string[] {
     return [...this.#failures].map(([task, reason]) => `cannot ${task}: ${reason}`)
   }

@@ -1,4 +1,4 @@
-// Steps on single files, folders and links, which the parts of an update share.
+// File system helpers for the modules of updates.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import { PIECE_BYTES, piecesOf } from '../../../../protocol/files/files.ts'
@@ -7,8 +7,8 @@ import type { FileStore } from '../store.ts'
 
 /** The default modes of entries. They do not depend on the umask. */
 export const USUAL_MODES = { file: 0o644, folder: 0o755, link: 0o777 } as const
-/** The suffixes of SQLite's sidecar files (companions), which hold a part of the database. */
-export const COMPANIONS: readonly string[] = ['-wal', '-shm', '-journal']
+/** The suffixes of SQLite's sidecar files, which hold a part of the database. */
+export const SIDECAR_SUFFIXES: readonly string[] = ['-wal', '-shm', '-journal']
 export const OWNER = 0o700
 const OWNER_WRITES = 0o200
 const HASH_BYTES = 32
@@ -20,7 +20,7 @@ export function orAbsent<Result>(call: Promise<Result>): Promise<Result | undefi
   return unless(ABSENT, call)
 }
 
-/** The same, also if this user may not look there, or if links form a loop. */
+/** Like orAbsent(), but also if access is denied, or symlinks form a loop. */
 export function orUnreachable<Result>(call: Promise<Result>): Promise<Result | undefined> {
   return unless(UNREACHABLE, call)
 }
@@ -47,9 +47,9 @@ async function unless<Result>(
   }
 }
 
-/** The database to which a file of this name would belong. */
+/** The name of the SQLite database if this is the name of a sidecar file, such as `shop.db-wal`. */
 export function databaseOf(name: string): string | undefined {
-  const ending = COMPANIONS.find((one) => name.endsWith(one))
+  const ending = SIDECAR_SUFFIXES.find((one) => name.endsWith(one))
   return ending && name.slice(0, -ending.length)
 }
 

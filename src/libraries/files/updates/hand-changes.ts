@@ -1,4 +1,4 @@
-// Notices when somebody replaces the active version by hand. It only looks, and repairs nothing.
+// Detects manual changes to the active version. It only reports them, and repairs nothing.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import {
@@ -11,59 +11,59 @@ import {
 import type { ResettableTimer, Scope } from '../../kit.ts'
 import { DataPaths } from './data.ts'
 import { targetAt } from './entries.ts'
-import { CURRENT, OWN_START } from './home.ts'
-import { Tree } from './tree.ts'
-import type { Versions } from './versions.ts'
+import { CURRENT, OWN_PREFIX } from './home.ts'
+import { ReleaseFolder } from './tree.ts'
+import type { VersionStore } from './versions.ts'
 
 /** Changes that come within this time are handled together. */
 const STEP_MS = 100
-/** Applications and operators change other shipped files, such as settings, as a matter of course. */
+/** Only code is watched, because applications and operators routinely change other shipped files, such as settings. */
 const CODE = /\.(?:[cm]?[jt]s|py|sh)$/
 const FOLDERS_MAX = 64
 
 /** How the active version differs from the installed one. */
-export interface HandChange {
-  /** For people. */
+export interface ManualChange {
+  /** A human-readable description. */
   readonly text: string
   /** False if only files inside the version were changed. */
   readonly isWhole: boolean
 }
 
 /** Watches the links to the active version, and its code outside of packages. */
-export class HandChanges {
+export class ManualChangeWatcher {
   readonly #scope: Scope
-  readonly #versions: Versions
+  readonly #versions: VersionStore
   readonly #state: () => UpdateState
-  readonly #report: (change: HandChange | undefined) => void
+  readonly #report: (change: ManualChange | undefined) => void
   readonly #timer: ResettableTimer
   #ends: (() => void)[] = []
   /** The id of the version whose last scan is still valid. */
   #seen: string | undefined
-  #looking: Promise<void> | undefined
+  #scanning: Promise<void> | undefined
 
   constructor(
     scope: Scope,
-    versions: Versions,
+    versions: VersionStore,
     state: () => UpdateState,
-    report: (change: HandChange | undefined) => void,
+    report: (change: ManualChange | undefined) => void,
   ) {
     this.#scope = scope
     this.#versions = versions
     this.#state = state
     this.#report = report
     this.#timer = scope.timer(() => {
-      this.#looking ??= this.#look()
+      this.#scanning ??= this.#scan()
     })
   }
 
-  /** The state may have changed. */
+  /** Schedules a scan if the current version has not been scanned yet. */
   renew(): void {
     const { current, pending } = this.#state()
     if (pending === undefined && current?.id !== this.#seen) this.#timer.within(STEP_MS)
   }
 
-  async #look(): Promise<void> {
-    const { home } = this.#versions
+  async #scan(): Promise<void> {
+    const { root } = this.#versions
     const { current, pending, data } = this.#state()
     const ends = this.#ends.splice(0)
     this.#seen = pending === undefined ? current?.id : undefined
@@ -71,9 +71,9 @@ export class HandChanges {
     const finding = isInstalled
       ? this.#find(current, new DataPaths(data))
       : Promise.resolve(undefined)
-    const change = await home.chores.attempt('look at the active version', finding)
+    const change = await root.bestEffort.attempt('look at the active version', finding)
     for (const end of ends) end()
-    this.#looking = undefined
+    this.#scanning = undefined
     // A switch may have begun meanwhile.
     if (this.#state().pending !== undefined) this.#seen = undefined
     else if (this.#seen === this.#state().current?.id) this.#report(change)
@@ -81,31 +81,35 @@ export class HandChanges {
   }
 
   /** Each folder is watched before it is scanned, so that no change is missed. */
-  async #find(current: Version, data: DataPaths): Promise<HandChange | undefined> {
+  async #find(current: Version, data: DataPaths): Promise<ManualChange | undefined> {
     const versions = this.#versions
-    const { home } = versions
+    const { root } = versions
     const tops = await versions.namesIn(current)
-    this.#watch(home.to, (name) => name === home.name || tops.includes(name))
-    this.#watch(home.path, (name) => name === CURRENT || name === nameOf(current))
+    this.#watch(root.to, (name) => name === root.name || tops.includes(name))
+    this.#watch(root.path, (name) => name === CURRENT || name === nameOf(current))
     if (tops.length === 0 || !isSame(await versions.linked(), current)) {
-      return { text: `${home.at(CURRENT)} no longer leads to it`, isWhole: true }
+      return { text: `${root.at(CURRENT)} no longer leads to it`, isWhole: true }
     }
     for (const name of tops) {
-      const path = home.store.join(home.to, name)
+      const path = root.store.join(root.to, name)
       // Another series may have taken the name over.
-      if ((await targetAt(home.disk, path))?.startsWith(OWN_START)) continue
+      if ((await targetAt(root.disk, path))?.startsWith(OWN_PREFIX)) continue
       return { text: `${path} no longer leads to it`, isWhole: true }
     }
-    const tree = await Tree.of(home.store, home.at(nameOf(current)), home.mark)
+    const releaseFolder = await ReleaseFolder.of(
+      root.store,
+      root.at(nameOf(current)),
+      root.seriesPrefix,
+    )
     const isCode = (name: string): boolean =>
       CODE.test(name) && !name.includes('/node_modules/') && !data.has(name)
-    const code = tree.record.names().filter(isCode)
+    const code = releaseFolder.record.names().filter(isCode)
     for (const folder of [...new Set(code.map(parentOf))].slice(0, FOLDERS_MAX)) {
-      this.#watch(tree.pathOf(folder), (name) => CODE.test(name))
+      this.#watch(releaseFolder.pathOf(folder), (name) => CODE.test(name))
     }
     for (const name of code) {
-      if (await tree.isUnchanged(name)) continue
-      return { text: `${home.store.join(home.to, name)} was changed or removed`, isWhole: false }
+      if (await releaseFolder.isUnchanged(name)) continue
+      return { text: `${root.store.join(root.to, name)} was changed or removed`, isWhole: false }
     }
     return undefined
   }
@@ -117,7 +121,7 @@ export class HandChanges {
       this.renew()
     }
     try {
-      this.#ends.push(this.#scope.own(this.#versions.home.disk.watch(folder, handle)))
+      this.#ends.push(this.#scope.own(this.#versions.root.disk.watch(folder, handle)))
     } catch {
       // The folder is gone, which the scan detects. If the system has no more watchers, the next start scans again.
     }

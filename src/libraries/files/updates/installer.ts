@@ -22,10 +22,10 @@ import { refuseForeignAddons } from './addons.ts'
 import { CURRENT } from './home.ts'
 import type { Update, UpdateOptions } from './options.ts'
 import { listPrograms, type Program } from './programs.ts'
-import type { Confirm, Supply } from './supply.ts'
-import { type Arrival, Trees } from './trees.ts'
+import type { Confirm, VersionSource } from './supply.ts'
+import { type IncomingVersion, ReleaseFolders } from './trees.ts'
 import { type TrialContext, triesVersions, tryOnce, tryVersion } from './trial.ts'
-import { isDiskFull, type Versions } from './versions.ts'
+import { isDiskFull, type VersionStore } from './versions.ts'
 
 /** Limits interrupted trials, so that a version that crashes the machine each time fails, too. */
 const ATTEMPTS_MAX = 10
@@ -39,30 +39,30 @@ const FLAGS = { trial: '--then', check: '--check' } as const
 export interface InstallerContext {
   /** `to` is absolute. */
   readonly options: UpdateOptions
-  /** Ends all work. */
+  /** Aborting it cancels all work. */
   readonly signal: AbortSignal
-  /** Absent without a node. */
+  /** Absent for installVersion(), which has no node and runs no trials. */
   readonly trials?: TrialContext
   /** Ends early if the signal is aborted meanwhile. */
   pause(ms: number): Promise<void>
   /** The `at` that a version has to exceed, if that is not the one of the current version. */
   floorAt?(state: UpdateState): number | undefined
-  /** A step of the version that is being installed. */
+  /** Reports a step of the running installation. */
   report(state: Update['state'], error?: Error, putAside?: Update['putAside']): void
 }
 
 /** The versions of one series in one folder. Only one of its methods runs at a time. */
 export class Installer {
   readonly #context: InstallerContext
-  readonly #versions: Versions
-  readonly #trees: Trees
+  readonly #versions: VersionStore
+  readonly #releaseFolders: ReleaseFolders
   readonly #signal: AbortSignal
   #state: UpdateState
 
-  constructor(context: InstallerContext, versions: Versions, state: UpdateState) {
+  constructor(context: InstallerContext, versions: VersionStore, state: UpdateState) {
     this.#context = context
     this.#versions = versions
-    this.#trees = new Trees(versions, (ms) => this.#pause(ms))
+    this.#releaseFolders = new ReleaseFolders(versions, (ms) => this.#pause(ms))
     this.#signal = context.signal
     this.#state = state
   }
@@ -74,7 +74,7 @@ export class Installer {
   /** Locks the folder, and reads its state. Call it before each other method. */
   async open(): Promise<void> {
     const versions = this.#versions
-    await this.#insist(() => versions.lock())
+    await this.#retryWhileFull(() => versions.lock())
     // Another program may have had the lock, and a write may have failed after it took effect.
     const stored = await versions.load()
     const { key, name, from } = this.#state
@@ -118,49 +118,49 @@ export class Installer {
    * @param confirm as in replace().
    * @throws if this is a new deploy, and the version does not work; or if peers offer it, and an operator has replaced it.
    */
-  async keep(supply: Supply, confirm: Confirm): Promise<void> {
-    const { key, name, from, version } = supply
-    const trees = this.#trees
+  async keep(source: VersionSource, confirm: Confirm): Promise<void> {
+    const { key, name, from, version } = source
+    const releaseFolders = this.#releaseFolders
     const { current, data = [] } = this.#state
     const { release } = version
     const isLater = version.at > (this.#context.floorAt?.(this.#state) ?? current?.at ?? 0)
     const isNewDeploy = isLater && release !== undefined && release.mark !== current?.release?.mark
-    const byHand = await trees.linkedByHand(this.#state)
-    // Peers offer the version after each start, which is no reason to undo the work of an operator.
-    const isAsked = isNewDeploy || supply.isLocal === true
+    const byHand = await releaseFolders.linkedByHand(this.#state)
+    // Peers offer the version after each start, which must not undo an operator's manual switch.
+    const isAsked = isNewDeploy || source.isLocal === true
     if (byHand !== undefined && !isAsked) {
       throw new UsageError(
-        `${this.#versions.home.at(CURRENT)} leads to ${nameOf(byHand)}, but the installed version of ${name} is ${nameOf(current ?? version)}: deploy the version that should run (lyre deploy, or lyre deploy --back), or restore the link and restart the application`,
+        `${this.#versions.root.at(CURRENT)} leads to ${nameOf(byHand)}, but the installed version of ${name} is ${nameOf(current ?? version)}: deploy the version that should run (lyre deploy, or lyre deploy --back), or restore the link and restart the application`,
       )
     }
-    const isUntidy = isAsked && this.#versions.home.chores.reset()
-    const manifest = await supply.manifest(await this.#versions.manifestOf(version))
-    const strangers = await this.#versions.inTheWay(topsOf(manifest))
-    if (!isAsked || !isOn(this.#context.options.overwrite)) this.#refuse(strangers)
-    await this.#fetch(supply, manifest, [], confirm)
-    const arrival = { version, manifest, key, found: [], overwrite: false }
+    const isUntidy = isAsked && this.#versions.root.bestEffort.reset()
+    const manifest = await source.manifest(await this.#versions.manifestOf(version))
+    const conflicts = await this.#versions.inTheWay(topsOf(manifest))
+    if (!isAsked || !isOn(this.#context.options.overwrite)) this.#refuse(conflicts)
+    await this.#fetch(source, manifest, [], confirm)
+    const incoming = { version, manifest, key, found: [], overwrite: false }
     const announce = (): Promise<void> => this.#save({ ...this.#state, needsStart: true }, confirm)
-    if (!(await trees.has(version))) {
+    if (!(await releaseFolders.has(version))) {
       await announce()
-      await this.#insist(
-        () => trees.build({ ...this.#state, current: undefined }, arrival),
+      await this.#retryWhileFull(
+        () => releaseFolders.build({ ...this.#state, current: undefined }, incoming),
         confirm,
       )
-      await trees.removeDrafts()
+      await releaseFolders.removeTempFiles()
     }
     await this.#retire(confirm)
     if (byHand !== undefined) {
       await announce()
-      await this.#insist(() => trees.gatherLinkedByHand(this.#state), confirm)
+      await this.#retryWhileFull(() => releaseFolders.gatherLinkedByHand(this.#state), confirm)
     }
     if (
       release &&
       (isNewDeploy || carriesAll(this.#state) || release.data.some((path) => !data.includes(path)))
     ) {
-      const plan = await trees.plan(this.#state, arrival)
+      const plan = await releaseFolders.plan(this.#state, incoming)
       // The command that starts the application may have to prepare its first data, as that of `lyre install` does.
       if (isNewDeploy && data.length === 0 && plan.shared.paths.length > 0) await announce()
-      await trees.admitData(plan)
+      await releaseFolders.admitData(plan)
       const state = {
         ...this.#state,
         data: unlessEmpty(plan.shared.paths),
@@ -170,14 +170,17 @@ export class Installer {
       await this.#save(withData(state, isNewDeploy ? plan.data.paths : undefined), confirm)
       await this.#retire(confirm)
     }
-    await this.#insist(() => trees.restore(this.#state, arrival, announce), confirm)
-    if (strangers.length > 0) {
+    await this.#retryWhileFull(
+      () => releaseFolders.restore(this.#state, incoming, announce),
+      confirm,
+    )
+    if (conflicts.length > 0) {
       await announce()
-      await this.#insist(() => trees.evict(strangers), confirm)
+      await this.#retryWhileFull(() => releaseFolders.evict(conflicts), confirm)
     }
-    await this.#insist(() => trees.show(this.#state), confirm)
-    if (byHand !== undefined || isUntidy) await trees.tidy(this.#state)
-    if (isNewDeploy) await this.#checkAgain(supply)
+    await this.#retryWhileFull(() => releaseFolders.show(this.#state), confirm)
+    if (byHand !== undefined || isUntidy) await releaseFolders.tidy(this.#state)
+    if (isNewDeploy) await this.#checkAgain(source)
     if (isLater) {
       const needsStart = isNewDeploy ? undefined : this.#state.needsStart
       await this.#save({ ...this.#state, key, name, from, current: version, needsStart }, confirm)
@@ -185,39 +188,44 @@ export class Installer {
     this.#end(undefined)
   }
 
-  /** @param confirm called during the fetch, before the switch, and while the disk is full. It throws if the version is no longer wanted. */
-  async replace(supply: Supply, confirm: Confirm): Promise<void> {
-    const { key, name, from, version } = supply
+  /**
+   * @param confirm called during the fetch, before the switch, and while the disk is full. It throws if the version is no longer wanted.
+   */
+  async replace(source: VersionSource, confirm: Confirm): Promise<void> {
+    const { key, name, from, version } = source
     const versions = this.#versions
     const { options } = this.#context
     const overwrite = isOn(options.overwrite)
     await this.#retire(confirm)
     const before = this.#state
     const { current } = before
-    if (isSame(current, version)) return await this.keep(supply, confirm)
-    const manifest = await supply.manifest(await this.#versions.manifestOf(version))
-    versions.home.chores.reset()
-    await this.#trees.tidy(before, version)
-    await this.#insist(() => versions.checkLinks(), confirm)
-    const strangers = await versions.inTheWay(topsOf(manifest))
-    const found = strangers.map(({ name }) => name)
+    if (isSame(current, version)) return await this.keep(source, confirm)
+    const manifest = await source.manifest(await this.#versions.manifestOf(version))
+    versions.root.bestEffort.reset()
+    await this.#releaseFolders.tidy(before, version)
+    await this.#retryWhileFull(() => versions.checkLinks(), confirm)
+    const conflicts = await versions.inTheWay(topsOf(manifest))
+    const found = conflicts.map(({ name }) => name)
     // Before the first update, existing entries are checked for conflicts one by one, as in a plain fetch.
     const isFirst = current === undefined || current.id === FOUND.id
-    const isJudged = isFirst && strangers.every(({ isLink }) => !isLink)
-    if (!isJudged && !overwrite) this.#refuse(strangers)
-    await this.#fetch(supply, manifest, found, confirm)
+    const isCheckedPerEntry = isFirst && conflicts.every(({ isLink }) => !isLink)
+    if (!isCheckedPerEntry && !overwrite) this.#refuse(conflicts)
+    await this.#fetch(source, manifest, found, confirm)
     this.#refuse(
       (await versions.inTheWay(topsOf(manifest))).filter(({ name }) => !found.includes(name)),
     )
     // A share may be a mirror of packages for other machines.
-    if (versions.platform !== undefined && (version.release || supply.isLocal)) {
+    if (versions.platform !== undefined && (version.release || source.isLocal)) {
       const originals = versions.originals.folderOf(version)
-      await refuseForeignAddons(versions.home.store, originals, manifest, versions.platform)
+      await refuseForeignAddons(versions.root.store, originals, manifest, versions.platform)
     }
-    const arrival: Arrival = { version, manifest, key, found, overwrite }
+    const incoming: IncomingVersion = { version, manifest, key, found, overwrite }
     confirm()
-    await this.#insist(() => this.#trees.gatherLinkedByHand(before), confirm)
-    const plan = await this.#insist(() => this.#trees.build(before, arrival), confirm)
+    await this.#retryWhileFull(() => this.#releaseFolders.gatherLinkedByHand(before), confirm)
+    const plan = await this.#retryWhileFull(
+      () => this.#releaseFolders.build(before, incoming),
+      confirm,
+    )
     const leftOut = [...manifest.leftOut.map(({ name }) => name), ...plan.moved]
     const needs = unlessEmpty((['trial', 'check'] as const).filter((step) => options[step]))
     const data = plan.shared.paths.every((path) => plan.data.paths.includes(path))
@@ -225,7 +233,7 @@ export class Installer {
       : plan.data.paths
     try {
       confirm()
-      await this.#trees.admitData(plan)
+      await this.#releaseFolders.admitData(plan)
       const state: UpdateState = {
         ...this.#state,
         key,
@@ -240,26 +248,27 @@ export class Installer {
       await this.#save(state, confirm)
     } catch (error) {
       // A write may have failed after it took effect.
-      if ((await versions.load())?.pending === undefined) await this.#trees.removeDrafts()
+      if ((await versions.load())?.pending === undefined)
+        await this.#releaseFolders.removeTempFiles()
       throw error
     }
     await this.#settle(version, before, confirm)
   }
 
-  /** Puts aside what is no longer data. */
+  /** Moves the content of former data paths to the backup folder. */
   async #retire(confirm?: Confirm): Promise<void> {
     if (this.#state.retired === undefined) return
-    await this.#insist(() => this.#trees.retire(this.#state), confirm)
+    await this.#retryWhileFull(() => this.#releaseFolders.retire(this.#state), confirm)
     await this.#save({ ...this.#state, retired: undefined }, confirm)
   }
 
   /** @throws if the visible version does not work. */
-  async #checkAgain({ version, name, from }: Supply): Promise<void> {
+  async #checkAgain({ version, name, from }: VersionSource): Promise<void> {
     const { needsStart } = this.#state
     const { options, trials } = this.#context
     const facts = { id: version.id, name, from, folder: options.to, isReturn: false, attempt: 1 }
     if (trials === undefined || !triesVersions(options)) return
-    const before = await listPrograms(this.#versions.home.disk)
+    const before = await listPrograms(this.#versions.root.disk)
     let failure: string | undefined
     for (const step of needsStart ? (['trial', 'check'] as const) : (['check'] as const)) {
       failure ??= options[step] && (await tryOnce(trials, step, facts))
@@ -273,24 +282,26 @@ export class Installer {
 
   /** Completes the originals of a version. @param found the names in `to` that were there before. */
   async #fetch(
-    supply: Supply,
+    source: VersionSource,
     manifest: Manifest,
     found: readonly string[],
     confirm: Confirm,
   ): Promise<void> {
-    const { version } = supply
-    const { home, originals } = this.#versions
+    const { version } = source
+    const { root, originals } = this.#versions
     const { current } = this.#state
     const isOther = current !== undefined && !isSame(current, version)
     const like = isOther && (await originals.has(current)) ? originals.folderOf(current) : undefined
-    // Trees of an earlier Lyre and folders of plain fetches have no originals.
-    const trees = (await this.#trees.has(version)) ? [home.at(nameOf(version))] : []
-    if (isOther && like === undefined) trees.push(home.at(nameOf(current)))
-    if (found.length > 0 && like === undefined) trees.push(home.to)
-    await this.#insist(() => originals.begin(version, manifest, trees), confirm)
-    const place = { to: originals.folderOf(version), like, series: home.mark }
-    const encoded = await supply.fill(place, confirm)
-    await this.#insist(() => originals.saveManifest(version, encoded), confirm)
+    // Release folders of an earlier Lyre and folders of plain fetches have no originals.
+    const releaseFolders = (await this.#releaseFolders.has(version))
+      ? [root.at(nameOf(version))]
+      : []
+    if (isOther && like === undefined) releaseFolders.push(root.at(nameOf(current)))
+    if (found.length > 0 && like === undefined) releaseFolders.push(root.to)
+    await this.#retryWhileFull(() => originals.begin(version, manifest, releaseFolders), confirm)
+    const place = { to: originals.folderOf(version), like, series: root.seriesPrefix }
+    const encoded = await source.fill(place, confirm)
+    await this.#retryWhileFull(() => originals.saveManifest(version, encoded), confirm)
   }
 
   #refuse([first]: readonly { readonly name: string }[]): void {
@@ -316,18 +327,18 @@ export class Installer {
       return failure === undefined ? undefined : new Error(`${name} has failed: ${failure}`)
     }
     for (let { pending } = this.#state; pending !== undefined; { pending } = this.#state) {
-      // The version has not failed. If the cause lasts, the next attempt reports it.
+      // The version never ran, so it does not count as failed. If the cause persists, the next attempt reports it.
       if (pending.isUntried) return this.#withdraw(before)
       if (pending.kind === 'return') this.#context.report('returning', errorNow())
-      // After a restart, nothing would end the wait of a version that is not yet visible.
+      // After a restart there is no `confirm` to cancel a wait for disk space, so an inactive version does not wait.
       const mayWait =
         confirm !== undefined ||
         pending.kind === 'return' ||
         isSame(await this.#versions.linked(), pending.version)
-      const show = (): Promise<void> => this.#trees.show(this.#state)
+      const show = (): Promise<void> => this.#releaseFolders.show(this.#state)
       try {
         await (mayWait
-          ? this.#insist(show, pending.kind === 'trial' ? confirm : undefined)
+          ? this.#retryWhileFull(show, pending.kind === 'trial' ? confirm : undefined)
           : show())
       } catch (error) {
         if (pending.kind === 'return' || this.#signal.aborted) throw error
@@ -341,23 +352,29 @@ export class Installer {
         confirm?.()
         throw new UsageError(`${name} cannot become visible: ${(error as Error).message}`)
       }
-      const failure = await this.#trees.followSaves(this.#state, this.#try.bind(this, pending))
+      const failure = await this.#releaseFolders.followSaves(
+        this.#state,
+        this.#try.bind(this, pending),
+      )
       const state = afterTrial(this.#state, failure)
       await this.#save({ ...state, pending: state.pending && { ...state.pending, attempts: 1 } })
     }
-    // The version has passed in any case, and the next update repeats this.
+    // A failure here does not fail the version, and the next update retries the step.
     const retiring = this.#retire(confirm).then(() => true)
-    const isRetired = await this.#versions.home.chores.attempt('put aside former data', retiring)
+    const isRetired = await this.#versions.root.bestEffort.attempt(
+      'put aside former data',
+      retiring,
+    )
     if (!isRetired) this.#signal.throwIfAborted()
-    await this.#trees.tidy(this.#state)
+    await this.#releaseFolders.tidy(this.#state)
     this.#end(errorNow())
   }
 
-  /** Takes back the switch to a version that was never tried. */
+  /** Undoes the switch to a version that was never tried. */
   async #withdraw({ key, name, from }: UpdateState): Promise<void> {
-    await this.#insist(() => this.#trees.show(this.#state))
+    await this.#retryWhileFull(() => this.#releaseFolders.show(this.#state))
     await this.amend({ key, name, from, pending: undefined })
-    await this.#trees.removeDrafts()
+    await this.#releaseFolders.removeTempFiles()
   }
 
   /** @returns why the visible version fails, if it does. */
@@ -371,7 +388,7 @@ export class Installer {
     const facts = { id: idOf(version), name, from, folder: options.to }
     const trial = { ...facts, isReturn: kind === 'return', attempt: attempts }
     const isDeploy = kind === 'trial' && version.release !== undefined
-    const before = isDeploy ? await listPrograms(this.#versions.home.disk) : undefined
+    const before = isDeploy ? await listPrograms(this.#versions.root.disk) : undefined
     const failure =
       (await tryVersion(trials, trial, version.release?.probationMs)) ??
       (before && (await this.#findStale(version, before)))
@@ -380,11 +397,11 @@ export class Installer {
 
   /** @returns the failure of a deploy after which a former version runs. */
   async #findStale(version: Version, before: readonly Program[]): Promise<string | undefined> {
-    const { chores, to } = this.#versions.home
+    const { bestEffort, to } = this.#versions.root
     for (let seconds = 0; ; seconds++) {
-      const stale = await chores.attempt(
+      const stale = await bestEffort.attempt(
         'look for programs of former versions',
-        this.#trees.findStale(version, before),
+        this.#releaseFolders.findStale(version, before),
       )
       if (stale === undefined) return undefined
       if (seconds === EXIT_SECONDS) {
@@ -396,19 +413,19 @@ export class Installer {
   }
 
   #end(error: Error | undefined): void {
-    const putAside = this.#trees.takeReport()
+    const putAside = this.#releaseFolders.takeReport()
     const state = error === undefined ? 'done' : 'failed'
     this.#context.report(state, error, putAside.length > 0 ? putAside : undefined)
   }
 
   async #save(given: UpdateState, confirm?: Confirm): Promise<void> {
     const state = withProofs(given)
-    await this.#insist(() => this.#versions.save(state), confirm)
+    await this.#retryWhileFull(() => this.#versions.save(state), confirm)
     this.#state = state
   }
 
   /** Retries an operation while the disk is full. */
-  async #insist<Result>(act: () => Promise<Result>, confirm?: Confirm): Promise<Result> {
+  async #retryWhileFull<Result>(act: () => Promise<Result>, confirm?: Confirm): Promise<Result> {
     for (let isFirst = true; ; isFirst = false) {
       try {
         return await act()

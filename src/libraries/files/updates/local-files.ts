@@ -1,8 +1,8 @@
-// Moves local files to the version that becomes visible, by the table of local-rules.ts.
+// Moves local files to the version that becomes visible, as the table LOCAL_RULES says.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import { isWithin } from '../receiving/names.ts'
-import { type Aside, REASONS } from './aside.ts'
+import { type Backups, REASONS } from './aside.ts'
 import type { DataPaths } from './data.ts'
 import {
   changeFolder,
@@ -12,43 +12,46 @@ import {
   orAbsent,
   orUnreachable,
 } from './entries.ts'
-import { CURRENT, type Home, linkTo } from './home.ts'
+import { CURRENT, type InstallRoot, linkTo } from './home.ts'
 import { type EntryKind, LOCAL_RULES, type SwitchKind } from './local-rules.ts'
 import type { Move, Mover } from './moves.ts'
-import type { LocalEntry, Tree } from './tree.ts'
+import type { LocalEntry, ReleaseFolder } from './tree.ts'
 
 /** Which local files move. */
-export interface Carrying {
-  readonly from: Tree
-  readonly to: Tree
+export interface Migration {
+  readonly from: ReleaseFolder
+  readonly to: ReleaseFolder
   readonly data: DataPaths
-  /** The entries of the row `kept`, with all below them. */
+  /** The entries of the kind `kept` in LOCAL_RULES, including everything below them. */
   readonly kept: ReadonlySet<string>
   readonly carried: DataPaths
   readonly kind: SwitchKind
 }
 
-/** The local files of one tree, on their way to another one. */
+/** The local files of one release folder, on their way to another one. */
 export class LocalFiles {
-  readonly #home: Home
+  readonly #root: InstallRoot
   readonly #mover: Mover
-  readonly #aside: Aside
-  readonly #carrying: Carrying
+  readonly #backups: Backups
+  readonly #migration: Migration
   readonly #names: string[] = []
 
-  constructor(home: Home, mover: Mover, aside: Aside, carrying: Carrying) {
-    this.#home = home
+  constructor(root: InstallRoot, mover: Mover, backups: Backups, migration: Migration) {
+    this.#root = root
     this.#mover = mover
-    this.#aside = aside
-    this.#carrying = carrying
+    this.#backups = backups
+    this.#migration = migration
   }
 
-  /** Removes the symlinks in a tree that lead to the visible tree. */
-  static async removeForwards({ disk }: Home, tree: Tree): Promise<void> {
+  /** Removes the symlinks in a release folder that lead to the visible release folder. */
+  static async removeLinksToCurrent(
+    { disk }: InstallRoot,
+    releaseFolder: ReleaseFolder,
+  ): Promise<void> {
     const enters = async (name: string): Promise<boolean> =>
-      (await orUnreachable(disk.readdir(tree.pathOf(name)))) !== undefined
-    for (const [name, place] of (await tree.scan({ enters, isQuick: true })).links) {
-      const path = tree.pathOf(name)
+      (await orUnreachable(disk.readdir(releaseFolder.pathOf(name)))) !== undefined
+    for (const [name, place] of (await releaseFolder.scan({ enters, isQuick: true })).links) {
+      const path = releaseFolder.pathOf(name)
       if (place !== CURRENT) continue
       await changeFolder(disk, disk.path.dirname(path), () => disk.unlink(path))
     }
@@ -56,31 +59,31 @@ export class LocalFiles {
 
   /** Finds the files to move. It is a separate step, because it takes much longer than moving them. */
   async find(): Promise<void> {
-    const { from, to, kept, carried, kind } = this.#carrying
+    const { from, to, kept, carried, kind } = this.#migration
     const isSelective = LOCAL_RULES.added[kind] === 'stays'
     if (isSelective && kept.size + carried.names.size === 0) return
     const { locals } = await from.scan({
-      enters: (name) => (isSelective && carried.isAbove(name)) || to.survey.isFolder(name),
+      enters: (name) => (isSelective && carried.isAbove(name)) || to.inspector.isFolder(name),
       isKept: (name) => isWithin(name, kept),
       isQuick: true,
     })
-    for (const local of locals) if (await this.#isCarried(local)) this.#names.push(local.name)
+    for (const local of locals) if (await this.#shouldMove(local)) this.#names.push(local.name)
   }
 
   /** Moves what find() has found. @throws the first error, after all others have moved. A cache may stay. */
   async move(): Promise<void> {
-    const { store, disk } = this.#home
-    const { from, to } = this.#carrying
+    const { store, disk } = this.#root
+    const { from, to } = this.#migration
     const moves = new Map<string, Move>()
     const errors = new Map<string, unknown>()
     const prepare = async (name: string): Promise<void> => {
       const move = { from: from.pathOf(name), to: to.pathOf(name), link: linkTo(CURRENT, name) }
-      if ((await store.look(move.from)) === undefined) return
+      if ((await store.stat(move.from)) === undefined) return
       const linkBack = (await from.isCache(name)) ? undefined : linkTo(from.name, name)
       if (!(await makeFoldersAbove(disk, to.folder, name, from.folder))) return
       if (!(await isSameFile(disk, move.from, move.to))) {
         if (await this.#isFile(name))
-          await this.#aside.clear(to.folder, name, REASONS.earlier, move.from)
+          await this.#backups.clear(to.folder, name, REASONS.earlier, move.from)
       }
       moves.set(name, { ...move, linkBack })
     }
@@ -91,30 +94,30 @@ export class LocalFiles {
   }
 
   async #isFile(name: string): Promise<boolean> {
-    return (await this.#home.store.look(this.#carrying.from.pathOf(name)))?.kind !== 'folder'
+    return (await this.#root.store.stat(this.#migration.from.pathOf(name)))?.kind !== 'folder'
   }
 
   async #kindOf(name: string): Promise<EntryKind> {
-    const { from, to, data, kept, carried } = this.#carrying
+    const { from, to, data, kept, carried } = this.#migration
     if (data.has(name)) return 'data'
     if (isWithin(name, kept)) return 'kept'
     if (to.isShipped(name)) return 'shadowed'
-    if (!(await to.survey.isFolder(parentOf(name))) && (await from.isCache(name))) return 'cache'
+    if (!(await to.inspector.isFolder(parentOf(name))) && (await from.isCache(name))) return 'cache'
     if (from.isShipped(name)) return 'changed'
     return carried.has(name) ? 'carried' : 'added'
   }
 
-  /** Whether the rules move an entry, and the other tree has no later one. */
-  async #isCarried({ name, stats }: LocalEntry): Promise<boolean> {
-    const { disk } = this.#home
-    const { to, kind } = this.#carrying
+  /** Whether LOCAL_RULES moves an entry, and the other release folder has no newer one of that name. */
+  async #shouldMove({ name, stats }: LocalEntry): Promise<boolean> {
+    const { disk } = this.#root
+    const { to, kind } = this.#migration
     if (LOCAL_RULES[await this.#kindOf(name)][kind] === 'stays') return false
     const database = stats.isFile() ? databaseOf(name) : undefined
-    if (database && (await to.survey.look(database))?.kind === 'file') return false
+    if (database && (await to.inspector.stat(database))?.kind === 'file') return false
     const there = await orAbsent(disk.lstat(to.pathOf(name)))
     if (there === undefined || there.ino === stats.ino) return true
     if (!stats.isFile() || !there.isFile() || to.isShipped(name)) return false
-    // Programs of both versions have written it. The earlier file is put aside.
+    // Programs of both versions have written it. The older file goes to the backup folder.
     return stats.mtimeMs > there.mtimeMs
   }
 }

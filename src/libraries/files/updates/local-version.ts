@@ -22,7 +22,7 @@ import { listOf } from '../title.ts'
 import { Installer } from './installer.ts'
 import type { PutAside, Update } from './options.ts'
 import type { Place } from './supply.ts'
-import { homeOf, homesIn, Versions, type VersionsDisk } from './versions.ts'
+import { rootNameOf, rootNamesIn, VersionStore, type VersionsDisk } from './versions.ts'
 
 const OTHER_FILES =
   'the signature is for other files, so a rollback cannot return to this version: deploy it once'
@@ -52,7 +52,7 @@ export interface InstalledVersion {
   readonly id: string
   /** False if the machine had these files already. */
   readonly isNew: boolean
-  /** What was in the way or left over, and is now in another place. */
+  /** The local entries that were in the way or left over, and were moved to a backup folder. */
   readonly putAside: readonly PutAside[]
   /** The steps that have failed without holding up the version, such as the removal of an old one. */
   readonly warnings: readonly string[]
@@ -75,7 +75,8 @@ export async function installFolder(
   const to = store.disk.path.resolve(options.to)
   const snapshot = await readFolder(store, folder)
   const fresh = seriesFor(store.hash, `installed\0${name}`)
-  const versions = (await findHome(tools, to, name)) ?? new Versions(tools, to, homeOf(fresh))
+  const versions =
+    (await findRoot(tools, to, name)) ?? new VersionStore(tools, to, rootNameOf(fresh))
   const schedule: Schedule = (ms, callback) => {
     const timer = clock.timer(callback)
     timer.set(clock.now() + ms)
@@ -116,7 +117,7 @@ export async function installFolder(
         delete: false,
         signal: context.signal,
         schedule,
-        insist: async (act) => void (await act()),
+        retryWhileFull: async (act) => void (await act()),
         checkOrder() {},
         onCheck() {},
       })
@@ -124,10 +125,10 @@ export async function installFolder(
       return encoded
     }
     const key = offerKey(seriesOf(state.key), group)
-    const supply = { key, name, from: state.from, version, isLocal: true, fill }
-    await installer.replace({ ...supply, manifest: async () => manifest }, () => {})
+    const source = { key, name, from: state.from, version, isLocal: true, fill }
+    await installer.replace({ ...source, manifest: async () => manifest }, () => {})
     if (installer.state.key !== key) await installer.amend({ key })
-    const warnings = [...versions.home.chores.failures]
+    const warnings = [...versions.root.bestEffort.failures]
     if (proof !== undefined && proof.id !== snapshot.version.id) warnings.push(OTHER_FILES)
     return { id: version.id, isNew: !same, putAside, warnings }
   } catch (error) {
@@ -152,7 +153,7 @@ function check(folder: string, { to, group, name = 'app' }: InstallVersionOption
 /** @throws UsageError unless all of it can be read. */
 async function readFolder(store: FileStore, folder: string): Promise<Snapshot> {
   const hooks = { onFolder() {}, async onTop() {}, onExcluded() {} }
-  const listing = await new SourceTree(store, [folder]).look(hooks)
+  const listing = await new SourceTree(store, [folder]).scan(hooks)
   if (listing.get(store.nameOf(folder))?.kind === 'file') {
     throw new UsageError(`${folder} is a file: install the folder that it is in`)
   }
@@ -164,26 +165,26 @@ async function readFolder(store: FileStore, folder: string): Promise<Snapshot> {
   )
 }
 
-/** The home of an application. If another series has taken its folder over, there are several, and the visible one counts. */
-async function findHome(
+/** The install root of an application. If another series has taken its folder over, there are several, and the visible one counts. */
+async function findRoot(
   tools: VersionsDisk,
   to: string,
   name: string,
-): Promise<Versions | undefined> {
-  let found: Versions | undefined
-  for (const home of await homesIn(tools.store.disk, to)) {
-    const versions = new Versions(tools, to, home)
+): Promise<VersionStore | undefined> {
+  let found: VersionStore | undefined
+  for (const root of await rootNamesIn(tools.store.disk, to)) {
+    const versions = new VersionStore(tools, to, root)
     const state = await versions.load()
     if (state?.name !== name) continue
-    const strangers = await versions.inTheWay(await versions.namesIn(state.current))
-    if (found === undefined || (state.current && strangers.length === 0)) found = versions
+    const conflicts = await versions.inTheWay(await versions.namesIn(state.current))
+    if (found === undefined || (state.current && conflicts.length === 0)) found = versions
   }
   return found
 }
 
 /** The manifest of the current version, if that has the same entries. Dates do not count, because a copy often changes them. */
 async function sameManifest(
-  versions: Versions,
+  versions: VersionStore,
   { current }: UpdateState,
   manifest: Manifest,
 ): Promise<Uint8Array | undefined> {

@@ -1,10 +1,10 @@
 // Moves entries that a program may be using. A move keeps owners and open files, and leaves a symlink at the old path.
-// A file is hard-linked before its old path is replaced, so a SQLite database has its sidecar files (companions) at both paths.
+// A file is hard-linked before its old path is replaced, so a SQLite database has its sidecar files at both paths.
 
 import { codeOf, forEachAtOnce } from '../../kit.ts'
 import type { FileStore } from '../store.ts'
-import { COMPANIONS, changeFolder, isSameFile, orAbsent } from './entries.ts'
-import { LINK_DRAFT } from './home.ts'
+import { changeFolder, isSameFile, orAbsent, SIDECAR_SUFFIXES } from './entries.ts'
+import { TEMP_LINK } from './home.ts'
 import { leadsInto, listPrograms } from './programs.ts'
 
 /** Waiting does not help if an entry belongs to another user, or is a mount point. */
@@ -14,7 +14,7 @@ const REFUSALS: readonly unknown[] = ['EACCES', 'EPERM', 'EBUSY', 'EXDEV']
 const STEADY_MS = 500
 const ROUNDS_MAX = 3
 
-/** The folder of `to` exists, and has nothing of that name except what an interrupted move has left. */
+/** One entry to move. The parent folder of `to` must exist, and `to` must be free except for leftovers of an interrupted move. */
 export interface Move {
   readonly from: string
   readonly to: string
@@ -74,10 +74,10 @@ class Moving {
     const { from, to } = this.move
     if (!(await disk.lstat(from)).isFile()) return
     const isIdle = await this.#hasIdleJournal()
-    this.#endings = COMPANIONS.filter((ending) => ending !== '-journal' || isIdle)
+    this.#endings = SIDECAR_SUFFIXES.filter((ending) => ending !== '-journal' || isIdle)
     if (await isSameFile(disk, from, to)) return
     await changeFolder(disk, disk.path.dirname(to), async () => {
-      if (await this.#linkCompanions()) await disk.sync(disk.path.dirname(to))
+      if (await this.#linkSidecars()) await disk.sync(disk.path.dirname(to))
       await disk.link(from, to)
     })
     this.#hasLinked = true
@@ -104,22 +104,22 @@ class Moving {
     const { disk } = this.#store
     const { dirname, join } = disk.path
     const { from, to, link, needsLink } = this.move
-    const draft = join(dirname(from), LINK_DRAFT)
+    const tempPath = join(dirname(from), TEMP_LINK)
     await changeFolder(disk, dirname(from), async () => {
-      await disk.rm(draft, { force: true })
+      await disk.rm(tempPath, { force: true })
       let hasLink = true
-      await disk.symlink(link, draft).catch((error: unknown) => {
+      await disk.symlink(link, tempPath).catch((error: unknown) => {
         if (needsLink) throw error
         hasLink = false
       })
       try {
         await changeFolder(disk, dirname(to), async () => {
           if (!(await isSameFile(disk, from, to))) await this.#rename()
-          else if (this.#hasLinked) await this.#awaitSteadyCompanions()
-          await (hasLink ? disk.rename(draft, from) : disk.rm(from, { force: true }))
+          else if (this.#hasLinked) await this.#awaitSteadySidecars()
+          await (hasLink ? disk.rename(tempPath, from) : disk.rm(from, { force: true }))
         })
       } finally {
-        await disk.rm(draft, { force: true })
+        await disk.rm(tempPath, { force: true })
       }
       for (const ending of this.#endings) {
         if (!(await isSameFile(disk, from + ending, to + ending))) continue
@@ -133,26 +133,26 @@ class Moving {
   async #hasIdleJournal(): Promise<boolean> {
     const store = this.#store
     const path = `${this.move.from}-journal`
-    const [before, real] = [await store.look(path), await orAbsent(store.resolve(path))]
+    const [before, real] = [await store.stat(path), await orAbsent(store.resolve(path))]
     if (before === undefined || real === undefined) return false
     if ((await listPrograms(store.disk)).some(({ paths }) => leadsInto(paths, real))) return false
-    return (await store.look(path))?.version === before.version
+    return (await store.stat(path))?.version === before.version
   }
 
   /**
    * A program that opens its database for each request makes new sidecar files each time. A stale one at the new path would undo later
    * transactions, so such files do not move, and the program empties them when it closes the database.
    */
-  async #awaitSteadyCompanions(): Promise<void> {
+  async #awaitSteadySidecars(): Promise<void> {
     const { disk } = this.#store
     const { from, to } = this.move
     for (let round = 0; round < ROUNDS_MAX; round++) {
-      if (!(await this.#linkCompanions())) return
+      if (!(await this.#linkSidecars())) return
       await disk.sync(disk.path.dirname(to))
       await this.#pause(STEADY_MS)
       let isSteady = true
       for (const ending of this.#endings) {
-        const isThere = (await this.#store.look(to + ending)) !== undefined
+        const isThere = (await this.#store.stat(to + ending)) !== undefined
         if (isThere && !(await isSameFile(disk, from + ending, to + ending))) isSteady = false
       }
       if (isSteady) return
@@ -161,7 +161,7 @@ class Moving {
   }
 
   /** @returns whether there are any. */
-  async #linkCompanions(): Promise<boolean> {
+  async #linkSidecars(): Promise<boolean> {
     const { disk } = this.#store
     let hasAny = false
     for (const ending of this.#endings) {
@@ -170,7 +170,7 @@ class Moving {
         await disk.rm(to, { force: true })
         await orAbsent(disk.link(from, to))
       }
-      hasAny ||= (await this.#store.look(to)) !== undefined
+      hasAny ||= (await this.#store.stat(to)) !== undefined
     }
     return hasAny
   }

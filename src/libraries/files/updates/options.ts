@@ -87,13 +87,13 @@ export interface Update {
   readonly id: OfferId
   readonly name: string
   readonly from: string
-  /** The last version that has passed on this machine. */
+  /** The last version that has passed its trial on this machine. */
   readonly has: OfferId | undefined
   /** Undefined for a trial that is repeated after a restart. */
   readonly offer: Offer | undefined
   /** The reason of `waiting`, `returning` and `failed`. */
   readonly error: Error | undefined
-  /** With `done` and `failed`: what was in the way or left over, and is now in another place. */
+  /** With `done` and `failed`: the local entries that were in the way or left over, and were moved to a backup folder. */
   readonly putAside?: readonly PutAside[] | undefined
 }
 
@@ -103,6 +103,6 @@ export interface PutAside {
   readonly name: string
   /** Where it is now. */
   readonly path: string
-  /** Why, as a short sentence for people. */
+  /** Why, as a short human-readable sentence. */
   readonly reason?: string | undefined
 }

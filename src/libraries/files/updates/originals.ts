@@ -19,36 +19,40 @@ import { forEachAtOnce } from '../../kit.ts'
 import type { Holding } from '../holding.ts'
 import { type EntryState, WriteRecord } from '../receiving/record.ts'
 import { copyFile, hashesOf, OWNER, orAbsent, orUnreachable, USUAL_MODES } from './entries.ts'
-import { type Home, placeOf } from './home.ts'
+import { type InstallRoot, placeOf } from './home.ts'
 
 /** The part of a served version (Holding) that comes from the disk. */
 export type Served = Pick<Holding, 'manifest' | 'held' | 'read' | 'release'>
 
-/** The originals and manifests in a home. A version that an earlier Lyre has installed has neither. */
+/** The originals and manifests in an install root. A version that an earlier Lyre has installed has neither. */
 export class Originals {
-  readonly #home: Home
+  readonly #root: InstallRoot
 
-  constructor(home: Home) {
-    this.#home = home
+  constructor(root: InstallRoot) {
+    this.#root = root
   }
 
   folderOf(version: Version): string {
-    return this.#home.at(`${nameOf(version)}.original`)
+    return this.#root.at(`${nameOf(version)}.original`)
   }
 
   async has(version: Version): Promise<boolean> {
-    return (await this.#home.store.look(this.folderOf(version))) !== undefined
+    return (await this.#root.store.stat(this.folderOf(version))) !== undefined
   }
 
-  /** Makes the folder for a fetch, with copies of the files in these trees that may be right. The fetch checks them. */
-  async begin(version: Version, { files }: Manifest, trees: readonly string[]): Promise<void> {
-    const { store, disk } = this.#home
+  /** Makes the folder for a fetch, with copies of the files in these release folders that may be right. The fetch checks them. */
+  async begin(
+    version: Version,
+    { files }: Manifest,
+    releaseFolders: readonly string[],
+  ): Promise<void> {
+    const { store, disk } = this.#root
     const folder = this.folderOf(version)
     if (await this.has(version)) return
     await disk.mkdir(folder, OWNER)
     const copy = async ({ name, bytes }: FileEntry): Promise<void> => {
-      for (const tree of trees) {
-        const [from, to] = [store.join(tree, name), store.join(folder, name)]
+      for (const releaseFolder of releaseFolders) {
+        const [from, to] = [store.join(releaseFolder, name), store.join(folder, name)]
         const stats = await orAbsent(disk.stat(from))
         if (!stats?.isFile() || stats.size !== bytes) continue
         await disk.mkdir(disk.path.dirname(to), { recursive: true })
@@ -61,7 +65,7 @@ export class Originals {
   }
 
   async saveManifest(version: Version, encoded: Uint8Array): Promise<void> {
-    const { disk, path } = this.#home
+    const { disk, path } = this.#root
     if ((await this.#readManifest(version)) === undefined) {
       await disk.writeFile(this.#manifestPath(version), encoded, { mode: 0o600 })
     }
@@ -73,11 +77,11 @@ export class Originals {
   async manifestOf(version: Version): Promise<Uint8Array | undefined> {
     const stored = await this.#readManifest(version)
     if (stored !== undefined) return stored
-    // A tree that was changed or removed gives no manifest, and peers have to send it.
+    // A release folder that was changed or removed gives no manifest, and peers have to send it.
     const rebuilt = await this.#rebuildManifest(version).catch(() => undefined)
     // Save the result, because rebuilding reads all large files.
     if (rebuilt !== undefined) {
-      await this.#home.chores.attempt(
+      await this.#root.bestEffort.attempt(
         `write ${this.#manifestPath(version)}`,
         this.saveManifest(version, rebuilt),
       )
@@ -85,9 +89,9 @@ export class Originals {
     return rebuilt
   }
 
-  /** The pieces of a version that are here. Only read() looks at their content. */
+  /** The pieces of a version that are here. Only read() verifies their content. */
   async serve(version: Version): Promise<Served | undefined> {
-    const { store } = this.#home
+    const { store } = this.#root
     const manifest = await this.manifestOf(version)
     if (manifest === undefined) return undefined
     const { files, hashes } = decodeManifest(manifest)
@@ -104,35 +108,35 @@ export class Originals {
     const read = async (piece: number): Promise<Uint8Array | undefined> => {
       const { file, offset, bytes } = pieces.placeOf(piece)
       const reading = orAbsent(store.read(paths[file] ?? '', offset, bytes))
-      const content = await this.#home.chores.attempt('read a version for its peers', reading)
+      const content = await this.#root.bestEffort.attempt('read a version for its peers', reading)
       const hash = content && bytesToId(store.hash(content))
       return hash === bytesToId(pieces.hashOf(piece)) ? content : undefined
     }
     return { manifest, held, read, release: store.release }
   }
 
-  /** The original of a file, or else the file in the tree if it seems unchanged. */
+  /** The original of a file, or else the file in the release folder if it seems unchanged. */
   async #find(version: Version, file: FileEntry): Promise<string | undefined> {
-    const { store } = this.#home
+    const { store } = this.#root
     const original = store.join(this.folderOf(version), file.name)
-    if ((await store.look(original))?.bytes === file.bytes) return original
-    const path = this.#home.at(nameOf(version), file.name)
-    const { bytes, modifiedAt } = (await store.look(path)) ?? {}
+    if ((await store.stat(original))?.bytes === file.bytes) return original
+    const path = this.#root.at(nameOf(version), file.name)
+    const { bytes, modifiedAt } = (await store.stat(path)) ?? {}
     return bytes === file.bytes && modifiedAt === (file.modifiedAt ?? modifiedAt) ? path : undefined
   }
 
   async #readManifest(version: Version): Promise<Uint8Array | undefined> {
-    const { chores, disk } = this.#home
+    const { bestEffort, disk } = this.#root
     const path = this.#manifestPath(version)
-    const encoded = await chores.attempt(`read ${path}`, orAbsent(disk.readFile(path)))
+    const encoded = await bestEffort.attempt(`read ${path}`, orAbsent(disk.readFile(path)))
     return encoded && this.#isOf(version, encoded) ? encoded : undefined
   }
 
-  /** The record of a tree has the entries in the order of the manifest. It lacks what the publisher has left out. */
+  /** The record of a release folder has the entries in the order of the manifest. It lacks what the publisher has left out. */
   async #rebuildManifest(version: Version): Promise<Uint8Array | undefined> {
-    const { store, mark } = this.#home
-    const folder = this.#home.at(nameOf(version))
-    const record = new WriteRecord(store, folder, mark)
+    const { store, seriesPrefix } = this.#root
+    const folder = this.#root.at(nameOf(version))
+    const record = new WriteRecord(store, folder, seriesPrefix)
     await record.load()
     const all = (kind: string): EntryState[] =>
       record.names().flatMap((name) => record.statesOf(name, kind).slice(0, 1))
@@ -159,10 +163,10 @@ export class Originals {
   }
 
   #isOf({ id }: Version, encoded: Uint8Array): boolean {
-    return bytesToId(this.#home.store.hash(encoded)).startsWith(id)
+    return bytesToId(this.#root.store.hash(encoded)).startsWith(id)
   }
 
   #manifestPath(version: Version): string {
-    return this.#home.at(`${nameOf(version)}.manifest`)
+    return this.#root.at(`${nameOf(version)}.manifest`)
   }
 }

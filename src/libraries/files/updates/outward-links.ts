@@ -1,8 +1,8 @@
-// A folder that becomes a tree moves two levels deeper, so its relative links to the outside would lead elsewhere.
+// Fixes relative symlinks that leave a folder. It moves two levels deeper when it becomes a release folder, which would break them.
 
 import { codeOf, UsageError } from '../../kit.ts'
 import { changeFolder, orAbsent } from './entries.ts'
-import { type Home, LINK_DRAFT } from './home.ts'
+import { type InstallRoot, TEMP_LINK } from './home.ts'
 
 const REFUSALS = ['EACCES', 'EPERM']
 
@@ -10,18 +10,18 @@ const REFUSALS = ['EACCES', 'EPERM']
  * Makes such links absolute, which is valid before and after the move. It can be called again after a crash.
  * @param tops the names in `TO` that will move. @throws UsageError if this user cannot replace a link.
  */
-export async function pinOutwardLinks(home: Home, tops: readonly string[]): Promise<void> {
-  const { disk, store, to } = home
+export async function pinOutwardLinks(root: InstallRoot, tops: readonly string[]): Promise<void> {
+  const { disk, store, to } = root
   const visit = async (name: string): Promise<void> => {
     const path = store.join(to, name)
     const stats = await orAbsent(disk.lstat(path))
     if (stats?.isDirectory()) {
       for (const one of await disk.readdir(path)) {
-        if (one !== LINK_DRAFT) await visit(`${name}/${one}`).catch(skipUnreadable)
+        if (one !== TEMP_LINK) await visit(`${name}/${one}`).catch(skipUnreadable)
       }
     } else if (stats?.isSymbolicLink() && name.includes('/')) {
-      const target = await outwardTargetOf(home, name, tops)
-      if (target !== undefined) await replaceLink(home, path, target)
+      const target = await outwardTargetOf(root, name, tops)
+      if (target !== undefined) await replaceLink(root, path, target)
     }
   }
   for (const top of tops) await visit(top).catch(skipUnreadable)
@@ -29,7 +29,7 @@ export async function pinOutwardLinks(home: Home, tops: readonly string[]): Prom
 
 /** @returns undefined if the link stays valid. */
 async function outwardTargetOf(
-  { disk, store, to }: Home,
+  { disk, store, to }: InstallRoot,
   name: string,
   tops: readonly string[],
 ): Promise<string | undefined> {
@@ -48,14 +48,14 @@ async function outwardTargetOf(
   return [disk.path.join(start, steps.shift() ?? ''), ...steps].join('/')
 }
 
-async function replaceLink({ disk }: Home, path: string, target: string): Promise<void> {
+async function replaceLink({ disk }: InstallRoot, path: string, target: string): Promise<void> {
   const folder = disk.path.dirname(path)
-  const draft = disk.path.join(folder, LINK_DRAFT)
+  const tempPath = disk.path.join(folder, TEMP_LINK)
   try {
     await changeFolder(disk, folder, async () => {
-      await disk.rm(draft, { force: true })
-      await disk.symlink(target, draft)
-      await disk.rename(draft, path)
+      await disk.rm(tempPath, { force: true })
+      await disk.symlink(target, tempPath)
+      await disk.rename(tempPath, path)
     })
   } catch (error) {
     if (!REFUSALS.includes(`${codeOf(error)}`)) throw error

@@ -1,4 +1,4 @@
-// Plans what happens to the local entries of the visible tree in an update. It changes nothing. `left` is that outgoing tree.
+// Plans what happens to the local entries of the visible release folder in an update. It changes nothing.
 
 import type { Manifest } from '../../../../protocol/files/files.ts'
 import { PieceTable } from '../../../../protocol/files/piece-table.ts'
@@ -8,15 +8,15 @@ import type { FileStore } from '../store.ts'
 import { bareName, DataPaths } from './data.ts'
 import { databaseOf, foldersAbove, orUnreachable } from './entries.ts'
 import { DATA } from './home.ts'
-import type { LocalEntry, Rights, Tree } from './tree.ts'
+import type { LocalEntry, Ownership, ReleaseFolder } from './tree.ts'
 
 const HASH_BYTES = 32
 const SQLITE_START = 'SQLite format 3\0'
 
 /** The incoming version, and the one that it replaces. */
-export interface Succession {
+export interface PlanInput {
   readonly manifest: Manifest
-  readonly left: Tree
+  readonly outgoing: ReleaseFolder
   /** The data paths of the state. */
   readonly data: readonly string[]
   /** The data paths of the release. */
@@ -28,14 +28,14 @@ export interface Succession {
   readonly inherits: boolean
 }
 
-/** How the tree of a version differs from its originals. */
+/** How the release folder of a version differs from its originals. */
 export interface Plan {
   /** All entries of the version. */
   readonly shipped: readonly EntryState[]
-  /** Those that the tree gets. */
+  /** The shipped entries that are written into the new release folder. */
   readonly written: readonly EntryState[]
-  /** The entries of the outgoing tree, with the owners and modes that the operator gave them. */
-  readonly former: ReadonlyMap<string, Rights>
+  /** The entries of the outgoing release folder, with the owners and modes that the operator gave them. */
+  readonly former: ReadonlyMap<string, Ownership>
   /** Changed files and links that the version leaves alone. */
   readonly copied: readonly LocalEntry[]
   /** Changed databases and folders that it leaves alone. They move, because a copy of one in use would be damaged. */
@@ -44,39 +44,39 @@ export interface Plan {
   readonly same: readonly string[]
   /** Local entries that the version would replace. */
   readonly inTheWay: readonly string[]
-  /** The data paths of the outgoing tree. */
+  /** The data paths of the outgoing release folder. */
   readonly before: DataPaths
-  /** Those of the version. */
+  /** The data paths of the new version. */
   readonly data: DataPaths
-  /** Those of both, which count until the version has passed. */
+  /** The data paths of both versions, which apply until the new one has passed its trial. */
   readonly shared: DataPaths
   readonly carried: DataPaths
 }
 
-/** Compares the left tree with its record, and with the version. */
-export async function planTree(store: FileStore, succession: Succession): Promise<Plan> {
-  const { manifest, left, inherits } = succession
-  const shipped = statesOf(store, manifest, left)
+/** Compares the outgoing release folder with its record, and with the version. */
+export async function planReleaseFolder(store: FileStore, input: PlanInput): Promise<Plan> {
+  const { manifest, outgoing, inherits } = input
+  const shipped = statesOf(store, manifest, outgoing)
   const wanted = new Map<string, EntryState>()
   for (const state of shipped) wanted.set(state.name, state)
   const leftOut = new Set(manifest.leftOut.map(({ name }) => name))
-  const named = new DataPaths(succession.named)
-  const listed = new DataPaths([...succession.data, ...named.paths])
-  const wasCarried = new DataPaths(succession.carried)
+  const named = new DataPaths(input.named)
+  const listed = new DataPaths([...input.data, ...named.paths])
+  const wasCarried = new DataPaths(input.carried)
   const enters = (name: string): boolean =>
     wanted.get(name)?.kind === 'folder' || listed.isAbove(name)
-  const { entries, locals, links } = await left.scan({ enters })
+  const { entries, locals, links } = await outgoing.scan({ enters })
   // The entries that are new or changed in this version, and their parent folders.
   const renewed = new Set<string>()
   for (const { name, kind, content } of shipped) {
-    if (left.record.statesOf(name, kind).some((state) => state.content === content)) continue
+    if (outgoing.record.statesOf(name, kind).some((state) => state.content === content)) continue
     for (const one of [...foldersAbove(name), name]) renewed.add(one)
   }
-  // A damaged state has lost the data paths, but the tree has their links.
+  // A damaged state has lost the data paths, but the release folder has their links.
   const linked = [...links].flatMap(([name, place]) => (place === DATA ? [name] : [])).sort()
-  const before = new DataPaths([...linked, ...succession.data])
+  const before = new DataPaths([...linked, ...input.data])
   const known = new DataPaths([...before.paths, ...named.paths])
-  const retired = new Set(succession.notData?.map(bareName))
+  const retired = new Set(input.notData?.map(bareName))
   const paths = [...before.paths.filter((path) => !retired.has(bareName(path))), ...named.paths]
   const carried = [...wasCarried.paths]
   const copied: LocalEntry[] = []
@@ -85,10 +85,10 @@ export async function planTree(store: FileStore, succession: Succession): Promis
     const { name, isChanged } = local
     const state = wanted.get(name)
     if (known.has(name) || isWithin(name, leftOut)) continue
-    // A shipped entry wins over a carried one, which moves to `aside` when the outgoing tree is cleaned.
-    const yields = wasCarried.has(name) && !left.isShipped(name)
+    // A shipped entry wins over a carried one, which moves to `aside` when the outgoing release folder is cleaned.
+    const yields = wasCarried.has(name) && !outgoing.isShipped(name)
     if (state === undefined) {
-      if ((await left.isCache(name)) || wanted.has(databaseOf(name) ?? '')) continue
+      if ((await outgoing.isCache(name)) || wanted.has(databaseOf(name) ?? '')) continue
       const above = foldersAbove(name)
       if (above.some((one) => (wanted.get(one)?.kind ?? 'folder') !== 'folder')) {
         if (!yields) inTheWay.push(name)
@@ -98,9 +98,9 @@ export async function planTree(store: FileStore, succession: Succession): Promis
         else if (inherits) carried.push(name)
       }
     } else if (!renewed.has(name)) {
-      if (await canCopy(store, left, local)) copied.push(local)
+      if (await canCopy(store, outgoing, local)) copied.push(local)
       else moved.push(name)
-    } else if ((await left.survey.judge(state, {})).verdict === 'blocked') {
+    } else if ((await outgoing.inspector.compare(state, {})).verdict === 'blocked') {
       if (!yields) inTheWay.push(name)
     } else if (isChanged) same.push(name)
   }
@@ -126,7 +126,7 @@ export async function planTree(store: FileStore, succession: Succession): Promis
 }
 
 /** The entries of a manifest. Each comes after its folder. */
-function statesOf(store: FileStore, manifest: Manifest, { record }: Tree): EntryState[] {
+function statesOf(store: FileStore, manifest: Manifest, { record }: ReleaseFolder): EntryState[] {
   const pieces = new PieceTable(manifest)
   const files = manifest.files.map((file, index): EntryState => {
     const [first, end] = pieces.rangeOf(index)
@@ -142,9 +142,13 @@ function statesOf(store: FileStore, manifest: Manifest, { record }: Tree): Entry
   ]
 }
 
-async function canCopy(store: FileStore, tree: Tree, local: LocalEntry): Promise<boolean> {
-  const { name, stats, hasCompanions } = local
-  if (hasCompanions || !stats.isFile()) return stats.isSymbolicLink()
-  const start = await orUnreachable(store.read(tree.pathOf(name), 0, SQLITE_START.length))
+async function canCopy(
+  store: FileStore,
+  releaseFolder: ReleaseFolder,
+  local: LocalEntry,
+): Promise<boolean> {
+  const { name, stats, hasSidecars } = local
+  if (hasSidecars || !stats.isFile()) return stats.isSymbolicLink()
+  const start = await orUnreachable(store.read(releaseFolder.pathOf(name), 0, SQLITE_START.length))
   return start !== undefined && String.fromCharCode(...start) !== SQLITE_START
 }

@@ -1,4 +1,4 @@
-// What a machine shows its peers of one folder: the version that it runs, which it also serves, and its answer to a release.
+// Announces the state of an updated folder to peers: the running version, which the node also serves, and its answer to a release.
 // Spec: releases.md.
 
 import {
@@ -17,18 +17,18 @@ import {
   readMachine,
   type Stop,
 } from '../../../../protocol/files/machines.ts'
-import { hasLapsed } from '../../../../protocol/files/update-choice.ts'
+import { isUnauthorized } from '../../../../protocol/files/update-choice.ts'
 import { idOf, type UpdateState, type Version } from '../../../../protocol/files/update-state.ts'
 import { type Scope, UsageError } from '../../kit.ts'
 import type { Holding } from '../holding.ts'
 import type { FilesHub } from '../hub.ts'
 import type { FileStore } from '../store.ts'
-import type { Versions } from './versions.ts'
+import type { VersionStore } from './versions.ts'
 
 type Size = Omit<KeptVersion, 'at'>
 
-/** What a presence needs. */
-export interface PresenceContext {
+/** The dependencies of a MachineAnnouncer. */
+export interface AnnouncerContext {
   readonly hub: FilesHub
   readonly scope: Scope
   readonly store: FileStore
@@ -36,24 +36,24 @@ export interface PresenceContext {
   readonly hasTrial: boolean
 }
 
-/** One folder, as peers see it. */
-export class Presence {
-  readonly #context: PresenceContext
-  readonly #versions: Versions
+/** Announces and serves the version in one folder. */
+export class MachineAnnouncer {
+  readonly #context: AnnouncerContext
+  readonly #versions: VersionStore
   readonly #place: number
   /** The sizes of the current and the previous version, by id. */
   #sizes = new Map<string, Size>()
   #holding: Holding | undefined
-  #said: { readonly key: string; readonly text: string } | undefined
+  #announced: { readonly key: string; readonly text: string } | undefined
 
   /** @param path of the folder with the versions. */
-  constructor(context: PresenceContext, versions: Versions, path: string) {
+  constructor(context: AnnouncerContext, versions: VersionStore, path: string) {
     this.#context = context
     this.#versions = versions
     this.#place = placeOf(path)
     context.scope.own(() => {
       this.#withdraw()
-      if (this.#said !== undefined) context.hub.lyre.set(this.#said.key, undefined)
+      if (this.#announced !== undefined) context.hub.lyre.set(this.#announced.key, undefined)
     })
   }
 
@@ -71,7 +71,7 @@ export class Presence {
     if (key !== this.#holding?.key) this.#withdraw()
     const [size, own] = [current && sizes.get(current.id), hub.own(key)]
     if (current === undefined || size === undefined || hub.isSource(key)) return
-    if (current.isLocal || hasLapsed(hub, state, current)) return
+    if (current.isLocal || isUnauthorized(hub, state, current)) return
     if (own?.id === current.id && own.release?.mark === current.release?.mark) return
     const content = await this.#attempt(this.#versions.serve(current))
     if (content === undefined || scope.isClosed) return
@@ -92,7 +92,7 @@ export class Presence {
   }
 
   /** Publishes the machine's versions and its answer as a live value. */
-  say(state: UpdateState, answer: Answer | undefined): void {
+  announce(state: UpdateState, answer: Answer | undefined): void {
     const { hub, scope, hasCheck, hasTrial } = this.#context
     if (scope.isClosed) return
     const group = groupOfOffer(state.key) ?? ''
@@ -110,7 +110,7 @@ export class Presence {
       }
     }
     const stop = stopOf(state, hub.lyre.name)
-    if (stop !== undefined) hub.editions.stop(stop)
+    if (stop !== undefined) hub.catalog.stop(stop)
     const value = readMachine({
       series: seriesOf(state.key),
       name: state.name,
@@ -124,14 +124,14 @@ export class Presence {
       data: state.data,
       floor: hub.signatures.floorOf(state.name, 'update', state.proofs),
     })
-    const said = { key: machineKey(this.#place, group), text: JSON.stringify(value) }
-    if (said.text === this.#said?.text) return
-    this.#said = said
-    unlessUsedUp(() => hub.lyre.set(said.key, JSON.parse(said.text), { group }))
+    const announced = { key: machineKey(this.#place, group), text: JSON.stringify(value) }
+    if (announced.text === this.#announced?.text) return
+    this.#announced = announced
+    unlessUsedUp(() => hub.lyre.set(announced.key, JSON.parse(announced.text), { group }))
   }
 
   #attempt<Result>(act: Promise<Result>): Promise<Result | undefined> {
-    return this.#versions.home.chores.attempt('offer its version to peers', act)
+    return this.#versions.root.bestEffort.attempt('offer its version to peers', act)
   }
 
   #withdraw(): void {

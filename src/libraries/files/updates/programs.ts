@@ -1,4 +1,4 @@
-// Which files the processes of this machine use, as far as /proc shows it to this user. Other systems show nothing.
+// Lists the processes of this machine and the files that they use, from /proc. Without /proc, the list is empty.
 
 import { type Disk, forEachAtOnce } from '../../kit.ts'
 
@@ -10,7 +10,7 @@ export interface Program {
   /** Unique, even across reboots: boot id, pid and start time. */
   readonly id: string
   readonly pid: string
-  /** Whether it has started this process, also through others. */
+  /** Whether it is the parent of this process, or a more distant ancestor. */
   readonly isAncestor: boolean
   /** Its command line. */
   readonly words: readonly string[]

@@ -10,13 +10,13 @@ import { UsageError } from '../../kit.ts'
 const FORMAT_VERSION = 1
 const ID = /^(?:[\da-f]{16,64}|found)$/
 
-/** The text of the file. */
+/** Serializes the state for state.json. */
 export function encodeState(state: UpdateState): string {
   return `${JSON.stringify({ version: FORMAT_VERSION, ...state }, undefined, 2)}\n`
 }
 
 /**
- * Reads the text of the file.
+ * Parses the content of state.json.
  * @returns undefined if it is damaged. @throws UsageError if a later version of Lyre wrote it.
  */
 export function decodeState(text: string, path: string): UpdateState | undefined {
@@ -29,7 +29,7 @@ export function decodeState(text: string, path: string): UpdateState | undefined
   const { version, key, name, from, current, previous, pending, offered, data, failed } = stored
   const { retired, carried } = stored
   const repair = stored.needsStart === true && { needsStart: stored.needsStart }
-  const heritage = stored.inherits === true && { inherits: stored.inherits }
+  const inheritance = stored.inherits === true && { inherits: stored.inherits }
   if (typeof version === 'number' && version > FORMAT_VERSION) {
     throw new UsageError(`a later version of Lyre has written ${path}: update Lyre`)
   }
@@ -56,7 +56,7 @@ export function decodeState(text: string, path: string): UpdateState | undefined
         carried,
         failed,
         ...repair,
-        ...heritage,
+        ...inheritance,
         ...(stored.proofs && { proofs: readProofs(stored.proofs) }),
       }
     : undefined

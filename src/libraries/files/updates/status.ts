@@ -1,16 +1,16 @@
-// What the status of a node says about its updates: the versions that it has, and the updates that fail, wait or have stopped halfway.
+// Reports updates in the status of a node: the installed versions, and updates that fail, wait or have stopped halfway.
 
 import type { OfferValue } from '../../../../protocol/files/files.ts'
 import { idOf, type UpdateState } from '../../../../protocol/files/update-state.ts'
 import type { Scope } from '../../kit.ts'
 import { shortId } from '../title.ts'
-import type { HandChange } from './hand-changes.ts'
+import type { ManualChange } from './hand-changes.ts'
 import type { Update } from './options.ts'
 
 /** A wait is reported only after this time, which lets a publisher finish a file or come back. */
 const WAITING_MS = 60_000
 /** A machine without a version reports that only after this time, which lets peers with another version answer. */
-const VOID_MS = 10_000
+const NO_VERSION_MS = 10_000
 const NAMES_MAX = 5
 
 /** The updates of one call of updates(). */
@@ -23,11 +23,11 @@ export class UpdatesStatus {
     this.#scope = scope
   }
 
-  /** The part for one series. @param state as an earlier run has left it. */
-  of(home: string, state: UpdateState): FolderStatus {
-    return new FolderStatus(this.#scope, home, state, (id) => {
+  /** Creates the status reporter for one series. @param state as an earlier run has left it. */
+  of(rootName: string, state: UpdateState): FolderStatus {
+    return new FolderStatus(this.#scope, rootName, state, (id) => {
       if (id === undefined || !/^[\da-f]+$/.test(id)) return
-      this.#versions.set(home, shortId(id))
+      this.#versions.set(rootName, shortId(id))
       this.#scope.setVersion([...this.#versions.values()].join(', '))
     })
   }
@@ -43,12 +43,12 @@ export class FolderStatus {
 
   constructor(
     scope: Scope,
-    home: string,
+    rootName: string,
     state: UpdateState,
     setVersion: (id: string | undefined) => void,
   ) {
     this.#scope = scope
-    this.#topic = home
+    this.#topic = rootName
     this.#setVersion = setVersion
     setVersion(state.current?.id)
     this.#showStoredFailure(state)
@@ -80,7 +80,7 @@ export class FolderStatus {
   }
 
   /** @param failures of the steps that have not held up an update. */
-  handleChores(name: string, [first, ...others]: readonly string[]): void {
+  handleFailedSteps(name: string, [first, ...others]: readonly string[]): void {
     const topic = this.#topic
     if (first === undefined) this.#scope.clear('update-step-failed', topic)
     else {
@@ -91,7 +91,7 @@ export class FolderStatus {
   }
 
   /** @param change undefined if the active version is the installed one. */
-  handleHandChange({ name, current }: UpdateState, change: HandChange | undefined): void {
+  handleManualChange({ name, current }: UpdateState, change: ManualChange | undefined): void {
     const topic = this.#topic
     if (change === undefined) this.#scope.clear('update-replaced', topic)
     else {
@@ -116,12 +116,16 @@ export class FolderStatus {
   }
 
   /** @param stopped the release that a machine without any version may not take, if there is one. */
-  handleVoid(stopped: OfferValue | undefined): void {
+  handleNoVersion(stopped: OfferValue | undefined): void {
     const topic = `${this.#topic} void`
     if (stopped === undefined) this.#scope.clear('update-waiting', topic)
     else {
       const text = `this machine has no version, because the rollout of ${shortId(stopped.id)} has stopped: deploy again`
-      this.#scope.note('update-waiting', text, { subject: stopped.name, topic, afterMs: VOID_MS })
+      this.#scope.note('update-waiting', text, {
+        subject: stopped.name,
+        topic,
+        afterMs: NO_VERSION_MS,
+      })
     }
   }
 
@@ -143,10 +147,15 @@ export class FolderStatus {
     else this.#scope.note('update-unfinished', text, options)
   }
 
-  /** @param hasLapsed whether the current version lacks the signature of a device that may update. */
-  handleSigner({ name, current }: UpdateState, hasLapsed: boolean): void {
+  /** @param isUnauthorized whether the current version lacks the signature of a device that may update. */
+  handleSigner({ name, current }: UpdateState, isUnauthorized: boolean): void {
     const topic = `${this.#topic} signer`
-    if (!hasLapsed || current === undefined || current.isLocal || idOf(current) === undefined) {
+    if (
+      !isUnauthorized ||
+      current === undefined ||
+      current.isLocal ||
+      idOf(current) === undefined
+    ) {
       this.#scope.clear('update-unfinished', topic)
       return
     }

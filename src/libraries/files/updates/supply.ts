@@ -1,4 +1,4 @@
-// Where an installer gets a version from: the peers that offer it.
+// The interface through which an installer gets the files of a version, and its implementation for offers of peers.
 
 import type { Manifest } from '../../../../protocol/files/files.ts'
 import { type Version, versionOf } from '../../../../protocol/files/update-state.ts'
@@ -21,8 +21,8 @@ export interface Place {
   readonly series: string
 }
 
-/** A version, and the way to its files. */
-export interface Supply {
+/** A version, and the methods that get its files. */
+export interface VersionSource {
   /** The key, the name and the publisher of its offer. */
   readonly key: string
   readonly name: string
@@ -37,7 +37,7 @@ export interface Supply {
 }
 
 /** The version of an offer. The closing of the scope ends its fetch. */
-export function supplyOf(offer: Offer, scope: Scope, options: UpdateOptions): Supply {
+export function versionSourceOf(offer: Offer, scope: Scope, options: UpdateOptions): VersionSource {
   const internals = internalsOf(offer)
   const { signal } = scope
   const { bytesMax, onProgress } = options

@@ -1,41 +1,41 @@
-// A tree is the release folder from which a program runs. Its local entries are those that Lyre did not write, or that have changed.
+// The release folder from which a program runs. Its local entries are those that Lyre did not write, or that have changed.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import { type DiskStats, forEachAtOnce } from '../../kit.ts'
-import { isDraftName } from '../receiving/names.ts'
+import { isTempName } from '../receiving/names.ts'
 import { contentOf, type WriteRecord } from '../receiving/record.ts'
-import { Survey } from '../receiving/survey.ts'
+import { FolderInspector } from '../receiving/survey.ts'
 import type { FileStore } from '../store.ts'
 import { databaseOf, foldersAbove, hashesOf, orAbsent, orUnreachable, readList } from './entries.ts'
-import { DATA, LINK_DRAFT, linkTo, OWN_START, placeOf } from './home.ts'
+import { DATA, linkTo, OWN_PREFIX, placeOf, TEMP_LINK } from './home.ts'
 
-const COPIES = `${OWN_START}copies`
+const COPIES = `${OWN_PREFIX}copies`
 
-/** A local entry. A folder stands for all that is in it, and a SQLite database for its sidecar files (companions). */
+/** A local entry. A folder stands for all that is in it, and a SQLite database for its sidecar files. */
 export interface LocalEntry {
   readonly name: string
   readonly stats: DiskStats
-  /** False for a database of the version that is local only because it has companions. */
+  /** False for a database of the version that is local only because it has sidecar files. */
   readonly isChanged: boolean
-  readonly hasCompanions: boolean
+  readonly hasSidecars: boolean
 }
 
 /** The kind, owner and mode of an entry. Entries share these objects, because all their stats would take much memory. */
-export interface Rights extends Pick<DiskStats, 'mode' | 'uid' | 'gid'> {
+export interface Ownership extends Pick<DiskStats, 'mode' | 'uid' | 'gid'> {
   readonly kind: 'file' | 'folder' | 'other'
 }
 
-/** What is in a tree. */
+/** What is in a release folder. */
 export interface Contents {
-  readonly entries: ReadonlyMap<string, Rights>
+  readonly entries: ReadonlyMap<string, Ownership>
   readonly locals: readonly LocalEntry[]
-  /** The links of Lyre, each with the folder of the home into which it leads. */
+  /** The links of Lyre, each with the folder of the install root into which it leads. */
   readonly links: ReadonlyMap<string, string>
   /** Sidecar files beside such links. A program that has opened its database before the move may still use them. */
   readonly strays: readonly string[]
 }
 
-/** How to look at a tree. */
+/** The options of scan(). */
 export interface ScanOptions {
   /** Whether to list the entries of a local folder in place of the folder. */
   enters(name: string): boolean | Promise<boolean>
@@ -45,41 +45,41 @@ export interface ScanOptions {
   readonly isQuick?: boolean
 }
 
-/** The tree of a version, or the entries in `TO` that will become one. */
-export class Tree {
+/** The release folder of a version, or the entries in `TO` that will become one. */
+export class ReleaseFolder {
   /** The name of its folder. */
   readonly name: string
   readonly folder: string
-  readonly survey: Survey
+  readonly inspector: FolderInspector
   readonly record: WriteRecord
   readonly #store: FileStore
   readonly #series: string
   readonly #tops: readonly string[] | undefined
 
-  /** The folder need not exist. @param tops the names at its top that belong to the tree. Default: all. */
+  /** The folder need not exist. @param tops the names at its top that belong to the release folder. Default: all. */
   static async of(
     store: FileStore,
     folder: string,
     series: string,
     tops?: readonly string[],
-  ): Promise<Tree> {
-    const tree = new Tree(store, folder, series, tops)
-    await tree.record.load()
-    return tree
+  ): Promise<ReleaseFolder> {
+    const releaseFolder = new ReleaseFolder(store, folder, series, tops)
+    await releaseFolder.record.load()
+    return releaseFolder
   }
 
   private constructor(store: FileStore, folder: string, series: string, tops?: readonly string[]) {
     this.name = store.nameOf(folder)
     this.folder = folder
-    this.survey = new Survey(store, folder, series)
-    this.record = this.survey.record
+    this.inspector = new FolderInspector(store, folder, series)
+    this.record = this.inspector.record
     this.#store = store
     this.#series = series
     this.#tops = tops
   }
 
   pathOf(name: string): string {
-    return this.survey.pathOf(name)
+    return this.inspector.pathOf(name)
   }
 
   /** Whether its version has an entry of this name. */
@@ -104,17 +104,17 @@ export class Tree {
     return this.record.statesOf(name, 'link').some(({ content }) => content === linkTo(DATA, name))
   }
 
-  /** Whether a program can make this folder again by itself. */
+  /** Whether this folder is a cache that its program can rebuild: `__pycache__`, or one with a CACHEDIR.TAG. */
   async isCache(name: string): Promise<boolean> {
     if (name.split('/').includes('__pycache__')) return true
-    const tag = this.#store.look(this.pathOf(`${name}/CACHEDIR.TAG`))
+    const tag = this.#store.stat(this.pathOf(`${name}/CACHEDIR.TAG`))
     return (await orUnreachable(tag)) !== undefined
   }
 
-  /** The folder of the home into which an entry leads, if it is a link of Lyre. */
+  /** The folder of the install root into which an entry leads, if it is a link of Lyre. */
   async placeOf(name: string, stats: DiskStats): Promise<string | undefined> {
     if (!stats.isSymbolicLink()) return undefined
-    if (name.endsWith(LINK_DRAFT)) return LINK_DRAFT
+    if (name.endsWith(TEMP_LINK)) return TEMP_LINK
     return placeOf(name, (await orAbsent(this.#store.disk.readlink(this.pathOf(name)))) ?? '')
   }
 
@@ -122,19 +122,22 @@ export class Tree {
   async contentOf(name: string): Promise<string | undefined> {
     const store = this.#store
     const path = this.pathOf(name)
-    const entry = await store.look(path)
+    const entry = await store.stat(path)
     if (entry?.kind === 'link') return `link ${await store.disk.readlink(path)}`
     if (entry?.kind !== 'file') return undefined
     return contentOf(store, await hashesOf(store, path, entry.bytes))
   }
 
-  /** The content hashes, by name, of local entries that another tree also has. They can safely be deleted with this tree. */
+  /**
+   * The content hashes, by name, of local entries that another release folder also has. They can safely be deleted with this release
+   * folder.
+   */
   async readCopies(): Promise<Map<string, unknown>> {
     const list = await readList<[string, unknown]>(this.#store.disk, this.pathOf(COPIES))
     return new Map(list.filter(Array.isArray) as [string, unknown][])
   }
 
-  /** It needs no record, so none is loaded. */
+  /** Saves the list for readCopies(). It is static, so that no record has to be loaded. */
   static async writeCopies(
     store: FileStore,
     folder: string,
@@ -146,23 +149,23 @@ export class Tree {
     await store.syncFolder(folder)
   }
 
-  /** Looks at all entries, and changes nothing. */
+  /** Lists and classifies all entries, and changes nothing. */
   async scan(options: ScanOptions): Promise<Contents> {
     const { disk } = this.#store
-    const entries = new Map<string, Rights>()
-    const allRights = new Map<string, Rights>()
+    const entries = new Map<string, Ownership>()
+    const allOwnerships = new Map<string, Ownership>()
     const links = new Map<string, string>()
     const changed = new Map<string, DiskStats>()
     const tops = this.#tops ?? (await orAbsent(disk.readdir(this.folder))) ?? []
-    let level = tops.filter((name) => !name.startsWith(OWN_START))
+    let level = tops.filter((name) => !name.startsWith(OWN_PREFIX))
     while (level.length > 0) {
       const next: string[] = []
       await forEachAtOnce(drain(level), async (name) => {
         const stats = await orAbsent(disk.lstat(this.pathOf(name)))
-        if (stats === undefined || isDraftName(name, this.#series)) return
-        const rights = rightsOf(stats, allRights)
+        if (stats === undefined || isTempName(name, this.#series)) return
+        const ownership = ownershipOf(stats, allOwnerships)
         // Reuse the record's string as the key, to save memory.
-        entries.set(this.record.statesOf(name, rights.kind)[0]?.name ?? name, rights)
+        entries.set(this.record.statesOf(name, ownership.kind)[0]?.name ?? name, ownership)
         const place = await this.placeOf(name, stats)
         if (place !== undefined) return void links.set(name, place)
         const isOurs =
@@ -179,7 +182,7 @@ export class Tree {
     for (const name of new Set([...names, ...databases])) {
       const stats = changed.get(name) ?? (await orAbsent(disk.lstat(this.pathOf(name))))
       if (stats === undefined) continue
-      locals.push({ name, stats, isChanged: changed.has(name), hasCompanions: databases.has(name) })
+      locals.push({ name, stats, isChanged: changed.has(name), hasSidecars: databases.has(name) })
     }
     return { entries, links, locals, strays }
   }
@@ -192,8 +195,8 @@ export class Tree {
     const states = isQuick && stats.isFile() ? this.record.statesOf(name, 'file') : []
     const modifiedAt = Math.floor(stats.mtimeMs)
     if (states.some((one) => one.bytes === stats.size && one.modifiedAt === modifiedAt)) return true
-    this.survey.handleChange(parentOf(name), true)
-    return this.isShipped(name) && (await this.survey.isOurs(name))
+    this.inspector.handleChange(parentOf(name), true)
+    return this.isShipped(name) && (await this.inspector.isOurs(name))
   }
 }
 
@@ -203,13 +206,13 @@ function* drain(names: string[]): Iterable<string> {
   for (let name = names.pop(); name !== undefined; name = names.pop()) yield name
 }
 
-function rightsOf(stats: DiskStats, known: Map<string, Rights>): Rights {
+function ownershipOf(stats: DiskStats, known: Map<string, Ownership>): Ownership {
   const { mode, uid, gid } = stats
   const kind = stats.isFile() ? 'file' : stats.isDirectory() ? 'folder' : 'other'
   const key = `${kind} ${mode} ${uid} ${gid}`
-  const rights = known.get(key) ?? { kind, mode, uid, gid }
-  known.set(key, rights)
-  return rights
+  const ownership = known.get(key) ?? { kind, mode, uid, gid }
+  known.set(key, ownership)
+  return ownership
 }
 
 function joinDatabases(

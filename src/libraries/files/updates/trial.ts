@@ -7,7 +7,7 @@ import type { Trial, UpdateOptions } from './options.ts'
 const TRIAL_MS = 60_000
 const CHECK_INTERVAL_MS = 2_000
 
-/** What trials need. */
+/** The dependencies of a trial. */
 export interface TrialContext {
   readonly options: UpdateOptions
   /** Its closing interrupts the trial. */

@@ -3,17 +3,17 @@
 import { UNFINISHED } from '../../../../protocol/files/debounce.ts'
 import {
   type Choice,
-  editionOf,
   failureIn,
   floorAt,
-  hasLapsed,
+  isUnauthorized,
+  metadataOf,
   type Verdict,
 } from '../../../../protocol/files/update-choice.ts'
 import { failureOf, idOf, type UpdateState } from '../../../../protocol/files/update-state.ts'
 import {
   type Delay,
-  type Setback,
   type Step,
+  type StepFailure,
   UpdateMachine,
 } from '../../../../protocol/files/updater.ts'
 import { isOn, pause, type ResettableTimer, Scope, TimeoutError, UsageError } from '../../kit.ts'
@@ -23,28 +23,28 @@ import { internalsOf, type Offer } from '../offer.ts'
 import { explain } from '../problems.ts'
 import { listOf, shortId } from '../title.ts'
 import { Answers } from './answers.ts'
-import { HandChanges } from './hand-changes.ts'
+import { ManualChangeWatcher } from './hand-changes.ts'
 import { Installer } from './installer.ts'
 import type { Update, UpdateOptions } from './options.ts'
-import { Presence, type PresenceContext } from './presence.ts'
+import { type AnnouncerContext, MachineAnnouncer } from './presence.ts'
 import type { FolderStatus } from './status.ts'
-import { supplyOf } from './supply.ts'
-import type { Versions } from './versions.ts'
+import { versionSourceOf } from './supply.ts'
+import type { VersionStore } from './versions.ts'
 
 /** The release was stopped, or its publisher has left, while the machine fetched it. */
-class TurnEndedError extends Error {}
+class RolloutHaltedError extends Error {}
 
 /** The version that the events are about. */
 type Subject = Pick<Update, 'id' | 'name' | 'from' | 'offer'>
 
-/** What a report has beside its state. */
+/** The optional fields of a report. */
 interface Details extends Partial<Pick<Update, 'error' | 'putAside'>> {
-  /** On an offer that waits or is outdated. */
+  /** Why an offer waits or is outdated. */
   readonly verdict?: Verdict | undefined
 }
 
 /** What an updater needs from its call of updates(). The closing of the scope ends all work. */
-export interface UpdaterContext extends PresenceContext {
+export interface UpdaterContext extends AnnouncerContext {
   /** `to` is absolute. */
   readonly options: UpdateOptions
   /** The path of the folder with the versions. */
@@ -56,13 +56,13 @@ export interface UpdaterContext extends PresenceContext {
 /** The updates of one series in one folder. */
 export class Updater {
   readonly #context: UpdaterContext
-  readonly #versions: Versions
+  readonly #versions: VersionStore
   readonly #signal: AbortSignal
   readonly #retry: ResettableTimer
   readonly #installer: Installer
-  readonly #presence: Presence
+  readonly #announcer: MachineAnnouncer
   readonly #answers: Answers
-  readonly #handChanges: HandChanges
+  readonly #manualChanges: ManualChangeWatcher
   readonly #machine: UpdateMachine<Offer>
   readonly #claiming: Promise<void> | undefined
   #subject: Subject
@@ -70,7 +70,7 @@ export class Updater {
   #checkListing = (): void => {}
   #work: Promise<void> | undefined
 
-  constructor(context: UpdaterContext, versions: Versions, state: UpdateState) {
+  constructor(context: UpdaterContext, versions: VersionStore, state: UpdateState) {
     this.#context = context
     this.#versions = versions
     this.#signal = context.scope.signal
@@ -100,12 +100,12 @@ export class Updater {
       versions,
       state,
     )
-    this.#presence = new Presence(context, versions, context.path)
-    this.#handChanges = new HandChanges(
+    this.#announcer = new MachineAnnouncer(context, versions, context.path)
+    this.#manualChanges = new ManualChangeWatcher(
       context.scope,
       versions,
       () => this.state,
-      (change) => context.status.handleHandChange(this.state, change),
+      (change) => context.status.handleManualChange(this.state, change),
     )
     const { name, from, pending, current } = state
     this.#subject = { id: pending?.version.id ?? '', name, from, offer: undefined }
@@ -113,15 +113,15 @@ export class Updater {
     // The lock keeps installVersion() out. If it fails, the next update tries again, and reports why.
     this.#claiming = current && versions.lock().catch(() => undefined)
     const { key } = this.state
-    if (current !== undefined) context.hub.editions.learn(key, editionOf(context.hub, key, current))
+    if (current !== undefined) context.hub.catalog.learn(key, metadataOf(context.hub, key, current))
   }
 
-  /** What it is doing, if anything. It never rejects. */
+  /** The running work, if any. It never rejects. */
   get work(): Promise<void> | undefined {
     return this.#work
   }
 
-  /** With the key that the offer has now. */
+  /** The stored state, with the current key of the offer. */
   get state(): UpdateState {
     const { state } = this.#installer
     const key = this.#context.hub.signatures.presentKey(state.key, state.name)
@@ -138,7 +138,7 @@ export class Updater {
     const { release } = internalsOf(offer).version
     if (release === undefined) return
     this.#answers.refuse(release.mark, offer.from)
-    this.#tellPeers()
+    this.#announce()
   }
 
   /** The holders of an offer have changed. */
@@ -158,14 +158,14 @@ export class Updater {
   async close(): Promise<void> {
     await this.#work
     this.#versions.unlock()
-    // A node is not told about a version that it serves, and the next updater has to finish this one.
+    // No handler is called for a version that the node serves. So stop serving this one, because the next updater has to finish it.
     this.#machine.wanted?.close()
   }
 
   #wake(): void {
     this.#checkListing()
     this.#retry.set(this.#machine.pollTimeout())
-    this.#tellPeers()
+    this.#announce()
     this.#work ??= this.#run()
   }
 
@@ -179,7 +179,7 @@ export class Updater {
         for (let step = machine.pollStep(); step; step = machine.pollStep()) await this.#take(step)
       } catch (error) {
         const isEnd = scope.isClosed || error instanceof TimeoutError
-        machine.handleSetback(
+        machine.handleFailure(
           isEnd ? 'superseded' : this.#reportError(error),
           scope.lyre.clock.now(),
         )
@@ -225,19 +225,19 @@ export class Updater {
         return this.#list(step.offer)
       case 'keep':
       case 'replace': {
-        const supply = supplyOf(step.offer, this.#context.scope, this.#context.options)
-        return installer[step.kind](supply, () => this.#confirm(step.offer))
+        const source = versionSourceOf(step.offer, this.#context.scope, this.#context.options)
+        return installer[step.kind](source, () => this.#confirm(step.offer))
       }
       case 'superseded':
         throw endOf(step.offer)
     }
   }
 
-  #reportError(error: unknown): Setback {
+  #reportError(error: unknown): StepFailure {
     const { name, offer } = this.#subject
-    if (error instanceof OfferEndedError || error instanceof TurnEndedError) {
+    if (error instanceof OfferEndedError || error instanceof RolloutHaltedError) {
       this.#report('outdated', { error, verdict: offer && this.#machine.choose(offer).verdict })
-      return error instanceof TurnEndedError ? 'halted' : 'superseded'
+      return error instanceof RolloutHaltedError ? 'halted' : 'superseded'
     }
     const cause = explain(error, { name, to: this.#context.options.to })
     this.#report('failed', { error: cause instanceof Error ? cause : new Error(String(cause)) })
@@ -248,13 +248,15 @@ export class Updater {
     const { version } = internalsOf(offer).renew()
     const { status } = this.#context
     status.handleConflict(rival && { name: offer.name, ids: [offer.id, rival.id] })
-    status.handleVoid(verdict === 'held' && this.state.current === undefined ? version : undefined)
+    status.handleNoVersion(
+      verdict === 'held' && this.state.current === undefined ? version : undefined,
+    )
   }
 
   /** Reports why an offer is not taken. @throws UsageError if only the user can change that. */
   #decline(offer: Offer, { verdict, rival }: Choice): void {
     const { name, from } = offer
-    const say = (state: Update['state'], text?: string): void =>
+    const report = (state: Update['state'], text?: string): void =>
       this.#report(state, { error: text === undefined ? undefined : new Error(text), verdict })
     if (verdict === 'foreign') {
       throw new UsageError(
@@ -263,23 +265,23 @@ export class Updater {
     }
     if (verdict === 'failed') {
       const failure = failureIn(this.state, internalsOf(offer).version)
-      say(
+      report(
         'failed',
         `${name} has failed before: ${failure}. It is not tried again: publish a changed version`,
       )
     } else if (rival !== undefined) {
       const both = `${shortId(offer.id)} nor ${shortId(rival.id)}`
-      say(
+      report(
         'waiting',
         `neither version ${both} of ${name} replaces the other: deploy the right one again`,
       )
-    } else say('outdated', this.#haltOf(offer, verdict))
+    } else report('outdated', this.#haltOf(offer, verdict))
   }
 
   /** @throws if the installer has to give up the offer. */
   #confirm(offer: Offer): void {
     const halt = this.#haltOf(offer, this.#machine.choose(offer).verdict)
-    if (halt !== undefined) throw new TurnEndedError(halt)
+    if (halt !== undefined) throw new RolloutHaltedError(halt)
     if (offer !== this.#machine.wanted) throw endOf(offer)
   }
 
@@ -290,7 +292,7 @@ export class Updater {
     return verdict === 'held' ? `the rollout of ${offer.name} has stopped` : undefined
   }
 
-  /** Until a machine has the manifest, no publisher knows what it waits for. So any other offer ends this wait. */
+  /** Fetches the manifest. Any other offer cancels this, because no publisher knows yet what the machine waits for. */
   async #list(offer: Offer): Promise<void> {
     const internals = internalsOf(offer)
     const stored = await this.#versions.manifestOf(internals.version)
@@ -314,21 +316,27 @@ export class Updater {
   }
 
   async #show(): Promise<void> {
-    await this.#presence.serve(this.state)
+    await this.#announcer.serve(this.state)
     const { state } = this
-    this.#context.status.handleSigner(state, hasLapsed(this.#context.hub, state, state.current))
-    this.#handChanges.renew()
-    this.#context.status.handleChores(state.name, this.#versions.home.chores.failures)
+    this.#context.status.handleSigner(
+      state,
+      isUnauthorized(this.#context.hub, state, state.current),
+    )
+    this.#manualChanges.renew()
+    this.#context.status.handleFailedSteps(state.name, this.#versions.root.bestEffort.failures)
     this.#showRelease()
-    this.#tellPeers()
+    this.#announce()
   }
 
-  #tellPeers(): void {
+  #announce(): void {
     const { state } = this
-    this.#presence.say({ ...state, offered: this.#machine.offered }, this.#answers.answerIn(state))
+    this.#announcer.announce(
+      { ...state, offered: this.#machine.offered },
+      this.#answers.answerIn(state),
+    )
   }
 
-  /** Tells the program and the publisher. */
+  /** Reports a step to the program and to the publisher. */
   #report(state: Update['state'], { error, putAside, verdict }: Details = {}): void {
     const { hub, options, report, status } = this.#context
     const { current, pending } = this.state
@@ -339,7 +347,7 @@ export class Updater {
     const isIdle = state === 'outdated' || (state === 'waiting' && verdict !== 'take')
     if (state === 'returning') offer?.close()
     if (!isIdle) {
-      fleetOf(hub.lyre).say(key, {
+      fleetOf(hub.lyre).announce(key, {
         state: isEnd ? state : pending ? 'trying' : 'fetching',
         id,
         has,
@@ -354,7 +362,7 @@ export class Updater {
     const shown = verdict === 'held' ? undefined : error
     if (mark !== undefined)
       this.#answers.handleUpdate(mark, { state, error: shown, putAside }, isIdle)
-    this.#tellPeers()
+    this.#announce()
     const update = { ...this.#subject, state, has, error, ...(putAside?.length && { putAside }) }
     status.handleUpdate(update, { stored: this.state, isIdle })
     report(update)

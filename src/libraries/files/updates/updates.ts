@@ -28,18 +28,18 @@ import {
 } from '../../kit.ts'
 import { type FilesHub, filesOf } from '../hub.ts'
 import { checkBytesMax, internalsOf, type Offer } from '../offer.ts'
-import { tellOfOffer, warnOfOffer } from '../warnings.ts'
+import { emitOfferWarning, warnOfOffer } from '../warnings.ts'
 import { watchOffers } from '../watch.ts'
 import { orAbsent, targetAt } from './entries.ts'
 import { UPDATE_OPTIONS, type Update, type UpdateOptions } from './options.ts'
 import { UpdatesStatus } from './status.ts'
 import { Updater } from './updater.ts'
-import { homeOf, homesIn, Versions, type VersionsDisk } from './versions.ts'
+import { rootNameOf, rootNamesIn, VersionStore, type VersionsDisk } from './versions.ts'
 
-/** Peers can invent offers without end, and each takes a folder. */
+/** Bounded, because peers can create any number of offers, and each takes a folder. */
 const SERIES_MAX = 64
 const ACCEPTED_MAX = 1_024
-/** Timers have this limit. */
+/** The longest delay that setTimeout() accepts. */
 const TRIAL_MS_MAX = 2 ** 31 - 1
 
 /** The updates from one start of the node until its stop. */
@@ -49,7 +49,7 @@ interface Run {
   /** By the name of their folder. */
   readonly updaters: Map<string, Updater>
   /** The folders whose stored offer the program no longer accepts, by the name of that offer. */
-  readonly dormant: Map<string, { readonly home: string; readonly state: UpdateState }>
+  readonly dormant: Map<string, { readonly rootName: string; readonly state: UpdateState }>
   /** The names of the offers that the program has accepted. */
   readonly accepted: RecentMap<string, true>
   /** The answers of `accept` that are awaited, by the key of their offer. Only that for the latest version counts. */
@@ -65,7 +65,7 @@ export class Updates {
   readonly #hub: FilesHub
   readonly #group: string
   readonly #options: UpdateOptions
-  /** A run begins when the one before has given up the folder. */
+  /** Serializes the runs, so that one begins only when the previous one has unlocked the folder. */
   readonly #jobs = new SerialQueue()
   #run: Run | undefined
 
@@ -162,7 +162,7 @@ export class Updates {
     const { rights } = this.#hub.signatures
     if (!rights.hasDevices) return
     const installs = (group: string, name: string): boolean =>
-      group === this.#group && (run.accepted.has(name) || namesakeOf(run, name) !== undefined)
+      group === this.#group && (run.accepted.has(name) || updaterNamed(run, name) !== undefined)
     const handleList = (): void => {
       for (const updater of run.updaters.values()) updater.handleList()
     }
@@ -184,31 +184,32 @@ export class Updates {
     // A warning is enough, because the first offer reads the versions again.
     const warn = (error: Error): undefined =>
       void warnOfOffer(this.#scope, `cannot read the versions in ${to}: ${error.message}`)
-    for (const home of (await homesIn(this.#tools.store.disk, to).catch(warn)) ?? []) {
-      const state = await new Versions(this.#tools, to, home).load().catch(warn)
-      if (state !== undefined && groupOfOffer(state.key) === this.#group) states.set(home, state)
+    for (const rootName of (await rootNamesIn(this.#tools.store.disk, to).catch(warn)) ?? []) {
+      const state = await new VersionStore(this.#tools, to, rootName).load().catch(warn)
+      if (state !== undefined && groupOfOffer(state.key) === this.#group)
+        states.set(rootName, state)
     }
     const finding = orAbsent(this.#tools.store.list(to)).then((names = []) =>
-      this.#homesBehind(names),
+      this.#rootNamesBehind(names),
     )
     const shown = (await finding.catch(warn)) ?? []
-    for (const [home, state] of states) {
+    for (const [rootName, state] of states) {
       if (run.scope.isClosed) return
       // Another series has taken the folder over, and a machine has one version of an application.
       const isLeft =
-        !shown.includes(home) && shown.some((one) => states.get(one)?.name === state.name)
+        !shown.includes(rootName) && shown.some((one) => states.get(one)?.name === state.name)
       if (isLeft && state.pending === undefined) continue
       const { name, from } = state
       const isAccepted = await this.#accepts(run, { name, from }).catch((error: unknown) =>
         warnOfOffer(this.#scope, `${name}: ${error instanceof Error ? error.message : error}`),
       )
       if (run.scope.isClosed) return
-      if (isAccepted) this.#add(run, home, state).start()
-      else run.dormant.set(name, { home, state })
+      if (isAccepted) this.#add(run, rootName, state).start()
+      else run.dormant.set(name, { rootName, state })
     }
     // If this call has an application, the other folders belong to another fetcher, and their status would soon be stale here.
     if (run.updaters.size === 0) {
-      for (const { home, state } of run.dormant.values()) run.status.of(home, state)
+      for (const { rootName, state } of run.dormant.values()) run.status.of(rootName, state)
     }
     this.#hub.reconsider()
   }
@@ -252,7 +253,7 @@ export class Updates {
   /** The updater that has the folder of an offer. An application keeps its folder, and so its data, if its series changes. */
   async #updaterOf(run: Run, offer: Offer, isAccepted: boolean): Promise<Updater | undefined> {
     // The right to update is granted per name, so an offer never gets the folder of another one.
-    if (this.#hub.signatures.isEnforced) return namesakeOf(run, offer.name)
+    if (this.#hub.signatures.isEnforced) return updaterNamed(run, offer.name)
     const { version, manifest } = internalsOf(offer)
     const mayTakeOver =
       isAccepted && (isOn(this.#options.overwrite) || version.release !== undefined)
@@ -260,21 +261,21 @@ export class Updates {
       return followerOf(run, offer)
     // The updater of the series reports why the manifest is unavailable.
     const { files = [] } = (await manifest(run.scope.signal).catch(() => undefined)) ?? {}
-    const homes = await this.#homesBehind([
+    const rootNames = await this.#rootNamesBehind([
       ...new Set(files.map(({ name }) => name.split('/', 1)[0] ?? name)),
     ])
-    return homes.map((home) => run.updaters.get(home)).find(Boolean)
+    return rootNames.map((rootName) => run.updaters.get(rootName)).find(Boolean)
   }
 
   /** The folders with versions into which these names in `to` lead. */
-  async #homesBehind(names: readonly string[]): Promise<string[]> {
+  async #rootNamesBehind(names: readonly string[]): Promise<string[]> {
     const { disk, join } = this.#tools.store
-    const homes = []
+    const rootNames = []
     for (const name of names) {
-      const [home] = (await targetAt(disk, join(this.#options.to, name)))?.split('/', 1) ?? []
-      if (home) homes.push(home)
+      const [rootName] = (await targetAt(disk, join(this.#options.to, name)))?.split('/', 1) ?? []
+      if (rootName) rootNames.push(rootName)
     }
-    return homes
+    return rootNames
   }
 
   /** False once the run has ended, so that close() does not wait for the program. */
@@ -318,30 +319,32 @@ export class Updates {
       refuse(refusal)
       return
     }
-    const namesake = run.dormant.get(name)
+    const sameName = run.dormant.get(name)
     // A version from this machine has no publisher that the program could accept.
-    const dormant = isEnforced || namesake?.state.current?.isLocal ? namesake : undefined
-    const { home, state } = dormant ?? {
-      home: homeOf(seriesOf(key)),
+    const dormant = isEnforced || sameName?.state.current?.isLocal ? sameName : undefined
+    const { rootName, state } = dormant ?? {
+      rootName: rootNameOf(seriesOf(key)),
       state: { key, name, from, failed: [] },
     }
     // Another offer may have made the updater meanwhile.
     const known =
       owner ??
-      (isEnforced ? namesakeOf(run, name) : (followerOf(run, offer) ?? run.updaters.get(home)))
+      (isEnforced
+        ? updaterNamed(run, name)
+        : (followerOf(run, offer) ?? run.updaters.get(rootName)))
     if (known !== undefined) known.start(offer)
-    else if (run.updaters.has(home))
+    else if (run.updaters.has(rootName))
       refuse(
-        `${name} is refused, because another offer has its folder ${home}: give it another name`,
+        `${name} is refused, because another offer has its folder ${rootName}: give it another name`,
       )
-    else if (run.updaters.size < SERIES_MAX) this.#add(run, home, state).start(offer)
+    else if (run.updaters.size < SERIES_MAX) this.#add(run, rootName, state).start(offer)
     else
       refuse(
         `${name} is refused, because a folder takes the updates of ${SERIES_MAX} offers: choose offers by their name`,
       )
   }
 
-  #add(run: Run, home: string, state: UpdateState): Updater {
+  #add(run: Run, rootName: string, state: UpdateState): Updater {
     const options = this.#options
     const { store } = this.#tools
     const context = {
@@ -351,12 +354,12 @@ export class Updates {
       store,
       hasCheck: options.check !== undefined,
       hasTrial: options.trial !== undefined,
-      path: store.join(options.to, home),
-      status: run.status.of(home, state),
+      path: store.join(options.to, rootName),
+      status: run.status.of(rootName, state),
       report: (update: Update) => this.#report(update),
     }
-    const updater = new Updater(context, new Versions(this.#tools, options.to, home), state)
-    run.updaters.set(home, updater)
+    const updater = new Updater(context, new VersionStore(this.#tools, options.to, rootName), state)
+    run.updaters.set(rootName, updater)
     return updater
   }
 
@@ -364,7 +367,7 @@ export class Updates {
     const onUpdate = this.#scope.isClosed ? undefined : this.#options.onUpdate
     try {
       if (onUpdate !== undefined) onUpdate(update)
-      else if (update.state === 'failed') tellOfOffer(this.#scope, `${update.error?.message}`)
+      else if (update.state === 'failed') emitOfferWarning(this.#scope, `${update.error?.message}`)
     } catch (error) {
       // As with other handlers, the error is uncaught, and the work goes on.
       this.#hub.lyre.clock.defer(() => {
@@ -374,18 +377,18 @@ export class Updates {
   }
 }
 
-function namesakeOf({ updaters }: Run, name: string): Updater | undefined {
+function updaterNamed({ updaters }: Run, name: string): Updater | undefined {
   return [...updaters.values()].find(({ state }) => state.name === name)
 }
 
 /** The updater of the series of an offer. Where releases or versions from this machine are involved, the name is enough. */
 function followerOf({ updaters }: Run, offer: Offer): Updater | undefined {
   const { key, version } = internalsOf(offer)
-  const isNamesake = ({ state }: Updater): boolean =>
+  const hasSameName = ({ state }: Updater): boolean =>
     state.name === offer.name &&
     (version.release ?? state.current?.release ?? state.current?.isLocal) !== undefined
   const all = [...updaters.values()]
-  return all.find(({ state }) => state.key === key) ?? all.find(isNamesake)
+  return all.find(({ state }) => state.key === key) ?? all.find(hasSameName)
 }
 
 function check(lyre: Lyre, options: UpdateOptions | undefined): void {

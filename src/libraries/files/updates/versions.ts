@@ -1,5 +1,5 @@
-// The lock and the state of a home, and the links that make one of its versions visible. Each function can be called again after a crash
-// or an error.
+// The lock and the state of an install root, and the links that make one of its versions visible. Each function can be called again after a
+// crash or an error.
 
 import { utf8 } from '../../../../protocol/base/bytes.ts'
 import {
@@ -10,19 +10,19 @@ import {
 } from '../../../../protocol/files/update-state.ts'
 import { closeAfter, codeOf, type Disk, type Storage, UsageError } from '../../kit.ts'
 import { isFull } from '../receiving/failures.ts'
-import { markOf } from '../receiving/record.ts'
+import { seriesPrefixOf } from '../receiving/record.ts'
 import type { FileStore } from '../store.ts'
 import type { Platform } from './addons.ts'
 import { ifAllowed, leadsTo, OWNER, orAbsent, USUAL_MODES } from './entries.ts'
-import { CURRENT, Home, OWN_START } from './home.ts'
+import { CURRENT, InstallRoot, OWN_PREFIX } from './home.ts'
 import { Originals, type Served } from './originals.ts'
 import { decodeState, encodeState } from './state.ts'
 
-const HOME = /^\.lyre-[\da-f]{8}$/
-const TREE = /^(?:[\da-f]{16}|found)$/
+const ROOT_NAME = /^\.lyre-[\da-f]{8}$/
+const RELEASE_FOLDER = /^(?:[\da-f]{16}|found)$/
 const STATE = 'state.json'
 const STATE_COPY = 'state.copy'
-/** By this much the state can grow on a full disk. */
+/** Preallocated space, so that the state can grow by this much on a full disk. */
 const SPARE_BYTES = 4_096
 
 /** The disk of a node. */
@@ -35,23 +35,23 @@ export interface VersionsDisk {
 }
 
 /** The name of the folder with the versions of a series. */
-export function homeOf(series: string): string {
-  return `.lyre-${markOf(series)}`
+export function rootNameOf(series: string): string {
+  return `.lyre-${seriesPrefixOf(series)}`
 }
 
 /** The names of all such folders in a folder. */
-export async function homesIn(disk: Disk, to: string): Promise<string[]> {
-  return ((await orAbsent(disk.readdir(to))) ?? []).filter((name) => HOME.test(name))
+export async function rootNamesIn(disk: Disk, to: string): Promise<string[]> {
+  return ((await orAbsent(disk.readdir(to))) ?? []).filter((name) => ROOT_NAME.test(name))
 }
 
-/** Whether an error, or its cause, says that the disk has no room. */
+/** Whether an error, or its cause, means that the disk is full. */
 export function isDiskFull(error: unknown): boolean {
   return isFull((error as Error | undefined)?.cause ?? error)
 }
 
 /** The folder `TO/.lyre-MARK`, and the links that lead into it. */
-export class Versions {
-  readonly home: Home
+export class VersionStore {
+  readonly root: InstallRoot
   readonly originals: Originals
   readonly platform: Platform | undefined
   readonly #tools: VersionsDisk
@@ -60,9 +60,9 @@ export class Versions {
   #unlock: (() => void) | undefined
 
   /** @param to an absolute path. */
-  constructor(tools: VersionsDisk, to: string, home: string) {
-    this.home = new Home(tools.store, to, home)
-    this.originals = new Originals(this.home)
+  constructor(tools: VersionsDisk, to: string, root: string) {
+    this.root = new InstallRoot(tools.store, to, root)
+    this.originals = new Originals(this.root)
     this.platform = tools.platform
     this.#tools = tools
     this.#disk = tools.store.disk
@@ -83,16 +83,16 @@ export class Versions {
   async lock(): Promise<void> {
     const disk = this.#disk
     // The user may have removed the folder, with its lock.
-    if ((await orAbsent(disk.lstat(this.home.path))) === undefined) this.unlock()
+    if ((await orAbsent(disk.lstat(this.root.path))) === undefined) this.unlock()
     if (this.#unlock !== undefined) return
-    await makeOpenFolder(disk, this.home.path)
+    await makeOpenFolder(disk, this.root.path)
     // A strict umask of an earlier Lyre, or a crash before the mode was set, would hide all versions.
-    if (((await disk.stat(this.home.path)).mode & 0o777) === OWNER) {
-      await ifAllowed(disk.chmod(this.home.path, USUAL_MODES.folder))
+    if (((await disk.stat(this.root.path)).mode & 0o777) === OWNER) {
+      await ifAllowed(disk.chmod(this.root.path, USUAL_MODES.folder))
     }
     await disk.sync(this.#to)
     try {
-      this.#unlock = this.#tools.storage?.folder(this.home.path).claim() ?? (() => {})
+      this.#unlock = this.#tools.storage?.folder(this.root.path).claim() ?? (() => {})
     } catch (error) {
       // A full disk means that no other program has the lock. Go on, so that a version that filled the disk can be rolled back.
       if (isDiskFull(error)) return
@@ -120,22 +120,23 @@ export class Versions {
     return undefined
   }
 
-  /** The visible version, as far as its link tells. */
+  /** The version that the symlink `current` points to. Only its `id` is meaningful. */
   async linked(): Promise<Version | undefined> {
     const disk = this.#disk
     const target = await orAbsent(disk.readlink(this.#at(CURRENT)))
     if (target === undefined) return undefined
-    if (TREE.test(target)) return { id: target, at: 0 }
+    if (RELEASE_FOLDER.test(target)) return { id: target, at: 0 }
     // An operator may have typed a whole path, or a slash at its end.
     const id = target.split('/').findLast((step) => step !== '') ?? ''
-    const isTree = TREE.test(id) && (await leadsTo(disk, this.#at(CURRENT), this.#at(id)))
-    return isTree ? { id, at: 0 } : undefined
+    const isReleaseFolder =
+      RELEASE_FOLDER.test(id) && (await leadsTo(disk, this.#at(CURRENT), this.#at(id)))
+    return isReleaseFolder ? { id, at: 0 } : undefined
   }
 
   /** Stores the state, and preallocates space for the next write, because a broken version may fill the disk. */
   async save(state: UpdateState): Promise<void> {
     const disk = this.#disk
-    const draft = this.#at('state.draft')
+    const tempPath = this.#at('state.draft')
     const bytes = utf8(encodeState(state))
     const write = (path: string): Promise<void> =>
       closeAfter(disk.open(path, 'c'), async (file) => {
@@ -143,12 +144,12 @@ export class Versions {
         await file.truncate(bytes.length)
         await file.sync()
       })
-    await write(draft)
-    await disk.rename(draft, this.#at(STATE))
-    await disk.sync(this.home.path)
-    await unlessFull(disk.writeFile(draft, new Uint8Array(bytes.length + SPARE_BYTES)))
+    await write(tempPath)
+    await disk.rename(tempPath, this.#at(STATE))
+    await disk.sync(this.root.path)
+    await unlessFull(disk.writeFile(tempPath, new Uint8Array(bytes.length + SPARE_BYTES)))
     const copy = this.#at(STATE_COPY)
-    const isCopied = await this.home.chores.attempt(
+    const isCopied = await this.root.bestEffort.attempt(
       `write ${copy}`,
       write(copy).then(() => true),
     )
@@ -174,7 +175,7 @@ export class Versions {
     }
   }
 
-  /** Those of these names in `TO` that have something else than our link. */
+  /** The names in `TO` that are occupied by something other than our symlink. */
   async inTheWay(names: Iterable<string>): Promise<{ name: string; isLink: boolean }[]> {
     const found = []
     for (const name of names) {
@@ -185,7 +186,7 @@ export class Versions {
     return found
   }
 
-  /** Lets `TO/name` lead into the visible version. @param vacate moves away what has the name. */
+  /** Makes `TO/name` a symlink into the visible version. @param vacate moves away the entry that has the name. */
   async replaceByLink(name: string, vacate: () => Promise<void>): Promise<void> {
     const link = this.#at('top.link')
     await this.#link(this.#targetOf(name), link)
@@ -198,7 +199,7 @@ export class Versions {
     return unlessFull(this.#prepare(version))
   }
 
-  /** Lets the link `current` lead to a version. */
+  /** Points the symlink `current` to a version, with an atomic rename. */
   async point(version: Version): Promise<void> {
     if (isSame(await this.linked(), version)) return
     await this.#disk.rename(await this.#prepare(version), this.#at(CURRENT))
@@ -210,15 +211,15 @@ export class Versions {
     await this.#addLinks(version)
     if (version === undefined) await this.#disk.rm(this.#at(CURRENT), { force: true })
     else await this.point(version)
-    await this.#disk.sync(this.home.path)
+    await this.#disk.sync(this.root.path)
   }
 
   /** Updates the symlinks in `TO` to match the visible version, after local files have moved. */
-  async finishSwitch(visible: Version | undefined, left: Version | undefined): Promise<void> {
+  async finishSwitch(visible: Version | undefined, outgoing: Version | undefined): Promise<void> {
     const disk = this.#disk
     await this.#addLinks(visible)
     const names = await this.namesIn(visible)
-    for (const name of await this.namesIn(left)) {
+    for (const name of await this.namesIn(outgoing)) {
       if (names.includes(name) || !(await this.#isOurLink(name))) continue
       await disk.unlink(disk.path.join(this.#to, name))
       await disk.sync(this.#to)
@@ -228,7 +229,7 @@ export class Versions {
   /** The names at the top of a version, without those of Lyre's own files. */
   async namesIn(version: Version | undefined): Promise<string[]> {
     const names = version && (await orAbsent(this.#disk.readdir(this.#at(nameOf(version)))))
-    return (names ?? []).filter((name) => !name.startsWith(OWN_START))
+    return (names ?? []).filter((name) => !name.startsWith(OWN_PREFIX))
   }
 
   /** @returns the path of a link to the version. */
@@ -262,11 +263,11 @@ export class Versions {
   }
 
   #targetOf(name: string): string {
-    return `${this.home.name}/${CURRENT}/${name}`
+    return `${this.root.name}/${CURRENT}/${name}`
   }
 
   #at(name: string): string {
-    return this.home.at(name)
+    return this.root.at(name)
   }
 }
 

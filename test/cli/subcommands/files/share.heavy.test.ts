@@ -3,7 +3,7 @@
 import { symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { standingOf } from '../../../../cli/subcommands/files/goal.ts'
+import { goalStatusOf } from '../../../../cli/subcommands/files/goal.ts'
 import { callCommand, lyre, network } from '../../../support/command.ts'
 import { NEEDS_LINKS } from '../../../support/platform.ts'
 
@@ -38,7 +38,7 @@ t.test('the flags decide when the command ends, and with which code', async (t) 
     [{ expect }, 'a:done b:done b:failed', 'ends', 1],
   ]
   for (const [goal, fleet, ...wanted] of cases) {
-    const { isReached, isLost, isSuccess } = standingOf(fleetOf(fleet), goal)
+    const { isReached, isLost, isSuccess } = goalStatusOf(fleetOf(fleet), goal)
     const found = [isReached || isLost ? 'ends' : 'waits', isSuccess ? 0 : 1]
     t.same(found, wanted, `${JSON.stringify(goal)} ${fleet}`)
   }

@@ -42,7 +42,7 @@ async function fetch(disk, tree, { manifest: more = {}, ...options } = {}) {
   manifest.hashes = Buffer.concat(pieces.map(disk.hash))
   const destination = new Destination(disk, {
     ...{ folder: '/in', series: 'a'.repeat(32), id: '1'.repeat(64), manifest },
-    ...{ signal: new AbortController().signal, insist: (act) => act(), onCheck: () => {} },
+    ...{ signal: new AbortController().signal, retryWhileFull: (act) => act(), onCheck: () => {} },
     schedule: () => () => {},
     checkOrder: () => {},
     ...options,
@@ -316,7 +316,7 @@ t.test('a large file is synced while it arrives, and gets no name if that fails'
   }
   const tree = { a: `644 ${'x'.repeat(32 * PIECE_BYTES + 1)}` }
   t.same(await failuresOf(fetch(disk, tree)), { a: 'the disk reports an error: EIO' })
-  t.equal(await disk.look('/in/a'), undefined)
+  t.equal(await disk.stat('/in/a'), undefined)
 })
 
 t.test('a bulk writer takes the usual files of many, and the disk takes the rest', async (t) => {
@@ -338,7 +338,7 @@ t.test('a bulk writer takes the usual files of many, and the disk takes the rest
       return true
     },
     async rename(from, to) {
-      if (await disk.look(to)) return false
+      if (await disk.stat(to)) return false
       await disk.rename(from, to)
       log.push(synced.has(from) ? 'rename' : 'rename before the sync')
       return true
@@ -353,7 +353,7 @@ t.test('a bulk writer takes the usual files of many, and the disk takes the rest
   t.same(await failuresOf(fetch(disk, tree)), { taken: 'something else is in the way' })
   const drafts = { 'taken.aaaaaaaa.part': '644 a' }
   expectTree(t, disk, { ...tree, ...drafts, taken: '644 own' })
-  t.equal((await disk.look('/in/0')).modifiedAt, DATE)
+  t.equal((await disk.stat('/in/0')).modifiedAt, DATE)
   const countOf = (entry) => log.filter((one) => one === entry).length
   t.same(['create', 'rename', 'close'].map(countOf), [502, 502, 1])
 })

@@ -93,12 +93,12 @@ t.test('a machine on trial is not done, although it has all pieces', async (t) =
   const { simulation, bob, shared, key, reach } = await createPair()
   const { id } = shared
   await fetch(simulation, bob)
-  fleetOf(bob).say(key, { state: 'trying', id, has: OTHER })
+  fleetOf(bob).announce(key, { state: 'trying', id, has: OTHER })
   await reach('trying')
-  fleetOf(bob).say(key, { state: 'failed', id, reason: 'exit code 3', isFinal: true })
+  fleetOf(bob).announce(key, { state: 'failed', id, reason: 'exit code 3', isFinal: true })
   await reach('failed')
   t.has(shared.fleet, [{ version: OTHER, failure: { reason: 'exit code 3', isFinal: true } }])
-  fleetOf(bob).say(key, { state: 'failed', id: OTHER, has: id })
+  fleetOf(bob).announce(key, { state: 'failed', id: OTHER, has: id })
   await reach('done')
 })
 
@@ -130,11 +130,11 @@ t.test('statuses leave room for the live values of the program', async (t) => {
   const lyre = new Simulation({ seed: 1 }).createLyre()
   const keyOf = (index) => `lyre/files/${String(index).padStart(32, '0')}/G`
   for (let index = 0; index < 300; index++)
-    fleetOf(lyre).say(keyOf(index), { state: 'done', id: OTHER })
+    fleetOf(lyre).announce(keyOf(index), { state: 'done', id: OTHER })
   t.equal(lyre.ownValues().length, 64)
   const entries = Array(5).fill({ name: '語'.repeat(150), reason: '語'.repeat(150) })
   for (let index = 0; index < 20; index++)
-    fleetOf(lyre).say(keyOf(index), { state: 'failed', id: OTHER, entries })
+    fleetOf(lyre).announce(keyOf(index), { state: 'failed', id: OTHER, entries })
   t.equal(lyre.ownValues().length, 3)
 })
 
