@@ -1,11 +1,11 @@
 #!/usr/bin/env node
-// The `lyre` command as a process: joins its standard streams, variables and signals to the command line, and ends with its exit
-// code. `lyre sim` also starts this file in threads, which play its runs.
+// Entry point of the `lyre` command: connects the process's streams, environment and signals to program.ts, and sets the exit code. `lyre
+// sim` also starts this file in worker threads, which execute its runs.
 
 import { isMainThread } from 'node:worker_threads'
 import { call } from './program.ts'
 
-/** How long leaving may take after a signal. It takes longer only if nobody reads the output. */
+/** Time limit for shutting down after a signal. It is only reached if the output is not being read. */
 const LEAVE_TIMEOUT_MS = 5_000
 
 async function main(): Promise<void> {
@@ -16,7 +16,7 @@ async function main(): Promise<void> {
     return
   }
   const { argv, stdin: input, stdout: output, stderr: errors, env: variables } = process
-  // When a terminal is closed, both streams fail. The subcommand still says goodbye to its peers.
+  // Both streams fail when the terminal is closed. Ignore that, so that the subcommand can still say goodbye to its peers.
   for (const stream of [output, errors]) stream.on('error', () => {})
   const leaving = new AbortController()
   let hasSucceeded = false
@@ -32,7 +32,7 @@ async function main(): Promise<void> {
   }
   for (const [name, number] of Object.entries({ SIGINT: 2, SIGTERM: 15, SIGHUP: 1 })) {
     process.on(name, () => {
-      // The first signal asks to leave, the second ends the process at once.
+      // The first signal starts a graceful shutdown; the second exits at once.
       if (leaving.signal.aborted) process.exit(128 + number)
       leaving.abort(128 + number)
       setTimeout(giveUp, LEAVE_TIMEOUT_MS).unref()

@@ -9,18 +9,18 @@ import type { Surroundings } from './shared/surroundings.ts'
 import { guard } from './terminal/controls.ts'
 
 const EXIT_USAGE = 2
-/** An error can repeat a text of a file or a peer. A longer one is cut. */
+/** Longer error messages are truncated, because they can quote text from a file or a peer. */
 const ERROR_LENGTH_MAX = 10_000
 /** `lyre web` accepts no shorter token. */
 const TOKEN_LENGTH_MIN = 16
-/** A shorter password would be found in the words of a message, and the gaps would reveal it. */
+/** Shorter passwords are not redacted: they could match ordinary words of a message, and the gaps would reveal them. */
 const PASSWORD_LENGTH_MIN = 7
-/** The password in `mqtt://USER:PASSWORD@HOST`. People do not escape its marks, and some leave out the scheme. */
+/** The password in `mqtt://USER:PASSWORD@HOST`. Users may not escape its special characters, and may omit the scheme. */
 const URL_PASSWORD = /^(?:[^:]*:\/\/)?[^:]*(:.+@)/s
 
-/** The file of a subcommand. */
+/** The module that implements a subcommand. */
 interface SubcommandFile {
-  /** Adds the flags of the subcommand, and what it does. */
+  /** Declares the flags and the action of the subcommand. */
   declare(subcommand: Subcommand): void
 }
 
@@ -31,153 +31,157 @@ interface SubcommandEntry {
 }
 
 /** All subcommands below their headings, in the order of `lyre --help`. */
-const TASKS: Readonly<Record<string, Readonly<Record<string, SubcommandEntry>>>> = {
-  'Try it, and talk:': {
-    demo: {
-      what: 'try Lyre on this machine alone',
-      load: () => import('./subcommands/demo/demo.ts'),
+const SUBCOMMANDS_BY_HEADING: Readonly<Record<string, Readonly<Record<string, SubcommandEntry>>>> =
+  {
+    'Try it, and talk:': {
+      demo: {
+        what: 'try Lyre on this machine alone',
+        load: () => import('./subcommands/demo/demo.ts'),
+      },
+      chat: {
+        what: 'talk with others in groups',
+        load: () => import('./subcommands/chat/options.ts'),
+      },
+      send: {
+        what: 'send one message, and wait until it was read',
+        load: () => import('./subcommands/send.ts'),
+      },
+      // `lyre demo` starts it.
+      companion: {
+        what: 'play a part in the demonstration',
+        load: () => import('./subcommands/demo/companion.ts'),
+        isHidden: true,
+      },
     },
-    chat: {
-      what: 'talk with others in groups',
-      load: () => import('./subcommands/chat/options.ts'),
+    'See the network:': {
+      status: {
+        what: 'show what is wrong on all nodes',
+        load: () => import('./subcommands/status/status.ts'),
+      },
+      peers: { what: 'list the peers', load: () => import('./subcommands/peers.ts') },
+      watch: { what: 'show events as they happen', load: () => import('./subcommands/watch.ts') },
+      web: {
+        what: 'show and operate the network in a dashboard',
+        load: () => import('./subcommands/web.ts'),
+      },
     },
-    send: {
-      what: 'send one message, and wait until it was read',
-      load: () => import('./subcommands/send.ts'),
+    'Read sensors and control devices:': {
+      values: {
+        what: 'list the live values of the peers',
+        load: () => import('./subcommands/values.ts'),
+      },
+      set: {
+        what: 'set a live value that all peers see',
+        load: () => import('./subcommands/set.ts'),
+      },
+      map: {
+        what: 'read and change settings that nodes keep',
+        load: () => import('./subcommands/map/map.ts'),
+      },
+      services: {
+        what: 'list what the peers serve',
+        load: () => import('./subcommands/services.ts'),
+      },
+      call: {
+        what: 'call a method that a peer serves',
+        load: () => import('./subcommands/call.ts'),
+      },
     },
-    // `lyre demo` starts it.
-    companion: {
-      what: 'play a part in the demonstration',
-      load: () => import('./subcommands/demo/companion.ts'),
-      isHidden: true,
+    'Deliver data and files:': {
+      feed: {
+        what: 'write and read messages that wait for absent readers',
+        load: () => import('./subcommands/feed/feed.ts'),
+      },
+      share: {
+        what: 'offer files to a group, and each change of them',
+        load: () => import('./subcommands/files/share.ts'),
+      },
+      deploy: {
+        what: 'update an application on many machines, one machine first',
+        load: () => import('./subcommands/files/deploy.ts'),
+      },
+      fetch: {
+        what: 'get the files that are offered to a group',
+        load: () => import('./subcommands/files/fetch.ts'),
+      },
     },
-  },
-  'See the network:': {
-    status: {
-      what: 'show what is wrong on all nodes',
-      load: () => import('./subcommands/status/status.ts'),
+    'Connect other programs:': {
+      pipe: {
+        what: 'run a node for another program, with lines of JSON',
+        load: () => import('./subcommands/pipe/pipe.ts'),
+      },
+      leader: {
+        what: 'run a command on one machine at a time',
+        load: () => import('./subcommands/leader/options.ts'),
+      },
+      mqtt: {
+        what: 'bridge to an MQTT broker, Home Assistant and other sites',
+        load: () => import('./subcommands/mqtt.ts'),
+      },
     },
-    peers: { what: 'list the peers', load: () => import('./subcommands/peers.ts') },
-    watch: { what: 'show events as they happen', load: () => import('./subcommands/watch.ts') },
-    web: {
-      what: 'show and operate the network in a dashboard',
-      load: () => import('./subcommands/web.ts'),
+    'Set up a machine:': {
+      secure: {
+        what: 'seal the network, so that only members can read and talk',
+        load: () => import('./subcommands/secure.ts'),
+      },
+      install: {
+        what: 'put an application on machines, with keys and updates',
+        load: () => import('./subcommands/install/install.ts'),
+      },
+      // `lyre install` starts it.
+      installer: {
+        what: 'do the work of lyre install on this machine',
+        load: () => import('./subcommands/install/serve.ts'),
+        isHidden: true,
+      },
+      pair: {
+        what: 'let another machine join a sealed network',
+        load: () => import('./subcommands/pair.ts'),
+      },
+      devices: {
+        what: 'give each machine its own key, and list devices and rules',
+        load: () => import('./subcommands/devices/devices.ts'),
+      },
+      allow: {
+        what: 'give a role of devices a right',
+        load: () => import('./subcommands/devices/allow.ts'),
+      },
+      revoke: {
+        what: 'lock a device out',
+        load: () => import('./subcommands/devices/revoke.ts'),
+      },
+      completion: {
+        what: 'print a script that completes lyre in a shell',
+        load: () => import('./subcommands/completion.ts'),
+      },
     },
-  },
-  'Read sensors and control devices:': {
-    values: {
-      what: 'list the live values of the peers',
-      load: () => import('./subcommands/values.ts'),
+    'Find faults:': {
+      doctor: {
+        what: 'find out why nodes do not see each other',
+        load: () => import('./subcommands/doctor/doctor.ts'),
+      },
+      log: {
+        what: 'collect, save and search the logs of all nodes',
+        load: () => import('./subcommands/log/log.ts'),
+      },
+      trace: {
+        what: 'show the messages between a node of its own and its peers',
+        load: () => import('./subcommands/trace/trace.ts'),
+      },
+      bench: {
+        what: 'measure the speed of the network',
+        load: () => import('./subcommands/bench.ts'),
+      },
+      sim: {
+        what: 'test your program, or Lyre, in a simulated network with faults',
+        load: () => import('./subcommands/sim/sim.ts'),
+      },
     },
-    set: {
-      what: 'set a live value that all peers see',
-      load: () => import('./subcommands/set.ts'),
-    },
-    map: {
-      what: 'read and change settings that nodes keep',
-      load: () => import('./subcommands/map/map.ts'),
-    },
-    services: {
-      what: 'list what the peers serve',
-      load: () => import('./subcommands/services.ts'),
-    },
-    call: { what: 'call a method that a peer serves', load: () => import('./subcommands/call.ts') },
-  },
-  'Deliver data and files:': {
-    feed: {
-      what: 'write and read messages that wait for absent readers',
-      load: () => import('./subcommands/feed/feed.ts'),
-    },
-    share: {
-      what: 'offer files to a group, and each change of them',
-      load: () => import('./subcommands/files/share.ts'),
-    },
-    deploy: {
-      what: 'update an application on many machines, one machine first',
-      load: () => import('./subcommands/files/deploy.ts'),
-    },
-    fetch: {
-      what: 'get the files that are offered to a group',
-      load: () => import('./subcommands/files/fetch.ts'),
-    },
-  },
-  'Connect other programs:': {
-    pipe: {
-      what: 'run a node for another program, with lines of JSON',
-      load: () => import('./subcommands/pipe/pipe.ts'),
-    },
-    leader: {
-      what: 'run a command on one machine at a time',
-      load: () => import('./subcommands/leader/options.ts'),
-    },
-    mqtt: {
-      what: 'bridge to an MQTT broker, Home Assistant and other sites',
-      load: () => import('./subcommands/mqtt.ts'),
-    },
-  },
-  'Set up a machine:': {
-    secure: {
-      what: 'seal the network, so that only members can read and talk',
-      load: () => import('./subcommands/secure.ts'),
-    },
-    install: {
-      what: 'put an application on machines, with keys and updates',
-      load: () => import('./subcommands/install/install.ts'),
-    },
-    // `lyre install` starts it.
-    installer: {
-      what: 'do the work of lyre install on this machine',
-      load: () => import('./subcommands/install/serve.ts'),
-      isHidden: true,
-    },
-    pair: {
-      what: 'let another machine join a sealed network',
-      load: () => import('./subcommands/pair.ts'),
-    },
-    devices: {
-      what: 'give each machine its own key, and list devices and rules',
-      load: () => import('./subcommands/devices/devices.ts'),
-    },
-    allow: {
-      what: 'give a role of devices a right',
-      load: () => import('./subcommands/devices/allow.ts'),
-    },
-    revoke: {
-      what: 'lock a device out',
-      load: () => import('./subcommands/devices/revoke.ts'),
-    },
-    completion: {
-      what: 'print a script that completes lyre in a shell',
-      load: () => import('./subcommands/completion.ts'),
-    },
-  },
-  'Find faults:': {
-    doctor: {
-      what: 'find out why nodes do not see each other',
-      load: () => import('./subcommands/doctor/doctor.ts'),
-    },
-    log: {
-      what: 'collect, save and search the logs of all nodes',
-      load: () => import('./subcommands/log/log.ts'),
-    },
-    trace: {
-      what: 'show the messages between a node of its own and its peers',
-      load: () => import('./subcommands/trace/trace.ts'),
-    },
-    bench: {
-      what: 'measure the speed of the network',
-      load: () => import('./subcommands/bench.ts'),
-    },
-    sim: {
-      what: 'test your program, or Lyre, in a simulated network with faults',
-      load: () => import('./subcommands/sim/sim.ts'),
-    },
-  },
-}
+  }
 
 const SUBCOMMANDS = new Map(
-  Object.entries(TASKS).flatMap(([task, subcommands]) =>
-    Object.entries(subcommands).map(([name, entry]) => [name, { ...entry, task }] as const),
+  Object.entries(SUBCOMMANDS_BY_HEADING).flatMap(([heading, subcommands]) =>
+    Object.entries(subcommands).map(([name, entry]) => [name, { ...entry, heading }] as const),
   ),
 )
 
@@ -208,17 +212,17 @@ export async function call(args: readonly string[], surroundings: Surroundings):
   }
   output.on('error', fail)
   const run: Call = { surroundings, exitCode: 0 }
-  let mistake = ''
+  let usageError = ''
   try {
     const words = withoutHelpSubcommand(args)
     const program = await createProgram(words, run, (text) => {
-      mistake += text
+      usageError += text
     })
     await program.parseAsync(words, { from: 'user' })
     return run.exitCode
   } catch (error) {
     if (!(error instanceof CommanderError)) return await report(error, args, surroundings)
-    if (mistake !== '') errors.write(await withoutSecrets(mistake, args, surroundings))
+    if (usageError !== '') errors.write(await withoutSecrets(usageError, args, surroundings))
     // Commander may have written the help text. The reader may have closed the pipe because it has read enough.
     await new Promise((resolve) => output.write('', () => setImmediate(resolve)))
     if (failure !== undefined && failure.code !== 'EPIPE') {
@@ -261,33 +265,33 @@ export async function createProgram(
     .exitOverride()
     .hook('preAction', (_, subcommand) => (subcommand as Subcommand).complete())
     .addHelpText('after', EXAMPLES)
-  for (const [name, { what, task, load, isHidden: hidden = false }] of SUBCOMMANDS) {
+  for (const [name, { what, heading, load, isHidden: hidden = false }] of SUBCOMMANDS) {
     const subcommand = program
       .command(name, { hidden })
       .description(what)
-      .helpGroup(task) as Subcommand
+      .helpGroup(heading) as Subcommand
     // Completion scripts need the flags of all subcommands.
     if (name === called || called === 'completion') (await load()).declare(subcommand)
   }
-  // A subcommand that fails may no longer be able to open files.
-  if (SUBCOMMANDS.has(called)) await loadWording()
+  // Load these now, because a subcommand that fails may no longer be able to open files.
+  if (SUBCOMMANDS.has(called)) await loadFormatters()
   return program
 }
 
-/** What the messages of errors need. */
-interface Wording {
+/** The helpers that format error messages. */
+interface ErrorFormatters {
   nameFlag(message: string): string
   hideSecrets(text: string, known: readonly string[]): string
 }
 
-let wording: Promise<Wording> | undefined
+let formatters: Promise<ErrorFormatters> | undefined
 
-/** It loads the library, which --version and --help do not need. */
-function loadWording(): Promise<Wording> {
-  wording ??= Promise.all([import('./shared/flags.ts'), import('../src/index.ts')]).then(
+/** Imported lazily, because they load the whole library, which --version and --help do not need. */
+function loadFormatters(): Promise<ErrorFormatters> {
+  formatters ??= Promise.all([import('./shared/flags.ts'), import('../src/index.ts')]).then(
     ([{ nameFlag }, { hideSecrets }]) => ({ nameFlag, hideSecrets }),
   )
-  return wording
+  return formatters
 }
 
 /** Writes an error message. @returns the exit code. */
@@ -299,7 +303,7 @@ async function report(
   const { name = '', message = String(error), cause } = error instanceof Error ? error : {}
   const reason =
     cause instanceof Error && !message.includes(cause.message) ? ` (${cause.message})` : ''
-  const { nameFlag } = await loadWording()
+  const { nameFlag } = await loadFormatters()
   const text = await withoutSecrets(`${nameFlag(message)}${reason}`, args, surroundings)
   surroundings.errors.write(`lyre: ${text}\n`)
   if (args.includes('--json')) {
@@ -311,13 +315,13 @@ async function report(
   return name === 'UsageError' ? EXIT_USAGE : 1
 }
 
-/** The text of an error without keys, tokens and passwords. A token that the user chose may look like any word. */
+/** Redacts keys, tokens and passwords in an error message. A token that the user chose has no pattern, so it is matched by value. */
 async function withoutSecrets(
   text: string,
   args: readonly string[],
   { variables }: Surroundings,
 ): Promise<string> {
-  const { hideSecrets } = await loadWording()
+  const { hideSecrets } = await loadFormatters()
   const token = readVariable(variables, 'LYRE_WEB_TOKEN') ?? ''
   const password = readVariable(variables, 'LYRE_MQTT_PASSWORD') ?? ''
   const typed = args.flatMap((arg, index) =>

@@ -1,10 +1,10 @@
-// The variables that a command of the user inherits from a subcommand.
+// The environment variables that a user's command inherits when a subcommand runs it as a child process.
 
 import { resolve } from 'node:path'
 import { type Environment, readVariable } from '../../src/node/text-options.ts'
 
-/** These belong to a folder or port that only one process can have. Several nodes may have one name. */
-const OF_ONE_NODE = [
+/** These variables name a folder or port that only one process can use. LYRE_NAME is not among them: nodes may share a name. */
+const PER_NODE_VARIABLES = [
   'LYRE_STATE',
   'LYRE_REMEMBER',
   'LYRE_MAILBOX_PORT',
@@ -14,15 +14,15 @@ const OF_ONE_NODE = [
 ]
 
 /**
- * The command may start a node of its own. It keeps the variables of the network, and gets none that the subcommand's node has taken.
- * @param stateFolder of that node, as it was typed.
+ * The child may start a node of its own, so it inherits the network settings, but not the folders and ports of the parent's node.
+ * @param stateFolder the state folder of the parent's node, as it was typed.
  */
 export function childVariablesOf(
   variables: Environment,
   stateFolder: string | undefined,
 ): Environment {
-  const taken = new Set(OF_ONE_NODE)
-  // If a flag has given the node another value, the variable is meant for the command.
+  const taken = new Set(PER_NODE_VARIABLES)
+  // If --state gave the parent's node a different folder, LYRE_STATE is meant for the child.
   const state = readVariable(variables, 'LYRE_STATE')
   if (state !== undefined && resolve(state) !== resolve(stateFolder ?? state))
     taken.delete('LYRE_STATE')

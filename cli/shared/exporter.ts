@@ -8,7 +8,7 @@ import type { Writable } from 'node:stream'
 import { type Lyre, NetworkError, registerMetrics, UsageError } from '../../src/index.ts'
 
 /** The address of an HTTP server. */
-export interface HttpPlace {
+export interface HttpAddress {
   readonly host: string
   /** 0 means any free port. */
   readonly port: number
@@ -16,7 +16,7 @@ export interface HttpPlace {
 
 /** The flags about metrics. */
 export interface MetricsSettings {
-  readonly metrics?: HttpPlace
+  readonly metrics?: HttpAddress
   readonly inTheClear?: boolean
 }
 
@@ -25,18 +25,19 @@ type PromClient = typeof import('prom-client')
 const PATH = '/metrics'
 
 /**
- * Serves the metrics of a node, if a place is given, and writes the address to `errors`. The server does not keep the process alive.
+ * Serves the metrics of a node if --metrics is given, and writes the address to `errors`. The server does not keep the process alive.
  * @param node returns the node, which may change.
- * @throws UsageError if prom-client is not installed or other machines could read the metrics of a sealed network, NetworkError if the port is not available.
+ * @throws UsageError if prom-client is not installed or other machines could read the metrics of a sealed network, NetworkError if the port
+ *   is not available.
  */
 export async function serveMetrics(
-  { metrics: place, inTheClear = false }: MetricsSettings,
+  { metrics: listenAt, inTheClear = false }: MetricsSettings,
   node: () => Lyre,
   errors: Writable = process.stderr,
 ): Promise<void> {
-  if (place === undefined) return
+  if (listenAt === undefined) return
   if (
-    !/^(127\.|::1$|localhost$)/.test(place.host) &&
+    !/^(127\.|::1$|localhost$)/.test(listenAt.host) &&
     !inTheClear &&
     node().diagnostics().security !== null
   ) {
@@ -51,11 +52,11 @@ export async function serveMetrics(
     })
   })
   server.on('connection', (socket) => socket.unref())
-  server.listen(place)
+  server.listen(listenAt)
   try {
     await once(server, 'listening')
   } catch (cause) {
-    const text = `metrics cannot be served at ${place.host}:${place.port}`
+    const text = `metrics cannot be served at ${listenAt.host}:${listenAt.port}`
     throw new NetworkError(text, { cause })
   }
   server.unref()
@@ -86,7 +87,7 @@ async function answer(
     response.setHeader('allow', 'GET, HEAD')
     refuse(405, 'metrics can only be read')
   } else {
-    // Each answer has its own registry, because the node may change.
+    // Each request gets a new registry, because the node may have been replaced.
     const registry = new promClient.Registry()
     registerMetrics(lyre, registry)
     const text = await registry.metrics()

@@ -11,7 +11,7 @@ import {
   type TextSettings,
   withOption,
 } from '../../src/node/text-options.ts'
-import type { HttpPlace, MetricsSettings } from './exporter.ts'
+import type { HttpAddress, MetricsSettings } from './exporter.ts'
 import { type KeySettings, withKey } from './key-flags.ts'
 import { createFlag, NodeFlag, repeated, SharedFlag } from './subcommand.ts'
 
@@ -38,7 +38,7 @@ export function nodeOptions(settings: NodeSettings): LyreOptions {
   return options
 }
 
-/** The flags by the names of their options. */
+/** Maps the name of a node option to its flag. */
 const FLAGS: ReadonlyMap<string, string> = new Map([
   ...ROWS.map(([, { option, flag }]) => [option, flag.replace(/ .*/, '')] as const),
   ['headers', '--header'],
@@ -61,7 +61,7 @@ export const USER_NAME = 'public name (default user@host)'
 /** The heading of the network's flags in --help. */
 const NETWORK = 'Network:'
 
-/** How long subcommands look for peers with --scan, unless --wait is given. A round on a /24 takes 13 s. */
+/** How long subcommands look for peers with --scan, unless --wait is given. One scan of a /24 subnet takes 13 s. */
 export const SCAN_WAIT_MS = 15_000
 
 /** Adds --wait, the time to look for peers. @param options `prefix`: as for createFlag(). */
@@ -85,13 +85,13 @@ export interface WaitSettings {
 }
 
 /** Adds --wait to a subcommand that prints a list as soon as all nodes have answered. @param prefix as for createFlag(). */
-export function withLook(command: Command, prefix?: readonly string[]): Command {
+export function withMinimumWait(command: Command, prefix?: readonly string[]): Command {
   const text = 'look for at least this long (default: until all nodes have answered)'
   return command.addOption(createFlag('--wait <duration>', text, prefix).argParser(parsePatience))
 }
 
-/** The flag of withLook(). */
-export interface LookSettings {
+/** The flag of withMinimumWait(). */
+export interface MinimumWaitSettings {
   /** Milliseconds. */
   readonly wait?: number
 }
@@ -131,7 +131,7 @@ export function withMetrics(
     command,
     '--metrics <place>',
     'serve metrics for Prometheus at [HOST:]PORT; needs the package prom-client',
-    parsePlace,
+    parseHttpAddress,
   )
 }
 
@@ -155,23 +155,23 @@ function shared<Value>(
 /** The parser of a flag that takes any text, and can be given several times. */
 export const listed = repeated(String)
 
-/** A time to wait. Timers have this limit. */
+/** Parses a timeout. The upper limit is that of JavaScript timers. */
 export function parsePatience(text: string): number {
   const ms = parseDuration(text)
-  if (ms <= PATIENCE_MAX_MS) return ms
+  if (ms <= TIMEOUT_MAX_MS) return ms
   throw new InvalidArgumentError('The longest time is 24 days: 576h.')
 }
 
-const PATIENCE_MAX_MS = 24 * 24 * 3_600_000
+const TIMEOUT_MAX_MS = 24 * 24 * 3_600_000
 
-/** A group or a name. */
+/** Parses the name of a group or a node. */
 export function parseText(text: string): string {
   const { length } = new TextEncoder().encode(text)
   if (length >= 1 && length <= 255) return text
   throw new InvalidArgumentError('It has to be a string of 1 to 255 bytes of UTF-8.')
 }
 
-/** A file or a folder. */
+/** Parses the path of a file or a folder. */
 export function parsePath(text: string): string {
   if (text !== '') return text
   throw new InvalidArgumentError('It has to be the name of a file or a folder.')
@@ -194,7 +194,7 @@ export function ownCommand(): string {
 }
 
 /** The address of an HTTP server. The host is loopback unless the text names one. */
-export function parsePlace(text: string): HttpPlace {
+export function parseHttpAddress(text: string): HttpAddress {
   const { host = '127.0.0.1', port } = parseHostAndPort(text)
   return { host, port }
 }

@@ -13,7 +13,7 @@ export interface JsonLimitSettings {
   readonly jsonBytesMax?: number
 }
 
-/** Adds --json-bytes-max. @param what the JSON that it limits. */
+/** Adds --json-bytes-max. @param what names the limited JSON in the help text. */
 export function withJsonLimit(command: Command, what: string): Command {
   return command.option(
     '--json-bytes-max <n>',

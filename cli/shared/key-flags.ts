@@ -7,7 +7,7 @@ import { NodeFlag, SharedFlag, type Subcommand } from './subcommand.ts'
 
 /** The flags of a sealed network. */
 export interface KeySettings {
-  /** The path of the key file. Its variable may also have the text of the file. */
+  /** The path of the key file. LYRE_KEY_FILE may also hold the contents of the file. */
   readonly key?: string
   readonly open?: boolean
 }
@@ -21,7 +21,7 @@ export function withKeyFile(command: Command, what?: string): Command {
   return beforeAction(command, refuseKeysAsPaths)
 }
 
-/** Adds --key and --open. Without them, the subcommand uses the key file of the user, and says so. */
+/** Adds --key and --open. Without them, the subcommand uses the user's key file, and prints a notice about that. */
 export function withKey(command: Command): Command {
   withKeyFile(command)
   command.addOption(new SharedFlag('--open', 'talk in the clear, even if there is a key'))
@@ -34,7 +34,7 @@ function beforeAction(command: Command, act: (subcommand: Subcommand) => void): 
   )
 }
 
-/** Other users could read such a key in the list of processes, or in the name of the file that the subcommand creates. */
+/** Rejects a key given in place of a path: other users could read it in the process list, or in the name of the created file. */
 function refuseKeysAsPaths(subcommand: Subcommand): void {
   for (const option of subcommand.options.filter(({ flags }) =>
     /<(file|folder|path)>$/.test(flags),
@@ -55,7 +55,7 @@ function refuseKeysAsPaths(subcommand: Subcommand): void {
   }
 }
 
-/** Peers get names and groups as they are. */
+/** Rejects a key given as a name or a group, because these are sent to peers unchanged. */
 function refuseKeysAsNames(subcommand: Subcommand): void {
   for (const option of subcommand.options.filter(({ flags }) => /<(name|group)>$/.test(flags))) {
     if (!looksLikeKey(String(subcommand.getOptionValue(option.attributeName()) ?? ''))) continue

@@ -1,4 +1,4 @@
-// The key file that `lyre secure` and `lyre pair` write, and how a program gets its key.
+// Locates the key file that `lyre secure` and `lyre pair` write, and builds the advice on how to use that key in a program.
 
 import { resolve } from 'node:path'
 import { hideSecrets, looksLikeKey, UsageError, userKeyFile } from '../../src/index.ts'
@@ -15,7 +15,10 @@ export function keyFileOf({ key }: KeySettings, { variables }: Surroundings): st
   throw new UsageError('LYRE_KEY_FILE has a key, but this needs a file: choose one with --key')
 }
 
-/** The call that creates a node with this key. @param key the value of --key or its variable, or the key file of the user. */
+/**
+ * The createLyre() call for this key, as source text to show to the user.
+ * @param key the value of --key or its variable, or the key file of the user.
+ */
 export function sealingCall(key: string, { variables }: Surroundings): string {
   const named = readVariable(variables, 'LYRE_KEY_FILE')
   const isSaved = looksLikeKey(key) || (key === userKeyFile(variables) && named === undefined)
@@ -24,7 +27,7 @@ export function sealingCall(key: string, { variables }: Surroundings): string {
   return `createLyre({ networkKey: ${value} })`
 }
 
-/** The same with its explanation, in two lines. */
+/** sealingCall() with a line of explanation before it. */
 export function sealingAdvice(key: string, surroundings: Surroundings): string {
   const { variables } = surroundings
   const named = readVariable(variables, 'LYRE_KEY_FILE')

@@ -1,4 +1,4 @@
-// How commands say that an answer is not complete.
+// Reports that a result is incomplete because some nodes have not answered.
 
 import type { Peer, Synced } from '../../src/index.ts'
 import { clean } from '../terminal/controls.ts'

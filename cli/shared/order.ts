@@ -1,8 +1,8 @@
-// The order of all lists that the command prints. It is that of the page, and the same in every locale.
+// The sort order of all lists that the command prints. It matches the dashboard, and does not depend on the locale.
 
 import type { Peer } from '../../src/index.ts'
 
-/** Creating it takes some milliseconds, and most subcommands list nothing. */
+/** Created lazily, because that takes some milliseconds and most subcommands list nothing. */
 let collator: Intl.Collator | undefined
 
 /** Compares as a dictionary does, and numbers by their value: ada, Bob, pi-2, pi-10. */

@@ -1,4 +1,4 @@
-// The flag --peer, and the peers that its value stands for.
+// The flag --peer, and resolving its value to peers.
 
 import type { Command } from 'commander'
 import { peersOf } from '../../json/commands.ts'
@@ -13,7 +13,7 @@ import type { Visit } from './visit.ts'
 import { isTab } from './visitors.ts'
 import { hintsOf, listNames } from './words.ts'
 
-/** The flag of a subcommand that lists things of peers. */
+/** The --peer flag of a subcommand that prints a list. */
 export interface PeerFilterSettings {
   readonly peer?: readonly string[]
 }
@@ -21,7 +21,7 @@ export interface PeerFilterSettings {
 interface PeerFlagOptions {
   /** Another flag with the same meaning, such as `--to <peer>`. */
   readonly alias?: string
-  /** The words before the name in the variables, if they are not the subcommand. */
+  /** The prefix of the flag's environment variable, if it is not the name of the subcommand. */
   readonly prefix?: readonly string[]
 }
 
@@ -39,7 +39,7 @@ export function withPeer(
   return withAlias(subcommand, parseText, options)
 }
 
-/** Adds --peer, which narrows a list. @param what the part of the list that stays: `values of`. */
+/** Adds --peer as a filter for a list. @param what names the filtered items in the help text, such as `values of`. */
 export function withPeerFilter(
   subcommand: Command,
   what: string,
@@ -51,7 +51,7 @@ export function withPeerFilter(
   return withAlias(subcommand, parsePeers, options)
 }
 
-/** The subcommand reads `peer`, whichever flag was given. The alias keeps its value only if it counts. */
+/** Adds the alias, and copies its value to `peer`, which the subcommand reads. A typed --peer clears the alias. */
 function withAlias(
   subcommand: Command,
   parse: (text: string) => unknown,
@@ -73,44 +73,44 @@ function withAlias(
 }
 
 /** What is known of a peer. Saved logs may lack its uuid. */
-type Known = Pick<Peer, 'name'> & {
+type KnownPeer = Pick<Peer, 'name'> & {
   readonly uuid?: string | undefined
   readonly headers?: Peer['headers']
 }
 
-/** Whether a word is the name of a peer, its stable id, its uuid, or at least six first digits of that. */
-export function isCalled({ name, uuid = '', headers = {} }: Known, word: string): boolean {
+/** Whether `word` is the peer's name, its stable id, its uuid, or a prefix of the uuid with at least six digits. */
+export function isCalled({ name, uuid = '', headers = {} }: KnownPeer, word: string): boolean {
   if (word === name || word === stableIdOf(headers)) return true
   const [, before = name, digits] = SHORT_UUID.exec(word) ?? []
   return digits !== undefined && before === name && uuid.startsWith(digits)
 }
 
 /** Whether --peer lets a list show this peer. */
-export function isChosen(peer: Known, { peer: words }: PeerFilterSettings): boolean {
+export function isChosen(peer: KnownPeer, { peer: words }: PeerFilterSettings): boolean {
   return words?.some((word) => isCalled(peer, word)) ?? true
 }
 
-/** As isChosen(), for a voter or a reader. It has only a name, and may be absent. */
+/** Like isChosen(), for a voter or a feed reader, which is known only by name and may be offline. */
 export function isNameChosen(lyre: Lyre, name: string, settings: PeerFilterSettings): boolean {
   return [{ name }, ...lyre.peersByName(name)].some((peer) => isChosen(peer, settings))
 }
 
-/** The peers that a word stands for. A whole name or id wins over digits of a uuid, and a program over a tab with its name. */
-export function peersCalled(lyre: Lyre, word: string): Peer[] {
+/** The peers that match `word`. An exact name or id wins over a uuid prefix, and a program over a browser tab with the same name. */
+export function peersMatching(lyre: Lyre, word: string): Peer[] {
   const exact = peersOf(lyre, word)
   const hasDigits = ({ name, uuid }: Peer) => isCalled({ name, uuid }, word)
   const peers = exact.length > 0 ? exact : lyre.peers().filter(hasDigits)
   return (peers.every(isTab) ? peers : peers.filter((peer) => !isTab(peer))).toSorted(comparePeers)
 }
 
-/** Waits for the peer that a word stands for. @throws TimeoutError if it is not here, UsageError if there are several. */
+/** Waits for the peer that matches `word`. @throws TimeoutError if it is not here, UsageError if there are several. */
 export async function findPeer(
   { lyre, search, warn }: Visit,
   word: string,
   timeoutMs: number,
 ): Promise<Peer> {
   const poll = () => {
-    const [peer, ...others] = peersCalled(lyre, word)
+    const [peer, ...others] = peersMatching(lyre, word)
     return peer && { peer, others }
   }
   const { found, ...synced } = await search({ timeoutMs, poll, name: word })
@@ -128,21 +128,24 @@ export async function findPeer(
   )
 }
 
-/** Feeds and offers know nodes only by name, because these may be absent. If the word can be a uuid, this starts the node to look. */
+/** Resolves `word` to a name, because feeds and offers identify nodes only by name. If it may be a uuid, this starts the node to search. */
 export async function findName(visit: Visit, word: string): Promise<string> {
   const { lyre, signal, warn } = visit
   if (!SHORT_UUID.test(word)) return word
   await lyre.start({ signal })
   const synced = await lyre.synced({ signal })
-  const [peer = synced.missing.find((missing) => isCalled(missing, word))] = peersCalled(lyre, word)
-  // A node whose name is not known has its endpoint in its place.
+  const [peer = synced.missing.find((missing) => isCalled(missing, word))] = peersMatching(
+    lyre,
+    word,
+  )
+  // If the name of a node is not known yet, `name` holds its endpoint.
   if (peer !== undefined && peer.name !== peer.endpoint) return peer.name
   if (!synced.isComplete) warn(describeMissing(synced))
   warn(`${clean(word)} is not here, so it counts as a name and not as a uuid`)
   return word
 }
 
-/** Explains why a list is empty. @param lack what no peer does: `serves anything`. */
+/** Explains why a list is empty. @param lack completes the sentence "none of 3 peers ...", such as `serves anything`. */
 export function reportEmpty(
   { lyre, complain }: Visit,
   settings: PeerFilterSettings,
@@ -158,11 +161,11 @@ export function reportEmpty(
   complain(what + describeHere(lyre), hintsOfSearch(lyre))
 }
 
-/** The hints for a list that lacks something. A node without peers gets advice also if it knows no cause. */
+/** Troubleshooting hints for a search that found too little. A node without peers gets general advice if no cause is known. */
 export function hintsOfSearch(lyre: Lyre): string[] {
   const hints = hintsOf(lyre.diagnostics())
-  const isClueless = hints.length === 0 && lyre.peers().length === 0
-  return isClueless ? ['look longer with --wait, or run lyre doctor'] : hints
+  const hasNoHint = hints.length === 0 && lyre.peers().length === 0
+  return hasNoHint ? ['look longer with --wait, or run lyre doctor'] : hints
 }
 
 function describeAbsent(words: readonly string[]): string {

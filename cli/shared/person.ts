@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { clean } from '../terminal/controls.ts'
 import type { NodeSettings } from './flags.ts'
 
-/** A name has at most 255 bytes. These are enough for any usual user and host name. */
+/** A name has at most 255 bytes. This many characters are enough for any usual user or host name. */
 const PART_LENGTH_MAX = 31
 
 /** `ada@laptop`: the user and the first label of the host name. */

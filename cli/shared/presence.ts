@@ -5,29 +5,29 @@ import { dropOldest } from './recent.ts'
 
 /** How many peers that have left are remembered. */
 const GONE_MAX = 100
-/** How many of their groups are remembered. */
+/** How many groups are remembered for each peer that has left. */
 const GROUPS_MAX = 100
 /** How many people can be ignored. */
 const IGNORED_MAX = 1_000
 /**
- * A person who changes the name gets a new node, which others find within about a second. So a goodbye is reported only after
- * this time, unless the peer left its groups before: chats do that when they end.
+ * Changing the name restarts a person's node, and others find the new one within about a second. So a goodbye is reported only after this
+ * delay, unless the peer left its groups first, as a chat does when it really ends.
  */
 const RETURN_MS = 2_000
 const STABLE_ID = /^[0-9a-f]{32}$/
 
-/** When somebody left, and why. */
+/** When a peer left, and why. */
 export interface Gone {
   readonly at: number
   readonly cause: ExitCause
 }
 
 /** The part of a peer that is kept after it has left. Its headers and groups can take hundreds of kilobytes. */
-type Former = Pick<Peer, 'uuid' | 'name' | 'groups'>
+type FormerPeer = Pick<Peer, 'uuid' | 'name' | 'groups'>
 
 interface Departure extends Gone {
-  readonly peer: Former
-  /** The report, unless the person comes back before. */
+  readonly peer: FormerPeer
+  /** The line to show if the person does not come back in time. */
   readonly text: string
   reported: boolean
 }
@@ -117,7 +117,7 @@ export class Presence {
   }
 
   /** The postponed reports about peers that have not come back in time. Each is returned once. */
-  takeDepartures(now: number): (Gone & { readonly peer: Former; readonly text: string })[] {
+  takeDepartures(now: number): (Gone & { readonly peer: FormerPeer; readonly text: string })[] {
     const due = [...this.#departures.values()].filter(
       ({ at, reported }) => !reported && now - at >= RETURN_MS,
     )
@@ -126,7 +126,7 @@ export class Presence {
   }
 
   /** Finds the former node of a person who comes back, perhaps under another name. An ignored person stays ignored. */
-  takeFormer(peer: Peer): { readonly peer: Former; readonly reported: boolean } | undefined {
+  takeFormer(peer: Peer): { readonly peer: FormerPeer; readonly reported: boolean } | undefined {
     const id = stableIdOf(peer.headers)
     const former = id === undefined ? undefined : this.#departures.get(id)
     if (id === undefined || former === undefined) return undefined

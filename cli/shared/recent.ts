@@ -1,5 +1,5 @@
-// A map for things that peers and files can invent without end. It keeps two generations of entries and drops the older one as a
-// whole, because deleting the first entry of a large Map again and again takes quadratic time.
+// A bounded cache for keys that peers and files can produce without limit. It keeps two generations of entries and drops the older one as a
+// whole, because repeatedly deleting the first entry of a large Map takes quadratic time.
 
 /** Keeps at least the `count` entries that were set last, and at most twice as many. */
 export class Recent<Key, Value> {

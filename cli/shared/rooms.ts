@@ -21,7 +21,7 @@ interface Room {
   droppedCount: number
   /** How many of the unseen lines are messages. */
   unreadCount: number
-  /** Whether one of them contains our name. */
+  /** Whether an unseen line mentions our name. */
   named: boolean
 }
 
@@ -105,7 +105,7 @@ export class Rooms {
     const room = this.#rooms.get(group)
     const shown = options.shown === true || group === this.#current
     if (room === undefined) return shown
-    // A copy, because a part of a text keeps all of that text in memory.
+    // Copy the line, because a substring keeps its whole parent string in memory.
     room.lines.push(structuredClone(line))
     room.length += line.text.length
     if (!shown) {

@@ -1,21 +1,21 @@
-// Reads files with a line of JSON for each entry, also after a crash or a power cut. These leave a line without its end, or zero
-// bytes in place of lines. A writer that goes on adds its next entry to that damaged line, and that entry is read, too.
+// Reads NDJSON files, and tolerates the damage of a crash or a power cut: a truncated line, or zero bytes in place of lines. A restarted
+// writer appends its next entry to the damaged line, and that entry is recovered too.
 
 import { decodeStream } from '../terminal/decoding.ts'
 import { type BadLine, isBlank, readLines } from '../terminal/lines.ts'
 
-/** A line that stands for a run of zero bytes. JSON cannot contain this character. */
+/** A placeholder line that replaces a run of zero bytes. JSON cannot contain this character. */
 const HOLE = '\x1a'
 const HOLE_LINE = Buffer.from(`\n${HOLE}\n`)
-/** Shorter runs stay in their line. Files that are not text have millions of them. */
+/** The shortest run of zero bytes that counts as a hole. Binary files have millions of shorter ones. */
 const ZEROS = Buffer.alloc(32)
-/** How many beginnings of entries are tried in a damaged line. */
+/** How many possible starts of an entry are tried in a damaged line. */
 const BEGINNINGS_MAX = 4
 
-/** A kind of file. */
+/** How to parse the lines of one kind of file. */
 export interface LineFormat<Entry> {
   readonly lineBytesMax: number
-  /** The first characters of each entry, as Lyre writes it. */
+  /** The prefix that every entry written by Lyre starts with. */
   readonly beginning: string
   /** @returns undefined if the text is no entry. */
   parse(text: string): Entry | undefined
@@ -28,7 +28,7 @@ export interface Damage {
   readonly number: number
   /** Whether only blank lines follow. */
   readonly isLast: boolean
-  /** Why it is not text, if that is the reason. */
+  /** Set if the line could not be decoded as text: the reason. */
   readonly reason: string | undefined
 }
 
@@ -44,7 +44,7 @@ export async function* readEntries<Entry>(
   for await (const lines of readLines(bytes, format.lineBytesMax, file)) {
     const entries: Entry[] = []
     for (const line of lines) {
-      // A hole and the texts on both of its sides are one line of the file.
+      // A hole and the text on both sides of it count as one line of the file.
       const own = line === HOLE ? number-- : ++number
       if (line !== HOLE && isBlank(line)) continue
       const entry = typeof line === 'string' ? format.parse(line) : undefined
@@ -63,7 +63,7 @@ export async function* readEntries<Entry>(
   if (pending !== undefined) damaged({ ...pending, isLast: true })
 }
 
-/** Says which lines were skipped. @param count how many there are. */
+/** The message about skipped lines. @param count the number of damaged lines. */
 export function describeDamage({ file, number, isLast }: Damage, count: number): string {
   const line = isLast ? `the last line of ${file} (${number})` : `line ${number} of ${file}`
   const others = count === 1 ? '' : `; ${count} lines are damaged in all`
@@ -74,7 +74,7 @@ function reasonOf(line: string | BadLine): string | undefined {
   return typeof line === 'string' ? undefined : line.message
 }
 
-/** The whole entries before and behind the place where a writer went on. */
+/** Recovers the complete entries from a line in which a restarted writer appended to a truncated entry. */
 function salvage<Entry>(line: string, { beginning, parse }: LineFormat<Entry>): Entry[] {
   let start = 0
   for (let count = 0; count < BEGINNINGS_MAX; count++) {
@@ -87,7 +87,7 @@ function salvage<Entry>(line: string, { beginning, parse }: LineFormat<Entry>): 
   return []
 }
 
-/** Replaces each long run of zero bytes with a line of its own, because the run can be longer than a line may be. */
+/** Replaces each long run of zero bytes with a HOLE line, because the run can exceed the limit for the length of a line. */
 async function* withHoles(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
   let isInHole = false
   for await (const { buffer, byteOffset, byteLength } of chunks) {

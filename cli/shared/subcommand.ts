@@ -23,21 +23,21 @@ import type { Surroundings } from './surroundings.ts'
 const HELP_WIDTH = 80
 /** Matches flags. Anything else that begins with a dash is an argument, such as the text `- two eggs`. */
 const FLAG = /^--?[a-z][\w-]*(=|$)/i
-/** Matches flags that name a peer or a group. A later value must not replace an earlier one, which would then be left out. */
+/** Matches flags that name a peer or a group. Repeating one is an error, because the earlier target would be dropped silently. */
 const TARGET = /<(peer|node|group)>$/
 
-/** A flag whose variable does not contain the subcommand. */
+/** A flag whose environment variable is shared between subcommands, such as LYRE_JSON. */
 export class SharedFlag extends Option {
   readonly variable: string
 
-  /** @param prefix words before the name in the variable. */
+  /** @param prefix the words between LYRE_ and the flag's name in its environment variable. */
   constructor(flags: string, description: string, prefix: readonly string[] = []) {
     super(flags, description)
     this.variable = variableOf([...prefix, this.name()])
   }
 }
 
-/** The flag of an option of a node. */
+/** A flag that sets an option of the node. */
 export class NodeFlag extends SharedFlag {
   override readonly variable: string
 
@@ -51,7 +51,7 @@ export class NodeFlag extends SharedFlag {
   }
 }
 
-/** @param prefix words before the name in the variable. Without them, the variable contains the subcommand. */
+/** @param prefix the words between LYRE_ and the flag's name in its environment variable. The default is the subcommand. */
 export function createFlag(flags: string, what: string, prefix?: readonly string[]): Option {
   return prefix === undefined ? new Option(flags, what) : new SharedFlag(flags, what, prefix)
 }
@@ -62,13 +62,13 @@ export interface ListParser<Value> {
   readonly parseVariable: (text: string) => readonly Value[]
 }
 
-/** The parser of a flag that takes one value for each use. Its variable is a list. */
+/** The parser of a repeatable flag that takes one value each time. Its environment variable holds a list. */
 export function repeated<Value>(parse: (text: string) => Value): ListParser<Value> {
   const collect = (text: string, others: readonly Value[] = []) => [...others, parse(text)]
   return Object.assign(collect, { parseVariable: (text: string) => parseList(text, parse) })
 }
 
-/** The parser of a flag that takes a list for each use. Empty values reach `parse`, because `$A,$B` may lack a machine. */
+/** The parser of a repeatable flag that takes a comma-separated list. Empty items go to `parse` too: `$A,$B` may have an unset variable. */
 export function commaSeparated<Value>(parse: (text: string) => Value): ListParser<Value> {
   const parseVariable = (text: string) => splitList(text).map((value) => parse(value))
   const collect = (text: string, others: readonly Value[] = []) => [
@@ -78,14 +78,14 @@ export function commaSeparated<Value>(parse: (text: string) => Value): ListParse
   return Object.assign(collect, { parseVariable })
 }
 
-/** One call of the command. */
+/** One invocation of the command. */
 export interface Call {
   readonly surroundings: Surroundings
   /** Set by the subcommand when it ends. */
   exitCode: number
 }
 
-/** A subcommand: a command of Commander with variables, and with an action that returns an exit code. */
+/** A Commander command whose flags also have environment variables, and whose action returns an exit code. */
 export class Subcommand extends Command {
   readonly #call: Call
   /** The subcommand as users type it: `lyre log stats`. */
@@ -107,7 +107,7 @@ export class Subcommand extends Command {
     return new Subcommand(name, this.#call, `${this.#path} ${name}`)
   }
 
-  /** Lets the parser of a flag get its value without a carriage return, and throw any error about it. */
+  /** Wraps the flag's parser: strips a carriage return from the value, and turns any error into a usage error. */
   override addOption(option: Option): this {
     if (option.isBoolean()) return super.addOption(option)
     const parse: (text: string, previous: unknown) => unknown = option.parseArg ?? String
@@ -170,13 +170,13 @@ export class Subcommand extends Command {
       const key = option.attributeName()
       if (text === undefined || this.getOptionValueSource(key) === 'cli') continue
       const value = this.#parseVariable(option, text)
-      // For a node, off is not the same as not given: by default it uses IPv6 where it has no IPv4 address.
+      // Keep `false` for node options, where it differs from the default: a node uses IPv6 by default if it has no IPv4 address.
       if (value === false && !(option instanceof NodeFlag)) continue
       this.setOptionValueWithSource(key, value, 'env')
     }
   }
 
-  /** `lyre trace --peer ada show FILE` is `lyre trace show --peer ada FILE`. */
+  /** Inherits the flags of the parent command, so that `lyre trace --peer ada show FILE` means `lyre trace show --peer ada FILE`. */
   #takeFlagsBeforeName(): void {
     const { parent } = this
     for (const option of parent?.options ?? []) {
@@ -237,7 +237,7 @@ export class Subcommand extends Command {
     return super.error(`${message}\n${help}`, options)
   }
 
-  /** A subcommand with subcommands of its own passes on the words after their name as they are. */
+  /** False for a command with subcommands, which passes the remaining words on unchanged. */
   get #takesText(): boolean {
     return this.registeredArguments.length > 0 && this.commands.length === 0
   }
@@ -256,7 +256,7 @@ export class Subcommand extends Command {
 
   #parseVariable(option: Option, text: string): unknown {
     const variable = this.variableFor(option)
-    // A flag whose value is optional is also a switch.
+    // A flag with an optional value can also be turned on or off, like a boolean flag.
     const isOn = option.required ? undefined : readSwitch(text)
     if (isOn !== undefined) return isOn
     const parse = this.#lists.get(option) ?? option.parseArg
@@ -276,26 +276,26 @@ function isOtherTarget({ flags }: Option, earlier: unknown, later: unknown): boo
   return TARGET.test(flags) && earlier !== undefined && String(earlier) !== String(later)
 }
 
-/** Stands for the arguments of a subcommand in the sets of withChoice(). */
+/** Represents the positional arguments in the sets of withChoice(). */
 export const ARGUMENTS = 'arguments'
 
-/** Sets of flags that exclude each other. If the command line has one of a set, variables for the other sets are ignored. */
+/** Declares mutually exclusive sets of flags. If a flag of one set is typed, the environment variables of the other sets are ignored. */
 export function withChoice(subcommand: Command, ...sets: readonly (readonly string[])[]): Command {
   const isFrom = (set: readonly string[], source: 'cli' | 'env') =>
     set.some((flag) => subcommand.getOptionValueSource(flag) === source)
   return subcommand.hook('preAction', (_, acting) => {
     if (acting !== subcommand) return
-    const said = sets.filter(
+    const typedSets = sets.filter(
       (set) => isFrom(set, 'cli') || (set.includes(ARGUMENTS) && subcommand.args.length > 0),
     )
-    if (said.length === 0) return
-    for (const flag of sets.filter((set) => !said.includes(set)).flat()) {
+    if (typedSets.length === 0) return
+    for (const flag of sets.filter((set) => !typedSets.includes(set)).flat()) {
       if (isFrom([flag], 'env')) subcommand.setOptionValue(flag, undefined)
     }
   })
 }
 
-/** LYRE_SIM_NODES, of the words `sim` and `nodes`. */
+/** The name of an environment variable: `['sim', 'nodes']` gives LYRE_SIM_NODES. */
 export function variableOf(words: readonly string[]): string {
   return `LYRE_${words.join('_').toUpperCase().replaceAll('-', '_')}`
 }

@@ -1,5 +1,5 @@
-// Everything that a subcommand takes from outside, as one argument. main.ts fills it from the process; a test fills it with its own
-// streams and variables, and with a simulated network in which no time is lost by waiting.
+// The I/O and the environment of a subcommand, injected as one argument. main.ts fills it from the process; a test fills it with its own
+// streams and variables, and with a simulated network that runs on virtual time.
 
 import type { Readable, Writable } from 'node:stream'
 import type { Collector, CollectorOptions, Lyre, LyreOptions } from '../../src/index.ts'
@@ -11,13 +11,13 @@ export interface Surroundings {
   readonly errors: Writable
   /** The variables of the environment. */
   readonly variables: Readonly<Record<string, string | undefined>>
-  /** Asks the subcommand to leave. Its reason is the exit code. */
+  /** Aborted when the subcommand should shut down. Its reason is the exit code. */
   readonly signal: AbortSignal
   /** The file of this command, which `lyre sim` also runs in threads. It may be a bundle with no other file beside it. */
   readonly file: string
   /** The real network, unless given. */
   readonly network?: Network
-  /** The subcommand has saved its whole result, so its exit code is 0 even if the rest of its output is never read. */
+  /** Call it once the whole result is saved. The exit code is then 0 even if the remaining output is never read. */
   readonly succeeded?: () => void
 }
 

@@ -1,5 +1,5 @@
-// Runs a subcommand with its node and output, and ends both. `lyre peers`, `send`, `watch`, `trace`, `doctor` and `bench` are visitors,
-// which run a node only until they are done.
+// Runs a subcommand with its node and its output, and closes both afterwards. A "visit" is such a run with a short-lived node, as in `lyre
+// peers`, `send`, `watch`, `trace`, `doctor` and `bench`.
 
 import type { Writable } from 'node:stream'
 import type { JsonLine } from '../../json/json.ts'
@@ -24,25 +24,25 @@ import type { Network, Surroundings } from './surroundings.ts'
 import { asVisitor } from './visitors.ts'
 import { hintsOf, warningLines } from './words.ts'
 
-/** The tools of a running subcommand. */
+/** The output and timing helpers of a running subcommand. */
 export interface VisitHooks {
   readonly network: Network
   readonly output: Output
-  /** Aborted by a signal, with the exit code as its reason, and when nobody reads the output any more. */
+  /** Aborted by a process signal, with the exit code as its reason, or when the reader closes the output. */
   readonly signal: AbortSignal
-  /** Writes a line for a person, unless `--json` was given. */
+  /** Prints a line of text, unless `--json` was given. */
   say(line: string): void
-  /** Writes a line for a program, if `--json` was given. */
+  /** Prints a line of JSON, if `--json` was given. */
   tell(line: JsonLine): void
   /** Writes the reason of a failure to standard error, with hints. @param fields are added to its line of JSON. */
   complain(why: string, hints?: readonly string[], fields?: JsonLine): void
-  /** Writes a line to standard error about something that is no failure. */
+  /** Writes a warning to standard error. */
   warn(what: string): void
   /** Resolves after `ms` milliseconds, or rejects with the signal's reason. */
   pause(ms: number): Promise<void>
 }
 
-/** The tools of a subcommand with a node. */
+/** The context of a subcommand that runs a short-lived node. */
 export interface Visit extends VisitHooks {
   /** The node has joined its groups, and is not started yet. */
   readonly lyre: Lyre
@@ -51,12 +51,12 @@ export interface Visit extends VisitHooks {
    * @returns the last result of `poll`. @throws TimeoutError after `timeoutMs`; the signal's reason.
    */
   find<Found>(options: Search<Found>): Promise<Found>
-  /** Like find(), but a search without a result is no error, and it also says who has not answered. */
+  /** Like find(), but finding nothing is not an error, and the result also lists the nodes that have not answered. */
   search<Found>(options: Search<Found>): Promise<Searched<Found>>
   /**
-   * Waits for a complete answer, and names the nodes that are missing on standard error.
+   * Waits for a complete answer, and names the missing nodes on standard error.
    * @param ask `lyre.synced()`, or a function such as `findServers()`.
-   * @param wait the flag of withLook(): how long to look at least.
+   * @param wait the value of --wait: the minimum search time.
    */
   gather<Answer extends Synced>(
     ask: (options: FindOptions) => Promise<Answer>,
@@ -124,24 +124,24 @@ export async function visit(
   const lyre = network.createLyre(asVisitor(options, settings.isObserver))
   try {
     for (const group of settings.group ?? []) lyre.join(group)
-    return await perform(settings, surroundings, async (stage) => {
-      showOwnWarnings(lyre, stage)
+    return await perform(settings, surroundings, async (context) => {
+      showOwnWarnings(lyre, context)
       await serveMetrics(settings, () => lyre, errors)
       return act({
-        ...stage,
+        ...context,
         lyre,
         complain: (why, hints = hintsOf(lyre.diagnostics()), fields = {}) =>
-          stage.complain(why, hints, fields),
-        find: (options) => find(lyre, { ...options, network, signal: stage.signal }),
-        search: (options) => search(lyre, { ...options, network, signal: stage.signal }),
+          context.complain(why, hints, fields),
+        find: (options) => find(lyre, { ...options, network, signal: context.signal }),
+        search: (options) => search(lyre, { ...options, network, signal: context.signal }),
         gather: async (ask, wait = 0) => {
           const endAt = network.now + wait
-          let answer = await ask({ signal: stage.signal })
+          let answer = await ask({ signal: context.signal })
           if (network.now < endAt) {
-            await stage.pause(endAt - network.now)
-            answer = await ask({ signal: stage.signal })
+            await context.pause(endAt - network.now)
+            answer = await ask({ signal: context.signal })
           }
-          if (!answer.isComplete) stage.warn(describeMissing(answer))
+          if (!answer.isComplete) context.warn(describeMissing(answer))
           return answer
         },
       })
@@ -158,7 +158,7 @@ export async function visit(
 export async function perform(
   settings: { readonly json?: true },
   { network = REAL_NETWORK, output: stdout, errors, signal }: Surroundings,
-  act: (stage: VisitHooks) => Promise<number>,
+  act: (context: VisitHooks) => Promise<number>,
 ): Promise<number> {
   const leaving = new AbortController()
   const output = new JsonOutput(stdout, () => leaving.abort(1), errors)
@@ -171,7 +171,7 @@ export async function perform(
       network,
       output,
       signal: leaving.signal,
-      say: (line) => json || output.write(`${fit(line, stdout)}\n`),
+      say: (line) => json || output.write(`${wrapToTerminal(line, stdout)}\n`),
       tell: (line) => json && output.writeLine(line),
       complain: (reason, hints = [], fields = {}) => {
         const why = hideSecrets(reason)
@@ -183,12 +183,12 @@ export async function perform(
       warn: (what) => void errors.write(`lyre: ${hideSecrets(what)}\n`),
       pause: (ms) => pause(ms, leaving.signal, network),
     })
-    // If the reader goes away after this, it has read everything.
+    // Check before the flush: a reader that closes the pipe later has read everything.
     if (output.broken) return 1
     await output.ready()
     return code
   } catch (error) {
-    // Everything that was awaited rejects with the reason of the signal.
+    // On abort, every pending promise rejects with the signal's reason, which is the exit code.
     if (!leaving.signal.aborted || error !== leaving.signal.reason) throw error
     return Number(leaving.signal.reason)
   } finally {
@@ -196,17 +196,20 @@ export async function perform(
   }
 }
 
-/** Call it before the node starts, because most of these warnings come then. */
+/** Prints OWN_WARNINGS. Call it before the node starts, because most of them are emitted during the start. */
 export function showOwnWarnings(lyre: Lyre, { warn }: VisitHooks): void {
   lyre.on('warning', (warning) => {
-    // Only this text has names from peers, and needs its remedy.
+    // Only this warning contains names from peers, which have to be sanitized, and needs its remedy printed.
     if (warning.code === 'state-copied') warn(warningLines(warning).join('\n'))
     else if (OWN_WARNINGS.includes(warning.code)) warn(warning.text)
   })
 }
 
-/** Breaks those lines of a text at words that are too long for the terminal. */
-export function fit(text: string, { columns }: Writable & { readonly columns?: number }): string {
+/** Word-wraps the lines that are wider than the terminal. */
+export function wrapToTerminal(
+  text: string,
+  { columns }: Writable & { readonly columns?: number },
+): string {
   // Serial consoles have 0 columns.
   if (!columns) return text
   const lines = text.split('\n').map((line) => wrapLine(line, { columns, indent: 2 }))
@@ -241,7 +244,7 @@ export async function search<Found>(
     const found = poll()
     if (found !== undefined || leftMs() === 0) return { ...synced, found }
     await untilFound(lyre, { signal, timeoutMs: leftMs(), poll, network })
-    // A node that starts late may not be the only one, so the others are asked again.
+    // A node that started late may not be the only one, so after a match the loop syncs again.
     if (poll() === undefined) return { ...synced, found }
   }
 }
@@ -255,16 +258,16 @@ function untilFound(
   return new Promise((resolve, reject) => {
     const end = () => {
       cancelLate()
-      lyre.off('enter', look).off('join', look)
+      lyre.off('enter', check).off('join', check)
       signal.removeEventListener('abort', end)
       if (signal.aborted) reject(signal.reason)
       else resolve()
     }
-    const look = () => (signal.aborted || poll() !== undefined) && end()
+    const check = () => (signal.aborted || poll() !== undefined) && end()
     const cancelLate = network.schedule(timeoutMs, end)
-    lyre.on('enter', look).on('join', look)
+    lyre.on('enter', check).on('join', check)
     signal.addEventListener('abort', end)
-    look()
+    check()
   })
 }
 
@@ -289,7 +292,7 @@ export function pause(
 }
 
 /** Joins a group that a peer is in, unless the node is already in too many groups. */
-export function follow(lyre: Lyre, group: string): void {
+export function tryJoin(lyre: Lyre, group: string): void {
   try {
     lyre.join(group)
   } catch (error) {
@@ -297,7 +300,7 @@ export function follow(lyre: Lyre, group: string): void {
   }
 }
 
-/** Resolves with undefined at the signal. Promise.race() with a lasting promise would keep each result in memory. */
+/** Resolves with undefined on abort. Promise.race() with a long-lived promise would leak every result. */
 export function unlessAborted<Result>(
   promise: Promise<Result>,
   signal: AbortSignal,

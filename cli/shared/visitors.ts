@@ -10,15 +10,15 @@ const PUBLISHER_HEADER = 'lyre-publisher'
 
 /** Options for a node that is a visitor. @param isObserver it joins every group only to show it, so other nodes do not miss it there. */
 export function asVisitor(options: LyreOptions, isObserver = false): LyreOptions {
-  const marks = { [HEADER]: 'yes', ...(isObserver && { [OBSERVER_HEADER]: 'yes' }) }
-  return { ...options, headers: { ...options.headers, ...marks } }
+  const added = { [HEADER]: 'yes', ...(isObserver && { [OBSERVER_HEADER]: 'yes' }) }
+  return { ...options, headers: { ...options.headers, ...added } }
 }
 
 /** The headers of a visitor that offers files. Only the members of its group see the offer. */
 export const PUBLISHER_HEADERS: Readonly<Record<string, string>> = { [PUBLISHER_HEADER]: 'yes' }
 
-/** Whether a peer is a visitor that has nothing for the members of its groups. */
-export function isOnlooker(peer: Pick<Peer, 'headers'>): boolean {
+/** Whether a peer is a visitor that offers no files to its groups. */
+export function isPassiveVisitor(peer: Pick<Peer, 'headers'>): boolean {
   return isVisitor(peer) && peer.headers[PUBLISHER_HEADER] !== 'yes'
 }
 

@@ -40,7 +40,7 @@ function namesIn(folder: string, pattern: string): string[] {
   }
 }
 
-/** A regular expression could take exponential time for many stars. Here only the last star takes more characters. */
+/** Glob matching that backtracks only to the last star. A regular expression could take exponential time for many stars. */
 function matches(name: string, pattern: string): boolean {
   const split = (text: string) => [...(process.platform === 'win32' ? text.toLowerCase() : text)]
   const [text, wanted] = [split(name), split(pattern)]

@@ -28,8 +28,8 @@ const PROMPT_ROOMS_MAX = 3
 const PROMPT_NAME_LENGTH_MAX = 20
 /** How many names one line lists. */
 const NAMES_MAX = 20
-/** How many results of looksOf() are cached. */
-const LOOKS_MAX = 4_096
+/** How many results of #appearanceOf() are cached. */
+const APPEARANCES_MAX = 4_096
 
 const CAUSES: Readonly<Record<ExitCause, string>> = {
   goodbye: 'it left',
@@ -42,20 +42,20 @@ const CAUSES: Readonly<Record<ExitCause, string>> = {
   stop: 'this node stopped',
 }
 
-/** Describes events, peers and the own node to a person. */
-export class Words {
+/** Formats events, messages and the prompt as text. */
+export class EventFormatter {
   readonly #lyre: Lyre
   readonly #coloured: boolean
   readonly #colours: Colours
   readonly #ownName: RegExp
-  readonly #looks = new Map<string, string>()
+  readonly #appearances = new Map<string, string>()
 
   constructor(lyre: Lyre, { depth }: { readonly depth: ColourDepth }) {
     this.#lyre = lyre
     this.#coloured = depth > 1
     this.#colours = new Colours(depth)
     const quote = (name: string) => name.replaceAll(/[\\^$.*+?()[\]{}|/]/g, '\\$&')
-    // Others call ada@laptop ada.
+    // The user part alone also counts as a mention: `ada` for ada@laptop.
     const [, user = clean(lyre.name), host = ''] = /^(.+)(@[^@]+)$/.exec(clean(lyre.name)) ?? []
     const pattern = user.trim() === '' ? '[]' : `${quote(user)}(?:${quote(host)})?`
     this.#ownName = new RegExp(`(?<![\\p{L}\\p{N}_])${pattern}(?![\\p{L}\\p{N}_])`, 'giu')
@@ -108,26 +108,26 @@ export class Words {
     return CAUSES[cause]
   }
 
-  /** A line of the command itself. */
+  /** Formats a status line, as opposed to a message. */
   notice(line: string): string {
     return this.#dim(`* ${line}`)
   }
 
-  /** A message of our own, to a group or to one peer. */
-  own(said: string, to: { readonly group: string } | { readonly peer: Peer }): string {
+  /** Formats a message that this node has sent to a group or to one peer. */
+  own(body: string, to: { readonly group: string } | { readonly peer: Peer }): string {
     const where = 'group' in to ? `[${clean(to.group)}]` : `(whisper to ${this.nameOf(to.peer)})`
     const name = this.#bold(clean(this.#lyre.name, NAME_LENGTH_MAX))
-    return messageLines(said, { where, name, show: clean })
+    return messageLines(body, { where, name, show: clean })
   }
 
-  /** A message that was said in a group `ageMs` ago, before we heard it. */
+  /** Formats a message from before we joined the group, with its age. */
   earlier(
-    said: Pick<Peer, 'uuid' | 'name'> & { readonly text: string; readonly ageMs: number },
+    body: Pick<Peer, 'uuid' | 'name'> & { readonly text: string; readonly ageMs: number },
     group: string,
   ): string {
-    const where = `${this.#dim(`(earlier, ${formatAge(said.ageMs)} ago)`)} [${clean(group)}]`
+    const where = `${this.#dim(`(earlier, ${formatAge(body.ageMs)} ago)`)} [${clean(group)}]`
     const show = (line: string) => this.#named(clean(line))
-    return messageLines(said.text, { where, name: this.nameOf(said), show })
+    return messageLines(body.text, { where, name: this.nameOf(body), show })
   }
 
   /** Whether a message contains our name as a word. */
@@ -138,12 +138,12 @@ export class Words {
   /** The name of a peer, with digits of its uuid if another node has a similar name. */
   nameOf({ uuid, name }: Pick<Peer, 'uuid' | 'name'>): string {
     const shown = clean(name, NAME_LENGTH_MAX)
-    const looks = this.#looksOf(name)
-    const isLike = (other: string) => other === name || this.#looksOf(other) === looks
-    // Names that end like these digits are not unique, so that a peer cannot imitate another one.
+    const appearance = this.#appearanceOf(name)
+    const isLike = (other: string) => other === name || this.#appearanceOf(other) === appearance
+    // A name that already ends in `#` and six digits also gets a suffix, so that a peer cannot imitate another one.
     const unique =
-      looks !== '' &&
-      !/#[0-9a-f]{6}$/.test(looks) &&
+      appearance !== '' &&
+      !/#[0-9a-f]{6}$/.test(appearance) &&
       !isLike(this.#lyre.name) &&
       this.#lyre.peers().every((peer) => peer.uuid === uuid || !isLike(peer.name))
     return unique ? shown : `${shown}#${uuid.slice(0, 6)}`
@@ -160,15 +160,15 @@ export class Words {
   }
 
   /** The visible part of a name: two names with the same result look the same. */
-  #looksOf(name: string): string {
-    let looks = this.#looks.get(name)
-    if (looks === undefined) {
+  #appearanceOf(name: string): string {
+    let appearance = this.#appearances.get(name)
+    if (appearance === undefined) {
       const seen = clean(name, NAME_LENGTH_MAX).replaceAll(/\p{Cf}/gu, '')
-      looks = seen.replaceAll(/\s+/g, ' ').trim().normalize()
-      if (this.#looks.size >= LOOKS_MAX) this.#looks.clear()
-      this.#looks.set(name, looks)
+      appearance = seen.replaceAll(/\s+/g, ' ').trim().normalize()
+      if (this.#appearances.size >= APPEARANCES_MAX) this.#appearances.clear()
+      this.#appearances.set(name, appearance)
     }
-    return looks
+    return appearance
   }
 
   /** The prompt names the current room and counts unread messages in the others. */
@@ -197,8 +197,8 @@ export class Words {
 
   #message(peer: Peer, where: string, content: readonly Uint8Array[]): string {
     const name = this.#colours.paint(personOf(peer), this.nameOf(peer))
-    const said = beginningOf(content)
-    return messageLines(said, { where, name, show: (line) => this.#named(clean(line)) })
+    const body = beginningOf(content)
+    return messageLines(body, { where, name, show: (line) => this.#named(clean(line)) })
   }
 
   #named(line: string): string {
@@ -216,7 +216,7 @@ export class Words {
 
 /** The part of a message that is shown. The rest is not decoded, because it can be larger than the heap allows. */
 export function beginningOf(content: readonly Uint8Array[]): string {
-  // A character takes at most three bytes, and one more may be cut.
+  // A UTF-16 code unit takes at most three bytes of UTF-8. Two more units allow for a character that is cut in half.
   let left = 3 * (MESSAGE_LENGTH_MAX + 2)
   const frames = content.map((frame) => {
     const part = frame.subarray(0, left)
@@ -227,9 +227,9 @@ export function beginningOf(content: readonly Uint8Array[]): string {
 }
 
 /** A message, or its beginning with a note that it is longer. */
-export function shortened(said: string): string {
-  if (said.length <= MESSAGE_LENGTH_MAX) return said
-  return said.slice(0, MESSAGE_LENGTH_MAX - CUT.length) + CUT
+export function shortened(body: string): string {
+  if (body.length <= MESSAGE_LENGTH_MAX) return body
+  return body.slice(0, MESSAGE_LENGTH_MAX - CUT.length) + CUT
 }
 
 /**
@@ -237,7 +237,7 @@ export function shortened(said: string): string {
  * `/me` describes what its sender does.
  */
 function messageLines(
-  said: string,
+  body: string,
   options: {
     readonly where: string
     readonly name: string
@@ -245,9 +245,9 @@ function messageLines(
   },
 ): string {
   const { where, name, show } = options
-  const action = /^\/me\s+(.*)$/s.exec(said)?.[1]
+  const action = /^\/me\s+(.*)$/s.exec(body)?.[1]
   const head = action === undefined ? `${where} ${name}:` : `${where} * ${name}`
-  return lines(withoutLineEnd(action ?? said))
+  return lines(withoutLineEnd(action ?? body))
     .map((line) => `${head} ${show(line)}`)
     .join('\n')
 }
@@ -277,10 +277,10 @@ export function hintsOf(evidence: Evidence): string[] {
 /** A warning and the remedies of its causes. The text already names the likeliest cause. */
 export function warningLines({ text, causes }: WarningEvent): string[] {
   const [likeliest, ...others] = causes
-  const told = [clean(text)]
-  if (likeliest !== undefined) told.push(remedyOf(likeliest))
-  for (const cause of others) told.push(clean(cause.seen), remedyOf(cause))
-  return told
+  const result = [clean(text)]
+  if (likeliest !== undefined) result.push(remedyOf(likeliest))
+  for (const cause of others) result.push(clean(cause.seen), remedyOf(cause))
+  return result
 }
 
 function remedyOf({ remedy }: Finding): string {
@@ -291,7 +291,7 @@ function lines(text: string): string[] {
   return text.split(/\r?\n/)
 }
 
-/** Programs such as `uptime | lyre send -` send the line end of their output. It is not shown as an empty line. */
+/** Removes a trailing newline, as sent by `uptime | lyre send -`, so that it is not shown as an empty line. */
 export function withoutLineEnd(text: string): string {
   return text.replace(/\r?\n$/, '')
 }
@@ -320,7 +320,7 @@ export function headersOf({ headers }: Peer): string[] {
     .map(([key, value]) => `${key}=${value}`)
 }
 
-/** A live value in a line. */
+/** Formats a live value for one line of output. */
 export function showValue(value: unknown): string {
   if (value === undefined) return 'is gone'
   if (value instanceof Uint8Array) return counted(value.length, 'byte')

@@ -1,5 +1,5 @@
-// `lyre bench`: measures the network between this node and another that runs `lyre bench --serve`: round trips, one after the other,
-// and messages in one direction, as fast as the other node takes them. Both send whispers of two frames: a word and its content.
+// `lyre bench`: measures round-trip latency and one-way throughput to another node that runs `lyre bench --serve`. Both send whispers of
+// two frames: a one-letter command and a payload.
 
 import { type Lyre, type Peer, TimeoutError, text, UsageError } from '../../src/index.ts'
 import { splitList } from '../../src/node/text-options.ts'
@@ -16,7 +16,7 @@ import {
   withWait,
 } from '../shared/flags.ts'
 import { comparePeers } from '../shared/order.ts'
-import { peersCalled, withPeer } from '../shared/peer-flags.ts'
+import { peersMatching, withPeer } from '../shared/peer-flags.ts'
 import { ARGUMENTS, type Subcommand, withChoice } from '../shared/subcommand.ts'
 import type { Surroundings } from '../shared/surroundings.ts'
 import { type Visit, visit } from '../shared/visit.ts'
@@ -43,11 +43,11 @@ const DURATION_MS = 2_000
 const WAIT_MS = 5_000
 /** Limit for one size. More round trips do not change the figures. */
 const ROUND_TRIPS_MAX = 20_000
-/** Messages between two looks at the clock. */
+/** How many messages are sent between two readings of the clock. */
 const BATCH_COUNT = 64
-/** A count as JSON is always shorter. */
+/** Limit for the server's reply with its counts, which is always shorter. */
 const COUNT_BYTES_MAX = 1_024
-/** It gives up after this time without an answer. */
+/** The benchmark gives up after this time without an answer. */
 const ANSWER_TIMEOUT_MS = 60_000
 
 /** Adds the flags of `lyre bench`, and what it does. */
@@ -109,8 +109,8 @@ async function serve({ lyre, signal, say, tell }: Visit): Promise<number> {
   const counts = new Map<string, Count>()
   lyre.join(GROUP)
   lyre.on('whisper', ({ peer, content }) => {
-    const [word, load] = content
-    if (word === undefined || load === undefined || word.length !== 1) return
+    const [word, payload] = content
+    if (word === undefined || payload === undefined || word.length !== 1) return
     switch (String.fromCharCode(word[0] ?? 0)) {
       case ECHO:
         lyre.whisper(peer, content)
@@ -122,7 +122,7 @@ async function serve({ lyre, signal, say, tell }: Visit): Promise<number> {
         const count = counts.get(peer.uuid)
         if (count === undefined) break
         count.messages++
-        count.bytes += load.length
+        count.bytes += payload.length
         break
       }
       case END:
@@ -175,12 +175,12 @@ async function measure(
   })
   if (peer === undefined) return 1
   say(`against ${clean(peer.name)} at ${clean(peer.endpoint)}, ${duration} ms for each figure`)
-  const line = new BenchConnection(lyre, peer, signal)
+  const connection = new BenchConnection(lyre, peer, signal)
   const results: Result[] = []
   for (const size of sizes) {
     const amount = { size, durationMs: duration }
-    const roundTrip = await measureRoundTrips(line, amount)
-    const oneWay = await measureOneWay(line, amount)
+    const roundTrip = await measureRoundTrips(connection, amount)
+    const oneWay = await measureOneWay(connection, amount)
     const result = { size, roundTrip, oneWay }
     results.push(result)
     tell({ event: 'result', time: Date.now(), uuid: peer.uuid, name: peer.name, ...result })
@@ -195,7 +195,7 @@ async function findServer(
 ): Promise<Peer> {
   const poll = () => {
     const serving = lyre.peersInGroup(GROUP)
-    const named = to === undefined ? serving : peersCalled(lyre, to)
+    const named = to === undefined ? serving : peersMatching(lyre, to)
     const fits = serving.filter(({ uuid }) => named.some((peer) => peer.uuid === uuid))
     return fits.length > 0 ? fits.sort(comparePeers) : undefined
   }
@@ -210,7 +210,7 @@ class BenchConnection {
   readonly #lyre: Lyre
   readonly #peer: Peer
   readonly #signal: AbortSignal
-  #answer: ((load: Uint8Array) => void) | undefined
+  #answer: ((payload: Uint8Array) => void) | undefined
   #fail: ((error: unknown) => void) | undefined
 
   constructor(lyre: Lyre, peer: Peer, signal: AbortSignal) {
@@ -226,32 +226,32 @@ class BenchConnection {
     signal.addEventListener('abort', () => this.#fail?.(signal.reason))
   }
 
-  say(word: string, load: Uint8Array): void {
-    if (this.#lyre.whisper(this.#peer, [word, load]) > 0) return
+  send(word: string, payload: Uint8Array): void {
+    if (this.#lyre.whisper(this.#peer, [word, payload]) > 0) return
     throw new Error(`${clean(this.#peer.name)} has left`)
   }
 
-  /** Sends a word, and waits for the answer. */
-  async ask(word: string, load: Uint8Array): Promise<Uint8Array> {
+  /** Sends a command, and waits for the answer. */
+  async request(word: string, payload: Uint8Array): Promise<Uint8Array> {
     let late: NodeJS.Timeout | undefined
     try {
       return await new Promise((resolve, reject) => {
         this.#answer = resolve
         this.#fail = reject
         late = setTimeout(() => reject(new Error('no answer came')), ANSWER_TIMEOUT_MS)
-        this.say(word, load)
+        this.send(word, payload)
       })
     } finally {
       clearTimeout(late)
     }
   }
 
-  /** Whether more is queued than the network takes. */
+  /** Whether the send queue is too long (backpressure). */
   get congested(): boolean {
     return this.#lyre.congested({ peer: this.#peer })
   }
 
-  /** Waits while more is queued than the network takes. */
+  /** Waits until the send queue has drained. */
   async drained(): Promise<void> {
     await this.#lyre.drained({ peer: this.#peer, signal: this.#signal })
   }
@@ -264,16 +264,16 @@ interface Amount {
 }
 
 async function measureRoundTrips(
-  line: BenchConnection,
+  connection: BenchConnection,
   { size, durationMs }: Amount,
 ): Promise<Result['roundTrip']> {
-  const load = new Uint8Array(size)
+  const payload = new Uint8Array(size)
   const times: number[] = []
-  await line.ask(ECHO, load)
+  await connection.request(ECHO, payload)
   const beganAt = performance.now()
   do {
     const askedAt = performance.now()
-    const echo = await line.ask(ECHO, load)
+    const echo = await connection.request(ECHO, payload)
     times.push((performance.now() - askedAt) * 1_000)
     if (echo.length !== size) throw new Error(`${echo.length} of ${size} bytes came back`)
   } while (performance.now() - beganAt < durationMs && times.length < ROUND_TRIPS_MAX)
@@ -282,23 +282,23 @@ async function measureRoundTrips(
   return { count: times.length, p50Us: at(0.5), p99Us: at(0.99), maxUs: at(1) }
 }
 
-/** The time ends when the other node has counted the last message. */
+/** Measures throughput. The clock stops when the other node has reported its count of messages. */
 async function measureOneWay(
-  line: BenchConnection,
+  connection: BenchConnection,
   { size, durationMs }: Amount,
 ): Promise<Result['oneWay']> {
-  const load = new Uint8Array(size)
-  line.say(BEGIN, load.subarray(0, 0))
+  const payload = new Uint8Array(size)
+  connection.send(BEGIN, payload.subarray(0, 0))
   const beganAt = performance.now()
   let messages = 0
   do {
-    for (let index = 0; index < BATCH_COUNT && !line.congested; index++) {
-      line.say(DATA, load)
+    for (let index = 0; index < BATCH_COUNT && !connection.congested; index++) {
+      connection.send(DATA, payload)
       messages++
     }
-    await line.drained()
+    await connection.drained()
   } while (performance.now() - beganAt < durationMs)
-  const counted = countOf(await line.ask(END, load.subarray(0, 0)))
+  const counted = countOf(await connection.request(END, payload.subarray(0, 0)))
   const seconds = (performance.now() - beganAt) / 1_000
   if (counted?.messages !== messages || counted.bytes !== messages * size) {
     throw new Error(`${counted?.messages ?? 0} of ${messages} messages arrived`)

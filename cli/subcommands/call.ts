@@ -41,7 +41,7 @@ import { unlessAborted, type Visit, visit } from '../shared/visit.ts'
 import { showValue } from '../shared/words.ts'
 import { clean } from '../terminal/controls.ts'
 import { decodeStream } from '../terminal/decoding.ts'
-import { withoutMark } from '../terminal/lines.ts'
+import { withoutBom } from '../terminal/lines.ts'
 
 /** The flags of `lyre call`. */
 interface CallSettings extends NodeSettings, JsonLimitSettings {
@@ -70,11 +70,11 @@ interface Request {
 /** Prints a result, or a value of a stream. */
 type Print = (value: unknown, peer: Peer | undefined) => void
 
-/** The codes with which a peer leaves a call to another one. */
+/** Error codes which mean that the peer did not run the call, so another peer can be tried. */
 const REFUSALS: readonly string[] = ['unserved', 'busy', 'forbidden']
 const TIMEOUT_MS = 30_000
 const FIND_MS = 5_000
-/** More than showValue() shows. */
+/** Limit for serializing a result. showValue() truncates it further. */
 const SHOWN_LENGTH_MAX = 65_536
 
 /** Adds the flags of `lyre call`, and what it does. */
@@ -137,7 +137,7 @@ async function callMethod(
     const request = { service, method, args, options: { timeoutMs, findMs, signal } }
     const { errors } = surroundings
     const print = printer(visit, settings, 'isTTY' in errors && errors.isTTY === true)
-    // From this call on, the node takes part.
+    // The first call of servers() makes the node track the services of its peers.
     servers(lyre)
     await lyre.start({ signal })
     try {
@@ -153,7 +153,7 @@ async function callMethod(
   })
 }
 
-/** Calls one server after the other until one takes the call. A result does not say who has sent it, so the command chooses the peer. */
+/** Tries the servers in turn until one accepts the call. The command picks the peer itself, because a result does not name its sender. */
 async function callAny(visit: Visit, request: Request, print: Print): Promise<void> {
   const { network } = visit
   const { findMs, timeoutMs } = request.options
@@ -165,7 +165,7 @@ async function callAny(visit: Visit, request: Request, print: Print): Promise<vo
     const peer = await findServer(visit, fits, Math.max(0, endAt - network.now))
     if (peer === undefined && refusals.size > 0) throw [...refusals.values()].at(-1)
     try {
-      // Without a peer, the call fails with the reason that the library knows.
+      // If no peer was found, call anyway, so that the library reports the reason.
       const options = { ...request.options, findMs: 0 }
       return await callOne(visit, { ...request, options }, peer, print)
     } catch (error) {
@@ -205,15 +205,15 @@ async function findServer(
 ): Promise<Peer | undefined> {
   const ends: (() => void)[] = []
   const found = new Promise<Peer | undefined>((resolve) => {
-    const look = (known: readonly Server[]): void => {
+    const check = (known: readonly Server[]): void => {
       const server = known.find(fits)
       if (server !== undefined) resolve(server.peer)
     }
     ends.push(
-      watchServers(lyre, look),
+      watchServers(lyre, check),
       network.schedule(timeoutMs, () => resolve(undefined)),
     )
-    look(servers(lyre))
+    check(servers(lyre))
   })
   const peer = await unlessAborted(found, signal)
   for (const end of ends) end()
@@ -264,7 +264,7 @@ function reportFailure(
   error: Error,
   peer: Pick<Peer, 'uuid' | 'name'> | undefined,
 ): void {
-  // Programs compare the message in JSON with that of the handler.
+  // Use the handler's own message in JSON, because programs compare it.
   const why = json && error instanceof CallError ? error.reason : error.message
   const isUnnamed = isAll && !json && peer !== undefined && !why.includes(peer.name)
   complain(clean(isUnnamed ? `${peer.name}: ${why}` : why), undefined, fieldsOf(peer))
@@ -304,7 +304,7 @@ async function readArguments(
     return parseArguments(parseJson(asText(json.bytes), jsonBytesMax))
   } catch (error) {
     if (signal.aborted) return undefined
-    // The message of the system repeats the path, which may be a secret in the wrong place.
+    // Print only the error code: the system's message repeats the path, which may be a secret passed by mistake.
     const { message, syscall, code } = error as NodeJS.ErrnoException
     const why = error instanceof SyntaxError ? `it is not JSON: ${message}` : message
     throw new UsageError(`the file of --args cannot be read: ${syscall ? code : clean(why)}`)
@@ -314,10 +314,10 @@ async function readArguments(
 /** @throws UsageError unless it is UTF-8. */
 function asText(bytes: Uint8Array): Uint8Array {
   if (!isUtf8(bytes)) throw new UsageError('it is not UTF-8: save it as UTF-8')
-  return withoutMark(bytes)
+  return withoutBom(bytes)
 }
 
-/** A result for a person. Only the beginning of a long one becomes text. */
+/** Formats a result as text. Only the beginning of a long one is serialized. */
 function showResult(value: unknown): string {
   if (typeof value === 'string' || value instanceof Uint8Array) return showValue(value)
   let text = ''

@@ -104,7 +104,7 @@ function valuesOf(option: Option): Values {
   return /[<[](file|folder)[\]>]/.test(option.flags) ? { type: 'files' } : { type: 'none' }
 }
 
-// bash: completes the value of the flag before the cursor, else flags and subcommands.
+// bash: completes the value of the flag before the cursor, or else flags and subcommands.
 
 function bash(subcommands: readonly Subcommand[]): string {
   const cases = paths(subcommands).flatMap(({ path, subcommand }) => [
@@ -175,7 +175,7 @@ function paths(
   })
 }
 
-// zsh: _arguments does the rest.
+// zsh: the script only declares the flags, and zsh's _arguments completes them.
 
 function zsh(subcommands: readonly Subcommand[]): string {
   return `#compdef lyre

@@ -135,7 +135,7 @@ function parseTimeout(text: string): number {
 
 function mqtt(settings: MqttSettings, surroundings: Surroundings, url: string): Promise<number> {
   const broker = brokerOf(settings, url)
-  // The bridge joins its groups and wants its values by itself.
+  // The bridge joins its groups and subscribes to its values by itself.
   return visit({ ...settings, group: [], options: { want: [] } }, surroundings, (visit) => {
     const options = { ...broker, signal: visit.signal }
     if (settings.forget !== undefined) return forget(visit, settings.forget, options)
@@ -143,7 +143,7 @@ function mqtt(settings: MqttSettings, surroundings: Surroundings, url: string): 
   }).catch(reword)
 }
 
-/** Throws an error again, in the words of the command line. */
+/** Rethrows a UsageError with the names of library options replaced by flags. */
 function reword(error: unknown): never {
   if (!(error instanceof UsageError)) throw error
   const message = error.message
@@ -179,7 +179,7 @@ function crossingOf(settings: MqttSettings): Omit<MqttBridgeOptions, keyof MqttB
 
 function readPem(flag: string, path: string | undefined): string | undefined {
   if (path === undefined) return undefined
-  // The error of the system would repeat a private key.
+  // The path may be a pasted private key, which the system's error message would print.
   if (path.includes('-----')) throw new UsageError(`${flag} has to be a path, not a file's text`)
   try {
     return readFileSync(path, 'utf8')

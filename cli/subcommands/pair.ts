@@ -133,7 +133,7 @@ Examples:
 
 async function pair(settings: PairSettings, surroundings: Surroundings): Promise<number> {
   const { join, peer, from, replace, invitation, as } = settings
-  // A member only reads its key, which may be the text of a variable.
+  // Without --join the key is only read, so it may be the key's text from a variable instead of a path.
   const key = (join ? undefined : settings.key) ?? keyFileOf(settings, surroundings)
   if (!join && peer !== undefined) {
     throw new UsageError(`${from === undefined ? '--peer' : '--from'} goes with --join`)
@@ -150,24 +150,24 @@ async function pair(settings: PairSettings, surroundings: Surroundings): Promise
   }
   const visitor = (): ListSettings => visitorOf({ ...settings, key }, surroundings)
   if (!join && (as ?? invitation) !== undefined && hasDeviceFile({ ...settings, key })) {
-    // Other owners may have given a name, or revoked a key.
+    // Sync the device list first, because other owners may have used a name or revoked a key.
     const code = await visitDevices(visitor(), surroundings, async () => 0)
     if (code !== 0) return code
   }
-  const code = await perform(settings, surroundings, async (stage) => {
+  const code = await perform(settings, surroundings, async (context) => {
     try {
       if (invitation === undefined)
-        return await (join ? receive : offer)({ ...settings, key }, stage, surroundings)
+        return await (join ? receive : offer)({ ...settings, key }, context, surroundings)
       const { deviceKey, wait, name } = settings
-      const options = { networkKey: key, deviceKey, signal: stage.signal, ...networkOf(settings) }
+      const options = { networkKey: key, deviceKey, signal: context.signal, ...networkOf(settings) }
       return await (join
-        ? acceptInvited(invitation, { ...options, name, replace, timeoutMs: wait }, stage)
-        : serveInvitation(invitation, { ...options, forMs: wait }, stage))
+        ? acceptInvited(invitation, { ...options, name, replace, timeoutMs: wait }, context)
+        : serveInvitation(invitation, { ...options, forMs: wait }, context))
     } catch (error) {
       if (!(error instanceof PairingError || error instanceof TimeoutError)) throw error
-      stage.complain(error.message)
+      context.complain(error.message)
       if (join && !settings.scan && error instanceof TimeoutError) {
-        stage.complain('if the access point drops broadcasts, add --scan')
+        context.complain('if the access point drops broadcasts, add --scan')
       }
       return 1
     }
@@ -265,7 +265,7 @@ async function receive(
 ): Promise<number> {
   const { key: file, replace } = settings
   const questions = new Questions(surroundings, signal)
-  const { isThere, formerKey } = lookInto(file)
+  const { isThere, formerKey } = inspectKeyFile(file)
   let device: Admitted | undefined
   try {
     if (isThere && !replace && !(await mayReplace(file, questions))) return 1
@@ -307,7 +307,7 @@ async function mayReplace(file: string, questions: Questions): Promise<boolean> 
 }
 
 /** Whether there is a file to replace, and its key if it has one. */
-function lookInto(file: string): {
+function inspectKeyFile(file: string): {
   readonly isThere: boolean
   readonly formerKey: NetworkKey | undefined
 } {
@@ -319,7 +319,7 @@ function lookInto(file: string): {
   }
 }
 
-/** Pairs. A person can correct a wrong code, and choose between several machines. */
+/** Runs the pairing. On a terminal, the user can retry a wrong code, and choose between several machines. */
 async function getKey(
   settings: Found & Pick<PairWithOptions, 'formerKey' | 'onAdmitted'>,
   questions: Questions,
@@ -360,7 +360,7 @@ async function getKey(
   }
 }
 
-/** Asks a person until the answer can be a code. */
+/** On a terminal, asks again until the answer has six digits. */
 async function askCode(questions: Questions, question: string): Promise<string> {
   let code = await questions.ask(question)
   while (questions.isPerson && !/^\d{6}$/.test(code.replaceAll(/[\s-]/g, ''))) {

@@ -3,12 +3,12 @@
 import type { Peer } from '../../src/index.ts'
 import {
   integer,
-  type LookSettings,
+  type MinimumWaitSettings,
   type NodeSettings,
   parseText,
   SCAN_WAIT_MS,
   withJson,
-  withLook,
+  withMinimumWait,
   withName,
   withNetwork,
 } from '../shared/flags.ts'
@@ -28,7 +28,7 @@ import { clean } from '../terminal/controls.ts'
 import { tableOf } from '../terminal/table.ts'
 
 /** The flags of `lyre peers`. */
-interface PeersSettings extends NodeSettings, PeerFilterSettings, LookSettings {
+interface PeersSettings extends NodeSettings, PeerFilterSettings, MinimumWaitSettings {
   /** Wait until this many peers are here. */
   readonly count?: number
 }
@@ -43,7 +43,7 @@ export function declare(subcommand: Subcommand): void {
   subcommand
     .option('--count <n>', 'wait for this many peers; exit with 1 if there are fewer', integer(1))
     .option('--group <group>', 'only peers in this group', (group: string) => [parseText(group)])
-  withLook(withPeerFilter(subcommand, 'the line of'))
+  withMinimumWait(withPeerFilter(subcommand, 'the line of'))
   withNetwork(withJson(withName(subcommand))).addHelpText(
     'after',
     `
@@ -69,14 +69,14 @@ function listPeers(settings: PeersSettings, surroundings: Surroundings): Promise
     const { lyre, say, tell, warn, complain } = visit
     await lyre.start({ signal: visit.signal })
     const all = () => (group === undefined ? lyre.peers() : lyre.peersInGroup(group))
-    const look = () => all().filter((peer) => isChosen(peer, settings))
-    const poll = () => look().length >= (count ?? 0) || undefined
+    const matching = () => all().filter((peer) => isChosen(peer, settings))
+    const poll = () => matching().length >= (count ?? 0) || undefined
     const synced =
       count === undefined
         ? await visit.gather((options) => lyre.synced({ ...options, group }), wait)
         : await visit.search({ timeoutMs, poll, group, isPatient: true })
     if (count !== undefined && !synced.isComplete) warn(describeMissing(synced))
-    const peers = look()
+    const peers = matching()
       .map((peer) => ({ ...peer, groups: sorted(peer.groups) }))
       .sort(comparePeers)
     tell({ reply: 'peers', peers, ...completenessOf(synced) })

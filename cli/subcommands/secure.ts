@@ -1,4 +1,4 @@
-// `lyre secure`: draws the key of a sealed network, and replaces it.
+// `lyre secure`: generates the key of a sealed (encrypted) network, and rotates it.
 
 import {
   createNetworkKey,
@@ -27,7 +27,7 @@ interface RotateSettings extends SecureSettings {
 }
 
 const DAY_MS = 86_400_000
-/** How long members have to get a new key. */
+/** How long the old key stays valid after a rotation. */
 const FORMER_DAYS = 7
 
 /** Adds the flags of `lyre secure`, and what it does. */

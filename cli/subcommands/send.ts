@@ -36,17 +36,17 @@ import { clean } from '../terminal/controls.ts'
 interface SendSettings extends NodeSettings, WaitSettings {
   /** Name or uuid of the recipient, if it is a whisper. */
   readonly peer?: string
-  /** The same, if it was given as --to. */
+  /** Also holds the recipient, if it was given as --to. */
   readonly to?: string
   /** Wait until this many peers are in the group, by default 1. */
   readonly count?: number
 }
 
 const WAIT_MS = 5_000
-/** It gives up on a peer after this time of silence, or if the peer has got everything but does not confirm. */
-const PATIENCE_MS = 10_000
+/** How long to wait for a peer that is silent, or that has received everything but never sends confirmations. */
+const GIVE_UP_MS = 10_000
 const POLL_MS = 20
-/** The limit of a node for a message, without its header. */
+/** The size limit of a message, minus its header. */
 const CONTENT_BYTES_MAX = 67_108_864 - 262
 
 /** Adds the flags of `lyre send`, and what it does. */
@@ -104,21 +104,24 @@ async function send(
     await lyre.start({ signal: visit.signal })
     const { peers, ...synced } = await recipients(visit, settings)
     if (peers.length < count) return 1
-    // Send in the same turn, so that no peer can leave in between.
+    // List the members and send in the same tick, so that no peer can leave in between.
     const members = group === undefined ? peers : lyre.peersInGroup(group)
-    const said = deliver(lyre, { to, group, peers, content })
-    // A shout without the right goes to no member.
-    const { confirmed, lost, missing } = await arrival(visit, said.count === 0 ? [] : members)
-    tell({ ...said, confirmed, lost, ...(group !== undefined && completenessOf(synced)) })
+    const sent = deliver(lyre, { to, group, peers, content })
+    // A count of 0 means that nothing was sent, as when the device lacks the right to shout.
+    const { confirmed, lost, missing } = await waitForDelivery(
+      visit,
+      sent.count === 0 ? [] : members,
+    )
+    tell({ ...sent, confirmed, lost, ...(group !== undefined && completenessOf(synced)) })
     if (!synced.isComplete && synced.missing.length === 0) warn(describeMissing(synced))
     const names = peers.map(({ name, uuid }) => clean(name) || uuid).join(', ')
-    if (said.count < peers.length || lost > 0 || missing) {
+    if (sent.count < peers.length || lost > 0 || missing) {
       complain(`${confirmed} of ${peers.length} recipients confirmed the message: ${names}`)
       return leftOut(visit, synced, 1)
     }
-    const open = said.count - confirmed
+    const open = sent.count - confirmed
     if (open === 0) say(`${names} ${peers.length === 1 ? 'has' : 'have'} read it`)
-    else say(`sent to ${names}; ${open} of ${said.count} do not confirm messages`)
+    else say(`sent to ${names}; ${open} of ${sent.count} do not confirm messages`)
     return leftOut(visit, synced, 0)
   })
 }
@@ -148,18 +151,24 @@ async function recipients(
     )
     return { peers, isComplete: true, missing: [] }
   }
-  const [room = ''] = group
-  // Any member can read a message. A larger --count waits for certain nodes, and a visitor must not take the place of one.
-  const fitting = () => lyre.peersInGroup(room).filter((peer) => count === 1 || !isVisitor(peer))
+  const [groupName = ''] = group
+  // With --count 1, any member will do. A larger count expects specific nodes, so visitors are not counted.
+  const fitting = () =>
+    lyre.peersInGroup(groupName).filter((peer) => count === 1 || !isVisitor(peer))
   const poll = () => (fitting().length >= count ? fitting() : undefined)
-  const { found, ...synced } = await search({ timeoutMs: wait, poll, group: room, isPatient: true })
+  const { found, ...synced } = await search({
+    timeoutMs: wait,
+    poll,
+    group: groupName,
+    isPatient: true,
+  })
   if (found === undefined) {
     if (!synced.isComplete) warn(describeMissing(synced))
-    complain(`group ${clean(room)} has ${fitting().length} of ${count} peers`)
+    complain(`group ${clean(groupName)} has ${fitting().length} of ${count} peers`)
     return { peers: [], ...synced }
   }
-  // A connected member gets the message also if it is slow, and its confirmation decides.
-  const members = new Set(lyre.peersInGroup(room).map(({ uuid }) => uuid))
+  // A slow but connected member is not missing: it gets the message, and its confirmation decides the result.
+  const members = new Set(lyre.peersInGroup(groupName).map(({ uuid }) => uuid))
   const missing = synced.missing.filter(({ uuid }) => !members.has(uuid))
   const isComplete = synced.missing.length > 0 ? missing.length === 0 : synced.isComplete
   return { peers: found.sort(comparePeers), isComplete, missing }
@@ -187,11 +196,11 @@ function deliver(
  * every peer that still gives a sign of life.
  * @returns `missing`: whether a message was not written, or not confirmed by a peer that confirms or has left.
  */
-async function arrival(
+async function waitForDelivery(
   { lyre, network, pause }: Visit,
   recipients: readonly Peer[],
 ): Promise<{ readonly confirmed: number; readonly lost: number; readonly missing: boolean }> {
-  // The counters of the node also have its answers to other peers, such as `lyre status`.
+  // Track only the recipients, because the node also sends to other peers, such as replies to `lyre status`.
   const awaited = new Set(recipients.map(({ uuid }) => uuid))
   let [confirmed, lost] = [0, 0]
   const isOpen = ({ uuid, waiting, unconfirmed }: Diagnostics['peers'][number]): boolean =>
@@ -218,7 +227,7 @@ async function arrival(
     const missing = open.some((peer) => isOwed(peer) || peer.state !== 'entered')
     const hopeful = open.some((peer) => isOwed(peer) && peer.state !== 'silent')
     hopelessAt = hopeful ? Number.POSITIVE_INFINITY : Math.min(hopelessAt, network.now)
-    if (network.now - hopelessAt > PATIENCE_MS) return { confirmed, lost, missing }
+    if (network.now - hopelessAt > GIVE_UP_MS) return { confirmed, lost, missing }
     await pause(POLL_MS)
   }
 }

@@ -3,10 +3,10 @@
 import { serverToJson } from '../../json/calls.ts'
 import { findServers, type Server } from '../../src/libraries/services/index.ts'
 import {
-  type LookSettings,
+  type MinimumWaitSettings,
   type NodeSettings,
   withJson,
-  withLook,
+  withMinimumWait,
   withName,
   withNetwork,
 } from '../shared/flags.ts'
@@ -25,7 +25,7 @@ import { clean } from '../terminal/controls.ts'
 import { tableOf } from '../terminal/table.ts'
 
 /** The flags of `lyre services`. */
-type ServicesSettings = NodeSettings & PeerFilterSettings & LookSettings
+type ServicesSettings = NodeSettings & PeerFilterSettings & MinimumWaitSettings
 
 /** Longer names are cut. */
 const CELL_LENGTH_MAX = 60
@@ -35,7 +35,7 @@ const HEADS = ['NAME', 'UUID', 'SERVICES', 'METHODS']
 
 /** Adds the flags of `lyre services`, and what it does. */
 export function declare(subcommand: Subcommand): void {
-  withLook(withPeerFilter(subcommand, 'services of'))
+  withMinimumWait(withPeerFilter(subcommand, 'services of'))
   withNetwork(withJson(withName(subcommand))).addHelpText(
     'after',
     `

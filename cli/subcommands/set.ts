@@ -1,4 +1,4 @@
-// `lyre set`: says a live value to all peers. The value lives as long as its node, so the command runs until a signal arrives.
+// `lyre set`: publishes a live value to all peers. The value lives as long as its node, so the command runs until a signal arrives.
 
 import { parseData } from '../../json/typed-data.ts'
 import { UsageError } from '../../src/index.ts'
@@ -26,7 +26,7 @@ interface SetSettings extends NodeSettings {
   readonly keep?: number
 }
 
-/** A node can say 64 KiB. */
+/** A node can publish at most 64 KiB. */
 const LINE_BYTES_MAX = 65_536
 
 /** Adds the flags of `lyre set`, and what it does. */
@@ -57,7 +57,7 @@ function setValue(
   settings: SetSettings,
   surroundings: Surroundings,
   key: string,
-  said: string,
+  argument: string,
 ): Promise<number> {
   const { name = defaultName(), keep: keepMs, group: [group] = [] } = settings
   // A node need not be in the group.
@@ -70,7 +70,7 @@ function setValue(
       const set = (line: string) => {
         const { value, warning } = parseData(line, lyre.limits.jsonBytesMax)
         lyre.set(key, value, { group, keepMs })
-        // A stream of such lines gets each warning once.
+        // Print each warning only once, even for a stream of input lines.
         if (warning !== undefined && !warned.has(warning)) {
           warned.add(warning)
           warn(`the value ${warning}`)
@@ -79,11 +79,11 @@ function setValue(
         tell({ reply: 'set', key, value })
       }
       // A wrong key or flag ends the command before any line is read.
-      if (said === '-') lyre.set(key, undefined, { group, keepMs })
-      else set(said)
+      if (argument === '-') lyre.set(key, undefined, { group, keepMs })
+      else set(argument)
       const events = lyre.events({ signal })
       await lyre.start({ signal })
-      if (said === '-') await readValues(surroundings, visit, set)
+      if (argument === '-') await readValues(surroundings, visit, set)
       for await (const _ of events);
       return 0
     },
@@ -106,7 +106,7 @@ async function readValues(
           set(line)
         } catch (error) {
           if (!(error instanceof UsageError)) throw error
-          // Complaints that nobody reads would fill the memory.
+          // Skip the message while standard error is blocked, because unread messages would fill the memory.
           if (!errors.writableNeedDrain) complain(clean(error.message), [])
         }
         await output.ready()

@@ -3,12 +3,12 @@
 import { eventToJson, peerValueToJson } from '../../json/json.ts'
 import type { PeerValue } from '../../src/index.ts'
 import {
-  type LookSettings,
+  type MinimumWaitSettings,
   type NodeSettings,
   parseText,
   withGroups,
   withJson,
-  withLook,
+  withMinimumWait,
   withName,
   withNetwork,
 } from '../shared/flags.ts'
@@ -28,7 +28,7 @@ import { clean } from '../terminal/controls.ts'
 import { tableOf } from '../terminal/table.ts'
 
 /** The flags of `lyre values`. */
-interface ValuesSettings extends NodeSettings, PeerFilterSettings, LookSettings {
+interface ValuesSettings extends NodeSettings, PeerFilterSettings, MinimumWaitSettings {
   /** Show changes until a signal arrives. */
   readonly watch?: true
 }
@@ -42,7 +42,7 @@ export function declare(subcommand: Subcommand): void {
   subcommand
     .argument('[key]', 'show only the values of this key or pattern: "room/*"', parseText)
     .option('--watch', 'show each change instead, until Ctrl-C')
-  withLook(withPeerFilter(subcommand, 'values of'))
+  withMinimumWait(withPeerFilter(subcommand, 'values of'))
   withNetwork(withJson(withGroups(withName(subcommand)))).addHelpText(
     'after',
     `

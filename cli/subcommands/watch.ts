@@ -16,17 +16,17 @@ import { sorted } from '../shared/order.ts'
 import { isChosen, type PeerFilterSettings, withPeerFilter } from '../shared/peer-flags.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
 import type { Surroundings } from '../shared/surroundings.ts'
-import { follow, OWN_WARNINGS, visit } from '../shared/visit.ts'
+import { OWN_WARNINGS, tryJoin, visit } from '../shared/visit.ts'
 import {
+  EventFormatter,
   headersOf,
   isInternal,
   showValue,
-  Words,
   warningLines,
   withoutLineEnd,
 } from '../shared/words.ts'
 import { clean } from '../terminal/controls.ts'
-import { Sheet } from '../terminal/sheet.ts'
+import { ColumnFormatter } from '../terminal/sheet.ts'
 import { fill } from '../terminal/table.ts'
 
 /** The flags of `lyre watch`. */
@@ -69,18 +69,18 @@ function watch(settings: WatchSettings, surroundings: Surroundings): Promise<num
   let trace: ((trace: Trace) => void) | undefined
   const options = {
     lonelyAfterMs: ALONE_MS,
-    ...(settings.trace && { trace: (told: Trace) => trace?.(told) }),
+    ...(settings.trace && { trace: (record: Trace) => trace?.(record) }),
   }
   return visit(
     { ...settings, options, isObserver: isAll },
     surroundings,
     async ({ lyre, output, signal, say, tell }) => {
       const lines = new WatchOutput(lyre)
-      trace = (told) => {
-        say(lines.trace(told))
-        tell({ event: 'trace', time: Date.now(), ...told })
+      trace = (record) => {
+        say(lines.trace(record))
+        tell({ event: 'trace', time: Date.now(), ...record })
       }
-      // From this call on, the events include live values.
+      // The first call of values() makes the events include live values.
       lyre.values()
       const events = lyre.events({ signal })
       await lyre.start({ signal })
@@ -94,7 +94,7 @@ function watch(settings: WatchSettings, surroundings: Surroundings): Promise<num
         ),
       )
       for await (const event of events) {
-        if (isAll && event.type === 'join') follow(lyre, event.group)
+        if (isAll && event.type === 'join') tryJoin(lyre, event.group)
         if ('peer' in event && !isChosen(event.peer, settings)) continue
         if (!isHidden(event)) say(lines.event(event))
         if (settings.json) tell(eventToJson(event, Date.now()))
@@ -117,11 +117,11 @@ function isHidden(event: LyreEvent | OverrunEvent): boolean {
 
 /** Events in columns: time, peer, type and details. */
 class WatchOutput {
-  readonly #words: Words
-  readonly #sheet = new Sheet()
+  readonly #formatter: EventFormatter
+  readonly #columns = new ColumnFormatter()
 
   constructor(lyre: Lyre) {
-    this.#words = new Words(lyre, { depth: 1 })
+    this.#formatter = new EventFormatter(lyre, { depth: 1 })
   }
 
   event(event: LyreEvent | OverrunEvent): string {
@@ -134,20 +134,20 @@ class WatchOutput {
         .join('\n')
     }
     const { uuid } = event.peer
-    const who = { id: uuid, name: this.#words.nameOf(event.peer) }
+    const who = { id: uuid, name: this.#formatter.nameOf(event.peer) }
     const what = `${fill(event.type, TYPE_WIDTH)}  ${this.#detailOf(event)}`
-    const row = this.#sheet.row(who, what, Date.now())
-    if (event.type === 'exit') this.#sheet.release(uuid)
+    const row = this.#columns.row(who, what, Date.now())
+    if (event.type === 'exit') this.#columns.release(uuid)
     return row
   }
 
   trace({ type, uuid, endpoint, reason }: Trace): string {
     const parts = [uuid?.slice(0, 6), endpoint, reason].filter((part) => part !== undefined)
-    return this.#sheet.aside('trace', `${type}  ${clean(parts.join('  '))}`, Date.now())
+    return this.#columns.labelledRow('trace', `${type}  ${clean(parts.join('  '))}`, Date.now())
   }
 
   notice(text: string): string {
-    return this.#sheet.notice(text, Date.now())
+    return this.#columns.notice(text, Date.now())
   }
 
   #detailOf(event: Exclude<LyreEvent, { type: 'stop' | 'warning' }>): string {
@@ -157,7 +157,7 @@ class WatchOutput {
         return clean([endpoint, uuid, ...headersOf(event.peer)].join('  '), DETAIL_LENGTH_MAX)
       }
       case 'exit':
-        return `${event.cause}: ${this.#words.causeOf(event.cause)}${event.lost > 0 ? `, lost ${event.lost}` : ''}`
+        return `${event.cause}: ${this.#formatter.causeOf(event.cause)}${event.lost > 0 ? `, lost ${event.lost}` : ''}`
       case 'join':
       case 'leave':
       case 'leader':
@@ -179,10 +179,10 @@ class WatchOutput {
 /** A message in one line. If it is cut, its size is shown. */
 function contentOf(content: readonly Uint8Array[]): string {
   const bytes = content.reduce((sum, frame) => sum + frame.length, 0)
-  const said = content
+  const body = content
     .map((frame) => withoutLineEnd(text(frame.subarray(0, 4 * DETAIL_LENGTH_MAX))))
-    .map((said) => said.replaceAll(/\r?\n/g, ' ⏎ '))
+    .map((body) => body.replaceAll(/\r?\n/g, ' ⏎ '))
     .join(' | ')
-  const shown = clean(said, DETAIL_LENGTH_MAX)
+  const shown = clean(body, DETAIL_LENGTH_MAX)
   return shown.endsWith('…') ? `${shown} (${bytes} bytes)` : shown
 }

@@ -17,8 +17,8 @@ import { type JsonLimitSettings, limitsOf, withJsonLimit } from '../shared/json-
 import { defaultName } from '../shared/person.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
 import type { Surroundings } from '../shared/surroundings.ts'
-import { follow, OWN_WARNINGS, visit } from '../shared/visit.ts'
-import { isOnlooker } from '../shared/visitors.ts'
+import { OWN_WARNINGS, tryJoin, visit } from '../shared/visit.ts'
+import { isPassiveVisitor } from '../shared/visitors.ts'
 import { warningLines } from '../shared/words.ts'
 import { styled } from '../terminal/controls.ts'
 import { isColoured } from '../terminal/terminal.ts'
@@ -98,14 +98,14 @@ function web(settings: WebSettings, surroundings: Surroundings): Promise<number>
     const server = await serveWeb(lyre, { ...place, app, peersMax, readOnly, room: group?.[0] })
     try {
       if (group === undefined)
-        lyre.on('join', (event) => followOrMakeRoom(lyre, event.peer, event.group))
+        lyre.on('join', (event) => joinOrEvict(lyre, event.peer, event.group))
       lyre.on('warning', (warning) => {
         if (warning.afterGoodbye || OWN_WARNINGS.includes(warning.code)) return
         say(warningLines(warning).join('\n'))
       })
       await lyre.start({ signal })
       tell({ event: 'web', time: Date.now(), url: server.url, joinUrl: server.joinUrl })
-      // say() would break the lines of links and of the code.
+      // Write directly, because say() would wrap the links and the QR code.
       if (!settings.json) output.write(`${describe(server, settings).join('\n')}\n`)
       if (!signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve))
       return 0
@@ -115,17 +115,17 @@ function web(settings: WebSettings, surroundings: Surroundings): Promise<number>
   })
 }
 
-/** A node can be in a limited number of groups. At the limit, it leaves those that have only onlookers. */
-function followOrMakeRoom(lyre: Lyre, peer: Peer, group: string): void {
-  // Two nodes that followed each other would join and leave without end.
-  if (isOnlooker(peer)) return
-  follow(lyre, group)
+/** Joins a peer's group. At the limit for groups, it first leaves those that have only passive visitors. */
+function joinOrEvict(lyre: Lyre, peer: Peer, group: string): void {
+  // Two observers that followed each other would join and leave groups forever.
+  if (isPassiveVisitor(peer)) return
+  tryJoin(lyre, group)
   const own = lyre.ownGroups()
   if (own.includes(group)) return
-  // The page joins the groups of Lyre's libraries only once.
+  // Never leave the groups of Lyre's libraries, because the dashboard joins them only once.
   const followed = own.filter((each) => !each.startsWith('lyre/'))
-  for (const each of followed) if (lyre.peersInGroup(each).every(isOnlooker)) lyre.leave(each)
-  follow(lyre, group)
+  for (const each of followed) if (lyre.peersInGroup(each).every(isPassiveVisitor)) lyre.leave(each)
+  tryJoin(lyre, group)
 }
 
 function describe({ url, joinUrl, code }: WebServer, { app, lan, alias }: WebSettings): string[] {
@@ -142,7 +142,7 @@ function describe({ url, joinUrl, code }: WebServer, { app, lan, alias }: WebSet
   return [...drawCode(code), ...links, 'scan the code with a phone to join. Ctrl-C ends this']
 }
 
-/** Two rows in each line. Without colours, the code is right on a dark terminal. */
+/** Draws the QR code with half blocks, two rows per line. Without colours, it assumes a dark terminal. */
 function drawCode(rows: readonly string[]): string[] {
   return rows.flatMap((row, index) => {
     if (index % 2 === 1) return []

@@ -3,12 +3,12 @@
 
 import { styled } from './controls.ts'
 
-/** Of the 256: red, azure, green, ochre, magenta, teal, violet, orange, olive, pink, sea green, indigo, brown, mauve. */
+/** From the 256-colour palette: red, azure, green, ochre, magenta, teal, violet, orange, olive, pink, sea green, indigo, brown, mauve. */
 export const PALETTE = [160, 33, 28, 136, 164, 31, 99, 166, 64, 198, 29, 62, 94, 132] as const
 /** The colours of terminals with 16 colours. */
 const BASIC = [31, 32, 33, 34, 35, 36] as const
 
-/** Logs do not say who has left, so the colours are given out again after this many people. */
+/** Assignments are reset after this many people, because log output never releases a colour. */
 const PEOPLE_MAX = 2_048
 
 /** Bits per colour; 1 means no colours. */

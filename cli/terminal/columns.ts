@@ -19,7 +19,7 @@ export interface Grapheme {
 
 /** The characters of a text, one after the other. */
 export function graphemes(text: string): Grapheme[] {
-  // Searching takes a while, and most typed text is ASCII.
+  // Fast path: segmenting is slow, and most typed text is ASCII.
   if (ASCII.test(text)) {
     return Array.from(text, (character, index) => ({ text: character, index, width: 1 }))
   }
@@ -99,7 +99,7 @@ export function wrapLine(
   let position = 0
   let next = 0
   for (const [index, part] of line.split(STYLE).entries()) {
-    // Texts and styles take turns.
+    // split() alternates between text and style sequences.
     if (index % 2 === 1) {
       wrapped += part
       continue

@@ -28,7 +28,7 @@ const FOREIGN: readonly {
 ]
 /** The limit for the size of an unpacked text that is read as a whole. */
 const TEXT_BYTES_MAX = 64_000_000
-/** If the writer of a compressed file was killed, the file is read up to its end. */
+/** Lets a truncated gzip file, as from a killed writer, be read as far as it goes. */
 const UNPACKING = { finishFlush: constants.Z_SYNC_FLUSH }
 
 /**
@@ -70,7 +70,7 @@ async function* decodeFrom(
   const chunks = input[Symbol.asyncIterator]()
   try {
     let beginning: Uint8Array = new Uint8Array()
-    // A person who answers with Enter alone sends one byte.
+    // Detecting the encoding needs two bytes, but a user who only presses Enter sends one.
     while (beginning.length < 2 && beginning[0] !== 0x0a) {
       const next = await chunks.next()
       if (next.done) break
@@ -101,7 +101,7 @@ async function* resume(
   for (let next = await chunks.next(); !next.done; next = await chunks.next()) yield next.value
 }
 
-/** replaceAll() would take some dozen bytes of the heap for each line. */
+/** Normalizes line ends in a buffer, because replaceAll() would take dozens of bytes of heap for each line. */
 function withLineFeeds(text: string): string {
   if (!text.includes('\r')) return text
   const bytes = Buffer.from(text)

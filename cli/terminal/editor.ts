@@ -1,5 +1,5 @@
-// The line that is being typed, and what keys do to it: those of Emacs, as in bash. The editor knows no terminal: keys go in,
-// and a text with a cursor comes out. Line feeds in the text are from a paste or Alt-Enter and do not end the message.
+// A line editor with Emacs key bindings, as in bash. It does no I/O: keys go in, and a text with a cursor comes out. Line feeds in the text
+// come from a paste or Alt-Enter, and do not end the message.
 
 import { graphemes } from './columns.ts'
 import { HistorySearch } from './search.ts'
@@ -65,7 +65,7 @@ export class Editor {
   /** The line of the history that is shown. */
   #historyIndex: number
   /** The text before Up, Down or Ctrl-R replaced it. */
-  #draft: State = { text: '', cursor: 0 }
+  #savedInput: State = { text: '', cursor: 0 }
   #killed = ''
   #undo: State[] = []
   /** Whether the last change was typing. Characters that are typed in a row are undone together. */
@@ -154,16 +154,16 @@ export class Editor {
     const { name = '', ctrl = false, meta = false } = key
     const isTyped = !ctrl && !meta && text !== undefined && !/\p{Cc}/u.test(text)
     if (ctrl && name === 'r') search.older()
-    else if (name === 'backspace') search.look(search.wanted.slice(0, -1))
-    else if (isTyped) search.look(search.wanted + text)
+    else if (name === 'backspace') search.setQuery(search.wanted.slice(0, -1))
+    else if (isTyped) search.setQuery(search.wanted + text)
     else {
       this.#search = undefined
       const isCancelled = name === 'escape' || (ctrl && (name === 'g' || name === 'c'))
-      if (isCancelled) this.#show(this.#draft)
+      if (isCancelled) this.#show(this.#savedInput)
       return isCancelled
     }
     const line = search.found
-    this.#show(line === undefined ? this.#draft : { text: line, cursor: line.length })
+    this.#show(line === undefined ? this.#savedInput : { text: line, cursor: line.length })
     return true
   }
 
@@ -209,7 +209,7 @@ export class Editor {
         return { type: 'cancel', cleared }
       }
       case 'r':
-        this.#draft = { text: this.#text, cursor: this.#cursor }
+        this.#savedInput = { text: this.#text, cursor: this.#cursor }
         this.#historyIndex = this.#history.length
         this.#search = new HistorySearch(this.#history)
         return undefined
@@ -286,10 +286,11 @@ export class Editor {
   /** Shows the next older or newer line that begins with what was typed. */
   #recall(step: -1 | 1): undefined {
     const newest = this.#history.length
-    if (this.#historyIndex === newest) this.#draft = { text: this.#text, cursor: this.#cursor }
+    if (this.#historyIndex === newest) this.#savedInput = { text: this.#text, cursor: this.#cursor }
     for (let index = this.#historyIndex + step; index >= 0 && index <= newest; index += step) {
-      const entry = index === newest ? this.#draft.text : (this.#history[index] ?? '')
-      if (index < newest && (!entry.startsWith(this.#draft.text) || entry === this.#text)) continue
+      const entry = index === newest ? this.#savedInput.text : (this.#history[index] ?? '')
+      if (index < newest && (!entry.startsWith(this.#savedInput.text) || entry === this.#text))
+        continue
       this.#historyIndex = index
       this.#text = entry
       this.#cursor = entry.length
@@ -297,11 +298,12 @@ export class Editor {
     }
   }
 
-  /** @param length that of the whole text, if `text` is only its beginning. */
+  /** @param length the length of the whole text, if `text` was truncated. */
   #insert(text: string, length = text.length): Action | undefined {
-    const room = TEXT_LENGTH_MAX - this.#text.length
+    const freeLength = TEXT_LENGTH_MAX - this.#text.length
     // Do not cut a surrogate pair in half.
-    const fitted = length <= room ? text : text.slice(0, room).replace(/[\ud800-\udbff]$/, '')
+    const fitted =
+      length <= freeLength ? text : text.slice(0, freeLength).replace(/[\ud800-\udbff]$/, '')
     this.#replace(this.#cursor, this.#cursor, fitted)
     const count = length - fitted.length
     return count === 0 ? undefined : { type: 'full', count }

@@ -6,16 +6,16 @@ import type { LongJson } from '../../json/json-writer.ts'
 import type { MemoryLimit } from '../../json/memory-limit.ts'
 import { Output } from './output.ts'
 
-/** What a waiting line takes beside its bytes, about. */
+/** The approximate memory overhead of a queued line. */
 const LINE_COST_BYTES = 1_024
-/** A file is never full. The node gets a turn after so many pieces, so that its peers do not take it for gone. */
-const TURN_PIECES = 256
+/** Yield to the event loop after this many pieces. Writes to a file never signal backpressure, and peers would time this node out. */
+const PIECES_PER_YIELD = 256
 
 /** A short line waits as bytes, outside the heap. */
 interface WaitingLine {
   readonly text: Buffer | LongJson
   readonly bytes: number
-  readonly room: MemoryLimit | undefined
+  readonly limit: MemoryLimit | undefined
 }
 
 /** Keeps texts and lines in their order. */
@@ -23,12 +23,12 @@ export class JsonOutput extends Output {
   #queue: WaitingLine[] = []
   #flushed: Promise<void> | undefined
 
-  /** Writes a line at once, or queues it. @param room counts the line while it waits. */
-  writeLine(line: JsonLine, room?: MemoryLimit): void {
-    this.write(encodeLine(line), room)
+  /** Writes a line at once, or queues it. @param limit is charged for the line while it is queued. */
+  writeLine(line: JsonLine, limit?: MemoryLimit): void {
+    this.write(encodeLine(line), limit)
   }
 
-  override write(given: string | LongJson, room?: MemoryLimit): void {
+  override write(given: string | LongJson, limit?: MemoryLimit): void {
     if (this.broken) return
     if (typeof given === 'string' && this.ready() === undefined) {
       super.write(given)
@@ -36,8 +36,8 @@ export class JsonOutput extends Output {
     }
     const text = typeof given === 'string' ? Buffer.from(given) : given
     const bytes = LINE_COST_BYTES + (text instanceof Uint8Array ? text.length : text.bytes)
-    this.#queue.push({ text, bytes, room })
-    room?.take(bytes)
+    this.#queue.push({ text, bytes, limit })
+    limit?.take(bytes)
     this.#flushed ??= this.#flush()
   }
 
@@ -52,15 +52,15 @@ export class JsonOutput extends Output {
       const lines = this.#queue.reverse()
       this.#queue = []
       for (let line = lines.pop(); line !== undefined; line = lines.pop()) {
-        const { text, bytes, room } = line
+        const { text, bytes, limit } = line
         for (const piece of text instanceof Uint8Array ? [text.toString()] : text.pieces()) {
           if (this.broken) break
           super.write(piece)
           const ready = super.ready()
           if (ready !== undefined) await ready
-          else if (++pieceCount % TURN_PIECES === 0) await setImmediate()
+          else if (++pieceCount % PIECES_PER_YIELD === 0) await setImmediate()
         }
-        room?.give(bytes)
+        limit?.give(bytes)
       }
     }
     this.#flushed = undefined

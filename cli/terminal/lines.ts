@@ -50,7 +50,7 @@ export async function* readLines(
   }
 }
 
-/** Like readLines(), but the lines stay UTF-8, which takes no room in the heap. */
+/** Like readLines(), but the lines stay UTF-8 bytes, which are stored outside the JavaScript heap. */
 export async function* readByteLines(
   input: AsyncIterable<Uint8Array>,
   lineBytesMax: number,
@@ -64,7 +64,7 @@ export async function* readByteLines(
     if (bytes <= lineBytesMax || kept.length < BEGINNING_BYTES_MAX) kept.add(part)
   }
   const finish = () => {
-    const line = withoutMark(kept.bytes)
+    const line = withoutBom(kept.bytes)
     const isLong = bytes > lineBytesMax
     kept = new GrowingBytes()
     bytes = 0
@@ -78,16 +78,16 @@ export async function* readByteLines(
     const lines: (Uint8Array | BadBytes)[] = []
     // A line feed behind a carriage return ends the same line, even if it comes later.
     let start = isReturned && chunk[0] === LINE_FEED ? 1 : 0
-    let [feed, turn] = [-1, -1]
+    let [feed, carriageReturn] = [-1, -1]
     for (;;) {
-      // Search for each of the two only after the last one found was used, so that each byte is compared once.
+      // Reuse each position until it is passed, so that no byte is searched twice.
       if (feed < start) feed = find(chunk, LINE_FEED, start)
-      if (turn < start) turn = find(chunk, CARRIAGE_RETURN, start)
-      const end = Math.min(feed, turn)
+      if (carriageReturn < start) carriageReturn = find(chunk, CARRIAGE_RETURN, start)
+      const end = Math.min(feed, carriageReturn)
       if (end === chunk.length) break
       take(chunk.subarray(start, end))
       lines.push(finish())
-      start = end === turn && feed === end + 1 ? end + 2 : end + 1
+      start = end === carriageReturn && feed === end + 1 ? end + 2 : end + 1
     }
     isReturned = chunk.at(-1) === CARRIAGE_RETURN
     take(chunk.subarray(start))
@@ -105,6 +105,6 @@ function find(chunk: Uint8Array, byte: number, start: number): number {
 const decoder = new TextDecoder('utf-8')
 
 /** Removes a byte-order mark at the beginning of a line, because joined files have one in the middle. */
-export function withoutMark(line: Uint8Array): Uint8Array {
+export function withoutBom(line: Uint8Array): Uint8Array {
   return line[0] === 0xef && line[1] === 0xbb && line[2] === 0xbf ? line.subarray(3) : line
 }

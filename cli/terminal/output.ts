@@ -1,5 +1,5 @@
-// A stream that a subcommand writes to. If it is full, the subcommand waits, so that unread lines do not fill the memory. If its reader has
-// gone away, the subcommand ends.
+// An output stream with backpressure: while it is full, the subcommand waits, so that unread lines do not fill the memory. If the reader
+// closes it, the subcommand ends.
 
 import type { Writable } from 'node:stream'
 

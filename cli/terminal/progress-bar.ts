@@ -2,9 +2,9 @@
 
 import { Bar } from './bar.ts'
 
-/** The speed is that of the last seconds, so that it follows the network. */
+/** The speed is averaged over this window, so that it follows changes in the network. */
 const WINDOW_MS = 5_000
-/** Thousands of small files would redraw the bar as often. */
+/** Minimum time between redraws. Thousands of small files would otherwise each cause one. */
 const DRAW_MS = 100
 const UNITS = ['KiB', 'MiB', 'GiB', 'TiB']
 

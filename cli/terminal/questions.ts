@@ -10,7 +10,7 @@ const ANSWER_BYTES_MAX = 4_096
 
 /** Questions with answers of one line. They go to standard error, because standard output is for results. */
 export class Questions {
-  /** Whether a person answers, who can be asked again. */
+  /** Whether the input is a terminal, so that a question can be repeated. */
   readonly isPerson: boolean
   readonly #errors: Writable
   readonly #signal: AbortSignal
@@ -25,7 +25,7 @@ export class Questions {
     this.isPerson = (input as Partial<ReadStream>).isTTY === true
     this.#errors = errors
     this.#signal = signal
-    // The system edits the line, so that Ctrl-C stays a signal.
+    // The terminal stays in cooked mode, so that Ctrl-C still raises SIGINT.
     this.#batches = readLines(input, ANSWER_BYTES_MAX)
     this.#close = () => input.destroy()
     signal.addEventListener('abort', this.#close)

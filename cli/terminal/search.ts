@@ -26,7 +26,7 @@ export class HistorySearch {
   }
 
   /** Searches for another text, beginning with the newest line. */
-  look(wanted: string): void {
+  setQuery(wanted: string): void {
     this.#wanted = wanted.slice(0, WANTED_LENGTH_MAX)
     this.#index = this.#history.length
     if (wanted !== '') this.older()

@@ -10,7 +10,7 @@ import { colourDepth } from './terminal.ts'
 const NAME_WIDTH = { min: 8, max: 24 }
 
 /** Formats lines in the same columns. */
-export class Sheet {
+export class ColumnFormatter {
   readonly #depth = colourDepth()
   readonly #colours = new Colours(this.#depth)
   readonly #dated: boolean
@@ -30,7 +30,7 @@ export class Sheet {
   }
 
   /** A line in the same columns that is not about a node. */
-  aside(label: string, what: string, at: number): string {
+  labelledRow(label: string, what: string, at: number): string {
     return `${this.#time(at)}  ${this.dim(`${fill(label, this.#nameWidth)}  ${what}`)}`
   }
 

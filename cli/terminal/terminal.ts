@@ -44,18 +44,15 @@ const PASTE_ON = control('\x1b[?2004h')
 const PASTE_OFF = control('\x1b[?2004l')
 /** The typed text takes at most this many rows and half of the screen. If it is longer, the part around the cursor is shown. */
 const INPUT_ROWS_MAX = 8
-/** Printed lines are drawn once a turn, or when they have this many characters. */
+/** Printed lines are batched until the next event loop iteration, or until they have this many characters. */
 const PENDING_LENGTH_MAX = 65_536
-/** The limit for a line of a program. Several copies of such a text fit into a small heap. */
+/** Limit for a line of piped input. Several copies of such a line still fit into a small heap. */
 const LINE_BYTES_MAX = 16_777_216
-/** The keys of one paste arrive with shorter pauses. */
+/** A longer pause between two keys means that a paste has ended. */
 const PASTE_PAUSE_MS = 500
 /** How many candidates are listed; the others are counted. */
 const CANDIDATES_MAX = 60
-/**
- * Further rows of a printed line are indented to the text behind the time, so that no row of a message can look like another
- * line.
- */
+/** Wrapped rows are indented past the timestamp, so that no part of a message can look like a new line. */
 const INDENT = 6
 
 /** Whether input and output are terminals that can move the cursor. A `dumb` terminal cannot. */
@@ -170,7 +167,7 @@ interface Drawn {
   readonly column: number
 }
 
-/** Keeps the prompt and what is typed in the last rows, and prints above them. It draws once a turn. */
+/** Keeps the prompt and the typed text in the last rows, and prints above them. It redraws at most once per event loop iteration. */
 class Screen {
   readonly #input: ReadStream = process.stdin
   readonly #stdout: WriteStream = process.stdout
@@ -245,7 +242,7 @@ class Screen {
     this.#keyAt = now
     if (this.#editor.text === '') this.#handlers.typing?.()
     const action = this.#editor.handleKey(text, key)
-    // A key that does not fit changes nothing. The end of a paste does.
+    // Skip the redraw for a key that was rejected because the line is full. The end of a paste still needs one.
     if (action?.type !== 'full' || text === undefined) this.#schedule()
     if (action !== undefined) this.#handleAction(action)
   }
@@ -309,7 +306,7 @@ class Screen {
     this.#drawn = undefined
     this.#input.setRawMode(false)
     try {
-      // The whole process group: npm and npx wait in it, and the shell gets the terminal back only when all of it has stopped.
+      // Stop the whole process group, which includes npm and npx: the shell gets the terminal back only when all of it has stopped.
       process.kill(0, 'SIGTSTP')
     } catch {
       // Windows has no such signal.

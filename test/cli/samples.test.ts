@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
 import { History } from '../../cli/subcommands/chat/history.ts'
-import { recall } from '../../cli/subcommands/log/history.ts'
-import { orderOfFile } from '../../cli/subcommands/sim/settings.ts'
+import { readHistory } from '../../cli/subcommands/log/history.ts'
+import { runOfFile } from '../../cli/subcommands/sim/settings.ts'
 import { type Captured, readCapture } from '../../cli/subcommands/trace/capture.ts'
 import { Bar } from '../../cli/terminal/bar.ts'
 import { systemStorage } from '../../src/host/system/disk.ts'
@@ -23,7 +23,7 @@ t.test('a folder of logs is read', async (t) => {
   const { signal } = new AbortController()
   const lines: LogLine[] = []
   const options = { signal, bar: new Bar({ shown: false }), complain: fail }
-  for await (const some of recall(join(SAMPLES, 'log'), options)) lines.push(...some)
+  for await (const some of readHistory(join(SAMPLES, 'log'), options)) lines.push(...some)
   const records = lines.map((line) => (line.event === 'record' ? line : fail(line.event)))
   const events = (name: string) =>
     records.filter(({ node }) => node.name === name).map(({ record }) => record.event)
@@ -42,14 +42,14 @@ t.test('a capture is read', async (t) => {
 })
 
 t.test('a repro file is read', async (t) => {
-  const { plan, recorded } = orderOfFile(join(SAMPLES, 'repro'), { repro: '.' })
+  const { plan, recorded } = runOfFile(join(SAMPLES, 'repro'), { repro: '.' })
   t.match(plan, { seed: 8, nodes: 3, workload: 'book', fidelity: 'wire', ms: 60_000, calmMs: 10 })
   t.match(recorded, { invariant: 'I5', digest: /^[0-9a-f]{64}$/ })
 })
 
 t.test('the repro file of a workload is played with its shrunk schedule', async (t) => {
   const file = join(SAMPLES, 'repro-shrunk')
-  const { plan } = orderOfFile(file, { repro: '.', shrunk: true })
+  const { plan } = runOfFile(file, { repro: '.', shrunk: true })
   t.match([plan.schedule?.length, plan.schedule?.[1]], [2, { kind: 'partition' }])
   const args = ['replay', file, '--shrunk', '--until', '10s', '--trace']
   const { code, text } = await run(t, 'sim', ...args)

@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
-import { recall } from '../../cli/subcommands/log/history.ts'
+import { readHistory } from '../../cli/subcommands/log/history.ts'
 import { Bar } from '../../cli/terminal/bar.ts'
 import type { LogLine } from '../../src/index.ts'
 import { newFolder } from './folders.ts'
@@ -22,6 +22,6 @@ export async function recalled(
   const { signal } = new AbortController()
   const all: LogLine[] = []
   const complain = (why: string) => complaints.push(why)
-  for await (const some of recall(folder, { signal, bar, complain })) all.push(...some)
+  for await (const some of readHistory(folder, { signal, bar, complain })) all.push(...some)
   return all
 }

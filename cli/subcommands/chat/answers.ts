@@ -1,11 +1,11 @@
-// The answers to commands that list something: rooms, people, and the own node.
+// Formats the output of the chat commands that list rooms, people and the own node.
 
 import type { Lyre, Peer } from '../../../src/index.ts'
 import { comparePeers, sorted } from '../../shared/order.ts'
 import type { Presence } from '../../shared/presence.ts'
 import type { Rooms } from '../../shared/rooms.ts'
 import { isVisitor } from '../../shared/visitors.ts'
-import { formatTime, listNames, type Words } from '../../shared/words.ts'
+import { type EventFormatter, formatTime, listNames } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
 import type { Outcome } from './deliveries.ts'
 import { isPrivateRoom } from './private-rooms.ts'
@@ -16,9 +16,9 @@ import type { Topic } from './status-messages.ts'
 const LOOKALIKES_MAX = 3
 
 /** The node and the state of its chat. */
-export interface Subject {
+export interface ChatContext {
   readonly lyre: Lyre
-  readonly words: Words
+  readonly formatter: EventFormatter
   readonly rooms: Rooms
   readonly presence: Presence
   readonly status: ChatStatus
@@ -26,12 +26,12 @@ export interface Subject {
   labelOf(room: string): string
   /** Shows a line to the person. */
   notice(line: string): void
-  /** Shows why a command has failed. */
+  /** Shows the reason why a command has failed. */
   refuse(line: string): void
 }
 
 /** The peers of a group, or all peers, sorted and without visitors. */
-export function companyOf(lyre: Lyre, group?: string): Peer[] {
+export function peopleIn(lyre: Lyre, group?: string): Peer[] {
   const peers = group === undefined ? lyre.peers() : lyre.peersInGroup(group)
   return peers.filter((peer) => !isVisitor(peer)).sort(comparePeers)
 }
@@ -49,24 +49,24 @@ export function describeSelf(lyre: Lyre): string[] {
 }
 
 /** `in CHAT: ada (you), bob` */
-export function describeNames({ lyre, words }: Subject, group: string): string {
-  const others = companyOf(lyre, group).map((peer) => words.nameOf(peer))
+export function describeNames({ lyre, formatter }: ChatContext, group: string): string {
+  const others = peopleIn(lyre, group).map((peer) => formatter.nameOf(peer))
   return `in ${clean(group)}: ${listNames([`${clean(lyre.name)} (you)`, ...others])}`
 }
 
 /** A line for each person in a group, or in all groups. */
-export function describeWho(subject: Subject, group: string | undefined): string[] {
-  const { lyre, rooms, status } = subject
-  const others = companyOf(lyre, group).map((peer) => describePerson(subject, peer))
+export function describeWho(context: ChatContext, group: string | undefined): string[] {
+  const { lyre, rooms, status } = context
+  const others = peopleIn(lyre, group).map((peer) => describePerson(context, peer))
   if (group !== undefined && !rooms.has(group)) return others
   const state = status.away === undefined ? 'here' : describeAway(status.away)
   return [`${clean(lyre.name)} (you) is ${state}`, ...others]
 }
 
 /** `bob is away: lunch` */
-export function describePerson({ words, status, presence }: Subject, peer: Peer): string {
+export function describePerson({ formatter, status, presence }: ChatContext, peer: Peer): string {
   const reason = status.awayOf(peer)
-  const name = words.nameOf(peer)
+  const name = formatter.nameOf(peer)
   if (presence.isIgnored(peer)) return `${name} is ignored`
   if (reason !== undefined) return `${name} is ${describeAway(reason)}`
   return `${name} ${peer.state === 'entered' ? 'is here' : 'does not answer'}`
@@ -85,27 +85,27 @@ export function describeTopic(group: string, topic: Topic | undefined): string {
   return `topic of ${clean(group)}, set by ${clean(topic.by)}: ${clean(topic.text)}`
 }
 
-/** A line for each group that IRC would take for this one. In Zyre, `ops`, `OPS` and `#ops` are three groups. */
+/** A hint for each existing group that differs only in case or a leading `#`. Unlike in IRC, `ops`, `OPS` and `#ops` are three groups. */
 export function describeLookalikes(lyre: Lyre, group: string): string[] {
   const fold = (name: string): string => name.replace(/^#/, '').normalize().toLowerCase()
   return sorted([...new Set([...lyre.ownGroups(), ...lyre.peerGroups()])])
     .filter((other) => other !== group && fold(other) === fold(group))
     .slice(0, LOOKALIKES_MAX)
     .map((other) => {
-      const [name, count] = [clean(other), companyOf(lyre, other).length]
+      const [name, count] = [clean(other), peopleIn(lyre, other).length]
       return `${name} is a different room (others there: ${count}); if you meant it, type /part and /join ${name}`
     })
 }
 
 /** `Here: bob, carol` */
-export function describeCompany({ lyre, words }: Subject): string {
-  const names = companyOf(lyre).map((peer) => words.nameOf(peer))
+export function describePeopleHere({ lyre, formatter }: ChatContext): string {
+  const names = peopleIn(lyre).map((peer) => formatter.nameOf(peer))
   return names.length === 0 ? 'You are alone' : `Here: ${listNames(names)}`
 }
 
 /** A line for each peer. */
-export function describePeers({ lyre, words, presence }: Subject, now: number): string[] {
-  const peers = companyOf(lyre)
+export function describePeers({ lyre, formatter, presence }: ChatContext, now: number): string[] {
+  const peers = peopleIn(lyre)
   if (peers.length === 0) return ['you are alone']
   return peers.map((peer) => {
     const groups = clean(sorted(peer.groups).join(', ')) || 'no group'
@@ -113,20 +113,20 @@ export function describePeers({ lyre, words, presence }: Subject, now: number): 
     const quiet = since === undefined ? '' : `, not heard since ${formatTime({ at: since, now })}`
     const ignored = presence.isIgnored(peer) ? ', ignored' : ''
     const state = `${peer.state}${quiet}${ignored}`
-    return `${words.nameOf(peer)}: ${state}, in ${groups}, ${clean(peer.endpoint)}, ${peer.uuid}`
+    return `${formatter.nameOf(peer)}: ${state}, in ${groups}, ${clean(peer.endpoint)}, ${peer.uuid}`
   })
 }
 
 /** A line for each room, and one for the groups of others. */
-export function describeRooms({ lyre, words, rooms, labelOf }: Subject): string[] {
+export function describeRooms({ lyre, formatter, rooms, labelOf }: ChatContext): string[] {
   const lines = rooms.list().map(({ group, unreadCount, named }, index) => {
     const here = group === rooms.current ? ' (here)' : ''
     if (isPrivateRoom(group)) return `${index + 1} ${clean(labelOf(group))}${here}: private`
-    const names = companyOf(lyre, group).map((peer) => words.nameOf(peer))
+    const names = peopleIn(lyre, group).map((peer) => formatter.nameOf(peer))
     const unread =
       unreadCount === 0 ? '' : `, ${unreadCount} unread${named ? ', you are named' : ''}`
-    const company = names.length === 0 ? 'nobody else' : listNames(names)
-    return `${index + 1} ${clean(group)}${here}${unread}: ${company}`
+    const members = names.length === 0 ? 'nobody else' : listNames(names)
+    return `${index + 1} ${clean(group)}${here}${unread}: ${members}`
   })
   if (lines.length === 0) lines.push(NO_GROUP)
   const others = sorted(lyre.peerGroups()).filter((group) => !rooms.has(group))
@@ -139,7 +139,7 @@ export function describeRooms({ lyre, words, rooms, labelOf }: Subject): string[
 /** The answer to a command that needs a group. */
 export const NO_GROUP = 'you are in no group; type /join GROUP'
 
-/** Says whether the messages of a program have arrived. */
+/** Describes whether the messages of a non-interactive chat were delivered. */
 export function describeOutcome({ sent, unheard, lost }: Outcome): string {
   const messages = sent === 1 ? 'your message' : `your ${sent} messages`
   if (unheard === sent) return `${messages} reached nobody`

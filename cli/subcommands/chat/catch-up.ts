@@ -2,36 +2,36 @@
 
 import type { Lyre, Peer } from '../../../src/index.ts'
 import type { AgedLine } from './earlier-messages.ts'
-import type { RoomMemory, SaidLine } from './room-memory.ts'
+import type { RoomMemory, StoredLine } from './room-memory.ts'
 
-/** Counts that arrive within this time compete for the first question. A member that answers later is asked if it has more lines. */
+/** How long to collect `has` replies before choosing the member with the most lines. A later one is asked only if it has more. */
 const CHOICE_MS = 300
 /** After this time, the next member is asked. */
 const ANSWER_TIMEOUT_MS = 3_000
 /** How many members are asked for their lines. */
 const GETS_MAX = 3
 
-/** What catching up needs of the chat. */
+/** The dependencies of CatchUp. */
 export interface CatchUpOptions {
   readonly clock: Lyre['clock']
   readonly memory: RoomMemory
   /** @returns whether the member is in the channel. */
   send(uuid: string, type: 'ask' | 'get'): boolean
-  /** Resolves when all that the members have sent so far has arrived. Rejects at the signal, and if the node stops. */
+  /** Resolves when everything that the members have sent so far has arrived. Rejects on abort, and if the node stops. */
   synced(signal: AbortSignal): Promise<unknown>
   /** Shows lines that a member remembers. */
-  show(witness: Peer, lines: readonly SaidLine[]): void
+  show(source: Peer, lines: readonly StoredLine[]): void
 }
 
 interface Member {
-  /** When it answered the question for its count. From then on it knows this chat, and its lines arrive live. */
+  /** When its `has` reply arrived. From then on it is connected to this chat, so its new lines arrive directly. */
   answeredAt?: number
   state: 'met' | 'asked' | 'counted' | 'awaited' | 'done'
   /** How many lines it has. */
   count: number
 }
 
-/** The search of one node for earlier lines of one room. Call close() at the end. */
+/** Fetches the missed lines of one room from its members. Call close() at the end. */
 export class CatchUp {
   readonly #options: CatchUpOptions
   readonly #members = new Map<string, Member>()
@@ -53,7 +53,7 @@ export class CatchUp {
     if (member.state === 'met' && this.#getsLeft > 0 && send(uuid, 'ask')) member.state = 'asked'
   }
 
-  /** A peer has left the room. A chat that has lost all others may miss lines, and is a latecomer again. */
+  /** A peer has left the room. After losing all members this chat may miss lines, so it will catch up again. */
   part(uuid: string): void {
     if (!this.#members.delete(uuid) || this.#members.size > 0) return
     this.#getsLeft = GETS_MAX
@@ -69,9 +69,9 @@ export class CatchUp {
     if (this.#cancelNext === undefined) this.#continueIn(CHOICE_MS)
   }
 
-  handleLines(witness: Peer, aged: readonly AgedLine[]): void {
+  handleLines(source: Peer, aged: readonly AgedLine[]): void {
     const { clock, memory, synced, show } = this.#options
-    const member = this.#members.get(witness.uuid)
+    const member = this.#members.get(source.uuid)
     if (member?.state !== 'awaited') return
     member.state = 'done'
     this.#hasLines = true
@@ -79,10 +79,10 @@ export class CatchUp {
     const lines = aged.map(({ uuid, name, text, ageMs }) => ({ uuid, name, text, at: now - ageMs }))
     const merge = (): void => {
       const news = memory.merge(lines, (line) => !this.#comesLive(line))
-      if (news.length > 0) show(witness, news)
+      if (news.length > 0) show(source, news)
       this.#continueIn(0)
     }
-    // Some of these lines may still be on their way from their authors.
+    // Wait before merging, because some of these lines may still be in flight from their authors.
     synced(this.#closing.signal).then(merge, () => {})
   }
 
@@ -91,7 +91,7 @@ export class CatchUp {
     this.#closing.abort()
   }
 
-  #comesLive({ uuid, at }: SaidLine): boolean {
+  #comesLive({ uuid, at }: StoredLine): boolean {
     return at > (this.#members.get(uuid)?.answeredAt ?? Number.POSITIVE_INFINITY)
   }
 

@@ -1,4 +1,4 @@
-// `lyre chat`: a node and a terminal, from start to end. conversation.ts has the lines in between.
+// `lyre chat`: starts and stops the node and the terminal. conversation.ts handles the messages and commands.
 
 import { createLyre, type Lyre } from '../../../src/index.ts'
 import { serveMetrics } from '../../shared/exporter.ts'
@@ -12,13 +12,13 @@ import { type ChatEvent, Conversation } from './conversation.ts'
 import { unreadCounts } from './deliveries.ts'
 import { History } from './history.ts'
 
-/** After /nick, how long to wait until everybody has found the new node. */
+/** After /nick, how long to wait until the new node has found the former peers again. */
 const RETURN_TIMEOUT_MS = 3_000
-/** How long the first line of a program waits for a peer. */
-const COMPANY_TIMEOUT_MS = 5_000
-/** The nodes outside of the room get less time, because most scripts do not need them. */
+/** Without a terminal, how long the first line waits for a peer to join the room. */
+const FIRST_PEER_TIMEOUT_MS = 5_000
+/** How long to wait for nodes outside the room. It is shorter, because most scripts do not need them. */
 const OTHERS_TIMEOUT_MS = 2_000
-/** How long a program waits at its end until its messages are confirmed. */
+/** Without a terminal, how long to wait at exit for the messages to be confirmed. */
 const CONFIRM_TIMEOUT_MS = 5_000
 const CONFIRM_INTERVAL_MS = 20
 const PRESENCE_INTERVAL_MS = 1_000
@@ -43,7 +43,7 @@ export async function chat(settings: ChatSettings, signal: AbortSignal): Promise
     return lyre
   }
   await serveMetrics(settings, () => lyre)
-  return converse(create, { ...settings, groups: settings.group ?? ['CHAT'], signal })
+  return runChat(create, { ...settings, groups: settings.group ?? ['CHAT'], signal })
 }
 
 /** The part of a Terminal that a chat uses. */
@@ -59,7 +59,7 @@ export interface ChatOptions {
   readonly liveOnly?: boolean
   readonly intro?: string
   readonly leave?: () => Promise<void>
-  /** Whether a person sits at the terminal; by default, whether standard input and output are one. */
+  /** Whether the chat is interactive. By default, whether standard input and output are both a terminal. */
   readonly interactive?: boolean
   /** Opens the terminal; by default that of the process. */
   readonly openTerminal?: (
@@ -76,7 +76,7 @@ export interface ChatOptions {
  * @returns the exit code: 1 if a command of a program failed or its message reached nobody, or if the output cannot be written any more.
  * @throws UsageError if the history or the transcript cannot be used.
  */
-export function converse(create: (name?: string) => Lyre, options: ChatOptions): Promise<number> {
+export function runChat(create: (name?: string) => Lyre, options: ChatOptions): Promise<number> {
   return new Chat(create, options).run()
 }
 
@@ -88,7 +88,7 @@ class Chat {
   readonly #left = new AbortController()
   #terminal: ChatTerminal | undefined
   #lyre: Lyre
-  /** Settled when all events of our node are shown. */
+  /** Settles when all events of our node have been shown. */
   #shown: Promise<void> = Promise.resolve()
   /** Lines and shortcuts that are typed before this settles wait in `#held`. */
   #pausing: Promise<void> | undefined
@@ -122,16 +122,19 @@ class Chat {
       this.#left.signal.addEventListener('abort', () => resolve())
     })
     const events = await this.#start(this.#lyre, groups)
-    if (!this.#interactive) this.#pause(this.#awaitCompany())
+    if (!this.#interactive) this.#pause(this.#waitForPeers())
     const terminal = this.#openTerminal()
     signal.addEventListener('abort', quit)
     if (signal.aborted) quit()
     if (intro !== undefined && !json) terminal.print(intro)
     this.#follow(events)
     this.#conversation.greet()
-    const looking = setInterval(() => this.#conversation.look(Date.now()), PRESENCE_INTERVAL_MS)
+    const presenceTimer = setInterval(
+      () => this.#conversation.pollPresence(Date.now()),
+      PRESENCE_INTERVAL_MS,
+    )
     await ended
-    clearInterval(looking)
+    clearInterval(presenceTimer)
     let isHeard = true
     try {
       if (!this.#interactive && this.#failure === undefined) isHeard = await this.#reportOutcome()
@@ -142,7 +145,7 @@ class Chat {
       // The others get a goodbye even if the terminal fails.
       await this.#pausing
       await leave?.()
-      // Other chats take a goodbye from within groups as the beginning of a new name.
+      // Leave the groups first: other chats treat a goodbye from a current member as a possible /nick, and delay the report.
       for (const group of this.#lyre.ownGroups()) this.#lyre.leave(group)
       await this.#lyre.stop()
     }
@@ -165,7 +168,7 @@ class Chat {
           return this.#pausing ?? this.#drained()
         },
         typing: () => {
-          // A /reply that waits keeps its recipient.
+          // While a /reply is queued, its recipient must not change.
           if (this.#held.length === 0) conversation.handleTyping()
         },
         unreadable: (why) => {
@@ -184,13 +187,13 @@ class Chat {
     return terminal
   }
 
-  /** A program writes faster than peers read, and they would be dropped for their full queues. */
+  /** Backpressure: a program can write faster than peers read, and a peer is dropped when its send queue overflows. */
   #drained(): Promise<void> | undefined {
     if (!this.#lyre.congested()) return undefined
     return this.#lyre.drained({ signal: this.#left.signal }).catch(() => undefined)
   }
 
-  /** A change of the room must not overtake a line that waits, which would then go to other people. */
+  /** Keeps input in order: if a room switch overtook a queued line, that line would go to the wrong people. */
   #inOrder(act: () => void): void {
     if (this.#pausing === undefined) act()
     else this.#held.push(act)
@@ -215,7 +218,7 @@ class Chat {
     })
   }
 
-  // The node.
+  // Starting and replacing the node.
 
   async #start(lyre: Lyre, groups: readonly string[]): Promise<AsyncIterableIterator<ChatEvent>> {
     for (const group of groups) lyre.join(group)
@@ -246,22 +249,22 @@ class Chat {
     await this.#shown
     if (this.#left.signal.aborted) return
     this.#follow(await this.#start(next, before.ownGroups()))
-    const patience = { timeoutMs: RETURN_TIMEOUT_MS, signal: this.#left.signal }
-    // The conversation lists the missing ones.
-    await next.waitForPeers(peers.length, patience).catch(() => undefined)
+    const waitOptions = { timeoutMs: RETURN_TIMEOUT_MS, signal: this.#left.signal }
+    // A timeout is not an error: endRenaming() lists the peers that are still missing.
+    await next.waitForPeers(peers.length, waitOptions).catch(() => undefined)
     this.#conversation.endRenaming(peers)
   }
 
-  // A program writes its lines at once and leaves, so it has to wait for others at both ends.
+  // A script writes its lines at once and exits, so the chat waits for peers at the start and for confirmations at the end.
 
-  async #awaitCompany(): Promise<void> {
+  async #waitForPeers(): Promise<void> {
     const lyre = this.#lyre
     const [group] = this.#options.groups
     if (group === undefined) return
     const poll = () => (lyre.peersInGroup(group).length > 0 ? true : undefined)
     const { signal } = this.#left
     try {
-      const timeoutMs = COMPANY_TIMEOUT_MS
+      const timeoutMs = FIRST_PEER_TIMEOUT_MS
       const synced = await search(lyre, { signal, timeoutMs, poll, group, isPatient: true })
       if (!synced.isComplete) this.#conversation.notice(describeMissing(synced))
       // A line may name a node outside of the room.

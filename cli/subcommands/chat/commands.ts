@@ -34,7 +34,7 @@ export const COMMANDS = {
 export type CommandName = keyof typeof COMMANDS
 
 const NAMES = Object.keys(COMMANDS) as CommandName[]
-/** Abbreviations that fit several commands, or none. */
+/** Fixed abbreviations, for prefixes that are ambiguous and for aliases such as /msg. */
 const SHORT: ReadonlyMap<string, CommandName> = new Map([
   ['r', 'reply'],
   ['n', 'next'],
@@ -61,18 +61,22 @@ export const HELP = [
 
 /** Finds the commands that a line with a slash can mean. */
 export function parseCommand(line: string): {
-  readonly verb: string
+  readonly keyword: string
   readonly names: readonly CommandName[]
   readonly rest: string
 } {
   const [, typed = '', rest = ''] = /^\/(\S*)\s*(.*)$/s.exec(line.trimEnd()) ?? []
-  const verb = typed.toLowerCase()
-  const short = SHORT.get(verb)
-  // `/q carol` is not /quit, which takes nothing.
+  const keyword = typed.toLowerCase()
+  const short = SHORT.get(keyword)
+  // `/q carol` cannot mean /quit, which takes no argument.
   const fits = short !== undefined && (rest === '' || COMMANDS[short][0] !== '')
-  const exact = NAMES.find((name) => name === verb) ?? (fits ? short : undefined)
-  if (exact !== undefined) return { verb, names: [exact], rest }
-  return { verb, names: verb === '' ? [] : NAMES.filter((name) => name.startsWith(verb)), rest }
+  const exact = NAMES.find((name) => name === keyword) ?? (fits ? short : undefined)
+  if (exact !== undefined) return { keyword, names: [exact], rest }
+  return {
+    keyword,
+    names: keyword === '' ? [] : NAMES.filter((name) => name.startsWith(keyword)),
+    rest,
+  }
 }
 
 /** Whether a line would be a command without the spaces before it. */
@@ -94,7 +98,7 @@ export function findAddressees(
 ): { readonly peers: readonly Peer[]; readonly text: string } {
   const exact = match(line, addressees, ({ peer, handle }) => [peer.uuid, peer.name, handle])
   if (exact.peers.length > 0) return exact
-  // Others call ada@laptop ada, or Ada.
+  // Also match the user part and ignore case: `ada` or `Ada` for ada@laptop.
   const short = ({ peer }: Addressee) => peer.name.replace(/@[^@]*$/, '')
   const called = match(line, addressees, (addressee) => [short(addressee)])
   if (called.peers.length > 0) return called

@@ -13,24 +13,24 @@ import { sorted } from '../../shared/order.ts'
 import { Presence } from '../../shared/presence.ts'
 import { ROOM_LINES_MAX, type RoomSummary, Rooms } from '../../shared/rooms.ts'
 import { isVisitor } from '../../shared/visitors.ts'
-import { counted, formatTime, Words } from '../../shared/words.ts'
+import { counted, EventFormatter, formatTime } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
 import type { Completion } from '../../terminal/editor.ts'
 import { colourDepth, type Terminal } from '../../terminal/terminal.ts'
 import {
-  companyOf,
+  type ChatContext,
   describeAway,
-  describeCompany,
   describeLookalikes,
   describeNames,
   describePeers,
+  describePeopleHere,
   describePerson,
   describeRooms,
   describeSelf,
   describeTopic,
   describeWho,
   NO_GROUP,
-  type Subject,
+  peopleIn,
 } from './answers.ts'
 import {
   type CommandName,
@@ -89,10 +89,10 @@ export class Conversation {
   #earlier: EarlierLines | undefined
   #transcript: Transcript | undefined
   #lyre: Lyre
-  #words: Words
+  #formatter: EventFormatter
   /** While our node is replaced by one with another name. */
   #renaming = false
-  /** Groups of peers that were here before, by uuid. They join these again, which is not reported. */
+  /** The former groups of reconnecting peers, by uuid. Joining these again is not announced. */
   readonly #returning = new Map<string, Set<string>>()
   #namesakeReported = false
   #hasFailed = false
@@ -101,20 +101,20 @@ export class Conversation {
   constructor(lyre: Lyre, options: ConversationOptions) {
     this.#options = options
     this.#lyre = lyre
-    this.#words = this.#wordsOf(lyre)
+    this.#formatter = this.#createFormatter(lyre)
     const notice = (line: string): void => this.notice(line)
     const refuse = (line: string): void => this.#refuse(line)
     const isIgnored = (peer: Peer): boolean => this.#presence.isIgnored(peer)
-    const nameOf = (peer: Peer): string => this.#words.nameOf(peer)
+    const nameOf = (peer: Peer): string => this.#formatter.nameOf(peer)
     this.sent = new SentFiles(lyre, {
       notice,
       refuse,
       nameOf,
-      say: (group, line) => this.#say(line, group),
+      sendLine: (group, line) => this.#sendLine(line, group),
     })
     this.#received = new ReceivedFiles(lyre, { notice, refuse, nameOf, isIgnored })
     this.#whispers = new Whispers({
-      subject: () => this.#subject,
+      context: () => this.#context,
       deliveries: this.deliveries,
       echo: (text, room) => this.#echo(text, room),
     })
@@ -123,7 +123,7 @@ export class Conversation {
         if (from === undefined || !isIgnored(from)) this.#announce(describeTopic(room, topic), room)
       },
       away: (peer, reason) => {
-        if (isIgnored(peer) || !this.#isNear(peer)) return
+        if (isIgnored(peer) || !this.#isRelevant(peer)) return
         this.#announce(`${nameOf(peer)} is ${describeAway(reason)}`)
       },
     })
@@ -138,7 +138,7 @@ export class Conversation {
   /** Continues with another node, which has started. */
   enter(lyre: Lyre): void {
     this.#lyre = lyre
-    this.#words = this.#wordsOf(lyre)
+    this.#formatter = this.#createFormatter(lyre)
     this.sent.enter(lyre)
     this.#received.enter(lyre)
     this.#status.enter(lyre)
@@ -149,7 +149,7 @@ export class Conversation {
       this.#received.join(group)
     }
     if (!this.#options.liveOnly) {
-      // A program could take an old line for an order.
+      // Show earlier lines only on a terminal, because a program could mistake an old line for a new command.
       const show = this.#options.interactive ? this.#showEarlier.bind(this) : undefined
       this.#earlier = new EarlierLines(lyre, { show, former: this.#earlier })
     }
@@ -179,10 +179,10 @@ export class Conversation {
     this.#transcript = undefined
   }
 
-  /** Shows a line of the command itself. */
+  /** Shows a status line, as opposed to a message. */
   notice(line: string): void {
     if (this.#options.json) this.#write({ event: 'notice', time: Date.now(), text: line })
-    else this.#print(this.#words.notice(line), Date.now())
+    else this.#print(this.#formatter.notice(line), Date.now())
   }
 
   #refuse(line: string): void {
@@ -190,7 +190,7 @@ export class Conversation {
     this.notice(line)
   }
 
-  // A new name takes a new node, because a node sends its name only once.
+  // Renaming. It needs a new node, because a node sends its name only once.
 
   /** Our node is about to stop. One with another name follows. */
   beginRenaming(): void {
@@ -206,8 +206,8 @@ export class Conversation {
     )
     for (const { uuid } of missing) this.#returning.delete(uuid)
     const names = missing
-      .filter((peer) => this.#isNear(peer))
-      .map((peer) => this.#words.nameOf(peer))
+      .filter((peer) => this.#isRelevant(peer))
+      .map((peer) => this.#formatter.nameOf(peer))
     const rest = names.length === 0 ? '' : `; not found again yet: ${sorted(names).join(', ')}`
     this.notice(`you are now ${clean(this.#lyre.name)}${rest}`)
   }
@@ -215,12 +215,12 @@ export class Conversation {
   // Events.
 
   handleEvent(given: ChatEvent): void {
-    // The node also counts its messages about files, which the person has not written.
+    // `lost` also counts internal messages about files, so limit it to the messages that the person wrote.
     const event =
       given.type === 'exit'
         ? { ...given, lost: Math.min(given.lost, this.deliveries.lostAt(given.peer.uuid)) }
         : given
-    // Files are offered as live values, which are not for people.
+    // Live values are not shown. The chat only uses them to offer files.
     if (event.type === 'value') return
     const now = Date.now()
     const { json, bell } = this.#options
@@ -231,35 +231,35 @@ export class Conversation {
       return
     }
     this.#presence.handleEvent(event, now)
-    this.look(now)
+    this.pollPresence(now)
     const room = event.type === 'whisper' ? this.#whispers.handleWhisper(event.peer) : undefined
     if (event.type === 'overrun') this.#hasFailed = true
     if (event.type === 'stop') this.#reportDepartures(Number.POSITIVE_INFINITY)
     if (json) this.#write(eventToJson(event, now))
     const text = this.#describe(event, now)
     if (text === undefined || !this.#isAnnounced(event)) return
-    const named = message && this.#words.isNamed(event.content)
+    const named = message && this.#formatter.isNamed(event.content)
     this.#post(text, { group: 'group' in event ? event.group : undefined, room, message, named })
     if (bell && (named || event.type === 'whisper')) this.#display?.ring()
     if (event.type === 'enter' || event.type === 'join') this.#reportNamesake(event.peer)
   }
 
   /** Reports peers that are heard again or have left for good. There are no events for that, so call it once a second. */
-  look(now: number): void {
+  pollPresence(now: number): void {
     this.#reportDepartures(now)
     for (const peer of this.#presence.takeReturned(this.#lyre)) {
-      if (this.#isNear(peer)) this.#announce(`${this.#words.nameOf(peer)} is back`)
+      if (this.#isRelevant(peer)) this.#announce(`${this.#formatter.nameOf(peer)} is back`)
     }
   }
 
   #reportDepartures(now: number): void {
     for (const { peer, text, at } of this.#presence.takeDepartures(now)) {
-      if (this.#isNear(peer)) this.#post(text, { at })
+      if (this.#isRelevant(peer)) this.#post(text, { at })
     }
   }
 
   /** Whether the reader cares about a peer. On a terminal, these are only the people in our rooms. */
-  #isNear(peer: Pick<Peer, 'groups'> & Partial<Pick<Peer, 'headers' | 'uuid'>>): boolean {
+  #isRelevant(peer: Pick<Peer, 'groups'> & Partial<Pick<Peer, 'headers' | 'uuid'>>): boolean {
     if (!this.#options.interactive) return true
     const { groups, headers = {}, uuid = '' } = peer
     if (this.#whispers.roomWith(uuid) !== undefined) return true
@@ -270,16 +270,16 @@ export class Conversation {
   #isAnnounced(event: ChatEvent): boolean {
     if (!('peer' in event) || event.type === 'shout' || event.type === 'whisper') return true
     if (event.type === 'exit' && event.lost > 0) return true
-    return this.#isNear('group' in event ? { groups: [event.group ?? ''] } : event.peer)
+    return this.#isRelevant('group' in event ? { groups: [event.group ?? ''] } : event.peer)
   }
 
   /** @returns undefined if the event does not interest a person, or is reported later. */
   #describe(event: ChatEvent, now: number): string | undefined {
-    // Also makes the colour of somebody who has left available.
-    const text = this.#words.describe(event)
+    // As a side effect, this frees the colour of a peer that has left.
+    const text = this.#formatter.describe(event)
     if (this.#options.json) return text
     if (event.type === 'stop') return this.#renaming ? undefined : text
-    // The chat waits for its lists by itself, and a person cannot act on advice for a program.
+    // Hide `list-incomplete`: the chat waits for complete lists itself, and the advice is meant for programmers.
     if (event.type === 'warning')
       return event.afterGoodbye || event.code === 'list-incomplete' ? undefined : text
     if (event.type === 'exit') return this.#describeExit(event, { text, now })
@@ -296,7 +296,7 @@ export class Conversation {
     if (cause === 'stop') return lost === 0 ? undefined : text
     this.#returning.delete(peer.uuid)
     if (isVisitor(peer) && lost === 0) return undefined
-    if (lost > 0 && !this.#isNear(peer)) return text
+    if (lost > 0 && !this.#isRelevant(peer)) return text
     return this.#presence.postpone(peer, { cause, at: now, text }) ? undefined : text
   }
 
@@ -309,9 +309,9 @@ export class Conversation {
     this.#returning.set(peer.uuid, new Set(former.peer.groups))
     this.#whispers.handleReturn(former.peer.uuid, peer)
     this.#prompt()
-    const name = this.#words.nameOf(peer)
-    if (!isRenamed) return this.#words.notice(`${name} is back`)
-    return this.#words.notice(`${this.#words.nameOf(former.peer)} is now ${name}`)
+    const name = this.#formatter.nameOf(peer)
+    if (!isRenamed) return this.#formatter.notice(`${name} is back`)
+    return this.#formatter.notice(`${this.#formatter.nameOf(former.peer)} is now ${name}`)
   }
 
   #isReturning({ uuid }: Peer, group: string): boolean {
@@ -321,15 +321,18 @@ export class Conversation {
     return isReturning
   }
 
-  #showEarlier(group: string, witness: Peer, given: readonly AgedLine[]): void {
+  #showEarlier(group: string, source: Peer, given: readonly AgedLine[]): void {
     const lines = given.filter((line) => !this.#presence.isIgnored(line))
-    if (lines.length === 0 || this.#presence.isIgnored(witness)) return
+    if (lines.length === 0 || this.#presence.isIgnored(source)) return
     const what = `${counted(lines.length, 'earlier line')} of ${clean(group)}`
-    this.#post(this.#words.notice(`${this.#words.nameOf(witness)} remembers ${what}`), { group })
-    for (const line of lines) this.#post(this.#words.earlier(line, group), { group, message: true })
+    this.#post(this.#formatter.notice(`${this.#formatter.nameOf(source)} remembers ${what}`), {
+      group,
+    })
+    for (const line of lines)
+      this.#post(this.#formatter.earlier(line, group), { group, message: true })
   }
 
-  /** Two terminals of one user have the same name by default. */
+  /** Warns once if a peer has our name, which is the default for two terminals of one user. */
   #reportNamesake({ name }: Peer): void {
     if (this.#namesakeReported || this.#options.json || name !== this.#lyre.name) return
     this.#namesakeReported = true
@@ -345,15 +348,15 @@ export class Conversation {
 
   handleLine(line: string): void {
     try {
-      // It could be a /msg with a secret.
+      // Do not send an indented command to the room: it could be a /msg with a secret.
       if (this.#options.interactive && isIndentedCommand(line)) {
         throw new UsageError(
           'nothing is sent: remove the space before the command, or begin with //',
         )
       }
-      if (line.startsWith('//')) this.#say(line.slice(1))
+      if (line.startsWith('//')) this.#sendLine(line.slice(1))
       else if (line.startsWith('/')) this.#command(line)
-      else if (line.trim() !== '' && !this.#received.answer(line)) this.#say(line)
+      else if (line.trim() !== '' && !this.#received.answer(line)) this.#sendLine(line)
     } catch (error) {
       if (!(error instanceof UsageError)) throw error
       this.#refuse(error.message)
@@ -368,27 +371,27 @@ export class Conversation {
 
   complete(before: string): Completion {
     return completeLine(before, {
-      addressees: addresseesOf(this.#subject),
+      addressees: addresseesOf(this.#context),
       ownGroups: this.#lyre.ownGroups(),
       groups: this.#lyre.peerGroups(),
     })
   }
 
   #command(line: string): void {
-    const { verb, names, rest } = parseCommand(line)
+    const { keyword, names, rest } = parseCommand(line)
     const [name, ...others] = names
     if (name === undefined) {
-      this.#refuse(`there is no command /${clean(verb)}; /help lists them, and // sends a slash`)
+      this.#refuse(`there is no command /${clean(keyword)}; /help lists them, and // sends a slash`)
     } else if (others.length > 0) {
-      this.#refuse(`/${clean(verb)} can be ${names.map((each) => `/${each}`).join(' or ')}`)
+      this.#refuse(`/${clean(keyword)} can be ${names.map((each) => `/${each}`).join(' or ')}`)
     } else {
       this.#execute(name, rest)
     }
   }
 
   #execute(name: CommandName, rest: string): void {
-    const subject = this.#subject
-    const tell = (lines: readonly string[]) => {
+    const context = this.#context
+    const printAll = (lines: readonly string[]) => {
       for (const line of lines) this.notice(line)
     }
     const acts: Readonly<Record<CommandName, () => void>> = {
@@ -397,19 +400,19 @@ export class Conversation {
       part: () => this.#leave(rest),
       query: () => this.#query(rest),
       next: () => this.#next(),
-      rooms: () => tell(describeRooms(subject)),
+      rooms: () => printAll(describeRooms(context)),
       names: () =>
         this.#inRoom((room) =>
-          isPrivateRoom(room) ? this.#who('') : this.notice(describeNames(subject, room)),
+          isPrivateRoom(room) ? this.#who('') : this.notice(describeNames(context, room)),
         ),
       who: () => this.#who(rest),
       topic: () => this.#inRoom((room) => this.#topic(room, rest)),
       away: () => this.#away(rest),
-      peers: () => tell(describePeers(subject, Date.now())),
+      peers: () => printAll(describePeers(context, Date.now())),
       whisper: () => this.#whispers.toName(rest),
       reply: () => this.#whispers.reply(rest),
       me: () =>
-        rest === '' ? this.#refuse('type what you do: /me waves') : this.#say(`/me ${rest}`),
+        rest === '' ? this.#refuse('type what you do: /me waves') : this.#sendLine(`/me ${rest}`),
       send: () => this.#send(rest),
       get: () => this.#get(rest),
       ignore: () => this.#ignore(rest),
@@ -429,25 +432,25 @@ export class Conversation {
     else act(group)
   }
 
-  #say(said: string, group = this.#rooms.current): void {
+  #sendLine(body: string, group = this.#rooms.current): void {
     if (group === undefined) {
       this.deliveries.add([])
       this.notice(NO_GROUP)
       return
     }
     if (isPrivateRoom(group)) {
-      this.#whispers.toRoom(group, said)
+      this.#whispers.toRoom(group, body)
       return
     }
     if (!this.#maySpeak(group)) return
     // Visitors are not announced, but they read messages as all members do.
     const members = this.#lyre.peersInGroup(group)
-    this.#lyre.shout(group, said)
-    this.#earlier?.said(group, said)
+    this.#lyre.shout(group, body)
+    this.#earlier?.recordOwn(group, body)
     this.deliveries.add(members)
-    this.#echo(this.#words.own(said, { group }), group)
+    this.#echo(this.#formatter.own(body, { group }), group)
     if (members.length > 0) return
-    // A program gets this at its end.
+    // Without a terminal, undelivered messages are reported at exit instead.
     if (this.#options.interactive) this.notice(`nobody else is in ${clean(group)}`)
   }
 
@@ -466,7 +469,7 @@ export class Conversation {
     this.#rooms.enter(group)
     this.#received.dismiss()
     this.#prompt()
-    this.notice(`you join ${clean(group)}; others there: ${companyOf(this.#lyre, group).length}`)
+    this.notice(`you join ${clean(group)}; others there: ${peopleIn(this.#lyre, group).length}`)
     for (const line of describeLookalikes(this.#lyre, group)) this.notice(line)
   }
 
@@ -479,7 +482,7 @@ export class Conversation {
       this.#whispers.introduce(group)
       return
     }
-    const count = companyOf(this.#lyre, group).length
+    const count = peopleIn(this.#lyre, group).length
     this.notice(`you are back in ${clean(group)}; others there: ${count}`)
     if (droppedCount > 0) this.notice(`${droppedCount} older lines were not kept`)
     for (const { at, text } of lines) this.#show(text, at)
@@ -530,27 +533,27 @@ export class Conversation {
     const { current } = this.#rooms
     if (rest === '') {
       if (isPrivateRoom(current)) this.#leave('')
-      else this.#refuse(`type a name, too: /query NAME. ${describeCompany(this.#subject)}`)
+      else this.#refuse(`type a name, too: /query NAME. ${describePeopleHere(this.#context)}`)
       return
     }
     const { room, text } = this.#whispers.open(rest)
     this.#rooms.add(room)
     this.#go(room)
-    if (text !== '') this.#say(text)
+    if (text !== '') this.#sendLine(text)
   }
 
   #who(rest: string): void {
     const room = rest === '' ? this.#rooms.current : rest
     const groups = [...this.#lyre.ownGroups(), ...this.#lyre.peerGroups()]
     if (room === undefined || groups.includes(room)) {
-      for (const line of describeWho(this.#subject, room)) this.notice(line)
+      for (const line of describeWho(this.#context, room)) this.notice(line)
       return
     }
     const peer =
       rest === ''
         ? this.#whispers.partnerIn(room)
-        : findPerson(this.#subject, rest, '/who NAME')?.peer
-    if (peer !== undefined) this.notice(describePerson(this.#subject, peer))
+        : findPerson(this.#context, rest, '/who NAME')?.peer
+    if (peer !== undefined) this.notice(describePerson(this.#context, peer))
   }
 
   #topic(room: string, text: string): void {
@@ -576,15 +579,15 @@ export class Conversation {
   }
 
   #send(rest: string): void {
-    // The name of a file can begin with that of a person.
-    const { peers, text } = matchPeople(this.#subject, rest)
+    // The argument is ambiguous if the name of a file begins with the name of a person.
+    const { peers, text } = matchPeople(this.#context, rest)
     if (peers.length > 0 && text !== '' && isPath(rest) && isPath(text)) {
       throw new UsageError(
         `there are both "${clean(rest)}" and "${clean(text)}": put the one that you mean in quotes`,
       )
     }
     if (peers.length > 0 && !isPath(rest)) {
-      const found = findPerson(this.#subject, rest, '/send NAME FILE')
+      const found = findPerson(this.#context, rest, '/send NAME FILE')
       this.#sendTo(found?.peer, found?.text ?? '')
       return
     }
@@ -596,7 +599,7 @@ export class Conversation {
 
   #sendTo(peer: Peer | undefined, typed: string): void {
     if (peer === undefined) return
-    const name = this.#words.nameOf(peer)
+    const name = this.#formatter.nameOf(peer)
     if (this.#status.isChat(peer)) this.sent.toPerson(peer, typed)
     else this.#refuse(`${name} cannot get private files: that needs a current lyre chat`)
   }
@@ -604,21 +607,21 @@ export class Conversation {
   #get(rest: string): void {
     const room = this.#rooms.current
     const from = isPrivateRoom(room) ? this.#whispers.partnerIn(room) : room
-    // The next line may be the answer.
+    // Hold back further input, because the next line may answer the confirmation prompt.
     if (from !== undefined || room === undefined)
       this.#options.pause(this.#received.get(from, rest))
   }
 
   #ignore(name: string): void {
     if (name === '') {
-      const ignored = companyOf(this.#lyre).filter((peer) => this.#presence.isIgnored(peer))
-      const names = ignored.map((peer) => this.#words.nameOf(peer)).join(', ') || 'nobody'
+      const ignored = peopleIn(this.#lyre).filter((peer) => this.#presence.isIgnored(peer))
+      const names = ignored.map((peer) => this.#formatter.nameOf(peer)).join(', ') || 'nobody'
       this.notice(`you ignore ${names}; /ignore NAME changes that`)
       return
     }
-    const peer = findPerson(this.#subject, name, '/ignore NAME')?.peer
+    const peer = findPerson(this.#context, name, '/ignore NAME')?.peer
     if (peer === undefined) return
-    const shown = this.#words.nameOf(peer)
+    const shown = this.#formatter.nameOf(peer)
     const isIgnored = this.#presence.toggleIgnored(peer)
     this.notice(
       isIgnored
@@ -646,7 +649,7 @@ export class Conversation {
     const now = Date.now()
     for (const { at, text } of lines) {
       if (this.#options.json) this.notice(`${formatTime({ at, now })} ${text}`)
-      else this.#display?.print(this.#words.timed(text, { at, now }))
+      else this.#display?.print(this.#formatter.timed(text, { at, now }))
     }
   }
 
@@ -669,7 +672,7 @@ export class Conversation {
     this.#transcript = next
   }
 
-  // Shown lines.
+  // Output.
 
   /** Adds a line to its room, or to the current one, and shows it if that is the current room. */
   #post(
@@ -709,7 +712,7 @@ export class Conversation {
 
   #show(text: string, at: number): void {
     const { interactive } = this.#options
-    this.#display?.print(interactive ? this.#words.timed(text, { at, now: Date.now() }) : text)
+    this.#display?.print(interactive ? this.#formatter.timed(text, { at, now: Date.now() }) : text)
   }
 
   #write(line: JsonLine): void {
@@ -722,19 +725,19 @@ export class Conversation {
     const { current } = this.#rooms
     const label = current === undefined ? undefined : this.#whispers.labelOf(current)
     const isAway = this.#status.away !== undefined
-    this.#display?.prompt(this.#words.prompt(label, this.#rooms.list(), { isAway }))
+    this.#display?.prompt(this.#formatter.prompt(label, this.#rooms.list(), { isAway }))
   }
 
-  /** Shows a change that has no event of the node. */
+  /** Shows a change that is not a node event, such as a new topic. */
   #announce(line: string, group?: string): void {
     if (this.#options.json) this.notice(line)
-    else this.#post(this.#words.notice(line), { group })
+    else this.#post(this.#formatter.notice(line), { group })
   }
 
-  get #subject(): Subject {
+  get #context(): ChatContext {
     return {
       lyre: this.#lyre,
-      words: this.#words,
+      formatter: this.#formatter,
       rooms: this.#rooms,
       presence: this.#presence,
       status: this.#status,
@@ -744,7 +747,7 @@ export class Conversation {
     }
   }
 
-  #wordsOf(lyre: Lyre): Words {
-    return new Words(lyre, { depth: this.#options.json ? 1 : colourDepth() })
+  #createFormatter(lyre: Lyre): EventFormatter {
+    return new EventFormatter(lyre, { depth: this.#options.json ? 1 : colourDepth() })
   }
 }

@@ -1,13 +1,13 @@
-// Finds out whether somebody has read each message of a chat. A peer reads messages in order, so those that it has not read are
-// the last ones. Of all messages with the same recipients, only the last one has to be remembered.
+// Tracks whether each chat message has reached at least one peer. A peer reads messages in order, so its unread ones are the last ones.
+// Therefore only the last message to each set of recipients has to be remembered.
 
 import type { Lyre, Peer } from '../../../src/index.ts'
 import { Recent } from '../../shared/recent.ts'
 
-/** So many peers can exit before the chat shows it. */
+/** How many exited peers keep their count of lost messages, which the chat may show later. */
 const SETTLED_MAX = 1_024
 
-/** What became of the messages of a chat. */
+/** The delivery counts of a chat. */
 export interface Outcome {
   readonly sent: number
   /** Messages that had no recipient. */
@@ -16,11 +16,11 @@ export interface Outcome {
   readonly lost: number
 }
 
-/** The messages of one chat. */
+/** Tracks the delivery of the messages of one chat. */
 export class Deliveries {
   /** How many messages each peer was sent, by uuid. */
   readonly #counts = new Map<string, number>()
-  /** For each set of recipients, the number of the last message at each one that can still read it. */
+  /** For each set of recipients: the number of the last message at each recipient that is not settled yet. */
   readonly #open = new Map<string, Map<string, number>>()
   readonly #lostCounts = new Recent<string, number>(SETTLED_MAX)
   #sent = 0
@@ -45,7 +45,10 @@ export class Deliveries {
     return this.#lostCounts.get(uuid) ?? 0
   }
 
-  /** A peer reads no more. @param unconfirmed how many messages of the node it may not have read, also those about files. */
+  /**
+   * Finalizes the counts of a peer, when it exits or the chat ends.
+   * @param unconfirmed how many of the node's messages it may not have read, including those about files.
+   */
   settle(uuid: string, unconfirmed: number): void {
     const count = this.#counts.get(uuid) ?? 0
     const unread = Math.min(unconfirmed, count)

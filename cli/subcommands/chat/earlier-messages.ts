@@ -3,11 +3,11 @@
 import { fieldsOf, isCount } from './fields.ts'
 import { MEMORY_BYTES_MAX } from './room-memory.ts'
 
-/** The lines of a room, and the name of the room. */
+/** Enough for all stored lines of a room, plus the name of the room. */
 const MESSAGE_BYTES_MAX = MEMORY_BYTES_MAX + 2_048
 const UUID = /^[0-9a-f]{32}$/
 
-/** A line with its age, because the clocks of two machines differ. */
+/** A line with its age instead of a timestamp, because the clocks of two machines differ. */
 export interface AgedLine {
   /** The uuid of its author. */
   readonly uuid: string

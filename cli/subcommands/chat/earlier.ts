@@ -4,12 +4,12 @@ import type { Channel, Lyre, Peer } from '../../../src/index.ts'
 import { beginningOf, shortened } from '../../shared/words.ts'
 import { CatchUp } from './catch-up.ts'
 import { type AgedLine, decodeEarlier, type EarlierMessage } from './earlier-messages.ts'
-import { RoomMemory, type SaidLine } from './room-memory.ts'
+import { RoomMemory, type StoredLine } from './room-memory.ts'
 
 const CHANNEL = 'lyre/chat'
 
-/** Shows lines of a room that this chat has missed. @param witness the member that remembers them. */
-export type ShowEarlier = (group: string, witness: Peer, lines: readonly AgedLine[]) => void
+/** Shows lines of a room that this chat has missed. @param source the member that supplied them. */
+export type ShowEarlier = (group: string, source: Peer, lines: readonly AgedLine[]) => void
 
 interface Room {
   readonly memory: RoomMemory
@@ -26,9 +26,9 @@ export class EarlierLines {
   readonly #rooms = new Map<string, Room>()
 
   /**
-   * Takes part in the groups of a node that has started, until it stops.
-   * @param options without `show`, the chat keeps lines for others and asks for none. `former` belongs to the node that this one
-   * replaces, and hands over its lines.
+   * Attaches to a started node and its groups, until the node stops.
+   * @param options without `show`, the chat stores lines for others but requests none. `former` is the instance from before /nick, whose
+   *   lines are taken over.
    */
   constructor(
     lyre: Lyre,
@@ -69,7 +69,7 @@ export class EarlierLines {
         memory,
         send: (uuid, type) => this.#send(uuid, { type, room }),
         synced: (signal) => lyre.synced({ group: room, signal }),
-        show: (witness, lines) => show(room, witness, this.#withAges(lines)),
+        show: (source, lines) => show(room, source, this.#withAges(lines)),
       })
     this.#rooms.set(room, { memory, served: new Set(), catchUp })
     for (const { uuid } of lyre.peersInGroup(room)) catchUp?.meet(uuid)
@@ -82,8 +82,8 @@ export class EarlierLines {
   }
 
   /** Keeps a line that this node has shouted. */
-  said(group: string, text: string): void {
-    // A copy, because a part of a text keeps all of that text in memory.
+  recordOwn(group: string, text: string): void {
+    // Copy the text, because a substring keeps its whole parent string in memory.
     this.#keep(group, this.#lyre, structuredClone(shortened(text)))
   }
 
@@ -121,7 +121,7 @@ export class EarlierLines {
     return this.#channel.send(uuid, JSON.stringify(message)) > 0
   }
 
-  #withAges(lines: readonly SaidLine[]): AgedLine[] {
+  #withAges(lines: readonly StoredLine[]): AgedLine[] {
     const now = this.#lyre.clock.uptime()
     return lines.map(({ at, ...line }) => {
       const ageMs = Math.min(Math.max(0, Math.round(now - at)), Number.MAX_SAFE_INTEGER)

@@ -40,7 +40,7 @@ export class History {
       chmodSync(path, PRIVATE.mode)
       this.#lines = lines
       this.#lineCount = lines.length
-      // An editor may have saved it in another encoding. Lines in UTF-8 cannot be added to that.
+      // Rewrite the file if it differs, as when an editor saved it in another encoding: UTF-8 lines cannot be appended to that.
       if (!bytes.equals(Buffer.from(format(lines)))) this.#rewrite()
       if (isCut) failed(`the damaged last line of ${path} was left out`)
     } catch (error) {
@@ -117,7 +117,7 @@ function parse(bytes: Buffer): { readonly lines: string[]; readonly isCut: boole
   return { lines: lines.slice(-HISTORY_LINES_MAX), isCut }
 }
 
-/** Drops the last line of a file that we wrote if it has zeros or half a character. UTF-16 has zeros from its beginning. */
+/** Drops a last line that has zero bytes or a cut character, but only in a file that we wrote: a UTF-16 file has zeros throughout. */
 function withoutDamage(bytes: Buffer): Buffer {
   const isOurs = (bytes[0] === 0x22 && bytes[1] !== 0) || bytes.every((byte) => byte === 0)
   const end = bytes.lastIndexOf('\n') + 1

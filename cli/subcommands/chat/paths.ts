@@ -5,13 +5,13 @@ import { homedir } from 'node:os'
 import { resolve } from 'node:path'
 import { UsageError } from '../../../src/index.ts'
 
-/** Terminals put quotes or backslashes into the name of a file that is dragged there. */
+/** Removes the quotes or backslashes that a terminal adds when a file is dragged into it. */
 export function unquote(typed: string): string {
   const quoted = /^(['"])(.*)\1$/.exec(typed.trim())?.[2]
   return quoted ?? (process.platform === 'win32' ? typed : typed.replace(/\\(.)/g, '$1'))
 }
 
-/** A person who types `~` means their home, as in a shell. @throws UsageError if the current folder was removed. */
+/** Resolves a typed path, and expands `~` as a shell does. @throws UsageError if the current folder was removed. */
 export function pathOf(typed: string): string {
   try {
     return resolve(expand(typed))

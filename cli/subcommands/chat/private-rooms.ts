@@ -1,4 +1,4 @@
-// A private room stands among the rooms of groups, under a key that is too long for a group.
+// Private rooms share one map with group rooms. Their keys are longer than any group name, so the two cannot collide.
 
 const START = '@'.repeat(256)
 

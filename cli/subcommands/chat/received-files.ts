@@ -1,4 +1,4 @@
-// /get: asks about the files that others offer to a chat, and saves them.
+// /get: asks the user to confirm the files that others offer, and saves them.
 
 import { type Lyre, type Peer, UsageError } from '../../../src/index.ts'
 import type { FetchProgress, Offer } from '../../../src/libraries/files/index.ts'
@@ -9,8 +9,8 @@ import { describeOmissions, listOf } from '../files/words.ts'
 import { isFileName, isPath, pathOf, splitName } from './paths.ts'
 import { OFFERS_MAX, RoomOffers, type RoomOffersOptions } from './room-offers.ts'
 
-/** How often a person learns how far a long transfer is. */
-const SAY_MS = 10_000
+/** The interval between progress reports during a long transfer. */
+const PROGRESS_MS = 10_000
 
 /** An offer, and where it was found. */
 interface Found {
@@ -24,7 +24,7 @@ interface Question {
   readonly found: readonly Found[]
 }
 
-/** What receiving needs of the chat. */
+/** The callbacks that ReceivedFiles needs. */
 export interface ReceivedFilesOptions extends Omit<RoomOffersOptions, 'announced'> {
   /** Shows why a file was not saved. */
   refuse(line: string): void
@@ -36,11 +36,11 @@ export class ReceivedFiles {
   #lyre: Lyre
   /** The offers of each group, and under undefined the private ones. */
   readonly #rooms = new Map<string | undefined, RoomOffers>()
-  /** What the person was asked, and has not answered. */
+  /** The confirmation prompt that is waiting for an answer. */
   #question: Question | undefined
-  /** The places of saved offers. A later version replaces the files there. */
+  /** The name and folder of each saved offer. A later version replaces the files there. */
   readonly #saved = new Set<string>()
-  /** Only `/get FILE` saves these again. */
+  /** Offers that were saved. A plain /get skips them; `/get FILE` saves them again. */
   readonly #done = new WeakSet<Offer>()
   #runningCount = 0
 
@@ -62,12 +62,12 @@ export class ReceivedFiles {
     this.join(undefined)
   }
 
-  /** The person is in a room, and learns which files are on offer there. */
+  /** Starts watching the offers of a room that the user has joined. */
   join(group: string | undefined): void {
     try {
       this.#roomOf(group)
     } catch (error) {
-      // A room with a very long name has no files, and /get says so.
+      // A room with a very long name cannot have files. /get reports that later.
       if (!(error instanceof UsageError)) throw error
     }
   }
@@ -80,7 +80,7 @@ export class ReceivedFiles {
   }
 
   /**
-   * Asks whether to save files. If the question stands there already, this is the answer.
+   * Asks whether to save files. A second /get without arguments confirms the pending prompt.
    * @param from a person, for their private offers. Otherwise the current group, for its offers and all private ones.
    * @param typed the name of an offer, a folder, or both.
    */
@@ -89,7 +89,7 @@ export class ReceivedFiles {
     else await this.#run(this.#ask(from, typed))
   }
 
-  /** @returns whether a line answers the question that stands there. */
+  /** @returns whether the line was an answer to the pending prompt. */
   answer(line: string): boolean {
     const [, yes, no] = /^\s*(?:(y|yes)|(n|no))\s*$/i.exec(line) ?? []
     const question = this.#question
@@ -102,16 +102,16 @@ export class ReceivedFiles {
     return true
   }
 
-  /** Drops the question, because a "yes" in another room is meant for somebody else. */
+  /** Cancels the prompt, because a "yes" typed in another room is a message. */
   dismiss(): void {
     this.#question = undefined
   }
 
   async #ask(from: Peer | string | undefined, typed: string): Promise<void> {
     const { notice, nameOf } = this.#options
-    // A script answers in its next line even if nothing is found, and that is no message for the room.
+    // A script sends its "yes" even if nothing is found. An empty prompt consumes it, so that it is not sent to the room.
     this.#question = { folder: '', found: [] }
-    const all = await this.#look(from)
+    const all = await this.#findOffers(from)
     const names = all.map(({ offer }) => offer.name)
     const wanted = splitName(typed, names)
     if (wanted.name === undefined && isFileName(typed)) {
@@ -135,7 +135,7 @@ export class ReceivedFiles {
     const folder = pathOf(wanted.folder)
     for (const one of found) notice(this.#describe(one, folder))
     this.#question = { folder, found }
-    // A misspelt name looks like a folder.
+    // Point out a new folder, because a misspelt file name is taken for one.
     const isNew = !isPath(wanted.folder)
     const other = wanted.name === undefined ? '/get FOLDER' : `/get ${clean(wanted.name)} FOLDER`
     notice(
@@ -153,7 +153,7 @@ export class ReceivedFiles {
   }
 
   /** The offers that can still be fetched. */
-  async #look(from: Peer | string | undefined): Promise<Found[]> {
+  async #findOffers(from: Peer | string | undefined): Promise<Found[]> {
     const found: Found[] = []
     const groups = typeof from === 'string' ? [from, undefined] : [undefined]
     const rooms = groups.map((group) => ({ group, room: this.#roomOf(group) }))
@@ -178,16 +178,16 @@ export class ReceivedFiles {
     const lyre = this.#lyre
     const name = clean(offer.name)
     let progress: FetchProgress | undefined
-    let saidBytes = 0
-    const tell = (): void => {
+    let reportedBytes = 0
+    const reportProgress = (): void => {
       const { bytes = 0, total = offer.bytes, isDiskFull = false } = progress ?? {}
       if (isDiskFull) notice(`the disk is full: make room, and ${name} goes on`)
-      else if (bytes === saidBytes) notice(`waiting for somebody who sends ${name}`)
+      else if (bytes === reportedBytes) notice(`waiting for somebody who sends ${name}`)
       else notice(`${name}: ${sizeOf(bytes)} of ${sizeOf(total)}`)
-      saidBytes = bytes
-      cancel = lyre.clock.schedule(SAY_MS, tell)
+      reportedBytes = bytes
+      cancel = lyre.clock.schedule(PROGRESS_MS, reportProgress)
     }
-    let cancel = lyre.clock.schedule(SAY_MS, tell)
+    let cancel = lyre.clock.schedule(PROGRESS_MS, reportProgress)
     const ending = new AbortController()
     const checkSender = (): void => {
       if (offer.peers.length > 0 || progress?.bytes === offer.bytes) return
@@ -221,7 +221,7 @@ export class ReceivedFiles {
       await work
     } catch (error) {
       const message = error instanceof Error ? error.message : String(error)
-      // A chat has no such flags.
+      // Replace the library's advice about options, which a chat does not have.
       this.#options.refuse(
         clean(message.replace(/(, or set overwrite|: choose one of them).*/, ': /get FOLDER')),
       )

@@ -1,4 +1,4 @@
-// Who may speak in a room. Topics travel over a channel, which the right `shout` does not cover by itself.
+// Checks the right to write in a room. Topics are sent over a channel, where the right `shout` is not enforced automatically.
 
 import type { Lyre, Peer } from '../../../src/index.ts'
 import { devices, hasDevices } from '../../../src/libraries/devices/index.ts'

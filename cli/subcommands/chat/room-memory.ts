@@ -1,12 +1,12 @@
 // The recent lines of one room, which a chat keeps for latecomers. Spec: earlier.md.
 
-/** How much a room keeps, as JSON. */
+/** Limit for the stored lines of a room, measured as JSON. */
 export const MEMORY_BYTES_MAX = 65_536
-/** Two chats hear a line at about the same time. */
+/** Tolerance for the difference between the times at which two chats receive the same line. */
 const SKEW_MS = 2_000
 
 /** A line that somebody said in a room. */
-export interface SaidLine {
+export interface StoredLine {
   /** The uuid of its author. */
   readonly uuid: string
   readonly name: string
@@ -17,34 +17,34 @@ export interface SaidLine {
 
 /** The newest lines of a room, oldest first. */
 export class RoomMemory {
-  #lines: SaidLine[] = []
+  #lines: StoredLine[] = []
   #bytes = 0
-  /** Older lines may have been here before. */
+  /** The time of the newest evicted line. merge() skips older lines, because they may have been shown already. */
   #forgottenAt = Number.NEGATIVE_INFINITY
 
-  get lines(): readonly SaidLine[] {
+  get lines(): readonly StoredLine[] {
     return this.#lines
   }
 
   /** Keeps a line that was said just now. */
-  add(line: SaidLine): void {
+  add(line: StoredLine): void {
     this.#lines.push(line)
     this.#bytes += bytesOf(line)
     this.#trim()
   }
 
   /**
-   * Keeps the lines of another chat that this one does not know. Shouts have no ids, so each known line stands for the nearest one
+   * Merges the lines of another chat, without duplicates. Shouts have no ids, so each known line is matched to the nearest offered line
    * with the same author and text.
    * @param isWanted says whether to keep a line that is new.
    * @returns the new lines, in the given order.
    */
-  merge(offered: readonly SaidLine[], isWanted: (line: SaidLine) => boolean): SaidLine[] {
-    const alike = new Map<string, SaidLine[]>()
+  merge(offered: readonly StoredLine[], isWanted: (line: StoredLine) => boolean): StoredLine[] {
+    const alike = new Map<string, StoredLine[]>()
     for (const line of offered) alike.set(keyOf(line), [...(alike.get(keyOf(line)) ?? []), line])
-    const known = new Set<SaidLine>()
+    const known = new Set<StoredLine>()
     for (const own of this.#lines) {
-      const distance = ({ at }: SaidLine) => Math.abs(at - own.at)
+      const distance = ({ at }: StoredLine) => Math.abs(at - own.at)
       const candidates = alike.get(keyOf(own)) ?? []
       const nearest = candidates.sort((one, other) => distance(other) - distance(one)).pop()
       if (nearest !== undefined) known.add(nearest)
@@ -60,18 +60,18 @@ export class RoomMemory {
 
   #trim(): void {
     while (this.#bytes > MEMORY_BYTES_MAX) {
-      const oldest = this.#lines.shift() as SaidLine
+      const oldest = this.#lines.shift() as StoredLine
       this.#bytes -= bytesOf(oldest)
       this.#forgottenAt = Math.max(this.#forgottenAt, oldest.at)
     }
   }
 }
 
-function keyOf({ uuid, text }: SaidLine): string {
+function keyOf({ uuid, text }: StoredLine): string {
   return `${uuid}${text}`
 }
 
 /** The size of a line in a message, with the longest age. */
-function bytesOf({ uuid, name, text }: SaidLine): number {
+function bytesOf({ uuid, name, text }: StoredLine): number {
   return Buffer.byteLength(JSON.stringify({ uuid, name, text, ageMs: Number.MAX_SAFE_INTEGER })) + 1
 }

@@ -1,4 +1,4 @@
-// The files that others offer in one room of a chat, or to this person alone. A person who has missed the line of /send learns of them here.
+// Tracks the files offered in one chat room, or privately to this user, and announces those whose /send message the user has missed.
 
 import type { Lyre, Peer } from '../../../src/index.ts'
 import {
@@ -16,18 +16,18 @@ import { sizeOf } from '../../terminal/progress-bar.ts'
 
 /** How many offers of a room are kept. */
 export const OFFERS_MAX = 256
-/** Offers are announced together after this time, except those whose line of /send has arrived meanwhile. */
+/** New offers are announced in a batch after this delay, unless the sender's own /send message has arrived meanwhile. */
 const ANNOUNCE_MS = 1_500
 const LINES_MAX = 10
-const SAID_OFFER = /^\/me offers .*; \/get saves it$/s
+const OFFER_LINE = /^\/me offers .*; \/get saves it$/s
 
-/** What the offers of a room need of the chat. */
+/** The callbacks and shared state that RoomOffers needs. */
 export interface RoomOffersOptions {
   notice(line: string): void
   isIgnored(peer: Peer): boolean
   /** The name of a peer on the screen. */
   nameOf(peer: Peer): string
-  /** Has the group and the id of each offer that the person has heard of. */
+  /** The offers that the user already knows, keyed by group and id. */
   readonly announced: Recent<string, true>
 }
 
@@ -45,9 +45,9 @@ export class RoomOffers {
   /** Offers that may have to be announced, and when each has arrived. */
   readonly #fresh = new Map<Offer, number>()
   /** When each sender last announced an offer itself, by name. */
-  readonly #saidAt = new Recent<string, number>(OFFERS_MAX)
+  readonly #announcedAt = new Recent<string, number>(OFFERS_MAX)
   readonly #end: () => void
-  /** Whether all nodes have once said what they offer. Later offers arrive by themselves. */
+  /** Whether all nodes have answered a search for offers once. Later offers are pushed, so no further search is needed. */
   #isComplete = false
   #cancelAnnouncing: (() => void) | undefined
 
@@ -58,23 +58,23 @@ export class RoomOffers {
     this.#options = options
     const add = (offer: Offer): void => this.#add(offer)
     const watching = group === undefined ? privateOffers(lyre, add) : offers(lyre, group, add)
-    const hear = (shout: { peer: Peer; group: string; content: readonly Uint8Array[] }) => {
-      if (shout.group !== group || !SAID_OFFER.test(new TextDecoder().decode(shout.content[0])))
+    const onShout = (shout: { peer: Peer; group: string; content: readonly Uint8Array[] }) => {
+      if (shout.group !== group || !OFFER_LINE.test(new TextDecoder().decode(shout.content[0])))
         return
-      this.#saidAt.set(shout.peer.name, lyre.clock.now())
+      this.#announcedAt.set(shout.peer.name, lyre.clock.now())
     }
     const close = () => this.close()
-    lyre.on('shout', hear).on('stop', close)
+    lyre.on('shout', onShout).on('stop', close)
     this.#end = () => {
       watching.close()
-      lyre.off('shout', hear).off('stop', close)
+      lyre.off('shout', onShout).off('stop', close)
     }
   }
 
   /** Waits for the offers that were there before this chat, and names the nodes that have not answered. */
   async complete(): Promise<void> {
     if (this.#isComplete) return
-    // It fails only if the node stops, which ends the question.
+    // This fails only if the node stops, and then the result is not needed.
     const found = await findOffers(this.#lyre).catch(() => undefined)
     if (found === undefined) return
     this.#isComplete = found.isComplete
@@ -101,14 +101,14 @@ export class RoomOffers {
   }
 
   #isShown({ from, peers }: Offer): boolean {
-    // Others who have saved it pass it on, also for a sender who is ignored.
+    // Peers that have saved an offer also serve it, so check the original sender first: it may be ignored.
     const senders = peers.filter(({ name }) => name === from)
     return (senders.length > 0 ? senders : peers).some((peer) => !this.#options.isIgnored(peer))
   }
 
   #add(offer: Offer): void {
     const all = [...this.#offers]
-    // An offer without peers stays while there is room, because its sender may only be out of reach.
+    // An offer without peers is evicted only at the limit, because its sender may just be unreachable for a while.
     const spare =
       all.length < OFFERS_MAX ? undefined : (all.find((old) => !this.#isShown(old)) ?? all[0])
     const old = all.find((one) => keyOf(one) === keyOf(offer)) ?? spare
@@ -127,8 +127,10 @@ export class RoomOffers {
     const news: Offer[] = []
     for (const [offer, at] of this.#fresh) {
       const key = `${offer.group} ${offer.id}`
-      const wasSaid = (this.#saidAt.get(offer.from) ?? Number.NEGATIVE_INFINITY) >= at - ANNOUNCE_MS
-      if (this.#isShown(offer) && !wasSaid && announced.get(key) === undefined) news.push(offer)
+      const wasAnnounced =
+        (this.#announcedAt.get(offer.from) ?? Number.NEGATIVE_INFINITY) >= at - ANNOUNCE_MS
+      if (this.#isShown(offer) && !wasAnnounced && announced.get(key) === undefined)
+        news.push(offer)
       announced.set(key, true)
     }
     this.#fresh.clear()

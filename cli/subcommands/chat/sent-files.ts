@@ -12,7 +12,7 @@ import { offerLine } from './room-offers.ts'
 
 /** Each offer takes one of the node's live values, which have a limit. */
 const OFFERS_MAX = 64
-/** Of the name of an offer. */
+/** Limit for the name of an offer. */
 const NAME_LENGTH_MAX = 100
 
 interface Sent {
@@ -20,22 +20,22 @@ interface Sent {
   readonly to: string | Peer
   /** As it was typed, perhaps with wildcards. */
   readonly path: string
-  /** Of the offer. A later offer with this name is a new version. */
+  /** The name of the offer. A later offer with the same name is a new version. */
   readonly name: string
-  /** Ends the offer of the present node, also while it still reads the files. */
+  /** Aborts the offer on the current node, even while the files are still being read. */
   ending: AbortController
-  /** `saved` means by at least one person. */
+  /** `saved`: at least one person has saved it. */
   state: 'reading' | 'offered' | 'saved'
 }
 
-/** What sending needs of the chat. */
+/** The callbacks that SentFiles needs. */
 export interface SentFilesOptions {
   /** Shows a line to the person. */
   notice(line: string): void
   /** Shows why a file has not arrived. */
   refuse(line: string): void
-  /** Says a line in a room. */
-  say(group: string, line: string): void
+  /** Sends a message to a room. */
+  sendLine(group: string, line: string): void
   /** The name of a peer on the screen. */
   nameOf(peer: Peer): string
 }
@@ -65,7 +65,7 @@ export class SentFiles {
       if (typeof sent.to === 'string' || lyre.peer(sent.to.uuid) !== undefined) renew(sent)
     }
     lyre.on('enter', ({ peer }) => this.#offeredTo(peer.uuid).forEach(renew))
-    // After other causes the same node may return.
+    // After any other exit cause, the same node may reconnect.
     lyre.on('exit', ({ peer, cause }) => {
       if (cause === 'goodbye' || cause === 'restart') this.withdrawFrom(peer.uuid)
     })
@@ -73,7 +73,7 @@ export class SentFiles {
 
   toRoom(group: string, typed: string): void {
     this.#add(group, typed, (name, bytes) =>
-      this.#options.say(group, `/me ${offerLine(name, bytes)}`),
+      this.#options.sendLine(group, `/me ${offerLine(name, bytes)}`),
     )
   }
 
@@ -91,7 +91,7 @@ export class SentFiles {
     for (const sent of this.#sent) if (sent.to === group) this.#withdraw(sent)
   }
 
-  /** Takes back what one person has not saved, and says so. */
+  /** Withdraws the private offers to one person, and reports those that were not saved. */
   withdrawFrom(uuid: string | undefined): void {
     for (const sent of this.#offeredTo(uuid)) this.#withdraw(sent)
   }
@@ -104,7 +104,7 @@ export class SentFiles {
     )
   }
 
-  /** The chat ends. */
+  /** Withdraws all offers, when the chat ends. */
   end(): void {
     for (const sent of this.#sent) this.#withdraw(sent)
   }
@@ -174,7 +174,7 @@ export class SentFiles {
     }
   }
 
-  /** Tells the person who has saved an offer. */
+  /** Watches an offer, and reports each peer that has saved it. */
   #follow(sent: Sent, share: Share): void {
     const lyre = this.#lyre
     const describe = (): string[] =>
@@ -182,23 +182,23 @@ export class SentFiles {
         if (isDiskFull) return `the disk of ${peer.name} is full: ${share.name} waits`
         return state === 'done' ? `${peer.name} has ${share.name}` : []
       })
-    // A person who saved the same file earlier may have deleted it since.
-    let said = describe()
-    if (said.length > 0) sent.state = 'saved'
-    const look = (): void => {
+    // Do not report peers that saved the same file before this offer: they may have deleted it since.
+    let reported = describe()
+    if (reported.length > 0) sent.state = 'saved'
+    const check = (): void => {
       if (share.id === undefined) {
-        lyre.off('value', look).off('warning', look)
+        lyre.off('value', check).off('warning', check)
         if (lyre === this.#lyre) this.#withdraw(sent)
         return
       }
       const lines = describe()
-      for (const line of lines) if (!said.includes(line)) this.#options.notice(clean(line))
-      said = lines
+      for (const line of lines) if (!reported.includes(line)) this.#options.notice(clean(line))
+      reported = lines
       const savers = share.fleet.filter(({ state }) => state === 'done')
       if (savers.length > 0) sent.state = 'saved'
       if (savers.some(({ peer }) => isFor(sent, peer.uuid))) this.#remove(sent)
     }
-    lyre.on('value', look).on('warning', look)
+    lyre.on('value', check).on('warning', check)
   }
 
   #offeredTo(uuid: string | undefined): Sent[] {

@@ -2,7 +2,7 @@
 
 import { fieldsOf, isCount } from './fields.ts'
 
-/** Of a topic, and of the reason for being away. */
+/** Limit for a topic, and for the reason for being away. */
 export const STATUS_LENGTH_MAX = 400
 /** Enough for a topic, a name and a group in which JSON escapes each character. */
 const MESSAGE_BYTES_MAX = 8_192
@@ -17,7 +17,7 @@ export interface Topic {
   readonly version: number
 }
 
-/** `isNew` is set if the person at the sender has just typed it. */
+/** `isNew` is set if the sender's user has just made the change. */
 export type StatusMessage = { readonly isNew: boolean } & (
   | { readonly type: 'away'; readonly reason: string | undefined }
   | ({ readonly type: 'topic'; readonly room: string } & Topic)

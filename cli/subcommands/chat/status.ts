@@ -1,4 +1,4 @@
-// What chats tell each other beside their lines: the topics of rooms, and who is away. Spec: status.md.
+// Synchronizes room topics and away status between chats. Spec: status.md.
 
 import { type Channel, type Lyre, type Peer, UsageError } from '../../../src/index.ts'
 import { maySpeak } from './rights.ts'
@@ -19,7 +19,7 @@ export interface StatusHandlers {
   away(peer: Peer, reason: string | undefined): void
 }
 
-/** The status of one chat and its peers. It outlives a change of the name. */
+/** The topics and away status of one chat and its peers. They survive /nick. */
 export class ChatStatus {
   readonly #handlers: StatusHandlers
   readonly #topics = new Map<string, Topic>()
@@ -34,7 +34,7 @@ export class ChatStatus {
     this.#handlers = handlers
   }
 
-  /** Takes part with a node until it stops. */
+  /** Attaches to a node, until that node stops. */
   enter(lyre: Lyre): void {
     const channel = lyre.channel(CHANNEL)
     this.#lyre = lyre
@@ -52,7 +52,7 @@ export class ChatStatus {
     return this.#away
   }
 
-  /** The same for a peer. */
+  /** Why a peer is away. Empty if it gave no reason, and undefined if it is not away. */
   awayOf({ uuid }: Peer): string | undefined {
     return this.#reasons.get(uuid)
   }
@@ -111,7 +111,7 @@ export class ChatStatus {
     const known = this.#topics.get(room)
     const by = isNew ? peer.name : message.by
     const isChanged = text !== (known?.text ?? '')
-    // The author may have typed it before our topic reached them.
+    // A new topic must win even if its author had not yet received our version, so raise its version.
     const version = Math.max(message.version, isNew && isChanged ? this.#nextVersion(room) : 0)
     const topic = { text, by, version }
     if (known !== undefined && !replaces(topic, known)) return
@@ -129,7 +129,10 @@ export class ChatStatus {
     return topic === undefined ? [] : this.#send(peers, { type: 'topic', room, ...topic, isNew })
   }
 
-  /** No shout, because a Zyre node that joins every group would get it. @returns the peers that are in the channel. */
+  /**
+   * Sends to each peer over the channel. A shout would also reach Zyre nodes that join every group.
+   * @returns the peers that are in the channel.
+   */
   #send(peers: readonly Peer[], message: StatusMessage): Peer[] {
     const json = JSON.stringify(message)
     return peers.filter(({ uuid }) => this.#channel?.send(uuid, json) === 1)

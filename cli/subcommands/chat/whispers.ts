@@ -2,15 +2,15 @@
 
 import type { Peer } from '../../../src/index.ts'
 import { clean } from '../../terminal/controls.ts'
-import { describeAway, type Subject } from './answers.ts'
+import { type ChatContext, describeAway } from './answers.ts'
 import type { Deliveries } from './deliveries.ts'
 import { findPerson } from './people.ts'
 import { privateRoom } from './private-rooms.ts'
 
-/** What whispers need of the chat. */
+/** The dependencies of Whispers. */
 export interface WhispersOptions {
   readonly deliveries: Deliveries
-  subject(): Subject
+  context(): ChatContext
   /** Shows a message of our own, and keeps it in a room or else in the current one. */
   echo(text: string, room: string | undefined): void
 }
@@ -30,7 +30,7 @@ export class Whispers {
   readonly #partners = new Map<string, Partner>()
   #openedCount = 0
   #whisperer: string | undefined
-  /** Who had whispered last when the person began the current line. */
+  /** The last peer that had whispered when the user began the current line. /reply must not go to a different one. */
   #meant: string | undefined
 
   constructor(options: WhispersOptions) {
@@ -52,7 +52,7 @@ export class Whispers {
   handleReturn(formerUuid: string, peer: Peer): void {
     if (this.#whisperer === formerUuid) this.#whisperer = peer.uuid
     const room = this.roomWith(formerUuid)
-    const name = this.#options.subject().words.nameOf(peer)
+    const name = this.#options.context().formatter.nameOf(peer)
     if (room !== undefined) this.#partners.set(room, { uuid: peer.uuid, name })
   }
 
@@ -72,11 +72,11 @@ export class Whispers {
    * @returns the room, and the rest of the line.
    */
   open(line: string): { readonly room: string; readonly text: string } {
-    const subject = this.#options.subject()
-    const found = findPerson(subject, line, '/query NAME')
+    const context = this.#options.context()
+    const found = findPerson(context, line, '/query NAME')
     const [word = ''] = line.split(/\s/)
     const uuid = found?.peer.uuid
-    const name = found === undefined ? clean(word) : subject.words.nameOf(found.peer)
+    const name = found === undefined ? clean(word) : context.formatter.nameOf(found.peer)
     const room =
       this.roomWith(uuid ?? '') ??
       this.#findRoom((partner) => partner.name === name && this.#peerOf(partner) === undefined) ??
@@ -92,13 +92,13 @@ export class Whispers {
     return uuid
   }
 
-  /** The person in a private room. If they are not here, this prints a notice: another peer of that name may be somebody else. */
+  /** The partner in a private room. If they have left, this prints a notice: a peer with the same name may be somebody else. */
   partnerIn(room: string): Peer | undefined {
     const peer = this.#peerOf(this.#partners.get(room))
     if (peer !== undefined) return peer
     const remedy = '/query NAME chooses a person, and /part closes this room'
     this.#options
-      .subject()
+      .context()
       .refuse(`nothing is sent, because you are alone in ${this.labelOf(room)}; ${remedy}`)
     return undefined
   }
@@ -107,8 +107,8 @@ export class Whispers {
   introduce(room: string): void {
     const peer = this.partnerIn(room)
     if (peer === undefined) return
-    const { words, notice } = this.#options.subject()
-    notice(`your lines go to ${words.nameOf(peer)} alone; /part closes this room`)
+    const { formatter, notice } = this.#options.context()
+    notice(`your lines go to ${formatter.nameOf(peer)} alone; /part closes this room`)
   }
 
   toRoom(room: string, text: string): void {
@@ -119,37 +119,37 @@ export class Whispers {
 
   /** @param line a name and the message. */
   toName(line: string): void {
-    const subject = this.#options.subject()
-    const found = findPerson(subject, line, '/whisper NAME TEXT')
+    const context = this.#options.context()
+    const found = findPerson(context, line, '/whisper NAME TEXT')
     if (found === undefined) this.#options.deliveries.add([])
-    else if (found.text === '') subject.refuse('type the message, too: /whisper NAME TEXT')
+    else if (found.text === '') context.refuse('type the message, too: /whisper NAME TEXT')
     else this.#send(found.peer, found.text)
   }
 
   reply(text: string): void {
-    const { lyre, words, refuse } = this.#options.subject()
+    const { lyre, formatter, refuse } = this.#options.context()
     const peer = lyre.peer(this.#whisperer ?? '')
     if (this.#whisperer === undefined) refuse('you have got no whisper yet')
     else if (peer === undefined) refuse('the person who whispered to you has left')
-    else if (text === '') refuse(`type the answer to ${words.nameOf(peer)}, too: /reply TEXT`)
+    else if (text === '') refuse(`type the answer to ${formatter.nameOf(peer)}, too: /reply TEXT`)
     else if ((this.#meant ?? peer.uuid) !== peer.uuid) {
       refuse(
-        `nothing is sent, because ${words.nameOf(peer)} whispered while you typed; use /msg NAME TEXT`,
+        `nothing is sent, because ${formatter.nameOf(peer)} whispered while you typed; use /msg NAME TEXT`,
       )
     } else this.#send(peer, text)
   }
 
   #send(peer: Peer, text: string): void {
-    const { deliveries, echo, subject } = this.#options
-    const { lyre, words, status, notice } = subject()
-    const name = words.nameOf(peer)
+    const { deliveries, echo, context } = this.#options
+    const { lyre, formatter, status, notice } = context()
+    const name = formatter.nameOf(peer)
     if (lyre.whisper(peer, text) === 0) {
       deliveries.add([])
       notice(`${name} has just left and did not get this`)
       return
     }
     deliveries.add([peer])
-    echo(words.own(text, { peer }), this.roomWith(peer.uuid))
+    echo(formatter.own(text, { peer }), this.roomWith(peer.uuid))
     const reason = status.awayOf(peer)
     if (peer.state !== 'entered')
       notice(`${name} is ${peer.state} and may get this later, or never`)
@@ -157,7 +157,7 @@ export class Whispers {
   }
 
   #peerOf(partner: Partner | undefined): Peer | undefined {
-    return this.#options.subject().lyre.peer(partner?.uuid ?? '')
+    return this.#options.context().lyre.peer(partner?.uuid ?? '')
   }
 
   #findRoom(isWanted: (partner: Partner) => boolean): string | undefined {

@@ -7,7 +7,7 @@ import { COMPANIONS } from './companion.ts'
 
 /** Time for a companion to leave by itself. */
 const LEAVE_TIMEOUT_MS = 1_500
-/** Longer error output of the companions is cut. */
+/** Error output of the companions beyond this length is dropped. */
 const ERRORS_LENGTH_MAX = 4_000
 
 /** The processes of all companions. Call end() in any case. */

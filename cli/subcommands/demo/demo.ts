@@ -15,10 +15,10 @@ import { withIdentity } from '../../shared/person.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import { isInteractive } from '../../terminal/terminal.ts'
-import { converse } from '../chat/chat.ts'
-import { STAGE } from './companion.ts'
+import { runChat } from '../chat/chat.ts'
+import { DEMO_GROUP } from './companion.ts'
 import { CompanionProcesses } from './companion-processes.ts'
-import { perform } from './script.ts'
+import { runScript } from './script.ts'
 
 const LOOPBACK = '127.0.0.1'
 
@@ -44,33 +44,33 @@ Examples:
 async function demonstrate(settings: NodeSettings, { signal }: Surroundings): Promise<number> {
   const port = settings.port ?? (await findPort())
   const name = settings.name ?? 'guest'
-  const troupe = new CompanionProcesses({ address: LOOPBACK, port })
+  const companions = new CompanionProcesses({ address: LOOPBACK, port })
   try {
     const json = settings.json === true
     if (json || !isInteractive()) {
       const lyre = createLyre(nodeOptions({ name, interface: [LOOPBACK], port }))
-      return await perform({ lyre, troupe, port, signal, json })
+      return await runScript({ lyre, companions, port, signal, json })
     }
     const intro = [
-      `Two companions join you: ${troupe.names}.`,
+      `Two companions join you: ${companions.names}.`,
       'Say something to them. When you say goodbye, they leave.',
       'To join from another terminal:',
       `  ${ownCommand()} chat --interface ${LOOPBACK} --port ${port} --open`,
       '',
     ].join('\n')
     const person = withIdentity({ interface: [LOOPBACK], port })
-    return await converse((nick = name) => createLyre(nodeOptions({ ...person, name: nick })), {
-      groups: [STAGE],
+    return await runChat((nick = name) => createLyre(nodeOptions({ ...person, name: nick })), {
+      groups: [DEMO_GROUP],
       signal,
       intro,
-      leave: () => troupe.end(),
+      leave: () => companions.end(),
     })
   } finally {
-    await troupe.end()
+    await companions.end()
   }
 }
 
-/** Finds a free beacon port. Systems only assign ports from 32,768 on by themselves, so it stays free. */
+/** Finds a free beacon port. It is below the ephemeral range, which begins at 32,768, so the system will not assign it meanwhile. */
 async function findPort(): Promise<number> {
   for (let attempt = 0; attempt < 100; attempt++) {
     const port = 20_000 + Math.floor(Math.random() * 12_000)

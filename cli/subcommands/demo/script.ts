@@ -4,10 +4,10 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { eventToJson, formatLine, type JsonLine } from '../../../json/json.ts'
 import { type Lyre, type LyreEvent, type OverrunEvent, text } from '../../../src/index.ts'
-import { hintsOf, Words } from '../../shared/words.ts'
+import { EventFormatter, hintsOf } from '../../shared/words.ts'
 import { Output } from '../../terminal/output.ts'
 import { colourDepth } from '../../terminal/terminal.ts'
-import { COMPANIONS, STAGE } from './companion.ts'
+import { COMPANIONS, DEMO_GROUP } from './companion.ts'
 import type { CompanionProcesses } from './companion-processes.ts'
 
 /** Limit for the conversation, so that the demonstration ends within 15 s. */
@@ -17,7 +17,7 @@ const PAUSE_MS = 700
 
 interface ScriptContext {
   readonly lyre: Lyre
-  readonly troupe: CompanionProcesses
+  readonly companions: CompanionProcesses
   readonly port: number
   readonly signal: AbortSignal
   /** Whether to write lines of JSON instead of text. */
@@ -25,9 +25,9 @@ interface ScriptContext {
 }
 
 /** @returns 0 if every line arrived, else 1. */
-export async function perform({
+export async function runScript({
   lyre,
-  troupe,
+  companions,
   port,
   signal,
   json,
@@ -35,18 +35,18 @@ export async function perform({
   const stopped = new AbortController()
   const stop = (reason: string) => stopped.abort(new Error(reason))
   signal.addEventListener('abort', () => stop('it was interrupted'))
-  troupe.watch(stop)
+  companions.watch(stop)
   const output = new Output(process.stdout, () => stop('nobody reads the output'))
-  const words = new Words(lyre, { depth: colourDepth() })
-  const say = (line: string) => json || output.write(`${line}\n`)
-  const tell = (line: JsonLine) => json && output.write(formatLine(line))
-  const script = new Script(lyre, { say, signal: stopped.signal })
-  say(words.notice(`three nodes on this machine, beacon port ${port}:`))
-  say(words.notice(`${lyre.name} (process ${process.pid}), ${troupe.names}`))
-  lyre.join(STAGE)
+  const formatter = new EventFormatter(lyre, { depth: colourDepth() })
+  const print = (line: string) => json || output.write(`${line}\n`)
+  const printJson = (line: JsonLine) => json && output.write(formatLine(line))
+  const script = new Script(lyre, { print, signal: stopped.signal })
+  print(formatter.notice(`three nodes on this machine, beacon port ${port}:`))
+  print(formatter.notice(`${lyre.name} (process ${process.pid}), ${companions.names}`))
+  lyre.join(DEMO_GROUP)
   const shown = show(lyre, (event) => {
-    say(words.describe(event))
-    tell(eventToJson(event, Date.now()))
+    print(formatter.describe(event))
+    printJson(eventToJson(event, Date.now()))
     script.handleEvent(event)
   })
   await lyre.start()
@@ -54,19 +54,19 @@ export async function perform({
   const failure = await script.play()
   clearTimeout(timer)
   const diagnostics = lyre.diagnostics()
-  await troupe.end()
+  await companions.end()
   await lyre.stop()
   await shown
   const { missing, count } = script
   const passed = failure === undefined && missing.length === 0 && !output.broken
-  const why = [failure, troupe.errors, ...hintsOf(diagnostics)].filter((line) => line)
-  tell({ reply: 'demo', passed, lines: count, missing, ...(!passed && { why }) })
+  const why = [failure, companions.errors, ...hintsOf(diagnostics)].filter((line) => line)
+  printJson({ reply: 'demo', passed, lines: count, missing, ...(!passed && { why }) })
   if (passed) {
-    say(words.notice(`all ${count} lines of this conversation arrived`))
+    print(formatter.notice(`all ${count} lines of this conversation arrived`))
     return 0
   }
   const lines = missing.map((line) => `missing: ${line}`)
-  for (const line of [...lines, ...why]) say(words.notice(String(line)))
+  for (const line of [...lines, ...why]) print(formatter.notice(String(line)))
   return 1
 }
 
@@ -83,13 +83,13 @@ interface ScriptLine {
 }
 
 /** A message to one companion or to all, and the lines that have to arrive before the next one. */
-interface Act {
+interface Step {
   readonly to?: string
   readonly text?: string
   readonly lines: readonly ScriptLine[]
 }
 
-function actsFor(guest: string): Act[] {
+function stepsFor(userName: string): Step[] {
   const [leader, singer] = COMPANIONS
   const greeting = 'good evening, everybody'
   return [
@@ -97,8 +97,8 @@ function actsFor(guest: string): Act[] {
       lines: [
         ...COMPANIONS.flatMap((name) => [
           line(`${name} enters`, (event) => isBy(event, 'enter', name)),
-          line(`${name} joins`, (event) => isBy(event, 'join', name) && event.group === STAGE),
-          line(`${name} welcomes us`, shouts(name, `welcome, ${guest}`)),
+          line(`${name} joins`, (event) => isBy(event, 'join', name) && event.group === DEMO_GROUP),
+          line(`${name} welcomes us`, shouts(name, `welcome, ${userName}`)),
         ]),
         line(`${leader} asks ${singer}`, shouts(leader, singer)),
         line(`${singer} answers ${leader}`, shouts(singer, leader)),
@@ -121,7 +121,7 @@ function actsFor(guest: string): Act[] {
       text: 'goodbye',
       lines: [
         line(`${name} says farewell`, whispers(name, 'farewell')),
-        line(`${name} leaves`, (event) => isBy(event, 'leave', name) && event.group === STAGE),
+        line(`${name} leaves`, (event) => isBy(event, 'leave', name) && event.group === DEMO_GROUP),
         line(`${name} exits`, (event) => isBy(event, 'exit', name) && event.cause === 'goodbye'),
       ],
     })),
@@ -130,27 +130,27 @@ function actsFor(guest: string): Act[] {
 
 class Script {
   readonly #lyre: Lyre
-  readonly #say: (line: string) => void
+  readonly #print: (line: string) => void
   readonly #signal: AbortSignal
-  readonly #acts: readonly Act[]
+  readonly #steps: readonly Step[]
   readonly #missing: Set<ScriptLine>
   #arrived: () => void = () => {}
 
   constructor(
     lyre: Lyre,
-    options: { readonly say: (line: string) => void; readonly signal: AbortSignal },
+    options: { readonly print: (line: string) => void; readonly signal: AbortSignal },
   ) {
     this.#lyre = lyre
-    this.#say = options.say
+    this.#print = options.print
     this.#signal = options.signal
-    this.#acts = actsFor(lyre.name)
-    this.#missing = new Set(this.#acts.flatMap(({ lines }) => lines))
+    this.#steps = stepsFor(lyre.name)
+    this.#missing = new Set(this.#steps.flatMap(({ lines }) => lines))
     this.#signal.addEventListener('abort', () => this.#arrived())
   }
 
   /** The number of expected lines. */
   get count(): number {
-    return this.#acts.flatMap(({ lines }) => lines).length
+    return this.#steps.flatMap(({ lines }) => lines).length
   }
 
   /** The lines that have not arrived. */
@@ -168,9 +168,9 @@ class Script {
   /** @returns why it stopped early, if it did. */
   async play(): Promise<string | undefined> {
     try {
-      for (const act of this.#acts) {
-        await this.#speak(act)
-        await this.#arrival(act)
+      for (const step of this.#steps) {
+        await this.#send(step)
+        await this.#waitForLines(step)
       }
       return undefined
     } catch (error) {
@@ -180,20 +180,20 @@ class Script {
     }
   }
 
-  async #speak({ to, text }: Act): Promise<void> {
+  async #send({ to, text }: Step): Promise<void> {
     if (text === undefined) return
     await pause(PAUSE_MS, undefined, { signal: this.#signal })
     const name = this.#lyre.name
-    this.#say(
-      to === undefined ? `[${STAGE}] ${name}: ${text}` : `(whisper to ${to}) ${name}: ${text}`,
+    this.#print(
+      to === undefined ? `[${DEMO_GROUP}] ${name}: ${text}` : `(whisper to ${to}) ${name}: ${text}`,
     )
     const [peer] = to === undefined ? [] : this.#lyre.peersByName(to)
-    if (to === undefined) this.#lyre.shout(STAGE, text)
+    if (to === undefined) this.#lyre.shout(DEMO_GROUP, text)
     else if (peer !== undefined) this.#lyre.whisper(peer, text)
   }
 
-  /** Waits until all lines of an act have arrived. */
-  async #arrival({ lines }: Act): Promise<void> {
+  /** Waits until all expected lines of a step have arrived. */
+  async #waitForLines({ lines }: Step): Promise<void> {
     while (lines.some((line) => this.#missing.has(line))) {
       this.#signal.throwIfAborted()
       await new Promise<void>((resolve) => {
@@ -217,7 +217,7 @@ function isBy<Type extends Event['type']>(
 
 function shouts(name: string, part: string): ScriptLine['matches'] {
   return (event) =>
-    isBy(event, 'shout', name) && event.group === STAGE && text(event.content).includes(part)
+    isBy(event, 'shout', name) && event.group === DEMO_GROUP && text(event.content).includes(part)
 }
 
 function whispers(name: string, part: string): ScriptLine['matches'] {

@@ -54,8 +54,8 @@ function allow(
 ): Promise<number> {
   const rights = splitList(given) as Right[]
   const patterns = words.flatMap((word) => splitList(word))
-  return visitDevices(settings, surroundings, async (stage) => {
-    const { list, waiting, warn } = stage
+  return visitDevices(settings, surroundings, async (context) => {
+    const { list, waiting, warn } = context
     const { remove } = settings
     if (patterns.length > 1 && patterns.every((pattern) => existsSync(pattern))) {
       warn('all patterns are names of files here: if you typed *, put quotes around it')
@@ -65,17 +65,17 @@ function allow(
       : list.allow(role, rights, patterns, waiting)
     const rule = [rights.join(', '), patterns.join(', ')].join(' ').trim()
     const done = `The role ${role} ${remove ? 'has no rule any more to' : 'may'} ${rule}.`
-    const code = await report(stage, changing, { done, reply: 'allow' })
-    const doubt = remove
-      ? doubtOfRemoval(list.list(), role, rights)
-      : doubtOfRole(list.list(), role)
-    if (doubt !== undefined) warn(doubt)
+    const code = await report(context, changing, { done, reply: 'allow' })
+    const warning = remove
+      ? warningForRemoval(list.list(), role, rights)
+      : warningForRole(list.list(), role)
+    if (warning !== undefined) warn(warning)
     if (!remove || !rights.includes('write')) return code
-    return Math.max(code, await reviewAfterChange(stage, settings, surroundings))
+    return Math.max(code, await reviewAfterChange(context, settings, surroundings))
   })
 }
 
-function doubtOfRole({ devices }: DeviceListing, role: string): string | undefined {
+function warningForRole({ devices }: DeviceListing, role: string): string | undefined {
   const isUsed = BUILT_IN.includes(role) || devices.some(({ roles }) => roles.includes(role))
   if (isUsed || devices.length === 1) return undefined
   const advice = devices.some(({ name }) => name === role)
@@ -84,7 +84,7 @@ function doubtOfRole({ devices }: DeviceListing, role: string): string | undefin
   return `no device has the role ${role} yet. ${advice}Give it with lyre devices set DEVICE --role ${role}`
 }
 
-function doubtOfRemoval(
+function warningForRemoval(
   { roles }: DeviceListing,
   role: string,
   rights: readonly string[],

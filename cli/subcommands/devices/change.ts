@@ -1,4 +1,4 @@
-// Changes the list of devices with a node that visits, and says where the change has arrived.
+// Changes the device list through a short-lived node, and reports which devices have saved the change.
 
 import { TimeoutError, UsageError } from '../../../src/index.ts'
 import {
@@ -13,14 +13,14 @@ import type { Surroundings } from '../../shared/surroundings.ts'
 import { type Visit, type VisitHooks, visit } from '../../shared/visit.ts'
 import type { ListSettings } from './flags.ts'
 
-/** A visit with the list of devices. */
+/** The context of a subcommand, with the device list. */
 export interface ListVisit extends Visit {
   readonly list: Devices
-  /** For each wait. */
+  /** The timeout and signal to pass to each operation on the list. */
   readonly waiting: SpreadOptions
 }
 
-/** Starts a node, and meets the devices that are here. Their changes come first, so that ours does not compete with them. */
+/** Starts a node, and first syncs with the devices that are online, so that our change does not conflict with theirs. */
 export function visitDevices(
   settings: ListSettings,
   surroundings: Surroundings,
@@ -31,17 +31,17 @@ export function visitDevices(
       `this machine has no keys: begin with ${ownCommand()} devices init, or let an owner run ${ownCommand()} pair --as NAME`,
     )
   }
-  return visit(settings, surroundings, async (stage) => {
-    const { lyre, signal } = stage
+  return visit(settings, surroundings, async (context) => {
+    const { lyre, signal } = context
     const list = devices(lyre)
     await lyre.start({ signal })
     const waiting = { timeoutMs: settings.wait, signal }
     const { devices: listed, revoked } = list.list()
     if (listed.length + revoked.length !== 1) {
       const synced = await lyre.synced(waiting)
-      if (synced.missing.length > 0) stage.warn(describeMissing(synced))
+      if (synced.missing.length > 0) context.warn(describeMissing(synced))
     }
-    return act({ ...stage, list, waiting })
+    return act({ ...context, list, waiting })
   })
 }
 
@@ -51,24 +51,24 @@ export function visitDevices(
  * @returns the exit code: 1 unless another device has saved the change, and all that are here have confirmed it.
  */
 export async function report(
-  stage: VisitHooks,
+  context: VisitHooks,
   changing: Promise<Spread>,
   { done, reply }: { readonly done: string; readonly reply: string },
 ): Promise<number> {
   try {
     const spread = await changing
-    stage.tell({ reply, ...spread })
-    stage.say(done)
-    sayWhere(stage, spread)
+    context.tell({ reply, ...spread })
+    context.say(done)
+    printSpread(context, spread)
     return spread.behind.length === 0 ? 0 : 1
   } catch (error) {
     if (!(error instanceof TimeoutError)) throw error
-    stage.complain(error.message, [])
+    context.complain(error.message, [])
     return 1
   }
 }
 
-function sayWhere({ say }: VisitHooks, { saved, unsaved, behind, absent }: Spread): void {
+function printSpread({ say }: VisitHooks, { saved, unsaved, behind, absent }: Spread): void {
   if (saved.length > 0)
     say(`Saved on ${saved.length > 5 ? `${saved.length} devices` : saved.join(', ')}.`)
   if (unsaved.length > 0) say(`Cannot save it, and forget it at a restart: ${unsaved.join(', ')}.`)

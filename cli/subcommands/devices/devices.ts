@@ -162,12 +162,12 @@ function notesOf(listing: DeviceListing, keyOnly: readonly string[]): string[] {
     !isEnforced &&
       `Nothing is refused yet, except revoked devices. When all machines are devices, run ${ownCommand()} devices enforce.`,
   ]
-  const doubts = new Set(devices.flatMap((device) => doubtsOf(listing, device)))
-  return [...notes.filter((note) => note !== false), ...doubts]
+  const warnings = new Set(devices.flatMap((device) => warningsFor(listing, device)))
+  return [...notes.filter((note) => note !== false), ...warnings]
 }
 
-/** What may be a typing mistake in the roles and names of a device. */
-function doubtsOf(
+/** Warnings about likely typos in the roles and node names of a device. */
+function warningsFor(
   { devices, roles }: DeviceListing,
   own: Pick<ListedDevice, 'roles' | 'nodes'>,
 ): string[] {
@@ -214,8 +214,8 @@ function change(settings: SetSettings, surroundings: Surroundings, word: string)
   if (role === undefined && node === undefined && name === undefined) {
     throw new UsageError('say what to change, with --role, --node or --rename')
   }
-  return visitDevices(settings, surroundings, async (stage) => {
-    const { list, waiting } = stage
+  return visitDevices(settings, surroundings, async (context) => {
+    const { list, waiting } = context
     const before = list.device(word)
     const edit = (present: readonly string[], given: readonly string[] = []): string[] => {
       const absent = remove && given.find((one) => !present.includes(one))
@@ -234,10 +234,10 @@ function change(settings: SetSettings, surroundings: Surroundings, word: string)
     const nodes = edit(before.nodes, node)
     const done = `${name ?? before.name} has the roles: ${roles.join(', ') || 'none'}; and the names of nodes: ${nodes.join(', ') || 'none'}.`
     const changing = list.set(before.id, { name, roles, nodes }, waiting)
-    const code = await report(stage, changing, { done, reply: 'set' })
-    for (const doubt of doubtsOf(list.list(), { roles, nodes })) stage.warn(doubt)
+    const code = await report(context, changing, { done, reply: 'set' })
+    for (const warning of warningsFor(list.list(), { roles, nodes })) context.warn(warning)
     if (!remove || role === undefined) return code
-    return Math.max(code, await reviewAfterChange(stage, settings, surroundings))
+    return Math.max(code, await reviewAfterChange(context, settings, surroundings))
   })
 }
 

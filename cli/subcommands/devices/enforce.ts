@@ -1,4 +1,4 @@
-// `lyre devices enforce`: lists what would break, and then makes the list count.
+// `lyre devices enforce`: lists what would break, and then turns on enforcement of the rules.
 
 import type { PeerStatus } from '../../../src/index.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
@@ -26,21 +26,21 @@ allows, and asks which to write again.`,
 }
 
 function enforce(settings: EnforceSettings, surroundings: Surroundings): Promise<number> {
-  return visitDevices(settings, surroundings, (stage) =>
-    withQuestions(surroundings, stage.signal, (questions) =>
-      enforceList(stage, settings, questions),
+  return visitDevices(settings, surroundings, (context) =>
+    withQuestions(surroundings, context.signal, (questions) =>
+      enforceList(context, settings, questions),
     ),
   )
 }
 
 async function enforceList(
-  stage: ListVisit,
+  context: ListVisit,
   settings: EnforceSettings,
   questions: Questions,
 ): Promise<number> {
-  const { list, lyre, waiting, say, tell, complain } = stage
+  const { list, lyre, waiting, say, tell, complain } = context
   const isDue = !list.list().isEnforced && lyre.device?.roles.includes('owner')
-  const breaks = isDue ? await findBreaks(stage) : []
+  const breaks = isDue ? await findBreaks(context) : []
   if (breaks.length > 0) {
     tell({ event: 'would-break', time: Date.now(), texts: breaks })
     say(
@@ -54,8 +54,8 @@ async function enforceList(
     }
   }
   const done = 'The list is enforced: nodes refuse what no rule allows, and verify names.'
-  const code = await report(stage, list.enforce(waiting), { done, reply: 'enforce' })
-  return Math.max(code, await reviewMaps(stage, { ...settings, questions }))
+  const code = await report(context, list.enforce(waiting), { done, reply: 'enforce' })
+  return Math.max(code, await reviewMaps(context, { ...settings, questions }))
 }
 
 async function findBreaks({ lyre, list, waiting }: ListVisit): Promise<string[]> {

@@ -49,7 +49,7 @@ export function withDeviceKey(command: Command): Command {
   return command.addOption(new NodeFlag(TEXT_OPTIONS.deviceKey))
 }
 
-/** The name of this machine, in the signs that the name of a device can have. */
+/** The host name, reduced to the characters that a device name allows. */
 export function machineName(): string {
   const [label = ''] = hostname().split('.')
   return label.replace(/[^\p{L}\p{N}_-]+/gu, '-').replace(/^[_-]+/, '') || 'machine'

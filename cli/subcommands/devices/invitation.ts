@@ -15,7 +15,7 @@ export function describeAdmitted({ name, roles }: Admitted): string {
   return `${name} (${roles.join(', ') || 'no role'})`
 }
 
-/** Admits machines until all places are taken. @returns 1 if the time ends before. */
+/** Admits machines until the invitation is used up. @returns 1 if the time runs out first. */
 export async function serveInvitation(
   path: string,
   options: AdmitOptions,

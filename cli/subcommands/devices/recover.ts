@@ -26,7 +26,7 @@ interface RecoverSettings extends ListSettings, DecisionSettings {
 
 const GATHER_MS = 10_000
 const ID_DIGITS = 8
-/** Words that stand for several changes. */
+/** Keywords that select all changes of some kinds. */
 const KINDS: ReadonlyMap<string, readonly LostChange['kind'][]> = new Map([
   ['none', []],
   ['grants', ['grant']],
@@ -74,8 +74,8 @@ function recover(settings: RecoverSettings, surroundings: Surroundings): Promise
       '--drop and --keep are about the changes of an owner: name it with --without',
     )
   }
-  return perform(settings, surroundings, async (stage) => {
-    const { signal, say } = stage
+  return perform(settings, surroundings, async (context) => {
+    const { signal, say } = context
     const { name = machineName(), without = [], deviceKey, wait } = settings
     const networkKey = keyFileOf(settings, surroundings)
     const questions = new Questions(surroundings, signal)
@@ -94,11 +94,11 @@ function recover(settings: RecoverSettings, surroundings: Surroundings): Promise
         gatherMs: wait,
         signal,
       })
-      const drop = await decide(recovery, settings, { ...stage, questions })
+      const drop = await decide(recovery, settings, { ...context, questions })
       if (drop === undefined) return 1
       const removed = without.length === 0 ? '' : `, and ${without.join(', ')} is revoked`
       const done = `This machine is an owner now${removed}.`
-      const code = await report(stage, recovery.commit({ drop, timeoutMs: wait, signal }), {
+      const code = await report(context, recovery.commit({ drop, timeoutMs: wait, signal }), {
         done,
         reply: 'recover',
       })
@@ -123,7 +123,7 @@ function recover(settings: RecoverSettings, surroundings: Surroundings): Promise
       return Math.max(code, reviewed)
     } catch (error) {
       if (!(error instanceof TimeoutError)) throw error
-      stage.complain(error.message)
+      context.complain(error.message)
       return 1
     } finally {
       questions.close()
@@ -132,7 +132,7 @@ function recover(settings: RecoverSettings, surroundings: Surroundings): Promise
   })
 }
 
-/** @returns the ids of the changes that become void, or undefined if nobody has decided. */
+/** @returns the ids of the changes to void, or undefined if there is neither --drop nor a terminal to ask on. */
 async function decide(
   { changes, absent }: Recovery,
   { drop, keep = [], without = [] }: RecoverSettings,

@@ -11,9 +11,12 @@ export function finishReplacement(
   surroundings: Surroundings,
   name: string,
 ): Promise<number> {
-  return visitDevices(settings, surroundings, async (stage) => {
+  return visitDevices(settings, surroundings, async (context) => {
     const done = `The former key of ${name} is revoked.`
-    const code = await report(stage, stage.list.spread(stage.waiting), { done, reply: 'replace' })
-    return Math.max(code, await reviewMaps(stage, { questions: undefined }))
+    const code = await report(context, context.list.spread(context.waiting), {
+      done,
+      reply: 'replace',
+    })
+    return Math.max(code, await reviewMaps(context, { questions: undefined }))
   })
 }

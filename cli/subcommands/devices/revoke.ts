@@ -28,9 +28,9 @@ function revoke(
   surroundings: Surroundings,
   device: string,
 ): Promise<number> {
-  return visitDevices(settings, surroundings, async (stage) => {
-    const { list, waiting, warn } = stage
-    const code = await report(stage, list.revoke(device, waiting), {
+  return visitDevices(settings, surroundings, async (context) => {
+    const { list, waiting, warn } = context
+    const code = await report(context, list.revoke(device, waiting), {
       done: `${device} is revoked.`,
       reply: 'revoke',
     })
@@ -42,6 +42,6 @@ function revoke(
     if (!isEnforced) warn(`${back}, with all rights: run lyre devices enforce`)
     else if (mayJoin)
       warn(`${back}, because key-only may join: remove that rule, or run lyre secure rotate --now`)
-    return Math.max(code, await reviewAfterChange(stage, settings, surroundings))
+    return Math.max(code, await reviewAfterChange(context, settings, surroundings))
   })
 }

@@ -28,7 +28,7 @@ import { fill } from '../../terminal/table.ts'
 import { colourDepth } from '../../terminal/terminal.ts'
 import { type Diagnosis, type Examined, examine, type StartFailure } from './examination.ts'
 import { withIdentity } from './identity.ts'
-import { gatherFacts, hasInterface, holderOf, type Machine, systemMachine } from './machine.ts'
+import { gatherFacts, hasInterface, type Machine, portOwnerOf, systemMachine } from './machine.ts'
 
 /** The flags of `lyre doctor`. */
 type DoctorSettings = NodeSettings & WaitSettings
@@ -36,14 +36,14 @@ type DoctorSettings = NodeSettings & WaitSettings
 const WAIT_MS = 5_000
 const BEACON_PORT = 5_670
 /** Shorter timeouts than usual, so that it soon knows which peers it cannot reach. */
-const IMPATIENT: LyreOptions = {
+const SHORT_TIMEOUTS: LyreOptions = {
   evasiveTimeoutMs: 2_000,
   silentTimeoutMs: 2_500,
   lonelyAfterMs: 0,
   awaitInterface: false,
 }
-/** How often to measure whether the process gets enough processor time. */
-const TURN_MS = 100
+/** The interval at which event loop lag is sampled. */
+const TICK_MS = 100
 
 /** Adds the flags of `lyre doctor`, and what it does. */
 export function declare(subcommand: Subcommand): void {
@@ -72,14 +72,14 @@ export function doctor(
   surroundings: Surroundings,
   machine: Machine = systemMachine,
 ): Promise<number> {
-  // Another node may be using the state folder, which also counts starts.
+  // Do not use the state folder: another node may have it open, and each use counts as a start.
   const { state, remember: _, ...settings } = given
   const { port: beaconPort = BEACON_PORT, mailboxPort: mailboxPorts, wait } = settings
-  return visit({ ...settings, options: IMPATIENT }, surroundings, async (visit) => {
+  return visit({ ...settings, options: SHORT_TIMEOUTS }, surroundings, async (visit) => {
     const { lyre, failures } = await open(visit, settings, machine)
     try {
       const facts = gatherFacts(machine)
-      const course = await watchTurns(() => (lyre === undefined ? undefined : listen(visit, wait)))
+      const timing = await measureLag(() => (lyre === undefined ? undefined : listen(visit, wait)))
       const node = lyre?.diagnostics()
       const ports = { beaconPort, mailboxPorts }
       const sealing = settings.key && sealingCall(settings.key, surroundings)
@@ -89,7 +89,7 @@ export function doctor(
         sealing,
         facts: await facts,
         ...ports,
-        ...course,
+        ...timing,
       }
       const findings = examine(examined).map((one) => ({ ...one, seen: hideSecrets(one.seen) }))
       const problems = findings.filter(({ severity }) => severity === 'problem').length
@@ -103,14 +103,14 @@ export function doctor(
   })
 }
 
-/** Starts the node. If something is not available, it starts another node that does not need it. */
+/** Starts the node. If a port or a feature is not available, it retries with a node that does not need it. */
 async function open(
   { lyre: first, signal, network }: Visit,
   settings: DoctorSettings,
   machine: Machine,
 ): Promise<{ readonly lyre: Lyre | undefined; readonly failures: readonly StartFailure[] }> {
   const failures: StartFailure[] = []
-  let options: LyreOptions | undefined = asVisitor({ ...nodeOptions(settings), ...IMPATIENT })
+  let options: LyreOptions | undefined = asVisitor({ ...nodeOptions(settings), ...SHORT_TIMEOUTS })
   let lyre = first
   while (options !== undefined) {
     try {
@@ -126,8 +126,8 @@ async function open(
       const { port = BEACON_PORT } = settings
       const isTaken =
         failure.what === 'beacon-port' && ['EADDRINUSE', 'EACCES'].includes(failure.code)
-      const holder = isTaken ? await holderOf(machine, port) : undefined
-      failures.push({ ...failure, holder })
+      const portOwner = isTaken ? await portOwnerOf(machine, port) : undefined
+      failures.push({ ...failure, portOwner })
       options = without(options, failure)
       if (options !== undefined) lyre = network.createLyre(options)
     }
@@ -148,11 +148,11 @@ function failureOf(error: Error, { gossipBind }: LyreOptions, { platform }: Mach
   const isHub = gossipBind?.endsWith(`:${port}`) === true
   const host = ANY.get(address) ?? (address.includes(':') ? `[${address}]` : address)
   const isTaken = code === 'EADDRINUSE' || (code === 'EACCES' && platform === 'win32')
-  const holderAt = isTaken ? `tcp://${host}:${port}` : undefined
-  return { what: isHub ? 'gossip-port' : 'mailbox-port', ...about, holderAt }
+  const portOwnerAt = isTaken ? `tcp://${host}:${port}` : undefined
+  return { what: isHub ? 'gossip-port' : 'mailbox-port', ...about, portOwnerAt }
 }
 
-/** How to reach a program that listens at all addresses. */
+/** Maps each wildcard address to the loopback address at which such a listener can be reached. */
 const ANY: ReadonlyMap<string, string> = new Map([
   ['0.0.0.0', '127.0.0.1'],
   ['::', '[::1]'],
@@ -164,7 +164,7 @@ const ANY: ReadonlyMap<string, string> = new Map([
  */
 function without(
   options: LyreOptions,
-  { what, holderAt }: Pick<StartFailure, 'what' | 'holderAt'>,
+  { what, portOwnerAt }: Pick<StartFailure, 'what' | 'portOwnerAt'>,
 ): LyreOptions | undefined {
   const { mailboxPort, gossipBind, ...rest } = options
   switch (what) {
@@ -179,13 +179,13 @@ function without(
         ...(gossipBind !== undefined && { gossipBind }),
         // This endpoint belongs to the program that has the port. Peers would confuse the two.
         advertise: undefined,
-        seeds: [rest.seeds ?? [], holderAt ?? []].flat(),
+        seeds: [rest.seeds ?? [], portOwnerAt ?? []].flat(),
       }
     case 'gossip-port':
       return {
         ...rest,
         ...(mailboxPort !== undefined && { mailboxPort }),
-        gossipConnect: [rest.gossipConnect ?? [], holderAt ?? []].flat(),
+        gossipConnect: [rest.gossipConnect ?? [], portOwnerAt ?? []].flat(),
       }
     case 'interface':
     case 'interfaces':
@@ -194,23 +194,23 @@ function without(
   }
 }
 
-/** Waits in short steps, because a process receives nothing while it stands still, as when it starts a tool on a busy machine. */
+/** Waits in short steps, so that time in which the process is stalled and receives nothing does not count as listening. */
 async function listen({ pause }: Visit, ms: number): Promise<void> {
-  for (let leftMs = ms; leftMs > 0; leftMs -= TURN_MS) await pause(Math.min(leftMs, TURN_MS))
+  for (let leftMs = ms; leftMs > 0; leftMs -= TICK_MS) await pause(Math.min(leftMs, TICK_MS))
 }
 
-/** Measures, while `act` runs, how late the process got its turns and how far the two clocks drifted apart. */
-async function watchTurns(
+/** Measures the event loop lag, and the drift between the wall clock and the monotonic clock, while `act` runs. */
+async function measureLag(
   act: () => Promise<void> | undefined,
 ): Promise<Pick<Examined, 'lateMs' | 'jumpedMs'>> {
   const began = { wall: Date.now(), now: performance.now() }
   let lateMs = 0
-  let dueAt = began.now + TURN_MS
+  let dueAt = began.now + TICK_MS
   const timer = setInterval(() => {
     const now = performance.now()
     lateMs = Math.max(lateMs, now - dueAt)
-    dueAt = now + TURN_MS
-  }, TURN_MS)
+    dueAt = now + TICK_MS
+  }, TICK_MS)
   try {
     await act()
   } finally {
@@ -220,7 +220,7 @@ async function watchTurns(
   return { lateMs, jumpedMs }
 }
 
-// Words.
+// Formatting the report.
 
 const LABELS: Readonly<Record<Severity, string>> = {
   problem: 'PROBLEM',
@@ -228,7 +228,7 @@ const LABELS: Readonly<Record<Severity, string>> = {
   note: 'note',
   ok: 'ok',
 }
-/** Of the 16: red, yellow, cyan, green. */
+/** ANSI colour codes: red, yellow, cyan, green. */
 const COLOURS: Readonly<Record<Severity, number>> = { problem: 31, warning: 33, note: 36, ok: 32 }
 const LABEL_WIDTH = 9
 

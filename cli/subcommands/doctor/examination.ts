@@ -20,9 +20,9 @@ export interface StartFailure {
   /** The error code of the operating system, such as EADDRINUSE, or an empty text. */
   readonly code: string
   /** The process that has the port, if it is known. */
-  readonly holder?: string | undefined
+  readonly portOwner?: string | undefined
   /** The endpoint at which `doctor` connected to that process, to find out whether it is a node or a hub. */
-  readonly holderAt?: string | undefined
+  readonly portOwnerAt?: string | undefined
 }
 
 /** Everything that the findings are made from. */
@@ -31,14 +31,14 @@ export interface Examined {
   readonly node: Evidence | undefined
   readonly failures: readonly StartFailure[]
   readonly facts: Facts
-  /** The call by which a program gets the key. Undefined in an open network. */
+  /** The createLyre() call that uses the key, as source text. Undefined in an open network. */
   readonly sealing?: string | undefined
   readonly beaconPort: number
   /** The ports of --mailbox-port, which a firewall has to let in. */
   readonly mailboxPorts: { readonly from: number; readonly to: number } | undefined
-  /** How late the latest turn of the event loop was. */
+  /** The largest event loop lag. */
   readonly lateMs: number
-  /** How far the system clock and the clock of timers drifted apart. */
+  /** How far the wall clock and the monotonic clock drifted apart. */
   readonly jumpedMs: number
 }
 
@@ -48,7 +48,7 @@ export interface Diagnosis extends Omit<Finding, 'code'> {
 }
 
 const RULES_MAX = 4
-/** The recommended ports if the user chose none: the first ones that any program may use. */
+/** The ports to recommend if the user chose none: the start of the dynamic port range. */
 const SUGGESTED = { from: 49_152, to: 49_160 }
 /** How many files a node without peers opens. */
 const OWN_FILES = 64
@@ -64,7 +64,7 @@ const YEAR_MIN = 2_024
 /** All findings, the worst first. */
 export function examine(examined: Examined): Diagnosis[] {
   const isPortless = examined.failures.some(({ what }) => what === 'beacon-port')
-  const all = examined.node === undefined ? [] : findingsOf(withoutHolders(examined.node, examined))
+  const all = examined.node === undefined ? [] : findingsOf(withoutProbes(examined.node, examined))
   // If the port was not available, `doctor` itself turned the beacons off.
   const found = all.filter(({ code }) => code !== 'beacons-off' || !isPortless)
   const diagnoses: Diagnosis[] = [
@@ -103,34 +103,34 @@ function ofKey({ sealing }: Examined): Diagnosis[] {
 }
 
 /** The diagnostics without the connections that `doctor` made to find out which program uses a port. */
-function withoutHolders(node: Evidence, { failures }: Examined): Evidence {
+function withoutProbes(node: Evidence, { failures }: Examined): Evidence {
   const isAsked = ({ endpoint }: { readonly endpoint: string }) =>
-    !failures.some(({ holderAt }) => holderAt === endpoint)
+    !failures.some(({ portOwnerAt }) => portOwnerAt === endpoint)
   const { gossip, seeds = [] } = node
   const hubs = gossip?.hubs.filter(isAsked) ?? []
   return { ...node, seeds: seeds.filter(isAsked), gossip: gossip && { ...gossip, hubs } }
 }
 
 /** Whether the process that has the port answered as a node or a hub. */
-function isLyre({ holderAt }: StartFailure, node: Evidence | undefined): boolean {
-  const seed = node?.seeds?.find(({ endpoint }) => endpoint === holderAt)
-  const hub = node?.gossip?.hubs.find(({ endpoint }) => endpoint === holderAt)
+function isLyre({ portOwnerAt }: StartFailure, node: Evidence | undefined): boolean {
+  const seed = node?.seeds?.find(({ endpoint }) => endpoint === portOwnerAt)
+  const hub = node?.gossip?.hubs.find(({ endpoint }) => endpoint === portOwnerAt)
   return seed?.state === 'entered' || seed?.state === 'found' || hub?.state === 'connected'
 }
 
 function ofFailure(failure: StartFailure, { beaconPort, node, facts }: Examined): Diagnosis {
-  const { what, message, code, holder, holderAt } = failure
-  if (holderAt !== undefined && isLyre(failure, node)) {
+  const { what, message, code, portOwner, portOwnerAt } = failure
+  if (portOwnerAt !== undefined && isLyre(failure, node)) {
     const who = what === 'gossip-port' ? 'a gossip hub' : 'a node'
     return {
       code: 'port-in-use',
       severity: 'ok',
-      seen: `${who} on this machine already runs at ${holderAt}, with the port that you gave`,
+      seen: `${who} on this machine already runs at ${portOwnerAt}, with the port that you gave`,
       why: '',
       remedy: '',
     }
   }
-  const seen = holder === undefined ? message : `${message}; it belongs to ${holder}`
+  const seen = portOwner === undefined ? message : `${message}; it belongs to ${portOwner}`
   const problem = { severity: 'problem', seen } as const
   switch (what) {
     case 'interface':
@@ -156,7 +156,7 @@ function ofFailure(failure: StartFailure, { beaconPort, node, facts }: Examined)
         remedy: 'leave out --scan (LYRE_SCAN)',
       }
     case 'beacon-port':
-      return code === 'EACCES' && holder === undefined
+      return code === 'EACCES' && portOwner === undefined
         ? { ...problem, ...ofDenial(beaconPort, facts.platform) }
         : {
             ...problem,
@@ -190,7 +190,7 @@ function ofFailure(failure: StartFailure, { beaconPort, node, facts }: Examined)
   }
 }
 
-/** Systems answer EACCES for different reasons. */
+/** Explains EACCES on the beacon port, whose cause depends on the system. */
 function ofDenial(
   port: number,
   platform: NodeJS.Platform,
@@ -214,7 +214,7 @@ function ofDenial(
 
 // Firewalls.
 
-/** Firewalls for only one kind of address. */
+/** The firewalls that filter only one address family. */
 const FAMILIES: Readonly<Partial<Record<Firewall['kind'], 'IPv4' | 'IPv6'>>> = {
   iptables: 'IPv4',
   ip6tables: 'IPv6',
@@ -282,7 +282,7 @@ function commandsOf(kind: Firewall['kind'], examined: Examined): string {
   }
 }
 
-// The surroundings of the machine.
+// WSL and containers.
 
 function ofSurroundings(
   { facts, beaconPort, node }: Examined,
@@ -363,7 +363,7 @@ function ofHardware({ facts, node }: Examined): Diagnosis[] {
     }))
 }
 
-// The process.
+// Resource limits and clocks.
 
 function ofLimits({ facts: { openFilesMax }, node }: Examined): Diagnosis[] {
   if (openFilesMax === null) return []

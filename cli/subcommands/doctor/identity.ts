@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import type { Evidence } from '../../../src/index.ts'
 import type { Machine } from './machine.ts'
 
-/** The evidence with the identity of the folder, unless the only peer with that identity is the node of this machine. */
+/** Adds the identity of the state folder to the evidence, unless the only peer with that identity runs on this machine. */
 export function withIdentity(
   node: Evidence,
   folder: string | undefined,

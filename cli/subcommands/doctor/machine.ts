@@ -113,7 +113,7 @@ export async function gatherFacts(machine: Machine): Promise<Facts> {
 }
 
 /** The process that has a UDP port, or undefined if it cannot be found. */
-export async function holderOf(machine: Machine, port: number): Promise<string | undefined> {
+export async function portOwnerOf(machine: Machine, port: number): Promise<string | undefined> {
   if (machine.platform === 'win32') {
     const table = (await machine.run('netstat', ['-ano', '-p', 'UDP'])) ?? ''
     const [, pid] = new RegExp(`^ *UDP +\\S+:${port} +\\S+ +(\\d+)`, 'm').exec(table) ?? []
@@ -127,7 +127,7 @@ export async function holderOf(machine: Machine, port: number): Promise<string |
   const table = await machine.run('ss', ['-H', '-ulpn', `sport = :${port}`])
   const [, name, pid] = /users:\(\("([^"]+)",pid=(\d+)/.exec(table ?? '') ?? []
   if (name !== undefined) return `${name}, process ${pid}`
-  // The kernel only reports the user of the process.
+  // Without the output of `ss`, fall back to /proc/net/udp, which only names the user.
   const hex = port.toString(16).toUpperCase().padStart(4, '0')
   const line = machine.read('/proc/net/udp')?.match(new RegExp(`: [0-9A-F]{8}:${hex} .*`))?.[0]
   const [user] = line?.split(/\s+/).slice(7) ?? []
@@ -175,7 +175,7 @@ async function firewallsOf(machine: Machine): Promise<Firewall[]> {
     const open = ports?.trim() || 'none'
     found.push({ kind: 'firewalld', rules: [`open ports: ${open}`] })
   }
-  // ufw and firewalld create rules for the others, so listing those would add nothing.
+  // ufw and firewalld generate iptables or nftables rules, so listing those would add nothing.
   if (found.length > 0) return found
   const dropping = (tables ?? '').split('\n').filter(isDropping)
   const dropping6 = (tables6 ?? '').split('\n').filter(isDropping)
@@ -223,13 +223,13 @@ function droppingRules(ruleset: string): string[] {
 async function wirelessOf(machine: Machine): Promise<Wireless[]> {
   const { read, list, run } = machine
   const table = read('/proc/net/wireless') ?? ''
-  const told = [...table.matchAll(/^\s*([^\s:|]+):/gm)].map(([, name = '']) => name)
+  const listed = [...table.matchAll(/^\s*([^\s:|]+):/gm)].map(([, name = '']) => name)
   const seen = list(INTERFACES).filter((name) => list(`${INTERFACES}/${name}/phy80211`).length > 0)
-  const names = [...new Set([...told, ...seen])]
+  const names = [...new Set([...listed, ...seen])]
   return Promise.all(
     names.map(async (name) => {
-      const said = await run('iw', ['dev', name, 'get', 'power_save'])
-      const [, state] = /power save: (on|off)/i.exec(said ?? '') ?? []
+      const output = await run('iw', ['dev', name, 'get', 'power_save'])
+      const [, state] = /power save: (on|off)/i.exec(output ?? '') ?? []
       return { name, powerSave: state === undefined ? null : state === 'on' }
     }),
   )

@@ -7,11 +7,11 @@ export interface Ports {
   readonly tcp: string
 }
 
-/** How to do things on one system. */
+/** The commands and advice for one operating system. */
 interface Tools {
   readonly addresses: string
   readonly routes: string
-  readonly holder: (protocol: 'UDP' | 'TCP') => string
+  readonly showPortOwner: (protocol: 'UDP' | 'TCP') => string
   readonly allow: (ports: Ports) => string
   readonly moreFiles: string
   readonly setClock: string
@@ -21,7 +21,7 @@ interface Tools {
 const WINDOWS: Tools = {
   addresses: 'ipconfig',
   routes: 'route print',
-  holder: (protocol) => `netstat -ano -p ${protocol}`,
+  showPortOwner: (protocol) => `netstat -ano -p ${protocol}`,
   allow: ({ udp, tcp }) => {
     const rule = 'netsh advfirewall firewall add rule name=Lyre dir=in action=allow'
     return `as administrator, run ${rule} protocol=UDP localport=${udp}, then ${rule} protocol=TCP localport=${tcp}; also remove rules that block node.exe`
@@ -34,7 +34,7 @@ const WINDOWS: Tools = {
 const BSD: Tools = {
   addresses: 'ifconfig',
   routes: 'netstat -rn',
-  holder: (protocol) => `sudo lsof -nP -i${protocol}`,
+  showPortOwner: (protocol) => `sudo lsof -nP -i${protocol}`,
   allow: ({ udp, tcp }) => `let UDP ${udp} and TCP ${tcp} pass the packet filter`,
   moreFiles: 'run ulimit -n 4096 before the node starts',
   setClock: 'turn on the network time of the system',
@@ -65,11 +65,11 @@ export function remedyOn(
     case 'interfaces-unlisted':
       return 'give an address of this machine (interface, --interface 192.168.1.7)'
     case 'beacon-port-taken':
-      return `end that program (${tools.holder('UDP')} shows it), or ${otherPort}`
+      return `end that program (${tools.showPortOwner('UDP')} shows it), or ${otherPort}`
     case 'mdns-closed':
-      return `find the program that blocks the port: ${tools.holder('UDP')}`
+      return `find the program that blocks the port: ${tools.showPortOwner('UDP')}`
     case 'gossip-port-taken':
-      return `find the program that has the port: ${tools.holder('TCP')}. Mostly it is another hub on this machine`
+      return `find the program that has the port: ${tools.showPortOwner('TCP')}. Mostly it is another hub on this machine`
     case 'own-beacons-missing':
       return remedy.includes('127.0.0.1') ? 'use 127.0.0.1 too' : tools.allow(ports)
     case 'inbound-blocked':

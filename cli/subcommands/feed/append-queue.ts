@@ -1,5 +1,5 @@
-// Lets calls of `lyre feed append` take turns with one folder. A call that only waits for readers gives way to the next one, which
-// then hands over the entries of both.
+// Queues concurrent `lyre feed append` processes that share one state folder. A process that is only waiting for readers yields to the next
+// one, which then delivers the entries of both.
 
 import { createHash } from 'node:crypto'
 import { formatDuration } from '../../shared/flags.ts'
@@ -7,14 +7,14 @@ import type { Surroundings } from '../../shared/surroundings.ts'
 import { pause, type Visit } from '../../shared/visit.ts'
 import { type FeedSettings, isFolderInUse, visitFeeds } from './settings.ts'
 
-/** How long another process may have the folder, beyond the time for which it waits for readers. */
-const TURN_MS = 30_000
+/** How long another process may hold the folder, in addition to the time for which it waits for readers. */
+const FOLDER_WAIT_MS = 30_000
 const RETRY_MS = 250
-/** A call has this time to meet its readers before it gives way. */
-const LOOK_MS = 500
+/** How often to check for a waiting process. It is also the minimum time to find readers before yielding. */
+const POLL_MS = 500
 
-/** Like visitFeeds(), but it waits while another process gives a new folder its identity. No node can be created meanwhile. */
-export async function visitInTurn(
+/** Like visitFeeds(), but retries while another process initializes a new folder, during which no node can be created. */
+export async function visitWhenFree(
   settings: FeedSettings,
   surroundings: Surroundings,
   act: (visit: Visit) => Promise<number>,
@@ -28,7 +28,7 @@ export async function visitInTurn(
         return act(visit)
       })
     } catch (error) {
-      if (hasNode || !isFolderInUse(error) || waitedMs >= TURN_MS) throw error
+      if (hasNode || !isFolderInUse(error) || waitedMs >= FOLDER_WAIT_MS) throw error
     }
     await pause(RETRY_MS, signal, network).catch(() => {})
     if (signal.aborted) return Number(signal.reason)
@@ -36,52 +36,53 @@ export async function visitInTurn(
 }
 
 /**
- * Starts the node as soon as its folder is free. The time begins again whenever the folder changes hands, so a queue can have any length.
- * @param waitMs how long this call would wait for readers. Calls that overlap mostly have the same flags.
+ * Starts the node as soon as its folder is free. The timeout restarts whenever another process gets the folder, so the queue can have any
+ * length.
+ * @param waitMs how long this process would wait for readers. Concurrent ones mostly have the same flags.
  */
-export async function startInTurn(visit: Visit, feed: string, waitMs: number): Promise<void> {
+export async function startWhenFree(visit: Visit, feed: string, waitMs: number): Promise<void> {
   const { lyre, network, signal, warn } = visit
-  let [holder, lateAt] = ['', 0]
+  let [inUseMessage, lateAt] = ['', 0]
   for (;;) {
     try {
       await lyre.start({ signal })
       break
     } catch (error) {
       if (!isFolderInUse(error)) throw error
-      const patienceMs = TURN_MS + waitMs
-      if (holder === '') {
-        warn(`waiting up to ${formatDuration(patienceMs)} for another process to leave --state`)
+      const timeoutMs = FOLDER_WAIT_MS + waitMs
+      if (inUseMessage === '') {
+        warn(`waiting up to ${formatDuration(timeoutMs)} for another process to leave --state`)
       }
-      const isNewTurn = await withMarker(visit, feed, (path) =>
+      const hasChangedOwner = await withMarker(visit, feed, (path) =>
         lyre.disk.writeFile(path, '', { flag: 'wx' }),
       )
-      if (isNewTurn || error.message !== holder) lateAt = network.now + patienceMs
+      if (hasChangedOwner || error.message !== inUseMessage) lateAt = network.now + timeoutMs
       if (network.now >= lateAt) throw error
-      holder = error.message
+      inUseMessage = error.message
       await visit.pause(RETRY_MS)
     }
   }
   await withMarker(visit, feed, (path) => lyre.disk.unlink(path))
 }
 
-/** Calls back once when another call waits for the folder. @returns a function that ends the watch. */
+/** Calls back once when another process is waiting for the folder. @returns a function that ends the watch. */
 export function onQueue(visit: Visit, feed: string, callback: () => void): () => void {
   const { lyre, network } = visit
   let isOver = false
-  const look = async () => {
+  const poll = async () => {
     const isWanted = await withMarker(visit, feed, (path) => lyre.disk.stat(path))
     if (isOver) return
     if (isWanted) callback()
-    else cancel = network.schedule(LOOK_MS, look)
+    else cancel = network.schedule(POLL_MS, poll)
   }
-  let cancel = network.schedule(LOOK_MS, look)
+  let cancel = network.schedule(POLL_MS, poll)
   return () => {
     isOver = true
     cancel()
   }
 }
 
-/** Acts on the empty file by which a call says that it waits. @returns false if that fails, or if the node has no folder. */
+/** Runs `act` on the empty marker file that signals a waiting process. @returns false if that fails, or if the node has no folder. */
 async function withMarker(
   { lyre }: Visit,
   feed: string,

@@ -10,7 +10,7 @@ import type { Surroundings } from '../../shared/surroundings.ts'
 import { find, type Visit } from '../../shared/visit.ts'
 import { clean } from '../../terminal/controls.ts'
 import { type BadLine, isBlank, readLines } from '../../terminal/lines.ts'
-import { onQueue, startInTurn, visitInTurn } from './append-queue.ts'
+import { onQueue, startWhenFree, visitWhenFree } from './append-queue.ts'
 import {
   type FeedSettings,
   feedOptions,
@@ -33,7 +33,7 @@ interface AppendSettings extends FeedSettings {
   readonly confirm?: true
 }
 
-/** Appends the value that a word or a line stands for. */
+/** Parses an argument or an input line, and appends its value. */
 type Append = (line: string) => Promise<void>
 
 const WAIT_MS = 5_000
@@ -126,9 +126,9 @@ async function appendValues(
     }
   }
   let isOffline = false
-  const code = await visitInTurn(settings, surroundings, async (visit) => {
+  const code = await visitWhenFree(settings, surroundings, async (visit) => {
     try {
-      await startInTurn(visit, name, wait)
+      await startWhenFree(visit, name, wait)
     } catch (error) {
       if (memory || visit.signal.aborted || isFolderInUse(error)) throw error
       visit.warn(`the node cannot start, so entries are only stored: ${(error as Error).message}`)
@@ -138,14 +138,14 @@ async function appendValues(
     return act(visit, wait)
   })
   if (!isOffline) return code
-  // A missing WiFi adapter must not cost a reading.
+  // Store the entries without a network, so that a missing WiFi adapter does not lose a sensor reading.
   return visitFeeds(withoutNetwork(settings), surroundings, async (visit) => {
-    await startInTurn(visit, name, wait)
+    await startWhenFree(visit, name, wait)
     return act(visit, 0)
   })
 }
 
-/** The settings of a node that holds the state folder, and meets no other node. */
+/** The settings of an offline node, which only opens the state folder. */
 function withoutNetwork(settings: FeedSettings): FeedSettings {
   const isKept = ([flag]: [string, unknown]) => ['name', 'state', 'key', 'json'].includes(flag)
   const kept = Object.fromEntries(Object.entries(settings).filter(isKept))
@@ -195,8 +195,7 @@ async function* linesOf(
 }
 
 /**
- * Lines that arrive together share one sync. A bad line or a full disk does not end the command, because the next reading may be
- * stored again.
+ * Lines that arrive together share one fsync. A bad line or a full disk does not end the command, because later lines may succeed.
  * @returns whether all lines were appended.
  */
 async function appendLines(
@@ -236,8 +235,8 @@ async function appendLines(
 }
 
 /**
- * Waits until the entries have left.
- * @returns false if the time is up, a signal has arrived, or another call takes over; the error if entries were deleted first.
+ * Waits until a reader or a keeper has fetched the entries.
+ * @returns false on timeout, on a signal, or if another process takes over; the error if entries were deleted first.
  */
 async function handOver(
   feed: Feed,
@@ -250,7 +249,7 @@ async function handOver(
   const signal = AbortSignal.any([visit.signal, leaving.signal])
   const endWatch = isInMemory ? undefined : onQueue(visit, feed.name, () => leaving.abort())
   try {
-    // The first reader must not end the command before the others have answered the beacon.
+    // find() waits until all nodes have answered the beacon, so that the first reader does not end the command early.
     await Promise.all([
       feed.fetched({ signal, timeoutMs }),
       find(lyre, { network, timeoutMs, signal, poll: () => lyre.peers()[0] }).catch(() => {}),

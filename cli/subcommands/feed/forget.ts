@@ -7,10 +7,10 @@ import {
   openFeed,
 } from '../../../src/libraries/feeds/index.ts'
 import {
-  type LookSettings,
+  type MinimumWaitSettings,
   type NodeSettings,
   withJson,
-  withLook,
+  withMinimumWait,
   withName,
   withNetwork,
 } from '../../shared/flags.ts'
@@ -22,9 +22,9 @@ import { clean } from '../../terminal/controls.ts'
 import { isFolderInUse, isForbidden } from './settings.ts'
 
 /** The flags of `lyre feed forget`. */
-type ForgetSettings = NodeSettings & LookSettings
+type ForgetSettings = NodeSettings & MinimumWaitSettings
 
-/** A node that still lists the reader after this time is named as a failure. It publishes its status within a second. */
+/** A node that still lists the reader after this time is reported as a failure. Nodes publish their status within a second. */
 const CONFIRM_MS = 4_000
 const POLL_MS = 100
 
@@ -33,7 +33,7 @@ export function declareForget(subcommand: Subcommand): void {
   subcommand
     .argument('<feed>', 'the name of the feed')
     .argument('<reader>', 'its name or id, as lyre feed status shows them')
-  withLook(subcommand)
+  withMinimumWait(subcommand)
   withNetwork(withJson(withName(subcommand))).addHelpText(
     'after',
     `
@@ -63,7 +63,7 @@ async function forget(
     )
   } catch (error) {
     if (!isFolderInUse(error)) throw error
-    // The node that has the folder is among the peers.
+    // The node that holds the folder is running, so reach it as a peer instead.
     const { state: _, remember: __, ...rest } = settings
     return await forget(rest, surroundings, name, word)
   }

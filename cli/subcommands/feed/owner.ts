@@ -1,14 +1,14 @@
-// Tells the position of `lyre feed read` without --name from that of a program. Default names change with the user and the machine,
-// and a program may choose a name of the same form, so the state folder records them.
+// Decides whether a saved read position belongs to `lyre feed read` without --name, or to a named program. The name alone cannot show that:
+// default names vary with user and machine, and a program may use a similar one. So the state folder records them.
 
 import { createHash } from 'node:crypto'
 import { type Lyre, saveFile } from '../../../src/index.ts'
 import type { Feed } from '../../../src/libraries/feeds/index.ts'
 
 /**
- * Records that the position is that of the command, unless it belongs to a reader with a name of its own.
+ * Records that the read position belongs to this command, unless it belongs to a reader with an explicit name.
  * @param lyre a node with the default name and a state folder.
- * @returns the name of that reader.
+ * @returns the name of that other reader.
  */
 export async function claimPosition(lyre: Lyre, feed: Feed): Promise<string | undefined> {
   const { disk, name } = lyre
@@ -23,10 +23,10 @@ export async function claimPosition(lyre: Lyre, feed: Feed): Promise<string | un
   if (readerName !== name && !names.includes(readerName)) return readerName
   if (names.includes(name)) return undefined
   try {
-    // The position has the former name until it is saved.
+    // Record both names, because the position keeps the former one until it is saved.
     await saveFile(disk, await findFile(), `${readerName}\n${name}\n`)
   } catch {
-    // A full disk must not stop the reader. Without the file, a call after a rename only looks, and says so.
+    // A full disk must not stop the reader. Without the file, a run under a new default name only peeks, and prints a warning.
   }
   return undefined
 }

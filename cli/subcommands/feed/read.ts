@@ -1,4 +1,4 @@
-// `lyre feed read`: prints entries. An entry is finished only when its line has been written.
+// `lyre feed read`: prints entries. An entry counts as read only after its line has been written.
 
 import type { Writable } from 'node:stream'
 import { valueToJson } from '../../../json/data.ts'
@@ -29,7 +29,7 @@ interface ReadSettings extends FeedSettings {
   readonly orderWait?: number
 }
 
-/** Ends a reading before its first entry. */
+/** Thrown to stop reading before the first entry, for `--count 0`. */
 const ENOUGH = Symbol('enough')
 
 const CAUSES: Readonly<Record<FeedGap['cause'], string>> = {
@@ -104,8 +104,9 @@ function read(settings: ReadSettings, surroundings: Surroundings, name: string):
 }
 
 /**
- * Resolves when the system has taken the text.
- * @param signal is also aborted when the output fails. @throws its reason.
+ * Resolves when the operating system has accepted the text.
+ * @param signal is also aborted when the output fails.
+ * @throws its reason.
  */
 function write(output: Writable, text: string, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {

@@ -42,8 +42,8 @@ export type FeedFlag = readonly [flags: string, what: string, parse?: (text: str
 export const KEEPER_FLAG: FeedFlag = ['--keeper', 'also store copies for absent readers']
 
 const BYTES_MIN = 65_536
-/** The subcommands print these as a gap and as an error. */
-const SAID_BY_SUBCOMMANDS: readonly string[] = ['feed-gap', 'feed-full']
+/** These warnings are not printed, because the subcommands already report them as a gap and as an error. */
+const REPORTED_BY_SUBCOMMANDS: readonly string[] = ['feed-gap', 'feed-full']
 
 const STORE_FLAGS: readonly FeedFlag[] = [
   ['--max <size>', 'delete the oldest entries beyond this size (at first 64M)', parseMax],
@@ -118,13 +118,15 @@ export function visitFeeds(
     visit.lyre.on(
       'warning',
       ({ code, text }) =>
-        code.startsWith('feed-') && !SAID_BY_SUBCOMMANDS.includes(code) && visit.warn(clean(text)),
+        code.startsWith('feed-') &&
+        !REPORTED_BY_SUBCOMMANDS.includes(code) &&
+        visit.warn(clean(text)),
     )
     return act(visit)
   })
 }
 
-/** Whether the list of devices has refused something that this node has tried. The warning has named the rule. */
+/** Whether the rules of the device list have refused an action of this node. A warning has already named the rule. */
 export function isForbidden(lyre: Lyre): boolean {
   const own = lyre.device?.name
   return lyre.problems().some(({ code, subject }) => code === 'forbidden' && subject === own)

@@ -2,10 +2,10 @@
 
 import { findFeeds, type PeerFeedStatus } from '../../../src/libraries/feeds/index.ts'
 import {
-  type LookSettings,
+  type MinimumWaitSettings,
   type NodeSettings,
   withJson,
-  withLook,
+  withMinimumWait,
   withName,
   withNetwork,
 } from '../../shared/flags.ts'
@@ -26,7 +26,7 @@ import { sizeOf } from '../../terminal/progress-bar.ts'
 import { tableOf } from '../../terminal/table.ts'
 
 /** The flags of `lyre feed status`. */
-type StatusSettings = NodeSettings & PeerFilterSettings & LookSettings
+type StatusSettings = NodeSettings & PeerFilterSettings & MinimumWaitSettings
 
 /** Longer names are cut. */
 const CELL_LENGTH_MAX = 60
@@ -35,7 +35,7 @@ const HEADS = ['FEED', 'NODE', 'ROLES', 'ENTRIES', 'SIZE', 'READER', 'BACKLOG']
 /** Adds the flags of `lyre feed status`, and what it does. */
 export function declareStatus(subcommand: Subcommand): void {
   subcommand.argument('[feed]', 'show only this feed')
-  withLook(withPeerFilter(subcommand, 'feeds and backlogs of'))
+  withMinimumWait(withPeerFilter(subcommand, 'feeds and backlogs of'))
   withNetwork(withJson(withName(subcommand))).addHelpText(
     'after',
     `
@@ -63,7 +63,7 @@ function showStatus(
       .filter((feed) => name === undefined || feed.name === name)
       .map((feed) => ({
         ...feed,
-        // The writers know the backlog of a reader.
+        // With --peer, keep the matching readers of every node, because a reader's backlog is reported by the writers.
         readers: feed.readers
           .filter(({ name }) => isChosen(feed.peer, settings) || isNameChosen(lyre, name, settings))
           .sort((a, b) => compareTexts(a.name, b.name)),

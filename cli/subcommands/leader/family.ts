@@ -1,4 +1,4 @@
-// A command and all processes that it has started, also those that have left its group, as under timeout, `set -m` or setsid.
+// A command and all its descendants, including those that have left its process group, as under timeout, `set -m` or setsid.
 
 import { randomBytes } from 'node:crypto'
 import { HAS_GROUPS, signalGroup } from './process-group.ts'
@@ -7,30 +7,30 @@ import { listProcesses, type ProcessRow } from './process-table.ts'
 /** Each round also kills the processes that were started during the one before. */
 const KILL_ROUNDS_MAX = 20
 
-/** A new name for the variable that marks one run. A nested `lyre leader run` adds its own, and keeps this one. */
-export function drawMark(): string {
+/** A random name for the environment variable that marks the processes of one run. A nested `lyre leader run` adds its own. */
+export function createMarker(): string {
   return `LYRE_RUN_${randomBytes(8).toString('hex').toUpperCase()}`
 }
 
-/** Whether a text is a result of drawMark(). Any other text could be in the environment of any process. */
-export function isMark(text: string): boolean {
+/** Whether a string came from createMarker(). Any other string could match the environment of unrelated processes. */
+export function isMarker(text: string): boolean {
   return /^LYRE_RUN_[\dA-F]{16}$/.test(text)
 }
 
 /** The processes of one run of a command. */
-export class Family {
+export class ProcessTree {
   readonly #pid: number
-  readonly #mark: string
+  readonly #marker: string
   /** The ids of the processes that were found before. Their parents may have ended meanwhile. */
   readonly #known = new Set<string>()
 
   /**
-   * @param pid of the command, which leads a session of its own.
-   * @param mark the name of a variable that only this run has in its environment.
+   * @param pid the pid of the command, which is a session leader.
+   * @param marker the name of an environment variable that only this run has.
    */
-  constructor(pid: number, mark: string) {
+  constructor(pid: number, marker: string) {
     this.#pid = pid
-    this.#mark = mark
+    this.#marker = marker
   }
 
   /** Whether any of its processes lives. */
@@ -47,8 +47,8 @@ export class Family {
   }
 
   /**
-   * Kills all processes. It does not wait, because a killed process runs no more code, even if it hangs in the kernel.
-   * @returns those that go on, because they belong to another user.
+   * Sends SIGKILL to all processes. It does not wait, because a killed process runs no more code, even if it hangs in the kernel.
+   * @returns the pids that survive, because they belong to another user.
    */
   kill(): number[] {
     const [tried, refused] = [new Set<string>(), [] as number[]]
@@ -64,12 +64,14 @@ export class Family {
     return refused
   }
 
-  /** @returns undefined if the system does not show them. On Windows, signalGroup() finds them. */
+  /** @returns undefined if the system cannot list processes. On Windows, signalGroup() finds the descendants instead. */
   #members(): ProcessRow[] | undefined {
     const rows = HAS_GROUPS ? listProcesses() : undefined
     if (rows === undefined) return undefined
     const isMember = (row: ProcessRow) =>
-      (row.session ?? row.group) === this.#pid || this.#known.has(row.id) || row.carries(this.#mark)
+      (row.session ?? row.group) === this.#pid ||
+      this.#known.has(row.id) ||
+      row.hasInEnvironment(this.#marker)
     const members = new Set(rows.filter(isMember))
     for (const { pid, id } of members) {
       this.#known.add(id)

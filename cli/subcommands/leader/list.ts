@@ -1,7 +1,7 @@
 // `lyre leader list`: lists the roles in the network, and leaves.
 
 import { findRoles, type RoleStatus } from '../../../src/libraries/leaders/index.ts'
-import type { LookSettings, NodeSettings } from '../../shared/flags.ts'
+import type { MinimumWaitSettings, NodeSettings } from '../../shared/flags.ts'
 import { completenessOf } from '../../shared/missing.ts'
 import { compareTexts, sorted } from '../../shared/order.ts'
 import { isNameChosen, type PeerFilterSettings, reportEmpty } from '../../shared/peer-flags.ts'
@@ -11,7 +11,7 @@ import { clean } from '../../terminal/controls.ts'
 import { tableOf } from '../../terminal/table.ts'
 
 /** The flags of `lyre leader list`. */
-type ListSettings = NodeSettings & PeerFilterSettings & LookSettings
+type ListSettings = NodeSettings & PeerFilterSettings & MinimumWaitSettings
 
 /** Longer texts are cut. */
 const CELL_LENGTH_MAX = 60

@@ -5,8 +5,8 @@ import {
   parseDuration,
   parseText,
   withJson,
-  withLook,
   withMetrics,
+  withMinimumWait,
   withName,
   withNetwork,
 } from '../../shared/flags.ts'
@@ -76,7 +76,7 @@ Examples:
     .command('list')
     .description('list roles, leaders and missing voters') as Subcommand
   withPeerFilter(list, 'roles of', { prefix: ['leader'] })
-  withLook(list, ['leader'])
+  withMinimumWait(list, ['leader'])
   withNetwork(withJson(withName(list))).addHelpText(
     'after',
     `

@@ -1,24 +1,24 @@
-// What `lyre leader run` and its watchdog tell each other, and the time on which they agree.
+// The IPC messages between `lyre leader run` and its watchdog process, and the clock that they share.
 
 import { uptime } from 'node:os'
 
-/** How often both look at the clock, because timers do not count sleep. */
-export const LOOK_MS = 50
+/** How often both processes poll the clock. They cannot use one long timer, because timers pause while the machine sleeps. */
+export const POLL_MS = 50
 /** The uptime of Linux and Windows advances in steps of 10 to 16 ms, and that of other systems in seconds. */
 const STEP_MS = ['linux', 'android', 'win32'].includes(process.platform) ? 20 : 1_000
 
-/** A moment in milliseconds on two clocks that all processes share. One is fine, and the other counts sleep. */
+/** A time in milliseconds on two system-wide clocks: `monotonic` is precise, and `uptime` includes system sleep. */
 export interface Instant {
   readonly monotonic: number
   readonly uptime: number
 }
 
-/** How long the command may run, counted from `from`. So an order that arrives late extends nothing. */
+/** How long the command may run. The times count from `from`, so a delayed message cannot extend them. */
 export interface Allowance {
   readonly from: Instant
-  /** Until SIGTERM. */
+  /** Milliseconds until SIGTERM. */
   readonly termMs: number
-  /** Until SIGKILL. */
+  /** Milliseconds until SIGKILL. */
   readonly killMs: number
 }
 
@@ -26,14 +26,14 @@ export interface Allowance {
 export interface Job {
   readonly command: readonly string[]
   readonly variables: Readonly<Record<string, string | undefined>>
-  /** The name of a variable that it gets as well. Its processes are recognized by it. */
+  /** The name of an extra environment variable, by which the command's processes are recognized. */
   readonly mark: string
   /** The file descriptor for its standard output. */
   readonly output: 1 | 2
 }
 
 /** A message to the watchdog. */
-export type Order =
+export type WatchdogRequest =
   | { readonly type: 'run'; readonly job: Job; readonly allowance: Allowance }
   | { readonly type: 'renew'; readonly allowance: Allowance }
   | { readonly type: 'end' }
@@ -43,20 +43,20 @@ export type Order =
 export type Ending =
   /** It ended by itself, with this exit code. */
   | { readonly cause: 'exit'; readonly code: number }
-  /** The watchdog ended it, because of an order or because its allowance ran out. */
+  /** The watchdog ended it, on request or because its allowed time ran out. */
   | { readonly cause: 'ended' }
   /** These processes belong to another user, so no signal reaches them. */
   | { readonly cause: 'survived'; readonly pids: readonly number[] }
   | { readonly cause: 'unstarted'; readonly message: string }
 
 /** A message from the watchdog. */
-export type Report =
+export type WatchdogReport =
   | { readonly type: 'ready' }
   | { readonly type: 'started'; readonly pid: number; readonly mark: string }
   | { readonly type: 'ended'; readonly ending: Ending }
   | { readonly type: 'written'; readonly fd: 1 | 2; readonly failure: WriteFailure | undefined }
 
-/** The error of the system for a text that the watchdog could not write. */
+/** The system error of a failed write by the watchdog. */
 export interface WriteFailure {
   readonly code: string | undefined
   readonly message: string

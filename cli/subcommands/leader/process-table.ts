@@ -8,18 +8,18 @@ export interface ProcessRow {
   readonly pid: number
   readonly parent: number
   readonly group: number
-  /** Only Linux shows it. */
+  /** The session id. Only available on Linux. */
   readonly session?: number
   /** Differs between two processes that have had the same pid. */
   readonly id: string
   /** Whether it was started with an environment that contains this text. */
-  carries(text: string): boolean
+  hasInEnvironment(text: string): boolean
 }
 
 /** @returns undefined if the system does not show its processes. */
 export function listProcesses(): ProcessRow[] | undefined {
   if (!['linux', 'android'].includes(process.platform)) return askPs()
-  // The /proc of another PID namespace has the numbers of other processes.
+  // If /proc belongs to another PID namespace, its pids mean other processes.
   if (!readProc('self/stat').startsWith(`${process.pid} `)) return undefined
   return readdirSync('/proc').flatMap(readRow)
 }
@@ -30,7 +30,7 @@ function readRow(name: string): ProcessRow[] {
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
   const [state, parent, group, session] = fields
   const [threadCount, startedAt] = [fields[17], fields[19]]
-  // A container without init keeps dead processes for ever. A process also counts as dead when only its first thread is.
+  // Skip zombies, which a container without init never reaps. State Z with several threads means that only the main thread has ended.
   if (stat === '' || (state === 'Z' && Number(threadCount) <= 1)) return []
   return [
     {
@@ -39,12 +39,12 @@ function readRow(name: string): ProcessRow[] {
       group: Number(group),
       session: Number(session),
       id: `${name} ${startedAt}`,
-      carries: (text) => readProc(`${name}/environ`).includes(text),
+      hasInEnvironment: (text) => readProc(`${name}/environ`).includes(text),
     },
   ]
 }
 
-/** @returns nothing if the process has ended, or hides the file. */
+/** @returns an empty string if the process has ended, or the file is not readable. */
 function readProc(path: string): string {
   try {
     return readFileSync(`/proc/${path}`, 'latin1')
@@ -67,6 +67,8 @@ function askPs(): ProcessRow[] | undefined {
     const [pid, parent, group, state = 'Z', ...rest] = line.trim().split(/\s+/, 9)
     if (!/^\d+$/.test(pid ?? '') || state.startsWith('Z')) return []
     const numbers = { pid: Number(pid), parent: Number(parent), group: Number(group) }
-    return [{ ...numbers, id: [pid, ...rest].join(' '), carries: (text) => line.includes(text) }]
+    return [
+      { ...numbers, id: [pid, ...rest].join(' '), hasInEnvironment: (text) => line.includes(text) },
+    ]
   })
 }

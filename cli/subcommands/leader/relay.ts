@@ -1,5 +1,5 @@
-// The lines of `lyre leader run` go through its watchdog. A stream that is shared with a command blocks its writers while it is
-// full, and the node has to go on renewing its lease. A thread of its own would not do, because a process cannot exit while one blocks.
+// `lyre leader run` writes its output through the watchdog. A stream shared with the child command blocks its writers while it is full, and
+// the node has to keep renewing its lease. A worker thread would not help, because a blocked thread prevents exit.
 
 import { write } from 'node:fs'
 import { Writable } from 'node:stream'
@@ -7,7 +7,7 @@ import { finished } from 'node:stream/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isatty } from 'node:tty'
 import { promisify } from 'node:util'
-import { LOOK_MS, type WriteFailure } from './orders.ts'
+import { POLL_MS, type WriteFailure } from './orders.ts'
 
 /** After a signal, the reader has this long to take the last lines. */
 const LAST_LINES_MS = 1_000
@@ -31,7 +31,7 @@ export class Relay extends Writable {
     const { fd } = this.#stream
     // After close() has given up, a write would block.
     const writeHere = () => void (this.destroyed || this.#stream.write(text, done))
-    // Only the stream of Node.js converts a text for the console of Windows.
+    // Write directly to a Windows console, because only the Node.js stream converts text for it.
     if ((fd !== 1 && fd !== 2) || (process.platform === 'win32' && isatty(fd))) writeHere()
     else this.#forward(fd, text).then((isWritten) => (isWritten ? done() : writeHere()), done)
   }
@@ -47,7 +47,7 @@ export class Relay extends Writable {
     if (signal.aborted) void giveUp()
     else signal.addEventListener('abort', giveUp, { signal: closed.signal })
     const gone = finished(this).catch(() => {})
-    // After end(), a late line would destroy the stream with all lines that wait.
+    // Do not call end(): a late write would then destroy the stream, with all its queued lines.
     while (this.writableLength > 0 && !this.destroyed) {
       await Promise.race([gone, new Promise((resolve) => this.write('', resolve))])
     }
@@ -56,7 +56,7 @@ export class Relay extends Writable {
   }
 }
 
-/** The part of the watchdog. It blocks only a thread of the pool. */
+/** The watchdog's side of a Relay. The write blocks only a thread of the libuv pool. */
 export async function writeInBackground(
   fd: 1 | 2,
   text: string,
@@ -67,7 +67,7 @@ export async function writeInBackground(
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException
       if (code !== 'EAGAIN') return { code, message }
-      await sleep(LOOK_MS)
+      await sleep(POLL_MS)
     }
   }
   return undefined

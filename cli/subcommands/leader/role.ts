@@ -1,4 +1,4 @@
-// What `lyre leader run` and `vote` share: a node that takes part in a role, and says what happens to it.
+// Shared by `lyre leader run` and `vote`: runs a node that takes part in an election, and reports leaders and warnings.
 
 import { type Lyre, UsageError } from '../../../src/index.ts'
 import { type Leader, vote, watchLeader } from '../../../src/libraries/leaders/index.ts'
@@ -34,12 +34,12 @@ export function votersOf({ voters }: RoleSettings): readonly string[] | 'none' {
 
 /**
  * Starts the node, and reports leaders and warnings until `work` is done.
- * @param options `say` writes a line for a person. `work` takes part in the role, and ends when the node stops.
+ * @param options `print` writes a line of text. `work` takes part in the role, and ends when the node stops.
  */
 export async function takePart(
   { lyre, output, signal, tell, warn }: Visit,
   role: string,
-  { say, work }: { say(line: string): void; work(): Promise<unknown> },
+  { print, work }: { print(line: string): void; work(): Promise<unknown> },
 ): Promise<void> {
   lyre.on('warning', (warning) => {
     if (!WARNINGS.includes(warning.code)) return
@@ -51,15 +51,15 @@ export async function takePart(
   })
   const working = work()
   const start = async () => {
-    // Wrong options end the subcommand before it joins the network.
+    // Let `work` reject invalid options before the node joins the network.
     await Promise.race([working, new Promise<void>((resolve) => lyre.clock.defer(resolve))])
     watchLeader(lyre, role, (leader) => {
-      say(describeLeader(lyre, role, leader))
+      print(describeLeader(lyre, role, leader))
       tell({ event: 'leader', time: Date.now(), role, leader: leader ?? null })
     })
     await lyre.start({ signal })
     const { uuid, name, endpoint } = lyre
-    say(`${clean(name)} waits for a leader of ${clean(role)}`)
+    print(`${clean(name)} waits for a leader of ${clean(role)}`)
     tell({ event: 'start', time: Date.now(), uuid, name, endpoint, role })
   }
   await Promise.all([working, start()])
@@ -71,7 +71,7 @@ function describeLeader({ uuid }: Lyre, role: string, leader: Leader | undefined
   return `${name} leads ${clean(role)}${leader.term === undefined ? '' : `, term ${leader.term}`}`
 }
 
-/** `lyre leader vote` */
+/** The action of `lyre leader vote`. */
 export function castVotes(
   settings: RoleSettings,
   surroundings: Surroundings,
@@ -84,8 +84,8 @@ export function castVotes(
     const done = new AbortController()
     const signal = AbortSignal.any([visit.signal, done.signal])
     const work = () => vote(lyre, role, { voters, leaseMs: settings.lease, signal })
-    // After a failed start, vote() would go on waiting for one.
-    await takePart(visit, role, { say, work }).finally(() => done.abort())
+    // Abort vote() in any case: after a failed start, it would keep waiting for the node to start.
+    await takePart(visit, role, { print: say, work }).finally(() => done.abort())
     return 0
   })
 }

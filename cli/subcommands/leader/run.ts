@@ -8,7 +8,7 @@ import type { Surroundings } from '../../shared/surroundings.ts'
 import { visit } from '../../shared/visit.ts'
 import { clean } from '../../terminal/controls.ts'
 import { environmentOf } from './environment.ts'
-import { drawMark } from './family.ts'
+import { createMarker } from './family.ts'
 import type { Ending } from './orders.ts'
 import { Relay } from './relay.ts'
 import { type RoleSettings, takePart, votersOf } from './role.ts'
@@ -58,7 +58,7 @@ function contend(
   return visit({ ...settings, options: { want: [] } }, surroundings, async (visit) => {
     const { lyre, tell, warn } = visit
     // Standard output belongs to the command, or to the lines of JSON.
-    const say = (line: string) => json || warn(line)
+    const print = (line: string) => json || warn(line)
     const done = new AbortController()
     const signal = AbortSignal.any([visit.signal, done.signal])
     let result: number | Error | undefined
@@ -76,10 +76,10 @@ function contend(
         term,
       })
       tell({ event: 'run', time: Date.now(), role, term })
-      const job = { command, variables, mark: drawMark(), output: json ? 2 : 1 } as const
+      const job = { command, variables, mark: createMarker(), output: json ? 2 : 1 } as const
       const ending = await watchdog.run(job, leadership, lyre.clock)
       const code = ending.cause === 'exit' ? ending.code : undefined
-      say(describeEnding(clean(program), ending))
+      print(describeEnding(clean(program), ending))
       tell({ event: 'end', time: Date.now(), role, term, code })
       if (code !== undefined) finish(code)
       if (ending.cause === 'unstarted') finish(new Error(ending.message))
@@ -94,7 +94,7 @@ function contend(
     }
     try {
       await Promise.race([watchdog.ready, watchdog.ended])
-      await takePart(visit, role, { say, work })
+      await takePart(visit, role, { print, work })
       if (result instanceof Error) throw result
       return result ?? 0
     } finally {
@@ -110,7 +110,7 @@ function describeEnding(program: string, ending: Ending): string {
 }
 
 /**
- * A standby would otherwise notice a mistyped command only when it has to take over. Windows has its own rules for finding one.
+ * Checks the command now, because a standby would otherwise notice a typo only at failover. Skipped on Windows, whose lookup differs.
  * @throws UsageError
  */
 function checkProgram(program: string, { PATH }: Surroundings['variables']): void {
@@ -129,7 +129,7 @@ function checkProgram(program: string, { PATH }: Surroundings['variables']): voi
   throw new UsageError(`the command "${program}" cannot be run: ${advice}`)
 }
 
-/** Empty if the file may only be executed. */
+/** The first bytes of a file. Empty if it is executable but not readable. */
 function headOf(path: string): string {
   let file: number | undefined
   try {

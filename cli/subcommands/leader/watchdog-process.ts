@@ -1,33 +1,34 @@
-// Starts the watchdog, and tells it how long the command may run. If the watchdog is killed or hangs, this process ends the command.
+// The parent's handle on the watchdog: starts it, and sends it the command's deadlines. If the watchdog dies or hangs, the parent kills the
+// command itself.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { isatty } from 'node:tty'
 import type { Lyre } from '../../../src/index.ts'
 import type { Leadership } from '../../../src/libraries/leaders/index.ts'
-import { Family } from './family.ts'
+import { ProcessTree } from './family.ts'
 import {
   type Allowance,
   type Ending,
   instant,
   type Job,
-  LOOK_MS,
-  type Order,
-  type Report,
+  POLL_MS,
+  type WatchdogReport,
+  type WatchdogRequest,
   type WriteFailure,
 } from './orders.ts'
 import { HAS_GROUPS } from './process-group.ts'
 
 /** The watchdog of one `lyre leader run`. Call close() at the end. */
 export class WatchdogProcess {
-  /** Resolves when it takes orders. That takes seconds on a small machine, so a node waits for it before it contends. */
+  /** Resolves when the watchdog accepts requests. That takes seconds on a small machine, so the node waits for it before it contends. */
   readonly ready: Promise<void>
   /** Resolves when it has ended, with the reason. The command has been killed by then. */
   readonly ended: Promise<string>
   readonly #process: ChildProcess
   /** The processes of the running command. */
-  #family: Family | undefined
+  #processes: ProcessTree | undefined
   #finish: ((ending: Ending) => void) | undefined
-  /** By file descriptor: ends the wait for a write. */
+  /** The resolver of the pending write for each file descriptor. */
   readonly #writes = new Map<number, (result: WriteFailure | boolean) => void>()
   #isGone = false
 
@@ -40,9 +41,10 @@ export class WatchdogProcess {
     })
     this.#process = child
     this.ready = new Promise((resolve) => {
-      child.on('message', (report: Report) => {
+      child.on('message', (report: WatchdogReport) => {
         if (report.type === 'ready') resolve()
-        else if (report.type === 'started') this.#family = new Family(report.pid, report.mark)
+        else if (report.type === 'started')
+          this.#processes = new ProcessTree(report.pid, report.mark)
         else if (report.type === 'written') this.#writes.get(report.fd)?.(report.failure ?? true)
         else this.#end(report.ending)
       })
@@ -51,7 +53,7 @@ export class WatchdogProcess {
       child.on('error', ({ message }) => resolve(message))
       child.on('exit', (code, signal) => resolve(`it ended with ${signal ?? code}`))
     }).finally(() => {
-      const pids = this.#family?.kill() ?? []
+      const pids = this.#processes?.kill() ?? []
       this.#isGone = true
       for (const end of this.#writes.values()) end(false)
       this.#end(pids.length > 0 ? { cause: 'survived', pids } : { cause: 'ended' })
@@ -62,7 +64,7 @@ export class WatchdogProcess {
   async run(job: Job, leadership: Leadership, clock: Lyre['clock']): Promise<Ending> {
     const { signal, lease, onRenew } = leadership
     const allow = (): Allowance => {
-      // In this order, a pause between the two clocks shortens the allowance.
+      // Read the clocks in this order, so that a pause between the two readings shortens the allowed time.
       const from = instant()
       const now = clock.uptime()
       const { endsAt, promisesEndAt } = lease()
@@ -76,12 +78,12 @@ export class WatchdogProcess {
     const unlisten = onRenew(() => this.#send({ type: 'renew', allowance: allow() }))
     const end = () => this.#send({ type: 'end' })
     signal.addEventListener('abort', end)
-    // The watchdog may hang.
-    const looking = setInterval(() => allow().killMs <= 0 && this.#family?.kill(), LOOK_MS)
+    // Enforce the deadline here too, in case the watchdog hangs.
+    const pollTimer = setInterval(() => allow().killMs <= 0 && this.#processes?.kill(), POLL_MS)
     try {
       return await ending
     } finally {
-      clearInterval(looking)
+      clearInterval(pollTimer)
       signal.removeEventListener('abort', end)
       unlisten()
     }
@@ -104,15 +106,15 @@ export class WatchdogProcess {
     await this.ended
   }
 
-  #send(order: Order): void {
-    // `ended` reports a watchdog that is gone.
-    this.#process.send(order, () => {})
-    // A stopped watchdog would neither start the command nor end it, while this node keeps the role.
+  #send(request: WatchdogRequest): void {
+    // Ignore send errors: `ended` reports a dead watchdog.
+    this.#process.send(request, () => {})
+    // Resume the watchdog in case it got SIGSTOP. It would otherwise neither start nor end the command, while this node keeps the role.
     if (HAS_GROUPS) this.#process.kill('SIGCONT')
   }
 
   #end(ending: Ending): void {
-    this.#family = undefined
+    this.#processes = undefined
     this.#finish?.(ending)
     this.#finish = undefined
   }

@@ -7,24 +7,27 @@ import { constants } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { UsageError } from '../../../src/index.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
-import { Family, isMark } from './family.ts'
+import { isMarker, ProcessTree } from './family.ts'
 import {
   type Allowance,
   type Ending,
   elapsedMs,
   type Job,
-  LOOK_MS,
-  type Order,
-  type Report,
+  POLL_MS,
+  type WatchdogReport,
+  type WatchdogRequest,
 } from './orders.ts'
 import { HAS_GROUPS } from './process-group.ts'
 import { writeInBackground } from './relay.ts'
 
 /** The longest time between SIGTERM and SIGKILL. `lyre` itself exits 5 s after a signal. */
 const GRACE_MS = 3_000
-/** A shell ends with this plus the number of the signal that ended its program. */
+/** Shell convention: the exit code of a program killed by a signal is this plus the signal's number. */
 const SIGNALLED = 128
-/** Reads the number of a group, and waits for a second line. If its input ends first, the watchdog was killed: it then stops the group, and runs sweep(). */
+/**
+ * A shell script that cleans up after a killed watchdog. It reads a process group id, and waits for a second line. If its input closes
+ * first, it stops the group, runs sweep(), and kills the group.
+ */
 const GUARD =
   'trap "" HUP INT TERM; read -r group && { read -r done || { kill -STOP "-$group"; "$@" "$group"; kill -KILL "-$group"; }; }'
 
@@ -34,35 +37,37 @@ interface Run {
   isUnwanted: boolean
 }
 
-/** Obeys the parent process until it is gone. @throws UsageError if that is not `lyre leader run`. */
+/** The watchdog's main loop: handles requests until the parent disconnects. @throws UsageError if the parent is not `lyre leader run`. */
 export async function watch(_settings: object, { file }: Surroundings): Promise<number> {
   if (process.send === undefined) throw new UsageError('only lyre leader run starts the watchdog')
-  // A service manager signals all processes of a service, and the watchdog has to be the last one.
+  // Ignore these signals: a service manager sends them to all processes of a service, and the watchdog has to outlive the command.
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
     process.removeAllListeners(name).on(name, () => {})
   }
   let run: Run | undefined
   let running: Promise<void> | undefined
   const writes = new Set<Promise<unknown>>()
-  process.on('message', (order: Order) => {
-    if (order.type === 'write') {
-      const writing = writeInBackground(order.fd, order.text).then((failure) => {
+  process.on('message', (request: WatchdogRequest) => {
+    if (request.type === 'write') {
+      const writing = writeInBackground(request.fd, request.text).then((failure) => {
         writes.delete(writing)
-        report({ type: 'written', fd: order.fd, failure })
+        report({ type: 'written', fd: request.fd, failure })
       })
       writes.add(writing)
-    } else if (order.type === 'run') {
-      run = { allowance: order.allowance, isUnwanted: false }
-      running = supervise(order.job, run, file).then((ending) => report({ type: 'ended', ending }))
+    } else if (request.type === 'run') {
+      run = { allowance: request.allowance, isUnwanted: false }
+      running = supervise(request.job, run, file).then((ending) =>
+        report({ type: 'ended', ending }),
+      )
     } else if (run === undefined) return
-    else if (order.type === 'renew') run.allowance = order.allowance
+    else if (request.type === 'renew') run.allowance = request.allowance
     else run.isUnwanted = true
   })
   report({ type: 'ready' })
   if (process.connected) await once(process, 'disconnect')
   if (run !== undefined) run.isUnwanted = true
   await running
-  // exit() would wait for the thread that writes.
+  // exit() would hang on a pool thread that is blocked in a write.
   if (writes.size > 0) process.kill(process.pid, 'SIGKILL')
   return 0
 }
@@ -74,16 +79,17 @@ export function sweep(
   mark: string,
   pid: string,
 ): number {
-  if (!isMark(mark) || !(Number(pid) > 1)) throw new UsageError('only the watchdog starts a sweep')
-  return new Family(Number(pid), mark).kill().length === 0 ? 0 : 1
+  if (!isMarker(mark) || !(Number(pid) > 1))
+    throw new UsageError('only the watchdog starts a sweep')
+  return new ProcessTree(Number(pid), mark).kill().length === 0 ? 0 : 1
 }
 
-function report(message: Report): void {
+function report(message: WatchdogReport): void {
   // The parent may be gone.
   process.send?.(message, undefined, undefined, () => {})
 }
 
-/** Runs the command in a session of its own, until all its processes have ended. @param file that of `lyre`. */
+/** Runs the command in its own session, until all its processes have ended. @param file the entry file of `lyre`. */
 async function supervise(
   { command, variables, mark, output }: Job,
   run: Run,
@@ -113,9 +119,9 @@ async function supervise(
     const exited = once(child, 'exit')
     const isRunning = () => child.exitCode === null && child.signalCode === null
     const mayRun = () => !run.isUnwanted && !isOver(run, 'termMs')
-    while (isRunning() && mayRun()) await sleep(LOOK_MS)
+    while (isRunning() && mayRun()) await sleep(POLL_MS)
     const hasEndedItself = !isRunning() && mayRun()
-    const pids = await endFamily(new Family(pid, mark), run)
+    const pids = await endProcesses(new ProcessTree(pid, mark), run)
     if (pids.length > 0) return { cause: 'survived', pids }
     const [code, signal] = (await exited) as [number | null, NodeJS.Signals]
     if (!hasEndedItself) return { cause: 'ended' }
@@ -127,13 +133,13 @@ async function supervise(
   }
 }
 
-/** No event reports the end of a process that is not a child. @returns the processes that go on. */
-async function endFamily(family: Family, run: Run): Promise<number[]> {
+/** Sends SIGTERM, and later SIGKILL. It polls, because only child processes report their exit. @returns the pids that survive. */
+async function endProcesses(processes: ProcessTree, run: Run): Promise<number[]> {
   const graceEndsAt = performance.now() + GRACE_MS
-  family.terminate()
-  while (family.isAlive()) {
-    if (performance.now() >= graceEndsAt || isOver(run, 'killMs')) return family.kill()
-    await sleep(LOOK_MS / 5)
+  processes.terminate()
+  while (processes.isAlive()) {
+    if (performance.now() >= graceEndsAt || isOver(run, 'killMs')) return processes.kill()
+    await sleep(POLL_MS / 5)
   }
   return []
 }

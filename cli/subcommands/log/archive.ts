@@ -23,13 +23,13 @@ import { syncName } from './syncing.ts'
 /** A path as bytes if it is not UTF-8. */
 export type FilePath = string | Buffer
 
-/** When a new file begins. */
+/** The thresholds for starting a new file. */
 export interface Rotation {
   readonly bytesMax: number
   readonly ageMaxMs: number
 }
 
-/** The default for new files. */
+/** The default rotation thresholds. */
 export const ROTATION: Rotation = { bytesMax: 64 * 1_048_576, ageMaxMs: 86_400_000 }
 
 /**
@@ -37,9 +37,9 @@ export const ROTATION: Rotation = { bytesMax: 64 * 1_048_576, ageMaxMs: 86_400_0
  * that compress or rotate files add to the name.
  */
 const NAME = /(?<!\d)(\d{8,})-\d{8}T\d{6}Z.*\.ndjson/
-/** Records are always shorter. */
+/** Limit for a line when reading. Valid records are always shorter. */
 export const LINE_BYTES_MAX = 1_048_576
-/** Names, addresses, levels and events are always shorter. Readers keep many of them. */
+/** Limit for names, addresses, levels and events. Valid ones are shorter, and readers keep many of them in memory. */
 const NAME_LENGTH_MAX = 255
 
 /** Adds lines to a folder. */
@@ -49,8 +49,8 @@ export class Archive {
   readonly #handlers: StoreHandlers
   readonly #outages: Outages
   #file: File
-  /** Whether a sync has failed since the last call of sync(). */
-  #isDoubtful = false
+  /** Whether an fsync has failed since the last call of sync(). */
+  #hasSyncFailed = false
 
   /** @throws UsageError if the folder cannot be created or written. */
   constructor(folder: string, rotation: Rotation, handlers: StoreHandlers) {
@@ -84,11 +84,11 @@ export class Archive {
     })
   }
 
-  /** Puts the lines on the disk. @returns false if that has failed for any line since the last call. */
+  /** Fsyncs the file. @returns false if that has failed for any line since the last call. */
   sync(): boolean {
     this.#syncFile()
-    const isSynced = !this.#isDoubtful
-    this.#isDoubtful = false
+    const isSynced = !this.#hasSyncFailed
+    this.#hasSyncFailed = false
     return isSynced
   }
 
@@ -108,12 +108,12 @@ export class Archive {
       if (file.syncedBytes === 0 && isInPlace(file)) syncName(file.path)
       file.syncedBytes = file.bytes
     } catch (error) {
-      this.#isDoubtful = true
+      this.#hasSyncFailed = true
       this.#outages.fail(0, error as Error)
     }
   }
 
-  /** Begins a new file if this one is large, old or no longer in its place. If that fails, it keeps a file that is in its place. */
+  /** Starts a new file if this one is too large, too old, or was moved or deleted. If that fails, it keeps the old file where possible. */
   #rotate(): void {
     const { bytes, begunAt, descriptor, path } = this.#file
     const { bytesMax, ageMaxMs } = this.#rotation
@@ -132,15 +132,15 @@ export class Archive {
   }
 
   /** Writes the whole text or nothing: if the disk is full, the incomplete part is removed. */
-  #write(octets: Uint8Array): void {
+  #write(data: Uint8Array): void {
     const file = this.#file
     try {
-      for (let done = 0; done < octets.length; ) {
-        done += writeSync(file.descriptor, octets, done, octets.length - done)
+      for (let done = 0; done < data.length; ) {
+        done += writeSync(file.descriptor, data, done, data.length - done)
       }
-      file.bytes += octets.length
+      file.bytes += data.length
     } catch (error) {
-      // By its path: Windows cannot truncate a file that is open for appending.
+      // Truncate by path, because Windows cannot truncate a file that is open for appending.
       truncateSync(file.path, file.bytes)
       throw error
     }
@@ -162,7 +162,7 @@ function isInPlace({ path, inode, bytes }: File): boolean {
   return found !== undefined && found.ino === inode && found.size >= bytes
 }
 
-/** What is at a path. Undefined if there is nothing, or if the way to it is blocked. */
+/** Like stat, but returns undefined if the path is missing or inaccessible. */
 export function findFile(path: FilePath): Stats | undefined {
   try {
     return statSync(path, { throwIfNoEntry: false })
@@ -219,7 +219,7 @@ export function parseLine(text: string): LogLine | undefined {
 
 type Loose = Readonly<Record<string, unknown>>
 
-/** Whether a value has all that readers use of a line. */
+/** Whether a value has all the fields that readers of a log line use. */
 export function isLine(line: unknown): line is LogLine {
   if (!isObject(line)) return false
   const { event, time, node, record, offsetMs, level, sequence, count, epoch } = line
@@ -265,7 +265,7 @@ function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value)
 }
 
-/** The largest time of a Date. */
+/** Whether a value is an integer within the range of Date. */
 function isTime(value: unknown): boolean {
   return isCount(value) && !Number.isNaN(new Date(value).getTime())
 }

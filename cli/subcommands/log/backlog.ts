@@ -28,7 +28,7 @@ export class Backlog {
     return this.#batches.flatMap(({ lines }) => lines)
   }
 
-  /** @returns how many old lines were dropped to make room. */
+  /** @returns how many old lines were dropped to stay within the limit. */
   add(lines: readonly LogLine[], at: number): number {
     const bytes = lines.reduce((sum, line) => sum + heapBytesOf(line), 0)
     this.#batches.push({ lines, bytes, at })

@@ -2,24 +2,24 @@
 // and nothing in a log says which of the two clocks was right.
 
 import type { LogLine } from '../../../src/index.ts'
-import { filterOf, type LogSubscriptions } from './settings.ts'
+import { filterOf, type LogFilter } from './settings.ts'
 
-/** A smaller difference only moves records across the edge of the chosen time. */
+/** Smaller clock offsets are ignored, because they only shift records across the edge of the time range. */
 const OFFSET_MIN_MS = 60_000
 
-/** The doubts of one answer. */
-export class ClockDoubts {
-  readonly #subscriptions: LogSubscriptions
+/** Counts the records that one query omits because of clock offsets. */
+export class ClockMismatches {
+  readonly #filter: LogFilter
   readonly #isWanted: (line: LogLine) => boolean
   readonly #nowMs = Date.now()
   #count = 0
 
-  constructor(subscriptions: LogSubscriptions) {
-    this.#subscriptions = subscriptions
-    this.#isWanted = filterOf(subscriptions)
+  constructor(filter: LogFilter) {
+    this.#filter = filter
+    this.#isWanted = filterOf(filter)
   }
 
-  /** Looks at a line that the flags leave out. */
+  /** Checks a line that the filter has rejected. */
   add(line: LogLine): void {
     if (line.event !== 'record' || Math.abs(line.offsetMs) < OFFSET_MIN_MS) return
     const { time } = line.record
@@ -29,9 +29,7 @@ export class ClockDoubts {
 
   report(warn: (what: string) => void): void {
     if (this.#count === 0) return
-    const given = (['since', 'until'] as const).filter(
-      (key) => this.#subscriptions[key] !== undefined,
-    )
+    const given = (['since', 'until'] as const).filter((key) => this.#filter[key] !== undefined)
     const flags = given.map((key) => `--${key}`).join(' and ')
     warn(
       `records that match ${flags} by the clock of their node, but not by that of the collector, are left out: ${this.#count}; to see them, omit ${flags}`,

@@ -46,34 +46,34 @@ type Sqlite = {
 type RecordLine = Extract<LogLine, { event: 'record' }>
 
 const MAGIC = 'SQLite format 3\0'
-/** Records in a batch. So many of the largest ones fit into a small heap. */
+/** Rows per query. Even this many of the largest records fit into a small heap. */
 const PAGE_COUNT = 32
-/** How many levels of nodes with version 1 are remembered. */
+/** How many counters #count() keeps for records of protocol version 1: one for each node and level. */
 const ALIKE_MAX = 16_384
 /** SQLITE_READONLY and SQLITE_CANTOPEN. */
 const UNWRITABLE = [8, 14]
 const SQLITE_BUSY = 5
 /** How long SQLite waits for the lock of another program. */
-export const PATIENCE_MS = 5_000
+export const BUSY_TIMEOUT_MS = 5_000
 const FIND_TABLE = "SELECT name FROM sqlite_master WHERE type = 'table' AND name = ?"
 
 /** Whether a file is a database. */
 export function isDatabase(path: FilePath): boolean {
   if (!existsSync(path)) return false
-  const octets = new Uint8Array(MAGIC.length)
+  const header = new Uint8Array(MAGIC.length)
   const file = openSync(path, 'r')
   try {
-    readSync(file, octets, 0, octets.length, 0)
+    readSync(file, header, 0, header.length, 0)
   } catch {
     // The path is a folder.
     return false
   } finally {
     closeSync(file)
   }
-  return Buffer.from(octets).toString('latin1') === MAGIC
+  return Buffer.from(header).toString('latin1') === MAGIC
 }
 
-/** Whether a writer left records in a separate file beside the database. */
+/** Whether the write-ahead log (WAL) beside the database is not empty. */
 function hasChanges(path: string): boolean {
   return (statSync(`${path}-wal`, { throwIfNoEntry: false })?.size ?? 0) > 0
 }
@@ -121,8 +121,8 @@ export class LogDatabase {
     } catch (error) {
       if (!needsFiles(error)) throw error
     }
-    // SQLite creates files beside a database that it reads, unless the database is immutable. An immutable one lacks the latest
-    // records that a writer left in such a file, and Node.js 22.13 cannot open one. A copy works in both cases.
+    // SQLite needs to create files beside a database to read it, unless it is opened as immutable. But that mode ignores the records in the
+    // WAL, and Node.js 22.13 does not support it. A temporary copy works in both cases.
     const real = realpathSync(path)
     if (hasChanges(real)) return LogDatabase.#readCopy(real)
     const url = pathToFileURL(real)
@@ -162,7 +162,7 @@ export class LogDatabase {
     let database: Database | undefined
     try {
       database = new DatabaseSync(path, { readOnly: schema === undefined })
-      database.exec(`PRAGMA busy_timeout = ${PATIENCE_MS}`)
+      database.exec(`PRAGMA busy_timeout = ${BUSY_TIMEOUT_MS}`)
       if (schema !== undefined) database.exec(schema)
       if (!hasTable(database, 'records')) throw new Error('it has no table named records')
       if (schema !== undefined) upgrade(database)
@@ -226,7 +226,7 @@ export class LogDatabase {
   }
 
   /** Sets how long a write waits for the lock of another program. */
-  setPatience(ms: number): void {
+  setBusyTimeout(ms: number): void {
     this.#database.exec(`PRAGMA busy_timeout = ${ms}`)
   }
 
@@ -282,7 +282,7 @@ export class LogDatabase {
   }
 
   *#pages(table: Table, hasStableIds: boolean): Generator<LogLine[], undefined> {
-    // Another program may have written a row. A value that is too long is not even read.
+    // Another program may have written oversized values. The query replaces them, so that they are never loaded.
     const columns = [...COLUMNS[table], ...(hasStableIds ? ['stable_id'] : [])].map(
       (name) => `iif(length(${name}) > ${LINE_BYTES_MAX}, x'', ${name}) AS ${name}`,
     )
@@ -302,7 +302,7 @@ export class LogDatabase {
     }
   }
 
-  /** @param values those of the columns from `event` on. @returns 1 if the row is new. */
+  /** @param values the values of the columns from `event` onwards. @returns 1 if the row is new. */
   #insert(table: Table, { time, node }: LogLine, values: readonly Value[]): number {
     const columns = ['stable_id', ...COLUMNS[table]]
     this.#inserts[table] ??= this.#database.prepare(
@@ -322,7 +322,7 @@ export class LogDatabase {
     ]
   }
 
-  /** Records of version 1 have no numbers, so they are counted for each time. */
+  /** Records of protocol version 1 have no sequence numbers, so this numbers those with the same timestamp. */
   #count(key: string, time: number): { readonly epoch: number; readonly sequence: number } {
     let alike = this.#alike.get(key)
     if (alike?.time !== time) {
@@ -353,7 +353,7 @@ function hasTable(database: Database, table: Table): boolean {
   return database.prepare(FIND_TABLE).all(table).length > 0
 }
 
-/** Another process may open the database at the same time, so the transaction looks again. */
+/** Upgrades the schema. Another process may do so at the same time, so it checks again inside the transaction. */
 function upgrade(database: Database): void {
   if (hasTable(database, 'notices')) return
   database.exec('BEGIN IMMEDIATE')

@@ -4,12 +4,12 @@ import type { LogLine } from '../../../src/index.ts'
 import { Recent } from '../../shared/recent.ts'
 import { type Range, Ranges } from './ranges.ts'
 
-/** How many levels of runs, and how many nodes, are remembered. */
+/** How many record streams (one per node run and log level), and how many nodes, are remembered. */
 const TRACKS_MAX = 4_096
-/** A level with more gaps is forgotten. */
+/** A stream with more ranges than this is reset. */
 const RANGES_MAX = 256
 
-/** The numbers of one level of one run. */
+/** The sequence numbers seen for one log level in one run of a node. */
 interface Track {
   readonly records: Ranges
   readonly gaps: Ranges
@@ -21,12 +21,12 @@ interface Counts {
   lost: number
 }
 
-/** Remembers the numbers of lines. */
-export class Repeats {
+/** Detects duplicate lines by their sequence numbers. */
+export class DuplicateDetector {
   readonly #tracks = new Recent<string, Track>(TRACKS_MAX)
   readonly #counts = new Recent<string, Counts>(TRACKS_MAX)
 
-  /** Whether this line says nothing new. Lines without an epoch always do. */
+  /** Whether this line is a duplicate. Lines without an epoch never are. */
   isRepeat(line: LogLine): boolean {
     const numbers: { epoch?: number; level?: string; sequence?: number; count?: number } =
       line.event === 'record' ? line.record : line

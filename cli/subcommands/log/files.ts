@@ -1,5 +1,5 @@
-// Reads the files of a folder of logs, also after logrotate or a person has compressed or renamed them. Each file that has content is
-// read or named, whatever its name is.
+// Reads the files of a log folder, also after logrotate or a user has compressed or renamed them. Every non-empty file is either read or
+// reported, whatever its name.
 
 import { isUtf8 } from 'node:buffer'
 import {
@@ -24,10 +24,10 @@ import { isDatabase } from './database.ts'
 const FORMAT = { lineBytesMax: LINE_BYTES_MAX, beginning: '{"event":' }
 /** The events that `lyre log --json` writes about itself, between the records. */
 const REMARKS: readonly unknown[] = ['start', 'stop', 'notice', 'warning', 'error', 'overrun']
-/** A file with such a name may hide records that cannot be seen. */
+/** Extensions of archives and compressed files, which may contain records. */
 const PACKED = /\.(gz|tgz|zst|br|xz|lzma|lz4|lz|lzo|bz2|Z|zip|7z|tar)\b/
 /** SQLite keeps these files beside a database. */
-const COMPANION = /-(wal|shm|journal)$/
+const SIDECAR = /-(wal|shm|journal)$/
 const GZIP = '\x1f\x8b'
 const ZSTANDARD = '\x28\xb5\x2f\xfd'
 /** Node.js has Zstandard from 22.15 on. */
@@ -41,13 +41,13 @@ export interface Reading {
   unreadable: number
   /** Whether a line was about the collector itself. */
   hasRemarks?: boolean
-  /** Why the first of these lines is not text, if that is the reason. */
+  /** Why the first undecodable line is not text, if there is one. */
   reason?: string
   /** The first damaged line, and the number of all. Incomplete last lines count here. */
   damage?: { readonly first: Damage; count: number }
   /** For each file that was not read to its end, the reason and the remedy. */
   readonly failures: string[]
-  /** Names each file of another kind. */
+  /** A message for each file that was skipped because it is not a log. */
   readonly skipped: string[]
 }
 
@@ -62,7 +62,7 @@ type Findings = Pick<Reading, 'unreadable' | 'reason' | 'damage'>
 export function filesOf(path: string, target?: string): FilePath[] {
   const found = statSync(path, { throwIfNoEntry: false })
   if (found === undefined) {
-    // Node.js replaces such bytes in the arguments of a command.
+    // Node.js replaces invalid UTF-8 in command-line arguments with U+FFFD.
     const advice = path.includes('\ufffd') ? '; if its name is not UTF-8, name its folder' : ''
     throw new UsageError(`there is no ${path}${advice}`)
   }
@@ -84,9 +84,9 @@ function pathOf(folder: string, name: Buffer): FilePath {
   return Buffer.concat([Buffer.from(join(folder, sep)), name])
 }
 
-/** The path of the database if this is one of its other files, or else the path itself. */
+/** For a -wal, -shm or -journal file, the path of its database. Otherwise the path itself. */
 function mainOf(path: FilePath): FilePath {
-  const [suffix] = COMPANION.exec(String(path)) ?? []
+  const [suffix] = SIDECAR.exec(String(path)) ?? []
   if (suffix === undefined) return path
   return typeof path === 'string' ? path.slice(0, -suffix.length) : path.subarray(0, -suffix.length)
 }
@@ -117,7 +117,7 @@ export async function* readFiles(
   }
 }
 
-/** @param isLog false if the file may be of another kind. Its other lines are then damage only if it has a line of a log. */
+/** @param isLog false if the file may not be a log. Its unreadable lines then count as damage only if it also has a log line. */
 async function* readFile(
   path: FilePath,
   reading: Reading,
@@ -179,7 +179,7 @@ function addFindings(all: Findings, { unreadable, reason, damage }: Findings): v
   all.damage.count += damage.count
 }
 
-/** readEntries() unpacks gzip itself, and names the formats that Node.js does not have. */
+/** The decompressor for Zstandard or Brotli. readEntries() handles gzip itself, and reports unsupported formats. */
 function unpackerOf(file: string, beginning: string): Transform | undefined {
   if (beginning.startsWith(ZSTANDARD)) return createZstdDecompress?.()
   return file.endsWith('.br') ? zlib.createBrotliDecompress() : undefined
@@ -197,7 +197,7 @@ async function* unpack(
   }
 }
 
-/** readEntries() reads as much of a truncated file as it can, and does not say that the rest is missing. */
+/** Detects a truncated gzip file, which readEntries() reads as far as possible without an error. */
 async function checkGzip(file: FilePath): Promise<void> {
   try {
     await finished(pipeline(createReadStream(file), zlib.createGunzip(), () => {}).resume())
@@ -211,7 +211,7 @@ function hasContent(path: FilePath): boolean {
   return found?.isFile() !== true || found.size > 0
 }
 
-/** What a path is, if it is not read as lines. */
+/** Describes a path that is skipped, such as `a folder`. Undefined if it should be read. */
 function otherKindOf(path: FilePath): string | undefined {
   const found = statSync(path)
   if (found.isDirectory()) return mayHaveLogs(path) ? undefined : 'a folder'
@@ -221,7 +221,7 @@ function otherKindOf(path: FilePath): string | undefined {
   return main === path ? 'a database: read it on its own' : 'part of a database'
 }
 
-/** Looks at any depth, but follows no links, because they may form a loop. */
+/** Searches recursively, but does not follow symlinks, because they may form a loop. */
 function mayHaveLogs(folder: FilePath): boolean {
   try {
     return readdirSync(folder, 'buffer').some((name) => {

@@ -7,7 +7,7 @@ import { describeDamage } from '../../shared/saved-lines.ts'
 import type { Bar } from '../../terminal/bar.ts'
 import { isDatabase, LogDatabase } from './database.ts'
 import { filesOf, readFiles, readingOf } from './files.ts'
-import { Past } from './past.ts'
+import { HistorySorter } from './past.ts'
 
 const REMEDY =
   'each record has to be one line of JSON, as lyre log --save writes it; with jq, use -c'
@@ -24,7 +24,7 @@ interface Source {
   unreadable(): { readonly count: number; readonly reason: string | undefined }
   /** Names each file that could not be read. */
   failures(): readonly string[]
-  /** Names each file of another kind. */
+  /** A message for each file that was skipped because it is not a log. */
   skipped(): readonly string[]
   /** Names the first line that is damaged, if there is one. */
   damage(): string | undefined
@@ -37,7 +37,7 @@ interface Source {
  * kind, and records that are out of order.
  * @throws UsageError if there is no record; the signal's reason.
  */
-export async function* recall(
+export async function* readHistory(
   path: string,
   options: {
     readonly signal: AbortSignal
@@ -50,7 +50,7 @@ export async function* recall(
 ): AsyncGenerator<LogLine[], void> {
   const { signal, bar, complain, warn } = options
   const source = open(path, options.target)
-  const past = new Past()
+  const sorter = new HistorySorter()
   let count = 0
   const advance = (lines: readonly LogLine[], half: 0 | 1) => {
     signal.throwIfAborted()
@@ -60,16 +60,16 @@ export async function* recall(
   try {
     for await (const lines of source.isRepeatable ? source.lines() : []) {
       advance(lines, 0)
-      past.survey(lines)
+      sorter.survey(lines)
     }
     count = 0
     for await (const lines of source.lines()) {
       advance(lines, 1)
-      const given = past.take(lines)
+      const given = sorter.take(lines)
       if (given.length > 0) yield given
     }
     bar.clear()
-    yield past.end()
+    yield sorter.end()
     for (const skipped of source.skipped()) warn?.(skipped)
     const failures = source.failures()
     const [only, ...others] = failures
@@ -86,9 +86,9 @@ export async function* recall(
     if (unreadable > 0) complain(`${path} has lines that are not log records: ${unreadable}${why}`)
     const damage = source.damage()
     if (damage !== undefined) warn?.(damage)
-    if (past.misplacedCount > 0) {
+    if (sorter.misplacedCount > 0) {
       warn?.(
-        `${past.misplacedCount} records are not in the order of their time, because they were saved much later; a database from lyre log import has all in order`,
+        `${sorter.misplacedCount} records are not in the order of their time, because they were saved much later; a database from lyre log import has all in order`,
       )
     }
   } finally {
@@ -132,8 +132,8 @@ function open(path: string, target: string | undefined): Source {
   }
 }
 
-/** Counts the complaints of recall(), because a command that has left something out ends with 1. */
-export function judged(complain: (why: string) => void): {
+/** Wraps `complain` to track the exit code, which is 1 if readHistory() had to leave something out. */
+export function trackFailures(complain: (why: string) => void): {
   readonly complain: (why: string) => void
   code(): number
 } {

@@ -1,5 +1,4 @@
-// Finds the lines that were saved too far from their place to be sorted with their neighbours, such as the last words of a node that
-// was off for a day.
+// Finds lines that were saved too late for the sliding sort window, such as the last records of a node that was off for a day.
 
 import { heapBytesOf } from '../../../json/saved-json.ts'
 import type { LogLine } from '../../../src/index.ts'
@@ -7,8 +6,8 @@ import type { LogLine } from '../../../src/index.ts'
 /** Further late lines stay where they were saved. */
 const LATE_BYTES_MAX = 16_777_216
 
-/** Collects late lines in one reading, and hands them out in the next. */
-export class Latecomers {
+/** Collects late lines in the first pass over the logs, and returns them at the right time in the second. */
+export class LateLines {
   readonly #countMax: number
   readonly #bytesMax: number
   /** The lines with the highest times so far. */
@@ -19,13 +18,13 @@ export class Latecomers {
   #late: LogLine[] = []
   #lateBytes = 0
 
-  /** The limits are those of the lines that can be sorted together. */
+  /** The limits are the size of the sort window, in lines and bytes. */
   constructor(countMax: number, bytesMax: number) {
     this.#countMax = countMax
     this.#bytesMax = bytesMax
   }
 
-  /** @param isMovable false if the second reading would not recognize the line at its saved place. */
+  /** @param isMovable false if the second pass could not recognize the line as a duplicate at its saved position. */
   survey(line: LogLine, isMovable: boolean): void {
     const { time } = line
     const bytes = heapBytesOf(line)

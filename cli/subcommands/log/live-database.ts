@@ -1,6 +1,5 @@
-// The database of a running collector. SQLite writes into a second file first, and goes on writing into a file that somebody has
-// deleted or moved. So this completes the main file regularly, looks at the path before each write, and opens the database again if
-// the file is another one.
+// The SQLite database of a running collector. SQLite writes to a write-ahead log (WAL) first, and keeps writing to a file that was deleted
+// or moved. So this checkpoints regularly, stats the path before each write, and reopens the database if the file has changed.
 
 import {
   closeSync,
@@ -16,37 +15,40 @@ import type { LogLine } from '../../../src/index.ts'
 import type { Network } from '../../shared/surroundings.ts'
 import { findFile, makeFolder } from './archive.ts'
 import { Backlog } from './backlog.ts'
-import { isLocked, LogDatabase, PATIENCE_MS } from './database.ts'
+import { BUSY_TIMEOUT_MS, isLocked, LogDatabase } from './database.ts'
 import { Outages, type StoreCounts, type StoreHandlers } from './outages.ts'
 import { syncFile, syncName } from './syncing.ts'
 
 /** The clock of the stores. */
 export type Timers = Pick<Network, 'now' | 'schedule'>
 
-/** How often new records are copied into the main file, which syncs it, and how often a locked database is tried again. */
+/** The interval for checkpoints, which also fsync the main file, and for retrying a locked database. */
 const TICK_MS = 2_000
-/** A move to another disk copies the file and then deletes it. The copy lacks the lines of that time, so they are kept for this long. */
+/**
+ * How long written lines stay in memory. A move to another disk copies and then deletes the file, and the copy lacks the lines written
+ * meanwhile.
+ */
 const RECENT_MS = 30_000
 const RECENT_BYTES_MAX = 16_777_216
 const WAITING_BYTES_MAX = 33_554_432
 const LOCKED = 'another program has locked it'
 const STILL_READ = 'another program still reads the moved file, so that file stays incomplete'
 /** SQLite keeps these files beside a database, and finds them by their names. */
-const COMPANIONS = ['-wal', '-shm']
+const SIDECARS = ['-wal', '-shm']
 
 interface Opened {
   readonly database: LogDatabase
   /** The path without links, beside which SQLite keeps its files. */
   readonly path: string
-  /** Tells whether the file still has a name. Closing it would release the locks of SQLite, so it is closed last. */
+  /** Used to detect that the file was unlinked. Closing it would release SQLite's POSIX locks, so it is closed last. */
   readonly descriptor: number
-  /** The inode of each of COMPANIONS. */
-  readonly companions: readonly (number | undefined)[]
+  /** The inode of each of SIDECARS. */
+  readonly sidecars: readonly (number | undefined)[]
   isNameSynced: boolean
   isSynced: boolean
   /** Whether the main file has all records. */
   isWhole: boolean
-  /** How many lines were written since it last had all. */
+  /** How many lines were written since the last complete checkpoint. */
   pendingCount: number
 }
 
@@ -62,9 +64,9 @@ export class LiveDatabase {
   readonly #recent = new Backlog(RECENT_BYTES_MAX)
   /** Undefined while it cannot be opened. */
   #opened: Opened | undefined
-  /** Moved files that get their last records when a reader has finished, each with the number of lines that no other file has. */
+  /** Moved databases whose last checkpoint is blocked by a reader, each with the number of lines that exist only there. */
   readonly #moved = new Map<Opened, number>()
-  /** The file and its write-ahead log after the last write. */
+  /** The stats of the main file and the WAL after the last write. */
   #files: readonly (Stats | undefined)[] = []
   #lock: 'none' | 'found' | 'reported' = 'none'
   #cancelTick: (() => void) | undefined
@@ -90,14 +92,14 @@ export class LiveDatabase {
     this.#plan()
   }
 
-  /** Puts the lines on the disk. @returns false if that fails, or if lines still wait. */
+  /** Fsyncs the written lines. @returns false if that fails, or if lines still wait. */
   sync(): boolean {
     this.#write()
     const opened = this.#opened
     if (opened === undefined || this.#lock !== 'none') return false
     if (opened.isSynced) return true
     try {
-      // On a file system without shared memory, SQLite has no such log, and syncs each write.
+      // On a file system without shared memory, SQLite uses no WAL and syncs each write itself.
       const wal = `${opened.path}-wal`
       if (findFile(wal) !== undefined) syncFile(wal)
       if (!opened.isNameSynced) syncName(opened.path)
@@ -111,7 +113,7 @@ export class LiveDatabase {
 
   close(): void {
     this.#cancelTick?.()
-    this.#opened?.database.setPatience(PATIENCE_MS)
+    this.#opened?.database.setBusyTimeout(BUSY_TIMEOUT_MS)
     this.#write()
     const unsaved = [...this.#waiting.take(), ...(this.#opened ? [] : this.#recent.take())]
     if (unsaved.length > 0) this.#outages.fail(unsaved.length, new Error(LOCKED))
@@ -139,7 +141,7 @@ export class LiveDatabase {
     this.#cancelTick = undefined
     this.#write()
     const { now } = this.#timers
-    if (this.#lock === 'found' && now - (this.#waiting.oldestAt ?? now) >= PATIENCE_MS) {
+    if (this.#lock === 'found' && now - (this.#waiting.oldestAt ?? now) >= BUSY_TIMEOUT_MS) {
       this.#lock = 'reported'
       this.#handlers.locked?.()
     }
@@ -183,11 +185,11 @@ export class LiveDatabase {
       opened.pendingCount = (opened.isWhole ? 0 : opened.pendingCount) + lines.length
       opened.isSynced = opened.isWhole = false
     } finally {
-      this.#files = this.#look()
+      this.#files = this.#statFiles()
     }
   }
 
-  #look(): (Stats | undefined)[] {
+  #statFiles(): (Stats | undefined)[] {
     return [findFile(this.#path), findFile(`${this.#path}-wal`)]
   }
 
@@ -195,7 +197,7 @@ export class LiveDatabase {
     const opened = this.#opened
     if (opened === undefined) return
     const { database, descriptor } = opened
-    const [[file, wal], [former, formerWal]] = [this.#look(), this.#files]
+    const [[file, wal], [former, formerWal]] = [this.#statFiles(), this.#files]
     const isSame = file?.ino === former?.ino
     const bytes = file?.size ?? 0
     const isCut = isSame && bytes < (former?.size ?? 0) && !database.hasShrunkTo(bytes)
@@ -209,7 +211,7 @@ export class LiveDatabase {
     if (isWhole && !isCut && nlink > 0) this.#recent.take()
     const isDamaged = isCut && !database.isSound()
     const isGone = findFile(opened.path)?.ino !== ino
-    if (isGone) removeCompanions(opened)
+    if (isGone) removeSidecars(opened)
     if (isGone && !isWhole && nlink > 0) {
       this.#moved.set(opened, Math.max(0, opened.pendingCount - this.#recent.lines.length))
       this.#opened = undefined
@@ -230,18 +232,18 @@ export class LiveDatabase {
     this.#completeMoved(({ descriptor }) => fstatSync(descriptor).ino === findFile(this.#path)?.ino)
     const database = LogDatabase.open(this.#path)
     try {
-      database.setPatience(0)
+      database.setBusyTimeout(0)
       const isWhole = database.checkpoint('PASSIVE')
       const path = realpathSync(this.#path)
       const descriptor = openSync(path, 'r')
-      const companions = COMPANIONS.map((suffix) => findFile(path + suffix)?.ino)
+      const sidecars = SIDECARS.map((suffix) => findFile(path + suffix)?.ino)
       const state = { isWhole, pendingCount: 0, isSynced: true, isNameSynced: false }
-      this.#opened = { database, path, descriptor, companions, ...state }
+      this.#opened = { database, path, descriptor, sidecars, ...state }
     } catch (error) {
       database.close()
       throw error
     }
-    this.#files = this.#look()
+    this.#files = this.#statFiles()
     return this.#opened
   }
 
@@ -265,9 +267,9 @@ function close({ database, descriptor }: Opened): void {
   closeSync(descriptor)
 }
 
-/** The next database at this path would share these files with the readers of the former one, who keep them open. */
-function removeCompanions({ path, companions }: Opened): void {
-  for (const [index, suffix] of COMPANIONS.entries()) {
-    if (findFile(path + suffix)?.ino === companions[index]) rmSync(path + suffix, { force: true })
+/** Deletes the -wal and -shm files. A new database at this path would otherwise share them with readers of the old one. */
+function removeSidecars({ path, sidecars }: Opened): void {
+  for (const [index, suffix] of SIDECARS.entries()) {
+    if (findFile(path + suffix)?.ino === sidecars[index]) rmSync(path + suffix, { force: true })
   }
 }

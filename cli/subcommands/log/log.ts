@@ -25,11 +25,11 @@ import { warningLines } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
 import { tableOf } from '../../terminal/table.ts'
 import { ROTATION } from './archive.ts'
-import { Repeats } from './duplicate-records.ts'
+import { DuplicateDetector } from './duplicate-records.ts'
 import { importLogs, query } from './query.ts'
 import {
   filterOf,
-  type LogSubscriptions,
+  type LogFilter,
   logOption,
   parseAge,
   parseSize,
@@ -40,16 +40,16 @@ import {
 import { ALONE_MS, explainSilence } from './silence.ts'
 import { stats } from './stats.ts'
 import { type StoreSettings, Stores } from './stores.ts'
-import { clockOf, LogWords } from './words.ts'
+import { clockOf, LogFormatter } from './words.ts'
 
 /** The flags of `lyre log`. */
-interface LogSettings extends NodeSettings, LogSubscriptions, StoreSettings {
+interface LogSettings extends NodeSettings, LogFilter, StoreSettings {
   readonly listen?: string
   /** Milliseconds. */
   readonly hold?: number
 }
 
-/** Lines that wait for a slow reader. More are only counted, but still saved. */
+/** Limits for the lines queued for a slow reader of the output. Further lines are saved and counted, but not shown. */
 const WAITING_MAX = 10_000
 const WAITING_BYTES_MAX = 33_554_432
 const NAME_LENGTH_MAX = 40
@@ -142,16 +142,16 @@ async function collect(settings: LogSettings, surroundings: Surroundings): Promi
     node: { lonelyAfterMs: ALONE_MS, ...nodeOptions(settings) },
   })
   let isSaved = false
-  const code = await perform(settings, surroundings, async (stage) => {
-    const { say, tell } = stage
-    // The signal of the stage is also aborted when the reader of the output goes away.
-    const { signal } = saves ? surroundings : stage
-    stage.signal.addEventListener('abort', () => {
-      if (!signal.aborted) stage.warn('the output is closed; saving continues')
+  const code = await perform(settings, surroundings, async (context) => {
+    const { say, tell } = context
+    // The context's signal also aborts when the output is closed, which must not stop saving.
+    const { signal } = saves ? surroundings : context
+    context.signal.addEventListener('abort', () => {
+      if (!signal.aborted) context.warn('the output is closed; saving continues')
     })
-    const stores = new Stores(settings, collector, stage)
-    const board = new Board(stage, filterOf(settings))
-    const repeats = new Repeats()
+    const stores = new Stores(settings, collector, context)
+    const printer = new LinePrinter(context, filterOf(settings))
+    const duplicates = new DuplicateDetector()
     let batch: LogLine[] = []
     let known: ReturnType<typeof collector.diagnostics> = null
     const count = () => {
@@ -161,8 +161,8 @@ async function collect(settings: LogSettings, surroundings: Surroundings): Promi
       const lines = batch
       batch = []
       stores.add(lines)
-      for (const line of lines) if (!saves || !repeats.isRepeat(line)) board.show(line)
-      // Records that arrive while it stops count, too. After that, the collector has no diagnostics.
+      for (const line of lines) if (!saves || !duplicates.isRepeat(line)) printer.show(line)
+      // Update the counts while stopping, because a stopped collector has no diagnostics.
       if (signal.aborted) count()
     }
     // Records that arrive together are written together.
@@ -175,7 +175,7 @@ async function collect(settings: LogSettings, surroundings: Surroundings): Promi
       stores.keep()
     })
     collector.on('starting', (lyre) => {
-      showOwnWarnings(lyre, stage)
+      showOwnWarnings(lyre, context)
       for (const path of stores.paths) lyre.reportVolatile(path)
     })
     try {
@@ -186,20 +186,20 @@ async function collect(settings: LogSettings, surroundings: Surroundings): Promi
       lyre?.on('warning', (warning) => {
         tell({ event: 'warning', time: Date.now(), code: warning.code, text: warning.text })
         if (OWN_WARNINGS.includes(warning.code)) return
-        for (const line of warningLines(warning)) say(board.notice(line))
+        for (const line of warningLines(warning)) say(printer.notice(line))
       })
       tell({ event: 'start', time: Date.now(), uuid, name, headers, endpoints })
-      say(board.notice(`collecting as ${clean(name)} at ${endpoints.join(', ')}`))
+      say(printer.notice(`collecting as ${clean(name)} at ${endpoints.join(', ')}`))
       const endWait = explainSilence(collector, network, (text) => {
         tell({ event: 'notice', time: Date.now(), text })
-        say(board.notice(text))
+        say(printer.notice(text))
       })
       await aborted(signal)
       endWait()
       count()
       await collector.stop()
       flush()
-      showSummary(known, repeats, stage)
+      showSummary(known, duplicates, context)
     } finally {
       await collector.stop()
       stores.close()
@@ -214,19 +214,19 @@ async function collect(settings: LogSettings, surroundings: Surroundings): Promi
 /** Shows what each node has sent, and what was refused. */
 function showSummary(
   known: ReturnType<Collector['diagnostics']>,
-  repeats: Repeats,
+  duplicates: DuplicateDetector,
   { say, tell }: VisitHooks,
 ): void {
   const { nodes: heard = [], refused = {}, counters = {} } = known ?? {}
   const nodes: LoggingNodeDiagnostics[] = heard.map((node) => ({
     ...node,
-    ...repeats.countsOf(node.uuid),
+    ...duplicates.countsOf(node.uuid),
   }))
   nodes.sort((one, other) => compareTexts(one.name, other.name))
   tell({ event: 'stop', time: Date.now(), nodes, refused, counters })
   if (nodes.length > 0) say(tableOf(HEADS, nodes.map(cellsOf), { right: RIGHT }))
-  const strange = countsOf(refused, STRANGE)
-  if (strange !== '') say(`rejected messages: ${strange}`)
+  const suspicious = countsOf(refused, SUSPICIOUS)
+  if (suspicious !== '') say(`rejected messages: ${suspicious}`)
   const closed = countsOf(counters)
   if (closed !== '') say(`refused or closed connections: ${closed}`)
 }
@@ -235,12 +235,12 @@ const HEADS = ['NAME', 'UUID', 'ADDRESS', 'RECORDS', 'LOST', 'RESTARTS', 'CLOCK'
 const RIGHT = [3, 4, 5]
 
 /** Reasons for rejecting a message that point to a problem. Duplicates are normal. */
-const STRANGE = ['malformed', 'foreign', 'later']
+const SUSPICIOUS = ['malformed', 'foreign', 'later']
 
 /** Formats counts as `malformed 3, later 1`. Empty if all are 0. */
 function countsOf(counts: Readonly<Record<string, number>>, names = Object.keys(counts)): string {
-  const told = sorted(names).filter((name) => (counts[name] ?? 0) > 0)
-  return told.map((name) => `${name} ${counts[name]}`).join(', ')
+  const nonZero = sorted(names).filter((name) => (counts[name] ?? 0) > 0)
+  return nonZero.map((name) => `${name} ${counts[name]}`).join(', ')
 }
 
 function cellsOf(node: LoggingNodeDiagnostics): string[] {
@@ -252,23 +252,23 @@ function cellsOf(node: LoggingNodeDiagnostics): string[] {
 }
 
 /** Shows lines as fast as the reader takes them. */
-class Board {
-  readonly #stage: VisitHooks
+class LinePrinter {
+  readonly #context: VisitHooks
   readonly #isWanted: (line: LogLine) => boolean
-  readonly #words = new LogWords()
+  readonly #formatter = new LogFormatter()
   #waiting: LogLine[] = []
   #waitingBytes = 0
   #overrunCount = 0
   #isBusy = false
 
-  constructor(stage: VisitHooks, isWanted: (line: LogLine) => boolean) {
-    this.#stage = stage
+  constructor(context: VisitHooks, isWanted: (line: LogLine) => boolean) {
+    this.#context = context
     this.#isWanted = isWanted
   }
 
   show(line: LogLine): void {
-    // Other lines may name this node as a peer.
-    this.#words.nameOf(line.node)
+    // Learn the name even from a hidden line, because other lines may refer to this node.
+    this.#formatter.nameOf(line.node)
     if (!this.#isWanted(line)) return
     if (!this.#isBusy) this.#write(line)
     else if (this.#waiting.length < WAITING_MAX && this.#waitingBytes < WAITING_BYTES_MAX) {
@@ -278,12 +278,12 @@ class Board {
   }
 
   notice(text: string): string {
-    return this.#words.notice(text, Date.now())
+    return this.#formatter.notice(text, Date.now())
   }
 
   #write(line: LogLine): void {
-    const { say, tell, output } = this.#stage
-    say(this.#words.describe(line))
+    const { say, tell, output } = this.#context
+    say(this.#formatter.describe(line))
     tell(line)
     const ready = output.ready()
     if (ready === undefined) return
@@ -300,7 +300,7 @@ class Board {
     this.#overrunCount = 0
     for (const line of lines) this.show(line)
     if (count === 0) return
-    const { say, tell } = this.#stage
+    const { say, tell } = this.#context
     say(this.notice(`too many records: ${count} are not shown`))
     tell({ event: 'overrun', count })
   }

@@ -18,7 +18,7 @@ export interface StoreCounts {
   readonly lost: number
 }
 
-/** After an error, saving has to work for this long: a full disk may still have room for a short line after a long one failed. */
+/** Saving counts as recovered only this long after the last error, because a full disk may still accept a short line. */
 const RECOVERY_MS = 1_000
 
 /** Watches the writes of one store. */

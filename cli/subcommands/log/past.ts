@@ -1,32 +1,32 @@
-// Puts saved lines in the order of their time, each once. It decides itself what is missing and what is a restart, because it has
-// more records than any collector had.
+// Sorts saved lines by time, and removes duplicates. It detects gaps and restarts itself, because it sees more records than any single
+// collector did.
 
 import { heapBytesOf } from '../../../json/saved-json.ts'
 import { type LogLine, UsageError } from '../../../src/index.ts'
 import { Recent } from '../../shared/recent.ts'
-import { Latecomers } from './latecomers.ts'
+import { LateLines } from './latecomers.ts'
 import { type Range, Ranges } from './ranges.ts'
 import { type Run, Runs } from './runs.ts'
 
-/** How many lines are sorted together. A record that is more than half as many lines away from its place is late. */
+/** The size of the sort window, in lines. A record that is more than half a window from its sorted position is late. */
 const SORTED_COUNT = 32_768
 /** Fewer lines are sorted together if they take more of the heap than this. */
 const SORTED_BYTES_MAX = 50_331_648
-/** How many levels of runs are remembered. */
+/** How many record streams (one per node run and log level) are remembered. */
 const TRACKS_MAX = 32_768
-/** More gaps of one level would not fit into a small heap. */
+/** Limit for the gaps of one stream. More would not fit into a small heap. */
 const GAPS_MAX = 1_000_000
-/** A collector corrects its estimate of a clock by less than this. The records of a level keep their order then. */
+/** A backward step in time up to this size counts as a correction of the clock estimate, and does not reorder a stream's records. */
 const CORRECTION_MAX_MS = 1_000
 
-/** The sequences of one level of one run. */
+/** The sequence numbers of one log level in one run of a node. */
 interface Track {
   readonly level: string
   /** All records that are known to be saved. */
   readonly saved: Ranges
   /** The records that are in the history so far. */
   readonly taken: Ranges
-  /** The numbers that a gap in the history has named. */
+  /** The numbers that were already reported as a gap. */
   readonly lost: Ranges
   /** The highest number that was taken, and the time by which it is sorted. */
   last: number
@@ -43,48 +43,51 @@ interface Entry {
 }
 
 /** Sorts lines, and finds their gaps and restarts. */
-export class Past {
+export class HistorySorter {
   readonly #tracks = new Recent<string, Track>(TRACKS_MAX)
   readonly #runs = new Runs()
   #entries: Entry[] = []
   #bytes = 0
-  /** Half the limits, because the two readings do not sort at the same lines. */
-  readonly #latecomers = new Latecomers(SORTED_COUNT / 2, SORTED_BYTES_MAX / 2)
+  /** Uses half the window, because the two passes do not sort at the same positions. */
+  readonly #lateLines = new LateLines(SORTED_COUNT / 2, SORTED_BYTES_MAX / 2)
   #givenMs = Number.NEGATIVE_INFINITY
   #misplacedCount = 0
 
-  /** How many records were returned behind later ones. */
+  /** How many records were returned out of order. */
   get misplacedCount(): number {
     return this.#misplacedCount
   }
 
-  /** Looks at lines that take() gets later, so that a record that was saved hours late is in its place, and does not count as lost. */
+  /**
+   * First pass over the lines that take() gets later. It lets a record that was saved hours late be sorted correctly, and not count as
+   * lost.
+   */
   survey(lines: readonly LogLine[]): void {
     for (const line of lines) {
       const { run, isRepeat } = this.#learn(line)
-      if (!isRepeat) this.#latecomers.survey(line, run !== undefined)
+      if (!isRepeat) this.#lateLines.survey(line, run !== undefined)
     }
   }
 
-  /** Adds lines. @returns the lines whose place is certain. */
+  /** Second pass: adds lines. @returns the lines whose position is final. */
   take(lines: readonly LogLine[]): LogLine[] {
     for (const line of lines) this.#add(line)
     if (this.#entries.length < SORTED_COUNT && this.#bytes < SORTED_BYTES_MAX) return []
     const keptCount = Math.floor(this.#entries.length / 2)
     this.#sort()
     const { timeMs } = this.#entries.at(-keptCount - 1) as Entry
-    this.#admitLatecomers(timeMs)
+    this.#admitLateLines(timeMs)
     return this.#give(this.#entries.length - keptCount)
   }
 
   /** @returns the remaining lines. */
   end(): LogLine[] {
-    this.#admitLatecomers(Number.POSITIVE_INFINITY)
+    this.#admitLateLines(Number.POSITIVE_INFINITY)
     return this.#give(this.#entries.length)
   }
 
-  #admitLatecomers(untilMs: number): void {
-    for (const line of this.#latecomers.takeUntil(untilMs)) this.#add(line)
+  #admitLateLines(untilMs: number): void {
+    for (const line of this.#lateLines.takeUntil(untilMs)) this.#add(line)
     this.#sort()
   }
 
@@ -118,7 +121,7 @@ export class Past {
 
   #add(line: LogLine): void {
     const { run, track } = this.#learn(line)
-    // A gap without an epoch is found again between its records.
+    // Drop a gap without an epoch. It is detected again from the records around it.
     if (run === undefined && line.event !== 'record') return
     const isNumbered = track !== undefined && line.event === 'record'
     const timeMs = isNumbered ? place(track, line.record.sequence as number, line.time) : line.time
@@ -159,7 +162,7 @@ function place(track: Track, sequence: number, time: number): number | undefined
   return track.lastMs
 }
 
-/** The lost numbers that a line is the first to show: those of a saved gap, or those between a record and the one before. */
+/** The lost sequence numbers that this line reveals first: those of a saved gap, or those between a record and the previous one. */
 function lossesOf({ saved, lost }: Track, line: LogLine): Range[] {
   let range: Range | undefined
   if (line.event === 'gap') range = [line.sequence, line.sequence + line.count]

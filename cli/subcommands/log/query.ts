@@ -4,14 +4,14 @@ import { UsageError } from '../../../src/index.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import { perform } from '../../shared/visit.ts'
 import { Bar } from '../../terminal/bar.ts'
-import { ClockDoubts } from './clock-doubts.ts'
+import { ClockMismatches } from './clock-doubts.ts'
 import { LogDatabase } from './database.ts'
-import { judged, recall } from './history.ts'
-import { filterOf, type LogSubscriptions } from './settings.ts'
-import { LogWords } from './words.ts'
+import { readHistory, trackFailures } from './history.ts'
+import { filterOf, type LogFilter } from './settings.ts'
+import { LogFormatter } from './words.ts'
 
 /** The flags of `lyre log query`. */
-interface QuerySettings extends LogSubscriptions {
+interface QuerySettings extends LogFilter {
   readonly json?: true
 }
 
@@ -30,27 +30,32 @@ export function query(
   return perform(settings, surroundings, async ({ say, tell, output, complain, warn, signal }) => {
     // On a terminal, the records themselves show the progress.
     const bar = new Bar({ shown: process.stdout.isTTY !== true })
-    const words = new LogWords({ dated: true })
-    const verdict = judged(complain)
+    const formatter = new LogFormatter({ dated: true })
+    const failures = trackFailures(complain)
     const isWanted = filterOf(settings)
-    const doubts = new ClockDoubts(settings)
-    for await (const lines of recall(path, { bar, complain: verdict.complain, warn, signal })) {
+    const mismatches = new ClockMismatches(settings)
+    for await (const lines of readHistory(path, {
+      bar,
+      complain: failures.complain,
+      warn,
+      signal,
+    })) {
       for (const line of lines) {
-        // Other records may name this node as a peer.
-        words.nameOf(line.node)
+        // Learn the name even from a hidden record, because other records may refer to this node.
+        formatter.nameOf(line.node)
         if (!isWanted(line)) {
-          doubts.add(line)
+          mismatches.add(line)
           continue
         }
         if (settings.json) tell(line)
-        else say(words.describe(line))
+        else say(formatter.describe(line))
         const ready = output.ready()
         if (ready !== undefined) await ready
         signal.throwIfAborted()
       }
     }
-    doubts.report(warn)
-    return verdict.code()
+    mismatches.report(warn)
+    return failures.code()
   })
 }
 
@@ -64,12 +69,12 @@ export function importLogs(
   if (sqlite === undefined) throw new UsageError('name the database: --sqlite FILE')
   return perform(settings, surroundings, async ({ say, tell, complain, warn, signal }) => {
     const database = LogDatabase.open(sqlite)
-    const verdict = judged(complain)
+    const failures = trackFailures(complain)
     let [records, added] = [0, 0]
     try {
       const bar = new Bar({ shown: true })
-      const options = { bar, complain: verdict.complain, warn, signal, target: sqlite }
-      for await (const lines of recall(path, options)) {
+      const options = { bar, complain: failures.complain, warn, signal, target: sqlite }
+      for await (const lines of readHistory(path, options)) {
         records += lines.filter(({ event }) => event === 'record').length
         added += database.add(lines)
       }
@@ -78,6 +83,6 @@ export function importLogs(
     }
     tell({ reply: 'import', records, added })
     say(`${added} of ${records} records are new in ${sqlite}`)
-    return verdict.code()
+    return failures.code()
   })
 }

@@ -35,7 +35,7 @@ export class Ranges {
     return parts
   }
 
-  /** The numbers between one of the set and the next lower one of the set, if there are any. */
+  /** The missing range directly below `number`, if that starts a range of the set and a lower range exists. */
   holeBefore(number: number): Range | undefined {
     const count = this.#countUpTo(number)
     const from = this.#edges[count - 2]

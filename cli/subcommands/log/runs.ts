@@ -6,10 +6,10 @@ import { Recent } from '../../shared/recent.ts'
 
 /** How many runs and nodes are remembered. */
 const RUNS_MAX = 32_768
-/** Stable ids are shorter, unless a node invents them. */
+/** Limit for a stable id. Valid ones are shorter, but a node can send anything. */
 const ID_LENGTH_MAX = 64
 
-/** A node between a start and its end. */
+/** One run of a node, from its start to its stop. */
 export interface Run {
   readonly uuid: string
   readonly epoch: number
@@ -21,7 +21,7 @@ export interface Run {
   hasBegun: boolean
 }
 
-interface Lineage {
+interface NodeRuns {
   /** The earliest run that the collector did not call a restart. */
   first: Run | undefined
   /** The run that began last. */
@@ -32,7 +32,7 @@ interface Lineage {
 export class Runs {
   readonly #runs = new Recent<string, Run>(RUNS_MAX)
   readonly #stableIds = new Recent<string, string>(RUNS_MAX)
-  readonly #lineages = new Recent<string, Lineage>(RUNS_MAX)
+  readonly #byNode = new Recent<string, NodeRuns>(RUNS_MAX)
 
   /** Learns from a line, in any order and any number of times. @returns its run, if the line names one. */
   learn(line: LogLine): Run | undefined {
@@ -55,33 +55,33 @@ export class Runs {
     if (line.event === 'restart') run.isSavedRestart = true
     const stableId = stableIdOf(line) ?? this.#stableIds.get(uuid)
     if (stableId !== undefined) this.#stableIds.set(uuid, stableId)
-    const lineage = this.#lineageOf(run)
-    const { first } = lineage
+    const nodeRuns = this.#nodeRunsOf(run)
+    const { first } = nodeRuns
     const isEarlier = first === undefined || first.isSavedRestart || run.fromMs < first.fromMs
-    if (isEarlier && !run.isSavedRestart) lineage.first = run
+    if (isEarlier && !run.isSavedRestart) nodeRuns.first = run
     return run
   }
 
-  /** A line of this run is next in the history. @returns whether a restart comes before it. */
+  /** Call it for each line in sorted order. @returns whether to insert a restart before the line. */
   begin(run: Run): boolean {
     if (run.hasBegun) return false
     run.hasBegun = true
-    const lineage = this.#lineageOf(run)
-    const { first, latest = first } = lineage
+    const nodeRuns = this.#nodeRunsOf(run)
+    const { first, latest = first } = nodeRuns
     if (!run.isSavedRestart && latest !== undefined && areCopies(run, latest)) return false
-    lineage.latest = run
+    nodeRuns.latest = run
     return run.isSavedRestart || (first !== undefined && first !== run)
   }
 
-  #lineageOf({ uuid }: Run): Lineage {
+  #nodeRunsOf({ uuid }: Run): NodeRuns {
     const key = this.#stableIds.get(uuid) ?? uuid
-    const lineage = this.#lineages.get(key) ?? { first: undefined, latest: undefined }
-    this.#lineages.set(key, lineage)
-    return lineage
+    const nodeRuns = this.#byNode.get(key) ?? { first: undefined, latest: undefined }
+    this.#byNode.set(key, nodeRuns)
+    return nodeRuns
   }
 }
 
-/** The stable id of a node, if the line has it. An earlier Lyre has it only in the fields of its record `start`. */
+/** The stable id of a node, if the line has it. Older Lyre versions send it only in the fields of their `start` record. */
 export function stableIdOf(line: LogLine): string | undefined {
   const isStart = line.event === 'record' && line.record.event === 'start'
   const { stableId: field } = (isStart ? line.record.fields : undefined) ?? {}

@@ -1,6 +1,6 @@
 // The tables of a database of logs. Users write their own queries, so tables and columns are only ever added.
 
-/** The first version. */
+/** The initial schema, before UPGRADE. */
 export const SCHEMA = `
 PRAGMA journal_mode = WAL;
 PRAGMA synchronous = NORMAL;

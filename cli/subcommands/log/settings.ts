@@ -13,8 +13,8 @@ import { parseDuration, parseText } from '../../shared/flags.ts'
 import { isCalled, withPeerFilter } from '../../shared/peer-flags.ts'
 import { repeated, SharedFlag } from '../../shared/subcommand.ts'
 
-/** The lines to show. */
-export interface LogSubscriptions {
+/** The flags that select which lines to show. */
+export interface LogFilter {
   readonly peer?: readonly string[]
   readonly group?: readonly string[]
   readonly level?: LogLevel
@@ -83,8 +83,8 @@ export function withTopics(command: Command): Command {
  * have had it.
  * @throws UsageError if no record can match.
  */
-export function filterOf(subscriptions: LogSubscriptions): (line: LogLine) => boolean {
-  const { peer: nodes, group: groups, level, event: events, text, since, until } = subscriptions
+export function filterOf(filter: LogFilter): (line: LogLine) => boolean {
+  const { peer: nodes, group: groups, level, event: events, text, since, until } = filter
   if (since !== undefined && until !== undefined && since > until) {
     throw new UsageError('--since is after --until, so no record matches')
   }
@@ -108,7 +108,7 @@ export function filterOf(subscriptions: LogSubscriptions): (line: LogLine) => bo
   }
 }
 
-/** Whether a value has a text in lower case, in any key or value at any depth. */
+/** Whether any key or value at any depth contains `wanted`, which has to be in lower case. */
 function contains(value: unknown, wanted: string): boolean {
   if (typeof value !== 'object' || value === null)
     return uncoloured(String(value)).toLowerCase().includes(wanted)
@@ -116,7 +116,7 @@ function contains(value: unknown, wanted: string): boolean {
   return parts.some((part) => contains(part, wanted))
 }
 
-/** A level without a name is a number. */
+/** The numeric value of a level. A level without a name is stored as its number. */
 function levelOf(level: string): number {
   return Object.hasOwn(LOG_LEVELS, level) ? LOG_LEVELS[level as LogLevel] : Number(level)
 }

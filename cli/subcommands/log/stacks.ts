@@ -3,7 +3,7 @@
 import type { LogFields, LogLineRecord } from '../../../src/index.ts'
 import { clean } from '../../terminal/controls.ts'
 
-/** A frame as JavaScript and Java write it, or as Python does. */
+/** Matches a stack frame of JavaScript, Java or Python. */
 const FRAME = /\n[ \t]+(at |File ")/
 const INDENT = '    '
 

@@ -10,28 +10,28 @@ import { formatTime } from '../../shared/words.ts'
 import { Bar } from '../../terminal/bar.ts'
 import { clean } from '../../terminal/controls.ts'
 import { tableOf } from '../../terminal/table.ts'
-import { ClockDoubts } from './clock-doubts.ts'
-import { judged, recall } from './history.ts'
+import { ClockMismatches } from './clock-doubts.ts'
+import { readHistory, trackFailures } from './history.ts'
 import { stableIdOf } from './runs.ts'
-import { filterOf, type LogSubscriptions } from './settings.ts'
+import { filterOf, type LogFilter } from './settings.ts'
 import { clockOf, durationOf, idOf } from './words.ts'
 
 type RecordLine = Extract<LogLine, { event: 'record' }>
 
 const NAME_LENGTH_MAX = 40
-/** Causes are shorter, unless a node invents them. */
+/** Longer exit causes are truncated. Valid ones are shorter, but a node can send anything. */
 const KEY_LENGTH_MAX = 64
 /** Further events or causes of a node are counted as `other`. */
 const KEYS_MAX = 256
-/** The figures of more nodes would not fit into a small heap. Each start without --state is a node. */
+/** The statistics of more nodes would not fit into a small heap. Each start without --state counts as a new node. */
 const NODES_MAX = 50_000
-/** Earlier runs are joined while the logs are read, except for this many, which may get more lines. */
+/** This many recent runs stay unmerged while the logs are read, because they may get more lines. */
 const OPEN_RUNS = 4_096
 /** Limit for the remembered peers of a node. */
 const PEERS_MAX = 4_096
 
-/** The flags of `lyre log stats`. Choosing events or groups would look like gaps. */
-interface StatsSettings extends Pick<LogSubscriptions, 'peer' | 'level' | 'since' | 'until'> {
+/** The flags of `lyre log stats`. It has no filter for events or groups, because filtered records would look like gaps. */
+interface StatsSettings extends Pick<LogFilter, 'peer' | 'level' | 'since' | 'until'> {
   readonly json?: true
 }
 
@@ -43,28 +43,33 @@ export function stats(
 ): Promise<number> {
   return perform(settings, surroundings, async ({ say, tell, complain, warn, signal }) => {
     const bar = new Bar({ shown: true })
-    const verdict = judged(complain)
+    const failures = trackFailures(complain)
     const isWanted = filterOf(settings)
-    const doubts = new ClockDoubts(settings)
+    const mismatches = new ClockMismatches(settings)
     const nodes = new Map<string, NodeStats>()
     const stableIds = new Recent<string, string>(NODES_MAX)
     let lineCount = 0
     let joinedSize = OPEN_RUNS
-    for await (const lines of recall(path, { bar, complain: verdict.complain, warn, signal })) {
+    for await (const lines of readHistory(path, {
+      bar,
+      complain: failures.complain,
+      warn,
+      signal,
+    })) {
       for (const line of lines) {
         const id = idOf(line.node)
         // A record may contain the stable id of its node even if the flags exclude it.
         const stableId = stableIdOf(line)
         if (stableId !== undefined) stableIds.set(id, stableId)
         if (!isWanted(line)) {
-          doubts.add(line)
+          mismatches.add(line)
           continue
         }
         const known = nodes.get(id) ?? new NodeStats(id)
         known.add(line)
         known.lastLine = ++lineCount
         if (nodes.set(id, known).size >= joinedSize + OPEN_RUNS) {
-          joinEarlierLives(nodes, stableIds)
+          mergeEarlierRuns(nodes, stableIds)
           joinedSize = nodes.size
         }
         if (nodes.size > NODES_MAX) {
@@ -74,28 +79,28 @@ export function stats(
         }
       }
     }
-    doubts.report(warn)
-    const all = joinLives(nodes.values(), stableIds)
-    // Programs can rely on the order of the first records.
+    mismatches.report(warn)
+    const all = mergeRuns(nodes.values(), stableIds)
+    // JSON lists the nodes in the order of their first records, and programs may rely on that.
     tell({ reply: 'stats', nodes: all.map((node) => node.toJson()) })
     say(reportOf(all.toSorted((one, other) => compareTexts(one.name, other.name))))
-    return verdict.code()
+    return failures.code()
   })
 }
 
-/** Frees the memory of earlier runs, because cron may start a job each minute. */
-function joinEarlierLives(nodes: Map<string, NodeStats>, stableIds: Recent<string, string>): void {
+/** Merges older runs to free memory, because a cron job may add a run each minute. */
+function mergeEarlierRuns(nodes: Map<string, NodeStats>, stableIds: Recent<string, string>): void {
   const byAge = [...nodes.values()].sort((one, other) => one.lastLine - other.lastLine)
   const earlier = byAge.slice(0, -OPEN_RUNS)
-  const joined = new Set(joinLives(earlier, stableIds))
+  const joined = new Set(mergeRuns(earlier, stableIds))
   for (const node of earlier) if (!joined.has(node)) nodes.delete(node.id)
 }
 
 /**
- * Joins the figures of a node that was started again with the same stable id. If two nodes with that id ran at the same time, and
- * the later one is no restart, they stay separate, because one is a copy of the other.
+ * Merges the statistics of runs with the same stable id. Runs that overlap in time stay separate unless the later one is a restart, because
+ * one of them has a copied state folder.
  */
-function joinLives(nodes: Iterable<NodeStats>, stableIds: Recent<string, string>): NodeStats[] {
+function mergeRuns(nodes: Iterable<NodeStats>, stableIds: Recent<string, string>): NodeStats[] {
   const latest = new Map<string, NodeStats>()
   const joined: NodeStats[] = []
   // The last records of a run may be saved long after those of the next run.
@@ -125,7 +130,7 @@ interface Durations {
 class NodeStats {
   readonly id: string
   stableId: string | undefined
-  /** The place of its latest line among all lines. */
+  /** The index of its latest line among all lines. */
   lastLine = 0
   name = ''
   readonly events = new Map<string, number>()
@@ -171,7 +176,7 @@ class NodeStats {
     if (line.event === 'record') this.#add(line)
   }
 
-  /** Adds the figures after its next start, under another uuid. */
+  /** Adds the statistics of a later run of the same node, which has another uuid. */
   absorb(next: NodeStats): void {
     if (next.name !== '') this.name = next.name
     this.records += next.records
@@ -229,23 +234,23 @@ class NodeStats {
     this.offsetMs = offsetMs
     this.fromMs = Math.min(this.fromMs, time)
     this.toMs = Math.max(this.toMs, time)
-    this.#beat(time)
+    this.#updatePeak(time)
     add(this.levels, level)
     add(this.events, event)
     const { cause } = fields
     if (event === 'exit') add(this.causes, typeof cause === 'string' ? shortened(cause) : 'unknown')
     this.#measure(fields, event)
-    if (peer !== undefined && (event === 'enter' || event === 'exit')) this.#see(peer, event)
+    if (peer !== undefined && (event === 'enter' || event === 'exit')) this.#countFlap(peer, event)
   }
 
-  #beat(time: number): void {
+  #updatePeak(time: number): void {
     const second = Math.floor(time / 1_000)
     if (second !== this.#second) this.#secondCount = 0
     this.#second = second
     this.peak = Math.max(this.peak, ++this.#secondCount)
   }
 
-  /** A `status` has the figures of all round trips since the last one. Other records have one round trip. */
+  /** Collects round-trip times and event loop lag. A `status` record summarizes many round trips; other records have one. */
   #measure(fields: LogFields, event: string): void {
     const { roundTrips } = this
     const ofSome = (key: string) => (typeof fields[key] === 'number' ? fields[key] : undefined)
@@ -264,7 +269,7 @@ class NodeStats {
   }
 
   /** A peer that leaves and comes back has flapped. */
-  #see(peer: string | number, event: 'enter' | 'exit'): void {
+  #countFlap(peer: string | number, event: 'enter' | 'exit'): void {
     if (event === 'enter' && this.#peers.get(peer) === false) this.flaps++
     this.#peers.delete(peer)
     this.#peers.set(peer, event === 'enter')
@@ -282,7 +287,7 @@ function add(counts: Map<string, number>, key: string, count = 1): void {
   counts.set(name, (counts.get(name) ?? 0) + count)
 }
 
-// Words.
+// Formatting the report.
 
 const HEADS = [
   ...['NAME', 'NODE', 'FROM', 'TO', 'RECORDS', 'PER S', 'MOST', 'ERRORS', 'WARNINGS'],

@@ -1,5 +1,5 @@
-// The places where `lyre log` saves records. A store that fails is named on standard error, and is a problem of the collector's node.
-// While no store has all lines, nodes keep their records, and they send them again later.
+// The stores in which `lyre log` saves records. A failure is printed on standard error, and reported as a problem of the collector's node.
+// While no store is complete, nodes keep their records, and send them again later.
 
 import type { Collector, LogLine } from '../../../src/index.ts'
 import type { VisitHooks } from '../../shared/visit.ts'
@@ -28,10 +28,10 @@ interface Store {
   close(): void
 }
 
-type Stage = Pick<VisitHooks, 'complain' | 'warn'> & { readonly network: Timers }
+type StoreContext = Pick<VisitHooks, 'complain' | 'warn'> & { readonly network: Timers }
 type Keeper = Pick<Collector, 'lyre' | 'keeps'>
 
-/** Nodes are asked for their records again when a store has not failed for this long. The time doubles if that fails again. */
+/** Nodes are asked to resend their records once a store has worked for this long. The delay doubles after each new failure. */
 const RETRY_MS_MIN = 5_000
 const RETRY_MS_MAX = 300_000
 
@@ -39,8 +39,8 @@ const RETRY_MS_MAX = 300_000
 export class Stores {
   readonly #stores: { readonly path: string; readonly store: Store }[] = []
   readonly #collector: Keeper
-  readonly #stage: Stage
-  /** The stores that are not known to lack a line, each with its count of lost lines when it began to qualify. */
+  readonly #context: StoreContext
+  /** The stores that count as complete, each with its count of lost lines at that time. A higher count means a new loss. */
   readonly #whole = new Map<Store, number>()
   #hasFailed = false
   #retryMs = RETRY_MS_MIN
@@ -48,13 +48,13 @@ export class Stores {
   #cancelRetry: (() => void) | undefined
 
   /** @throws UsageError if a store cannot be opened. */
-  constructor(settings: StoreSettings, collector: Keeper, stage: Stage) {
+  constructor(settings: StoreSettings, collector: Keeper, context: StoreContext) {
     const { save, sqlite, rotateSize, rotateTime } = settings
     this.#collector = collector
-    this.#stage = stage
+    this.#context = context
     // Open the database before creating the folder, because this Node.js may have no SQLite.
     if (sqlite !== undefined) {
-      const store = new LiveDatabase(sqlite, this.#handlersOf(sqlite), stage.network)
+      const store = new LiveDatabase(sqlite, this.#handlersOf(sqlite), context.network)
       this.#stores.push({ path: sqlite, store })
     }
     if (save !== undefined) {
@@ -81,22 +81,22 @@ export class Stores {
   add(lines: readonly LogLine[]): void {
     if (lines.length === 0) return
     for (const { store } of this.#stores) store.add(lines)
-    this.#judge()
+    this.#checkStores()
   }
 
-  /** Puts all lines on the disk, because nodes are about to erase them. */
+  /** Fsyncs all stores, because nodes are about to erase their copies of the records. */
   keep(): void {
     for (const { store } of this.#stores) if (!store.sync()) this.#whole.delete(store)
-    this.#judge()
+    this.#checkStores()
   }
 
-  /** Also says what each store has lost. */
+  /** Closes the stores, and reports how many lines each has lost. */
   close(): void {
     this.#cancelRetry?.()
     for (const { path, store } of this.#stores) {
       store.close()
       const { saved, lost } = store.counts
-      if (lost > 0) this.#stage.warn(`${lost} of ${saved + lost} lines were not saved to ${path}`)
+      if (lost > 0) this.#context.warn(`${lost} of ${saved + lost} lines were not saved to ${path}`)
     }
   }
 
@@ -108,17 +108,17 @@ export class Stores {
     return [...this.#whole].some(([store, lost]) => store.counts.lost === lost)
   }
 
-  #judge(): void {
+  #checkStores(): void {
     if (!this.#collector.keeps || this.#hasWholeStore()) return
     this.#collector.keeps = false
-    const isRelapse = this.#stage.network.now - this.#retriedAt < RETRY_MS_MAX
+    const isRelapse = this.#context.network.now - this.#retriedAt < RETRY_MS_MAX
     this.#retryMs = isRelapse ? Math.min(2 * this.#retryMs, RETRY_MS_MAX) : RETRY_MS_MIN
     this.#planRetry()
   }
 
-  /** If no line comes meanwhile, the lines that the nodes send again show whether saving works. */
+  /** Schedules asking the nodes to resend. If no line arrives before that, the resent lines test whether saving works. */
   #planRetry(): void {
-    const { network } = this.#stage
+    const { network } = this.#context
     this.#trustAll()
     this.#cancelRetry = network.schedule(this.#retryMs, () => {
       this.keep()
@@ -130,7 +130,7 @@ export class Stores {
   }
 
   #handlersOf(path: string): StoreHandlers {
-    const { complain, warn } = this.#stage
+    const { complain, warn } = this.#context
     let endProblem: (() => void) | undefined
     return {
       failed: ({ message }) => {

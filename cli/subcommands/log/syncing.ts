@@ -1,9 +1,9 @@
-// Puts files and their names on the disk, so that they survive a power cut.
+// Fsyncs files and their folders, so that they survive a power cut.
 
 import { closeSync, fsyncSync, openSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 
-/** Windows and some file systems cannot sync a folder, and a parent may be unreadable. */
+/** Errors to ignore: Windows and some file systems cannot fsync a folder, and a parent folder may be unreadable. */
 const UNSUPPORTED: readonly unknown[] = ['EINVAL', 'ENOTSUP', 'EISDIR', 'EPERM', 'EACCES', 'EROFS']
 
 /** Syncs a file that another descriptor has written. */
@@ -11,7 +11,7 @@ export function syncFile(path: string): void {
   sync(path, 'r+')
 }
 
-/** Syncs the name of a new file, and that of its folder, which may also be new. */
+/** Fsyncs the folder of a new file, and its parent too, because the folder may also be new. */
 export function syncName(file: string): void {
   const folder = dirname(resolve(file))
   for (const path of [folder, dirname(folder)]) {

@@ -4,11 +4,11 @@ import { uncoloured } from '../../../json/uncoloured.ts'
 import type { LogLine, LogLineNode } from '../../../src/index.ts'
 import { Recent } from '../../shared/recent.ts'
 import { clean } from '../../terminal/controls.ts'
-import { Sheet } from '../../terminal/sheet.ts'
+import { ColumnFormatter } from '../../terminal/sheet.ts'
 import { fill } from '../../terminal/table.ts'
 import { splitStacks } from './stacks.ts'
 
-/** Smaller errors of a clock are not shown, because the estimate includes the delay of the network and the whole seconds of version 1. */
+/** Smaller clock offsets are not shown, because the estimate includes network delay, and protocol version 1 has only whole seconds. */
 const OFFSET_MIN_MS = 50
 const OFFSET_V1_MIN_MS = 2_000
 const DAY_MS = 86_400_000
@@ -19,20 +19,20 @@ const NAME_LENGTH_MAX = 40
 const DETAIL_LENGTH_MAX = 1_000
 /** How many nodes are remembered. */
 const NODES_MAX = 16_384
-/** Red and yellow of the 16 colours. */
+/** ANSI colour codes: red and yellow. */
 const COLOURS: Readonly<Record<string, number>> = { error: 31, warning: 33 }
 
 /** Describes log records. */
-export class LogWords {
-  readonly #sheet: Sheet
+export class LogFormatter {
+  readonly #columns: ColumnFormatter
   /** The names of nodes by their id, and the ids by name. */
   readonly #names = new Recent<string, string>(NODES_MAX)
   readonly #owners = new Recent<string, string>(NODES_MAX)
-  /** The last notice about the clock of each node. */
+  /** The clock offset that was last shown for each node. */
   readonly #offsets = new Recent<string, number>(NODES_MAX)
 
   constructor(options: { readonly dated?: boolean } = {}) {
-    this.#sheet = new Sheet(options)
+    this.#columns = new ColumnFormatter(options)
   }
 
   /** Describes a record in one or more lines. */
@@ -44,7 +44,7 @@ export class LogWords {
       case 'record': {
         const clock = this.#clockOf(id, line)
         const { record, stacks } = splitStacks(uncoloured(line.record))
-        const first = this.#sheet.row({ id, name }, this.#whatOf(record), time)
+        const first = this.#columns.row({ id, name }, this.#whatOf(record), time)
         const row = [first, ...stacks].join('\n')
         return clock === undefined
           ? row
@@ -63,9 +63,9 @@ export class LogWords {
     }
   }
 
-  /** A line of the command itself. */
+  /** Formats a status line, as opposed to a record. */
   notice(text: string, at: number): string {
-    return this.#sheet.notice(text, at)
+    return this.#columns.notice(text, at)
   }
 
   /** The name of a node, with some digits if another one has the same name. */
@@ -86,11 +86,11 @@ export class LogWords {
     if (group !== undefined) parts.push(`[${clean(group)}]`)
     if (text !== '') parts.push(clean(text.replaceAll(/\r?\n/g, ' ⏎ '), DETAIL_LENGTH_MAX))
     for (const [key, value] of Object.entries(fields ?? {})) {
-      parts.push(this.#sheet.dim(clean(`${key}=${plain(value)}`, DETAIL_LENGTH_MAX)))
+      parts.push(this.#columns.dim(clean(`${key}=${plain(value)}`, DETAIL_LENGTH_MAX)))
     }
     const colour = Object.hasOwn(COLOURS, level) ? COLOURS[level] : undefined
     const label = fill(clean(level), LEVEL_WIDTH)
-    const shown = colour === undefined ? label : this.#sheet.paint(colour, label)
+    const shown = colour === undefined ? label : this.#columns.paint(colour, label)
     return `${shown}  ${fill(clean(event), EVENT_WIDTH)}  ${parts.join('  ')}`
   }
 
@@ -101,11 +101,11 @@ export class LogWords {
 
   /** A notice if the estimated error of a clock has changed. */
   #clockOf(id: string, { offsetMs, record }: RecordLine): string | undefined {
-    const told = this.#offsets.get(id) ?? 0
+    const shownMs = this.#offsets.get(id) ?? 0
     const minMs = record.version === 1 ? OFFSET_V1_MIN_MS : OFFSET_MIN_MS
-    if (Math.abs(offsetMs - told) < minMs) return undefined
+    if (Math.abs(offsetMs - shownMs) < minMs) return undefined
     this.#offsets.set(id, offsetMs)
-    return clockOf(offsetMs) === clockOf(told) ? undefined : clockOf(offsetMs)
+    return clockOf(offsetMs) === clockOf(shownMs) ? undefined : clockOf(offsetMs)
   }
 }
 

@@ -68,10 +68,10 @@ function restore(
   name: string,
   file: string,
 ): Promise<number> {
-  return visitAsWriter(settings, surroundings, async (stage) => {
-    const { signal, say, warn } = stage
+  return visitAsWriter(settings, surroundings, async (context) => {
+    const { signal, say, warn } = context
     const { entries, strandedCount } = await readBackup(file, surroundings, signal)
-    const reached = await reachMap(stage, name, settings.wait)
+    const reached = await reachMap(context, name, settings.wait)
     const { map } = reached
     const present = new Map(map.entries().map((entry) => [entry.key, entry]))
     const writes = entries.filter(({ key, value, expiresInMs }) => {
@@ -80,7 +80,7 @@ function restore(
       const expiresAlike = (entry?.expiresInMs === undefined) === (expiresInMs === undefined)
       return !expiresAlike || !isDeepStrictEqual(plainOf(entry?.value), plainOf(value))
     })
-    if (!(await isAccepted(stage, map, writes, settings))) return 1
+    if (!(await isAccepted(context, map, writes, settings))) return 1
     await writeAll(map, writes, signal)
     const unchanged = entries.length - writes.length
     say(
@@ -89,7 +89,7 @@ function restore(
     if (strandedCount > 0)
       warn(`the ${counted(strandedCount, 'stranded key')} of the file were left out`)
     const fields = { reply: 'import', map: name, written: writes.length, unchanged }
-    return confirm(stage, reached, settings, fields)
+    return confirm(context, reached, settings, fields)
   })
 }
 

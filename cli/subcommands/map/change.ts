@@ -1,4 +1,4 @@
-// `lyre map set` and `lyre map delete`: change a key, and say which holders have saved that.
+// `lyre map set` and `lyre map delete`: change a key, and report which holders (nodes that store the map) have saved the change.
 
 import type { Command } from 'commander'
 import { valueToJson } from '../../../json/data.ts'
@@ -103,20 +103,20 @@ function set(
   key: string,
   word: string,
 ): Promise<number> {
-  return visitAsWriter(settings, surroundings, async (stage) => {
-    const limits = { name: 'standard input', lengthMax: INPUT_LENGTH_MAX, signal: stage.signal }
+  return visitAsWriter(settings, surroundings, async (context) => {
+    const limits = { name: 'standard input', lengthMax: INPUT_LENGTH_MAX, signal: context.signal }
     const text = word === '-' ? await readText(surroundings.input, limits) : word
-    const { value, warning } = parseData(text, stage.lyre.limits.jsonBytesMax)
-    if (warning !== undefined) stage.warn(`the value ${warning}`)
+    const { value, warning } = parseData(text, context.lyre.limits.jsonBytesMax)
+    if (warning !== undefined) context.warn(`the value ${warning}`)
     const printed = entriesOfReply(value)
     if (printed === undefined)
-      return change(stage, settings, { map, key, value: valueFromJson(value) })
+      return change(context, settings, { map, key, value: valueFromJson(value) })
     const [copied, other] = printed
     if (copied === undefined || other !== undefined) {
       throw new UsageError('this output of lyre map get is not one key: use lyre map import')
     }
     const expires = settings.expires ?? copied.expiresInMs
-    return change(stage, { ...settings, expires }, { map, key, value: copied.value })
+    return change(context, { ...settings, expires }, { map, key, value: copied.value })
   })
 }
 
@@ -126,19 +126,19 @@ function remove(
   map: string,
   key: string,
 ): Promise<number> {
-  return visitAsWriter(settings, surroundings, (stage) =>
-    change(stage, settings, { map, key, value: undefined }),
+  return visitAsWriter(settings, surroundings, (context) =>
+    change(context, settings, { map, key, value: undefined }),
   )
 }
 
 async function change(
-  stage: Visit,
+  context: Visit,
   settings: ChangeSettings,
   { map: name, key, value }: Change,
 ): Promise<number> {
-  const { signal, say, warn, complain } = stage
+  const { signal, say, warn, complain } = context
   const { expires: expiresMs } = settings
-  const reached = await reachMap(stage, name, settings.wait)
+  const reached = await reachMap(context, name, settings.wait)
   const { map, unruled } = reached
   const [[entry], [stranded]] = [map.entries(key), strandedOf(unruled, key)]
   const previous = entry?.value
@@ -150,15 +150,15 @@ async function change(
     return 1
   }
   const writes = [{ key, value, ...(expiresMs !== undefined && { expiresInMs: expiresMs }) }]
-  if (!(await isAccepted(stage, map, writes, settings))) return 1
+  if (!(await isAccepted(context, map, writes, settings))) return 1
   await writeAll(map, writes, signal)
   say(sentenceOf({ map: name, key, value }, previous, expiresMs))
   if (stranded !== undefined) say('This replaces a stranded entry.')
-  const doubt = doubtOf(value, (entry ?? stranded)?.value)
-  if (doubt !== undefined) warn(`${clean(key)} ${doubt}`)
+  const warning = warningFor(value, (entry ?? stranded)?.value)
+  if (warning !== undefined) warn(`${clean(key)} ${warning}`)
   const values = { value: valueToJson(value), previous: valueToJson(previous) }
   const reply = value === undefined ? 'delete' : 'set'
-  return confirm(stage, reached, settings, { reply, map: name, key, ...values })
+  return confirm(context, reached, settings, { reply, map: name, key, ...values })
 }
 
 function sentenceOf(
@@ -173,7 +173,7 @@ function sentenceOf(
 }
 
 /** Many programs have no validators, so the command points out what is often a mistake. */
-function doubtOf(value: unknown, previous: unknown): string | undefined {
+function warningFor(value: unknown, previous: unknown): string | undefined {
   if (value === undefined) {
     return previous === undefined ? 'had no value: check the key with lyre map get' : undefined
   }

@@ -24,7 +24,7 @@ interface GetSettings extends SearchSettings {
   readonly watch?: true
 }
 
-/** How often --watch looks whether a holder is here. */
+/** How often --watch checks whether a holder of the map is online. */
 const CHECK_MS = 1_000
 const STRANDED = 'Stranded entries, which a holder offers although their writers lack the right:'
 
@@ -55,9 +55,9 @@ function get(
   name: string,
   pattern = '*',
 ): Promise<number> {
-  return visitMaps(withoutState(settings), surroundings, async (stage) => {
-    const { output, say, tell, warn, complain } = stage
-    const { map, unruled, ...synced } = await reachMap(stage, name, settings.wait)
+  return visitMaps(withoutState(settings), surroundings, async (context) => {
+    const { output, say, tell, warn, complain } = context
+    const { map, unruled, ...synced } = await reachMap(context, name, settings.wait)
     if (unruled.length > 0) {
       const keys = clean(listNames(unruled.map(({ key }) => key)))
       warn(
@@ -65,12 +65,13 @@ function get(
       )
     }
     const stranded = strandedOf(unruled, pattern)
-    const sayStranded = () => stranded.length > 0 && say(`${STRANDED}\n${tableOfEntries(stranded)}`)
+    const printStranded = () =>
+      stranded.length > 0 && say(`${STRANDED}\n${tableOfEntries(stranded)}`)
     if (settings.watch) {
-      sayStranded()
+      printStranded()
       const entries = stranded.map(entryToJson)
       if (entries.length > 0) tell({ event: 'stranded', time: Date.now(), map: name, entries })
-      return watch(stage, map, pattern)
+      return watch(context, map, pattern)
     }
     const entries = map.entries(pattern)
     const { holders, keys } = map.status()
@@ -86,7 +87,7 @@ function get(
     const isKey = !pattern.includes('*')
     if (!isKey && first !== undefined) say(tableOfEntries(entries))
     if (!isKey && stranded.length > 0) {
-      sayStranded()
+      printStranded()
       return 0
     }
     if (first === undefined && stranded.length > 0) {
@@ -108,7 +109,7 @@ function get(
   })
 }
 
-/** Scripts read it, so it is neither cut nor wrapped. */
+/** Formats a value without truncating or wrapping it, because scripts read it. */
 function wholeValue(value: unknown): string {
   if (value instanceof Uint8Array) return `{"base64":"${Buffer.from(value).toString('base64')}"}`
   return typeof value === 'string' ? value : JSON.stringify(value)
@@ -123,9 +124,9 @@ function isJson(text: string): boolean {
   }
 }
 
-/** It ends only with the signal. */
-async function watch(stage: Visit, map: SharedMap, pattern: string): Promise<never> {
-  const { output, say, tell, warn, pause } = stage
+/** Prints each change, until the signal aborts. */
+async function watch(context: Visit, map: SharedMap, pattern: string): Promise<never> {
+  const { output, say, tell, warn, pause } = context
   map.on('conflict', (conflict) => tell(conflictToJson(map.name, conflict, Date.now())))
   const end = followMap(map, pattern, (entry) => {
     say(`${clean(entry.key)}  ${showValue(entry.value)}`)

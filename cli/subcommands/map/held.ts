@@ -1,4 +1,4 @@
-// `lyre map adopt` and `lyre map drop`: decide about a map that a state folder holds back, because it comes from another network.
+// `lyre map adopt` and `lyre map drop`: import or delete a map that a node has quarantined because it was saved in another network.
 
 import { isDeepStrictEqual } from 'node:util'
 import { UsageError } from '../../../src/index.ts'
@@ -49,10 +49,10 @@ export function declareDrop(subcommand: Subcommand): void {
 }
 
 function adopt(settings: WriteSettings, surroundings: Surroundings, name: string): Promise<number> {
-  return visitAsWriter(settings, surroundings, async (stage) => {
-    const { signal, say } = stage
-    const held = await findHeld(stage, settings, name)
-    const reached = await reachMap(stage, name, settings.wait)
+  return visitAsWriter(settings, surroundings, async (context) => {
+    const { signal, say } = context
+    const held = await findHeld(context, settings, name)
+    const reached = await reachMap(context, name, settings.wait)
     const { map } = reached
     const known = new Map((await map.review({ signal })).map(({ key, value }) => [key, value]))
     // Deletions count too, so that a machine with an older copy does not bring their keys back.
@@ -60,23 +60,23 @@ function adopt(settings: WriteSettings, surroundings: Surroundings, name: string
     const left = held.entries.flatMap(({ key, value }) =>
       known.has(key) && !isDeepStrictEqual(known.get(key), value) ? key : [],
     )
-    if (!(await isAccepted(stage, map, writes, settings))) return 1
+    if (!(await isAccepted(context, map, writes, settings))) return 1
     await writeAll(map, writes, signal)
     await held.drop()
     const written = writes.filter(({ value }) => value !== undefined).length
     say(`Adopted into ${clean(name)}: ${counted(written, 'key')}.`)
     if (left.length > 0) say(`These keep the values of this network: ${clean(listNames(left))}.`)
-    return confirm(stage, reached, settings, { reply: 'adopt', map: name, written, left })
+    return confirm(context, reached, settings, { reply: 'adopt', map: name, written, left })
   })
 }
 
 function drop(settings: NodeSettings, surroundings: Surroundings, name: string): Promise<number> {
-  return visit(withoutState(settings), surroundings, async (stage) => {
-    const held = await findHeld(stage, settings, name)
+  return visit(withoutState(settings), surroundings, async (context) => {
+    const held = await findHeld(context, settings, name)
     await held.drop()
     const dropped = held.entries.filter(({ value }) => value !== undefined).length
-    stage.say(`Dropped from another network: ${counted(dropped, 'key')} of ${clean(name)}.`)
-    stage.tell({ reply: 'drop', map: name, dropped })
+    context.say(`Dropped from another network: ${counted(dropped, 'key')} of ${clean(name)}.`)
+    context.tell({ reply: 'drop', map: name, dropped })
     return 0
   })
 }

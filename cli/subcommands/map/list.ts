@@ -2,10 +2,10 @@
 
 import { findMaps } from '../../../src/libraries/maps/index.ts'
 import {
-  type LookSettings,
+  type MinimumWaitSettings,
   type NodeSettings,
   withJson,
-  withLook,
+  withMinimumWait,
   withName,
   withNetwork,
 } from '../../shared/flags.ts'
@@ -20,23 +20,26 @@ import { PREFIX, visitMaps, withoutState } from './shared.ts'
 
 /** Adds the flags of `lyre map list`, and what it does. */
 export function declareList(subcommand: Subcommand): void {
-  withLook(subcommand, PREFIX)
+  withMinimumWait(subcommand, PREFIX)
   withNetwork(withJson(withName(subcommand))).addHelpText('after', '\nExample:\n  lyre map list')
   subcommand.performs(list)
 }
 
-function list(settings: NodeSettings & LookSettings, surroundings: Surroundings): Promise<number> {
-  return visitMaps(withoutState(settings), surroundings, async (stage) => {
-    const answer = await stage.gather((options) => findMaps(stage.lyre, options), settings.wait)
+function list(
+  settings: NodeSettings & MinimumWaitSettings,
+  surroundings: Surroundings,
+): Promise<number> {
+  return visitMaps(withoutState(settings), surroundings, async (context) => {
+    const answer = await context.gather((options) => findMaps(context.lyre, options), settings.wait)
     const maps = answer.items
-    stage.tell({
+    context.tell({
       reply: 'maps',
       maps: maps.map(({ name, nodes }) => ({ map: name, nodes })),
       ...completenessOf(answer),
     })
     const rows = maps.map(({ name, nodes }) => [clean(name), clean(listNames(nodes))])
-    if (rows.length > 0) stage.say(tableOf(['MAP', 'NODES'], rows))
-    else reportEmpty(stage, {}, 'has a map open')
+    if (rows.length > 0) context.say(tableOf(['MAP', 'NODES'], rows))
+    else reportEmpty(context, {}, 'has a map open')
     return 0
   })
 }

@@ -1,4 +1,4 @@
-// `lyre map review`: decides about the entries whose writers have lost the right, as `lyre revoke` does.
+// `lyre map review`: keeps or deletes the entries whose writers have lost the right to write them, as `lyre revoke` does.
 
 import { listMaps } from '../../../src/libraries/maps/index.ts'
 import { parseText } from '../../shared/flags.ts'
@@ -34,16 +34,16 @@ function review(
   surroundings: Surroundings,
   name: string | undefined,
 ): Promise<number> {
-  return visitDevices(withoutState(settings), surroundings, async (stage) => {
-    const maps = name === undefined ? listMaps(stage.lyre).map((map) => map.name) : [name]
+  return visitDevices(withoutState(settings), surroundings, async (context) => {
+    const maps = name === undefined ? listMaps(context.lyre).map((map) => map.name) : [name]
     if (maps.length === 0) {
-      reportEmpty(stage, {}, 'has a map open')
+      reportEmpty(context, {}, 'has a map open')
       return 1
     }
-    const code = await withQuestions(surroundings, stage.signal, (questions) =>
-      reviewMaps(stage, { ...settings, questions, maps, looksAhead: true }),
+    const code = await withQuestions(surroundings, context.signal, (questions) =>
+      reviewMaps(context, { ...settings, questions, maps, looksAhead: true }),
     )
-    if (code === 0) stage.say(`A rule allows each entry of ${clean(listNames(maps))}.`)
+    if (code === 0) context.say(`A rule allows each entry of ${clean(listNames(maps))}.`)
     return code
   })
 }

@@ -1,4 +1,4 @@
-// What the subcommands of `lyre map` share: their flags, their node, and the search for the holders of a map.
+// Shared by the subcommands of `lyre map`: their flags, their node, and the search for holders, the nodes that store a map.
 
 import type { Command } from 'commander'
 import { type ViewedMap, viewMap } from '../../../json/maps.ts'
@@ -33,23 +33,23 @@ export function withSearch(command: Command, name?: string): Command {
   return withNetwork(withJson(withName(command, name)))
 }
 
-/** Runs a subcommand with a node that can open maps. It shows their warnings, and ends with 1 if a map refuses or a wait ends. */
+/** Runs a subcommand with a node that can open maps. It prints their warnings, and returns 1 on a MapError or a timeout. */
 export function visitMaps(
   settings: NodeSettings,
   surroundings: Surroundings,
   act: (visit: Visit) => Promise<number>,
 ): Promise<number> {
-  return visit({ ...settings, options: { want: [] } }, surroundings, async (stage) => {
-    const { lyre, signal, warn, complain } = stage
+  return visit({ ...settings, options: { want: [] } }, surroundings, async (context) => {
+    const { lyre, signal, warn, complain } = context
     lyre.on('warning', ({ code, text }) => code.startsWith('map-') && warn(clean(text)))
     try {
       await lyre.start({ signal })
-      return await act(stage)
+      return await act(context)
     } catch (error) {
       signal.throwIfAborted()
       if (!(error instanceof MapError || error instanceof TimeoutError)) throw error
       const reason = error instanceof MapError ? error.reason : undefined
-      // The warning forbidden has the same text.
+      // Do not print it twice: the warning `forbidden` has the same text.
       if (reason === 'forbidden' && !settings.json) return 1
       complain(clean(error.message), reason === 'no-holder' ? hintsOfSearch(lyre) : [])
       return 1
@@ -65,23 +65,23 @@ export function withoutState<Settings extends NodeSettings>(settings: Settings):
   return { ...settings, state: undefined, remember: undefined }
 }
 
-/** Opens a map without a disk, when all nodes have answered. It names those that have not. @throws MapError if there is none. */
+/** Waits for all nodes, warns about those that do not answer, and opens the map in memory. @throws MapError if no holder sends it. */
 export async function reachMap(
-  stage: Visit,
+  context: Visit,
   name: string,
   waitMs: number,
 ): Promise<ViewedMap & Synced> {
-  const { lyre, signal } = stage
+  const { lyre, signal } = context
   const names = (): string[] => listMaps(lyre).map((map) => map.name)
   const poll = (): true | undefined => names().includes(name) || undefined
   const group = MAP_GROUP_PREFIX + name
-  const { isComplete, missing } = await stage.search({
+  const { isComplete, missing } = await context.search({
     timeoutMs: waitMs,
     poll,
     group,
     isPatient: true,
   })
-  if (!isComplete) stage.warn(describeMissing({ isComplete, missing }))
+  if (!isComplete) context.warn(describeMissing({ isComplete, missing }))
   const viewed = await viewMap(lyre, name, {
     findMs: poll() ? Math.max(waitMs, SEARCH_MS) : 0,
     signal,

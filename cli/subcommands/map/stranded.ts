@@ -1,5 +1,5 @@
-// Shows the entries of maps whose signers lack the right `write`, and writes those again that a person confirms. Holders keep using such
-// entries, but do not pass them on, so a new or restored holder would differ from the others.
+// Shows "stranded" map entries, whose signers lack the right `write`, and writes those again that the user confirms. Nodes that hold the
+// map keep using such entries, but do not replicate them, so a new or restored holder would differ from the others.
 
 import type { Command } from 'commander'
 import { entryToJson, isInherited, viewMap } from '../../../json/maps.ts'
@@ -28,13 +28,13 @@ export interface DecisionSettings {
   readonly dropEntries?: readonly string[]
 }
 
-/** What a review works with. */
+/** The options of a review. */
 export interface Review extends DecisionSettings {
   /** Undefined: only the entries of replaced devices are written again, and others are left alone. */
   readonly questions: Questions | undefined
   /** Default: all maps that peers have open. */
   readonly maps?: readonly string[] | undefined
-  /** Whether it also shows the entries that will lose the right when the list is enforced. */
+  /** Whether to include entries that will become unauthorized once the device list is enforced. */
   readonly looksAhead?: boolean
 }
 
@@ -73,18 +73,18 @@ export async function withQuestions(
 
 /** Reviews all maps after a change of the list. @returns the exit code. */
 export function reviewAfterChange(
-  stage: Visit,
+  context: Visit,
   settings: DecisionSettings,
   surroundings: Surroundings,
 ): Promise<number> {
-  return withQuestions(surroundings, stage.signal, (questions) =>
-    reviewMaps(stage, { ...settings, questions }),
+  return withQuestions(surroundings, context.signal, (questions) =>
+    reviewMaps(context, { ...settings, questions }),
   )
 }
 
-/** Reviews one map after the other, because each may take much memory. @returns the exit code: 1 if such entries remain, or may. */
-export async function reviewMaps(stage: Visit, review: Review): Promise<number> {
-  const { lyre, signal, warn, complain } = stage
+/** Reviews one map at a time, because each may take much memory. @returns the exit code: 1 if stranded entries remain, or may remain. */
+export async function reviewMaps(context: Visit, review: Review): Promise<number> {
+  const { lyre, signal, warn, complain } = context
   const names = review.maps ?? listMaps(lyre).map((map) => map.name)
   if (names.length === 0) {
     warn(
@@ -95,7 +95,7 @@ export async function reviewMaps(stage: Visit, review: Review): Promise<number> 
   for (const name of names) {
     try {
       const { map, unruled } = await viewMap(lyre, name, { signal })
-      if (!(await reviewMap(stage, review, map, unruled).finally(() => map.close()))) code = 1
+      if (!(await reviewMap(context, review, map, unruled).finally(() => map.close()))) code = 1
     } catch (error) {
       signal.throwIfAborted()
       if (!(error instanceof MapError || error instanceof TimeoutError)) throw error
@@ -108,14 +108,14 @@ export async function reviewMaps(stage: Visit, review: Review): Promise<number> 
   return code
 }
 
-/** @returns whether none remains. */
+/** @returns whether no stranded entry remains. */
 async function reviewMap(
-  stage: Visit,
+  context: Visit,
   review: Review,
   map: SharedMap,
   found: readonly ReviewedEntry[],
 ): Promise<boolean> {
-  const { lyre, signal, say, tell, complain } = stage
+  const { lyre, signal, say, tell, complain } = context
   if (!map.status().isCaughtUp) throw new MapError('no-holder', 'no holder has sent it', [])
   const list = devices(lyre).list()
   const isRevoked = ({ signer }: ReviewedEntry) => list.revoked.some(({ id }) => id === signer?.id)
@@ -133,7 +133,7 @@ async function reviewMap(
   tell({ event: 'stranded', time: Date.now(), map: map.name, entries: entries.map(entryToJson) })
   say(`No rule lets their writers write these keys of the map ${name}:`)
   say(tableOfEntries(entries))
-  const decision = await decide(stage, review, map.name, entries)
+  const decision = await decide(context, review, map.name, entries)
   const { keepEntries = [], dropEntries = [] } = decision
   // An allowed writer may have changed a key while the person was reading.
   const shown = new Map(entries.map((entry) => [entry.key, versionOf(entry)]))
@@ -146,7 +146,7 @@ async function reviewMap(
     ])
     return false
   }
-  // A deletion stays whatever was decided, and it reaches a holder that was off only if it is signed again.
+  // Any decision keeps the deletions. They are signed again, because they would otherwise not reach a holder that was offline.
   const isDecided = (decision.keepEntries ?? decision.dropEntries) !== undefined
   const isKept = ({ key, value }: ReviewedEntry) =>
     value === undefined ? isDecided : isChosen(keepEntries, map.name, key)
@@ -175,7 +175,7 @@ async function reviewMap(
   return false
 }
 
-/** The flags decide, or else a person. */
+/** Takes the decision from the flags, or else asks the user. */
 async function decide(
   { warn }: Visit,
   review: Review,
@@ -215,7 +215,9 @@ function isChosen(choices: readonly string[], map: string, key: string): boolean
   )
 }
 
-/** With --drop-entries, such a mistake would delete the entry that it was meant to keep. */
+/**
+ * Detects a --keep-entries pattern that matches nothing. With --drop-entries, such a typo would delete the entry that it was meant to keep.
+ */
 function isMisspelt(
   choice: string,
   lyre: Lyre,
@@ -226,7 +228,7 @@ function isMisspelt(
   return !listMaps(lyre).some(({ name }) => name !== map && choice.startsWith(`${name}/`))
 }
 
-/** Differs if the key has changed. The writer chooses its time, so the value counts too. */
+/** A fingerprint that changes whenever the entry does. It includes the value, because a writer can choose any timestamp. */
 function versionOf({ signer, writtenAt, value }: ReviewedEntry): string {
   const data = value instanceof Uint8Array ? Buffer.from(value).toString('base64') : [value]
   return JSON.stringify([signer?.id, writtenAt, data])

@@ -1,4 +1,4 @@
-// What the subcommands that write a map share: they ask the holders first, and say afterwards which have saved the change.
+// Shared by the subcommands that write to a map: validates values with the holders first, and reports which of them saved the change.
 
 import type { Command } from 'commander'
 import type { JsonLine } from '../../../json/json.ts'
@@ -30,7 +30,7 @@ export interface WriteSettings extends SearchSettings {
 export type Write = Pick<MapEntry, 'key' | 'value' | 'expiresInMs'>
 
 const TIMEOUT_MS = 30_000
-/** A holder answers from its memory, so a longer wait only delays the write. */
+/** Timeout for validation. It is short, because a holder answers from memory. */
 const CHECK_MS = 10_000
 
 export const ENDING = `It ends with 0 when all present holders have the change on their disks, or all
@@ -58,7 +58,7 @@ export function withConfirmation(subcommand: Command): Command {
 export function visitAsWriter(
   settings: WriteSettings,
   surroundings: Surroundings,
-  act: (stage: Visit) => Promise<number>,
+  act: (context: Visit) => Promise<number>,
 ): Promise<number> {
   const { name = defaultName() } = settings
   return visitMaps({ ...withoutState(settings), name }, surroundings, act)
@@ -86,7 +86,7 @@ export async function readText(
   return text
 }
 
-/** Asks the holders about the values, and says what they object. @returns whether to write them. */
+/** Asks the holders to validate the values, and prints any refusal. @returns whether to write them. */
 export async function isAccepted(
   { signal, warn, complain }: Visit,
   map: SharedMap,
@@ -116,7 +116,7 @@ export async function writeAll(
 ): Promise<void> {
   const write = ({ key, value, expiresInMs: expiresMs = Infinity }: Write): Promise<void> =>
     value === undefined ? map.delete(key) : map.set(key, value, { expiresMs })
-  await unlessAborted(Promise.all(writes.map(write)).catch(explainDoubt), signal)
+  await unlessAborted(Promise.all(writes.map(write)).catch(explainTimeout), signal)
   signal.throwIfAborted()
 }
 
@@ -143,7 +143,7 @@ export async function confirm(
   return 1
 }
 
-function explainDoubt(error: unknown): never {
+function explainTimeout(error: unknown): never {
   if (!(error instanceof MapTimeoutError)) throw error
   const text = `${error.message}. A holder may have the change all the same: check it with lyre map get`
   throw new MapTimeoutError(text, error.missing)

@@ -10,7 +10,7 @@ const WARN_MS = 1_000
 export interface SingleMethod {
   /** Such as `motor.move`. */
   readonly name: string
-  /** A program does not have to answer a cancelled call, so its work counts as ended after this time without an answer. */
+  /** A program need not answer a cancelled call, so the call counts as finished after this time without an answer. */
   readonly cancelTimeoutMs: number
 }
 
@@ -19,12 +19,12 @@ interface CancelledCall {
   readonly method: SingleMethod
   warnAt: number
   endAt: number
-  /** The node runs one handler of the method at a time, so at most one waits. */
+  /** Wakes the next call. At most one waits, because the node runs one handler of the method at a time. */
   wake: (() => void) | undefined
   endProblem?: () => void
 }
 
-/** The cancelled calls that have no last answer. A method has at most one. */
+/** The cancelled calls that still lack a final answer. Each method has at most one. */
 export class CancelledCalls {
   readonly #lyre: Lyre
   readonly #byId = new Map<unknown, CancelledCall>()

@@ -30,9 +30,9 @@ import { CancelledCalls, type SingleMethod } from './cancelled-calls.ts'
 import type { ProgramOutput } from './outgoing-calls.ts'
 import { ServedCall } from './served-call.ts'
 
-/** If the events of calls that the program has not read take more, callers get the error `busy`. */
+/** If the call events that the program has not read exceed this size, callers get the error `busy`. */
 const UNREAD_BYTES_MAX = 67_108_864
-/** The memory of all values of streams that their callers have not asked for yet. */
+/** Memory limit for the stream values that callers have not yet pulled. */
 const UNSENT_BYTES_MAX = 8_388_608
 const METHODS_MAX = 1_024
 /** A third of the default timeout of a call, so that the next call has time left if the program does not answer a cancelled one. */
@@ -124,7 +124,7 @@ export class IncomingCalls {
     this.#lyre.emit('warning', { type: 'warning', code: 'option-unknown', text, causes: [] })
   }
 
-  /** Tells of an answer that cannot be sent. The program knows the errors that it has answered with. */
+  /** Reports an answer that cannot be sent. Other errors came from the program itself, so it already knows them. */
   #report(error: unknown): void {
     if (!(error instanceof UsageError)) return
     const line = { event: 'error', time: Date.now(), message: error.message, code: error.code }
@@ -152,7 +152,7 @@ export class IncomingCalls {
       if (value !== undefined) call.push(data, bytesOfData(data))
       if (done) call.endStream()
     }
-    return this.#unsent.isFull ? this.#makeRoom() : undefined
+    return this.#unsent.isFull ? this.#freeMemory() : undefined
   }
 
   /** Fails a call whose answer was wrong, so that its caller does not wait. @param isLast whether no more answers to it follow. */
@@ -161,7 +161,7 @@ export class IncomingCalls {
     this.#cancelled.handleAnswer(id, isLast)
   }
 
-  /** No more answers will come. Fails the calls that wait for one, and resolves when callers have taken the rest or stall. */
+  /** Call it when the input has ended. Fails the unanswered calls, and resolves when callers have read the remaining values or stall. */
   async close(): Promise<void> {
     for (const service of this.#served.keys()) this.withdraw(service)
     this.#cancelled.close()
@@ -179,7 +179,7 @@ export class IncomingCalls {
       })
     }
     if (this.#count === 0) return
-    // The node sends an answer some promises after its handler has returned, and only when the queue for its caller is short.
+    // Flush the answers: the node sends one a few microtasks after its handler returns, and only when the caller's queue is short.
     do {
       await this.#lyre.drained()
       await new Promise<void>((resolve) => this.#lyre.clock.schedule(0, resolve))
@@ -225,8 +225,8 @@ export class IncomingCalls {
     this.#open.get(id)?.abort(error)
   }
 
-  /** Waits for the callers of streams. If they stall, the stream that holds the most ends. */
-  async #makeRoom(): Promise<undefined> {
+  /** Waits for callers to read their streams. If they stall, cancels the streams with the most buffered data. */
+  async #freeMemory(): Promise<undefined> {
     await this.#unsent.ready(this.#lyre.clock)
     while (this.#unsent.isFull) {
       const [id] = [...this.#open].reduce((one, other) =>

@@ -31,16 +31,16 @@ export const MAP_COMMANDS = {
   mapClose: { needed: { mapClose: NAME } },
 }
 
-/** The memory of unread events of maps. */
+/** Memory limit for map events that the program has not read. */
 const UNREAD_BYTES_MAX = 1_048_576
-/** How long a question waits for the stranded entries of holders. */
+/** How long a query waits for holders to send their stranded entries, those whose writers lack the right. */
 const FETCH_MS = 10_000
 
 interface OpenMap {
   readonly map: SharedMap
-  /** For each watched pattern, the function that ends this. */
+  /** The function that stops the watch, for each watched pattern. */
   readonly watches: Map<string, () => void>
-  /** The holders that were present at the last question. */
+  /** The holders that were online at the last query. */
   asked: readonly string[]
 }
 
@@ -72,7 +72,7 @@ export class PipeMaps {
     for (const name of this.#open.keys()) this.#forget(name)
   }
 
-  /** Without a state folder, the node keeps no map. */
+  /** Without a state folder, maps are only kept in memory. */
   get #isMemory(): boolean {
     return this.#lyre.stableId === undefined
   }
@@ -100,7 +100,7 @@ export class PipeMaps {
     return { entries: map.entries(pattern).map(entryToJson), stranded, holders, isCaughtUp }
   }
 
-  /** It asks only if there may be some. The question also catches up with a new holder. */
+  /** Fetches the entries that no rule allows, but only if there may be some. This also syncs with a new holder. */
   async #unruledOf(open: OpenMap): Promise<ReviewedEntry[]> {
     const { holders, stranded } = open.map.status()
     const hasNews = this.#isMemory && holders.some((name) => !open.asked.includes(name))
@@ -113,7 +113,7 @@ export class PipeMaps {
   async #openMap(name: string): Promise<OpenMap> {
     const map = await openMap(this.#lyre, name, { memory: this.#isMemory })
     map.on('conflict', (conflict) => {
-      // The warning map-conflict reports it also to a program that is behind.
+      // Drop the event if the program reads too slowly. It still gets the warning `map-conflict`.
       if (this.#unread.isFull) return
       this.#output.write(conflictToJson(name, conflict, Date.now()), this.#unread)
     })

@@ -18,19 +18,19 @@ import {
 import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
 import { CallError, defineService, methodOf, use } from '../../../src/libraries/services/index.ts'
 
-/** The memory of open calls, with their arguments. */
+/** Memory limit for open calls, including their arguments. */
 const OPEN_BYTES_MAX = 33_554_432
-/** What an open call takes beside its arguments, about. */
+/** The approximate memory overhead of an open call, without its arguments. */
 const CALL_COST_BYTES = 4_096
-/** If the replies that the program has not read take more, the next results are dropped. */
+/** If the replies that the program has not read exceed this size, further results are dropped. */
 const UNREAD_BYTES_MAX = 268_435_456
 
-/** The way to the program. */
+/** The output that the program reads. */
 export interface ProgramOutput {
   /** The memory of the replies that the program has not read. Commands wait while it is full. */
   readonly replies: MemoryLimit
-  /** @param room counts the line until it is written. */
-  write(line: JsonLine, room: MemoryLimit): void
+  /** @param limit is charged for the line until it is written. */
+  write(line: JsonLine, limit: MemoryLimit): void
 }
 
 interface CallFields {
@@ -63,16 +63,16 @@ export const CALLER_COMMANDS: Readonly<Record<string, Shape>> = {
   cancel: { needed: { cancel: ID } },
 }
 
-/** Runs calls beside the other commands. */
+/** Runs calls concurrently with the other commands. */
 export class OutgoingCalls {
   readonly #lyre: Lyre
   readonly #output: ProgramOutput
-  /** A call without an id has a symbol. */
+  /** The open calls by id. A call without an id gets a symbol as its key. */
   readonly #open = new Map<CallId | symbol, AbortController>()
-  readonly #room = new MemoryLimit(OPEN_BYTES_MAX)
+  readonly #memory = new MemoryLimit(OPEN_BYTES_MAX)
   /** Full while any call is open. */
   readonly #busy = new MemoryLimit(1)
-  /** Whether a call has waited for room in vain. The next ones do not wait. */
+  /** Whether a call has timed out waiting for free memory. Further calls then do not wait. */
   #isStalled = false
 
   constructor(lyre: Lyre, output: ProgramOutput) {
@@ -80,17 +80,17 @@ export class OutgoingCalls {
     this.#output = output
   }
 
-  /** Begins a call. @returns a promise if it has to wait for room. @throws UsageError if its id is in use. */
+  /** Begins a call. @returns a promise if it has to wait for free memory. @throws UsageError if its id is in use. */
   call(fields: JsonLine): Promise<undefined> | undefined {
     const call = fields as unknown as CallFields
     if (call.id !== undefined && this.#open.has(call.id)) {
       throw new UsageError('a call with this id is still open')
     }
-    const ready = this.#isStalled ? undefined : this.#room.ready(this.#lyre.clock)
+    const ready = this.#isStalled ? undefined : this.#memory.ready(this.#lyre.clock)
     return ready === undefined ? this.#begin(call) : ready.then(() => this.#begin(call))
   }
 
-  /** The call may have ended already. */
+  /** Cancels a call. Does nothing if it has already ended. */
   cancel(id: unknown): void {
     this.#open.get(id as CallId)?.abort(new CallError('cancelled', 'the call was cancelled'))
   }
@@ -113,7 +113,7 @@ export class OutgoingCalls {
   }
 
   #begin({ call, args = [], id, peer, timeoutMs, idempotent }: CallFields): undefined {
-    this.#isStalled = this.#room.isFull
+    this.#isStalled = this.#memory.isFull
     if (this.#isStalled) {
       this.#fail(id, new CallError('busy', 'too many calls are open: wait for their replies'))
       return
@@ -126,14 +126,14 @@ export class OutgoingCalls {
     const key = id ?? Symbol()
     const bytes = CALL_COST_BYTES + bytesOfData(args)
     this.#open.set(key, controller)
-    this.#room.take(bytes)
+    this.#memory.take(bytes)
     this.#busy.take(1)
     void this.#follow(id, answer, signal)
       .catch((error: unknown) => ({ error: errorToJson(error) }))
       .then((last) => {
         this.#open.delete(key)
         this.#reply({ id, ...last, done: true })
-        this.#room.give(bytes)
+        this.#memory.give(bytes)
         this.#busy.give(1)
       })
   }
@@ -151,7 +151,7 @@ export class OutgoingCalls {
     return {}
   }
 
-  /** A function of its own, so that no value stays in memory while the output is full. @returns false at the end. */
+  /** Writes one value. It is a separate function, so that the value can be freed while the output is full. @returns false at the end. */
   async #writeNext(
     id: CallId | undefined,
     values: AsyncIterator<unknown>,
@@ -165,7 +165,7 @@ export class OutgoingCalls {
     return true
   }
 
-  /** A peer cannot be told to hold back a result. */
+  /** Drops a result if too much output is unread, because there is no backpressure for results. */
   #admit(value: unknown): unknown {
     if (this.#output.replies.bytes <= UNREAD_BYTES_MAX) return valueToJson(value)
     throw new CallError('overrun', 'the call has run, but its result was dropped: read the output')

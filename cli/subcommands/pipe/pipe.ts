@@ -1,7 +1,6 @@
-// `lyre pipe`: runs a node for a program that can read and write lines. It reads commands and writes events and replies, each a
-// line of JSON. While many replies are unread or the network is busy, it reads no commands, so that their writer waits. Events for which
-// there is no room are counted in an `overrun`.
-// The format is documented in docs/reference/pipe.md.
+// `lyre pipe`: runs a node for a program that can read and write lines. It reads commands and writes events and replies, each a line of
+// JSON. For backpressure, it stops reading commands while many replies are unread or the network is busy. Events that do not fit are
+// counted in an `overrun`. The format is documented in docs/reference/pipe.md.
 
 import type { Readable, Writable } from 'node:stream'
 import { eventToJson, identityOf } from '../../../json/json.ts'
@@ -29,10 +28,7 @@ import { readByteLines } from '../../terminal/lines.ts'
 import type { ProgramOutput } from './outgoing-calls.ts'
 import { PipeSession } from './session.ts'
 
-/**
- * The memory of unread replies, and that of unread events. They are counted apart, because a program that blocks while it writes a
- * command does not read events meanwhile.
- */
+/** Memory limit for unread replies, and separately for unread events: a program that is blocked writing a command reads no events. */
 const UNREAD_BYTES_MAX = 4_194_304
 /** At the end of input, slow peers have this long to read what is queued for them. */
 const LINGER_MS = 10_000
@@ -48,7 +44,7 @@ interface Pipe {
   readonly lyre: Lyre
   readonly session: PipeSession
   readonly replies: MemoryLimit
-  /** Aborted when the subcommand has to leave. */
+  /** Aborted when the subcommand has to shut down. */
   readonly signal: AbortSignal
 }
 
@@ -109,15 +105,15 @@ async function pipe(settings: PipeSettings, surroundings: Surroundings): Promise
   const { endpoint, headers } = lyre
   const start = { event: 'start', time: Date.now(), ...identityOf(lyre), endpoint, headers }
   output.writeLine(start)
-  const write: ProgramOutput['write'] = (line, room) => {
-    corkForTurn(surroundings.output)
-    output.writeLine(line, room)
+  const write: ProgramOutput['write'] = (line, limit) => {
+    corkUntilNextTick(surroundings.output)
+    output.writeLine(line, limit)
   }
   const written = writeEvents(events, write)
   const replies = new MemoryLimit(UNREAD_BYTES_MAX)
   const session = new PipeSession(lyre, { replies, write }, leaving.signal)
   try {
-    const isStopped = await obey(input, { lyre, session, replies, signal: leaving.signal })
+    const isStopped = await executeInput(input, { lyre, session, replies, signal: leaving.signal })
     if (isStopped) void session.stop()
     await unlessAborted(session.finish(), leaving.signal)
   } finally {
@@ -133,8 +129,8 @@ async function pipe(settings: PipeSettings, surroundings: Surroundings): Promise
   return output.broken ? 1 : 0
 }
 
-/** Lets the lines of one turn go out together. A system call for each would take longer than all the rest. */
-function corkForTurn(stream: Writable): void {
+/** Batches the lines of one tick into one write, because a system call for each line would dominate the cost. */
+function corkUntilNextTick(stream: Writable): void {
   if (stream.writableCorked > 0) return
   stream.cork()
   process.nextTick(() => stream.uncork())
@@ -152,7 +148,10 @@ async function writeEvents(
 }
 
 /** Executes the lines of the input. @returns false at its end, true after the command to stop or the signal. */
-async function obey(input: Readable, { lyre, session, replies, signal }: Pipe): Promise<boolean> {
+async function executeInput(
+  input: Readable,
+  { lyre, session, replies, signal }: Pipe,
+): Promise<boolean> {
   const batches = readByteLines(input, Math.max(LINE_BYTES_MAX, lyre.limits.jsonBytesMax))
   for (;;) {
     const batch = await unlessAborted(batches.next(), signal)

@@ -1,5 +1,4 @@
-// The questions of a program about other nodes: its peers, their values and their services.
-// The format is documented in docs/reference/pipe.md.
+// The `lyre pipe` commands that query other nodes: peers, values and services. The format is documented in docs/reference/pipe.md.
 
 import { serverToJson } from '../../../json/calls.ts'
 import { type CommandReply, NODE_COMMANDS, runCommand } from '../../../json/commands.ts'
@@ -9,33 +8,33 @@ import type { FindOptions, Lyre } from '../../../src/index.ts'
 import { findServers, servers } from '../../../src/libraries/services/index.ts'
 import { completenessOf } from '../../shared/missing.ts'
 
-/** A program that runs on for this time after its question sees the rest of the answer in events. */
+/** No warning is given if the program keeps running this long after a query, because it then sees the rest of the answer as events. */
 const POLL_MS = 5_000
 const { values, peers } = NODE_COMMANDS
 const optional = { complete: BOOLEAN, timeoutMs: DURATION }
 
-/** The commands of Questions. */
-export const QUESTION_COMMANDS: Readonly<Record<string, Shape>> = {
+/** The commands of Queries. */
+export const QUERY_COMMANDS: Readonly<Record<string, Shape>> = {
   values: { ...values, optional },
   peers: { ...peers, optional },
   services: { needed: { services: TRUE }, optional },
   synced: { needed: { synced: TRUE }, optional: { group: NAME, timeoutMs: DURATION } },
 }
 
-/** The fields that all questions may have. */
-interface QuestionFields {
+/** The fields that all queries may have. */
+interface QueryFields {
   readonly complete?: boolean
   readonly group?: string
   readonly timeoutMs?: number
 }
 
-/** Answers the questions of one program. */
-export class Questions {
+/** Answers the queries of one program. */
+export class Queries {
   readonly #lyre: Lyre
   readonly #signal: AbortSignal
   /** Whether the program has waited for all nodes, and so knows how to get a complete answer. */
   #hasWaited = false
-  /** The questions that were asked, each with its time if it was asked only once. */
+  /** The time of each kind of query, or undefined if it was made more than once. */
   readonly #askedAt = new Map<string, number | undefined>()
 
   /** @param signal ends a wait. */
@@ -44,11 +43,11 @@ export class Questions {
     this.#signal = signal
   }
 
-  /** Executes one of QUESTION_COMMANDS. */
+  /** Executes one of QUERY_COMMANDS. */
   run(command: Command): CommandReply | Promise<CommandReply> {
     const signal = this.#signal
     const { verb } = command
-    const { complete = verb === 'synced', timeoutMs } = command.fields as QuestionFields
+    const { complete = verb === 'synced', timeoutMs } = command.fields as QueryFields
     this.#hasWaited ||= complete
     this.#askedAt.set(verb, this.#askedAt.has(verb) ? undefined : this.#lyre.clock.now())
     if (!complete) return this.#snapshot(command)
@@ -61,7 +60,9 @@ export class Questions {
     )
   }
 
-  /** The program ends. If it has just asked once without waiting, it has taken a snapshot for the whole answer. */
+  /**
+   * Call it at exit. Warns if the program has just made a single query without waiting, and may have taken a partial answer as complete.
+   */
   warnOfSnapshots(): void {
     if (this.#hasWaited) return
     for (const [verb, at] of this.#askedAt) {
@@ -86,7 +87,7 @@ export class Questions {
       const found = await findServers(lyre, options)
       return { servers: found.items.map(serverToJson), ...completenessOf(found) }
     }
-    const synced = await lyre.synced({ ...options, group: (fields as QuestionFields).group })
+    const synced = await lyre.synced({ ...options, group: (fields as QueryFields).group })
     return { ...(verb === 'peers' && { peers: lyre.peers() }), ...completenessOf(synced) }
   }
 }

@@ -16,7 +16,7 @@ export const PROBLEM_COMMANDS = {
 
 /** Begins or changes a problem. Without a text, it ends. @throws UsageError if a field is wrong. */
 export function report(lyre: Lyre, { report: code, text, ...options }: JsonLine): void {
-  // A report with the same code and subject takes over the earlier one, so its end is the end of both.
+  // To end a problem, report it again and end that report: it replaces the one with the same code and subject.
   const end = lyre.report(code as string, (text ?? '') as string, options as ReportOptions)
   if (text === undefined) end()
 }

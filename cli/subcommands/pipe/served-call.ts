@@ -2,19 +2,19 @@
 
 import type { MemoryLimit } from '../../../json/memory-limit.ts'
 
-/** What happens to a call. */
+/** Callbacks for the lifecycle of a call. */
 export interface ServedCallHandlers {
   /** A value of its stream is on its way to the caller. */
   taken(): void
-  /** The node takes no more values, also if it could not send one. */
+  /** The node has stopped reading the stream, possibly because it could not send a value. */
   left(): void
   /** The call has ended before the last answer of the program. */
   interrupted(): void
-  /** Nothing of it waits any more. */
+  /** The call is finished, and has no buffered values left. */
   ended(): void
 }
 
-/** A value of a stream, in a list. */
+/** A buffered stream value, in a linked list. */
 interface Unsent {
   readonly value: unknown
   readonly bytes: number
@@ -25,7 +25,7 @@ interface Unsent {
 export class ServedCall {
   /** What the handler returns. */
   readonly result: Promise<unknown>
-  readonly #room: MemoryLimit
+  readonly #memory: MemoryLimit
   readonly #handlers: ServedCallHandlers
   #resolve = (_: unknown): void => {}
   #reject = (_: unknown): void => {}
@@ -36,9 +36,9 @@ export class ServedCall {
   #unsentBytes = 0
   #end: { readonly error?: unknown } | undefined
 
-  /** @param room counts the unsent values. */
-  constructor(room: MemoryLimit, handlers: ServedCallHandlers) {
-    this.#room = room
+  /** @param memory is charged for the unsent values. */
+  constructor(memory: MemoryLimit, handlers: ServedCallHandlers) {
+    this.#memory = memory
     this.#handlers = handlers
     this.result = new Promise((resolve, reject) => {
       this.#resolve = resolve
@@ -50,7 +50,7 @@ export class ServedCall {
     return this.#isStream
   }
 
-  /** Whether the program has nothing more to say. */
+  /** Whether the program has given its final answer. */
   get isAnswered(): boolean {
     return this.#end !== undefined
   }
@@ -75,7 +75,7 @@ export class ServedCall {
     else (this.#last as Unsent).next = unsent
     this.#last = unsent
     this.#unsentBytes += bytes
-    this.#room.take(bytes)
+    this.#memory.take(bytes)
     this.#wake()
   }
 
@@ -109,7 +109,7 @@ export class ServedCall {
     this.#first = next
     if (next === undefined) this.#last = undefined
     this.#unsentBytes -= bytes
-    this.#room.give(bytes)
+    this.#memory.give(bytes)
     return value
   }
 

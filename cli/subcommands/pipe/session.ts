@@ -11,12 +11,12 @@ import { servers, watchServers } from '../../../src/libraries/services/index.ts'
 import { IncomingCalls, SERVER_COMMANDS } from './incoming-calls.ts'
 import { MAP_COMMANDS, PipeMaps } from './maps.ts'
 import { CALLER_COMMANDS, OutgoingCalls, type ProgramOutput } from './outgoing-calls.ts'
-import { QUESTION_COMMANDS, Questions } from './questions.ts'
+import { QUERY_COMMANDS, Queries } from './questions.ts'
 import { PROBLEM_COMMANDS, report } from './reports.ts'
 
 const COMMANDS = {
   ...NODE_COMMANDS,
-  ...QUESTION_COMMANDS,
+  ...QUERY_COMMANDS,
   ...CALLER_COMMANDS,
   ...SERVER_COMMANDS,
   ...PROBLEM_COMMANDS,
@@ -38,7 +38,7 @@ export class PipeSession {
   readonly #outgoing: OutgoingCalls
   readonly #incoming: IncomingCalls
   readonly #maps: PipeMaps
-  readonly #questions: Questions
+  readonly #queries: Queries
   #unwatch: (() => void) | undefined
 
   /** @param signal ends a wait for peers. */
@@ -50,7 +50,7 @@ export class PipeSession {
     this.#outgoing = new OutgoingCalls(lyre, output)
     this.#incoming = new IncomingCalls(lyre, output)
     this.#maps = new PipeMaps(lyre, output)
-    this.#questions = new Questions(lyre, signal)
+    this.#queries = new Queries(lyre, signal)
   }
 
   /** Executes a line of UTF-8, and writes its reply or its error. */
@@ -82,7 +82,7 @@ export class PipeSession {
 
   /** The input has ended. Resolves when the answers are sent and the own calls have ended. */
   async finish(): Promise<void> {
-    if (!this.#signal.aborted) this.#questions.warnOfSnapshots()
+    if (!this.#signal.aborted) this.#queries.warnOfSnapshots()
     await Promise.all([this.#incoming.close(), this.#outgoing.ended()])
   }
 
@@ -107,7 +107,7 @@ export class PipeSession {
     const { verb, fields } = command
     if (Object.hasOwn(MAP_COMMANDS, verb)) return this.#maps.run(command)
     if (verb === 'services') this.#unwatch ??= this.#watchServers()
-    if (Object.hasOwn(QUESTION_COMMANDS, verb)) return this.#questions.run(command)
+    if (Object.hasOwn(QUERY_COMMANDS, verb)) return this.#queries.run(command)
     switch (verb) {
       case 'call':
         return this.#outgoing.call(fields)
@@ -134,11 +134,11 @@ export class PipeSession {
     return undefined
   }
 
-  /** While one of these events waits for the program, later changes become one event. */
+  /** Emits `services` events. While one is unread, later changes are coalesced into a single event. */
   #watchServers(): () => void {
     const unread = new MemoryLimit(1)
     let state: 'idle' | 'due' | 'ended' = 'idle'
-    const tell = async (): Promise<void> => {
+    const emitServices = async (): Promise<void> => {
       if (state !== 'idle') return
       state = 'due'
       await unread.ready()
@@ -147,7 +147,7 @@ export class PipeSession {
       const found = servers(this.#lyre).map(serverToJson)
       this.#output.write({ event: 'services', time: Date.now(), servers: found }, unread)
     }
-    const unwatch = watchServers(this.#lyre, () => void tell())
+    const unwatch = watchServers(this.#lyre, () => void emitServices())
     return () => {
       state = 'ended'
       unwatch()

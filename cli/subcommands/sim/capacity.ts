@@ -21,7 +21,7 @@ import { exitCodeOf } from './runner.ts'
 import { firstFlag, type SimSettings, scenarioSettingsOf } from './settings.ts'
 import { describeAirtime, instant, percent } from './words.ts'
 
-/** Up to the first share of the airtime a network is comfortable. From the second, delays grow quickly. */
+/** Airtime thresholds. Below the first, the network has spare capacity; above the second, delays grow quickly. */
 const SHARES = [0.5, 0.8] as const
 const TEXT_LENGTH_MAX = 1_000
 const OTHER_FLAGS = [
@@ -29,17 +29,17 @@ const OTHER_FLAGS = [
   ...(['web', 'listen', 'until', 'trace', 'twice'] as const),
 ]
 
-/** Ends a search because a run gave no figure. */
-class NoFigure extends Error {
+/** Thrown to end the search when a run produced no measurement. */
+class NoMeasurement extends Error {
   readonly ending: 'failed' | 'died' | 'interrupted'
 
-  constructor(ending: NoFigure['ending'], reason: string) {
+  constructor(ending: NoMeasurement['ending'], reason: string) {
     super(reason)
     this.ending = ending
   }
 }
 
-/** A run that has measured the air. */
+/** A run with its measured airtime. */
 interface Measured {
   readonly count: number
   readonly verdict: ScenarioVerdict
@@ -83,13 +83,13 @@ export class CapacityRunner {
     const lane = new Lane(pool)
     const search = new CapacitySearch((count) => this.#measure(lane, count))
     try {
-      this.#tellResult(await search.find(SHARES[0]), await search.find(SHARES[1]))
+      this.#printResult(await search.find(SHARES[0]), await search.find(SHARES[1]))
       return exitCodeOf('passed', [this.#output], signal)
     } catch (error) {
-      if (!(error instanceof NoFigure)) throw error
+      if (!(error instanceof NoMeasurement)) throw error
       const { ending, message: reason } = error
       const word = ending === 'interrupted' ? 'INTERRUPTED' : WORDS[ending]
-      this.#tell([`${word}  ${clean(reason, TEXT_LENGTH_MAX)}`], { verdict: ending, reason })
+      this.#print([`${word}  ${clean(reason, TEXT_LENGTH_MAX)}`], { verdict: ending, reason })
       return exitCodeOf(ending, [this.#output], signal)
     } finally {
       this.#progress.clear()
@@ -98,7 +98,7 @@ export class CapacityRunner {
     }
   }
 
-  /** @returns the mean airtime. @throws NoFigure */
+  /** @returns the mean airtime. @throws NoMeasurement */
   async #measure(lane: Lane, count: number): Promise<number> {
     const { seed = 1 } = this.#settings
     const capacity = { program: this.#program, count }
@@ -107,27 +107,28 @@ export class CapacityRunner {
       this.#progress.show(performance.now() - this.#beganAt, virtualMs / ofMs, [copies])
     const settings = { ...scenarioSettingsOf(this.#settings), seed, capacity }
     const outcome = (await lane.play({ settings }, { progress })) as Outcome<ScenarioVerdict>
-    if (outcome.type === 'interrupted') throw new NoFigure('interrupted', `with ${copies}`)
-    if (outcome.type === 'died') throw new NoFigure('died', `with ${copies}: ${outcome.reason}`)
+    if (outcome.type === 'interrupted') throw new NoMeasurement('interrupted', `with ${copies}`)
+    if (outcome.type === 'died')
+      throw new NoMeasurement('died', `with ${copies}: ${outcome.reason}`)
     const { verdict } = outcome
     const { failure } = verdict
     const airtime = verdict.airtime as Airtime
     if (failure === undefined) {
       this.#runs.push({ count, verdict, airtime })
-      this.#tell([`${copies}: ${describeAirtime(airtime)}`], { ...capacity, airtime })
+      this.#print([`${copies}: ${describeAirtime(airtime)}`], { ...capacity, airtime })
       return airtime.mean
     }
     const text = `${copies}: at ${instant(failure.at)} ${failure.text}`
-    // On full air, calls time out, so a program may well throw.
-    if (count === 1 || airtime.peak < SHARES[1]) throw new NoFigure('failed', `with ${text}`)
-    this.#tell([`${clean(text, TEXT_LENGTH_MAX)}; this counts as full air`], {
+    // Calls time out on a saturated channel, so a failure there counts as full airtime and not as an error.
+    if (count === 1 || airtime.peak < SHARES[1]) throw new NoMeasurement('failed', `with ${text}`)
+    this.#print([`${clean(text, TEXT_LENGTH_MAX)}; this counts as full air`], {
       ...capacity,
       failure,
     })
     return 1
   }
 
-  #tellResult(half: number | undefined, most: number | undefined): void {
+  #printResult(half: number | undefined, most: number | undefined): void {
     const distance = ({ airtime }: Measured) => Math.abs(airtime.mean - SHARES[0])
     const [nearest] = this.#runs.toSorted((one, other) => distance(one) - distance(other))
     const { count, verdict, airtime } = nearest as Measured
@@ -146,7 +147,7 @@ export class CapacityRunner {
       ...indent(indent(assumptions)),
       ...indent(warnings.map((warning) => `warning: ${warning}`)),
     ]
-    this.#tell(lines, {
+    this.#print(lines, {
       verdict: 'passed',
       scenario: this.#scenario,
       program: this.#program,
@@ -172,7 +173,7 @@ export class CapacityRunner {
     return `${count} ${count === 1 ? 'copy' : 'copies'} of ${this.#program}`
   }
 
-  #tell(lines: readonly string[], json: JsonLine): void {
+  #print(lines: readonly string[], json: JsonLine): void {
     this.#progress.clear()
     this.#output.write(this.#settings.json ? formatLine(json) : `${lines.join('\n')}\n`)
   }

@@ -1,5 +1,5 @@
-// Plays the runs of one `lyre sim`, and writes their results. Runs are played in threads, so that the progress, the output and Ctrl-C
-// need not wait for them.
+// Executes the runs of `lyre sim`, and writes their results. They run in worker threads, so that progress, output and Ctrl-C stay
+// responsive.
 
 import { once } from 'node:events'
 import { createWriteStream, openSync, type WriteStream } from 'node:fs'
@@ -38,10 +38,10 @@ const CODES: Readonly<Record<Exclude<Ending, 'interrupted'>, number>> = {
   died: 4,
 }
 const UNWRITTEN = 4
-/** As after SIGPIPE. */
+/** The exit code for a closed output, as after SIGPIPE. */
 const UNREAD = 141
 
-/** The exit code of a command that wrote to these outputs. A reader that leaves after the runs changes nothing. */
+/** The exit code for a result and the state of the outputs. An output that is closed after the runs does not affect it. */
 export function exitCodeOf(
   ending: Ending,
   outputs: readonly (Output | undefined)[],
@@ -109,7 +109,7 @@ export class SimRunner {
     const headline = `seed ${seed}, ${this.#subject.title}`
     try {
       const outcome = await this.#withPool(1, totals, async (pool) => {
-        this.#say(headline)
+        this.#printText(headline)
         await this.#openPage(headline)
         return await this.#playAlone(new Lane(pool, this.#settings.until), seed)
       })
@@ -119,7 +119,7 @@ export class SimRunner {
       const ending = endingOf(outcome)
       await this.#finish(totals, ending === 'interrupted')
       if (this.#page !== undefined) {
-        if (ending !== 'interrupted') this.#say(`it stays at ${this.#page.url} until Ctrl-C`)
+        if (ending !== 'interrupted') this.#printText(`it stays at ${this.#page.url} until Ctrl-C`)
         await this.#aborted
       }
       return this.#code(ending)
@@ -135,7 +135,7 @@ export class SimRunner {
     const totals = new Totals(seeds)
     const lanes = Math.min(jobs, totals.of)
     await this.#withPool(lanes, totals, (pool) => {
-      this.#say(`seeds ${seeds.first}..${seeds.last}, ${subject.title}`)
+      this.#printText(`seeds ${seeds.first}..${seeds.last}, ${subject.title}`)
       return sweep(pool, totals, {
         lanes,
         budgetMs: budget,
@@ -155,8 +155,8 @@ export class SimRunner {
     })
     const isInterrupted = this.#leaving.signal.aborted
     const end = { subject, isInterrupted, wallSeconds: this.#wallMs / 1_000 }
-    this.#say(coloured(describeTotals(totals, end)))
-    this.#tell({ ...totalsJson(totals, end), rssBytesMax: rssBytesMax() })
+    this.#printText(coloured(describeTotals(totals, end)))
+    this.#printJson({ ...totalsJson(totals, end), rssBytesMax: rssBytesMax() })
     await this.#finish(totals, isInterrupted)
     return this.#code(isInterrupted ? 'interrupted' : totals.ending)
   }
@@ -250,26 +250,26 @@ export class SimRunner {
     if (!web) return
     const { serveRun } = await import('../../../web/server/index.ts')
     this.#page = await serveRun(title, listen)
-    this.#say(`the run is at ${this.#page.url}`)
-    this.#tell({ event: 'web', url: this.#page.url })
+    this.#printText(`the run is at ${this.#page.url}`)
+    this.#printJson({ event: 'web', url: this.#page.url })
   }
 
   #report(outcome: Outcome, { text, json }: SeedReport): void {
     if (text !== undefined) {
       this.#progress.clear()
-      this.#say(coloured(text))
+      this.#printText(coloured(text))
       this.#junit?.add(outcome, text.trimEnd())
     }
-    this.#tell(json)
+    this.#printJson(json)
   }
 
-  #say(text: string): void {
+  #printText(text: string): void {
     if (this.#json) return
     if (this.#trace === this.#output) this.#errors.write(`${text}\n`)
     else this.#output.write(`${text}\n`)
   }
 
-  #tell(line: JsonLine): void {
+  #printJson(line: JsonLine): void {
     if (this.#json) this.#output.write(formatLine(line))
   }
 

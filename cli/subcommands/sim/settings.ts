@@ -20,8 +20,14 @@ import { commandLine } from '../../../sim/sweeps/scenario-report.ts'
 import type { Seeds } from '../../../sim/sweeps/totals.ts'
 import { readWifi, wifiLine } from '../../../sim/sweeps/wifi-line.ts'
 import { LOG_LEVELS, type LogLevel } from '../../../src/index.ts'
-import type { HttpPlace } from '../../shared/exporter.ts'
-import { integer, ownCommand, parseDuration, parsePlace, withJson } from '../../shared/flags.ts'
+import type { HttpAddress } from '../../shared/exporter.ts'
+import {
+  integer,
+  ownCommand,
+  parseDuration,
+  parseHttpAddress,
+  withJson,
+} from '../../shared/flags.ts'
 import { decodeText } from '../../terminal/decoding.ts'
 
 /** The flags of `lyre sim` and of `lyre sim replay`. */
@@ -37,7 +43,7 @@ export interface SimSettings {
   readonly wifi?: RunWifi
   /** The program of a scenario whose copies are counted. */
   readonly capacity?: string
-  /** Milliseconds, like `until` and `budget`. */
+  /** The fault-free period in which the nodes have to converge, in milliseconds like `until` and `budget`. */
   readonly calm?: number
   readonly json?: true
   /** A file, or true for standard output. */
@@ -49,27 +55,27 @@ export interface SimSettings {
   readonly logLevel?: LogLevel
   readonly web?: true
   /** Where to serve the page. */
-  readonly listen?: HttpPlace
+  readonly listen?: HttpAddress
   readonly until?: number
   readonly twice?: true
   readonly jobs?: number
   readonly budget?: number
   /** The folder for repro files. */
   readonly repro: string
-  /** The most runs that the shrinking of one failure may take. */
+  /** The maximum number of runs for shrinking one failure. */
   readonly shrink?: number
   /** A file for a JUnit report. */
   readonly junit?: string
   readonly strict?: true
-  /** Milliseconds of processor time. */
+  /** Milliseconds of CPU time after which a callback counts as an endless loop. */
   readonly hang?: number
   /** The scenario of a replay, in place of the one that the file names. */
   readonly scenario?: string
   readonly shrunk?: true
 }
 
-/** A run to play. */
-export interface Order {
+/** A planned run, with what is needed to repeat it. */
+export interface PlannedRun {
   readonly plan: Plan
   /** The options from which the plan was made. A repro file only has the plan. */
   readonly options?: RunOptions
@@ -84,11 +90,11 @@ const JOBS_MAX = 1_024
 const HOUR_MS = 3_600_000
 const MINUTE_MS = 60_000
 const MS_MAX = 1e12
-/** Repro files have some kilobytes. */
+/** Limit for reading a repro file, which normally has a few kilobytes. */
 const REPRO_BYTES_MAX = 16_777_216
 
 /** Describes workloads and faults for --help. */
-export const SIM_WORDS = `Workloads:
+export const SIM_HELP = `Workloads:
 ${Object.entries(WORKLOADS)
   .map(([name, what]) => wrapped(name, what))
   .join('\n')}
@@ -168,7 +174,7 @@ export function withPlan(command: Command): Command {
 export function withWatch(command: Command): Command {
   return withJson(command, 'write the result as JSON in the last line')
     .option('--web', 'show the run in a dashboard, until Ctrl-C')
-    .option('--listen <place>', 'with --web: [HOST:]PORT of the page', parsePlace)
+    .option('--listen <place>', 'with --web: [HOST:]PORT of the page', parseHttpAddress)
     .option('--until <time>', 'stop at this virtual time: 13m, 90s or 00:13:08.5', parseInstant)
     .option('--trace [file]', 'write everything that happens as JSON (default to standard output)')
     .option('--trace-zre <file>', 'save all messages between nodes, for lyre trace show')
@@ -206,7 +212,7 @@ export function firstFlag(
   return name && `--${name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`
 }
 
-/** What the flags replace in the options of a scenario. */
+/** The scenario options that the flags override. */
 export function scenarioSettingsOf(settings: SimSettings): ScenarioSettings {
   const { faults, calm, wifi, strict } = settings
   const times = { stormMs: timeOf(settings).ms, calmMs: calm && Math.round(calm) }
@@ -217,7 +223,7 @@ export function scenarioSettingsOf(settings: SimSettings): ScenarioSettings {
  * The run of a workload that the flags describe.
  * @throws UsageError if the flags contradict each other.
  */
-export function orderOfSeed(settings: SimSettings, seed: number): Order {
+export function runOfSeed(settings: SimSettings, seed: number): PlannedRun {
   const { nodes, workload, faults = 'swarm', fidelity, calm, wifi } = settings
   const log = levelOf(settings)
   const plan = planRun({
@@ -232,7 +238,7 @@ export function orderOfSeed(settings: SimSettings, seed: number): Order {
     ...(wifi !== undefined && { wifi }),
   })
   const planned = plan.wifi ?? wifi
-  // With all defaults, so that a later version repeats the same run.
+  // Spell out all defaults, so that a later version repeats the same run.
   const options: RunOptions = {
     seed,
     nodes: plan.nodes,
@@ -265,18 +271,18 @@ export function readReproFile(file: string): unknown {
  * The run of a workload's repro file. Another log level makes it a different run.
  * @throws UsageError if the file is not a repro file.
  */
-export function orderOfFile(
+export function runOfFile(
   file: string,
   settings: SimSettings,
   whole = readReproFile(file),
-): Order {
+): PlannedRun {
   const json: unknown = settings.shrunk ? Object(whole).shrunk : whole
   if (json === undefined) throw new UsageError(`${file} has no shrunk run; leave out --shrunk`)
-  const told = readingRepro(file, () => readRepro(json))
-  const log = settings.logLevel ?? told.log ?? levelOf(settings)
-  const plan = log === undefined ? told : { ...told, log }
+  const saved = readingRepro(file, () => readRepro(json))
+  const log = settings.logLevel ?? saved.log ?? levelOf(settings)
+  const plan = log === undefined ? saved : { ...saved, log }
   const { invariant, digest } = json as Record<string, unknown>
-  const isOther = log !== told.log
+  const isOther = log !== saved.log
   const replay = commandLine(ownCommand(), [
     'replay',
     file,

@@ -12,10 +12,10 @@ import { SimRunner } from './runner.ts'
 import { ScenarioSubject } from './scenario.ts'
 import {
   firstFlag,
-  orderOfFile,
-  orderOfSeed,
   readReproFile,
-  SIM_WORDS,
+  runOfFile,
+  runOfSeed,
+  SIM_HELP,
   type SimSettings,
   scenarioSettingsOf,
   WORKLOAD_FLAGS,
@@ -24,12 +24,12 @@ import {
 } from './settings.ts'
 import { WorkloadSubject } from './workload.ts'
 
-/** The flags that are for one run. */
-const ALONE_FLAGS = ['seed', 'trace', 'traceZre', 'log', 'until', 'web'] as const
+/** The flags that only apply to a single run. */
+const SINGLE_RUN_FLAGS = ['seed', 'trace', 'traceZre', 'log', 'until', 'web'] as const
 
 /** Adds the flags of `lyre sim` and of `lyre sim replay`, and what they do. */
 export function declare(subcommand: Subcommand): void {
-  withChoice(subcommand, ['seeds'], ALONE_FLAGS)
+  withChoice(subcommand, ['seeds'], SINGLE_RUN_FLAGS)
   withChoice(subcommand, [ARGUMENTS], WORKLOAD_FLAGS)
   withWatch(withPlan(subcommand))
     .argument('[file]', 'a scenario of your program; without it, Lyre tests itself')
@@ -37,7 +37,7 @@ export function declare(subcommand: Subcommand): void {
     .addHelpText(
       'after',
       `
-${SIM_WORDS}
+${SIM_HELP}
 
 Examples:
   lyre sim shop.mjs
@@ -92,7 +92,7 @@ function simulate(
   if (settings.strict && file === undefined) {
     throw new UsageError('--strict needs a scenario: lyre sim shop.mjs --strict')
   }
-  const alone = firstFlag(settings, ALONE_FLAGS)
+  const alone = firstFlag(settings, SINGLE_RUN_FLAGS)
   if (settings.seeds !== undefined && alone !== undefined) {
     throw new UsageError(`--seeds cannot be used with ${alone}, which is for one run`)
   }
@@ -103,7 +103,7 @@ function simulate(
   }
   const subject =
     file === undefined
-      ? new WorkloadSubject((seed) => orderOfSeed(settings, seed), repro, surroundings.errors)
+      ? new WorkloadSubject((seed) => runOfSeed(settings, seed), repro, surroundings.errors)
       : scenarioOf(file, settings)
   createReproFolder(repro)
   const runner = new SimRunner(subject, settings, surroundings)
@@ -135,10 +135,10 @@ function replay(settings: SimSettings, surroundings: Surroundings, file: string)
     const subject = new ScenarioSubject({ ...saved, replay })
     return new SimRunner(subject, settings, surroundings).playOne(saved.plan.seed)
   }
-  const order = orderOfFile(file, settings, json)
+  const run = runOfFile(file, settings, json)
   if (scenario !== undefined) throw new UsageError(`${file} is of a workload; leave out --scenario`)
-  const subject = new WorkloadSubject(() => order, undefined, surroundings.errors)
-  return new SimRunner(subject, settings, surroundings).playOne(order.plan.seed)
+  const subject = new WorkloadSubject(() => run, undefined, surroundings.errors)
+  return new SimRunner(subject, settings, surroundings).playOne(run.plan.seed)
 }
 
 function refuseWorkloadFlags(settings: SimSettings): void {

@@ -1,4 +1,4 @@
-// What `lyre sim` plays: one of Lyre's own workloads, or a scenario of the user.
+// The interface for what `lyre sim` tests: one of Lyre's own workloads, or a user's scenario.
 
 import type { JsonLine } from '../../../json/json.ts'
 import type { Job } from '../../../sim/sweeps/messages.ts'
@@ -7,7 +7,7 @@ import type { Totals } from '../../../sim/sweeps/totals.ts'
 
 /** The result of a seed, for a person and for a program. */
 export interface SeedReport {
-  /** Undefined if a person need not read it. */
+  /** Undefined if there is nothing to print as text. */
   readonly text: string | undefined
   readonly json: JsonLine
 }
@@ -18,18 +18,18 @@ export interface Subject {
   readonly scenario: string | undefined
   /** Whether the run comes from a repro file, and so is neither shrunk nor saved. */
   readonly isReplay: boolean
-  /** What is played, in a few words. */
+  /** A short description of what is tested. */
   readonly title: string
-  /** The keys of the last line of JSON that say what was played. */
+  /** The fields that identify what was tested in the final line of JSON. */
   readonly json: JsonLine
   jobOf(seed: number): Job
   /** Reports the only run of a command, and saves it if it failed. */
   reportAlone(seed: number, outcome: Outcome, totals: Totals): SeedReport
-  /** As reportAlone(), in fewer words. */
+  /** Like reportAlone(), but shorter, for one of many runs. */
   reportAmongMany(seed: number, outcome: Outcome): SeedReport
 }
 
-/** Follows a replay that passed. */
+/** The note printed after a replay that passed. */
 export const NO_PROOF =
   '  A replay that passes proves no fix: other code has other timing, so the same faults\n' +
   '  may miss the bug. Play many seeds again.'

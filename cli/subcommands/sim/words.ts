@@ -19,7 +19,7 @@ import {
 } from '../../../sim/sweeps/story.ts'
 import { wifiLine } from '../../../sim/sweeps/wifi-line.ts'
 import { clean } from '../../terminal/controls.ts'
-import type { Order } from './settings.ts'
+import type { PlannedRun } from './settings.ts'
 import { NO_PROOF } from './subject.ts'
 
 type Outcome = AnyOutcome<Verdict>
@@ -29,8 +29,12 @@ const CHAIN_LENGTH_MAX = 30
 const SEEN_LENGTH_MAX = 4_000
 
 /** Describes the result of a run. */
-export function describeOutcome(order: Order, outcome: Outcome, repro: string | undefined): string {
-  const { replay, plan } = order
+export function describeOutcome(
+  run: PlannedRun,
+  outcome: Outcome,
+  repro: string | undefined,
+): string {
+  const { replay, plan } = run
   if (outcome.type === 'died') return `DIED  ${outcome.reason}\n  replay  ${replay}`
   if (outcome.type === 'interrupted') {
     const { progress, wallMs } = outcome
@@ -52,21 +56,25 @@ export function describeOutcome(order: Order, outcome: Outcome, repro: string | 
   lines.push(`  ${measures(verdict)}`, `  digest  ${verdict.digest}`)
   lines.push(...airLines(verdict))
   if (twin !== undefined) lines.push('  twice   the same')
-  lines.push(...recordLines(order, verdict))
+  lines.push(...recordLines(run, verdict))
   if (verdict.verdict === 'failed') lines.push(`  replay  ${replay}`)
   if (repro !== undefined) lines.push(`  file    ${repro}`)
-  if (order.recorded !== undefined && verdict.verdict === 'passed') lines.push(NO_PROOF)
+  if (run.recorded !== undefined && verdict.verdict === 'passed') lines.push(NO_PROOF)
   lines.push(...shrunkLines(outcome.shrunk))
   return lines.join('\n')
 }
 
 /** Describes one of many runs in a few lines. */
-export function describeShortly(order: Order, outcome: Outcome, repro: string | undefined): string {
-  const { seed } = order.plan
+export function describeShortly(
+  run: PlannedRun,
+  outcome: Outcome,
+  repro: string | undefined,
+): string {
+  const { seed } = run.plan
   const file = repro === undefined ? '' : `\n  file    ${repro}`
   const twice = endingOf(outcome) === 'nondeterministic' ? ' --twice' : ''
-  const options = `\n  options ${JSON.stringify(order.options)}`
-  const replay = `\n  replay  ${order.replay}${twice}${options}`
+  const options = `\n  options ${JSON.stringify(run.options)}`
+  const replay = `\n  replay  ${run.replay}${twice}${options}`
   if (outcome.type === 'died') return `DIED  seed ${seed}: ${outcome.reason}${replay}`
   if (outcome.type === 'interrupted') return `INTERRUPTED  seed ${seed}${replay}`
   if (twice !== '') return `NOT DETERMINISTIC  seed ${seed}${replay}`
@@ -79,7 +87,7 @@ export function describeShortly(order: Order, outcome: Outcome, repro: string | 
   return [`${head}${replay}${file}`, ...shrunkLines(outcome.shrunk)].join('\n')
 }
 
-/** The smallest failure of a seed as JSON. */
+/** The shrunk version of a failed run, as JSON. */
 export function shrunkJson({ verdict, ...search }: ShrunkRun): JsonLine {
   const { digest } = verdict
   return { schedule: scheduleOf(verdict), at: failureOf(verdict)?.at, digest, ...search }
@@ -87,7 +95,7 @@ export function shrunkJson({ verdict, ...search }: ShrunkRun): JsonLine {
 
 /** The result of a run as JSON. */
 export function jsonOf(
-  { plan, options, replay, recorded }: Order,
+  { plan, options, replay, recorded }: PlannedRun,
   outcome: Outcome,
   repro: string | undefined,
 ): JsonLine {
@@ -148,7 +156,7 @@ export function airLines({ plan: { wifi }, airtime }: AnyVerdict): string[] {
   return wifi && airtime ? [`  wifi    ${wifiLine(wifi)}: ${describeAirtime(airtime)}`] : []
 }
 
-/** Real time. */
+/** Formats a wall-clock duration. */
 export function seconds(wallSeconds: number): string {
   return `${wallSeconds.toFixed(wallSeconds < 10 ? 1 : 0)} s`
 }
@@ -164,7 +172,7 @@ function measures({ virtualSeconds, wallSeconds = 0, speed = 0, events, steps }:
   return `${time}, ${speedOf(speed)} real time; ${figure(events)} events, ${figure(steps)} steps`
 }
 
-function recordLines({ recorded }: Order, verdict: Verdict): string[] {
+function recordLines({ recorded }: PlannedRun, verdict: Verdict): string[] {
   if (recorded === undefined || verdict.verdict === 'stopped') return []
   if (isSame(recorded, verdict)) return ['  file    the same as it says']
   return [
@@ -173,7 +181,7 @@ function recordLines({ recorded }: Order, verdict: Verdict): string[] {
   ]
 }
 
-function isSame(recorded: NonNullable<Order['recorded']>, verdict: Verdict): boolean {
+function isSame(recorded: NonNullable<PlannedRun['recorded']>, verdict: Verdict): boolean {
   return recorded.digest === verdict.digest && recorded.invariant === verdict.invariant
 }
 

@@ -8,11 +8,11 @@ import { reproOf, type Verdict } from '../../../sim/index.ts'
 import type { Job } from '../../../sim/sweeps/messages.ts'
 import { endingOf, type Outcome } from '../../../sim/sweeps/outcome.ts'
 import { writeRepro } from '../../../sim/sweeps/repro-file.ts'
-import type { Order } from './settings.ts'
+import type { PlannedRun } from './settings.ts'
 import type { SeedReport, Subject } from './subject.ts'
 import { describeOutcome, describeShortly, instant, jsonOf } from './words.ts'
 
-/** How many seeds that end in the same way are described in words. All have their repro file and their line of JSON. */
+/** How many seeds with the same result are described in text. All of them still get a repro file and a line of JSON. */
 const DESCRIBED_MAX = 10
 
 /** A workload, with one seed or many. */
@@ -21,49 +21,49 @@ export class WorkloadSubject implements Subject {
   readonly isReplay: boolean
   readonly title: string
   readonly json: JsonLine
-  readonly #orderOf: (seed: number) => Order
+  readonly #runOf: (seed: number) => PlannedRun
   readonly #folder: string | undefined
   readonly #errors: Writable
   /** How many seeds have ended in each way. */
   readonly #counts = new Map<string, number>()
 
   /** @param folder for repro files; undefined for a replay. @throws UsageError if the flags are wrong. */
-  constructor(orderOf: (seed: number) => Order, folder: string | undefined, errors: Writable) {
-    const { nodes, workload, fidelity, ms } = orderOf(0).plan
+  constructor(runOf: (seed: number) => PlannedRun, folder: string | undefined, errors: Writable) {
+    const { nodes, workload, fidelity, ms } = runOf(0).plan
     const time = instant(ms, { withMs: false })
     this.isReplay = folder === undefined
     this.title = `${nodes} nodes, ${workload}, ${fidelity}, ${time} of virtual time`
     this.json = { nodes, workload, fidelity }
-    this.#orderOf = orderOf
+    this.#runOf = runOf
     this.#folder = folder
     this.#errors = errors
   }
 
   jobOf(seed: number): Job {
-    return { plan: this.#orderOf(seed).plan }
+    return { plan: this.#runOf(seed).plan }
   }
 
   reportAlone(seed: number, outcome: Outcome<Verdict>): SeedReport {
-    const order = this.#orderOf(seed)
-    const repro = this.#save(order, outcome)
-    return { text: describeOutcome(order, outcome, repro), json: jsonOf(order, outcome, repro) }
+    const run = this.#runOf(seed)
+    const repro = this.#save(run, outcome)
+    return { text: describeOutcome(run, outcome, repro), json: jsonOf(run, outcome, repro) }
   }
 
   reportAmongMany(seed: number, outcome: Outcome<Verdict>): SeedReport {
-    const order = this.#orderOf(seed)
-    const repro = this.#save(order, outcome)
+    const run = this.#runOf(seed)
+    const repro = this.#save(run, outcome)
     const ending = endingOf(outcome)
     const kind = `${ending} ${outcome.type === 'ended' ? outcome.verdict.invariant : ''}`
     const count = (this.#counts.get(kind) ?? 0) + 1
     this.#counts.set(kind, count)
     const isShrunk = outcome.type === 'ended' && outcome.shrunk !== undefined
     const isDescribed = ending !== 'passed' && (count <= DESCRIBED_MAX || isShrunk)
-    const text = isDescribed ? describeShortly(order, outcome, repro) : undefined
-    return { text, json: jsonOf(order, outcome, repro) }
+    const text = isDescribed ? describeShortly(run, outcome, repro) : undefined
+    return { text, json: jsonOf(run, outcome, repro) }
   }
 
   /** Writes a repro file for a failed run. It repeats the run of the seed, and with --shrunk the smaller one. @returns its path. */
-  #save({ replay, options }: Order, outcome: Outcome<Verdict>): string | undefined {
+  #save({ replay, options }: PlannedRun, outcome: Outcome<Verdict>): string | undefined {
     if (outcome.type !== 'ended' || this.#folder === undefined) return undefined
     const { verdict } = outcome
     const repro = reproOf(verdict)

@@ -1,11 +1,11 @@
-// Which devices of the list have a node here.
+// Determines which listed devices have a node online.
 
 import type { Device, Lyre } from '../../../src/index.ts'
 import { type DeviceListing, devices, hasDevices } from '../../../src/libraries/devices/index.ts'
 
 /** One listed device. */
 export interface DeviceRow extends Omit<Device, 'via'> {
-  /** `away`: no node of it is here, which is no fault. */
+  /** `away`: it is offline, but allowed to be. `missing`: it is offline, and should not be. */
   readonly state: 'here' | 'missing' | 'away'
 }
 
@@ -14,8 +14,11 @@ export function listingOf(lyre: Lyre): DeviceListing | undefined {
   return hasDevices(lyre) ? devices(lyre).list() : undefined
 }
 
-/** Owners are laptops, which leave. @param optional the names and roles of other devices that may be away. */
-export function callRoll(
+/**
+ * The state of each listed device. Owners may always be offline, because they are typically laptops.
+ * @param optional the names and roles of other devices that may be away.
+ */
+export function deviceRowsOf(
   lyre: Lyre,
   listing: DeviceListing,
   optional: readonly string[],

@@ -35,7 +35,7 @@ interface StatusSettings extends NodeSettings, WaitSettings {
   readonly optional?: readonly string[]
   /** Show each change until a signal arrives. */
   readonly watch?: true
-  /** End the reports of losses. */
+  /** Acknowledge the reports of lost data, which clears them. */
   readonly acknowledge?: true
   /** --wait, if it was typed. Otherwise the search takes as long as a slow network needs. */
   readonly searchMs?: number
@@ -73,7 +73,7 @@ export function declare(subcommand: Subcommand): void {
     )
     .option('--acknowledge', 'show the table, and then end the reports of lost data in it')
     .option('--watch', 'show the table again after each change, until Ctrl-C')
-  // Before withWait() puts in its default.
+  // Save the typed --wait before withWait() fills in its default.
   subcommand.hook(
     'preAction',
     () => void subcommand.setOptionValue('searchMs', subcommand.getOptionValue('wait')),
@@ -113,9 +113,9 @@ function showStatus(settings: StatusSettings, surroundings: Surroundings): Promi
     const endAt = network.now + wait
     const search = () => lyre.synced({ signal: visit.signal, timeoutMs })
     let synced = await search()
-    const look = () => surveyOf(lyre, watch.list(), expect, optional, synced)
-    while (!isFinal(look()) && network.now < endAt) await pause(POLL_MS)
-    let survey = look()
+    const takeSurvey = () => surveyOf(lyre, watch.list(), expect, optional, synced)
+    while (!isFinal(takeSurvey()) && network.now < endAt) await pause(POLL_MS)
+    let survey = takeSurvey()
     const known = survey.devices?.flatMap(({ name, roles }) => [name, ...roles]) ?? []
     for (const word of optional.filter((one) => !known.includes(one)))
       visit.warn(`--optional names ${clean(word)}, but no device has that name or role`)
@@ -126,15 +126,15 @@ function showStatus(settings: StatusSettings, surroundings: Surroundings): Promi
     show(visit, survey)
     if (settings.acknowledge) {
       if (!(await acknowledge(visit, watch, wait))) return 1
-      survey = look()
+      survey = takeSurvey()
     }
     while (settings.watch) {
       await pause(WATCH_MS).catch(() => {})
       if (!synced.isComplete) synced = await search().catch(() => synced)
       if (visit.signal.aborted) return 0
       const before = survey
-      survey = look()
-      if (essenceOf(survey) === essenceOf(before)) continue
+      survey = takeSurvey()
+      if (fingerprintOf(survey) === fingerprintOf(before)) continue
       visit.say('')
       show(visit, survey)
       await visit.output.ready()
@@ -146,16 +146,19 @@ function showStatus(settings: StatusSettings, surroundings: Surroundings): Promi
 /** @returns whether no node reports a loss any more. */
 async function acknowledge(visit: Visit, watch: StatusWatch, waitMs: number): Promise<boolean> {
   const { network, pause, say, complain } = visit
-  const losers = (): string[] =>
+  const nodesWithLosses = (): string[] =>
     watch
       .list()
       .filter(({ problems }) => problems.some(({ count }) => count !== null))
       .map(({ peer }) => clean(peer.name))
-  const before = losers()
+  const before = nodesWithLosses()
   watch.acknowledge()
   const endAt = network.now + waitMs
-  while (losers().length > 0 && network.now < endAt) await pause(POLL_MS)
-  const [left, done] = [losers(), before.filter((name) => !losers().includes(name))]
+  while (nodesWithLosses().length > 0 && network.now < endAt) await pause(POLL_MS)
+  const [left, done] = [
+    nodesWithLosses(),
+    before.filter((name) => !nodesWithLosses().includes(name)),
+  ]
   if (before.length === 0) say('No node reports a loss.')
   if (done.length > 0) say(`Acknowledged the losses of ${done.join(', ')}.`)
   if (left.length === 0) return true
@@ -169,13 +172,13 @@ async function acknowledge(visit: Visit, watch: StatusWatch, waitMs: number): Pr
 function show({ lyre, say, tell, warn }: Visit, survey: Survey): void {
   const { nodes, causes, devices, doubts } = survey
   tell({ reply: 'status', ...survey })
-  // The table is not divided: the terminal breaks the long texts of its last column.
+  // Do not split the table by width: the terminal wraps the long texts of its last column.
   const layout = { widthMax: Number.POSITIVE_INFINITY }
   const hasHeard = nodes.some(({ uuid }) => uuid !== null)
   const missing = lyre.peers().length > 0 ? (devices ?? []).filter(isMissing) : []
   const isCutOff = findingsOf(lyre.diagnostics()).some(({ code }) => code === 'only-local-peers')
   const isCertain = hasHeard && !isCutOff && doubts.length === 0
-  // A machine that is off is one fault, however many programs it had. The row of a single one says more than that of its device.
+  // Fold the missing nodes of an offline device into one row. A single missing node keeps its own row, which has more detail.
   const goneWith = ({ id }: DeviceRow): Row[] =>
     nodes.filter(({ state, device }) => state === 'missing' && device?.id === id)
   const off = missing.filter((row) => goneWith(row).length !== 1)
@@ -193,8 +196,8 @@ function show({ lyre, say, tell, warn }: Visit, survey: Survey): void {
   warn([`this may be incomplete: ${clean(doubts.join('; '))}`, ...hints].join('\n  '))
 }
 
-/** What has to change for a new table. Times do not. */
-function essenceOf({ nodes, devices }: Survey): string {
+/** The parts of a survey whose change makes --watch print a new table. Times are left out. */
+function fingerprintOf({ nodes, devices }: Survey): string {
   return JSON.stringify([
     devices?.filter(isMissing),
     nodes.map(({ name, uuid, device, state, version, problems }) => [
@@ -227,12 +230,13 @@ function lineOfCause(cause: SharedCause<Problem>): string[] {
 
 function linesOf(row: Row): string[][] {
   const { name, device, state, uptimeMs, version, problems, omittedCount } = row
-  const told = problems.filter((problem) => !isSharedProblem(problem)).map(describe)
-  const isSound = told.length + omittedCount === 0 && (state === 'warning' || state === 'problem')
+  const descriptions = problems.filter((problem) => !isSharedProblem(problem)).map(describe)
+  const isSound =
+    descriptions.length + omittedCount === 0 && (state === 'warning' || state === 'problem')
   const word = WORDS[isSound ? 'ok' : state]
   const states = [
-    ...(word === undefined || (state === 'missing' && told.length > 0) ? [] : [word]),
-    ...told.map((line) => (state === 'missing' ? `missing: ${line}` : line)),
+    ...(word === undefined || (state === 'missing' && descriptions.length > 0) ? [] : [word]),
+    ...descriptions.map((line) => (state === 'missing' ? `missing: ${line}` : line)),
     ...(omittedCount > 0 ? [`and ${omittedCount} more`] : []),
   ]
   const up = uptimeMs === null ? '-' : durationOf(uptimeMs)
@@ -249,7 +253,7 @@ function describe({ code, subject, text, severity, ageMs, count }: Problem): str
   return severity === 'warning' ? `warning: ${line}` : line
 }
 
-/** So that `2` is not found in `I2C`. */
+/** Puts spaces around the words, for whole-word matching: `2` must not be found in `I2C`. */
 function wordsOf(text: string): string {
   return ` ${text.replace(/[\s:,;]+/g, ' ')} `
 }

@@ -1,11 +1,11 @@
-// Puts the answers of all peers together: a row for each node, also for those that are missing, and whether somebody was left out.
+// Combines the status replies of all peers: a row for each node, including missing ones, and whether the result is complete.
 
 import type { Device, Lyre, Peer, PeerStatus, Problem, Synced } from '../../../src/index.ts'
 import { type SharedCause, sharedCausesOf } from '../../../src/index.ts'
 import { compareTexts, sorted } from '../../shared/order.ts'
 import { isCalled } from '../../shared/peer-flags.ts'
 import { isNameless, isTab, isVisitor } from '../../shared/visitors.ts'
-import { callRoll, type DeviceRow, deviceOfName, listingOf } from './roll-call.ts'
+import { type DeviceRow, deviceOfName, deviceRowsOf, listingOf } from './roll-call.ts'
 
 /** One node. */
 export interface Row {
@@ -14,7 +14,7 @@ export interface Row {
   readonly uuid: string | null
   /** For a missing node, the device that the list names for it. */
   readonly device?: Device
-  /** `unknown`: it cannot tell. `pending`: it has not answered. */
+  /** `unknown`: it does not support status reports. `pending`: it has not answered. */
   readonly state: 'ok' | 'warning' | 'problem' | 'missing' | 'pending' | 'unknown'
   readonly uptimeMs: number | null
   readonly version: string | null
@@ -22,22 +22,22 @@ export interface Row {
   readonly omittedCount: number
 }
 
-/** The whole installation. */
+/** The status of the whole installation. */
 export interface Survey {
   readonly isWell: boolean
   /** Why nodes or their problems may be missing. Empty if the answer is complete. */
   readonly doubts: readonly string[]
   readonly nodes: readonly Row[]
-  /** The problems of `nodes` that are about something else, each once. */
+  /** The problems in `nodes` that have a shared external cause, each listed once. */
   readonly causes: readonly SharedCause<Problem>[]
   /** All listed devices, if this machine has a list. */
   readonly devices?: readonly DeviceRow[]
 }
 
 const ABSENT = { uuid: null, uptimeMs: null, version: null, omittedCount: 0 }
-/** States of a node that was heard, and has not entered yet. */
+/** The states of a node that was discovered, but has not entered yet. */
 const APPROACHING: readonly string[] = ['discovered', 'dialling', 'greeted']
-/** Such a node is no member, so no answer is missing. */
+/** Identifies a node that the device list refuses. It is not a member, so it does not count as missing. */
 const LOCKED_OUT = 'the list of devices refuses'
 const NAMES_MAX = 5
 
@@ -53,11 +53,13 @@ export function surveyOf(
   const nodesHere = all.map(({ peer }) => peer).filter((peer) => !isTab(peer))
   const programs = nodesHere.filter((peer) => peer.state === 'entered' && !isVisitor(peer))
   const here = new Set(programs.map(({ name }) => name))
-  // All peers report the same crash, which belongs into the row of its node.
+  // All peers report the same crash, so show it once, in the row of the crashed node.
   const isAboutOther = ({ code, subject }: Problem) =>
     code === 'peer-restarting' || (code === 'peer-missing' && !here.has(subject))
-  const told = [...all.flatMap(({ problems }) => problems), ...lyre.problems()].filter(isAboutOther)
-  const crashes = [...new Map(told.map((one) => [`${one.code} ${one.subject}`, one])).values()]
+  const reported = [...all.flatMap(({ problems }) => problems), ...lyre.problems()].filter(
+    isAboutOther,
+  )
+  const crashes = [...new Map(reported.map((one) => [`${one.code} ${one.subject}`, one])).values()]
   const isLoopHere = ({ code, subject }: Problem) =>
     code === 'peer-restarting' && nodesHere.some(({ name }) => name === subject)
   const reports = crashes.filter((crash) => !isLoopHere(crash))
@@ -89,13 +91,13 @@ export function surveyOf(
       compareTexts(one.name, other.name) || compareTexts(one.uuid ?? '', other.uuid ?? ''),
   )
   const doubts = doubtsOf(lyre, all, synced)
-  const devices = listing && callRoll(lyre, listing, optional)
+  const devices = listing && deviceRowsOf(lyre, listing, optional)
   const isBad = ({ state }: Row | DeviceRow) => state === 'problem' || state === 'missing'
   const isWell = doubts.length === 0 && !nodes.some(isBad) && !devices?.some(isBad)
   return { isWell, doubts, nodes, causes: sharedCausesOf(nodes), ...(devices && { devices }) }
 }
 
-/** Any device can claim a stable id, or draw uuids until one begins with the right digits. */
+/** A stricter isCalled(), because any device can claim a stable id, or generate uuids until one has the wanted prefix. */
 function isProvablyCalled({ name, uuid }: Peer, word: string): boolean {
   if (word === name || word === uuid) return true
   return word.startsWith(`${name}#`) && isCalled({ name, uuid }, word)
@@ -142,7 +144,7 @@ function doubtsOf(
     .filter(({ unreachable }) => !unreachable?.includes(LOCKED_OUT))
   if (unmet.length > 0)
     doubts.push(`no contact yet with ${listOf(unmet.map(({ endpoint }) => endpoint))}`)
-  // Earlier versions send no member lists, and a list does not count for nodes behind a gateway.
+  // Also compare peer counts, because older versions send no member lists, and a list does not count for nodes behind a gateway.
   const widest = all.reduce((one, other) => (other.peerCount > one.peerCount ? other : one))
   const moreCount = widest.peerCount + 1 - all.length
   if (moreCount > unmet.length + absent.length)

@@ -43,7 +43,7 @@ export type Captured =
 /** The default of --content. */
 export const CONTENT_BYTES = 256
 const VERSION = 1
-/** The largest HELLO or --content, escaped. */
+/** Enough for the largest HELLO or --content after JSON escaping. */
 const LINE_BYTES_MAX = 8_388_608
 const NAME_LENGTH_MAX = 255
 
@@ -138,7 +138,7 @@ function headOf(file: string, line: unknown): 'head' | undefined {
   throw new UsageError(`${file} has ${found}, but this command only reads version ${VERSION}`)
 }
 
-/** Names, groups and uuids are short, so that many of them fit into the memory. */
+/** Limits the length of names, groups and uuids, because many of them are kept in memory. */
 function isName(value: unknown): value is string {
   return typeof value === 'string' && value.length <= NAME_LENGTH_MAX
 }

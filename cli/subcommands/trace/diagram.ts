@@ -17,7 +17,7 @@ const NAME_WIDTH = COLUMN_WIDTH - 2
 const TEXT_LENGTH_MAX = 60
 const NAMES_MAX = 10_000
 
-/** Chooses messages. */
+/** The flags that filter messages. */
 export interface Choice {
   /** One or two names, uuids or beginnings of uuids. With two, only messages between them are shown. */
   readonly peer?: readonly string[]
@@ -58,7 +58,7 @@ export class Participants {
 }
 
 /** The outcome of a message, from the records of the other node and from confirmations. */
-export interface Fate {
+export interface Delivery {
   readonly confirmed?: boolean
   /** The time until it arrived, or null if it did not. */
   readonly tookMs?: number | null
@@ -66,27 +66,29 @@ export interface Fate {
 
 /** Draws the lines of a capture. */
 export class Diagram {
-  readonly #cast: Participants
+  readonly #participants: Participants
   readonly #columns: string[] = []
   #head = ''
 
-  constructor(cast: Participants) {
-    this.#cast = cast
+  constructor(participants: Participants) {
+    this.#participants = participants
   }
 
   /** Draws a message. If a column is new, a line with all names comes first. */
-  draw(line: Captured, fate: Fate = {}): string[] {
+  draw(line: Captured, delivery: Delivery = {}): string[] {
     const isOut = line.type !== 'message' || line.direction === 'out'
     const [from, to] = isOut ? [line.node, line.peer] : [line.peer, line.node]
     this.#enter(from)
     this.#enter(to)
-    const about = line.type === 'message' ? messageText(line, fate) : otherText(line)
+    const about = line.type === 'message' ? messageText(line, delivery) : otherText(line)
     const arrow = line.type === 'message' ? '-' : '.'
     const lifelines = this.#lifelines({ from, to, arrow })
     const isDrawn = this.#columnOf(from) >= 0 && this.#columnOf(to) >= 0
-    const who = isDrawn ? '' : `${this.#cast.nameOf(from)} -> ${this.#cast.nameOf(to)}: `
+    const who = isDrawn
+      ? ''
+      : `${this.#participants.nameOf(from)} -> ${this.#participants.nameOf(to)}: `
     const drawn = `${clockOf(line.time)} ${lifelines}  ${who}${about}`.trimEnd()
-    const head = this.#columns.map((uuid) => centred(this.#cast.nameOf(uuid))).join('')
+    const head = this.#columns.map((uuid) => centred(this.#participants.nameOf(uuid))).join('')
     if (head === this.#head) return [drawn]
     this.#head = head
     return [`${' '.repeat(clockOf(0).length + 1)}${head}`.trimEnd(), drawn]
@@ -120,7 +122,7 @@ export class Diagram {
   }
 }
 
-function messageText(line: Message, { confirmed, tookMs }: Fate): string {
+function messageText(line: Message, { confirmed, tookMs }: Delivery): string {
   const { command, sequence, group, bytes, frames, connection, name, content } = line
   const parts = [`${command} #${sequence}`]
   if (group !== undefined) parts.push(`[${clean(group)}]`)
@@ -132,8 +134,8 @@ function messageText(line: Message, { confirmed, tookMs }: Fate): string {
   if (confirmed !== undefined) parts.push(confirmed ? 'confirmed' : 'unconfirmed')
   if (command === 'hello') parts.push(`as ${clean(name ?? '', NAME_WIDTH)}`)
   if (content !== undefined && content.length > 0) {
-    const said = content.map((frame) => (typeof frame === 'string' ? frame : '(bytes)')).join(' | ')
-    parts.push(`"${clean(said.replaceAll(/\r?\n/g, ' ⏎ '), TEXT_LENGTH_MAX)}"`)
+    const body = content.map((frame) => (typeof frame === 'string' ? frame : '(bytes)')).join(' | ')
+    parts.push(`"${clean(body.replaceAll(/\r?\n/g, ' ⏎ '), TEXT_LENGTH_MAX)}"`)
   }
   return parts.join('  ')
 }

@@ -1,17 +1,17 @@
-// Finds out what happened to each message of a capture. A capture of several nodes contains a message at both ends, which becomes
-// one arrow. Only one number for each line is kept, outside the heap, so that long captures fit.
+// Matches the sent and received records of a capture, to find out whether and when each message arrived. It keeps only one number per line,
+// in a typed array outside the heap, so that long captures fit.
 
 import { Recent } from '../../shared/recent.ts'
 import type { Captured } from './capture.ts'
-import type { Fate } from './diagram.ts'
+import type { Delivery } from './diagram.ts'
 
-/** How many sent messages wait for their arrival or confirmation. */
+/** How many sent messages are tracked until their arrival or confirmation. */
 const OPEN_MAX = 65_536
-/** How many of them can have the same sequence, which begins again with each connection. */
+/** How many tracked messages can share a sequence number, which restarts with each connection. */
 const ALIKE_MAX = 16
 
-/** Learns from all lines of a capture first, and answers for each line then. Lines have the same index both times. */
-export class Fates {
+/** Works in two passes over a capture: learn() for all lines, then of() for each. A line has the same index in both. */
+export class DeliveryTracker {
   readonly #nodes = new Recent<string, true>(OPEN_MAX)
   /** Sent messages that have not arrived, oldest first. */
   readonly #underway = new Recent<string, { index: number; time: number }[]>(OPEN_MAX)
@@ -45,8 +45,8 @@ export class Fates {
     }
   }
 
-  /** @returns `told` if the line is shown as part of another one. */
-  of(line: Captured, index: number): Fate | 'told' {
+  /** @returns `told` if the line should be skipped, because it is drawn as part of another one. */
+  of(line: Captured, index: number): Delivery | 'told' {
     if (line.type !== 'message') return line.type === 'confirmed' ? 'told' : {}
     const tookMs = this.#tookMs[index] ?? Number.NaN
     const hasArrived = !Number.isNaN(tookMs)

@@ -19,7 +19,7 @@ import {
 import { type Damage, describeDamage } from '../../shared/saved-lines.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
-import { fit, follow, visit } from '../../shared/visit.ts'
+import { tryJoin, visit, wrapToTerminal } from '../../shared/visit.ts'
 import { clean } from '../../terminal/controls.ts'
 import { Output } from '../../terminal/output.ts'
 import {
@@ -31,7 +31,7 @@ import {
   readCapture,
 } from './capture.ts'
 import { type Choice, Diagram, Participants } from './diagram.ts'
-import { Fates } from './fates.ts'
+import { DeliveryTracker } from './fates.ts'
 
 /** The flags of `lyre trace`. */
 interface TraceSettings extends NodeSettings {
@@ -111,7 +111,7 @@ async function trace(settings: TraceSettings, surroundings: Surroundings): Promi
   let wake = () => {}
   const wire = (event: WireEvent) => {
     if (events.length < WAITING_MAX && waitingBytes < WAITING_BYTES_MAX) {
-      // The event itself holds all of its message.
+      // Convert the event now, because it holds its whole message in memory.
       const line = captured(event, content)
       events.push(line)
       waitingBytes += heapBytesOf(line)
@@ -125,15 +125,15 @@ async function trace(settings: TraceSettings, surroundings: Surroundings): Promi
     const { lyre, output, say } = visited
     const saved = file && new Output(file, () => done.abort(1), errors)
     saved?.write(captureHead(content))
-    const cast = new Participants()
-    cast.name(lyre.uuid, lyre.name)
-    const diagram = new Diagram(cast)
+    const participants = new Participants()
+    participants.name(lyre.uuid, lyre.name)
+    const diagram = new Diagram(participants)
     let count = 0
     const show = async () => {
       for (let line = events.shift(); line && count < countMax; line = events.shift()) {
         waitingBytes -= heapBytesOf(line)
-        cast.learn(line)
-        if (!cast.isChosen(line, settings)) continue
+        participants.learn(line)
+        if (!participants.isChosen(line, settings)) continue
         if (line.type === 'message') count++
         saved?.write(captureLine(line))
         if (settings.json) output.write(captureLine(line))
@@ -144,7 +144,7 @@ async function trace(settings: TraceSettings, surroundings: Surroundings): Promi
       if (leftOut > 0) say(`* too many messages: ${leftOut} are not shown`)
       leftOut = 0
     }
-    if (settings.group === undefined) lyre.on('join', ({ group }) => follow(lyre, group))
+    if (settings.group === undefined) lyre.on('join', ({ group }) => tryJoin(lyre, group))
     await lyre.start({ signal: visited.signal })
     say(`* tracing as ${clean(lyre.name)} at ${lyre.endpoint}`)
     const { signal } = visited
@@ -157,7 +157,7 @@ async function trace(settings: TraceSettings, surroundings: Surroundings): Promi
         wake = resolve
       })
     }
-    // The goodbyes belong to the diagram.
+    // Stop before the last show(), so that the diagram includes the goodbye messages.
     await lyre.stop()
     await show()
     if (file !== undefined) await new Promise<void>((resolve) => file.end(resolve))
@@ -177,8 +177,8 @@ async function showTrace(
 ): Promise<number> {
   checkChoice(settings)
   const output = new Output(stdout, () => {}, errors)
-  const cast = new Participants()
-  const fates = new Fates()
+  const participants = new Participants()
+  const deliveries = new DeliveryTracker()
   let first: Damage | undefined
   let damagedCount = 0
   const damaged = (damage: Damage) => {
@@ -188,17 +188,19 @@ async function showTrace(
   let index = 0
   for await (const line of readCapture(file, damaged)) {
     if (signal.aborted) return Number(signal.reason)
-    cast.learn(line)
-    fates.learn(line, index++)
+    participants.learn(line)
+    deliveries.learn(line, index++)
   }
-  const diagram = new Diagram(cast)
+  const diagram = new Diagram(participants)
   index = 0
   for await (const line of readCapture(file)) {
-    const fate = fates.of(line, index++)
+    const delivery = deliveries.of(line, index++)
     if (signal.aborted || output.broken) break
-    if (fate === 'told' || !cast.isChosen(line, settings)) continue
+    if (delivery === 'told' || !participants.isChosen(line, settings)) continue
     if (settings.json) output.write(captureLine(line))
-    else for (const drawn of diagram.draw(line, fate)) output.write(`${fit(drawn, stdout)}\n`)
+    else
+      for (const drawn of diagram.draw(line, delivery))
+        output.write(`${wrapToTerminal(drawn, stdout)}\n`)
     await output.ready()
   }
   if (signal.aborted) return Number(signal.reason)

@@ -2,7 +2,7 @@
 
 import { PassThrough } from 'node:stream'
 import t from 'tap'
-import { fit } from '../../../cli/shared/visit.ts'
+import { wrapToTerminal } from '../../../cli/shared/visit.ts'
 import { callCommand, ended, lyre, network } from '../../support/command.ts'
 import { startNodes } from '../../support/simulation.ts'
 
@@ -162,9 +162,9 @@ t.test('bench needs exactly one peer that serves', async (t) => {
 t.test('each line of a table is fitted to the terminal on its own', async (t) => {
   const terminal = Object.assign(new PassThrough(), { columns: 20 })
   const table = 'NAME  STATE\nada   entered\nbob   silent'
-  t.equal(fit(table, terminal), table)
+  t.equal(wrapToTerminal(table, terminal), table)
   t.equal(
-    fit(`${table}\nthere are two peers here`, terminal),
+    wrapToTerminal(`${table}\nthere are two peers here`, terminal),
     `${table}\nthere are two peers\n  here`,
   )
 })

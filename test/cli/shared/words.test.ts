@@ -1,7 +1,7 @@
 /** How peers are shown to a person, whatever their names are. */
 
 import t from 'tap'
-import { headersOf, Words } from '../../../cli/shared/words.ts'
+import { EventFormatter, headersOf } from '../../../cli/shared/words.ts'
 import { createLyre } from '../../../src/index.ts'
 import { createNodes } from '../../support/nodes.ts'
 
@@ -13,7 +13,7 @@ t.test('each peer has a name of its own, different from ours', async (t) => {
   ] as const
   const nodes = await createNodes(t, ['me', ...names])
   const { lyre } = nodes[0]
-  const words = new Words(lyre, { depth: 1 })
+  const words = new EventFormatter(lyre, { depth: 1 })
   const shown = new Map(lyre.peers().map((peer) => [peer.name, words.nameOf(peer)]))
   t.equal(shown.get('bob'), 'bob', 'who is like nobody is shown by name')
   t.equal(shown.get('eve'), 'eve')
@@ -23,10 +23,12 @@ t.test('each peer has a name of its own, different from ours', async (t) => {
 
 t.test('a message that begins with /me describes its sender', async (t) => {
   const [{ lyre }, bob] = await createNodes(t, ['ada@laptop', 'bob'])
-  const words = new Words(lyre, { depth: 1 })
+  const words = new EventFormatter(lyre, { depth: 1 })
   t.equal(words.own('/me waves', { group: 'CHAT' }), '[CHAT] * ada@laptop waves')
   const shout = { type: 'shout', group: 'CHAT', content: [new TextEncoder().encode('/me sings')] }
-  const event = { ...shout, peer: lyre.peer(bob.lyre.uuid) } as Parameters<Words['describe']>[0]
+  const event = { ...shout, peer: lyre.peer(bob.lyre.uuid) } as Parameters<
+    EventFormatter['describe']
+  >[0]
   t.equal(words.describe(event), '[CHAT] * bob sings')
   const isNamed = (text: string) => words.isNamed([new TextEncoder().encode(text)])
   t.ok(isNamed('hello ada') && isNamed('hello ada@laptop!'), 'ada@laptop is called ada, too')
@@ -36,12 +38,12 @@ t.test('a message that begins with /me describes its sender', async (t) => {
 t.test('a message cannot move the cursor or imitate another peer', async (t) => {
   const bad = '\x1b[2J\x07bad\u202e\u009b'
   const [{ lyre }, node] = await createNodes(t, ['ada', bad])
-  const words = new Words(lyre, { depth: 1 })
+  const words = new EventFormatter(lyre, { depth: 1 })
   const content = ['\x1b[31mred\r', 'one\n[CHAT] eve: forged'].map((part) =>
     new TextEncoder().encode(part),
   )
   const event = { type: 'shout', group: 'CHAT', content, peer: lyre.peer(node.lyre.uuid) }
-  t.same(words.describe(event as Parameters<Words['describe']>[0]).split('\n'), [
+  t.same(words.describe(event as Parameters<EventFormatter['describe']>[0]).split('\n'), [
     '[CHAT] [2Jbad: [31mred',
     '[CHAT] [2Jbad: one',
     '[CHAT] [2Jbad: [CHAT] eve: forged',
@@ -50,7 +52,7 @@ t.test('a message cannot move the cursor or imitate another peer', async (t) => 
 
 t.test('a final line feed is not shown as an empty line', async (t) => {
   const [{ lyre }] = await createNodes(t, ['ada'])
-  const words = new Words(lyre, { depth: 1 })
+  const words = new EventFormatter(lyre, { depth: 1 })
   t.equal(words.own('up 3 days\n', { group: 'CHAT' }), '[CHAT] ada: up 3 days')
   t.equal(words.own('one\n\n', { group: 'CHAT' }), '[CHAT] ada: one\n[CHAT] ada: ')
 })
@@ -67,6 +69,6 @@ t.test('headers that Lyre sets are not shown', async (t) => {
 
 t.test('the own name may have any sign of a regular expression', async (t) => {
   for (const name of ['pi-1', 'ada@my-laptop', '\\^$.*+?()[]{}|/-,#']) {
-    t.doesNotThrow(() => new Words(createLyre({ name }), { depth: 8 }), name)
+    t.doesNotThrow(() => new EventFormatter(createLyre({ name }), { depth: 8 }), name)
   }
 })

@@ -3,14 +3,14 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import t from 'tap'
-import { drawMark, Family } from '../../../cli/subcommands/leader/family.ts'
+import { createMarker, ProcessTree } from '../../../cli/subcommands/leader/family.ts'
 import { NEEDS_SIGNALS } from '../../support/platform.ts'
 
 t.test('kill() names a process that refuses the signal', NEEDS_SIGNALS, async (t) => {
   const child = spawn('sleep', ['600'], { detached: true, stdio: 'ignore' })
   t.teardown(() => void child.kill('SIGKILL'))
   await once(child, 'spawn')
-  const family = new Family(child.pid as number, drawMark())
+  const family = new ProcessTree(child.pid as number, createMarker())
   const { restore } = t.capture(process, 'kill', () => {
     throw Object.assign(new Error('not permitted'), { code: 'EPERM' })
   })

@@ -28,7 +28,7 @@ const addressees = [
 
 t.test('a command can be shortened if that is unambiguous', async (t) => {
   t.same(parseCommand('/w bob  hi\nthere '), {
-    verb: 'w',
+    keyword: 'w',
     names: ['whisper'],
     rest: 'bob  hi\nthere',
   })

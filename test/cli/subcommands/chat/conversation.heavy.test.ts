@@ -3,7 +3,7 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import t, { type Test } from 'tap'
-import { type ChatOptions, converse } from '../../../../cli/subcommands/chat/chat.ts'
+import { type ChatOptions, runChat } from '../../../../cli/subcommands/chat/chat.ts'
 import type { TerminalHandlers } from '../../../../cli/terminal/terminal.ts'
 import { createLyre, type LyreOptions, text } from '../../../../src/index.ts'
 import { Heard } from '../../../support/heard.ts'
@@ -31,7 +31,7 @@ async function startChat(t: Test, options: Options = {}) {
       name: nick,
       beaconPort,
     })
-  const exited = converse(create, {
+  const exited = runChat(create, {
     groups: ['CHAT'],
     interactive: true,
     ...rest,
@@ -445,7 +445,7 @@ t.test('typed lines are in the history of the next session', async (t) => {
 t.test('an unusable file ends the chat before it joins', async (t) => {
   const folder = t.testdir({ other: 'something else\n' })
   const options = { groups: ['CHAT'], signal: new AbortController().signal }
-  const begin = async (files: object) => converse(() => createLyre(), { ...options, ...files })
+  const begin = async (files: object) => runChat(() => createLyre(), { ...options, ...files })
   await t.rejects(begin({ history: `${folder}/other` }), /its line 1 was not written by lyre chat/)
   await t.rejects(begin({ transcript: `${folder}/none/there` }), /cannot be written/)
   t.equal(readFileSync(`${folder}/other`, 'utf8'), 'something else\n', 'it is as it was')

@@ -29,7 +29,7 @@ function createRoom(t: Test) {
     })
     const say = (said: string) => {
       lyre.shout('CHAT', said)
-      earlier.said('CHAT', said)
+      earlier.recordOwn('CHAT', said)
     }
     return { lyre, earlier, shown, ages, say }
   }

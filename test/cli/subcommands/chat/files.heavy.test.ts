@@ -21,7 +21,7 @@ function open(lyre: Lyre, say?: (group: string, line: string) => void) {
   const options = {
     notice: (line) => lines.add(line),
     refuse: (line) => lines.add(line),
-    say: say ?? ((group, line) => lines.add(`${group}: ${line}`)),
+    sendLine: say ?? ((group, line) => lines.add(`${group}: ${line}`)),
     nameOf: ({ name }) => name,
     isIgnored: () => false,
   }

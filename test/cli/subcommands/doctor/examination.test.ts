@@ -10,8 +10,8 @@ import {
   type Facts,
   gatherFacts,
   hasInterface,
-  holderOf,
   type Machine,
+  portOwnerOf,
 } from '../../../../cli/subcommands/doctor/machine.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
 import { World } from '../../../support/world.ts'
@@ -262,7 +262,12 @@ t.test('the file limit and the clock are checked', async (t) => {
 t.test('each failure to start is a problem with a remedy', async (t) => {
   const failures: readonly [StartFailure, string, RegExp][] = [
     [
-      { what: 'beacon-port', message: 'in use', code: 'EADDRINUSE', holder: 'python3, process 7' },
+      {
+        what: 'beacon-port',
+        message: 'in use',
+        code: 'EADDRINUSE',
+        portOwner: 'python3, process 7',
+      },
       'beacon-port-taken',
       /in use; it belongs to python3, process 7.*sport = :5670/,
     ],
@@ -287,13 +292,13 @@ t.test("the owner of a port comes from ss or from the kernel's table", async (t)
   const ss =
     'UNCONN 0 0 0.0.0.0:5670 0.0.0.0:* users:(("python3",pid=4711,fd=3),("sh",pid=1,fd=3))\n'
   const told = machine({ tools: { 'ss -H -ulpn sport = :5670': ss } })
-  t.equal(await holderOf(told, 5_670), 'python3, process 4711')
+  t.equal(await portOwnerOf(told, 5_670), 'python3, process 4711')
   const line =
     ' 2051: 00000000:1626 00000000:0000 07 00000000:00000000 00:00000000 00000000  1000        0 91829'
   const table = machine({ files: { '/proc/net/udp': `  sl  local_address\n${line} 2 0 0\n` } })
-  t.equal(await holderOf(table, 5_670), 'a process of user 1000')
-  t.equal(await holderOf(table, 5_671), undefined)
-  t.equal(await holderOf(machine(), 5_670), undefined)
+  t.equal(await portOwnerOf(table, 5_670), 'a process of user 1000')
+  t.equal(await portOwnerOf(table, 5_671), undefined)
+  t.equal(await portOwnerOf(machine(), 5_670), undefined)
 })
 
 t.test('a denied port is explained by its number and by the system', async (t) => {
@@ -309,12 +314,12 @@ t.test('a denied port is explained by its number and by the system', async (t) =
 t.test('Windows and macOS name the owner of a port', async (t) => {
   const table = '  UDP    0.0.0.0:56700   *:*    4\r\n  UDP    0.0.0.0:5670    *:*    1352\r\n'
   const windows = machine({ platform: 'win32', tools: { 'netstat -ano -p UDP': table } })
-  t.equal(await holderOf(windows, 5_670), 'process 1352')
+  t.equal(await portOwnerOf(windows, 5_670), 'process 1352')
   const mac = machine({
     platform: 'darwin',
     tools: { 'lsof -nP -iUDP:5670 -Fpc': 'p7\ncPython\nf3\n' },
   })
-  t.equal(await holderOf(mac, 5_670), 'Python, process 7')
+  t.equal(await portOwnerOf(mac, 5_670), 'Python, process 7')
 })
 
 t.test('Windows Firewall is recognised, with commands to open our ports', async (t) => {

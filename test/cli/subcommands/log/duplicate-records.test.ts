@@ -1,16 +1,16 @@
 import t from 'tap'
-import { Repeats } from '../../../../cli/subcommands/log/duplicate-records.ts'
+import { DuplicateDetector } from '../../../../cli/subcommands/log/duplicate-records.ts'
 import { gapLine, recordLine } from '../../../support/log-lines.ts'
 
 t.test('a line is a repeat the second time, and a late record is none', async (t) => {
-  const repeats = new Repeats()
+  const repeats = new DuplicateDetector()
   const lines = [recordLine(1), gapLine(2, 1), recordLine(2), recordLine(1, { level: 'error' })]
   t.notOk(lines.some((line) => repeats.isRepeat(line)))
   t.ok(lines.every((line) => repeats.isRepeat(line)))
 })
 
 t.test('a record counts once, and as lost only if it has never arrived', async (t) => {
-  const repeats = new Repeats()
+  const repeats = new DuplicateDetector()
   const first = [recordLine(1), gapLine(2, 2), recordLine(4)]
   const again = [gapLine(1, 2), recordLine(3), recordLine(4)]
   for (const line of [...first, ...again]) repeats.isRepeat(line)

@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { recall } from '../../../../cli/subcommands/log/history.ts'
+import { readHistory } from '../../../../cli/subcommands/log/history.ts'
 import { Bar } from '../../../../cli/terminal/bar.ts'
 import type { LogLine } from '../../../../src/index.ts'
 import { ended, startCommand } from '../../../support/command.ts'
@@ -28,7 +28,7 @@ t.test('a long history is read in small parts', async (t) => {
   const { signal } = new AbortController()
   const complain = () => t.fail('nothing is wrong')
   let [next, most] = [1, 0]
-  for await (const some of recall(folder, { signal, bar, complain })) {
+  for await (const some of readHistory(folder, { signal, bar, complain })) {
     most = Math.max(most, some.length)
     for (const line of some) if (plain(line) !== String(next++)) t.fail(plain(line))
   }
@@ -96,7 +96,8 @@ t.test('a notice counts the records that came too late to be sorted', async (t) 
   const said: string[] = []
   const warn = (text: string) => void said.push(text)
   let count = 0
-  for await (const some of recall(file, { signal, bar, complain: warn, warn })) count += some.length
+  for await (const some of readHistory(file, { signal, bar, complain: warn, warn }))
+    count += some.length
   t.equal(count, lines.length)
   t.match(said, [/^\d+ records are not in the order of their time/])
 })

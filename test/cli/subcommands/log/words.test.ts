@@ -2,11 +2,11 @@
 
 import t from 'tap'
 import { filterOf } from '../../../../cli/subcommands/log/settings.ts'
-import { LogWords } from '../../../../cli/subcommands/log/words.ts'
+import { LogFormatter } from '../../../../cli/subcommands/log/words.ts'
 import { recordLine } from '../../../support/log-lines.ts'
 
 const shown = (record: Parameters<typeof recordLine>[1]) =>
-  new LogWords().describe(recordLine(1, record)).split(/ text +/)[1]
+  new LogFormatter().describe(recordLine(1, record)).split(/ text +/)[1]
 
 t.test('escape sequences leave nothing behind, and take no words with them', async (t) => {
   for (const text of [
