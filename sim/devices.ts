@@ -69,13 +69,13 @@ export async function createDevices(
     storage: storageOf(diskOf(machine)),
     prove: mix,
   })
-  const home = machineOf(name)
+  const ownerMachine = machineOf(name)
   // A partial host: a real one would count as a process, and keep its machine powered on after the last node crashes.
-  const host = { ...home, ciphers: async (): Promise<Ciphers> => ciphers } as Host
+  const host = { ...ownerMachine, ciphers: async (): Promise<Ciphers> => ciphers } as Host
   const { recoveryKey } = await initDevicesAt(host, { networkKey: KEY_PATH, name, enforce })
-  writeKeyFile(home.storage, KEY_PATH, networkKey)
+  writeKeyFile(ownerMachine.storage, KEY_PATH, networkKey)
   const recovery = signingPairOf(ciphers, parseRecoveryKey(ciphers, recoveryKey))
-  const owner = OwnDevice.find(home, networkKey, devicePathOf(KEY_PATH)) as OwnDevice
+  const owner = OwnDevice.find(ownerMachine, networkKey, devicePathOf(KEY_PATH)) as OwnDevice
   owner.prepare(ciphers)
   const editor = new ListEditor(owner)
   const pairs = new Map([[name, owner.pair()]])

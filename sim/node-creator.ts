@@ -107,7 +107,7 @@ export class NodeCreator {
   #createNode(process: Process, options: LyreOptions, uuid: Uuid | undefined): SimulatedNodeRecord {
     const record = new SimulatedNodeRecord({ index: this.#nodeCount++ }, process, options)
     const host = this.#createHost(process, `node ${record.index}`)
-    this.#start(record, uuid === undefined ? host : { ...host, random: reborn(host, uuid) })
+    this.#start(record, uuid === undefined ? host : { ...host, random: randomWithUuid(host, uuid) })
     return record
   }
 
@@ -167,11 +167,11 @@ function portOf(lyre: Lyre): number | undefined {
 }
 
 /** The random numbers of a restarted node with `keepUuid`. A node draws its uuid first, so the first result is the old one. */
-function reborn({ random }: Host, uuid: Uuid): Host['random'] {
-  let isBorn = false
+function randomWithUuid({ random }: Host, uuid: Uuid): Host['random'] {
+  let hasDrawnUuid = false
   return (count) => {
-    if (isBorn) return random(count)
-    isBorn = true
+    if (hasDrawnUuid) return random(count)
+    hasDrawnUuid = true
     return uuidToBytes(uuid)
   }
 }

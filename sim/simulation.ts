@@ -368,7 +368,7 @@ export class Simulation {
     const { address: from } = card
     const to = address ?? this.#network.freeAddress(card.subnet.name)
     const ends = [...machine.processes].flatMap((process) => {
-      return [...process.ends].filter((end) => end.leadsBy(card))
+      return [...process.ends].filter((end) => end.usesCard(card))
     })
     this.#network.move(machine, card, to)
     this.#fault({ type: 'move', node, from, to })
@@ -448,10 +448,10 @@ export class Simulation {
       }),
     )
     const partition = { sides: numbers, rest: sides.length === 1 ? 1 : undefined, oneWay }
-    this.#network.part(partition)
+    this.#network.addPartition(partition)
     this.#fault({ type: 'partition', sides: names, oneWay })
     return () => {
-      if (this.#network.unite(partition)) this.#fault({ type: 'heal', sides: names })
+      if (this.#network.removePartition(partition)) this.#fault({ type: 'heal', sides: names })
     }
   }
 

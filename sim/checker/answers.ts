@@ -3,10 +3,10 @@
 import type { Synced } from '../../protocol/peers/sync.ts'
 import type { Conditions } from './contacts.ts'
 import type { Report } from './findings.ts'
-import type { CheckedNode, JudgedNodes } from './nodes.ts'
+import type { CheckedNode, CheckedNodes } from './nodes.ts'
 import type { Troubles } from './troubles.ts'
 
-/** The longest wait, and the time for its last step on a slow clock. */
+/** The longest time that synced() waits, plus a margin for its last step on a slow clock. */
 const WAIT_MS_MAX = 70_000
 /** How long a fault can have effects. */
 const AFTERMATH_MS = 60_000
@@ -14,9 +14,9 @@ const AFTERMATH_MS = 60_000
 const ESTABLISHED_MS = 5_000
 
 /** Checks the results of all calls of synced(). */
-export class AnswerChecks {
+export class SyncedChecks {
   readonly #clock: { readonly now: number }
-  readonly #nodes: JudgedNodes
+  readonly #nodes: CheckedNodes
   readonly #troubles: Troubles
   readonly #conditions: Conditions
   readonly #report: Report
@@ -24,7 +24,7 @@ export class AnswerChecks {
   constructor(
     run: {
       readonly clock: { readonly now: number }
-      readonly nodes: JudgedNodes
+      readonly nodes: CheckedNodes
       readonly troubles: Troubles
     },
     conditions: Conditions,
@@ -38,7 +38,7 @@ export class AnswerChecks {
   }
 
   /** Checks the result of a call of synced() that began at `begunAt`. */
-  answer(node: CheckedNode, { isComplete, missing }: Synced, begunAt: number): void {
+  check(node: CheckedNode, { isComplete, missing }: Synced, begunAt: number): void {
     const tookMs = Math.round(this.#clock.now - begunAt)
     if (tookMs > WAIT_MS_MAX && !this.#troubles.wasPaused([node.simulated], begunAt)) {
       this.#report('I25', { node, expected: 'the end of synced()', seen: `it after ${tookMs} ms` })
@@ -46,7 +46,7 @@ export class AnswerChecks {
     for (const peer of this.#nodes) {
       if (peer === node || peer.network !== node.network) continue
       if (missing.some(({ uuid }) => uuid === peer.uuid)) this.#checkNamed(node, peer, begunAt)
-      else if (isComplete && !node.contacts.has(peer.uuid)) this.#checkLeftOut(node, peer, begunAt)
+      else if (isComplete && !node.sessions.has(peer.uuid)) this.#checkLeftOut(node, peer, begunAt)
     }
   }
 
@@ -70,10 +70,10 @@ export class AnswerChecks {
 
   /** Whether all peers of `node` have had `peer` as their own peer since before `since`, so that any of them would list it if asked. */
   #isKnownToAll(node: CheckedNode, peer: CheckedNode, since: number): boolean {
-    const witnesses = [...node.contacts.keys()].map((uuid) => this.#nodes.withUuid(uuid))
+    const witnesses = [...node.sessions.keys()].map((uuid) => this.#nodes.withUuid(uuid))
     const knows = (witness: CheckedNode | undefined): boolean =>
-      (witness?.contacts.get(peer.uuid)?.at ?? Number.POSITIVE_INFINITY) < since
+      (witness?.sessions.get(peer.uuid)?.at ?? Number.POSITIVE_INFINITY) < since
     const hasEntered = ({ at }: { readonly at: number }): boolean => at < this.#clock.now
-    return [...node.contacts.values()].some(hasEntered) && witnesses.every(knows)
+    return [...node.sessions.values()].some(hasEntered) && witnesses.every(knows)
   }
 }

@@ -1,12 +1,12 @@
-// The checker ("check") of a run. It compares the events that nodes emit with the history. During a storm (a period with faults), it checks
-// what must always be true. After the calm (the recovery period), it also checks that all nodes agree.
+// The checker of a run. It compares the events that nodes emit with the history. During a storm (a period with faults), it checks what must
+// always be true. After the calm (the recovery period), it also checks that all nodes agree.
 
 import type { Synced } from '../../protocol/peers/sync.ts'
 import type { LogLine } from '../../src/node/log/lines.ts'
 import type { Simulation } from '../simulation.ts'
 import type { SimulatedNode } from '../world/history.ts'
-import { AnswerChecks } from './answers.ts'
-import { type Conditions, ContactChecks } from './contacts.ts'
+import { SyncedChecks } from './answers.ts'
+import { type Conditions, SessionChecks } from './contacts.ts'
 import type { Finding, Report } from './findings.ts'
 import { Journal, nameOf } from './journal.ts'
 import { LimitChecks } from './limits.ts'
@@ -14,20 +14,20 @@ import { LogChecks } from './logs.ts'
 import { MessageTracer } from './message-tracer.ts'
 import { MessageChecks } from './messages.ts'
 import type { RunNetwork } from './nodes.ts'
-import { JudgedNodes } from './nodes.ts'
+import { CheckedNodes } from './nodes.ts'
 import { ProblemChecks } from './problems.ts'
 import { SealChecks } from './seals.ts'
 import { Troubles } from './troubles.ts'
 
-/** The faults that change what the checker expects. runs/faults/faults.ts describes them. */
-type JudgedFault =
+/** The faults that change what the checker expects. runs/faults/fault-options.ts describes them. */
+type CheckedFault =
   | ('latencyMs' | 'jitterMs' | 'windowBytes' | 'bandwidthBytes' | 'chunkBytes')
   | ('loss' | 'burstMs' | 'reorder' | 'damage' | 'deaf' | 'powerSaveMs')
   | 'driftPpm'
 
 /** The properties of a run that the checker needs in advance. */
 export interface CheckerOptions {
-  readonly faults: Readonly<Record<JudgedFault, number>>
+  readonly faults: Readonly<Record<CheckedFault, number>>
   readonly nodeCount: number
   /** Whether queues are so short that peers may exceed them. */
   readonly hasShortQueues: boolean
@@ -48,23 +48,23 @@ const WINDOW_BYTES_MIN = 65_536
 export class Checker {
   readonly findings: Finding[] = []
   readonly #simulation: Simulation
-  readonly #nodes: JudgedNodes
+  readonly #nodes: CheckedNodes
   readonly #journal: Journal
-  readonly #contacts: ContactChecks
+  readonly #sessions: SessionChecks
   readonly #messages: MessageChecks
   readonly #limits: LimitChecks
   readonly #problems: ProblemChecks
   readonly #logs: LogChecks
-  readonly #answers: AnswerChecks
+  readonly #synced: SyncedChecks
   #endQuiet: (() => void) | undefined
 
   constructor(simulation: Simulation, { trace, ...options }: CheckerOptions) {
-    const nodes = new JudgedNodes(simulation, options.networks)
+    const nodes = new CheckedNodes(simulation, options.networks)
     const troubles = new Troubles(simulation, options)
     const run = { clock: simulation, nodes, troubles }
     const report: Report = (invariant, about) => this.#find(invariant, about)
     const conditions = conditionsOf(options)
-    const contacts = new ContactChecks(run, conditions, report)
+    const sessions = new SessionChecks(run, conditions, report)
     const messages = new MessageChecks(run, conditions, report)
     const limits = new LimitChecks(run, options.faults, report)
     const problems = new ProblemChecks(run, conditions, report)
@@ -72,12 +72,12 @@ export class Checker {
     this.#simulation = simulation
     this.#nodes = nodes
     this.#journal = new Journal(trace)
-    this.#contacts = contacts
+    this.#sessions = sessions
     this.#messages = messages
     this.#limits = limits
     this.#problems = problems
     this.#logs = new LogChecks(simulation, nodes, report)
-    this.#answers = new AnswerChecks(run, conditions, report)
+    this.#synced = new SyncedChecks(run, conditions, report)
     simulation.observe(this.#journal)
     if (trace !== undefined) simulation.observe(new MessageTracer(this.#journal))
     // Only runs with a sealed network need this observer, which scans every byte.
@@ -103,12 +103,12 @@ export class Checker {
         const node = nodes.get(simulated)
         if (node === undefined) return
         seals.event(node, event)
-        contacts.event(node, event)
+        sessions.event(node, event)
         messages.event(node, event)
         this.#logs.event(node)
         problems.event(node, event)
         if (event.type === 'stop') limits.stop(node)
-        nodes.event(node, event, event.type === 'enter' && contacts.isForged(node, event.peer))
+        nodes.event(node, event, event.type === 'enter' && sessions.isForged(node, event.peer))
       },
     })
   }
@@ -135,7 +135,7 @@ export class Checker {
 
   /** Call this after a calm that is long enough for all nodes to agree. */
   checkCalm(): void {
-    this.#contacts.checkCalm()
+    this.#sessions.checkCalm()
     this.#messages.checkCalm()
     this.#logs.checkCalm()
     this.#endQuiet = this.#simulation.observe(this.#limits.beginQuiet())
@@ -158,7 +158,7 @@ export class Checker {
   /** Checks the result of synced(). */
   handleSynced(simulated: SimulatedNode, synced: Synced, begunAt: number): void {
     const node = this.#nodes.get(simulated)
-    if (node?.state === 'started') this.#answers.answer(node, synced, begunAt)
+    if (node?.state === 'started') this.#synced.check(node, synced, begunAt)
   }
 
   /** Reports that an application did not get the events that it should. */

@@ -9,7 +9,7 @@ import { INCARNATION_HEADER } from '../../protocol/zre/zre.ts'
 import type { LyreEvent } from '../../src/node/reporting/events.ts'
 import { orderBrokenBy } from './event-order.ts'
 import type { Report } from './findings.ts'
-import type { CheckedNode, JudgedNodes, KnownPeer } from './nodes.ts'
+import type { CheckedNode, CheckedNodes, KnownPeer } from './nodes.ts'
 import type { TroubleKind, Troubles } from './troubles.ts'
 
 /** The default of `expiredTimeoutMs`. */
@@ -42,9 +42,9 @@ const WARNINGS_WITH_PEERS: readonly string[] = ['outsider', 'contact-stuck']
 type EventAboutPeer = Exclude<LyreEvent, { readonly type: 'stop' | 'warning' }>
 
 /** Checks the events of all nodes. */
-export class ContactChecks {
+export class SessionChecks {
   readonly #clock: { readonly now: number }
-  readonly #nodes: JudgedNodes
+  readonly #nodes: CheckedNodes
   readonly #troubles: Troubles
   readonly #conditions: Conditions
   readonly #report: Report
@@ -52,7 +52,7 @@ export class ContactChecks {
   constructor(
     run: {
       readonly clock: { readonly now: number }
-      readonly nodes: JudgedNodes
+      readonly nodes: CheckedNodes
       readonly troubles: Troubles
     },
     conditions: Conditions,
@@ -65,9 +65,9 @@ export class ContactChecks {
     this.#report = report
   }
 
-  /** Checks an event before the node's contacts change. */
+  /** Checks an event before the node's sessions change. */
   event(node: CheckedNode, event: LyreEvent): void {
-    const { size } = node.contacts
+    const { size } = node.sessions
     if (event.type === 'warning' || event.type === 'stop') {
       const fitsPeers = event.type === 'warning' && WARNINGS_WITH_PEERS.includes(event.code)
       if (size === 0 || fitsPeers) return
@@ -75,14 +75,14 @@ export class ContactChecks {
       this.#report('I3', { node, expected, seen: `${event.type} with ${size} peers` })
       return
     }
-    const contact = node.contacts.get(event.peer.uuid)
+    const session = node.sessions.get(event.peer.uuid)
     const peer = this.#nodes.withUuid(event.peer.uuid)
-    const broken = ruleBrokenBy(node, event, contact)
+    const broken = ruleBrokenBy(node, event, session)
     if (broken !== undefined) this.#report('I3', { node, peer, expected: broken, seen: event.type })
     if (peer === undefined) return
     if (event.type === 'enter') this.#checkEnter(node, peer)
-    if (contact === undefined || contact.isForged) return
-    if (event.type === 'exit') this.#checkExit({ node, peer, contact }, event)
+    if (session === undefined || session.isForged) return
+    if (event.type === 'exit') this.#checkExit({ node, peer, session }, event)
     if (event.type === 'evasive' || event.type === 'silent') this.#checkQuiet(node, peer, event)
   }
 
@@ -97,8 +97,8 @@ export class ContactChecks {
     // The node may have started again since it sent this HELLO.
     const { [INCARNATION_HEADER]: count } = lyre.headers
     const isEarlier = count !== undefined && Number(headers[INCARNATION_HEADER]) < Number(count)
-    const told = isEarlier ? { ...headers, [INCARNATION_HEADER]: count } : headers
-    if (name === lyre.name && isSame(told, lyre.headers)) return false
+    const claimed = isEarlier ? { ...headers, [INCARNATION_HEADER]: count } : headers
+    if (name === lyre.name && isSame(claimed, lyre.headers)) return false
     if (this.#nodes.isExposed(node)) {
       this.#troubles.add('impostor', node.simulated, peer.simulated)
       return true
@@ -128,7 +128,7 @@ export class ContactChecks {
   }
 
   #checkExit(
-    { node, peer, contact }: { node: CheckedNode; peer: CheckedNode; contact: KnownPeer },
+    { node, peer, session }: { node: CheckedNode; peer: CheckedNode; session: KnownPeer },
     { cause, lost }: Extract<LyreEvent, { type: 'exit' }>,
   ): void {
     const seen = `exit with cause ${cause}, lost ${lost}`
@@ -144,9 +144,9 @@ export class ContactChecks {
     if (isBreach || !this.#explainsExit(node, peer)) {
       this.#report('I9', { node, peer, expected: 'a fault that explains the exit', seen })
     }
-    if (peer.state === 'crashed') this.#checkLateness(node, peer, contact)
+    if (peer.state === 'crashed') this.#checkLateness(node, peer, session)
     const hasStopped = peer.state === 'stopping' || peer.state === 'stopped'
-    if (!hasStopped || contact.at > peer.stoppingAt - NOTICED_MS) return
+    if (!hasStopped || session.at > peer.stoppingAt - NOTICED_MS) return
     const isLate = this.#clock.now > peer.endedAt + NOTICED_MS + 3 * this.#conditions.travelMs
     if (cause === 'goodbye' && (peer.state === 'stopping' || !isLate)) return
     if (this.#isTroubled(node, peer, peer.stoppingAt - AFTERMATH_MS, 'start', 'stop')) return
@@ -199,7 +199,7 @@ export class ContactChecks {
       for (const peer of awake) {
         if (peer !== node && peer.network === node.network) this.#checkView(node, peer)
       }
-      for (const uuid of node.contacts.keys()) {
+      for (const uuid of node.sessions.keys()) {
         const peer = this.#nodes.withUuid(uuid)
         if (peer === undefined || peer.isAwake) continue
         this.#report('I8', {
@@ -214,12 +214,12 @@ export class ContactChecks {
   }
 
   #checkView(node: CheckedNode, peer: CheckedNode): void {
-    const contact = node.contacts.get(peer.uuid)
-    if (contact === undefined) {
+    const session = node.sessions.get(peer.uuid)
+    if (session === undefined) {
       this.#report('I8', { node, peer, expected: 'it sees the peer', seen: 'it does not' })
       return
     }
-    const { groups } = contact
+    const { groups } = session
     if (groups.size === peer.groups.size && [...groups].every((group) => peer.groups.has(group))) {
       return
     }
@@ -232,7 +232,7 @@ export class ContactChecks {
     const { lyre } = node.simulated
     if (lyre === undefined) return
     const members = new Map<string, Uuid[]>()
-    for (const { uuid, groups } of node.contacts.values()) {
+    for (const { uuid, groups } of node.sessions.values()) {
       for (const group of groups) members.set(group, [...(members.get(group) ?? []), uuid])
     }
     const compare = (what: string, wanted: Iterable<string>, answered: Iterable<string>) => {
@@ -240,7 +240,7 @@ export class ContactChecks {
       if (expected !== seen) this.#report('I6', { node, expected: `${what} ${expected}`, seen })
     }
     const uuidsOf = (peers: readonly Peer[]) => peers.map(({ uuid }) => uuid)
-    compare('peers()', node.contacts.keys(), uuidsOf(lyre.peers()))
+    compare('peers()', node.sessions.keys(), uuidsOf(lyre.peers()))
     const shown = [...members.keys()].filter((group) => channelOfGroup(group) === undefined)
     compare('peerGroups()', shown, lyre.peerGroups())
     for (const [group, uuids] of members) {
@@ -253,18 +253,18 @@ export class ContactChecks {
 function ruleBrokenBy(
   node: CheckedNode,
   event: EventAboutPeer,
-  contact: KnownPeer | undefined,
+  session: KnownPeer | undefined,
 ): string | undefined {
   if (event.type === 'enter' && event.peer.uuid === node.uuid) {
     return 'no event of a node about itself'
   }
-  const broken = orderBrokenBy(event, contact?.groups)
-  if (broken !== undefined || contact === undefined) return broken
+  const broken = orderBrokenBy(event, session?.groups)
+  if (broken !== undefined || session === undefined) return broken
   switch (event.type) {
     case 'shout':
       return node.groups.has(event.group) ? undefined : 'shouts only to groups of the node'
     case 'silent':
-      return contact.wasEvasive ? undefined : 'evasive before silent'
+      return session.wasEvasive ? undefined : 'evasive before silent'
     default:
       return undefined
   }

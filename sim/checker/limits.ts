@@ -10,7 +10,7 @@ import type {
   SimulatedNode,
 } from '../world/history.ts'
 import type { Report } from './findings.ts'
-import type { CheckedNode, JudgedNodes } from './nodes.ts'
+import type { CheckedNode, CheckedNodes } from './nodes.ts'
 
 /** Twice the default of `dialsMax`, which applies to peers that have sent a HELLO and again to all others. */
 const DIALLING_MAX = 64
@@ -19,11 +19,11 @@ const PERIOD_MS = 10_000
 const DIALS_MAX = 40
 /** The most counters of a node. Other programs cannot add any. */
 const COUNTERS_MAX = 128
-/** How long nodes look for a peer after its exit: `expiredTimeoutMs`, and some time to notice the exit. */
-const SOUGHT_MS = 33_000
+/** How long nodes try to reconnect to a peer after its exit: `expiredTimeoutMs`, and some time to notice the exit. */
+const SEARCH_MS = 33_000
 /** The interval of beacons without faults, and by how many beacons the count may deviate. */
 const BEACON_MS = 1_000
-const BEACONS_SPARE = 2
+const BEACONS_TOLERANCE = 2
 /** The bytes that nodes may send to each peer while idle: a ping and its answer, which TCP may split. */
 const QUIET_BYTES_PER_SECOND = 50
 const MESSAGE_BYTES = 20
@@ -48,7 +48,7 @@ class QuietWork {
 /** Checks what nodes do and keep. */
 export class LimitChecks {
   readonly #clock: { readonly now: number }
-  readonly #nodes: JudgedNodes
+  readonly #nodes: CheckedNodes
   readonly #driftPpm: number
   readonly #report: Report
   readonly #dials = new Map<SimulatedNode, DialCounts>()
@@ -56,7 +56,7 @@ export class LimitChecks {
   #quietAt = 0
 
   constructor(
-    run: { readonly clock: { readonly now: number }; readonly nodes: JudgedNodes },
+    run: { readonly clock: { readonly now: number }; readonly nodes: CheckedNodes },
     { driftPpm }: { readonly driftPpm: number },
     report: Report,
   ) {
@@ -123,7 +123,7 @@ export class LimitChecks {
       connection: ({ type, node, other }) => {
         if (type !== 'opened' || other?.logPort !== undefined) return
         // TCP may deliver the last data of a killed peer late in the recovery period, and the search for it starts then (harmony.md 6.3).
-        const isSeeking = this.#soughtBy(this.#nodes.get(node)).includes('link')
+        const isSeeking = this.#searchesOf(this.#nodes.get(node)).includes('link')
         if (!isSeeking) this.#quietOf(node).connectionCount++
       },
     }
@@ -143,7 +143,7 @@ export class LimitChecks {
 
   /** Checks that nodes keep no data about peers and connections that no longer exist. */
   #checkKept(node: CheckedNode): void {
-    const { simulated, contacts } = node
+    const { simulated, sessions } = node
     if (simulated.lyre === undefined) return
     const { peers, connections, dials, arrivals, counters, log } = simulated.lyre.diagnostics()
     const check = (what: string, count: number, max: number) => {
@@ -152,11 +152,11 @@ export class LimitChecks {
     }
     check('counters', Object.keys(counters).length, COUNTERS_MAX)
     if (this.#nodes.isHostile) return
-    const soughtCount = this.#soughtBy(node).length
-    const peersMax = contacts.size + soughtCount
+    const searchCount = this.#searchesOf(node).length
+    const peersMax = sessions.size + searchCount
     check('peers', peers.length, peersMax)
     check('connections to them', connections, 2 * peersMax)
-    check('dials', dials, soughtCount)
+    check('dials', dials, searchCount)
     check('connections without a HELLO', arrivals, 0)
     // Logs have connections of their own.
     if (log.level === 'off' && simulated.logPort === undefined) {
@@ -164,11 +164,11 @@ export class LimitChecks {
     }
   }
 
-  /** The causes of the exits of those peers that a node may still look for. */
-  #soughtBy(node: CheckedNode | undefined): ExitCause[] {
-    const since = this.#clock.now - SOUGHT_MS
+  /** The exit causes of the former peers that a node may still be trying to reconnect to. */
+  #searchesOf(node: CheckedNode | undefined): ExitCause[] {
+    const since = this.#clock.now - SEARCH_MS
     return [...(node?.exits ?? [])]
-      .filter(([uuid, { at }]) => at > since && !node?.contacts.has(uuid))
+      .filter(([uuid, { at }]) => at > since && !node?.sessions.has(uuid))
       .map(([, { cause }]) => cause)
   }
 
@@ -180,11 +180,11 @@ export class LimitChecks {
       this.#report('I13', { node, expected: `${expected} in ${seconds} s without faults`, seen })
     const intervals = ((1_000 * seconds) / BEACON_MS) * (1 + this.#driftPpm / 1_000_000)
     for (const [address, count] of beacons) {
-      if (Math.abs(count - intervals) <= BEACONS_SPARE) continue
+      if (Math.abs(count - intervals) <= BEACONS_TOLERANCE) continue
       complain(`${Math.round(intervals)} beacons`, `${count} to ${address}`)
     }
     if (connectionCount > 0) complain('no new connection', `${connectionCount}`)
-    const bytesMax = QUIET_BYTES_PER_SECOND * seconds * node.contacts.size
+    const bytesMax = QUIET_BYTES_PER_SECOND * seconds * node.sessions.size
     if (bytes > bytesMax) complain(`at most ${bytesMax} bytes`, `${bytes}`)
   }
 

@@ -4,7 +4,7 @@
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { LogLine } from '../../src/node/log/lines.ts'
 import type { Report } from './findings.ts'
-import type { CheckedNode, JudgedNodes } from './nodes.ts'
+import type { CheckedNode, CheckedNodes } from './nodes.ts'
 
 /** The field in which a workload stores the virtual time at which it logged a record. */
 export const LOGGED_AT = 'loggedAt'
@@ -26,7 +26,7 @@ interface Run {
 /** Checks the logs of all nodes. */
 export class LogChecks {
   readonly #clock: { readonly now: number }
-  readonly #nodes: JudgedNodes
+  readonly #nodes: CheckedNodes
   readonly #report: Report
   readonly #runs = new Map<Uuid, Run[]>()
   /** How many records each node had made at the calm. */
@@ -34,7 +34,7 @@ export class LogChecks {
   /** The wall clock of the collector minus the virtual time, now and before it was last set. */
   #offsets: readonly number[] = []
 
-  constructor(clock: { readonly now: number }, nodes: JudgedNodes, report: Report) {
+  constructor(clock: { readonly now: number }, nodes: CheckedNodes, report: Report) {
     this.#clock = clock
     this.#nodes = nodes
     this.#report = report
@@ -97,12 +97,12 @@ export class LogChecks {
   checkSettled(): void {
     if (this.#nodes.isHostile) return
     for (const [node, count] of this.#counts) {
-      if (!node.isAwake || !this.#collector?.contacts.has(node.uuid)) continue
+      if (!node.isAwake || !this.#collector?.sessions.has(node.uuid)) continue
       const lasts = this.#runs.get(node.uuid)?.at(-1)?.lasts.values() ?? []
-      const toldCount = [...lasts].reduce((sum, last) => sum + last, 0)
-      if (toldCount >= count) continue
+      const reportedCount = [...lasts].reduce((sum, last) => sum + last, 0)
+      if (reportedCount >= count) continue
       const expected = `${count} records that are collected or counted as lost`
-      this.#report('I24', { node, expected, seen: `${toldCount}` })
+      this.#report('I24', { node, expected, seen: `${reportedCount}` })
     }
   }
 

@@ -21,15 +21,15 @@ const COMMAND = 4
 /** Longer frames are payload, and are not parsed. */
 const READ_BYTES_MAX = 70_000
 /** The second frame of a whisper may name a channel. A longer frame is payload, and is not parsed. */
-const MARK_BYTES_MAX = 256
+const PREFIX_BYTES_MAX = 256
 
 /** One connection. Only the side that dialled sends messages. */
 interface TracedConnection {
   readonly dialler: SimulatedNode
   readonly reader: MessageReader
   deliveredBytes: number
-  /** Messages that have not arrived completely. */
-  flying: {
+  /** Messages that were sent and have not fully arrived. */
+  inFlight: {
     readonly message: ZreMessage | undefined
     readonly endsAt: number
     readonly id: number
@@ -56,7 +56,7 @@ export class MessageTracer implements HistoryObserver {
   connection({ type, connection, node, other, reason }: ConnectionRecord): void {
     if (type === 'dialled' && !this.#logEndpoints.has(reason)) {
       const reader = new MessageReader()
-      this.#connections.set(connection, { dialler: node, reader, deliveredBytes: 0, flying: [] })
+      this.#connections.set(connection, { dialler: node, reader, deliveredBytes: 0, inFlight: [] })
     }
     // The side that accepted may still read after the other side has closed.
     const isOver = other === undefined || this.#connections.get(connection)?.dialler !== node
@@ -79,25 +79,25 @@ export class MessageTracer implements HistoryObserver {
       return
     }
     traced.deliveredBytes += bytes.length
-    while ((traced.flying[0]?.endsAt ?? Number.POSITIVE_INFINITY) <= traced.deliveredBytes) {
+    while ((traced.inFlight[0]?.endsAt ?? Number.POSITIVE_INFINITY) <= traced.deliveredBytes) {
       this.#deliver(traced, record)
     }
   }
 
   #write(
-    { reader, flying }: TracedConnection,
+    { reader, inFlight }: TracedConnection,
     record: MessageRecord | OctetsRecord,
     message: ZreMessage | undefined,
   ): void {
     const { at, sender, receiver } = record
     const cause = this.#journal.causeOf(sender, at)
     const id = this.#add('written', record, { node: sender, peer: receiver, message, cause })
-    flying.push({ message, endsAt: reader.readBytes, id })
+    inFlight.push({ message, endsAt: reader.readBytes, id })
   }
 
-  #deliver({ flying }: TracedConnection, record: MessageRecord | OctetsRecord): void {
+  #deliver({ inFlight }: TracedConnection, record: MessageRecord | OctetsRecord): void {
     const { sender, receiver } = record
-    const first = flying.shift()
+    const first = inFlight.shift()
     if (first === undefined) return
     const { message, id } = first
     this.#add('delivered', record, { node: receiver, peer: sender, message, cause: id })
@@ -171,7 +171,7 @@ class MessageReader {
   /** The size up to which the next frame is read. */
   get #readBytesMax(): number {
     if (this.#frameCount === 0) return READ_BYTES_MAX
-    return this.#frameCount === 1 && this.#message?.type === 'whisper' ? MARK_BYTES_MAX : 0
+    return this.#frameCount === 1 && this.#message?.type === 'whisper' ? PREFIX_BYTES_MAX : 0
   }
 
   #readHeader(found: (message: ZreMessage | undefined) => void): void {

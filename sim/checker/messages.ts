@@ -9,7 +9,7 @@ import type { LyreEvent } from '../../src/node/reporting/events.ts'
 import type { Action } from '../../src/node/simulation-hooks.ts'
 import type { Conditions } from './contacts.ts'
 import type { Report } from './findings.ts'
-import type { CheckedNode, JudgedNodes, KnownPeer } from './nodes.ts'
+import type { CheckedNode, CheckedNodes, KnownPeer } from './nodes.ts'
 import type { Troubles } from './troubles.ts'
 
 /** A whisper, or the copy of a shout for one receiver. */
@@ -20,7 +20,7 @@ interface SentMessage {
   readonly group: string
   readonly sender: CheckedNode
   /** The sender's session with the receiver. Undefined before `enter` or after `exit`. */
-  readonly contact: KnownPeer | undefined
+  readonly session: KnownPeer | undefined
 }
 
 /** Messages from one uuid to another since the last checkCalm(). Several nodes may have had the same uuid. */
@@ -41,7 +41,7 @@ class SentMessages {
   /** When the receiver became evasive, if it did in this session. */
   quietAt: number | undefined
   /** The receiver's session in which the last message arrived. */
-  contact: KnownPeer | undefined
+  session: KnownPeer | undefined
   /** When the last message arrived. */
   arrivedAt = Number.NEGATIVE_INFINITY
 }
@@ -72,7 +72,7 @@ const NO_COUNTS: SettledCounts = { sent: 0, confirmed: 0, lost: 0, dropped: 0 }
 /** Checks the messages of all nodes. */
 export class MessageChecks {
   readonly #clock: { readonly now: number }
-  readonly #nodes: JudgedNodes
+  readonly #nodes: CheckedNodes
   readonly #troubles: Troubles
   readonly #conditions: Conditions
   readonly #report: Report
@@ -85,7 +85,7 @@ export class MessageChecks {
   constructor(
     run: {
       readonly clock: { readonly now: number }
-      readonly nodes: JudgedNodes
+      readonly nodes: CheckedNodes
       readonly troubles: Troubles
     },
     conditions: Conditions,
@@ -100,7 +100,7 @@ export class MessageChecks {
 
   action(node: CheckedNode, action: Action): void {
     if (action.type === 'whisper') {
-      // logs.ts checks the logs.
+      // log-checks.ts checks the logs.
       if (action.count > 0 && !isOfLog(action.content[0]))
         this.#send(node, action.uuid, hashOf(action.content), '')
     } else if (action.type === 'shout') this.#shout(node, action)
@@ -110,7 +110,7 @@ export class MessageChecks {
     }
   }
 
-  /** Checks an event before the node's contacts change. */
+  /** Checks an event before the node's sessions change. */
   event(node: CheckedNode, event: LyreEvent): void {
     if (event.type === 'whisper' || event.type === 'shout') {
       if (!isOfLog(event.content[0])) this.#receive(node, event)
@@ -135,7 +135,7 @@ export class MessageChecks {
   #shout(node: CheckedNode, { group, content, count }: Extract<Action, { type: 'shout' }>): void {
     const hash = hashOf(content)
     let members: Uuid[] = []
-    for (const { uuid, groups } of node.contacts.values()) if (groups.has(group)) members.push(uuid)
+    for (const { uuid, groups } of node.sessions.values()) if (groups.has(group)) members.push(uuid)
     // In a handler, the node may already know of changes whose events come later.
     const isAhead = node.eventAt === this.#clock.now
     if (isAhead) {
@@ -162,8 +162,8 @@ export class MessageChecks {
       conversation = new SentMessages()
       conversations.set(to, conversation)
     }
-    const contact = sender.contacts.get(to)
-    conversation.messages.push({ hash, at: this.#clock.now, group, sender, contact })
+    const session = sender.sessions.get(to)
+    conversation.messages.push({ hash, at: this.#clock.now, group, sender, session })
     this.#accountOf(sender).sentCount++
   }
 
@@ -192,18 +192,18 @@ export class MessageChecks {
       this.#report('I4', { node, peer, expected: 'each message of the peer once, in order', seen })
       return
     }
-    const contact = node.contacts.get(uuid)
-    const isSameContact = contact !== undefined && contact === conversation.contact
+    const session = node.sessions.get(uuid)
+    const isSameSession = session !== undefined && session === conversation.session
     for (const skipped of this.#countMissing(conversation, index, node)) {
-      if (isSameContact) this.#reportGap(node, peer, skipped)
+      if (isSameSession) this.#reportGap(node, peer, skipped)
     }
     this.#accountOf(message.sender).arrivedCount++
     if (index === next) this.#checkDelay(node, message)
     // Channels also repeat their first message in each session. Only later messages show which copy has arrived.
-    const isAmbiguous = !isSameContact || conversation.twin !== undefined
+    const isAmbiguous = !isSameSession || conversation.twin !== undefined
     conversation.twin = isAmbiguous ? findTwin(messages, message) : undefined
     conversation.next = index + 1
-    conversation.contact = contact
+    conversation.session = session
     conversation.arrivedAt = this.#clock.now
   }
 
@@ -240,13 +240,13 @@ export class MessageChecks {
    * Checks how long a message took. It may only be late if something is wrong with its sender, its receiver, or the network
    * between them.
    */
-  #checkDelay(node: CheckedNode, { sender, at, contact }: SentMessage): void {
+  #checkDelay(node: CheckedNode, { sender, at, session }: SentMessage): void {
     const { travelMs, isSlow, hasShortQueues } = this.#conditions
     const tookMs = this.#clock.now - at
     const limitMs = LATE_MS + 4 * travelMs
-    if (tookMs <= limitMs || isSlow || hasShortQueues || contact === undefined) return
+    if (tookMs <= limitMs || isSlow || hasShortQueues || session === undefined) return
     // Messages wait until the sender enters at the receiver.
-    const enteredAt = node.contacts.get(sender.uuid)?.at ?? at
+    const enteredAt = node.sessions.get(sender.uuid)?.at ?? at
     if (enteredAt >= at) return
     const since = at - AFTERMATH_MS
     if (this.#troubles.has([node.simulated, sender.simulated], since)) return
@@ -256,16 +256,16 @@ export class MessageChecks {
   }
 
   /** The stalled pairs of sender and receiver: a whisper has waited since `since`, the session is still up, and nothing has arrived. */
-  *standing(since: number): Iterable<readonly [CheckedNode, CheckedNode]> {
+  *stalledPairs(since: number): Iterable<readonly [CheckedNode, CheckedNode]> {
     for (const [from, conversations] of this.#conversations) {
       for (const [to, { messages, next, arrivedAt }] of conversations) {
         const receiver = this.#nodes.withUuid(to)
-        const enteredAt = receiver?.contacts.get(from)?.at ?? Number.POSITIVE_INFINITY
+        const enteredAt = receiver?.sessions.get(from)?.at ?? Number.POSITIVE_INFINITY
         if (!receiver?.isAwake || arrivedAt > since) continue
-        const waits = ({ at, group, sender, contact }: SentMessage) =>
-          at >= enteredAt && at <= since && group === '' && contact === sender.contacts.get(to)
-        const { sender, contact } = messages.slice(next).find(waits) ?? {}
-        if (sender?.isAwake && contact !== undefined) yield [sender, receiver]
+        const waits = ({ at, group, sender, session }: SentMessage) =>
+          at >= enteredAt && at <= since && group === '' && session === sender.sessions.get(to)
+        const { sender, session } = messages.slice(next).find(waits) ?? {}
+        if (sender?.isAwake && session !== undefined) yield [sender, receiver]
       }
     }
   }
@@ -294,9 +294,9 @@ export class MessageChecks {
       for (const message of messages.slice(next)) this.#accountOf(message.sender).excusedCount++
     } else {
       for (const message of this.#countMissing(conversation, messages.length, receiver)) {
-        const contact = receiver.contacts.get(from)
-        const goesOn = message.sender.contacts.get(to) === message.contact
-        if (message.contact && contact && goesOn && message.at >= contact.at) {
+        const session = receiver.sessions.get(from)
+        const goesOn = message.sender.sessions.get(to) === message.session
+        if (message.session && session && goesOn && message.at >= session.at) {
           this.#reportGap(receiver, message.sender, message)
         }
       }
@@ -305,7 +305,7 @@ export class MessageChecks {
     // An earlier node with the same uuid crashed without reporting its losses.
     if (messages.some((message) => message.sender !== sender)) return
     if (hasStopped || this.#conditions.hasShortQueues || missingCount <= lostCount) return
-    if (sender === undefined || receiver === undefined || !sender.contacts.has(to)) return
+    if (sender === undefined || receiver === undefined || !sender.sessions.has(to)) return
     if (mayDrop) {
       this.#checkLoss(sender, receiver, missingCount - lostCount)
       return
@@ -375,7 +375,7 @@ function isMessage(message: SentMessage | undefined, hash: number, group: string
 /** The index of the last message identical to this one, if it was sent in another session. */
 function findTwin(messages: readonly SentMessage[], message: SentMessage): number | undefined {
   const index = messages.findLastIndex((one) => isMessage(one, message.hash, message.group))
-  return messages[index]?.contact === message.contact ? undefined : index
+  return messages[index]?.session === message.session ? undefined : index
 }
 
 function hashOf(content: Frames): number {

@@ -21,7 +21,7 @@ export const OPEN_NETWORK: RunNetwork = { name: 'open', keys: [] }
 const NOT_YET = Number.NEGATIVE_INFINITY
 const NO_GROUPS: ReadonlySet<string> = new Set()
 
-/** A session ("contact"): what an application knows about a peer between its `enter` and its `exit`. */
+/** A session: what an application knows about a peer between its `enter` and its `exit`. */
 export interface KnownPeer {
   readonly uuid: Uuid
   readonly at: number
@@ -43,7 +43,7 @@ export class CheckedNode {
   endedAt = NOT_YET
   /** When it last emitted an event. */
   eventAt = NOT_YET
-  readonly contacts = new Map<Uuid, KnownPeer>()
+  readonly sessions = new Map<Uuid, KnownPeer>()
   /** The last `exit` of each peer that its application got. */
   readonly exits = new Map<Uuid, { readonly at: number; readonly cause: ExitCause }>()
   /** The groups that it is in, and since when. */
@@ -67,7 +67,7 @@ export class CheckedNode {
 }
 
 /** All nodes of a run that use Lyre. */
-export class JudgedNodes {
+export class CheckedNodes {
   /** Whether there are programs that break the protocol. */
   isHostile = false
   eventCount = 0
@@ -150,23 +150,23 @@ export class JudgedNodes {
     if (event.type === 'warning') return
     const { uuid } = event.peer
     if (event.type === 'enter') {
-      const contact = { uuid, at: this.#clock.now, groups: NO_GROUPS, wasEvasive: false, isForged }
-      node.contacts.set(uuid, contact)
+      const session = { uuid, at: this.#clock.now, groups: NO_GROUPS, wasEvasive: false, isForged }
+      node.sessions.set(uuid, session)
       this.pairCount++
       return
     }
-    const contact = node.contacts.get(uuid)
-    if (contact === undefined) return
+    const session = node.sessions.get(uuid)
+    if (session === undefined) return
     if (event.type === 'exit') {
-      node.contacts.delete(uuid)
+      node.sessions.delete(uuid)
       node.exits.set(uuid, { at: this.#clock.now, cause: event.cause })
       this.pairCount--
     } else if (event.type === 'join') {
-      if (contact.groups === NO_GROUPS) contact.groups = new Set()
-      ;(contact.groups as Set<string>).add(event.group)
+      if (session.groups === NO_GROUPS) session.groups = new Set()
+      ;(session.groups as Set<string>).add(event.group)
     } else if (event.type === 'leave') {
-      ;(contact.groups as Set<string>).delete(event.group)
-    } else if (event.type === 'evasive') contact.wasEvasive = true
+      ;(session.groups as Set<string>).delete(event.group)
+    } else if (event.type === 'evasive') session.wasEvasive = true
   }
 
   /** Forgets nodes that ended before an instant. */
@@ -187,7 +187,7 @@ export class JudgedNodes {
   #end(node: CheckedNode, state: 'stopped' | 'crashed'): void {
     node.state = state
     node.endedAt = this.#clock.now
-    this.pairCount -= node.contacts.size
-    node.contacts.clear()
+    this.pairCount -= node.sessions.size
+    node.sessions.clear()
   }
 }

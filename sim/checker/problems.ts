@@ -6,7 +6,7 @@ import type { LyreEvent } from '../../src/node/reporting/events.ts'
 import type { Conditions } from './contacts.ts'
 import type { Report } from './findings.ts'
 import type { MessageChecks } from './messages.ts'
-import type { CheckedNode, JudgedNodes } from './nodes.ts'
+import type { CheckedNode, CheckedNodes } from './nodes.ts'
 import type { Troubles } from './troubles.ts'
 
 /** Twice the time that the guide promises, because other faults delay the attempts that reveal a stalled session. */
@@ -19,7 +19,7 @@ const OF_STRANGERS = ['outsider', 'other-key', 'open-neighbours', 'curve-neighbo
 /** Checks the problems of all nodes. */
 export class ProblemChecks {
   readonly #clock: { readonly now: number }
-  readonly #nodes: JudgedNodes
+  readonly #nodes: CheckedNodes
   readonly #troubles: Troubles
   readonly #conditions: Conditions
   readonly #report: Report
@@ -27,7 +27,7 @@ export class ProblemChecks {
   constructor(
     run: {
       readonly clock: { readonly now: number }
-      readonly nodes: JudgedNodes
+      readonly nodes: CheckedNodes
       readonly troubles: Troubles
     },
     conditions: Conditions,
@@ -55,7 +55,7 @@ export class ProblemChecks {
   checkStorm(messages: MessageChecks): void {
     if (this.#conditions.isSlow || this.#nodes.isHostile) return
     const since = this.#clock.now - STUCK_MS
-    for (const [sender, receiver] of messages.standing(since)) {
+    for (const [sender, receiver] of messages.stalledPairs(since)) {
       if (this.#troubles.wasPaused([sender.simulated, receiver.simulated], since)) continue
       for (const [node, peer] of [
         [sender, receiver],
@@ -82,7 +82,7 @@ export class ProblemChecks {
   #hasCause(node: CheckedNode, { code, subject, count }: Problem): boolean {
     if (count !== null || code === 'peer-restarting') return true
     const others = [...this.#nodes].filter((other) => other !== node && other.isAwake)
-    if (code === 'nobody-heard') return node.contacts.size === 0
+    if (code === 'nobody-heard') return node.sessions.size === 0
     if (code === 'peer-missing') {
       return !others.some(({ simulated }) => simulated.lyre?.name === subject)
     }

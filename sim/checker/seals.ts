@@ -4,7 +4,7 @@ import { utf8 } from '../../protocol/base/bytes.ts'
 import type { LyreEvent } from '../../src/node/reporting/events.ts'
 import type { HistoryObserver, MessageRecord, OctetsRecord } from '../world/history.ts'
 import type { Report } from './findings.ts'
-import type { CheckedNode, JudgedNodes } from './nodes.ts'
+import type { CheckedNode, CheckedNodes } from './nodes.ts'
 
 /** The header with the number of a node's slot. */
 export const SLOT_HEADER = 'X-SEAT'
@@ -13,15 +13,15 @@ const SECRET = utf8(SLOT_HEADER)
 
 /** Checks the nodes of all sealed networks. */
 export class SealChecks {
-  readonly #nodes: JudgedNodes
+  readonly #nodes: CheckedNodes
   readonly #report: Report
 
-  constructor(nodes: JudgedNodes, report: Report) {
+  constructor(nodes: CheckedNodes, report: Report) {
     this.#nodes = nodes
     this.#report = report
   }
 
-  /** Checks an event before the node's contacts change. */
+  /** Checks an event before the node's sessions change. */
   event(node: CheckedNode, event: LyreEvent): void {
     if (event.type !== 'enter' || !node.isSealed) return
     const peer = this.#nodes.withUuid(event.peer.uuid)

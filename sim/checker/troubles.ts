@@ -1,4 +1,4 @@
-// Remembers when something went wrong, and with which machines. Other checks only ask whether there was any recent trouble with
+// Remembers recent faults and other disturbances (troubles) by machine, so that checks can ask whether one explains what happened between
 // two nodes.
 
 import type { ConnectionRecord, Fault, SimulatedNode } from '../world/history.ts'
@@ -35,7 +35,7 @@ export interface Trouble {
 const SHORT_MS = 10_000
 /** How long troubles are remembered. */
 const KEPT_MS = 150_000
-/** The name for the whole network instead of a machine. */
+/** The key that stands for the whole network, in place of a machine name. */
 const EVERYWHERE = ''
 
 interface PartitionTrouble extends Trouble {
@@ -92,7 +92,7 @@ export class Troubles {
         this.#add('reset', pairOf(fault.from, fault.to))
         break
       case 'partition':
-        this.#part(fault.sides)
+        this.#addPartition(fault.sides)
         break
       case 'heal':
         for (const partition of this.#partitions) {
@@ -182,7 +182,7 @@ export class Troubles {
     }
   }
 
-  #part(names: readonly (readonly string[])[]): void {
+  #addPartition(names: readonly (readonly string[])[]): void {
     const { now } = this.#clock
     const sides = new Map(names.flatMap((side, number) => side.map((name) => [name, number])))
     this.#partitions = this.#partitions.filter(({ until }) => until >= now - KEPT_MS)

@@ -164,7 +164,7 @@ export class ApplicationFaults {
   /** Checks that each event is the next one that its node emitted, unless an `overrun` counts it as missed. */
   #read(reading: StreamReading, event: LyreEvent | OverrunEvent): void {
     const { node, from } = reading
-    const toldCount = (node.lyre && this.#counts.get(node.lyre)) ?? 0
+    const emittedCount = (node.lyre && this.#counts.get(node.lyre)) ?? 0
     if (event.type === 'overrun') {
       reading.readCount += event.count
       this.#overrunCount++
@@ -173,7 +173,7 @@ export class ApplicationFaults {
     const wanted = from + ++reading.readCount
     const number = this.#numbers.get(event)
     if (number !== wanted) {
-      const expected = `event ${wanted} of ${toldCount} of its stream`
+      const expected = `event ${wanted} of ${emittedCount} of its stream`
       this.#blame(node, { expected, seen: `event ${number}` })
     }
   }

@@ -11,7 +11,7 @@ import type { Schedule } from './faults/scheduled-fault.ts'
 /** The machines and the time for which faults are drawn. */
 export interface Span {
   readonly machines: readonly string[]
-  /** It is only forked, never advanced, so the caller can reuse it. */
+  /** The schedule only forks this generator and never advances it, so the caller can reuse it. */
   readonly random: Random
   /** Default: 0. */
   readonly from?: number

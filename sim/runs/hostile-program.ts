@@ -35,8 +35,8 @@ export abstract class HostileProgram {
   protected readonly host: Host
   protected readonly targets: HostileTarget[] = []
   protected readonly streams = new Set<Stream>()
-  /** Uuids that it invented for itself. */
-  protected readonly names: readonly Uuid[]
+  /** The fake uuids under which it appears. */
+  protected readonly uuids: readonly Uuid[]
   /** Its port for connections. */
   protected port = 1
   readonly #simulation: Simulation
@@ -47,7 +47,7 @@ export abstract class HostileProgram {
     this.#simulation = simulation
     this.random = random
     this.host = simulation.createHost({ machine })
-    this.names = Array.from({ length: 4 }, () => uuidOf(random))
+    this.uuids = Array.from({ length: 4 }, () => uuidOf(random))
   }
 
   /** Opens its sockets. */
@@ -55,7 +55,7 @@ export abstract class HostileProgram {
     const { datagrams, streams } = this.host
     this.#socket = await datagrams.open(
       { address: '0.0.0.0', port: BEACON_PORT, shared: true, broadcast: true },
-      { receive: (bytes, { address }) => this.#hear(bytes, address), fail: () => {} },
+      { receive: (bytes, { address }) => this.#receiveBeacon(bytes, address), fail: () => {} },
     )
     const server = await streams.listen({ address: '0.0.0.0', port: 0 }, (stream) => {
       this.streams.add(stream)
@@ -91,18 +91,18 @@ export abstract class HostileProgram {
   /** Handles a connection that a node dialled. */
   protected abstract accept(stream: Stream): StreamHandlers
   /** Called for each beacon of another program. */
-  protected hear?(bytes: Uint8Array, beacon: Beacon, address: string): void
+  protected handleBeacon?(bytes: Uint8Array, beacon: Beacon, address: string): void
 
   protected broadcast(bytes: Uint8Array): void {
     this.#socket?.send(bytes, { address: BROADCAST, port: BEACON_PORT })
   }
 
-  protected pickName(): Uuid {
-    return this.random.pick(this.names)
+  protected pickUuid(): Uuid {
+    return this.random.pick(this.uuids)
   }
 
   /** Closes the oldest connection if there are too many. */
-  protected makeRoom(): void {
+  protected closeOldestIfFull(): void {
     if (this.streams.size < STREAMS_MAX) return
     for (const oldest of this.streams) {
       oldest.destroy()
@@ -111,11 +111,11 @@ export abstract class HostileProgram {
     }
   }
 
-  #hear(bytes: Uint8Array, address: string): void {
+  #receiveBeacon(bytes: Uint8Array, address: string): void {
     try {
       const beacon = decodeBeacon(bytes)
-      if (this.names.includes(beacon.uuid)) return
-      this.hear?.(bytes, beacon, address)
+      if (this.uuids.includes(beacon.uuid)) return
+      this.handleBeacon?.(bytes, beacon, address)
       const { uuid, port } = beacon
       if (port === 0 || this.targets.some((target) => target.uuid === uuid)) return
       const publicKey = beacon.version === 3 ? beacon.publicKey.slice() : undefined

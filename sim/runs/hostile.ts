@@ -18,7 +18,7 @@ import { HostileProgram, type HostileTarget, uuidOf } from './hostile-program.ts
 export class Hostile extends HostileProgram {
   protected accept(stream: Stream): StreamHandlers {
     const answers = this.random.chance(0.5)
-    const zmtp = answers ? connection(this.pickName(), 'ROUTER', this.now) : undefined
+    const zmtp = answers ? connection(this.pickUuid(), 'ROUTER', this.now) : undefined
     return {
       open: () => {},
       receive: (bytes) => {
@@ -38,7 +38,7 @@ export class Hostile extends HostileProgram {
         this.broadcast(random.bytes(random.pick([0, 1, 21, 22, 23, 54, 200])))
         break
       case 1:
-        this.#beacon(this.pickName(), random.chance(0.5) ? this.port : random.between(1, 65_535))
+        this.#beacon(this.pickUuid(), random.chance(0.5) ? this.port : random.between(1, 65_535))
         break
       case 2:
         for (let count = 0; count < 10; count++) this.#beacon(uuidOf(random), this.port)
@@ -50,7 +50,7 @@ export class Hostile extends HostileProgram {
         this.#beacon((target as HostileTarget).uuid, this.port)
         break
       default:
-        this.#trouble(target as HostileTarget, kind)
+        this.#attack(target as HostileTarget, kind)
     }
   }
 
@@ -59,12 +59,12 @@ export class Hostile extends HostileProgram {
   }
 
   /** Attacks a node over a new connection. */
-  #trouble(target: HostileTarget, kind: number): void {
-    this.makeRoom()
+  #attack(target: HostileTarget, kind: number): void {
+    this.closeOldestIfFull()
     const random = this.random
     // Half of these programs use the uuid of another node.
-    const theft = random.chance(0.5) ? random.pick(this.targets).uuid : this.pickName()
-    const zmtp = kind >= 8 ? connection(theft, 'DEALER', this.now) : undefined
+    const claimedUuid = random.chance(0.5) ? random.pick(this.targets).uuid : this.pickUuid()
+    const zmtp = kind >= 8 ? connection(claimedUuid, 'DEALER', this.now) : undefined
     const stream: Stream = this.host.streams.connect(target, {
       open: () => {
         this.streams.add(stream)

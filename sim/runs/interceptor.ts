@@ -37,7 +37,7 @@ export class Interceptor extends HostileProgram {
     super.end()
   }
 
-  protected override hear(bytes: Uint8Array, beacon: Beacon, address: string): void {
+  protected override handleBeacon(bytes: Uint8Array, beacon: Beacon, address: string): void {
     if (beacon.version === 3) keep(this.#datagrams, bytes.slice(), DATAGRAMS_MAX)
     if (beacon.port > 0) return
     // The node has stopped, so it is no longer a target.
@@ -103,7 +103,7 @@ export class Interceptor extends HostileProgram {
   /** Connects to a member, and replays the recording of an earlier connection. */
   #repeat(target: HostileTarget): void {
     if (this.#dialled.length === 0) return
-    this.makeRoom()
+    this.closeOldestIfFull()
     const pieces = this.random.pick(this.#dialled).values()
     const waits = this.random.chance(0.5)
     const stream: Stream = this.host.streams.connect(target, {
@@ -137,7 +137,7 @@ export class Interceptor extends HostileProgram {
     const answered: Recording = []
     keep(this.#dialled, sent, RECORDINGS_MAX)
     keep(this.#accepted, answered, RECORDINGS_MAX)
-    this.makeRoom()
+    this.closeOldestIfFull()
     const far: Stream = this.host.streams.connect(target, {
       open: () => {},
       receive: (bytes) => pass(bytes, near, answered),

@@ -18,7 +18,7 @@ import { kindOf } from './faults/kinds.ts'
 import type { ScheduledFault } from './faults/scheduled-fault.ts'
 import { describeStep } from './faults/words.ts'
 
-type Story = Omit<Moment, 'at'>
+type MomentFields = Omit<Moment, 'at'>
 
 const NAMES_MAX = 4
 
@@ -28,7 +28,7 @@ export class Narrator implements HistoryObserver {
   readonly #nameOf: (node: SimulatedNode | undefined) => string | undefined
   readonly #byUuid = new Map<Uuid, SimulatedNode>()
   readonly #byMachine = new Map<string, SimulatedNode>()
-  /** Peers that a node considers evasive. look() polls them, because no event reports their recovery. */
+  /** Peers that a node considers evasive. poll() checks them, because no event reports their recovery. */
   readonly #quiet = new Map<string, readonly [SimulatedNode, Uuid]>()
   /** The name under which each node has met a peer, because the successor of a peer may keep its uuid. */
   readonly #met = new WeakMap<SimulatedNode, Map<Uuid, string>>()
@@ -44,16 +44,16 @@ export class Narrator implements HistoryObserver {
   }
 
   /** Reports evasive peers that have recovered. Call it regularly. */
-  look(at: number): void {
+  poll(at: number): void {
     for (const [key, [node, uuid]] of this.#quiet) {
       const peer = node.state === 'crashed' ? undefined : node.lyre?.peer(uuid)
       if (peer !== undefined && peer.state !== 'entered') continue
       this.#quiet.delete(key)
       if (peer === undefined) continue
-      this.#tell(
+      this.#emit(
         at,
         node,
-        this.#sighting(node, peer, 'here', (name) => `hears ${name} again`),
+        this.#peerMoment(node, peer, 'here', (name) => `hears ${name} again`),
       )
     }
   }
@@ -64,32 +64,32 @@ export class Narrator implements HistoryObserver {
     const label = (machine: string): string => this.#list([machine])
     for (const [node, what] of kindOf(fault).ofDisks?.(fault, label) ?? []) {
       const text = `The disk of ${label(node)} ${what}`
-      const story = begin({ key: `${kind} ${node} ${at};`, text, untilAt: at + ms })
-      this.#tell(at, undefined, { ...story, node })
+      const fields = begin({ key: `${kind} ${node} ${at};`, text, untilAt: at + ms })
+      this.#emit(at, undefined, { ...fields, node })
     }
   }
 
   action({ at, node, action }: ActionRecord): void {
-    const tell = (story: Story): void => this.#tell(at, node, story)
+    const emit = (fields: MomentFields): void => this.#emit(at, node, fields)
     if (action.type === 'whisper') {
       const peer = this.#byUuid.get(action.uuid)
-      tell({
+      emit({
         kind: 'message',
         text: `whispers to ${this.#nameOf(peer) ?? 'a stranger'}`,
         peer: peer?.machine,
       })
     } else if (action.type === 'shout') {
-      tell({ kind: 'message', text: `shouts to ${action.group}`, group: action.group })
+      emit({ kind: 'message', text: `shouts to ${action.group}`, group: action.group })
     } else if (action.type === 'value') {
       const verb = action.value === undefined ? 'takes back' : 'sets'
-      tell({ kind: 'message', text: `${verb} the value ${action.key}` })
+      emit({ kind: 'message', text: `${verb} the value ${action.key}` })
     } else if ('group' in action) {
       if (channelOfGroup(action.group) !== undefined) return
       const facts = { groups: node.lyre?.ownGroups() ?? [] }
-      tell({ kind: 'change', text: `${action.type}s ${action.group}`, group: action.group, facts })
+      emit({ kind: 'change', text: `${action.type}s ${action.group}`, group: action.group, facts })
     } else {
       const condition = action.type === 'start' ? 'here' : 'gone'
-      tell({
+      emit({
         kind: 'change',
         text: `${action.type}s`,
         facts: { condition, endpoint: node.lyre?.endpoint ?? '' },
@@ -99,45 +99,45 @@ export class Narrator implements HistoryObserver {
 
   event({ at, node, event }: EventRecord): void {
     if (event.type === 'enter') {
-      this.#tell(
+      this.#emit(
         at,
         node,
-        this.#sighting(node, event.peer, 'here', (name) => `meets ${name}`),
+        this.#peerMoment(node, event.peer, 'here', (name) => `meets ${name}`),
       )
     } else if (event.type === 'evasive' || event.type === 'silent') {
       const { peer, type } = event
       this.#quiet.set(`${node.index} ${peer.uuid}`, [node, peer.uuid])
-      const story = this.#sighting(node, peer, type, (name) => `does not hear ${name} (${type})`)
-      this.#tell(at, node, { ...story, kind: 'trouble' })
+      const fields = this.#peerMoment(node, peer, type, (name) => `does not hear ${name} (${type})`)
+      this.#emit(at, node, { ...fields, kind: 'trouble' })
     } else if (event.type === 'value') {
       const peer = this.#byUuid.get(event.peer.uuid)
       const verb = event.value === undefined ? 'loses' : 'gets'
       const text = `${verb} the value ${event.key} of ${this.#nameOf(peer) ?? 'a stranger'}`
-      this.#tell(at, node, { kind: 'message', text })
+      this.#emit(at, node, { kind: 'message', text })
     } else if (event.type === 'exit') {
       const { peer, cause } = event
-      const story = this.#sighting(node, peer, 'gone', (name) => `sees ${name} exit (${cause})`)
+      const fields = this.#peerMoment(node, peer, 'gone', (name) => `sees ${name} exit (${cause})`)
       this.#met.get(node)?.delete(peer.uuid)
       if (cause !== 'stop')
-        this.#tell(at, node, { ...story, kind: cause === 'goodbye' ? 'change' : 'trouble' })
+        this.#emit(at, node, { ...fields, kind: cause === 'goodbye' ? 'change' : 'trouble' })
     }
   }
 
   fault({ at, fault }: FaultRecord): void {
-    const story = 'node' in fault ? this.#ofNode(fault) : this.#ofNetwork(fault)
-    if (story !== undefined) this.#tell(at, 'node' in fault ? fault.node : undefined, story)
+    const fields = 'node' in fault ? this.#ofNode(fault) : this.#ofNetwork(fault)
+    if (fields !== undefined) this.#emit(at, 'node' in fault ? fault.node : undefined, fields)
   }
 
-  #tell(at: number, node: SimulatedNode | undefined, story: Story): void {
-    this.#report({ at, who: this.#nameOf(node), node: node?.machine, ...story })
+  #emit(at: number, node: SimulatedNode | undefined, fields: MomentFields): void {
+    this.#report({ at, who: this.#nameOf(node), node: node?.machine, ...fields })
   }
 
-  #sighting(
+  #peerMoment(
     node: SimulatedNode,
     { uuid }: Peer,
     condition: NodeCondition,
     describe: (name: string) => string,
-  ): Story {
+  ): MomentFields {
     const other = this.#byUuid.get(uuid)
     const met = this.#met.get(node) ?? new Map<Uuid, string>()
     const name = met.get(uuid) ?? this.#nameOf(other) ?? `stranger ${uuid.slice(0, 6)}`
@@ -145,7 +145,7 @@ export class Narrator implements HistoryObserver {
     return { kind: 'change', text: describe(name), peer: other?.machine, sees: [name, condition] }
   }
 
-  #ofNode(fault: Extract<Fault, { node: SimulatedNode }>): Story {
+  #ofNode(fault: Extract<Fault, { node: SimulatedNode }>): MomentFields {
     switch (fault.type) {
       case 'create': {
         const { uuid, machine, lyre } = fault.node
@@ -175,7 +175,7 @@ export class Narrator implements HistoryObserver {
     }
   }
 
-  #ofNetwork(fault: Exclude<Fault, { node: SimulatedNode }>): Story | undefined {
+  #ofNetwork(fault: Exclude<Fault, { node: SimulatedNode }>): MomentFields | undefined {
     switch (fault.type) {
       case 'partition': {
         const key = `partition ${++this.#partitionCount};`
@@ -229,7 +229,7 @@ export class Narrator implements HistoryObserver {
     }
   }
 
-  #ofLink({ from: node, to: peer, settings }: Extract<Fault, { type: 'links' }>): Story {
+  #ofLink({ from: node, to: peer, settings }: Extract<Fault, { type: 'links' }>): MomentFields {
     const isDeaf = 'broadcast' in settings
     const text = `Beacons from ${this.#list([node])} to ${this.#list([peer])} ${isDeaf ? 'are lost' : 'arrive again'}`
     return { kind: isDeaf ? 'fault' : 'change', text, node, peer }
@@ -241,7 +241,7 @@ export class Narrator implements HistoryObserver {
     duplicate,
     reorder,
     burstGapMs,
-  }: Partial<LinkSettings>): Story | undefined {
+  }: Partial<LinkSettings>): MomentFields | undefined {
     const harms = Object.entries({ lost: loss, damaged: damage, doubled: duplicate, late: reorder })
       .flatMap(([word, share]) =>
         share ? [`${Number((100 * share).toPrecision(2))} % ${word}`] : [],
@@ -263,6 +263,6 @@ export class Narrator implements HistoryObserver {
   }
 }
 
-function begin(fault: LastingFault): Story {
+function begin(fault: LastingFault): MomentFields {
   return { kind: 'fault', text: fault.text, begins: fault }
 }

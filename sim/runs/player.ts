@@ -1,10 +1,10 @@
-// Plays a schedule on a simulation: it causes each fault at its time, and repairs it. A stage gives it access to the programs,
+// Plays a schedule on a simulation: it causes each fault at its time, and repairs it. A FaultTarget gives access to the programs,
 // which are those of a workload or of a scenario.
 
 import { kindOf } from './faults/kinds.ts'
 import type { Schedule, ScheduledFault } from './faults/scheduled-fault.ts'
 import { SettingsLayers } from './settings-layers.ts'
-import type { Scene, Stage } from './stage.ts'
+import type { FaultContext, FaultTarget } from './stage.ts'
 
 /** Callbacks of a player. */
 export interface PlayerOptions {
@@ -15,49 +15,49 @@ export interface PlayerOptions {
 }
 
 /** Causes and repairs faults while the time of a simulation passes. */
-export class Player {
-  readonly #scene: Scene
+export class FaultPlayer {
+  readonly #context: FaultContext
   readonly #options: PlayerOptions
   /** The pending steps by time. Steps of the same time run together, so that no node sees a state in between. */
   readonly #steps = new Map<number, (() => void)[]>()
 
-  constructor(stage: Stage, options: PlayerOptions = {}) {
-    const { simulation } = stage
+  constructor(target: FaultTarget, options: PlayerOptions = {}) {
+    const { simulation } = target
     const layers = new SettingsLayers(simulation)
-    this.#scene = { stage, simulation, layers, backups: new WeakMap(), at: this.at.bind(this) }
+    this.#context = { target, simulation, layers, backups: new WeakMap(), at: this.at.bind(this) }
     this.#options = options
   }
 
   /** Adds faults. Those that are already due begin before it returns. */
   play(schedule: Schedule): void {
     for (const fault of schedule) {
-      kindOf(fault).prepare?.(fault, this.#scene)
+      kindOf(fault).prepare?.(fault, this.#context)
       this.at(fault.at, () => this.#begin(this.#options.aim?.(fault) ?? fault))
     }
-    this.#perform(this.#scene.simulation.now)
+    this.#perform(this.#context.simulation.now)
   }
 
   /** Schedules `step` to run with the faults and repairs of that time, after those already scheduled. */
   at(wantedAt: number, step: () => void): void {
-    const { now } = this.#scene.simulation
+    const { now } = this.#context.simulation
     const at = Math.max(now, Math.round(wantedAt * 1_000) / 1_000)
     const steps = this.#steps.get(at)
     if (steps !== undefined) steps.push(step)
     else {
       this.#steps.set(at, [step])
-      this.#scene.simulation.schedule(at - now, () => this.#perform(at))
+      this.#context.simulation.schedule(at - now, () => this.#perform(at))
     }
   }
 
   #perform(at: number): void {
     for (const step of this.#steps.get(at) ?? []) step()
     this.#steps.delete(at)
-    this.#scene.layers.apply()
+    this.#context.layers.apply()
   }
 
   #begin(fault: ScheduledFault): void {
     const repairs = kindOf(fault)
-      .cause(fault, this.#scene)
+      .cause(fault, this.#context)
       .filter((repair) => repair !== undefined)
     if (repairs.length === 0) return
     this.#options.played?.(fault)

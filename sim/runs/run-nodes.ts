@@ -7,13 +7,13 @@ import { SLOT_HEADER } from '../checker/seals.ts'
 import type { Simulation } from '../simulation.ts'
 import type { Random } from '../world/random.ts'
 
-/** A slot for a node. */
+/** A machine of a run, on which one node runs at a time. */
 export interface NodeSlot {
   /** From 0. */
   readonly index: number
   /** The current or last node. */
   lyre: Lyre
-  /** `moving` while the node starts or stops. */
+  /** `moving` means that start() or stop() is in progress. */
   state: 'stopped' | 'moving' | 'started' | 'crashed'
   asleep: boolean
 }
@@ -62,10 +62,10 @@ export class RunNodes {
   }
 
   /** Starts the node of a slot again, or a new one in its place. */
-  start(slot: NodeSlot, { anew, keepPort = false, keepUuid = false }: RestartOptions): void {
+  start(slot: NodeSlot, { asNew, keepPort = false, keepUuid = false }: RestartOptions): void {
     const { simulation } = this
     if (slot.state !== 'stopped' && slot.state !== 'crashed') return
-    if (anew || slot.state === 'crashed') {
+    if (asNew || slot.state === 'crashed') {
       slot.lyre = simulation.restart(slot.lyre, { keepPort, keepUuid })
       this.#prepare(slot)
     }
@@ -154,9 +154,9 @@ export function machinesOf(count: number): string[] {
   return Array.from({ length: count }, (_, index) => machineOf(index))
 }
 
-/** How a node returns: as a new node or not, with the old port, with the old uuid. */
+/** How to restart a node: whether as a new instance, and whether with its old port and uuid. */
 export interface RestartOptions {
-  readonly anew: boolean
+  readonly asNew: boolean
   readonly keepPort?: boolean
   readonly keepUuid?: boolean
 }

@@ -1,5 +1,5 @@
 // One run of a plan that is drawn from a seed. Periods with faults (storms) alternate with recovery periods (calms). During a storm, the
-// check checks only what must always hold. After the calm, all nodes have to agree.
+// checker checks only what must always hold. After the calm, all nodes have to agree.
 // A plan is plain JSON, and the same plan repeats the run.
 
 import { LOG_LEVELS, type LogLevel } from '../../protocol/log/log.ts'
@@ -30,11 +30,11 @@ import { Hostile } from './hostile.ts'
 import type { HostileProgram } from './hostile-program.ts'
 import { Interceptor } from './interceptor.ts'
 import { Narrator } from './narrator.ts'
-import { Player } from './player.ts'
+import { FaultPlayer } from './player.ts'
 import { type Round, roundsOf } from './rounds.ts'
 import { machineOf, machinesOf, RunNodes } from './run-nodes.ts'
 import { drawWifi, planWifi, type RunWifi } from './wifi.ts'
-import { WorkloadStage } from './workload-stage.ts'
+import { WorkloadTarget } from './workload-stage.ts'
 import { createWorkload, WORKLOADS, type WorkloadName } from './workloads.ts'
 
 /** The options of a run. Only `seed` is required. */
@@ -81,7 +81,7 @@ export interface Plan {
   readonly faults: Faults
   /**
    * The faults to cause, in place of those that the seed draws from `faults`. Pass the schedule of a verdict, or a part of it. The
-   * check still allows for `faults`. Faults that would begin during a calm are left out.
+   * checker still allows for `faults`. Faults that would begin during a calm are left out.
    */
   readonly schedule?: Schedule
   /** Missing if nodes do not log. */
@@ -337,8 +337,8 @@ class RunInProgress {
   readonly #applicationFaults: ApplicationFaults
   readonly #runNodes: RunNodes
   readonly #workload: ReturnType<typeof createWorkload>
-  readonly #stage: WorkloadStage
-  readonly #player: Player
+  readonly #target: WorkloadTarget
+  readonly #player: FaultPlayer
   readonly #rounds: Iterable<Round>
   /** The faults so far. Undefined if there were too many. */
   #played: ScheduledFault[] | undefined = []
@@ -363,7 +363,7 @@ class RunInProgress {
     const routed = this.#workload.subnets.length === 1
     this.#simulation = new Simulation({ seed, fidelity, routed, wifi })
     const hasShortQueues = plan.workload === 'flap' || plan.workload === 'flood'
-    const { trace, wire, moment } = this.#told()
+    const { trace, wire, moment } = this.#guardedCallbacks()
     this.#narrator = moment && new Narrator(moment)
     if (this.#narrator !== undefined) this.#simulation.observe(this.#narrator)
     const networks = this.#networks()
@@ -395,13 +395,13 @@ class RunInProgress {
       },
     })
     this.#collector = this.#createCollector()
-    this.#stage = new WorkloadStage(this.#runNodes)
-    this.#player = new Player(this.#stage, {
+    this.#target = new WorkloadTarget(this.#runNodes)
+    this.#player = new FaultPlayer(this.#target, {
       played: (fault) => {
         this.#narrator?.played(fault)
         if ((this.#played?.push(fault) ?? 0) > SCHEDULE_MAX) this.#played = undefined
       },
-      ...(plan.schedule === undefined && { aim: (fault) => this.#stage.aim(fault) }),
+      ...(plan.schedule === undefined && { aim: (fault) => this.#target.aim(fault) }),
     })
     this.#rounds = roundsOf(plan, { machines: machinesOf(nodes), random: random.fork('storm') })
     this.#hostiles = Array.from({ length: plan.hostiles }, (_, index) => {
@@ -500,7 +500,7 @@ class RunInProgress {
       for (const hostile of this.#hostiles) hostile.end()
       // Scheduled again, so that it runs after the repairs that are due at the same time.
       this.#player.at(calmAt, () => {
-        this.#stage.recover({ keepPort, keepUuid })
+        this.#target.recover({ keepPort, keepUuid })
         this.#simulation.heal()
       })
     })
@@ -511,12 +511,12 @@ class RunInProgress {
   }
 
   /** Wraps callbacks, so that they get nothing after the end of the run. */
-  #told(): Pick<Watch, 'trace' | 'wire' | 'moment'> {
+  #guardedCallbacks(): Pick<Watch, 'trace' | 'wire' | 'moment'> {
     const { trace, wire, moment } = this.#watch
     const until =
-      <Told>(tell: (told: Told) => void) =>
-      (told: Told) => {
-        if (!this.#isDone) tell(told)
+      <Value>(callback: (value: Value) => void) =>
+      (value: Value) => {
+        if (!this.#isDone) callback(value)
       }
     return {
       ...(trace !== undefined && { trace: until((line: string) => trace.call(this.#watch, line)) }),
@@ -556,11 +556,11 @@ class RunInProgress {
       },
       { machine: COLLECTOR, subnet: this.#workload.subnets },
     )
-    const tell = (line: LogLine) => {
+    const callback = (line: LogLine) => {
       this.#checker.handleLine(line)
       this.#watch.log?.(line)
     }
-    return collector.on('record', tell).on('gap', tell).on('restart', tell)
+    return collector.on('record', callback).on('gap', callback).on('restart', callback)
   }
 
   get #isOver(): boolean {
@@ -572,7 +572,7 @@ class RunInProgress {
     const endAt = Math.min(passedAt, this.#untilMs)
     while (this.#simulation.now < endAt && !this.#isOver) {
       await this.#slice(Math.min(this.#simulation.now + SLICE_MS, endAt))
-      this.#tell()
+      this.#reportProgress()
     }
     if (endAt === this.#untilMs) this.#isStopped = true
   }
@@ -591,8 +591,8 @@ class RunInProgress {
     if (hiddenCount > 0) throw new Error(`${hiddenCount} errors of handlers did not surface`)
   }
 
-  #tell(): void {
-    this.#narrator?.look(this.#simulation.now)
+  #reportProgress(): void {
+    this.#narrator?.poll(this.#simulation.now)
     const { progress } = this.#watch
     if (progress === undefined) return
     progress({

@@ -11,13 +11,13 @@ import type { SettingsLayers } from './settings-layers.ts'
 export type Repair = () => void
 
 /** What a new node keeps of the one that crashed. */
-export interface Comeback {
+export interface KeptIdentity {
   readonly keepPort: boolean
   readonly keepUuid: boolean
 }
 
 /** The programs that faults hit. All machines of a schedule have to exist in the simulation before it is played. */
-export interface Stage {
+export interface FaultTarget {
   readonly simulation: Simulation
   /** The node of a machine, also if it is paused. Undefined if none runs. */
   nodeOf(machine: string): Lyre | undefined
@@ -25,7 +25,7 @@ export interface Stage {
    * Ends the program of a machine with `simulation.crash()`. It is only called if the machine has a node.
    * @returns a function that starts the program again.
    */
-  crash(machine: string, by: CrashKind, comeback: Comeback): Repair
+  crash(machine: string, by: CrashKind, kept: KeptIdentity): Repair
   /** Pauses a running node. Default: `simulation.pause()` and `simulation.resume()`. */
   pause?(machine: string, by: 'stop' | 'suspend'): Repair
   /** Called when a machine got a new address. @returns the later reaction of its user, such as restarting the node. */
@@ -35,12 +35,12 @@ export interface Stage {
 }
 
 /** The context that a kind of fault gets to inject its faults. */
-export interface Scene {
-  readonly stage: Stage
+export interface FaultContext {
+  readonly target: FaultTarget
   readonly simulation: Simulation
   readonly layers: SettingsLayers
   /** The backups for each fault that restores machines. */
   readonly backups: WeakMap<ScheduledFault, readonly DiskSnapshot[]>
-  /** As `Player.at()`. */
+  /** As `FaultPlayer.at()`. */
   at(at: number, step: () => void): void
 }

@@ -6,13 +6,13 @@ import type { CrashKind } from './faults/fault-options.ts'
 import { kindOf } from './faults/kinds.ts'
 import type { ScheduledFault } from './faults/scheduled-fault.ts'
 import { machineOf, type NodeSlot, type RunNodes } from './run-nodes.ts'
-import type { Comeback, Repair, Stage } from './stage.ts'
+import type { FaultTarget, KeptIdentity, Repair } from './stage.ts'
 
 /** How long a user waits between stopping a node and starting it again. */
 const RESTART_MS = 1_500
 
 /** The nodes of a workload, for a player. */
-export class WorkloadStage implements Stage {
+export class WorkloadTarget implements FaultTarget {
   readonly simulation: Simulation
   readonly #runNodes: RunNodes
   readonly #slots: ReadonlyMap<string, NodeSlot>
@@ -38,10 +38,10 @@ export class WorkloadStage implements Stage {
     return state === 'started' ? lyre : undefined
   }
 
-  crash(machine: string, by: CrashKind, comeback: Comeback): Repair {
+  crash(machine: string, by: CrashKind, kept: KeptIdentity): Repair {
     const slot = this.#slot(machine)
     this.#runNodes.crash(slot, by)
-    return unlessReplaced(slot, () => this.#runNodes.start(slot, { anew: true, ...comeback }))
+    return unlessReplaced(slot, () => this.#runNodes.start(slot, { asNew: true, ...kept }))
   }
 
   pause(machine: string, by: 'stop' | 'suspend'): Repair {
@@ -61,17 +61,17 @@ export class WorkloadStage implements Stage {
   }
 
   /** Wakes and replaces the nodes that the workload has left paused or crashed. */
-  recover(comeback: Comeback): void {
+  recover(kept: KeptIdentity): void {
     const { slots } = this.#runNodes
     for (const slot of slots) this.#runNodes.wake(slot)
     for (const slot of slots) {
-      if (slot.state === 'crashed') this.#runNodes.start(slot, { anew: true, ...comeback })
+      if (slot.state === 'crashed') this.#runNodes.start(slot, { asNew: true, ...kept })
     }
   }
 
   #startAgain(slot: NodeSlot): void {
     const start = unlessReplaced(slot, () => {
-      if (slot.state === 'stopped') this.#runNodes.start(slot, { anew: false })
+      if (slot.state === 'stopped') this.#runNodes.start(slot, { asNew: false })
       else if (slot.state !== 'crashed') this.#startAgain(slot)
     })
     this.simulation.schedule(RESTART_MS, start)

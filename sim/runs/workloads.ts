@@ -123,7 +123,7 @@ abstract class TalkingWorkload implements Workload {
   protected readonly random: Random
   protected runNodes: RunNodes | undefined
   readonly #answering = new WeakMap<Lyre, AnsweringNode>()
-  #isHeard = false
+  #isSubscribed = false
   #contentCount = 0
   readonly #number = new DataView(new ArrayBuffer(8))
   readonly #numberBytes = new Uint8Array(this.#number.buffer)
@@ -148,13 +148,13 @@ abstract class TalkingWorkload implements Workload {
 
   begin(runNodes: RunNodes): void {
     this.runNodes = runNodes
-    if (!this.#isHeard) {
+    if (!this.#isSubscribed) {
       runNodes.simulation.react(({ lyre }, event) => {
         const answering = lyre && this.#answering.get(lyre)
         if (answering !== undefined) this.#answer(answering, event)
       })
     }
-    this.#isHeard = true
+    this.#isSubscribed = true
     this.act(runNodes)
   }
 
@@ -168,7 +168,7 @@ abstract class TalkingWorkload implements Workload {
   protected abstract act(runNodes: RunNodes): void
 
   /** Does something repeatedly until the end. `gapMs` is the mean time in between. */
-  protected again(
+  protected repeat(
     name: string,
     gapMs: number,
     act: (random: Random, runNodes: RunNodes) => void,
@@ -188,7 +188,7 @@ abstract class TalkingWorkload implements Workload {
 
   /** Lets random nodes shout to random groups. `gapMs` is the mean time in between. */
   protected shouts(gapMs: number, groups: readonly string[]): void {
-    this.again('shouts', gapMs, (random, runNodes) => {
+    this.repeat('shouts', gapMs, (random, runNodes) => {
       const slot = runNodes.pick(random)
       if (slot !== undefined) this.shout(slot, random.pick(groups), random)
     })
@@ -207,8 +207,8 @@ abstract class TalkingWorkload implements Workload {
     this.#number.setFloat64(0, number)
     bytes.set(this.#numberBytes, 1)
     if (number % 16 !== 0) return [bytes]
-    const turn = number / 16
-    const sizes = EDGES.slice(turn % EDGES.length).slice(0, 1 + (turn % 3))
+    const cycle = number / 16
+    const sizes = EDGES.slice(cycle % EDGES.length).slice(0, 1 + (cycle % 3))
     return [bytes, ...sizes.map((size) => new Uint8Array(size).fill(number))]
   }
 
@@ -270,22 +270,22 @@ class Book extends TalkingWorkload {
   protected act(runNodes: RunNodes): void {
     if (runNodes.awake.length === 0) {
       for (const slot of runNodes.slots) {
-        if (slot.index % 2 === 0) runNodes.start(slot, { anew: false })
+        if (slot.index % 2 === 0) runNodes.start(slot, { asNew: false })
       }
     }
-    this.again('start or stop', 750, (random) => {
+    this.repeat('start or stop', 750, (random) => {
       const slot = random.pick(runNodes.slots)
-      const anew = random.chance(0.8)
+      const asNew = random.chance(0.8)
       const lingerMs = random.chance(0.2) ? 0 : 1_000
       if (this.isSteady(slot)) return
       if (slot.state === 'started') runNodes.stop(slot, lingerMs)
-      else if (slot.state === 'stopped') runNodes.start(slot, { anew })
+      else if (slot.state === 'stopped') runNodes.start(slot, { asNew })
     })
     // In a small network, each node changes its groups every second. In a large one, all nodes together make ten changes a
     // second, because otherwise there would be little else than joins.
     const gapMs = Math.max(1_000, 100 * runNodes.slots.length)
     for (const { index } of runNodes.slots) {
-      this.again(`groups of ${index}`, gapMs, (random) => {
+      this.repeat(`groups of ${index}`, gapMs, (random) => {
         const slot = runNodes.slots[index] as NodeSlot
         const group = random.pick(GROUPS)
         const shouts = random.below(10) === 0
@@ -314,7 +314,7 @@ class Questions extends Book {
 
   protected override act(runNodes: RunNodes): void {
     super.act(runNodes)
-    this.again('questions', 100, (random) => {
+    this.repeat('questions', 100, (random) => {
       for (const { lyre } of runNodes.awake) {
         if (this.#asked.has(lyre) && !random.chance(0.01)) continue
         this.#asked.add(lyre)
@@ -340,7 +340,7 @@ class Sealed extends Book {
   }
 
   protected override act(runNodes: RunNodes): void {
-    for (const slot of runNodes.slots) runNodes.start(slot, { anew: false })
+    for (const slot of runNodes.slots) runNodes.start(slot, { asNew: false })
     super.act(runNodes)
   }
 
@@ -363,9 +363,9 @@ class Flap extends TalkingWorkload {
   }
 
   protected act(runNodes: RunNodes): void {
-    for (const slot of runNodes.slots) runNodes.start(slot, { anew: false })
+    for (const slot of runNodes.slots) runNodes.start(slot, { asNew: false })
     for (const { index } of runNodes.slots) {
-      this.again(`groups of ${index}`, 2_000, (random) => {
+      this.repeat(`groups of ${index}`, 2_000, (random) => {
         const slot = runNodes.slots[index] as NodeSlot
         const count = random.below(10) === 0 ? random.between(8, 30) : random.between(1, 6)
         if (slot.asleep || slot.state === 'crashed') return
@@ -392,10 +392,10 @@ class Flood extends TalkingWorkload {
   }
 
   protected act(runNodes: RunNodes): void {
-    for (const slot of runNodes.slots) runNodes.start(slot, { anew: false })
+    for (const slot of runNodes.slots) runNodes.start(slot, { asNew: false })
     this.shouts(500, GROUPS.slice(0, 3))
     for (const { index } of runNodes.slots.filter((slot) => slot.index % 5 === 0)) {
-      this.again(`floods of ${index}`, 10_000, (random) => {
+      this.repeat(`floods of ${index}`, 10_000, (random) => {
         const slot = runNodes.slots[index] as NodeSlot
         const kind = random.below(4)
         const group = random.pick(GROUPS.slice(0, 3))
@@ -434,16 +434,16 @@ class FlashCrowd extends TalkingWorkload {
     const random = this.random.fork(`crowd at ${runNodes.simulation.now}`)
     for (const slot of runNodes.slots) {
       this.later(runNodes, random.below(1_000), () =>
-        runNodes.start(slot, { anew: random.chance(0.5) }),
+        runNodes.start(slot, { asNew: random.chance(0.5) }),
       )
     }
     this.shouts(500, GROUPS)
-    this.again('goes', 20_000, (stream) => {
+    this.repeat('goes', 20_000, (stream) => {
       for (const slot of runNodes.awake)
         this.later(runNodes, stream.below(1_000), () => runNodes.stop(slot))
       this.later(runNodes, 4_000, () => {
         for (const slot of runNodes.slots) {
-          this.later(runNodes, stream.below(1_000), () => runNodes.start(slot, { anew: true }))
+          this.later(runNodes, stream.below(1_000), () => runNodes.start(slot, { asNew: true }))
         }
       })
     })
@@ -452,7 +452,7 @@ class FlashCrowd extends TalkingWorkload {
   override end(): void {
     const { runNodes } = this
     super.end()
-    for (const slot of runNodes?.slots ?? []) runNodes?.start(slot, { anew: false })
+    for (const slot of runNodes?.slots ?? []) runNodes?.start(slot, { asNew: false })
   }
 }
 
@@ -465,8 +465,8 @@ class Rolling extends TalkingWorkload {
   }
 
   protected act(runNodes: RunNodes): void {
-    for (const slot of runNodes.slots) runNodes.start(slot, { anew: false })
-    this.again('restart', 1_000, (random) => {
+    for (const slot of runNodes.slots) runNodes.start(slot, { asNew: false })
+    this.repeat('restart', 1_000, (random) => {
       const slot = runNodes.slots[this.#index++ % runNodes.slots.length] as NodeSlot
       const kills = random.chance(0.5)
       const backMs = random.below(3_000)
@@ -480,7 +480,7 @@ class Rolling extends TalkingWorkload {
   #comeBack(runNodes: RunNodes, slot: NodeSlot, ms: number): void {
     runNodes.simulation.schedule(ms, () => {
       if (slot.state === 'moving') this.#comeBack(runNodes, slot, 500)
-      else runNodes.start(slot, { anew: true, keepPort: true })
+      else runNodes.start(slot, { asNew: true, keepPort: true })
     })
   }
 }
@@ -492,8 +492,8 @@ class Sleepers extends TalkingWorkload {
   }
 
   protected act(runNodes: RunNodes): void {
-    for (const slot of runNodes.slots) runNodes.start(slot, { anew: false })
-    this.again('sleep', 5_000, (random) => {
+    for (const slot of runNodes.slots) runNodes.start(slot, { asNew: false })
+    this.repeat('sleep', 5_000, (random) => {
       const asleep = runNodes.slots.filter((slot) => slot.asleep)
       const slot = runNodes.pick(random)
       const ms = random.between(10_000, 300_000)
@@ -515,8 +515,8 @@ class Roam extends TalkingWorkload {
 
   protected act(runNodes: RunNodes): void {
     const { simulation } = runNodes
-    for (const slot of runNodes.slots) runNodes.start(slot, { anew: false })
-    this.again('cable', 10_000, (random) => {
+    for (const slot of runNodes.slots) runNodes.start(slot, { asNew: false })
+    this.repeat('cable', 10_000, (random) => {
       const slot = runNodes.pick(random)
       const subnet = random.pick(this.subnets)
       const ms = random.between(500, random.chance(0.5) ? 8_000 : 60_000)
@@ -524,7 +524,7 @@ class Roam extends TalkingWorkload {
       runNodes.unplug(slot, subnet)
       this.later(runNodes, ms, () => runNodes.plug(slot, subnet))
     })
-    this.again('address', 30_000, (random) => {
+    this.repeat('address', 30_000, (random) => {
       const slot = runNodes.pick(random)
       const number = random.below(this.subnets.length)
       const reset = random.chance(0.5)
@@ -533,13 +533,13 @@ class Roam extends TalkingWorkload {
       const from = addresses[number % addresses.length]
       if (from !== undefined) simulation.moveTo(slot.lyre, undefined, { from, reset })
     })
-    this.again('lid', 30_000, (random) => {
+    this.repeat('lid', 30_000, (random) => {
       const slot = runNodes.pick(random)
       const ms = random.between(1_000, random.chance(0.5) ? 20_000 : 300_000)
       if (slot === undefined || !runNodes.sleep(slot, 'suspend')) return
       this.later(runNodes, ms, () => runNodes.wake(slot))
     })
-    this.again('clock', 60_000, (random) => {
+    this.repeat('clock', 60_000, (random) => {
       const slot = random.pick(runNodes.slots)
       simulation.setWallClock(slot.lyre, random.between(-HOUR_MS, HOUR_MS))
     })
@@ -564,7 +564,7 @@ class Logs extends Roam {
   protected override act(runNodes: RunNodes): void {
     const { simulation } = runNodes
     super.act(runNodes)
-    this.again('records', 500, (random) => {
+    this.repeat('records', 500, (random) => {
       const slot = runNodes.pick(random)
       const count = random.below(20) === 0 ? random.below(3 * LOG_RECORDS_MAX) : 1
       for (let index = 0; index < count; index++) {
@@ -572,16 +572,16 @@ class Logs extends Roam {
         slot?.lyre.log(level, 'x'.repeat(sizeOf(random)), { [LOGGED_AT]: simulation.now })
       }
     })
-    this.again('job', 10_000, (random) => {
+    this.repeat('job', 10_000, (random) => {
       const slot = runNodes.pick(random)
       if (slot === undefined) return
       slot.lyre.log('error', 'its last words')
       runNodes.stop(slot, random.chance(0.3) ? 0 : 1_000)
       this.later(runNodes, random.between(2_000, 10_000), () => {
-        if (slot.state === 'stopped') runNodes.start(slot, { anew: true })
+        if (slot.state === 'stopped') runNodes.start(slot, { asNew: true })
       })
     })
-    this.again('collector', 30_000, (random) => {
+    this.repeat('collector', 30_000, (random) => {
       const collector = simulation.nodes.find(({ logPort }) => logPort !== undefined)
       if (collector?.lyre === undefined) return
       const from = random.pick(collector.addresses)
@@ -598,8 +598,8 @@ class Soak extends TalkingWorkload {
   }
 
   protected act(runNodes: RunNodes): void {
-    for (const slot of runNodes.slots) runNodes.start(slot, { anew: false })
-    this.again('shouts', 30_000, (random) => {
+    for (const slot of runNodes.slots) runNodes.start(slot, { asNew: false })
+    this.repeat('shouts', 30_000, (random) => {
       const slot = runNodes.pick(random)
       if (slot === undefined) return
       this.shout(slot, random.pick(GROUPS), random)
@@ -613,12 +613,12 @@ class FullMesh extends TalkingWorkload {
     return { limits: { peersMax: NODES_MAX } }
   }
 
-  override prepare(_seat: NodeSlot): void {}
+  override prepare(_slot: NodeSlot): void {}
 
   protected act(runNodes: RunNodes): void {
     const random = this.random.fork(`mesh at ${runNodes.simulation.now}`)
     for (const slot of runNodes.slots) {
-      this.later(runNodes, random.below(1_000), () => runNodes.start(slot, { anew: false }))
+      this.later(runNodes, random.below(1_000), () => runNodes.start(slot, { asNew: false }))
     }
   }
 }

@@ -1,5 +1,5 @@
-// An ambush is a crash that a disk call triggers. A program is between two calls for a few milliseconds, which a crash at a random time
-// nearly always misses. An ambush also still hits the same call when the shrinker removes other faults.
+// Crashes that a disk call triggers. A program is between two calls for a few milliseconds, which a crash at a random time nearly always
+// misses. A triggered crash also still hits the same call when the shrinker removes other faults.
 
 import type { FaultOf, Schedule, ScheduledFault } from '../runs/faults/scheduled-fault.ts'
 import type { Simulation } from '../simulation.ts'
@@ -15,16 +15,16 @@ const CALLS_MAX = 10
 /** The share of crashes that wait from the beginning, when programs create their files. */
 const EARLY_SHARE = 0.1
 /** The resolution of virtual time. The crash comes after the call, and before the next one. */
-const STRIKE_MS = 0.001
+const FIRE_DELAY_MS = 0.001
 
-/** Adds a crash that waits for disk calls for each crash of a schedule. Programs that use no disk do not notice them. */
-export function addAmbushes(
+/** For each crash of a schedule, adds one that disk calls trigger. Programs that use no disk do not notice them. */
+export function addDiskTriggeredCrashes(
   schedule: Schedule,
   machines: readonly string[],
   random: Random,
 ): Schedule {
   const crashes = schedule.filter((fault) => fault.kind === 'crash')
-  const ambushes = crashes.map((crash) => ({
+  const triggered = crashes.map((crash) => ({
     ...crash,
     at: random.chance(EARLY_SHARE) ? 0 : random.below(Math.floor(crash.at) + 1),
     machines: [random.pick(machines)],
@@ -32,18 +32,18 @@ export function addAmbushes(
     diskCalls: random.between(1, random.between(1, CALLS_MAX)),
     restedMs: random.pick(RESTS_MS),
   }))
-  return [...schedule, ...ambushes].sort((one, other) => one.at - other.at)
+  return [...schedule, ...triggered].sort((one, other) => one.at - other.at)
 }
 
-/** Whether a fault waits for disk calls. */
-export function isAmbush(fault: ScheduledFault): fault is Crash {
+/** Whether a fault is a crash that disk calls trigger. */
+export function isDiskTriggered(fault: ScheduledFault): fault is Crash {
   return fault.kind === 'crash' && fault.diskCalls !== undefined
 }
 
 /** Counts the disk calls of a run, and schedules each waiting crash once it has seen enough of them. */
-export class Ambushes implements HistoryObserver {
+export class CrashTriggers implements HistoryObserver {
   readonly #simulation: Simulation
-  readonly #strike: (crash: Crash) => void
+  readonly #fire: (crash: Crash) => void
   /** The crashes that still wait, with the calls that each has counted. */
   readonly #counts: Map<Crash, number>
   /** When each machine last made each call. */
@@ -51,14 +51,14 @@ export class Ambushes implements HistoryObserver {
   /** Fires the crash that the latest call has triggered, without waiting for its timer. */
   #due: (() => void) | undefined
 
-  constructor(simulation: Simulation, crashes: readonly Crash[], strike: (crash: Crash) => void) {
+  constructor(simulation: Simulation, crashes: readonly Crash[], fire: (crash: Crash) => void) {
     this.#simulation = simulation
-    this.#strike = strike
+    this.#fire = fire
     this.#counts = new Map(crashes.map((crash) => [crash, 0]))
   }
 
   /** Call this right after a blocking call. It takes no virtual time, so its crash cannot wait for a timer. */
-  strikeNow(): void {
+  fireNow(): void {
     this.#due?.()
   }
 
@@ -77,11 +77,11 @@ export class Ambushes implements HistoryObserver {
         this.#counts.delete(crash)
         const after = `${call}(${file ?? paths})`
         const simulation = this.#simulation
-        const strike = () => this.#strike({ ...plain, at: simulation.now, after })
-        const cancel = simulation.schedule(STRIKE_MS, strike)
+        const fire = () => this.#fire({ ...plain, at: simulation.now, after })
+        const cancel = simulation.schedule(FIRE_DELAY_MS, fire)
         this.#due = () => {
           cancel()
-          strike()
+          fire()
         }
       }
       // A call counts for one crash only, or all crashes would hit the same moment.

@@ -5,7 +5,7 @@ import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
 import type { SparedFault } from '../runs/faults/scheduled-fault.ts'
 import { type Broken, Checks } from './checks.ts'
-import { Copy, type CopySettings, type Surroundings } from './copy.ts'
+import { Copy, type CopySettings, type SharedByCopies } from './copy.ts'
 import { FileCopy } from './files/file-copy.ts'
 import { checkRestartOn, FILE_OPTIONS, fileOf, replacedOf } from './files/options.ts'
 import type { ProgramFileOptions } from './files/types.ts'
@@ -24,25 +24,20 @@ export const COUNT_MAX = 1_000
 export type AnyCopy = Copy | FileCopy
 
 /** The programs and checks of one run. */
-export class Cast {
+export class ScenarioDefinition {
   readonly checks = new Checks()
   /** By their names, in the order in which they start. */
   readonly copies = new Map<string, AnyCopy>()
   /** The programs whose `running` was read. If they do not return, a check may pass because it sees nothing. */
   readonly #watched = new Set<string>()
-  readonly #surroundings: Surroundings
+  readonly #shared: SharedByCopies
   readonly #trial: CapacityTrial | undefined
   #isComplete = false
 
   /** @throws UsageError if the scenario is wrong. */
-  constructor(
-    { define }: Scenario,
-    surroundings: Surroundings,
-    realm: Realm,
-    trial?: CapacityTrial,
-  ) {
+  constructor({ define }: Scenario, shared: SharedByCopies, realm: Realm, trial?: CapacityTrial) {
     this.#trial = trial
-    this.#surroundings = surroundings
+    this.#shared = shared
     let result: unknown
     try {
       result = realm.run(() => define(this.#tools()))
@@ -93,17 +88,17 @@ export class Cast {
     const broken = this.checks.checkEnd()
     for (const copy of this.copies.values()) {
       if (copy instanceof FileCopy) {
-        const lack = copy.checkEnd()
-        if (lack !== undefined) return lack
+        const startFailure = copy.checkEnd()
+        if (startFailure !== undefined) return startFailure
         continue
       }
-      const { name, status, obstacle, settings } = copy
+      const { name, status, startError, settings } = copy
       const { program } = settings
       const failure = { kind: 'error', check: `${program} starts`, program: name } as const
       if (status === 'down') {
         return {
           ...failure,
-          text: `the node of ${name} could not start: ${describeError(obstacle)}`,
+          text: `the node of ${name} could not start: ${describeError(startError)}`,
         }
       }
       if (status !== 'starting' || !this.#watched.has(program)) continue
@@ -134,7 +129,7 @@ export class Cast {
   }
 
   #tools(): ScenarioTools {
-    const { simulation, admission } = this.#surroundings
+    const { simulation, admission } = this.#shared
     const early =
       <Args extends unknown[], Result>(name: string, add: (...args: Args) => Result) =>
       (...args: Args): Result => {
@@ -193,12 +188,12 @@ export class Cast {
         if (typeof node !== 'object' || node === null) {
           throw new UsageError(`node has to be the options of createLyre(), not ${String(node)}`)
         }
-        this.#surroundings.admission.addCopy(name, node, options)
+        this.#shared.admission.addCopy(name, node, options)
         const settings = { program, name, index, node, spared, servers }
         const copy =
           file === undefined
-            ? new Copy({ ...settings, main: main as CopySettings['main'] }, this.#surroundings)
-            : new FileCopy({ ...settings, file, replaced, options }, this.#surroundings)
+            ? new Copy({ ...settings, main: main as CopySettings['main'] }, this.#shared)
+            : new FileCopy({ ...settings, file, replaced, options }, this.#shared)
         this.copies.set(name, copy)
         return copy
       },

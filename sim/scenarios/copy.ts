@@ -1,4 +1,4 @@
-// One copy (instance) of a program on its machine. Each start is a new process with a new node and a new realm (see realm.ts).
+// One copy (instance) of a program on its machine. Each start is a new process with a new node and a new realm (see execution-context.ts).
 
 import { UsageError } from '../../src/errors.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
@@ -6,7 +6,7 @@ import type { LyreOptions } from '../../src/node/options.ts'
 import { copyNodeOptions } from '../../src/node/settings.ts'
 import type { CrashKind } from '../runs/faults/fault-options.ts'
 import type { SparedFault } from '../runs/faults/scheduled-fault.ts'
-import type { Comeback, Repair } from '../runs/stage.ts'
+import type { KeptIdentity, Repair } from '../runs/stage.ts'
 import type { Simulation } from '../simulation.ts'
 import type { SimulatedNodeRecord } from '../world/simulated-node.ts'
 import type { Admission } from './admission.ts'
@@ -28,7 +28,7 @@ export interface CopySettings {
 }
 
 /** What all copies of a run share. */
-export interface Surroundings {
+export interface SharedByCopies {
   readonly simulation: Simulation
   readonly admission: Admission
   readonly handlers: RealmHandlers
@@ -40,7 +40,7 @@ export interface Surroundings {
 }
 
 /** One process of a copy. */
-interface Life {
+interface CopyProcess {
   readonly lyre: Lyre
   readonly record: SimulatedNodeRecord
   readonly realm: Realm
@@ -59,15 +59,15 @@ export class Copy implements ProgramCopy<unknown> {
   readonly settings: CopySettings
   restarts = -1
   /** Why its node did not start at the last try. */
-  obstacle: unknown
-  readonly #surroundings: Surroundings
-  #life: Life | undefined
+  startError: unknown
+  readonly #shared: SharedByCopies
+  #current: CopyProcess | undefined
   /** The node that crashed last, until the simulation has replaced it. */
   #crashed: Lyre | undefined
 
-  constructor(settings: CopySettings, surroundings: Surroundings) {
+  constructor(settings: CopySettings, shared: SharedByCopies) {
     this.settings = settings
-    this.#surroundings = surroundings
+    this.#shared = shared
   }
 
   get name(): string {
@@ -79,27 +79,27 @@ export class Copy implements ProgramCopy<unknown> {
   }
 
   get status(): ProgramCopy<unknown>['status'] {
-    if (this.#life === undefined) return 'down'
-    if (this.#life.record.state === 'asleep') return 'paused'
-    return this.#life.result === undefined ? 'starting' : 'running'
+    if (this.#current === undefined) return 'down'
+    if (this.#current.record.state === 'asleep') return 'paused'
+    return this.#current.result === undefined ? 'starting' : 'running'
   }
 
   get state(): unknown {
-    return this.#life?.result?.view
+    return this.#current?.result?.view
   }
 
   /** The node through which faults reach the process. Undefined while it is down. */
   get lyre(): Lyre | undefined {
-    return this.#life?.lyre
+    return this.#current?.lyre
   }
 
   get nodes(): readonly Lyre[] {
-    return this.#life === undefined ? [] : [this.#life.lyre]
+    return this.#current === undefined ? [] : [this.#current.lyre]
   }
 
   /** Starts a new process. */
-  start(kept?: Comeback): void {
-    const { simulation, handlers, calm } = this.#surroundings
+  start(kept?: KeptIdentity): void {
+    const { simulation, handlers, calm } = this.#shared
     const { name, index, main } = this.settings
     const lyre = this.#createNode(kept)
     if (lyre === undefined) return
@@ -107,17 +107,17 @@ export class Copy implements ProgramCopy<unknown> {
     const random = simulation.random.fork(`start ${restarts} of ${name}`)
     const realm = new Realm({ name, clock: lyre.clock, random, lyre }, handlers)
     const record = simulation.node(lyre) as SimulatedNodeRecord
-    const life: Life = { lyre, record, realm, ended: new AbortController() }
+    const current: CopyProcess = { lyre, record, realm, ended: new AbortController() }
     record.process.application = realm
-    this.#life = life
+    this.#current = current
     realm.enter(() => {
-      const cancel = lyre.clock.schedule(LOAD_MS, () => this.#startNode(life))
+      const cancel = lyre.clock.schedule(LOAD_MS, () => this.#startNode(current))
       const returned = (state: unknown) => {
-        life.result = { view: viewOf(state, realm) }
+        current.result = { view: viewOf(state, realm) }
         cancel()
-        this.#startNode(life)
+        this.#startNode(current)
       }
-      const { signal } = life.ended
+      const { signal } = current.ended
       const state = main({ lyre, disk: lyre.disk, calm, name, index, restarts, signal })
       if (typeof (state as PromiseLike<unknown> | undefined)?.then !== 'function') returned(state)
       else Promise.resolve(state).then(returned, (error) => realm.fail(error))
@@ -125,8 +125,8 @@ export class Copy implements ProgramCopy<unknown> {
   }
 
   /** Kills the process, so its node sends no goodbye. @returns a function that starts the next process. */
-  crash(by: CrashKind, kept?: Comeback): Repair {
-    const { simulation } = this.#surroundings
+  crash(by: CrashKind, kept?: KeptIdentity): Repair {
+    const { simulation } = this.#shared
     simulation.crash(this.lyre as Lyre, { by })
     this.end()
     // In a step of its own, so that no fault of the same time hits a node while it starts.
@@ -135,16 +135,16 @@ export class Copy implements ProgramCopy<unknown> {
 
   /** Stops all further callbacks of the current process, and aborts its signal. */
   end(): void {
-    const life = this.#life
-    if (life === undefined) return
-    this.#life = undefined
-    this.#crashed = life.lyre
-    life.realm.isOver = true
-    life.realm.run(() => life.ended.abort())
+    const current = this.#current
+    if (current === undefined) return
+    this.#current = undefined
+    this.#crashed = current.lyre
+    current.realm.isOver = true
+    current.realm.run(() => current.ended.abort())
   }
 
-  #createNode(kept: Comeback | undefined): Lyre | undefined {
-    const { simulation, admission } = this.#surroundings
+  #createNode(kept: KeptIdentity | undefined): Lyre | undefined {
+    const { simulation, admission } = this.#shared
     const { name, node } = this.settings
     const crashed = this.#crashed
     this.#crashed = undefined
@@ -164,12 +164,12 @@ export class Copy implements ProgramCopy<unknown> {
     }
   }
 
-  #startNode({ lyre, record, realm }: Life): void {
+  #startNode({ lyre, record, realm }: CopyProcess): void {
     // The program may have started the node itself, and also stopped it.
     if (realm.isOver || record.port !== undefined) return
     lyre.start().then(
       () => {
-        this.obstacle = undefined
+        this.startError = undefined
       },
       (error) =>
         outside(() => {
@@ -182,8 +182,8 @@ export class Copy implements ProgramCopy<unknown> {
 
   /** Retries later, as a service manager does. At time 0 no fault has happened, so an error there means that the options are wrong. */
   #retry(error: unknown): void {
-    const { simulation, handlers } = this.#surroundings
-    this.obstacle = error
+    const { simulation, handlers } = this.#shared
+    this.startError = error
     if (simulation.now > 0) simulation.schedule(RETRY_MS, () => this.start())
     else {
       const text = `the node of ${this.name} cannot start: ${describeError(error)}`

@@ -3,15 +3,15 @@
 import { LOCK } from '../../src/host/disk/lock.ts'
 import type { FaultRecord, HistoryObserver, PowerCutRecord } from '../world/history.ts'
 import { OpenWork } from './open-work.ts'
-import type { ProgramDeath } from './verdict.ts'
+import type { ProgramCrash } from './verdict.ts'
 
 /** A long run has many crashes. The cause of a failure is nearly always among the last. */
-const DEATHS_MAX = 100
+const CRASHES_MAX = 100
 
 /** Observes a simulation. */
-export class Deaths implements HistoryObserver {
+export class CrashLosses implements HistoryObserver {
   readonly #work = new Map<string, OpenWork>()
-  #deaths: ProgramDeath[] = []
+  #crashes: ProgramCrash[] = []
 
   /** The unfinished calls of a copy's current process. */
   workOf(name: string): OpenWork {
@@ -21,8 +21,8 @@ export class Deaths implements HistoryObserver {
   }
 
   /** The latest crashes that lost data or interrupted a call, oldest first. */
-  get harmful(): ProgramDeath[] {
-    return this.#deaths.filter(({ files, unfinished }) => files.length + unfinished.length > 0)
+  get harmful(): ProgramCrash[] {
+    return this.#crashes.filter(({ files, unfinished }) => files.length + unfinished.length > 0)
   }
 
   fault({ at, fault }: FaultRecord): void {
@@ -37,13 +37,13 @@ export class Deaths implements HistoryObserver {
   powerCut({ at, machine: name, losses }: PowerCutRecord): void {
     // A lock ends with its process, so Lyre does not sync it.
     const files = losses.filter(({ path }) => !path.includes(`/${LOCK}`))
-    const last = this.#deaths.at(-1)
+    const last = this.#crashes.at(-1)
     const hasCrashed = last?.at === at && last.name === name && last.by === 'kill'
-    const unfinished = (hasCrashed && this.#deaths.pop()?.unfinished) || []
+    const unfinished = (hasCrashed && this.#crashes.pop()?.unfinished) || []
     this.#add({ at, name, by: 'power', files, unfinished })
   }
 
-  #add(death: ProgramDeath): void {
-    this.#deaths = [...this.harmful.slice(1 - DEATHS_MAX), death]
+  #add(crash: ProgramCrash): void {
+    this.#crashes = [...this.harmful.slice(1 - CRASHES_MAX), crash]
   }
 }

@@ -331,7 +331,7 @@ function replaceProcess(): void {
     realm.fail(error)
     throw error
   })
-  // A listener would not do: those of a test runner would also get the rejection, and fail the test.
+  // Intercepts emit() instead of adding a listener, because the test runner's listeners would also get the rejection and fail the test.
   replace(process, 'emit', (realm, [event, error], real) => {
     if (event === 'unhandledRejection') realm.fail(error)
     else if (event !== 'rejectionHandled') return real()
@@ -342,8 +342,8 @@ function replaceProcess(): void {
 }
 
 /**
- * Detects real I/O that real-io.ts misses. Synchronous calls create no async resource, and their writes would outlive power cuts and runs.
- * A zlib stream has the same resource type as the synchronous functions. A socket is already connecting when the hook sees it.
+ * Detects real I/O that real-io-detector.ts misses. Synchronous calls create no async resource, and their writes would outlive power cuts
+ * and runs. A zlib stream has the same resource type as the synchronous functions. A socket is already connecting when the hook sees it.
  */
 function noticeRealWork(): void {
   for (const [owner, keys, what] of [
@@ -353,7 +353,7 @@ function noticeRealWork(): void {
   ] as const) {
     for (const key of keys) {
       replace(owner, key, (realm, _, real) => {
-        realm.handlers.leave(realm, what, true)
+        realm.handlers.beginRealIo(realm, what, true)
         return real()
       })
     }
@@ -361,7 +361,7 @@ function noticeRealWork(): void {
   replace(fs, 'openSync', (realm, [, flags = 'r']: [unknown, (string | number)?], real) => {
     const { O_WRONLY, O_RDWR } = fs.constants
     const writes = typeof flags === 'number' ? flags & (O_WRONLY | O_RDWR) : /[wa+]/.test(flags)
-    if (writes) realm.handlers.leave(realm, 'files', true)
+    if (writes) realm.handlers.beginRealIo(realm, 'files', true)
     return real()
   })
 }

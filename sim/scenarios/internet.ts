@@ -16,8 +16,8 @@ export type FetchArguments = Parameters<typeof fetch>
 /** The handlers of one program with their URL prefixes, the longest first. */
 export type Servers = readonly (readonly [address: string, handler: FetchHandler])[]
 
-/** What the Internet needs of its run. */
-interface Surroundings {
+/** The parts of a run that the simulated fetch() uses. */
+interface RunContext {
   /** The realm of the scenario, in which the servers run. */
   readonly realm: Realm
   workOf(name: string): OpenWork
@@ -33,7 +33,7 @@ interface Call {
 }
 
 /** The one-way latency without a fault. */
-const WAY_MS = 50
+const LATENCY_MS = 50
 /** How many requests hit by a fault are kept. The cause of a failure is nearly always among the last. */
 const HITS_MAX = 5
 /** Stack frames kept per request. The bug is often not at the fetch() itself, but in a caller of the helper around it. */
@@ -68,13 +68,13 @@ export function lacksServer([input]: FetchArguments): [what: string, advice: str
 
 /** The servers of one run. */
 export class Internet {
-  readonly #surroundings: Surroundings
+  readonly #context: RunContext
   /** In the order in which they began. The last one wins. */
   #faults: FaultOf<'fetch'>[] = []
   #hits: (Omit<HitRequest, 'sites' | 'isAwaited'> & { readonly work: Work })[] = []
 
-  constructor(surroundings: Surroundings) {
-    this.#surroundings = surroundings
+  constructor(context: RunContext) {
+    this.#context = context
   }
 
   /** The latest requests that a fault has hit. */
@@ -125,8 +125,8 @@ export class Internet {
       this.#exchange({ realm, request, handler, fault }).then(arrive, reject)
     })
     const text = `${request.method} ${request.url}`
-    const work = this.#surroundings.workOf(name).watch(answer, method, () => `fetch() of ${text}`)
-    this.#surroundings.record(() => `${name} sent ${text}`)
+    const work = this.#context.workOf(name).watch(answer, method, () => `fetch() of ${text}`)
+    this.#context.record(() => `${name} sent ${text}`)
     if (fault !== undefined) {
       const hit = { at: this.#now, name, text, how: fault.how, work }
       // Retries must not push out the first attempt, whose stack has the line that began them.
@@ -139,14 +139,14 @@ export class Internet {
   }
 
   get #now(): number {
-    return this.#surroundings.realm.clock.now()
+    return this.#context.realm.clock.now()
   }
 
   /** Uses the timers of the calling process, so a crash loses a request that is still in flight, and any response. */
   async #exchange({ realm, request, handler, fault }: Call): Promise<Response> {
     const heldMs = fault?.how === 'delay' ? fault.at + fault.ms - this.#now : 0
     const travel = (): Promise<void> =>
-      new Promise((resolve) => realm.clock.schedule(WAY_MS + heldMs / 2, resolve))
+      new Promise((resolve) => realm.clock.schedule(LATENCY_MS + heldMs / 2, resolve))
     const { url, method, headers, signal } = request
     const body = request.body && (await request.arrayBuffer())
     await travel()
@@ -161,7 +161,7 @@ export class Internet {
 
   /** If the handler throws, the run fails with an error of the scenario, and the program gets no response. */
   #serve(handler: FetchHandler, request: Request): Promise<Response> {
-    const { realm } = this.#surroundings
+    const { realm } = this.#context
     const serve = async (): Promise<Response> => {
       const response: unknown = await handler(request)
       if (response instanceof Response && !response.bodyUsed) return response
@@ -174,7 +174,7 @@ export class Internet {
   }
 
   #refuse(text: string): Promise<never> {
-    this.#surroundings.realm.handlers.refuse(new UsageError(text))
+    this.#context.realm.handlers.refuse(new UsageError(text))
     return new Promise(() => {})
   }
 }

@@ -5,7 +5,7 @@ import crypto, { type KeyObject } from 'node:crypto'
 import type { Random } from '../world/random.ts'
 import type { Realm } from './realm.ts'
 
-/** See replace() in globals.ts. */
+/** See replace() in virtual-globals.ts. */
 type Replace = <Args extends unknown[]>(
   owner: object,
   key: string,
@@ -122,7 +122,7 @@ function noticeOthers(replace: Replace): void {
 function signsRandomly(given: unknown): boolean {
   const { key = given, padding } = Object(given)
   if (padding === crypto.constants.RSA_PKCS1_PSS_PADDING) return true
-  // A CryptoKey.
+  // Only a Web Crypto CryptoKey has `algorithm`.
   if (key.algorithm !== undefined) return !/^(Ed|RSASSA)/.test(key.algorithm.name)
   const parsed = key instanceof crypto.KeyObject ? key : crypto.createPrivateKey(given as string)
   return !['ed25519', 'ed448', 'rsa'].includes(parsed.asymmetricKeyType as string)

@@ -1,4 +1,4 @@
-// Tracks the pending appends and calls of one process. It adds no handler to their promises, because that would hide unhandled
+// Tracks the pending feed appends and other calls of one process. It adds no handler to their promises, because that would hide unhandled
 // rejections, and change the order of the run.
 
 import { inspect } from 'node:util'
@@ -24,7 +24,7 @@ export class OpenWork {
   #works: Work[] = []
   #countMax = GATHERED_MIN
 
-  /** Has the arguments of noteWork(). */
+  /** Tracks a call. It takes the same arguments as noteWork(). */
   add(promise: unknown, method: unknown, describe: () => string): void {
     if (promise instanceof Promise) this.watch(promise, method, describe)
   }

@@ -28,7 +28,7 @@ export function replaceRareClocks(replace: Replace): void {
   for (const key of ['wait', 'waitAsync']) {
     replace(Atomics, key, (realm, [, , , ms], real) => {
       if (Number.isFinite(ms) && Number(ms) > 0) {
-        realm.handlers.leave(realm, `time in Atomics.${key}()`, true)
+        realm.handlers.beginRealIo(realm, `time in Atomics.${key}()`, true)
       }
       return real()
     })

@@ -36,7 +36,7 @@ export function watchRealIo(): () => void {
       const what = type === 'PROMISE' ? undefined : REAL_IO.get(type)
       if (what === undefined) return
       const realm = currentRealm()
-      realm?.handlers.leave(realm, what)
+      realm?.handlers.beginRealIo(realm, what)
     },
   }).enable()
   return () => void hook.disable()

@@ -28,7 +28,7 @@ export interface RealmHandlers {
    * @param what for example `files`.
    * @param canStop whether the handler may throw to prevent it.
    */
-  leave(realm: Realm, what: string, canStop?: boolean): void
+  beginRealIo(realm: Realm, what: string, canStop?: boolean): void
   /** The realm uses a socket of `lyre/zeromq`. */
   useSockets?(): void
   /** The realm used random numbers that the seed does not decide. @param call for example `generatePrime()`. */
@@ -45,7 +45,7 @@ export interface RealmHandlers {
     method: unknown,
     args: Parameters<typeof fetch>,
   ): Promise<Response> | undefined
-  /** The realm began an append or a call. */
+  /** The realm began work that a crash can interrupt, such as an append to a feed or a service call. */
   begin(realm: Realm, ...work: Parameters<WorkWatcher>): void
   /** Stops virtual time until real work is done. The run then calls each `done`, in the order of the hold() calls. */
   hold(work: Promise<unknown>, done: () => void): void

@@ -26,14 +26,15 @@ export class Recorder implements HistoryObserver {
   }
 
   action({ node, action }: ActionRecord): void {
-    const tell = (text: string) => this.#report(`${node.machine} ${text}`)
+    const report = (text: string) => this.#report(`${node.machine} ${text}`)
     if (action.type === 'whisper') {
-      tell(
+      report(
         `whispered ${quote(action.content)} to ${this.#machines.get(action.uuid) ?? action.uuid}`,
       )
-    } else if (action.type === 'shout') tell(`shouted ${quote(action.content)} to ${action.group}`)
-    else if (action.type === 'value') tell(`set ${action.key} to ${quoteValue(action.value)}`)
-    else tell(`called ${action.type}(${'group' in action ? JSON.stringify(action.group) : ''})`)
+    } else if (action.type === 'shout')
+      report(`shouted ${quote(action.content)} to ${action.group}`)
+    else if (action.type === 'value') report(`set ${action.key} to ${quoteValue(action.value)}`)
+    else report(`called ${action.type}(${'group' in action ? JSON.stringify(action.group) : ''})`)
   }
 
   event({ node, event }: EventRecord): void {
@@ -66,7 +67,7 @@ function quoteValue(value: unknown): string {
   return quote([Buffer.from(JSON.stringify(value) ?? 'undefined')])
 }
 
-/** The readable part of some content. A hash stands for the rest. */
+/** The readable part of some content. A hash identifies the rest. */
 function quote(frames: Frames): string {
   const bytes = Buffer.concat(frames)
   const text = bytes.toString('latin1', 0, SHOWN_MAX)

@@ -51,7 +51,7 @@ export class Reporter {
 
   progress(ofMs: number): void {
     const virtualMs = this.#simulation.now
-    this.#narrator?.look(virtualMs)
+    this.#narrator?.poll(virtualMs)
     this.#watch.progress?.({ virtualMs: Math.min(virtualMs, ofMs), ofMs })
   }
 

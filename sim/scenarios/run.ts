@@ -7,18 +7,18 @@ import { drawSchedule } from '../runs/draw.ts'
 import { readFaults, SCENARIO_FAULTS } from '../runs/faults/faults.ts'
 import { checkSchedule, endOf } from '../runs/faults/schedule.ts'
 import type { ScheduledFault } from '../runs/faults/scheduled-fault.ts'
-import { Player } from '../runs/player.ts'
-import type { Stage } from '../runs/stage.ts'
+import { FaultPlayer } from '../runs/player.ts'
+import type { FaultTarget } from '../runs/stage.ts'
 import { planWifi } from '../runs/wifi.ts'
 import { Simulation } from '../simulation.ts'
 import { turn } from '../world/event-loop-turn.ts'
 import { MachineClock } from '../world/machines.ts'
 import { Random } from '../world/random.ts'
 import { Admission } from './admission.ts'
-import { Ambushes, addAmbushes, isAmbush } from './ambush.ts'
-import { type AnyCopy, Cast } from './cast.ts'
+import { addDiskTriggeredCrashes, CrashTriggers, isDiskTriggered } from './ambush.ts'
+import { type AnyCopy, ScenarioDefinition } from './cast.ts'
 import type { Broken } from './checks.ts'
-import { Deaths } from './deaths.ts'
+import { CrashLosses } from './deaths.ts'
 import { installVirtualGlobals } from './globals.ts'
 import { Internet } from './internet.ts'
 import { describeRealIo, watchRealIo } from './real-io.ts'
@@ -48,10 +48,10 @@ const TIME_MS_MAX = 1e12
 const CONNECT_MS = 10
 /** The most random jitter that is added to each start, so that the timers of the programs do not fire together. */
 const START_GAP_MS = 200
-/** While airtime use is above this, the next node waits, in steps. After one wait of JAM_MS_MAX, later nodes no longer wait. */
-const JAMMED_SHARE = 0.9
-const JAM_STEP_MS = 200
-const JAM_MS_MAX = 10_000
+/** While airtime use is above this, the next node waits, in steps. After one wait of SATURATION_WAIT_MS_MAX, later nodes no longer wait. */
+const SATURATED_SHARE = 0.9
+const SATURATION_STEP_MS = 200
+const SATURATION_WAIT_MS_MAX = 10_000
 /** A trial ends early if the channel stays saturated this long, and for a third of its measurement. Saturated runs are the slowest. */
 const FULL_MS_MIN = 20_000
 /** The time from the last start to the measurement. */
@@ -110,7 +110,7 @@ export function planScenario(
     random: random.fork('schedule'),
     ms: stormMs,
   })
-  const drawn = addAmbushes(timed, machines, random.fork('ambushes'))
+  const drawn = addDiskTriggeredCrashes(timed, machines, random.fork('ambushes'))
   const schedule = spareMoment(drawn, scenario.options.time, seed, stormMs)
   const spared = new Map(copies.map(({ name, settings }) => [name, settings.spared]))
   return { ...plan, schedule: spare(schedule, spared) }
@@ -145,15 +145,15 @@ class ScenarioRun {
   readonly #realm: Realm
   readonly #internet: Internet
   readonly #admission: Admission
-  readonly #cast: Cast
+  readonly #definition: ScenarioDefinition
   #calmAt: number
-  #ambushes: Ambushes | undefined
+  #crashTriggers: CrashTriggers | undefined
   /** When each copy starts in a trial of the capacity. */
   readonly #startsAt: readonly number[]
   readonly #played: ScheduledFault[] = []
   readonly #warnings = new Map<string, string>()
   readonly #realRandomness = new Map<string, string>()
-  readonly #deaths = new Deaths()
+  readonly #crashLosses = new CrashLosses()
   /** Real work for which virtual time waits. */
   #held: { readonly work: Promise<unknown>; readonly done: () => void }[] = []
   /** Whether code of a program may have run since the checks were evaluated. */
@@ -176,42 +176,46 @@ class ScenarioRun {
     this.#plan = plan
     this.#simulation = simulation
     this.#reporter = new Reporter(simulation, watch)
-    simulation.observe(this.#deaths)
+    simulation.observe(this.#crashLosses)
     const random = simulation.random.fork('scenario')
     const clock = trueClock(simulation, startMs)
     this.#realm = new Realm({ name: 'scenario', clock, random }, handlers)
     this.#internet = new Internet({
       realm: this.#realm,
-      workOf: (name) => this.#deaths.workOf(name),
+      workOf: (name) => this.#crashLosses.workOf(name),
       record: (describe) => this.#reporter.record(describe),
     })
     const calm = () => simulation.now >= this.#calmAt
     const isUndisturbed = () => this.#played.length === 0 || calm()
-    const blocked = () => outside(() => this.#ambushes?.strikeNow())
+    const blocked = () => outside(() => this.#crashTriggers?.fireNow())
     const admission = new Admission(simulation)
     this.#admission = admission
-    this.#cast = new Cast(
+    this.#definition = new ScenarioDefinition(
       scenario,
       { simulation, admission, handlers, calm, isUndisturbed, blocked },
       this.#realm,
       plan.capacity,
     )
-    this.#startsAt = drawStarts(plan.capacity ? this.#cast.copies.size : 0, random.fork('starts'))
+    this.#startsAt = drawStarts(
+      plan.capacity ? this.#definition.copies.size : 0,
+      random.fork('starts'),
+    )
     const stormAt = plan.capacity ? (this.#startsAt.at(-1) as number) + SETTLE_MS : 0
     this.#calmAt = Math.max(stormAt + plan.stormMs, endOf(plan.schedule))
   }
 
   get copies(): AnyCopy[] {
-    return [...this.#cast.copies.values()]
+    return [...this.#definition.copies.values()]
   }
 
   async play({ untilMs = Number.POSITIVE_INFINITY, begin }: RunOptions): Promise<ScenarioVerdict> {
     const { schedule, calmMs } = this.#plan
     const unwatch = watchRealIo()
     try {
-      checkSchedule(schedule, [...this.#cast.copies.keys()])
-      await this.#cast.load()
-      if (this.#admission.isWanted) await this.#admission.install([...this.#cast.copies.keys()])
+      checkSchedule(schedule, [...this.#definition.copies.keys()])
+      await this.#definition.load()
+      if (this.#admission.isWanted)
+        await this.#admission.install([...this.#definition.copies.keys()])
       if (this.#plan.capacity !== undefined) await this.#playTrial()
       else for (const copy of this.copies) copy.start()
       await turn()
@@ -237,13 +241,13 @@ class ScenarioRun {
       this.#played.push(fault)
       this.#reporter.played(fault)
     }
-    const player = new Player(this.#stage(), { played })
-    const strike = (crash: ScheduledFault) => {
+    const player = new FaultPlayer(this.#faultTarget(), { played })
+    const fire = (crash: ScheduledFault) => {
       if (crash.at + crash.ms <= this.#calmAt) player.play([crash])
     }
-    this.#ambushes = new Ambushes(simulation, schedule.filter(isAmbush), strike)
-    simulation.observe(this.#ambushes)
-    player.play(schedule.filter((fault) => !isAmbush(fault)))
+    this.#crashTriggers = new CrashTriggers(simulation, schedule.filter(isDiskTriggered), fire)
+    simulation.observe(this.#crashTriggers)
+    player.play(schedule.filter((fault) => !isDiskTriggered(fault)))
   }
 
   /** Starts one copy after the other, and measures airtime when the network has settled. */
@@ -253,7 +257,7 @@ class ScenarioRun {
     for (const [index, copy] of this.copies.entries()) {
       await this.#pass((this.#startsAt[index] as number) + lateMs)
       const waitedMs: number = index > 0 && mayClear ? await this.#awaitClearAir() : 0
-      mayClear &&= waitedMs < JAM_MS_MAX
+      mayClear &&= waitedMs < SATURATION_WAIT_MS_MAX
       lateMs += waitedMs
       this.#calmAt += waitedMs
       if (this.#isOver) return
@@ -276,7 +280,7 @@ class ScenarioRun {
     while (!this.#isOver && simulation.now + SLICE_MS <= endAt) {
       const beforeMs = usedMs()
       await this.#pass(simulation.now + SLICE_MS)
-      this.#fullMs = usedMs() - beforeMs > JAMMED_SHARE * SLICE_MS ? this.#fullMs + SLICE_MS : 0
+      this.#fullMs = usedMs() - beforeMs > SATURATED_SHARE * SLICE_MS ? this.#fullMs + SLICE_MS : 0
       if (this.#fullMs < fullMsMax || capacity?.count === 1) continue
       const text = `the air has not cleared for ${this.#fullMs / 1_000} s`
       this.#fail({ kind: 'always', check: 'the air clears', text })
@@ -290,9 +294,13 @@ class ScenarioRun {
     let waitedMs = 0
     do {
       simulation.airtime({ reset: true })
-      await this.#pass(simulation.now + JAM_STEP_MS)
-      waitedMs += JAM_STEP_MS
-    } while (waitedMs < JAM_MS_MAX && !this.#isOver && simulation.airtime().mean > JAMMED_SHARE)
+      await this.#pass(simulation.now + SATURATION_STEP_MS)
+      waitedMs += SATURATION_STEP_MS
+    } while (
+      waitedMs < SATURATION_WAIT_MS_MAX &&
+      !this.#isOver &&
+      simulation.airtime().mean > SATURATED_SHARE
+    )
     return waitedMs
   }
 
@@ -312,7 +320,7 @@ class ScenarioRun {
       // The simulation calls this after all events of one instant, so checks see no intermediate state.
       const isPaused = () => {
         if (this.#held.length > 0) return true
-        isEnded = this.#hasRun ? this.#checker() || isDone() : this.#isOver
+        isEnded = this.#hasRun ? this.#runChecks() || isDone() : this.#isOver
         return isEnded || isSliceOver
       }
       await simulation.runUntil(isPaused, { timeoutMs: 2 * SLICE_MS })
@@ -331,13 +339,13 @@ class ScenarioRun {
   }
 
   /** @returns whether the run is over. */
-  #checker(): boolean {
+  #runChecks(): boolean {
     this.#hasRun = false
     // Detects whether a program ran: the simulation runs microtasks only after it has called one, and most steps call none.
     void Promise.resolve().then(() => {
       this.#hasRun = true
     })
-    if (!this.#isOver) this.#fail(this.#realm.run(() => this.#cast.checks.checkNow()))
+    if (!this.#isOver) this.#fail(this.#realm.run(() => this.#definition.checks.checkNow()))
     return this.#isOver
   }
 
@@ -345,7 +353,7 @@ class ScenarioRun {
   async #finish(lateAt: number): Promise<void> {
     let open: Broken | undefined
     const isSettled = () => {
-      open = this.#realm.run(() => this.#cast.checkEnd())
+      open = this.#realm.run(() => this.#definition.checkEnd())
       return open === undefined
     }
     if (this.#isOver || isSettled()) return
@@ -355,9 +363,9 @@ class ScenarioRun {
 
   #fail(broken: Broken | undefined): void {
     if (broken === undefined || this.#failure !== undefined) return
-    // The function of the scenario can fail before there is a cast.
-    const problems = this.#cast?.problems() ?? []
-    const deaths = this.#deaths.harmful
+    // The function of the scenario can throw before `#definition` is assigned.
+    const problems = this.#definition?.problems() ?? []
+    const deaths = this.#crashLosses.harmful
     const requests = this.#internet.hits
     this.#failure = {
       ...broken,
@@ -371,11 +379,11 @@ class ScenarioRun {
 
   /** @param hasTime whether the scenario has the option `time`. */
   #handlers(zone: TimeZone | undefined, hasTime: boolean): RealmHandlers {
-    const programOf = (name: string) => this.#cast?.copies.get(name)?.settings.program ?? name
+    const programOf = (name: string) => this.#definition?.copies.get(name)?.settings.program ?? name
     return {
       zone,
       threw: ({ name }, error) => {
-        const program = this.#cast.copies.get(name)?.settings.program
+        const program = this.#definition.copies.get(name)?.settings.program
         const stack = userStack(error)
         this.#fail({
           kind: 'error',
@@ -395,7 +403,7 @@ class ScenarioRun {
         this.#reporter.print(name, text)
       },
       note: ({ name }, describe) => this.#reporter.record(() => `${name} ${describe()}`),
-      leave: ({ name }, what) => {
+      beginRealIo: ({ name }, what) => {
         const who = programOf(name)
         if (this.#warnings.has(`${who} ${what}`)) return
         const warning = describeRealIo(who, what, userSite())
@@ -413,28 +421,28 @@ class ScenarioRun {
         this.#hint ??= `${programOf(realm.name)} reads the date, but each run begins on 1 January at 00:00 UTC. Give scenario() the option time: 'random'`
       },
       fetch: (realm, ...call) => {
-        const servers = this.#cast?.copies.get(realm.name)?.settings.servers
+        const servers = this.#definition?.copies.get(realm.name)?.settings.servers
         return servers && this.#internet.fetch(realm, servers, ...call)
       },
-      begin: ({ name }, ...work) => this.#deaths.workOf(name).add(...work),
+      begin: ({ name }, ...work) => this.#crashLosses.workOf(name).add(...work),
       hold: (work, done) => this.#held.push({ work, done }),
     }
   }
 
-  #stage(): Stage {
+  #faultTarget(): FaultTarget {
     const simulation = this.#simulation
-    const { copies } = this.#cast
+    const { copies } = this.#definition
     return {
       simulation,
       nodeOf: (machine) => copies.get(machine)?.lyre,
-      crash: (machine, by, comeback) => (copies.get(machine) as AnyCopy).crash(by, comeback),
+      crash: (machine, by, kept) => (copies.get(machine) as AnyCopy).crash(by, kept),
       disturbRequests: (fault) => this.#internet.disturb(fault),
     }
   }
 
   #verdict(isStopped: boolean): ScenarioVerdict {
     const simulation = this.#simulation
-    const { checks, copies } = this.#cast
+    const { checks, copies } = this.#definition
     const failure = this.#failure
     const realRandomness = [...this.#realRandomness.values()]
     const isPassed = failure === undefined && !isStopped && this.#plan.capacity === undefined
@@ -449,9 +457,9 @@ class ScenarioRun {
       ...(this.#plan.wifi !== undefined && { airtime: simulation.airtime() }),
       checks: checks.names,
       sometimes: checks.hits,
-      warnings: [...this.#warnings.values(), ...(isPassed ? this.#cast.failingLoops() : [])],
+      warnings: [...this.#warnings.values(), ...(isPassed ? this.#definition.failingLoops() : [])],
       ...(this.#hint !== undefined && { hint: this.#hint }),
-      ...(this.#cast.hasFiles && { hasFiles: true }),
+      ...(this.#definition.hasFiles && { hasFiles: true }),
       ...(realRandomness.length > 0 && { realRandomness }),
       played: this.#played,
       plan: this.#plan,

@@ -61,7 +61,7 @@ export function ownSites({ stack }: { readonly stack?: unknown }): string[] {
 /** The package that the user's own code has called: the outermost one on the current stack. */
 export function calledPackage(): string | undefined {
   const limit = Error.stackTraceLimit
-  // Each module that loads another has two frames.
+  // No limit, because each level of nested imports adds two frames.
   Error.stackTraceLimit = Number.POSITIVE_INFINITY
   const places = framesOf(new Error().stack).filter(isOfUser).map(placeOf)
   Error.stackTraceLimit = limit

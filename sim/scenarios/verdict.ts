@@ -50,7 +50,7 @@ export interface ScenarioFailure {
   /** The problems that nodes had at that time, if there were any. */
   readonly problems?: readonly ProgramProblem[]
   /** The latest crashes that lost data or interrupted a call, if there were any. */
-  readonly deaths?: readonly ProgramDeath[]
+  readonly deaths?: readonly ProgramCrash[]
   /** The latest requests of fetch() that a fault has hit, if there were any. */
   readonly requests?: readonly HitRequest[]
   /** The last error with a stack that a program has printed, if there was one. */
@@ -73,7 +73,7 @@ export interface HitRequest {
 }
 
 /** The data and the unfinished calls that a copy of a program lost in a crash. */
-export interface ProgramDeath {
+export interface ProgramCrash {
   /** Virtual milliseconds. */
   readonly at: number
   /** The name of the copy. */

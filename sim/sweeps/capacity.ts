@@ -19,7 +19,7 @@ interface Load {
 export const PLAYED_MAX = 128
 /** A load that is this close to the wanted one ends the search. */
 const CLOSE = 0.01
-/** A count that is within this share of the true one ends it, too. */
+/** The search also ends when the count is known to within this fraction. */
 const PRECISION = 0.02
 /** Above this load the channel is saturated, so the load does not show how far demand exceeds capacity. */
 const FULL = 0.95

@@ -112,7 +112,7 @@ function seedsOf(seeds: CheckOptions['seeds'] = SCENARIO_SEEDS): Seeds {
   )
 }
 
-/** Test runners have their own class URL, so only `href` shows that a value is one. */
+/** Test runners have their own URL class, so a URL is recognized by its `href`. */
 function pathOf(file: unknown): string {
   const text: unknown = typeof file === 'string' ? file : Object(file).href
   if (typeof text !== 'string' || (text !== file && !text.startsWith('file:'))) {

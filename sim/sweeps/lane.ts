@@ -21,7 +21,7 @@ import {
 import type { WorkerPool } from './pool.ts'
 import { type Audience, type RunThread, ScenarioRefused, ThreadEnded } from './run-thread.ts'
 
-/** How far the search for a smaller failure has come. */
+/** The progress of shrinking a failure. */
 export interface Shrinking {
   readonly runs: number
   readonly faults: number
@@ -30,7 +30,7 @@ export interface Shrinking {
 /** How a run is played. */
 export interface PlayOptions {
   readonly twice?: boolean
-  /** Whether the time is over. A long run is interrupted then. */
+  /** Whether the time budget is used up. A long run is interrupted then. */
   isLate?(): boolean
 }
 
@@ -38,7 +38,7 @@ export interface PlayOptions {
 export interface ExamineOptions {
   /** Default: 100. */
   readonly runsMax?: number | undefined
-  /** Whether the time is over. The search then ends with the smallest failure so far. */
+  /** Whether the time budget is used up. The search then ends with the smallest failure so far. */
   isLate?(): boolean
   progress?(shrinking: Shrinking): void
 }
@@ -68,7 +68,7 @@ export class Lane {
    * Plays a run. With `twice`, it plays it again in the same thread, without the streams.
    * @throws UsageError if the scenario is wrong.
    */
-  async play(job: Job, audience: Audience, { twice, isLate }: PlayOptions = {}): Promise<Outcome> {
+  async play(job: Job, listener: Audience, { twice, isLate }: PlayOptions = {}): Promise<Outcome> {
     const beganAt = performance.now()
     let progress: AnyProgress | undefined
     let verdict: AnyVerdict | undefined
@@ -76,13 +76,13 @@ export class Lane {
     let isCut = false
     const watch = (seen: AnyProgress) => {
       if (verdict === undefined) progress = seen
-      audience.progress?.(seen)
+      listener.progress?.(seen)
       longAt ??= performance.now() + LONG_RUN_MS
       isCut = performance.now() >= longAt && isLate?.() === true
       if (isCut) void this.#thread?.end()
     }
     try {
-      verdict = await this.#play(job, { ...audience, progress: watch })
+      verdict = await this.#play(job, { ...listener, progress: watch })
       if (!twice) return { type: 'ended', verdict }
       return { type: 'ended', verdict, twin: await this.#play(job, { progress: watch }) }
     } catch (error) {
@@ -124,19 +124,19 @@ export class Lane {
   }
 
   async #differenceOf({ plan, warnings }: ScenarioVerdict): Promise<Difference> {
-    const record = async (play: (audience: Audience) => Promise<AnyVerdict>) => {
+    const record = async (play: (listener: Audience) => Promise<AnyVerdict>) => {
       const records: ScenarioRecord[] = []
       const trace = (text: string) => {
         for (const line of text.trimEnd().split('\n')) records.push(JSON.parse(line))
       }
       return { verdict: await play({ streams: { trace } }), records }
     }
-    const one = await record((audience) => this.#playFresh({ plan }, audience))
-    const other = await record((audience) => this.#playFresh({ plan }, audience))
+    const one = await record((listener) => this.#playFresh({ plan }, listener))
+    const other = await record((listener) => this.#playFresh({ plan }, listener))
     if (!isSame(one.verdict, other.verdict)) {
       return { cause: 'outside', where: firstDifference(one.records, other.records) }
     }
-    const used = await record((audience) => this.#play({ plan }, audience))
+    const used = await record((listener) => this.#play({ plan }, listener))
     // With real I/O, two fresh runs may be the same by chance.
     const hasRealIo = warnings.some(isAboutRealIo)
     const cause = hasRealIo || isSame(one.verdict, used.verdict) ? 'outside' : 'modules'
@@ -182,23 +182,23 @@ export class Lane {
     return { verdict: failure.verdict, faultsBefore: schedule.length, runs, isMinimal }
   }
 
-  async #play(job: Job, audience: Audience): Promise<AnyVerdict> {
+  async #play(job: Job, listener: Audience): Promise<AnyVerdict> {
     if (this.#thread?.isEnded !== false) this.#thread = await this.#pool.open()
-    return await this.#playIn(this.#thread, job, audience)
+    return await this.#playIn(this.#thread, job, listener)
   }
 
-  async #playFresh({ plan }: Pick<AnyVerdict, 'plan'>, audience: Audience = {}) {
+  async #playFresh({ plan }: Pick<AnyVerdict, 'plan'>, listener: Audience = {}) {
     const thread = await this.#pool.open()
     try {
-      return await this.#playIn(thread, { plan }, audience)
+      return await this.#playIn(thread, { plan }, listener)
     } finally {
       await thread.end()
     }
   }
 
-  async #playIn(thread: RunThread, job: Job, audience: Audience): Promise<AnyVerdict> {
+  async #playIn(thread: RunThread, job: Job, listener: Audience): Promise<AnyVerdict> {
     try {
-      return await thread.play(job, this.#untilMs, audience)
+      return await thread.play(job, this.#untilMs, listener)
     } catch (error) {
       if (!(error instanceof ScenarioRefused)) throw error
       throw new UsageError(`${this.#pool.scenario}, seed ${seedOf(job)}: ${error.message}`)
@@ -210,7 +210,7 @@ function seedOf(job: Job): number {
   return ('plan' in job ? job.plan : job.settings).seed
 }
 
-/** The result of some work, or what was known before if a thread ends. */
+/** Returns the result of `work`, or `known` if its thread ends first. */
 async function unlessEnded<Result>(known: Result, work: () => Promise<Result>): Promise<Result> {
   try {
     return await work()

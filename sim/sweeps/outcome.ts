@@ -50,7 +50,7 @@ export interface ShrunkRun<Verdict = AnyVerdict> {
   readonly isMinimal: boolean
 }
 
-/** The result in a word. */
+/** The status of a seed. */
 export type Ending = 'passed' | 'failed' | 'stopped' | 'nondeterministic' | 'interrupted' | 'died'
 
 /** If two runs of a seed differ, their verdicts do not count. */

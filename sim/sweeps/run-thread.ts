@@ -71,7 +71,7 @@ export class RunThread {
   readonly #createdAt = performance.now()
   #hangMs: number | undefined
   #watchdog: Watchdog | undefined
-  #audience: Audience = {}
+  #listener: Audience = {}
   #work: { resolve(verdict?: AnyVerdict): void; reject(error: Error): void } | undefined
   #ended: Error | undefined
 
@@ -107,10 +107,10 @@ export class RunThread {
   }
 
   /** Plays one run. @throws ScenarioRefused, ThreadEnded */
-  async play(job: Job, untilMs: number, audience: Audience): Promise<AnyVerdict> {
+  async play(job: Job, untilMs: number, listener: Audience): Promise<AnyVerdict> {
     if (this.#ended !== undefined) throw this.#ended
-    this.#audience = audience
-    this.#worker.postMessage({ job, untilMs, streams: Object.keys(audience.streams ?? {}) })
+    this.#listener = listener
+    this.#worker.postMessage({ job, untilMs, streams: Object.keys(listener.streams ?? {}) })
     return (await this.#begin()) as AnyVerdict
   }
 
@@ -159,7 +159,7 @@ export class RunThread {
     if (message.type === 'started') this.#started(message.protocol)
     else if (message.type === 'loaded') this.#finish()?.resolve()
     else if (message.type === 'verdict') this.#finish()?.resolve(message.verdict)
-    else if (message.type === 'progress') this.#audience.progress?.(message.progress)
+    else if (message.type === 'progress') this.#listener.progress?.(message.progress)
     else if (message.type === 'lines') void this.#write(message.stream, message.text)
     else if (message.type === 'exiting')
       void this.end(`it calls process.exit()${placeIn(message.stack)}`)
@@ -178,7 +178,7 @@ export class RunThread {
   }
 
   async #write(stream: Stream, text: string): Promise<void> {
-    await this.#audience.streams?.[stream]?.(text)
+    await this.#listener.streams?.[stream]?.(text)
     Atomics.sub(this.#shared, SHARED.waiting, 1)
     Atomics.notify(this.#shared, SHARED.waiting)
   }

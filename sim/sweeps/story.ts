@@ -9,7 +9,7 @@ import { ownSites } from '../scenarios/stacks.ts'
 import { describeTime } from '../scenarios/time/start.ts'
 import type {
   HitRequest,
-  ProgramDeath,
+  ProgramCrash,
   ScenarioFailure,
   ScenarioOutput,
   ScenarioVerdict,
@@ -29,7 +29,7 @@ import type { Totals } from './totals.ts'
 
 export { describeInstant }
 
-/** The first words of a report. */
+/** The status word with which a report begins. */
 export const WORDS: Readonly<Record<Ending, string>> = {
   passed: 'PASSED',
   stopped: 'STOPPED',
@@ -249,7 +249,7 @@ function printedLines({ at, name, text }: ScenarioOutput): string[] {
   ]
 }
 
-function deathLines({ at, name, by, files, unfinished }: ProgramDeath): string[] {
+function deathLines({ at, name, by, files, unfinished }: ProgramCrash): string[] {
   const work = unfinished.map(
     ({ text, site, isAwaited }) =>
       `${text} at ${site} ${isAwaited ? '' : 'was not awaited, and '}had not finished`,

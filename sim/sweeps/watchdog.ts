@@ -21,7 +21,7 @@ export const WATCH_GAP_MS = 250
 /** A process with a smaller share of a processor is idle. */
 const IDLE_SHARE = 0.02
 /** A virtual second, or the loading of a file, may take this many times as long as one callback. */
-const PATIENCE = 6
+const LIMIT_FACTOR = 6
 
 /** Watches one piece of work of one thread. */
 export class Watchdog {
@@ -48,7 +48,7 @@ export class Watchdog {
     this.#waitedMs = isStuck ? this.#waitedMs + (isIdle ? wallMs : 0) : 0
     this.#last = interval
     if (this.#loopedMs >= this.#limitMs) return 'loops'
-    if (this.#crawledMs >= PATIENCE * this.#limitMs) return 'crawls'
-    return this.#waitedMs >= PATIENCE * this.#limitMs ? 'waits' : undefined
+    if (this.#crawledMs >= LIMIT_FACTOR * this.#limitMs) return 'crawls'
+    return this.#waitedMs >= LIMIT_FACTOR * this.#limitMs ? 'waits' : undefined
   }
 }

@@ -86,19 +86,19 @@ function inverted(key: Uint8Array): Uint8Array {
 /** XORs the message with a repeating 32-byte pad, so that any plaintext on the wire stands out, and appends an authentication tag. */
 const cipher: Cipher = {
   seal(message, nonce, key) {
-    const once = mix(key, nonce)
+    const pad = mix(key, nonce)
     const sealed = new Uint8Array(message.length + TAG_BYTES)
     sealed.set(message)
-    sealed.set(tagOf(message, once), message.length)
-    hide(sealed, message.length, once)
+    sealed.set(tagOf(message, pad), message.length)
+    hide(sealed, message.length, pad)
     return sealed
   },
   open(sealed, nonce, key) {
     if (sealed.length < TAG_BYTES) return undefined
-    const once = mix(key, nonce)
+    const pad = mix(key, nonce)
     const message = sealed.slice(0, -TAG_BYTES)
-    hide(message, message.length, once)
-    const tag = tagOf(message, once)
+    hide(message, message.length, pad)
+    const tag = tagOf(message, pad)
     return tag.every((octet, index) => octet === sealed[message.length + index])
       ? message
       : undefined
@@ -106,14 +106,14 @@ const cipher: Cipher = {
 }
 
 /** XORs the first `count` bytes with the pad `once`. A second call restores them. */
-function hide(bytes: Uint8Array, count: number, once: Uint8Array): void {
+function hide(bytes: Uint8Array, count: number, pad: Uint8Array): void {
   for (let index = 0; index < count; index++) {
-    bytes[index] = (bytes[index] as number) ^ (once[index % once.length] as number)
+    bytes[index] = (bytes[index] as number) ^ (pad[index % pad.length] as number)
   }
 }
 
-function tagOf(message: Uint8Array, once: Uint8Array): Uint8Array {
-  const hash = mix(once, message)
+function tagOf(message: Uint8Array, pad: Uint8Array): Uint8Array {
+  const hash = mix(pad, message)
   // Each half of the hash depends on half of the bytes only.
   return hash.subarray(TAG_BYTES).map((octet, index) => octet ^ (hash[index] as number))
 }

@@ -95,7 +95,7 @@ export class VirtualSocket implements DatagramSocket, OpenSocket {
       const bound = this.address === '0.0.0.0' ? card.address : this.address
       const address = isLocal ? '127.0.0.1' : bound
       const from = { address, port: this.port }
-      const flight = new Flight(this, { bytes: bytes.slice(), from, to, card })
+      const flight = new DatagramInFlight(this, { bytes: bytes.slice(), from, to, card })
       network.history.datagram('sent', flight)
       if (isMulticast) flight.toItself()
       else if (!isBroadcast) flight.toOne()
@@ -167,7 +167,7 @@ export class VirtualSocket implements DatagramSocket, OpenSocket {
     for (const datagram of waiting) this.receive(datagram)
   }
 
-  /** Chooses the card for an address. */
+  /** Chooses the network card through which to send to an address. */
   #cardTo(address: string): Card {
     const { machine, network } = this.process
     const [first] = machine.cards
@@ -187,7 +187,7 @@ export class VirtualSocket implements DatagramSocket, OpenSocket {
 }
 
 /** A datagram on its way. */
-class Flight implements ClockEntry {
+class DatagramInFlight implements ClockEntry {
   at = Number.POSITIVE_INFINITY
   queuedAt = Number.POSITIVE_INFINITY
   readonly socket: VirtualSocket
@@ -266,7 +266,7 @@ class Flight implements ClockEntry {
       return
     }
     if (this.#machine.sockets.has(this.to.port)) {
-      new Flight(this.socket, this, this.datagram).toItself()
+      new DatagramInFlight(this.socket, this, this.datagram).toItself()
     }
     this.#cross(air, 'all', () => this.#travelToAll())
   }
@@ -282,7 +282,8 @@ class Flight implements ClockEntry {
       }
     }
     for (const link of links) {
-      const flight = links.size === 1 ? this : new Flight(this.socket, this, this.datagram)
+      const flight =
+        links.size === 1 ? this : new DatagramInFlight(this.socket, this, this.datagram)
       flight.#link = link
       const { jitterUs } = link
       const jitter = jitterUs === 0 ? 0 : this.#machine.random.exponential(jitterUs)
@@ -365,7 +366,7 @@ class Flight implements ClockEntry {
   /** Delivers it, unless a partition or the link prevents that. */
   #reach(socket: OpenSocket): void {
     const { network, machine, node } = socket.process
-    if (machine === this.#machine || (network.harmless && !network.parted)) {
+    if (machine === this.#machine || (network.harmless && !network.isPartitioned)) {
       socket.receive(this)
       return
     }
@@ -377,11 +378,11 @@ class Flight implements ClockEntry {
       socket.receive(this)
       return
     }
-    this.#suffer(socket, network.path(this.#machine, machine))
+    this.#applyLinkFaults(socket, network.path(this.#machine, machine))
   }
 
   /** Applies the faults of a link. */
-  #suffer(socket: OpenSocket, path: Path): void {
+  #applyLinkFaults(socket: OpenSocket, path: Path): void {
     const { network, node } = socket.process
     if (this.#link !== undefined && !path.link.broadcast) {
       this.drop(node, 'broadcast')
@@ -396,10 +397,10 @@ class Flight implements ClockEntry {
       this.drop(node, loses)
       return
     }
-    let flight: Flight = this
+    let flight: DatagramInFlight = this
     if (damaged !== undefined) {
       const { from, to, card } = this
-      flight = new Flight(this.socket, { bytes: damaged, from, to, card }, this.datagram)
+      flight = new DatagramInFlight(this.socket, { bytes: damaged, from, to, card }, this.datagram)
       network.history.damaged(damaged)
     }
     if (lateUs > 0) flight.#later(socket, lateUs)

@@ -52,18 +52,18 @@ export function createHost(
         }
       },
       connect: (to, handlers: StreamHandlers) =>
-        End.dial(process, to).tell(handlers as EndHandlers),
+        End.dial(process, to).setHandlers(handlers as EndHandlers),
     },
     multicastDns: {
       async open(options, handlers) {
-        // The application may wait for this socket.
+        // Wakes the loop, because the application may be awaiting this socket.
         process.network.woke()
         return new VirtualMulticastDnsSocket(process, options, handlers)
       },
     },
     disk: createDisk(files),
     storage: createStorage(files),
-    channels: NOBODY,
+    channels: NO_CHANNELS,
     resolve: (name) =>
       new Promise((found, failed) => {
         process.network.clock.defer(() =>
@@ -80,7 +80,7 @@ export function createHost(
     random: (count) => random.bytes(count),
     prove: mix,
     async ciphers() {
-      // The application may wait for this.
+      // Wakes the loop, because the application may be awaiting this promise.
       process.network.woke()
       return createCiphers((count) => random.bytes(count))
     },
@@ -89,7 +89,7 @@ export function createHost(
 }
 
 /** Has no subscribers, because code outside the simulation must not influence it. */
-const NOBODY: Host['channels'] = { hasSubscribers: () => false, publish() {} }
+const NO_CHANNELS: Host['channels'] = { hasSubscribers: () => false, publish() {} }
 
 /** Looks up the name of a machine. */
 function addressOf({ network }: Process, name: string): string | undefined {

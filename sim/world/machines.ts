@@ -85,7 +85,7 @@ export class MachineClock {
     return ++this.#bootCount
   }
 
-  /** Ends the present boot. */
+  /** Powers off, so that the next boot() restarts the uptime. */
   cutPower(): void {
     this.#uptimeOffsetMs = undefined
   }

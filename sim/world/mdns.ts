@@ -30,8 +30,8 @@ export class VirtualMulticastDnsSocket implements MulticastDnsSocket {
     const shared = { port, shared: true, broadcast: true }
     const each = {
       receive: (bytes: Uint8Array, from: Address) => {
-        const said = decode(bytes)
-        if (said?.isForAll) handlers.receive(said.packet, from)
+        const envelope = decode(bytes)
+        if (envelope?.isForAll) handlers.receive(envelope.packet, from)
       },
       fail: (error: Error) => handlers.fail(error),
     }
@@ -55,21 +55,21 @@ export class VirtualMulticastDnsSocket implements MulticastDnsSocket {
 }
 
 /** A packet, and whether it was sent to the multicast group. As on Linux, unicast packets do not arrive here. */
-interface Said {
+interface Envelope {
   readonly packet: MdnsPacket
   readonly isForAll: boolean
 }
 
 /** Encodes a packet as JSON behind a checksum, which detects damage. */
-function encode(said: Said): Uint8Array {
-  const text = JSON.stringify(said, (_, value) =>
+function encode(envelope: Envelope): Uint8Array {
+  const text = JSON.stringify(envelope, (_, value) =>
     value instanceof Uint8Array ? { octets: [...value] } : value,
   )
   const bytes = utf8(text)
   return new Writer().u32(sumOf(bytes)).bytes(bytes).finish()
 }
 
-function decode(bytes: Uint8Array): Said | undefined {
+function decode(bytes: Uint8Array): Envelope | undefined {
   const [body, sum] = [bytes.subarray(4), new Writer().u32(sumOf(bytes.subarray(4))).finish()]
   if (bytes.length < 4 || sum.some((octet, index) => octet !== bytes[index])) return undefined
   return JSON.parse(fromUtf8(body), (_, value) =>

@@ -23,7 +23,7 @@ import {
 } from '../../src/node/transport/link.ts'
 import type { End } from './streams.ts'
 
-/** The first data of a link, like READY in ZMTP: the node's uuid, and the contact (session) that it begins or resumes. */
+/** The first data of a link, like READY in ZMTP: the node's uuid, and the session that it begins or resumes. */
 interface Greeting {
   readonly type: 'greeting'
   readonly uuid: Uuid
@@ -41,14 +41,14 @@ interface Greeting {
 type Control = LinkEvent | Greeting | { readonly type: 'ping'; readonly number: number }
 
 /** Data that travels in one piece. */
-interface Parcel {
+interface Chunk {
   readonly message: ZreMessage | undefined
   readonly control: Control | undefined
   /** Its approximate size as ZMTP. */
   readonly bytes: number
 }
 
-/** Approximate sizes as ZMTP: of a greeting with READY, a PING, a roll without ids, the header of a message, and the header of a frame. */
+/** Approximate sizes as ZMTP: of a greeting with READY, a PING, a ROLL without ids, the header of a message, and the header of a frame. */
 const READY_BYTES = 130
 const PING_BYTES = 11
 const ROLL_BYTES = 15
@@ -77,17 +77,17 @@ function greetingOf(
   const newToken = tokenOf(random(TOKEN_BYTES))
   const token = continues?.kept.token ?? newToken
   const received = continues?.received ?? 0
-  const contact = {
+  const session = {
     token,
     newToken,
     continues: continues !== undefined,
     received,
     jam: continues?.jam,
   }
-  return { type: 'greeting', uuid, ...contact, membership }
+  return { type: 'greeting', uuid, ...session, membership }
 }
 
-const PROMISES = { reportsProgress: true, keepsRoll: true, tellsStatus: true }
+const CAPABILITIES = { reportsProgress: true, keepsRoll: true, tellsStatus: true }
 
 interface MessageLinkOptions extends LinkOptions {
   readonly contactWith: ContactWith
@@ -100,10 +100,10 @@ class MessageLink extends Link {
   #deadline: number | undefined
   /** Our greeting. */
   #greeting: Greeting | undefined
-  #output: Parcel[] | undefined
-  #unread: Parcel[] | undefined
+  #output: Chunk[] | undefined
+  #unread: Chunk[] | undefined
   /** Unconfirmed messages, kept to be sent again. Undefined until keep() is called. */
-  #kept: Parcel[] | undefined
+  #kept: Chunk[] | undefined
   #keptFrom = 0
   outputBytes = 0
   unreadBytes = 0
@@ -147,7 +147,7 @@ class MessageLink extends Link {
     const agreement =
       token === undefined
         ? undefined
-        : { continues, token, told, read, ...PROMISES, jam: theirs.jam }
+        : { continues, token, told, read, ...CAPABILITIES, jam: theirs.jam }
     return { type: 'ready', uuid, sequence: undefined, agreement, claim }
   }
 
@@ -156,33 +156,33 @@ class MessageLink extends Link {
     const isKnown = known !== undefined && known.token === token
     const received = isKnown ? known.received : 0
     const { uuid: own, membership } = this.#options
-    const contact = { token, newToken: undefined, continues: isKnown, received, jam: known?.jam }
-    this.greet({ type: 'greeting', uuid: own, ...contact, membership })
+    const session = { token, newToken: undefined, continues: isKnown, received, jam: known?.jam }
+    this.greet({ type: 'greeting', uuid: own, ...session, membership })
     this.writeOutput()
   }
 
   receive(load: Uint8Array | object): void {
     if (!this.live) return
     const now = this.owner.hear(this)
-    const parcel = load instanceof Uint8Array ? NO_ZMTP : (load as Parcel)
-    if (this.#unread === undefined) this.#unread = [parcel]
-    else this.#unread.push(parcel)
-    this.unreadBytes += parcel.bytes
-    this.owner.read(this, parcel.bytes, now)
+    const chunk = load instanceof Uint8Array ? NO_ZMTP : (load as Chunk)
+    if (this.#unread === undefined) this.#unread = [chunk]
+    else this.#unread.push(chunk)
+    this.unreadBytes += chunk.bytes
+    this.owner.read(this, chunk.bytes, now)
   }
 
   poll(): ZreMessage | LinkEvent | undefined {
     for (;;) {
-      const parcel = this.#unread?.shift()
-      if (parcel === undefined) {
+      const chunk = this.#unread?.shift()
+      if (chunk === undefined) {
         this.#unread = undefined
         return undefined
       }
-      const { message, control, bytes } = parcel
+      const { message, control, bytes } = chunk
       this.unreadBytes -= bytes
       if (message !== undefined) return this.#check(message, bytes)
       if (control?.type === 'ping') {
-        this.#tell({ type: 'pong', number: control.number }, PING_BYTES)
+        this.#sendControl({ type: 'pong', number: control.number }, PING_BYTES)
         this.readingSince = undefined
         continue
       }
@@ -210,23 +210,23 @@ class MessageLink extends Link {
     return bytes
   }
 
-  #queueMessage(parcel: Parcel): void {
-    this.#queue(parcel)
+  #queueMessage(chunk: Chunk): void {
+    this.#queue(chunk)
     if (this.#kept === undefined) return
-    this.#kept.push(parcel)
-    this.keptBytes += parcel.bytes
+    this.#kept.push(chunk)
+    this.keptBytes += chunk.bytes
   }
 
   protected ping(number: number): void {
-    this.#tell({ type: 'ping', number }, PING_BYTES)
+    this.#sendControl({ type: 'ping', number }, PING_BYTES)
   }
 
   protected reportProgress(): void {
-    this.#tell({ type: 'pong', number: undefined }, PING_BYTES)
+    this.#sendControl({ type: 'pong', number: undefined }, PING_BYTES)
   }
 
   sendRoll(command: RollCall | Roll): void {
-    this.#tell(command, ROLL_BYTES + ('ids' in command ? 4 * command.ids.length : 0))
+    this.#sendControl(command, ROLL_BYTES + ('ids' in command ? 4 * command.ids.length : 0))
   }
 
   protected get position(): number {
@@ -241,7 +241,7 @@ class MessageLink extends Link {
     const kept = this.#kept ?? []
     let count = 0
     for (; count < kept.length && this.#keptFrom < position; count++) {
-      const { bytes } = kept[count] as Parcel
+      const { bytes } = kept[count] as Chunk
       this.#keptFrom += bytes
       this.keptBytes -= bytes
     }
@@ -251,33 +251,33 @@ class MessageLink extends Link {
   repeat(other: KeptMessages, read: number): number {
     const { confirmed } = other
     const again = ((other as MessageLink).#kept ?? []).slice(read - confirmed)
-    for (const parcel of again) this.#queueMessage(parcel)
+    for (const chunk of again) this.#queueMessage(chunk)
     return again.filter(({ message }) => message !== undefined && isContent(message)).length
   }
 
   /** Sends at once, unless earlier messages still wait. */
-  #tell(control: Control, bytes: number): void {
-    const parcel: Parcel = { message: undefined, control, bytes }
-    if (this.#output === undefined) (this.stream as End).send(parcel, bytes)
-    else this.#queue(parcel)
+  #sendControl(control: Control, bytes: number): void {
+    const chunk: Chunk = { message: undefined, control, bytes }
+    if (this.#output === undefined) (this.stream as End).send(chunk, bytes)
+    else this.#queue(chunk)
   }
 
-  #queue(parcel: Parcel): void {
-    if (this.#output === undefined) this.#output = [parcel]
-    else this.#output.push(parcel)
-    this.outputBytes += parcel.bytes
+  #queue(chunk: Chunk): void {
+    if (this.#output === undefined) this.#output = [chunk]
+    else this.#output.push(chunk)
+    this.outputBytes += chunk.bytes
   }
 
   writeOutput(): void {
-    const parcels = this.#output
-    if (parcels === undefined) return
+    const chunks = this.#output
+    if (chunks === undefined) return
     this.#output = undefined
     this.outputBytes = 0
     const end = this.stream as End
     const { history } = end.process.network
-    for (const parcel of parcels) {
-      if (parcel.message !== undefined) history.message('written', end, parcel.message)
-      end.send(parcel, parcel.bytes)
+    for (const chunk of chunks) {
+      if (chunk.message !== undefined) history.message('written', end, chunk.message)
+      end.send(chunk, chunk.bytes)
     }
   }
 
@@ -303,12 +303,12 @@ function closed(rule: string, text: string): LinkEvent {
   return { type: 'closed', error: new WireError(rule, text) }
 }
 
-const NO_ZMTP: Parcel = {
+const NO_ZMTP: Chunk = {
   message: undefined,
   control: closed('zmtp.md 2.1', 'this is not ZMTP'),
   bytes: 0,
 }
-const LATE: Parcel = {
+const LATE: Chunk = {
   message: undefined,
   control: closed('zmtp.md 4.5', 'no handshake in time'),
   bytes: 0,

@@ -1,4 +1,4 @@
-// The machines of a simulation, their subnets, and partitions. datagrams.ts and streams.ts carry data between them.
+// The machines of a simulation, their subnets, and partitions. datagrams.ts and tcp-connections.ts carry data between them.
 
 import { isNear } from '../../protocol/base/addresses.ts'
 import { NetworkError, UsageError } from '../../src/errors.ts'
@@ -286,7 +286,7 @@ export interface OpenSocket {
   vanish(): void
 }
 
-/** A TCP server of a process, which servers.ts implements. */
+/** A TCP server of a process, which tcp-servers.ts implements. */
 export interface OpenServer {
   readonly process: Process
   readonly address: string
@@ -296,12 +296,12 @@ export interface OpenServer {
   vanish(): void
 }
 
-/** A process's side of a TCP connection, which streams.ts implements. */
+/** A process's side of a TCP connection, which tcp-connections.ts implements. */
 export interface OpenConnection {
   /** The indexes of both machines. */
   readonly path: { readonly from: number; readonly to: number }
-  leadsBy(card: Card): boolean
-  strand(): void
+  usesCard(card: Card): boolean
+  blackhole(): void
   retry(): void
   reset(afterBytes?: number): void
   deny(): void
@@ -461,7 +461,7 @@ export class SimulatedNetwork {
     }
     if (this.#byAddress.has(address)) throw new UsageError(`the address ${address} is in use`)
     for (const process of machine.processes) {
-      for (const end of process.ends) if (end.leadsBy(card)) end.strand()
+      for (const end of process.ends) if (end.usesCard(card)) end.blackhole()
       if (card.isUp) for (const socket of process.sockets) socket.leave(card)
     }
     this.#byAddress.delete(card.address)
@@ -526,14 +526,14 @@ export class SimulatedNetwork {
     const before = this.#link
     this.#link = link
     for (const path of this.#allPaths()) if (path.link === before) path.link = link
-    this.#checker()
+    this.#updateLinkFlags()
     this.retry()
   }
 
   /** Gives a path its own settings. Undefined removes them. */
   setPath(from: SimulatedMachine, to: SimulatedMachine, link: PathSettings | undefined): void {
     this.path(from, to).link = link ?? this.#link
-    this.#checker()
+    this.#updateLinkFlags()
     this.retry()
   }
 
@@ -558,11 +558,11 @@ export class SimulatedNetwork {
   }
 
   /** Whether there is any partition. */
-  get parted(): boolean {
+  get isPartitioned(): boolean {
     return this.#partitions.length > 0
   }
 
-  part(partition: NetworkPartition): void {
+  addPartition(partition: NetworkPartition): void {
     this.#partitions.push(partition)
   }
 
@@ -570,7 +570,7 @@ export class SimulatedNetwork {
    * Ends one partition.
    * @returns false if it had ended before.
    */
-  unite(partition: NetworkPartition): boolean {
+  removePartition(partition: NetworkPartition): boolean {
     const others = this.#partitions.filter((other) => other !== partition)
     if (others.length === this.#partitions.length) return false
     this.#partitions = others
@@ -637,7 +637,7 @@ export class SimulatedNetwork {
   }
 
   /** Updates `mixed` and `harmless`. */
-  #checker(): void {
+  #updateLinkFlags(): void {
     this.mixed = false
     this.harmless = this.#link.harmless
     for (const { link, from, to } of this.#allPaths()) {

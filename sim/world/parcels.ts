@@ -1,30 +1,30 @@
 // The data that simulated connections carry, and the callbacks that receive it.
 
-import type { Cargo } from './retransmission.ts'
+import type { DataInFlight } from './retransmission.ts'
 
 /** Bytes, or a message of message-link.ts. */
-export type Load = Uint8Array | object
+export type Payload = Uint8Array | object
 
 /** The callbacks of a connection: like StreamHandlers of src/host/host.ts, except that they accept any kind of payload. */
 export interface EndHandlers {
   open(): void
-  receive(load: Load, bytes: number): void
+  receive(load: Payload, bytes: number): void
   drain(): void
   close(reason: string, nobodyListens?: boolean): void
 }
 
 /** A chunk of data or a control signal in flight. All types arrive in order, except `reset`. */
-export interface Parcel extends Cargo {
+export interface Chunk extends DataInFlight {
   readonly type: 'dial' | 'accept' | 'load' | 'end' | 'reset'
-  readonly load: Load | undefined
+  readonly load: Payload | undefined
   readonly bytes: number
-  /** When it arrives without loss. Infinity until it has crossed the air of a WiFi. */
+  /** When it arrives without loss. Infinity until it has been transmitted over WiFi. */
   arrivesUs: number
-  next: Parcel | undefined
+  next: Chunk | undefined
 }
 
-/** Creates a parcel that waits until the window has room. */
-export function waitingParcel(load: Load, bytes: number): Parcel {
+/** Creates a chunk that waits for space in the send window. */
+export function waitingChunk(load: Payload, bytes: number): Chunk {
   return {
     type: 'load',
     load,

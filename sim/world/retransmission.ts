@@ -15,9 +15,9 @@ interface RetryTimes {
 }
 
 /** For connecting: 1 s, 2 s, 4 s and so on. */
-export const DIAL_PATIENCE: RetryTimes = { firstUs: 1_000_000, wholeUs: 127_000_000 }
+export const DIAL_RETRY_TIMES: RetryTimes = { firstUs: 1_000_000, wholeUs: 127_000_000 }
 /** For data on an open connection. */
-export const LOAD_PATIENCE: RetryTimes = { firstUs: 200_000, wholeUs: 924_600_000 }
+export const DATA_RETRY_TIMES: RetryTimes = { firstUs: 200_000, wholeUs: 924_600_000 }
 
 /**
  * The time of the next attempt, or of giving up, in microseconds.
@@ -38,37 +38,37 @@ export function nextAttemptUs(
 }
 
 /** Data on a lossy link. Its bytes arrive in order, in packets that may each be lost. */
-export interface Cargo {
+export interface DataInFlight {
   /** When TCP got it, in microseconds. */
   readonly sentUs: number
   /** When it arrives if nothing is lost, in microseconds. */
   readonly arrivesUs: number
   /** Bytes that have not arrived. */
   missingBytes: number
-  readonly next: Cargo | undefined
+  readonly next: DataInFlight | undefined
 }
 
 /**
  * Delivers one packet. It contains as many bytes as fit, in order: data that was sent at the same time or, in a repeated packet,
  * all data that should have arrived by then.
  */
-export function carry(first: Cargo, againUs: number | undefined): void {
-  let roomBytes = PACKET_BYTES
-  for (let cargo: Cargo | undefined = first; cargo !== undefined; cargo = cargo.next) {
-    const isAboard =
-      againUs === undefined ? cargo.sentUs === first.sentUs : cargo.arrivesUs <= againUs
-    if (!isAboard || roomBytes === 0) break
-    const bytes = Math.min(roomBytes, cargo.missingBytes)
-    cargo.missingBytes -= bytes
-    roomBytes -= bytes
+export function deliverPacket(first: DataInFlight, againUs: number | undefined): void {
+  let freeBytes = PACKET_BYTES
+  for (let data: DataInFlight | undefined = first; data !== undefined; data = data.next) {
+    const isInPacket =
+      againUs === undefined ? data.sentUs === first.sentUs : data.arrivesUs <= againUs
+    if (!isInPacket || freeBytes === 0) break
+    const bytes = Math.min(freeBytes, data.missingBytes)
+    data.missingBytes -= bytes
+    freeBytes -= bytes
   }
 }
 
 /** Whether enough packets follow the lost one to trigger a fast retransmit, so that TCP does not wait for a timeout. */
-export function isGapTold(first: Cargo): boolean {
+export function triggersFastRetransmit(first: DataInFlight): boolean {
   let bytes = 0
-  for (let cargo: Cargo | undefined = first; cargo !== undefined; cargo = cargo.next) {
-    bytes += cargo.missingBytes
+  for (let data: DataInFlight | undefined = first; data !== undefined; data = data.next) {
+    bytes += data.missingBytes
     if (bytes > PACKETS_BEHIND * PACKET_BYTES) return true
   }
   return false

@@ -71,7 +71,7 @@ export function serverAt(
 }
 
 /** Whether the listen backlog of a port is full, so that the OS ignores further connection attempts. */
-export function isCrowded({ servers }: SimulatedMachine, at: number): boolean {
+export function isBacklogFull({ servers }: SimulatedMachine, at: number): boolean {
   for (const { port, waiting } of servers) {
     if (port === at && waiting.size >= BACKLOG_MAX) return true
   }

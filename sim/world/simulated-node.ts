@@ -30,7 +30,7 @@ export class SimulatedNodeRecord implements SimulatedNode {
     process.node = this
   }
 
-  /** Notes that stop() of a node with logs waits for connections that are not part of the mesh. */
+  /** While a node with logs stops, wakes the loop after each callback, because stop() waits for connections outside of the mesh. */
   await(change: 'start' | 'stop'): void {
     if (this.options.log === undefined && this.logPort === undefined) return
     this.process.awaited = change === 'stop' ? 'end' : 'nothing'

@@ -6,10 +6,16 @@ import type { ClockEntry } from './clock.ts'
 import type { SimulatedNode } from './history.ts'
 import type { Path } from './links.ts'
 import type { Card, Process, SimulatedMachine } from './network.ts'
-import { type EndHandlers, type Load, type Parcel, waitingParcel } from './parcels.ts'
-import { carry, DIAL_PATIENCE, isGapTold, LOAD_PATIENCE, nextAttemptUs } from './retransmission.ts'
+import { type Chunk, type EndHandlers, type Payload, waitingChunk } from './parcels.ts'
+import {
+  DATA_RETRY_TIMES,
+  DIAL_RETRY_TIMES,
+  deliverPacket,
+  nextAttemptUs,
+  triggersFastRetransmit,
+} from './retransmission.ts'
 import { type Route, routeTo, stationAt } from './routes.ts'
-import { isCrowded, serverAt } from './servers.ts'
+import { isBacklogFull, serverAt } from './servers.ts'
 import { Flow, SEGMENT_BYTES } from './wifi/tcp.ts'
 
 /** Sentinel for a missing time or number. Infinity would be boxed, which costs memory in each object. */
@@ -40,16 +46,16 @@ export class End implements ClockEntry, Stream {
   #state: 'opening' | 'open' | 'ending' | 'over' = 'opening'
   #isPaused = false
   /** A linked list of data that was not sent yet. */
-  #backlog: Parcel | undefined
-  #backlogLast: Parcel | undefined
-  /** Bytes of the first parcel of the backlog that have left. */
+  #backlog: Chunk | undefined
+  #backlogLast: Chunk | undefined
+  /** Bytes of the first chunk of the backlog that have left. */
   #sentBytes = 0
   /** A linked list of data on its way to the other side. */
-  #flying: Parcel | undefined
-  #flyingLast: Parcel | undefined
+  #inFlight: Chunk | undefined
+  #inFlightLast: Chunk | undefined
   /** A linked list of data that arrived and was not read. */
-  #unread: Parcel | undefined
-  #unreadLast: Parcel | undefined
+  #unread: Chunk | undefined
+  #unreadLast: Chunk | undefined
   /** Bytes that the other side has not acknowledged. */
   #unackedBytes = 0
   /** When the link finishes sending the data queued so far, given its limited bandwidth. */
@@ -61,7 +67,7 @@ export class End implements ClockEntry, Stream {
   /** When the current series of failed attempts to send began. */
   #failedUs = NONE
   /** Whether data is lost forever, because an address has changed or leads nowhere. */
-  #isStranded: boolean
+  #isBlackholed: boolean
   /** How many more bytes may pass before a reset. */
   #resetBytes = NONE
   /** Whether the other side got a reset, because it sent data to this closed side. */
@@ -81,7 +87,7 @@ export class End implements ClockEntry, Stream {
     this.#near = route.near
     this.#far = route.far
     this.#flow = process.network.wifi && this.#createFlow(route)
-    this.#isStranded = route.isDead || this.#flow?.isIsolated === true
+    this.#isBlackholed = route.isDead || this.#flow?.isIsolated === true
     const { connectionBytesMax } = route.path.link
     if (connectionBytesMax !== Number.POSITIVE_INFINITY) this.#resetBytes = connectionBytesMax
     process.ends.add(this)
@@ -135,7 +141,7 @@ export class End implements ClockEntry, Stream {
   // Called by the owner.
 
   /** Sets the callbacks. */
-  tell(handlers: EndHandlers): this {
+  setHandlers(handlers: EndHandlers): this {
     this.#handlers = handlers
     return this
   }
@@ -147,12 +153,12 @@ export class End implements ClockEntry, Stream {
   }
 
   /** Sends a message that counts as `bytes` bytes. */
-  send(load: Load, bytes: number): void {
+  send(load: Payload, bytes: number): void {
     if (this.#state !== 'opening' && this.#state !== 'open') return
-    const parcel = waitingParcel(load, bytes)
-    if (this.#backlogLast === undefined) this.#backlog = parcel
-    else this.#backlogLast.next = parcel
-    this.#backlogLast = parcel
+    const chunk = waitingChunk(load, bytes)
+    if (this.#backlogLast === undefined) this.#backlog = chunk
+    else this.#backlogLast.next = chunk
+    this.#backlogLast = chunk
     this.backlogBytes += bytes
     this.#send()
     if (this.#backlog !== undefined) this.#hasGrown = true
@@ -183,10 +189,10 @@ export class End implements ClockEntry, Stream {
   /** Closes at once, and drops what has not left. */
   destroy(): void {
     if (this.#state === 'over') return
-    const isSaid = this.#state === 'ending' && this.#backlog === undefined
+    const hasSentEnd = this.#state === 'ending' && this.#backlog === undefined
     this.#dropBacklog()
-    if (this.#other === undefined) this.#dropFlying()
-    else if (!isSaid) this.#launch('end', undefined, 0)
+    if (this.#other === undefined) this.#dropInFlight()
+    else if (!hasSentEnd) this.#launch('end', undefined, 0)
     this.#close('closed by us')
   }
 
@@ -211,14 +217,14 @@ export class End implements ClockEntry, Stream {
   }
 
   /** Whether the connection uses this network card on this side. */
-  leadsBy(card: Card): boolean {
+  usesCard(card: Card): boolean {
     return this.#near === card
   }
 
   /** From now on, all data of the connection is lost, without an error on either side. */
-  strand(): void {
-    this.#isStranded = true
-    if (this.#other !== undefined) this.#other.#isStranded = true
+  blackhole(): void {
+    this.#isBlackholed = true
+    if (this.#other !== undefined) this.#other.#isBlackholed = true
   }
 
   /** Ends this side without a signal to the other one, because the process has ended. */
@@ -226,7 +232,7 @@ export class End implements ClockEntry, Stream {
     this.#state = 'over'
     this.#handlers = undefined
     this.#dropBacklog()
-    this.#dropFlying()
+    this.#dropInFlight()
     this.#unread = undefined
     this.#unreadLast = undefined
   }
@@ -251,35 +257,36 @@ export class End implements ClockEntry, Stream {
       network.clock.set(this, this.#path.stalledUntilUs)
       return
     }
-    if (this.#flying === undefined && this.#failedUs !== NONE) this.#awaitAnswer()
-    for (let parcel = this.#flying; parcel !== undefined; parcel = this.#flying) {
-      if (parcel.arrivesUs > nowUs) break
-      if (!this.#getsThrough(parcel)) return
-      this.#flying = parcel.next
-      if (parcel.next === undefined) this.#flyingLast = undefined
-      parcel.next = undefined
-      if (parcel.type === 'dial') this.#arrive()
-      else if (this.#other !== undefined) this.#other.#take(parcel)
+    if (this.#inFlight === undefined && this.#failedUs !== NONE) this.#awaitAnswer()
+    for (let chunk = this.#inFlight; chunk !== undefined; chunk = this.#inFlight) {
+      if (chunk.arrivesUs > nowUs) break
+      if (!this.#getsThrough(chunk)) return
+      this.#inFlight = chunk.next
+      if (chunk.next === undefined) this.#inFlightLast = undefined
+      chunk.next = undefined
+      if (chunk.type === 'dial') this.#arrive()
+      else if (this.#other !== undefined) this.#other.#take(chunk)
     }
-    if (this.#flying === undefined || this.at !== Number.POSITIVE_INFINITY) return
-    network.clock.set(this, this.#flying.arrivesUs)
+    if (this.#inFlight === undefined || this.at !== Number.POSITIVE_INFINITY) return
+    network.clock.set(this, this.#inFlight.arrivesUs)
   }
 
-  /** Whether a parcel has arrived completely. Lost packets are sent again later. */
-  #getsThrough(parcel: Parcel): boolean {
-    const { type } = parcel
+  /** Whether a chunk has arrived completely. Lost packets are sent again later. */
+  #getsThrough(chunk: Chunk): boolean {
+    const { type } = chunk
     const { lossy, packetBytesMax } = this.#path.link
-    if (parcel.bytes > packetBytesMax) return this.#lose(type)
-    if (this.#isBlocked() || (type === 'dial' && this.#isCrowded())) return this.#fail(type)
+    if (chunk.bytes > packetBytesMax) return this.#lose(type)
+    if (this.#isBlocked() || (type === 'dial' && this.#isBacklogFull())) return this.#fail(type)
     if (type === 'dial' && this.#isAnswerLost()) return this.#lose(type)
     if (!lossy) this.#failedUs = NONE
-    while (lossy && parcel.missingBytes > 0) {
+    while (lossy && chunk.missingBytes > 0) {
       // The last attempt is not acknowledged, so the next one is already scheduled.
       if (this.at !== Number.POSITIVE_INFINITY) return false
       const { nowUs } = this.process.network.clock
-      if (this.#path.faults.losesPacket(nowUs)) return this.#lose(type, isGapTold(parcel))
+      if (this.#path.faults.losesPacket(nowUs))
+        return this.#lose(type, triggersFastRetransmit(chunk))
       const isAgain = this.#failedUs !== NONE
-      carry(parcel, isAgain ? nowUs : undefined)
+      deliverPacket(chunk, isAgain ? nowUs : undefined)
       if (isAgain) this.#awaitAnswer()
     }
     return true
@@ -293,29 +300,29 @@ export class End implements ClockEntry, Stream {
 
   /**
    * A packet was lost.
-   * @param isTold whether the receiver reports the gap.
+   * @param isFastRetransmit whether the receiver reports the gap.
    */
-  #lose(type: Parcel['type'], isTold = false): false {
-    this.#fail(type, isTold)
+  #lose(type: Chunk['type'], isFastRetransmit = false): false {
+    this.#fail(type, isFastRetransmit)
     if (this.at !== Number.POSITIVE_INFINITY) this.process.network.history.delay(this, this.at)
     return false
   }
 
   /** An attempt failed. TCP tries again after growing intervals, and gives up in the end. */
-  #fail(type: Parcel['type'], isTold = false): false {
+  #fail(type: Chunk['type'], isFastRetransmit = false): false {
     const { clock } = this.process.network
     const { nowUs } = clock
     const { latencyUs, jitterUs } = this.#path.link
-    const patience = type === 'dial' ? DIAL_PATIENCE : LOAD_PATIENCE
+    const retryTimes = type === 'dial' ? DIAL_RETRY_TIMES : DATA_RETRY_TIMES
     const roundTripUs = 2 * (latencyUs + jitterUs)
     const isFirst = this.#failedUs === NONE
     if (isFirst) this.#failedUs = nowUs
     const sinceUs = this.#failedUs
-    if (nowUs >= sinceUs + patience.wholeUs) {
-      this.#dropFlying()
+    if (nowUs >= sinceUs + retryTimes.wholeUs) {
+      this.#dropInFlight()
       this.#abort('ETIMEDOUT')
-    } else if (isFirst && isTold) clock.set(this, nowUs + roundTripUs)
-    else clock.set(this, nextAttemptUs(patience, { sinceUs, nowUs, roundTripUs }))
+    } else if (isFirst && isFastRetransmit) clock.set(this, nowUs + roundTripUs)
+    else clock.set(this, nextAttemptUs(retryTimes, { sinceUs, nowUs, roundTripUs }))
     return false
   }
 
@@ -324,10 +331,10 @@ export class End implements ClockEntry, Stream {
     const from = stationAt(near, machine)
     if (from === undefined) return undefined
     const { clock, machines } = network
-    const land = (parcel: Parcel) => {
-      parcel.arrivesUs = this.#travel(parcel.bytes)
-      const isNext = parcel === this.#flying && this.at === Number.POSITIVE_INFINITY
-      if (isNext) clock.set(this, parcel.arrivesUs)
+    const land = (chunk: Chunk) => {
+      chunk.arrivesUs = this.#travel(chunk.bytes)
+      const isNext = chunk === this.#inFlight && this.at === Number.POSITIVE_INFINITY
+      if (isNext) clock.set(this, chunk.arrivesUs)
     }
     const to = isDead ? undefined : stationAt(far, machines[path.to] as SimulatedMachine)
     return new Flow({ clock, node, land, isBlocked: () => this.#isBlocked() }, from, to)
@@ -345,9 +352,9 @@ export class End implements ClockEntry, Stream {
     return leavesUs + this.#path.delayUs()
   }
 
-  #launch(type: Parcel['type'], load: Load | undefined, bytes: number): void {
+  #launch(type: Chunk['type'], load: Payload | undefined, bytes: number): void {
     const { clock } = this.process.network
-    const last = this.#flyingLast
+    const last = this.#inFlightLast
     const arrivesUs =
       this.#flow === undefined
         ? Math.max(last?.arrivesUs ?? 0, this.#travel(bytes))
@@ -355,14 +362,14 @@ export class End implements ClockEntry, Stream {
     const sentUs = this.#path.link.lossy ? clock.nowUs : 0
     // The loss of the SYN-ACK was already simulated with the dial, so `accept` cannot get lost.
     const missingBytes = type === 'accept' ? 0 : Math.max(1, bytes)
-    const parcel: Parcel = { type, load, bytes, arrivesUs, sentUs, missingBytes, next: undefined }
-    this.#flyingLast = parcel
-    this.#flow?.send(parcel)
+    const chunk: Chunk = { type, load, bytes, arrivesUs, sentUs, missingBytes, next: undefined }
+    this.#inFlightLast = chunk
+    this.#flow?.send(chunk)
     if (last !== undefined) {
-      last.next = parcel
+      last.next = chunk
       return
     }
-    this.#flying = parcel
+    this.#inFlight = chunk
     if (this.#failedUs === NONE) clock.set(this, arrivesUs)
   }
 
@@ -370,21 +377,21 @@ export class End implements ClockEntry, Stream {
   #send(): void {
     if (this.#state === 'opening' || this.#state === 'over') return
     const { windowBytes, chunkBytes } = this.#path.link
-    for (let parcel = this.#backlog; parcel !== undefined; parcel = this.#backlog) {
-      const room = windowBytes - this.#unackedBytes
-      if (room <= 0) return
-      let { load, bytes } = parcel
+    for (let chunk = this.#backlog; chunk !== undefined; chunk = this.#backlog) {
+      const freeBytes = windowBytes - this.#unackedBytes
+      if (freeBytes <= 0) return
+      let { load, bytes } = chunk
       let isWhole = true
       if (load instanceof Uint8Array) {
         const start = this.#sentBytes
-        bytes = Math.min(load.length - start, room, chunkBytes)
+        bytes = Math.min(load.length - start, freeBytes, chunkBytes)
         if (this.#flow !== undefined) bytes = Math.min(bytes, SEGMENT_BYTES)
         isWhole = start + bytes === load.length
         this.#sentBytes = isWhole ? 0 : start + bytes
         load = this.process.network.slab.copy(load, start, start + bytes)
         this.process.network.history.octets('written', this, load as Uint8Array)
       }
-      if (isWhole) this.#backlog = parcel.next
+      if (isWhole) this.#backlog = chunk.next
       if (this.#backlog === undefined) this.#backlogLast = undefined
       this.backlogBytes -= bytes
       this.#unackedBytes += bytes
@@ -396,7 +403,7 @@ export class End implements ClockEntry, Stream {
     this.#soon(() => this.#handlers?.drain())
   }
 
-  /** A dial arrives at its machine. */
+  /** Handles the SYN of this connection at the target machine. */
   #arrive(): void {
     const { network, machine } = this.process
     const target = network.machines[this.#path.to] as SimulatedMachine
@@ -421,7 +428,7 @@ export class End implements ClockEntry, Stream {
     server.process.run(() => {
       server.waiting.delete(end)
       if (end.#state === 'over') return
-      if (server.process.isFull(1)) end.#turnAway()
+      if (server.process.isFull(1)) end.#closeUnaccepted()
       else end.#handlers = server.accept(end)
       end.wake()
     })
@@ -431,19 +438,19 @@ export class End implements ClockEntry, Stream {
    * The system has accepted the connection, but the process has no socket left for it. The system closes it, and the process
    * does not notice.
    */
-  #turnAway(): void {
+  #closeUnaccepted(): void {
     this.#launch(this.#unread === undefined ? 'end' : 'reset', undefined, 0)
     this.#close('accept EMFILE')
   }
 
-  #isCrowded(): boolean {
+  #isBacklogFull(): boolean {
     const target = this.process.network.machines[this.#path.to] as SimulatedMachine
-    return isCrowded(target, this.#to.port)
+    return isBacklogFull(target, this.#to.port)
   }
 
-  /** Takes a parcel that has arrived from the other side. */
-  #take(parcel: Parcel): void {
-    const { type } = parcel
+  /** Takes a chunk that has arrived from the other side. */
+  #take(chunk: Chunk): void {
+    const { type } = chunk
     if (this.#resetReason !== '') return
     if (this.#state === 'over') {
       // The other side still sends to a closed connection, so it gets a reset.
@@ -456,23 +463,23 @@ export class End implements ClockEntry, Stream {
       return
     }
     const resetBytes = (this.#other as End).#resetBytes
-    if (type === 'load' && resetBytes !== NONE && parcel.bytes > resetBytes) {
-      this.#takePart(parcel)
+    if (type === 'load' && resetBytes !== NONE && chunk.bytes > resetBytes) {
+      this.#takePart(chunk)
       return
     }
-    if (this.#unreadLast === undefined) this.#unread = parcel
-    else this.#unreadLast.next = parcel
-    this.#unreadLast = parcel
+    if (this.#unreadLast === undefined) this.#unread = chunk
+    else this.#unreadLast.next = chunk
+    this.#unreadLast = chunk
     if (!this.#isPaused && this.process.state === 'running') this.#read()
   }
 
-  /** Takes the bytes of a parcel that still arrive before a reset. */
-  #takePart(parcel: Parcel): void {
+  /** Takes the bytes of a chunk that still arrive before a reset. */
+  #takePart(chunk: Chunk): void {
     const other = this.#other as End
     const bytes = other.#resetBytes
     other.#resetBytes = NONE
-    if (parcel.load instanceof Uint8Array && bytes > 0) {
-      this.#take({ ...parcel, load: parcel.load.slice(0, bytes), bytes, next: undefined })
+    if (chunk.load instanceof Uint8Array && bytes > 0) {
+      this.#take({ ...chunk, load: chunk.load.slice(0, bytes), bytes, next: undefined })
     }
     other.reset()
   }
@@ -481,12 +488,12 @@ export class End implements ClockEntry, Stream {
   #read(): void {
     const { process } = this
     while (!this.#isPaused && process.state === 'running' && this.#state !== 'over') {
-      const parcel = this.#unread
-      if (parcel === undefined) break
+      const chunk = this.#unread
+      if (chunk === undefined) break
       if (this.#handlers === undefined) return
-      this.#unread = parcel.next
-      if (parcel.next === undefined) this.#unreadLast = undefined
-      this.#tell(parcel)
+      this.#unread = chunk.next
+      if (chunk.next === undefined) this.#unreadLast = undefined
+      this.#deliver(chunk)
       process.touch()
     }
     if (this.#resetReason !== '' && !this.#isPaused && process.state === 'running') {
@@ -494,11 +501,11 @@ export class End implements ClockEntry, Stream {
     }
   }
 
-  /** Passes a parcel to the owner. */
-  #tell(parcel: Parcel): void {
+  /** Passes a chunk to the owner. */
+  #deliver(chunk: Chunk): void {
     const { network } = this.process
     const other = this.#other as End
-    switch (parcel.type) {
+    switch (chunk.type) {
       case 'accept':
         if (this.#state === 'opening') this.#state = 'open'
         this.remoteAddress = this.#to.address
@@ -507,12 +514,12 @@ export class End implements ClockEntry, Stream {
         if (this.#backlog !== undefined) this.#send()
         break
       case 'load': {
-        const load = parcel.load as Load
+        const load = chunk.load as Payload
         if (load instanceof Uint8Array) network.history.octets('delivered', other, load)
-        if (other.#resetBytes !== NONE) other.#resetBytes -= parcel.bytes
-        this.#readBytes += parcel.bytes
+        if (other.#resetBytes !== NONE) other.#resetBytes -= chunk.bytes
+        this.#readBytes += chunk.bytes
         this.#acknowledge()
-        this.#handlers?.receive(load, parcel.bytes)
+        this.#handlers?.receive(load, chunk.bytes)
         break
       }
       case 'end':
@@ -524,7 +531,7 @@ export class End implements ClockEntry, Stream {
     }
   }
 
-  /** Makes room in the window of the other side. */
+  /** Acknowledges the bytes that were read, which opens the send window of the other side. */
   #acknowledge(): void {
     const other = this.#other
     if (other === undefined || this.#readBytes === 0) return
@@ -552,10 +559,10 @@ export class End implements ClockEntry, Stream {
   /** Ends the connection with an error. The owner gets it when its process runs. */
   #abort(reason: string): void {
     // Data that a closed side has sent is still on its way, and is lost too.
-    if (this.#state === 'over') this.#dropFlying()
+    if (this.#state === 'over') this.#dropInFlight()
     if (this.#state === 'over') return
     this.#dropBacklog()
-    this.#dropFlying()
+    this.#dropInFlight()
     this.#unread = undefined
     this.#unreadLast = undefined
     this.#resetReason = reason
@@ -570,9 +577,9 @@ export class End implements ClockEntry, Stream {
     this.backlogBytes = 0
   }
 
-  #dropFlying(): void {
-    this.#flying = undefined
-    this.#flyingLast = undefined
+  #dropInFlight(): void {
+    this.#inFlight = undefined
+    this.#inFlightLast = undefined
     this.#flow?.clear()
     this.#failedUs = NONE
     this.process.network.unblock(this)
@@ -601,7 +608,7 @@ export class End implements ClockEntry, Stream {
 
   /** Whether no data can get through at present. */
   #isBlocked(): boolean {
-    if (this.#isStranded || !this.#near.connected || !this.#far.connected) return true
+    if (this.#isBlackholed || !this.#near.connected || !this.#far.connected) return true
     const { from, to, link } = this.#path
     return link.packetLoss === 1 || this.process.network.isBlocked(from, to)
   }

@@ -9,6 +9,6 @@ export function carriesValues(record: {
   readonly content?: Frames
 }): boolean {
   if (record.type !== 'whisper' || record.content === undefined) return false
-  const mark = decodeMark(record.content)
-  return mark !== undefined && mark.type !== 'plain' && mark.name === 'lyre/values'
+  const prefix = decodeMark(record.content)
+  return prefix !== undefined && prefix.type !== 'plain' && prefix.name === 'lyre/values'
 }

@@ -31,7 +31,7 @@ t.test('a recording has the contacts and faults of any time, in any order', asyn
   await Promise.all(nodes.map((node) => node.start()))
   simulation.schedule(10_000, () => simulation.schedule(10_000, simulation.partition([[nodes[0]]])))
   await simulation.run(50_000)
-  narrator.look(simulation.now)
+  narrator.poll(simulation.now)
   await simulation.run(10_000)
   simulation.crash(nodes[0], { by: 'power' })
   await simulation.run(60_000)

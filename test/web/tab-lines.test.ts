@@ -20,9 +20,9 @@ t.test('tabs share a limit, and confirmed lines leave it', async (t) => {
   const total = { bytes: 0 }
   const lines = new TabLines('a', total)
   lines.add({ text: 'x'.repeat(100_000) })
-  t.same([lines.isBehind, lines.hasRoomFor(16e6)], [false, true])
+  t.same([lines.isBehind, lines.hasMemoryFor(16e6)], [false, true])
   total.bytes += 260e6
-  t.same([lines.isBehind, lines.hasRoomFor(16e6), lines.hasRoomFor(1_000)], [true, false, true])
+  t.same([lines.isBehind, lines.hasMemoryFor(16e6), lines.hasMemoryFor(1_000)], [true, false, true])
   lines.confirm(Number.POSITIVE_INFINITY)
   t.equal(total.bytes, 260e6)
 })

@@ -11,18 +11,18 @@ function start() {
 
 t.test('a time that a pause of the link has delayed does not set the clock back', async (t) => {
   const { tab, clock } = start()
-  clock.hear(50_000)
+  clock.sample(50_000)
   tab.now = 4_500
-  clock.hear(50_200)
+  clock.sample(50_200)
   t.equal(Math.round(clock.now() / 10), 5_450)
 })
 
 t.test('the clock catches up after the tab has slept, and follows a slower server', async (t) => {
   const { tab, clock } = start()
-  clock.hear(0)
-  clock.hear(3_600_000)
+  clock.sample(0)
+  clock.sample(3_600_000)
   t.equal(clock.now(), 3_600_000)
-  for (; tab.now < 1e7; tab.now += 1_000) clock.hear(3_600_000 + 0.9999 * tab.now)
+  for (; tab.now < 1e7; tab.now += 1_000) clock.sample(3_600_000 + 0.9999 * tab.now)
   t.ok(Math.abs(clock.now() - 3_600_000 - 0.9999 * tab.now) < 2)
 })
 

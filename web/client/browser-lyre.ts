@@ -1,4 +1,4 @@
-// A tab as a node. The server runs the real node, so methods that change something return promises.
+// The node API in a browser tab. The server runs the real node, so methods that change something return promises.
 
 import { EventEmitter } from 'eventemitter3'
 import { isBytes, toPlainData } from '../../protocol/base/plain-data.ts'
@@ -28,7 +28,7 @@ const STREAM_LIMITS = { eventsMax: 10_000, eventBytesMax: 33_554_432 }
 /** How long stop() waits for earlier commands. */
 const LINGER_MS = 3_000
 
-/** Who a tab is. */
+/** The name, headers and groups with which a tab joins. */
 export interface JoinOptions {
   /** Default: the first six digits of its uuid. */
   readonly name?: string | undefined
@@ -36,7 +36,7 @@ export interface JoinOptions {
   readonly groups?: readonly string[] | undefined
 }
 
-/** The events of a node, and two more. */
+/** The events of a node, plus `overrun` and `connection`. */
 export type BrowserEvents = Omit<LyreEvents, 'start'> & {
   /** A message was too large for a tab. */
   overrun: (event: OverrunEvent) => void
@@ -47,10 +47,10 @@ export type BrowserEvents = Omit<LyreEvents, 'start'> & {
   }) => void
 }
 
-/** A tab has no public clock, which warnings need. */
+/** Adapters for the warning helpers, which need a clock that BrowserLyre does not expose. */
 const warningNodes = new WeakMap<BrowserLyre, WarningNode>()
 
-/** For the maps of a tab, which give commands of their own. */
+/** Gives the maps of a tab access to its connection, so that they can send their own commands. */
 export const requestsOf = new WeakMap<BrowserLyre, Connection['request']>()
 
 /** Lets a tab warn of unknown options, as a node does. */
@@ -67,10 +67,10 @@ export function warnInTab<Options extends object>(
 export class BrowserLyre extends EventEmitter<BrowserEvents> {
   readonly #options: JoinOptions
   readonly #connection: Connection
-  readonly #book = new PeerBook(() => this.#connection.clock.now())
+  readonly #peerTable = new PeerBook(() => this.#connection.clock.now())
   readonly #calls = new TabCalls((command) => this.#connection.request(command))
   readonly #streams = new Set<EventStream>()
-  /** The groups and values, to say them again after a long sleep. */
+  /** The groups and values, kept to restore them when the tab rejoins after a long sleep. */
   readonly #groups: Set<string>
   readonly #values = new Map<string, TabLine>()
   #self: Pick<Peer, 'uuid' | 'name' | 'device'> & { isReadOnly: boolean } = {
@@ -95,7 +95,7 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
     })
     this.#connection = new Connection({
       line: (line) => this.#early?.push(line) ?? this.#read(line),
-      forgotten: (error) => this.#return(error),
+      forgotten: (error) => this.#rejoin(error),
       status: (isConnected, refusal) => this.#setStatus(isConnected, refusal),
     })
   }
@@ -117,7 +117,7 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
     return lyre
   }
 
-  /** It changes when the tab returns after its peers have given it up. */
+  /** The uuid changes when the tab rejoins after its peers have expired it. */
   get uuid(): string {
     return this.#self.uuid
   }
@@ -137,12 +137,12 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
   }
 
   async join(group: string): Promise<void> {
-    await this.#insist({ join: group })
+    await this.#requestWithRetry({ join: group })
     this.#groups.add(group)
   }
 
   async leave(group: string): Promise<void> {
-    await this.#insist({ leave: group })
+    await this.#requestWithRetry({ leave: group })
     this.#groups.delete(group)
   }
 
@@ -156,25 +156,25 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
     return this.#send({ whisper: typeof peer === 'string' ? peer : peer.uuid }, content)
   }
 
-  /** Says a live value: JSON data or a Uint8Array. Undefined takes it back. */
+  /** Publishes a live value: JSON data or a Uint8Array. Undefined deletes it. */
   async set(key: string, value: unknown, options: ValueOptions = {}): Promise<void> {
     const command = { ...options, set: key, value: valueToJson(value) }
-    await this.#insist(command)
+    await this.#requestWithRetry(command)
     if (value === undefined) this.#values.delete(key)
     else this.#values.set(key, command)
   }
 
-  /** What peers say with set(): the values of `key`, or all. */
+  /** The values that peers have published with set(): the values of `key`, or all. */
   values(key?: string): PeerValue[] {
-    return this.#book.values().filter((each) => key === undefined || each.key === key)
+    return this.#peerTable.values().filter((each) => key === undefined || each.key === key)
   }
 
   peers(): Peer[] {
-    return [...this.#book.peers.values()]
+    return [...this.#peerTable.peers.values()]
   }
 
   peer(uuid: string): Peer | undefined {
-    return this.#book.peers.get(uuid)
+    return this.#peerTable.peers.get(uuid)
   }
 
   peersByName(name: string): Peer[] {
@@ -194,7 +194,10 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
     count: number,
     options: { readonly group?: string; readonly timeoutMs?: number } = {},
   ): Promise<Peer[]> {
-    const { peers } = await this.#insist<{ peers: Peer[] }>({ ...options, waitForPeers: count })
+    const { peers } = await this.#requestWithRetry<{ peers: Peer[] }>({
+      ...options,
+      waitForPeers: count,
+    })
     this.#readEarly()
     return peers
   }
@@ -212,7 +215,7 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
     return stream
   }
 
-  /** Sends what waits, and leaves the network. Closing the tab also leaves it. */
+  /** Sends pending commands, and leaves the network. Closing the tab also leaves it. */
   stop(): Promise<void> {
     this.#stopped ??= this.#stop()
     return this.#stopped
@@ -227,8 +230,8 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
       new CallError('stop', 'this node stopped before the call was answered'),
     )
     await this.#connection.close()
-    for (const line of this.#book.farewells('stop')) this.#read(line)
-    this.#tell({ type: 'stop' })
+    for (const line of this.#peerTable.exitLines('stop')) this.#read(line)
+    this.#emitEvent({ type: 'stop' })
     for (const stream of this.#streams) stream.end()
   }
 
@@ -238,21 +241,21 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
       start: { name, headers },
     })
     const commands = [...this.ownGroups().map((join) => ({ join })), ...this.#values.values()]
-    const said = commands.map((command) => this.#connection.request(command))
+    const restored = commands.map((command) => this.#connection.request(command))
     this.#calls.announceAll()
-    const [self] = await Promise.all([started, ...said])
+    const [self] = await Promise.all([started, ...restored])
     this.#self = self
   }
 
-  /** The node of this tab is gone. A new one takes its place. */
-  #return(error: Error): void {
+  /** Starts a new node for this tab, after the server has dropped the old one. */
+  #rejoin(error: Error): void {
     if (this.#stopped) return
     this.#readEarly()
     this.#calls.bridge.reset(error)
     this.#start().catch(
       ({ message }: Error) => message === error.message || this.#setStatus(false, message),
     )
-    for (const line of this.#book.farewells('link')) this.#read(line)
+    for (const line of this.#peerTable.exitLines('link')) this.#read(line)
   }
 
   #setStatus(isConnected: boolean, refusal: string | undefined): void {
@@ -262,8 +265,8 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
     this.emit('connection', { isConnected, refusal })
   }
 
-  /** Sends a command that does no harm twice, again to the next node if this one is gone. */
-  async #insist<Result>(command: TabLine): Promise<Result> {
+  /** Sends an idempotent command, and retries it on the replacement node after a NetworkError. */
+  async #requestWithRetry<Result>(command: TabLine): Promise<Result> {
     for (;;) {
       try {
         return await this.#connection.request(command)
@@ -289,12 +292,12 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
 
   #read(line: TabLine): void {
     const { call } = line
-    const event = call === undefined ? this.#book.read(line) : undefined
+    const event = call === undefined ? this.#peerTable.read(line) : undefined
     if (call !== undefined) this.#calls.bridge.handleStep(call as CallStep)
-    if (event !== undefined) this.#tell(event)
+    if (event !== undefined) this.#emitEvent(event)
   }
 
-  #tell(event: LyreEvent | HeardEvent): void {
+  #emitEvent(event: LyreEvent | HeardEvent): void {
     try {
       if (event.type !== 'heard') for (const stream of this.#streams) stream.push(event)
       this.emit(event.type, event as never)
@@ -308,7 +311,7 @@ function toJson(value: unknown): unknown {
   return value instanceof Uint8Array ? { base64: toBase64(value) } : value
 }
 
-/** A copy, because the value is said again after a long sleep. @throws UsageError if JSON would lose a part of it. */
+/** Makes a copy, because the value is published again after a long sleep. @throws UsageError if JSON would lose a part of it. */
 export function valueToJson(value: unknown): unknown {
   if (typeof value === 'object' && value !== null && isBytes(value))
     return { base64: toBase64(value) }

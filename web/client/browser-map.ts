@@ -1,4 +1,4 @@
-// A map in a tab: the methods of `lyre/maps` above a copy, with the validators of the option `keys`.
+// A map in a tab: the methods of `lyre/maps` on top of a local replica, with the validators of the option `keys`.
 
 import { matches } from '../../protocol/base/patterns.ts'
 import { isBytes } from '../../protocol/base/plain-data.ts'
@@ -21,7 +21,10 @@ import { type BrowserLyre, requestsOf, valueToJson } from './browser-lyre.ts'
 import { HAS_LEFT } from './connection.ts'
 import { MapCopy } from './map-copy.ts'
 
-/** A map in a tab. It has no disk, so its writes resolve when a holder has stored them. It closes when the tab stops. */
+/**
+ * A map in a tab. It has no disk, so its writes resolve when a holder (a node that stores the map) has saved them. It closes when the tab
+ * stops.
+ */
 export interface BrowserMap<Keys extends KeySchemas = KeySchemas>
   extends Pick<
     SharedMap<Keys>,
@@ -34,7 +37,7 @@ export interface BrowserMap<Keys extends KeySchemas = KeySchemas>
 /**
  * Opens a map in this tab. It resolves when the tab has all entries, or when the server has found no holder for three seconds:
  * `status().isCaughtUp` tells which.
- * @throws UsageError if an argument is wrong, or if the server has no room for the map.
+ * @throws UsageError if an argument is wrong, or if the server has reached its limit of open maps.
  */
 export async function openMap<Keys extends KeySchemas = KeySchemas>(
   lyre: BrowserLyre,
@@ -52,7 +55,7 @@ export async function openMap<Keys extends KeySchemas = KeySchemas>(
 interface Watcher {
   readonly pattern: string
   readonly listener: (entry: MapEntry) => void
-  /** The keys for which it was last given a value. */
+  /** The keys that the listener currently knows to have a value. */
   readonly shown: Set<string>
 }
 
@@ -89,7 +92,7 @@ class TabMap implements BrowserMap {
   }
 
   get(key: string): unknown {
-    // No entry has the empty key.
+    // get('') finds nothing instead of throwing, so the empty key skips validation.
     this.#check(key === '' ? '*' : key)
     return this.#visibleOf(this.#copy.get(key))?.value
   }
@@ -123,7 +126,7 @@ class TabMap implements BrowserMap {
     await this.#copy.change({ mapSet: this.name, ...fields })
   }
 
-  /** The copy has a write only after its confirmation, so updates take turns. */
+  /** Updates run one at a time, because the replica shows a write only after the server has confirmed it. */
   async update<Value>(key: string, change: (value: Value) => Value): Promise<void> {
     this.#checkWritable(key)
     if (typeof change !== 'function') throw new UsageError('update() needs a function')
@@ -194,7 +197,7 @@ class TabMap implements BrowserMap {
     for (const watcher of this.#watchers) this.#show(watcher, entry)
   }
 
-  /** Each call has a turn of its own, because a listener may throw. */
+  /** Calls the listener in its own microtask, so that one that throws does not stop the others. */
   #show(watcher: Watcher, entry: MapEntry | undefined): void {
     if (entry === undefined || !matches(watcher.pattern, entry.key)) return
     queueMicrotask(() => {

@@ -1,4 +1,4 @@
-// Keeps the calls of a tab in their order and in their time, although validators may be asynchronous.
+// Keeps the calls of a tab in order and within their timeouts, although validators may be asynchronous.
 
 import { onAbort } from '../../src/base/signals.ts'
 import { isPromise } from '../../src/base/standard-schema.ts'
@@ -7,7 +7,7 @@ import { isPromise } from '../../src/base/standard-schema.ts'
 const DELAY_MAX_MS = 2 ** 31 - 1
 
 /** When to give up on a validator. */
-export interface Patience {
+export interface ValidatorLimits {
   readonly signal: AbortSignal | undefined
   /** Default: forever. */
   readonly ms?: number
@@ -15,8 +15,11 @@ export interface Patience {
   readonly late?: () => Error
 }
 
-/** The result of a validator. If that is a promise, it rejects at the latest when the patience ends. */
-export function inTime(valid: unknown, { signal, ms = DELAY_MAX_MS, late }: Patience): unknown {
+/** The result of a validator. If that is a promise, it rejects at the latest on timeout or abort. */
+export function withDeadline(
+  valid: unknown,
+  { signal, ms = DELAY_MAX_MS, late }: ValidatorLimits,
+): unknown {
   if (!isPromise(valid)) return valid
   let end = (): void => {}
   return new Promise((resolve, reject) => {
@@ -31,17 +34,17 @@ export function inTime(valid: unknown, { signal, ms = DELAY_MAX_MS, late }: Pati
   }).finally(() => end())
 }
 
-/** Lines of calls, by a key. */
+/** FIFO queues of calls, one for each key. */
 export class CallQueues {
   readonly #last = new Map<string, Promise<unknown>>()
 
-  /** Validates at once, and settles with the result after all earlier calls in this line. */
+  /** Validates at once, and settles with the result after all earlier calls with the same key. */
   async take(key: string, validate: () => unknown): Promise<unknown> {
     const valid = (async () => validate())()
-    const turn = Promise.allSettled([valid, this.#last.get(key)]).then(() => {})
-    this.#last.set(key, turn)
-    await turn
-    if (this.#last.get(key) === turn) this.#last.delete(key)
+    const settled = Promise.allSettled([valid, this.#last.get(key)]).then(() => {})
+    this.#last.set(key, settled)
+    await settled
+    if (this.#last.get(key) === settled) this.#last.delete(key)
     return valid
   }
 }

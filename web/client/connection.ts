@@ -1,4 +1,5 @@
-// The connection of a tab to its server. It numbers commands and lines, so that a broken request loses and doubles nothing.
+// The connection of a tab to its server. Commands and lines (replies and events) have sequence numbers, so that a failed request neither
+// loses nor duplicates any.
 
 import { jsonExcess, measureJson } from '../../protocol/base/json-size.ts'
 import { NetworkError, UsageError } from '../../src/errors.ts'
@@ -13,17 +14,17 @@ import {
   type TabPost,
   TOKEN_HEADER,
 } from '../shared/exchange.ts'
-import { SILENCE_MS, type StreamNews } from './event-reader.ts'
+import { SILENCE_MS, type StreamMessage } from './event-reader.ts'
 import { listen } from './listen.ts'
 import { ServerClock } from './server-clock.ts'
 import { findToken, ROOT } from './server-link.ts'
 
 const COMMANDS_MAX = 100_000
-/** Posts are short, because each one is also a sign of life. Browsers send no more than 64 KiB for a tab that closes. */
+/** Posts are kept short, because each is also a heartbeat. Browsers send no more than 64 KiB for a tab that closes. */
 const BATCH_LENGTH = 20_000
-/** A post that is slower than this is sent again. */
+/** The slowest expected upload rate. A slower post times out and is sent again. */
 const CHARACTERS_PER_MS = 50
-/** It keeps the number of a command that cannot be sent. The server answers it with an error that no one awaits. */
+/** A placeholder that keeps the sequence number of a command that cannot be sent. The server's error reply to it is ignored. */
 const NO_COMMAND = '0'
 /** The message with which open commands fail when the tab stops. */
 export const HAS_LEFT = 'this tab has left: join() again'
@@ -37,7 +38,7 @@ export interface ConnectionHandlers {
   status(isConnected: boolean, refusal: string | undefined): void
 }
 
-/** All that the server knows under one id. */
+/** The state that belongs to one tab id at the server. */
 class Session {
   readonly id = crypto.getRandomValues(new Uint32Array(6)).join('')
   /** The commands that the server has not confirmed, as JSON. */
@@ -57,7 +58,7 @@ export class Connection {
   readonly #handlers: ConnectionHandlers
   readonly #closing = new AbortController()
   #session = new Session()
-  /** Empty while there is none. */
+  /** The id of the event stream, or empty while disconnected. */
   #stream = ''
   #attempt = 0
   #endListening = (): void => {}
@@ -69,12 +70,12 @@ export class Connection {
   constructor(handlers: ConnectionHandlers) {
     this.#handlers = handlers
     const { signal } = this.#closing
-    addEventListener('pagehide', () => this.#sayGoodbye(), { signal })
+    addEventListener('pagehide', () => this.#sendGoodbye(), { signal })
     addEventListener('pageshow', ({ persisted }) => persisted && this.#beginAgain(), { signal })
     this.#listen()
   }
 
-  /** It is known from the first beat on, and begins again with each session. */
+  /** The server's clock. It is known from the first heartbeat on, and is reset with each session. */
   get clock(): ServerClock {
     return this.#session.clock
   }
@@ -90,7 +91,7 @@ export class Connection {
           `a tab sends at most ${POST_LENGTH_MAX} characters at once, not ${json.length}`,
         )
       }
-      // The server would refuse the whole post. A command stands two levels deep in it.
+      // The server would refuse the whole post. The brackets add the two levels of nesting that a post has.
       const size = measureJson(new TextEncoder().encode(`[[${json}]]`))
       const excess = jsonExcess(size, POST_BYTES_MAX)
       if (excess !== undefined) throw new UsageError(`a tab cannot send this: it has ${excess}`)
@@ -117,7 +118,7 @@ export class Connection {
   }
 
   /** Firefox often drops the fetch() of a tab that closes, and WebKit sends a beacon without the password of a proxy. */
-  #sayGoodbye(): void {
+  #sendGoodbye(): void {
     this.#stopListening()
     const batch = this.#nextBatch(true)
     const body = this.#bodyOf(batch, { isLast: true, token: this.#token })
@@ -125,7 +126,7 @@ export class Connection {
       new URL(`.${GOODBYE_PATH}`, ROOT),
       new Blob([body], { type: 'application/json' }),
     )
-    // The server refuses the later one, except from a new tab, whose commands it would run twice.
+    // Sends it both ways. The server refuses the duplicate, except from a new tab, whose commands it would run twice.
     if (!this.#session.isNew) this.#fetch(batch, true).catch(() => {})
   }
 
@@ -139,32 +140,32 @@ export class Connection {
     this.#stopListening()
     this.#attempt++
     this.#endListening = listen(this.#token, this.#session.id, (json) =>
-      this.#hear(JSON.parse(json)),
+      this.#receive(JSON.parse(json)),
     )
-    this.#expectNews()
+    this.#resetSilenceTimer()
   }
 
-  /** A phone may end the shared worker without a word. */
-  #expectNews(): void {
+  /** Reconnects after a long silence, because a phone may kill the shared worker without an error. */
+  #resetSilenceTimer(): void {
     clearTimeout(this.#timer)
     this.#timer = setTimeout(() => this.#listen(), 2 * SILENCE_MS)
   }
 
-  #hear(news: StreamNews): void {
-    this.#expectNews()
+  #receive(message: StreamMessage): void {
+    this.#resetSilenceTimer()
     const session = this.#session
-    if ('stream' in news) {
-      this.#stream = news.stream
-      session.clock.hear(news.now ?? 0)
+    if ('stream' in message) {
+      this.#stream = message.stream
+      session.clock.sample(message.now ?? 0)
       this.#handlers.status(true, undefined)
-    } else if (!('tab' in news)) this.#break(news.refusal)
-    else if (news.number === session.seen + 1) {
+    } else if (!('tab' in message)) this.#break(message.refusal)
+    else if (message.number === session.seen + 1) {
       session.seen++
       session.isNew = false
-      const { to, result, error } = news.line
+      const { to, result, error } = message.line
       const reply = session.replies.get(to)
       session.replies.delete(to)
-      if (to === undefined) this.#handlers.line?.(news.line)
+      if (to === undefined) this.#handlers.line?.(message.line)
       else if (error === undefined) reply?.resolve(result as never)
       else reply?.reject(errorFromData(error as ErrorData))
     }
@@ -185,12 +186,12 @@ export class Connection {
     this.#handlers.forgotten?.(error)
   }
 
-  /** One post is on its way at a time. If it fails, the next beat repeats it. */
+  /** Only one post is in flight at a time. If it fails, the next heartbeat retries it. */
   async #post(): Promise<void> {
     this.#isDue = true
     if (this.#isPosting) return
     this.#isPosting = true
-    // Commands of the same turn go together.
+    // Waits for a microtask, so that commands issued together share one post.
     await Promise.resolve()
     while (this.#isDue && this.#stream !== '') {
       this.#isDue = false

@@ -8,12 +8,12 @@ import {
   TOKEN_HEADER,
 } from '../shared/exchange.ts'
 
-/** Data of the server, or the news that the stream has broken. `refusal` is set if another attempt is useless. */
-export type StreamNews = StreamData | { readonly refusal: string | undefined }
-/** It gets the news as JSON, which a worker can pass on as it is. */
+/** Data of the server, or a notice that the stream has broken. `refusal` is set if another attempt is useless. */
+export type StreamMessage = StreamData | { readonly refusal: string | undefined }
+/** Receives each StreamMessage as JSON, which a worker can forward unchanged. */
 export type StreamListener = (json: string) => void
 
-/** A stream without bytes for this time is dead, although no error says so. */
+/** A stream without bytes for this time is dead, even if there was no error. */
 export const SILENCE_MS = 5 * BEAT_MS
 
 /** Keeps one stream open while it has listeners. */
@@ -30,7 +30,7 @@ export class EventReader {
     this.#token = token
   }
 
-  /** @returns a function that ends the listening. */
+  /** @returns a function that unsubscribes. */
   listen(tab: string, listener: StreamListener): () => void {
     this.#listeners.set(tab, listener)
     if (this.#reading === undefined) void this.#run()
@@ -84,9 +84,9 @@ export class EventReader {
   }
 
   #pass(json: string): void {
-    const news: StreamNews = JSON.parse(json)
-    if ('stream' in news) this.#lastBeat = json
-    if ('tab' in news) this.#listeners.get(news.tab)?.(json)
+    const message: StreamMessage = JSON.parse(json)
+    if ('stream' in message) this.#lastBeat = json
+    if ('tab' in message) this.#listeners.get(message.tab)?.(json)
     else for (const listener of this.#listeners.values()) listener(json)
   }
 }

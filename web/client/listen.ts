@@ -10,7 +10,7 @@ shared[READERS] ??= new Map()
 /** The streams of this tab alone, by token, in a browser without shared workers. */
 const ownReaders = shared[READERS]
 
-/** @returns a function that ends the listening. */
+/** @returns a function that unsubscribes. */
 export function listen(token: string, tab: string, listener: StreamListener): () => void {
   let end: () => void
   const listenAlone = (): void => {

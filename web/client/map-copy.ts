@@ -1,4 +1,4 @@
-// The copy of a map in a browser. It follows the map at the server, also over sleeps and restarts.
+// The replica of a map in a browser. It follows the map at the server, also across sleeps and restarts.
 
 import { MapError, type MapFailure, MapTimeoutError } from '../../src/libraries/maps/errors.ts'
 import type { MapEntry, MapStatus } from '../../src/libraries/maps/types.ts'
@@ -26,8 +26,8 @@ export class MapCopy {
   /** `expiresAt` is on `performance.now()`. */
   readonly #entries = new Map<string, MapEntry & { readonly expiresAt: number }>()
   #cursor: MapCursor | undefined
-  /** The keys from before a restart of the server that it has not sent again. They go when it has the whole map. */
-  #doubtful = new Set<string>()
+  /** Keys from before a server restart that the server has not sent again. They are deleted once it has caught up. */
+  #unconfirmed = new Set<string>()
   /** The keys that this copy has changed since its last confirmation. */
   readonly #written = new Set<unknown>()
   #isClosed = false
@@ -77,7 +77,7 @@ export class MapCopy {
         await this.update(true)
       } catch (error) {
         if (this.#isClosed) return
-        // The tab reports a lost connection itself. The page has another copy of the class.
+        // The tab reports a lost connection itself. Compares the name, because the page's bundle has its own NetworkError class.
         if ((error as Error).name !== 'NetworkError') this.#handlers.answered(error as Error)
         this.#retry = setTimeout(() => void this.follow(), RETRY_MS)
         return
@@ -96,11 +96,14 @@ export class MapCopy {
       if (!isConflict || !earlier || error.keys.some((lost) => earlier.has(lost))) throw error
     })
     for (const one of earlier ?? []) this.#written.delete(one)
-    // The change is stored, and follow() brings it if this fails.
+    // The change is already stored, so follow() fetches it if this update fails.
     await this.update().catch(() => {})
   }
 
-  /** The first stranded values of the holders. They never enter the copy, because any device can offer such entries. */
+  /**
+   * The first stranded values (whose writers lack the right) on the nodes that store the map. They never enter the replica, because any
+   * device can offer such entries.
+   */
   async fetchStranded(): Promise<MapEntry[]> {
     return (await this.#ask<ChangedEntry[]>({ mapStranded: this.name }, true)).map(entryOf)
   }
@@ -121,19 +124,20 @@ export class MapCopy {
 
   #take({ cursor, entries, hasMore, status }: MapChanges): void {
     const isNew = cursor.opening !== this.#cursor?.opening
-    if (isNew) this.#doubtful = new Set(this.#entries.keys())
+    if (isNew) this.#unconfirmed = new Set(this.#entries.keys())
     if (isNew || cursor.count !== this.#cursor?.count) this.#cursor = cursor
     this.status = status
     for (const entry of entries) this.#put(entry)
     if (hasMore || !status.isCaughtUp) return
-    for (const key of this.#doubtful) this.#put({ key, value: undefined, writer: '', writtenAt: 0 })
+    for (const key of this.#unconfirmed)
+      this.#put({ key, value: undefined, writer: '', writtenAt: 0 })
   }
 
   #put({ expiresInMs = Number.POSITIVE_INFINITY, ...given }: ChangedEntry): void {
     const { key } = given
     const entry = entryOf(given)
     const before = this.#entries.get(key)
-    const isRepeated = this.#doubtful.delete(key) && before?.writtenAt === entry.writtenAt
+    const isRepeated = this.#unconfirmed.delete(key) && before?.writtenAt === entry.writtenAt
     if (entry.value === undefined) {
       if (this.#entries.delete(key)) this.#handlers.change(entry)
       return

@@ -50,7 +50,7 @@ export class PeerBook {
     if (type === 'enter')
       this.peers.set(uuid, { uuid, name, endpoint, headers, groups: [], state: 'entered' })
     let peer = this.peers.get(uuid)
-    // Each line tells the device, because its roles can change.
+    // Each line repeats the peer's device, because its roles can change.
     if (peer !== undefined && device !== undefined) {
       peer = { ...peer, device }
       this.peers.set(uuid, peer)
@@ -67,8 +67,8 @@ export class PeerBook {
     return { type, peer, ...fields, ...(content && { content: content.map(frameOf) }) } as LyreEvent
   }
 
-  /** The lines that end all values and peers. */
-  farewells(cause: 'link' | 'stop'): TabLine[] {
+  /** Synthetic event lines that delete all values and make all peers exit. */
+  exitLines(cause: 'link' | 'stop'): TabLine[] {
     return [
       ...this.values().map(({ peer: { uuid }, key, group, keepMs }) => {
         return { event: 'value', uuid, key, group, keepMs }

@@ -1,26 +1,26 @@
 // The `clock.uptime()` of the server, as a tab knows it. Neither a delayed message nor the wall clock of the tab can disturb it.
 
-/** The clock of the tab may run faster than that of the server, by less than this part. */
+/** The clock of the tab may run faster than that of the server, by less than this fraction. */
 const DRIFT = 0.001
 
-/** A time can only arrive late, so the one that is furthest ahead counts. */
+/** Estimates the server's clock. Timestamps can only arrive late, so the one that is furthest ahead is the most accurate. */
 export class ServerClock {
   readonly #ownNow: () => number
   #serverAt = Number.NEGATIVE_INFINITY
-  #heardAt = 0
+  #sampledAt = 0
 
   constructor(ownNow: () => number = () => performance.now()) {
     this.#ownNow = ownNow
   }
 
-  /** The server has sent a message at this time. */
-  hear(serverAt: number): void {
+  /** Takes the server's timestamp of a message that has just arrived. */
+  sample(serverAt: number): void {
     const now = this.#ownNow()
-    this.#serverAt = Math.max(serverAt, this.#serverAt + (1 - DRIFT) * (now - this.#heardAt))
-    this.#heardAt = now
+    this.#serverAt = Math.max(serverAt, this.#serverAt + (1 - DRIFT) * (now - this.#sampledAt))
+    this.#sampledAt = now
   }
 
   now(): number {
-    return this.#serverAt + this.#ownNow() - this.#heardAt
+    return this.#serverAt + this.#ownNow() - this.#sampledAt
   }
 }

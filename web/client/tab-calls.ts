@@ -22,8 +22,8 @@ import type { UseOptions } from '../../src/libraries/services/use.ts'
 import { type BridgedCall, CallBridge, type CallStep } from '../shared/call-bridge.ts'
 import { type ErrorData, errorFromData, errorToData, pack } from '../shared/data.ts'
 import type { TabLine } from '../shared/exchange.ts'
-import { CallQueues, inTime } from './call-queues.ts'
-import { MethodTurns } from './method-turns.ts'
+import { CallQueues, withDeadline } from './call-queues.ts'
+import { MethodLocks } from './method-turns.ts'
 
 /** The calls of each node. */
 export const callsOf = new WeakMap<object, TabCalls>()
@@ -35,7 +35,7 @@ export class TabCalls {
     failed: (error, call) => this.#report(error, call),
   })
   readonly #callQueues = new CallQueues()
-  readonly #methodTurns = new MethodTurns()
+  readonly #methodLocks = new MethodLocks()
   readonly #request: (command: TabLine) => Promise<unknown>
   readonly #served = new Map<string, ServedService>()
 
@@ -48,7 +48,7 @@ export class TabCalls {
       const { method, options: rules, isExact } = target
       const endAt = performance.now() + target.timeoutMs
       const check = (part: 'arguments' | 'result', value: unknown, hasTime = false): unknown =>
-        inTime(validate(rules[part], value, part), {
+        withDeadline(validate(rules[part], value, part), {
           signal,
           ms: hasTime ? Number.POSITIVE_INFINITY : endAt - performance.now(),
           late: () => slowValidator(part, target),
@@ -116,14 +116,14 @@ export class TabCalls {
     const context = { ...call.options, signal } as CallContext
     const isSingle = optionsOf(this.#servedFor(call).service, call.method).oneAtATime
     const what = `${call.service}.${call.method}`
-    while (isSingle && !this.#methodTurns.take(what, context, ended)) {
-      await this.#methodTurns.wait(what, context)
+    while (isSingle && !this.#methodLocks.take(what, context, ended)) {
+      await this.#methodLocks.wait(what, context)
     }
     // The service may have been replaced meanwhile.
     const served = this.#servedFor(call)
     const schema = optionsOf(served.service, call.method).arguments
     const args = await this.#callQueues.take(`from ${context.peer.uuid} ${call.service}`, () =>
-      inTime(validate(schema, call.args, 'arguments'), { signal }),
+      withDeadline(validate(schema, call.args, 'arguments'), { signal }),
     )
     signal.throwIfAborted()
     const result = await invoke(served, call.method, { args, context })
@@ -166,7 +166,7 @@ function inContext(
   }
 }
 
-/** Errors of Lyre tell their call. Those of the application stay as they are. */
+/** Adds the call and its call site to Lyre's own errors. Errors of the application stay unchanged. */
 function explained(error: unknown, request: CallTarget, site: CallSite): unknown {
   const isOurs = [CallError, NetworkError, TimeoutError, UsageError].some(
     (Class) => error instanceof Class,

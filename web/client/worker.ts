@@ -8,6 +8,6 @@ addEventListener('connect', (event) => {
   const port = (event as MessageEvent).ports[0] as MessagePort
   // A tab sends its id, and another message when it leaves.
   port.onmessage = ({ data: tab }: MessageEvent<string>): void => {
-    port.onmessage = reader.listen(tab, (news) => port.postMessage(news))
+    port.onmessage = reader.listen(tab, (json) => port.postMessage(json))
   }
 })

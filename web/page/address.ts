@@ -1,5 +1,5 @@
-// Keeps what the person looks at in the address of the tab, for Back, a reload and bookmarks.
-// It stands in the fragment, beside the token, because a proxy logs a query and limits its length.
+// Keeps the state of the page in the URL, for Back, a reload and bookmarks. The state goes into the fragment, beside the token, because a
+// proxy logs a query and limits its length.
 
 import { LEVELS, SEARCH_LENGTH_MAX } from '../shared/log.ts'
 import { operatorOf, TOPICS } from './operations/operator.ts'
@@ -7,7 +7,7 @@ import { SPANS } from './values/plots.ts'
 import { COLUMNS, type Column } from './values/table.ts'
 import { SIDES, VIEWS, type Viewer } from './viewer.ts'
 
-/** The address leaves out what is as in a new tab. */
+/** The defaults of a new tab, which the URL omits. */
 const START = {
   view: location.search === '?chat' ? 'chat' : 'overview',
   middle: 'overview',
@@ -17,12 +17,12 @@ const START = {
   sort: 'node',
   level: 'info',
 } as const
-/** A run has no overview, and its map says little without its nodes and events. */
+/** The defaults for a simulated run. It has no overview, and its graph needs the lists of nodes and events. */
 const RUN_START = { ...START, view: 'map', middle: 'map', open: 'nodes events' } as const
 
 export class Address {
   readonly #viewer: Viewer
-  /** How much of the address the page has yet to follow. Back changes the place, but closes no plot. */
+  /** Which part of the URL the page still has to apply. Back changes the view (`place`), but closes no plot. */
   #unread: 'all' | 'place' | undefined = 'all'
 
   constructor(viewer: Viewer) {
@@ -34,7 +34,7 @@ export class Address {
     })
   }
 
-  /** Follows a new address, and writes the changes of the page into it. The viewer needs a view model. */
+  /** Syncs the URL and the page in both directions. Call it only once the viewer has a view model. */
   align(): void {
     const had = new URLSearchParams(location.hash.slice(1))
     const unread = this.#unread
@@ -121,7 +121,7 @@ export class Address {
   }
 }
 
-/** Back undoes a change of this. A node that restarts gets a new id, which is no step of the person. */
+/** A change of this key adds a history entry. It omits the node's id, which changes at a restart without any user action. */
 function placeOf(fields: URLSearchParams): string {
   return `${fields.get('view')} ${fields.has('node')}`
 }

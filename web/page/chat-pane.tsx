@@ -21,7 +21,7 @@ export function ChatPane(props: ChatProps): VNode {
     input.focus()
     if (typed === '' || chat.isJoining) return
     input.value = ''
-    void (chat.lyre ? chat.say(typed) : chat.join(typed, firstRoom))
+    void (chat.lyre ? chat.send(typed) : chat.join(typed, firstRoom))
     document.querySelector('.conversation')?.scrollTo(0, 0)
   }
   return (

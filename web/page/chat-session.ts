@@ -1,4 +1,4 @@
-// The chat of this tab: its node, whom it writes to, and what was said.
+// The chat of this tab: its node, its current recipient, and its messages.
 
 import { VISITOR_HEADER } from '../../protocol/zre/zre.ts'
 import { text } from '../../src/node/reporting/events.ts'
@@ -11,7 +11,7 @@ import { label, plain } from './words.ts'
 const STORAGE_KEY = storageKey('lyre-chat')
 const LINES_MAX = 300
 const FRAME_BYTES_MAX = 16_000
-/** After it has joined, a tab meets those that were there before. They are no news. */
+/** For this long after joining, joins are not announced, because they come from peers that were already there. */
 const MEETING_MS = 3_000
 
 export interface ChatLine {
@@ -22,7 +22,7 @@ export interface ChatLine {
   /** The group, or that it was private. */
   readonly where?: string
   readonly text: string
-  /** Why an own line has not arrived. */
+  /** The delivery problem of a message that the user sent. */
   problem?: string
 }
 
@@ -30,7 +30,7 @@ export class ChatSession {
   lyre: BrowserLyre | undefined
   readonly lines: ChatLine[] = []
   room = ''
-  /** Set while the person whispers. */
+  /** The recipient, while the user writes to a single peer. */
   partner: Pick<Peer, 'uuid' | 'name'> | undefined
   unread = 0
   isJoining = false
@@ -75,12 +75,14 @@ export class ChatSession {
     this.#change({ partner })
   }
 
-  async say(said: string): Promise<void> {
+  async send(message: string): Promise<void> {
     const { lyre, partner, room } = this
     const where = partner ? `only to ${label(partner.name)}` : label(room)
-    const line = this.#add({ kind: 'own', who: 'You', where, text: said, problem: 'Sending…' })
+    const line = this.#add({ kind: 'own', who: 'You', where, text: message, problem: 'Sending…' })
     try {
-      const count = await (partner ? lyre?.whisper(partner.uuid, said) : lyre?.shout(room, said))
+      const count = await (partner
+        ? lyre?.whisper(partner.uuid, message)
+        : lyre?.shout(room, message))
       const receivers = lyre
         ?.peers()
         .filter(({ uuid, groups }) => (partner ? uuid === partner.uuid : groups.includes(room)))
@@ -97,16 +99,16 @@ export class ChatSession {
   #follow(lyre: BrowserLyre): void {
     let joinedAt = Date.now()
     const notice = (peer: Peer, what: string): void => {
-      const isNews = Date.now() - joinedAt > MEETING_MS && isReader(peer)
-      if (isNews) this.#add({ kind: 'notice', who: label(peer.name), text: what })
+      const isNotable = Date.now() - joinedAt > MEETING_MS && isReader(peer)
+      if (isNotable) this.#add({ kind: 'notice', who: label(peer.name), text: what })
     }
-    lyre.on('shout', ({ peer, group, content }) => this.#hear(peer, label(group), content))
-    lyre.on('whisper', ({ peer, content }) => this.#hear(peer, 'only to you', content))
+    lyre.on('shout', ({ peer, group, content }) => this.#receive(peer, label(group), content))
+    lyre.on('whisper', ({ peer, content }) => this.#receive(peer, 'only to you', content))
     lyre.on('join', ({ peer, group }) => group === this.room && notice(peer, 'joined'))
     lyre.on('leave', ({ peer, group }) => group === this.room && notice(peer, 'left'))
     lyre.on('exit', ({ peer, cause }) => {
       if (cause === 'stop') return
-      // A tab that was away loses all peers in one turn, even its server. Their exits are no news.
+      // A tab that was disconnected loses all peers at once, even its server. One notice replaces their exits.
       if (lyre.peers().length === 0) {
         joinedAt = Date.now()
         this.#add({ kind: 'notice', text: 'The connection was lost. You may have missed messages' })
@@ -116,11 +118,11 @@ export class ChatSession {
     lyre.on('stop', () => this.#change({ lyre: undefined, partner: undefined }))
   }
 
-  #hear(peer: Peer, where: string, content: readonly Uint8Array[]): void {
-    const said = plain(text(content.map((frame) => frame.subarray(0, FRAME_BYTES_MAX)))).trim()
+  #receive(peer: Peer, where: string, content: readonly Uint8Array[]): void {
+    const message = plain(text(content.map((frame) => frame.subarray(0, FRAME_BYTES_MAX)))).trim()
     const who = label(peer.name)
     this.unread++
-    this.#add({ kind: 'other', who, where, text: said.replace(/^\/me\b/, () => who) })
+    this.#add({ kind: 'other', who, where, text: message.replace(/^\/me\b/, () => who) })
   }
 
   #add(fields: Omit<ChatLine, 'id' | 'at'>): ChatLine {
@@ -140,7 +142,7 @@ export class ChatSession {
   }
 }
 
-/** Visitors, such as the node of `lyre web`, only look around. */
+/** Visitors, such as the node of `lyre web`, only observe, and do not read the chat. */
 function isReader({ headers }: Peer): boolean {
   return !(VISITOR_HEADER in headers)
 }

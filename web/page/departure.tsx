@@ -1,11 +1,11 @@
-// Since when a node is dead, and the button that takes it off the page.
+// Shows when a node stopped or was lost, with a button that dismisses it.
 
 import type { VNode } from 'preact'
 import type { ViewNode } from '../shared/view-model.ts'
 import type { PaneProps } from './parts.tsx'
 import { age, dayTime } from './words.ts'
 
-/** Nothing for a living node. */
+/** Renders nothing for a node that is still present. */
 export function Departure({
   viewer,
   viewModel,

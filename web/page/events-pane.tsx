@@ -12,7 +12,7 @@ export function EventsPane({ viewer, viewModel }: PaneProps): VNode {
   useLayoutEffect(() => setHeld(undefined), [node, group])
   const events = (held ?? viewModel.events).filter((event) => {
     if (event.kind !== 'message') return true
-    // A few sensors would push all else out of sight. Only a value has no receiver.
+    // Value events, the only messages without a receiver, are hidden unless a node is chosen. A few sensors would flood the list.
     const isValue = !viewModel.run && (event.group ?? event.peer) === undefined
     return withMessages && (!isValue || node !== undefined)
   })

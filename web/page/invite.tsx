@@ -1,4 +1,4 @@
-// The code that a phone scans to join.
+// The dialog with the QR code that a phone scans to join.
 
 import type { VNode } from 'preact'
 import { useRef } from 'preact/hooks'
@@ -6,7 +6,7 @@ import { ROOT } from '../client/server-link.ts'
 import type { Invitation } from '../shared/view-model.ts'
 import { Icon, IconButton } from './parts.tsx'
 
-/** Otherwise a proxy shows the page, and only the browser knows its URL. */
+/** Whether the page was opened on loopback. If not, it came through a proxy, whose URL only the browser knows. */
 const IS_LOCAL = /^(localhost|127\.[\d.]+|\[::1\])$/.test(ROOT.hostname)
 
 export function Invite({ invitation }: { readonly invitation: Invitation | null }): VNode {

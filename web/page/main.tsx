@@ -11,7 +11,7 @@ const viewer = new Viewer(update)
 const address = new Address(viewer)
 const chat = new ChatSession(update)
 
-/** Draws the page again, once for all changes of a turn. */
+/** Schedules a render. All changes before the next animation frame share it. */
 function update(): void {
   if (isDue) return
   isDue = true

@@ -1,4 +1,4 @@
-// The picture of the network, with its filters and its legend.
+// The graph of the network, with its filters and its legend.
 
 import type { VNode } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'

@@ -64,7 +64,7 @@ export function IconButton({
   )
 }
 
-/** The mark of a node, as in the picture. */
+/** The status dot of a node, as in the graph. */
 export function Dot({
   kind = 'program',
   condition = 'here',
@@ -72,7 +72,7 @@ export function Dot({
   return <span class={`dot ${kind} ${condition}`} />
 }
 
-/** One line that loses its middle if there is no room, because long keys often differ only at their end. */
+/** One line with an ellipsis in the middle if it does not fit, because long keys often differ only at their end. */
 export function Clipped({ text }: { readonly text: string }): VNode {
   const [, start, end] = /^(.{12,}?)(.{10})$/su.exec(text) ?? []
   if (start === undefined) return <bdi>{text}</bdi>

@@ -1,4 +1,4 @@
-// What the person looks at, and the latest view model for it.
+// The UI state of the page, and the latest view model from the server.
 
 import { Connection } from '../client/connection.ts'
 import type { TabLine } from '../shared/exchange.ts'
@@ -8,10 +8,10 @@ import { Trends } from './overview/trends.ts'
 import { Plots } from './values/plots.ts'
 import { Table } from './values/table.ts'
 
-/** A large screen has one of these in its middle. */
+/** The main views. A large screen shows one of them in its middle. */
 export const VIEWS = ['overview', 'map', 'values', 'operate', 'log'] as const
 export type View = (typeof VIEWS)[number]
-/** A large screen can unfold these beside its view. */
+/** The side panes, which a large screen can show beside its main view. */
 export const SIDES = ['nodes', 'events', 'chat'] as const
 export type Side = (typeof SIDES)[number]
 /** A small screen shows one pane at a time. */
@@ -26,14 +26,14 @@ const OFFSET_NOISE_MS = 100
 
 export class Viewer {
   viewModel: PageViewModel | undefined
-  /** Added to a time of the view model, this gives the time of day here. The clock of the server may be wrong. */
+  /** Added to a time of the view model, this gives the browser's wall-clock time. The clock of the server may be wrong. */
   clockOffsetMs = 0
   isConnected = true
   refusal: string | undefined
   pane: Pane = 'overview'
   /** The last view, which stays in the middle of a large screen. */
   middle: View = 'overview'
-  /** The side panes that the person has unfolded. */
+  /** The side panes that the user has unfolded. */
   sides: readonly Side[] = []
   node: string | undefined
   group: string | undefined
@@ -45,12 +45,12 @@ export class Viewer {
   /** In a run: whether its time passes, and how much faster than real time. */
   isPlaying = true
   speed = 5
-  /** Where the person wants to go in the run. */
+  /** Pending seeks and steps in a simulated run. */
   #wanted: RunPlace[] = []
   #place: RunPlace = { at: 0 }
   /** Whether the details of the chosen node lead back to the overview, instead of the list. */
   #isFromCard = false
-  #hurry = (): void => {}
+  #wake = (): void => {}
   readonly #update: () => void
   readonly #connection: Connection
   /** As in frame.css. */
@@ -106,7 +106,7 @@ export class Viewer {
     Object.assign(this, changes)
     this.middle = VIEWS.find((view) => view === this.pane) ?? this.middle
     this.#update()
-    this.#hurry()
+    this.#wake()
   }
 
   choose(node: string | undefined): void {
@@ -117,7 +117,7 @@ export class Viewer {
 
   /** Takes a dead node off all pages, or all dead nodes for `*`. */
   dismiss(node: string): void {
-    // Without a connection, the node stays, and the head says why.
+    // If the request fails, the node stays, and the header already shows that the connection is lost.
     this.request({ dismiss: node }).catch(() => {})
     if (node === this.node) this.choose(undefined)
   }
@@ -135,8 +135,8 @@ export class Viewer {
   async #follow(): Promise<void> {
     let askedAt = performance.now()
     while (this.refusal === undefined) {
-      const rested = new Promise<void>((resolve) => {
-        this.#hurry = resolve
+      const delay = new Promise<void>((resolve) => {
+        this.#wake = resolve
         setTimeout(resolve, REFRESH_MS)
       })
       const { node, group, withMessages } = this
@@ -156,8 +156,8 @@ export class Viewer {
         this.#show({ ...this.viewModel, ...changes }, query, place)
         if (query.lines) plotter.take(this.viewModel?.lines ?? [])
       }
-      if (this.#wanted.length === 0) await rested
-      // A hidden tab gets no frames, and so asks for nothing.
+      if (this.#wanted.length === 0) await delay
+      // A hidden tab gets no animation frames, so this pauses the polling.
       await new Promise(requestAnimationFrame)
     }
   }
@@ -176,7 +176,7 @@ export class Viewer {
   }
 
   /** The node that has taken the place of a dead one. */
-  #heirOf(node: string | undefined, { nodes }: ViewModel): string | undefined {
+  #successorOf(node: string | undefined, { nodes }: ViewModel): string | undefined {
     const former = this.viewModel?.nodes.find(({ id }) => id === node)
     if (former === undefined || nodes.some(({ id }) => id === node)) return undefined
     return nodes.findLast(({ name, kind }) => name === former.name && kind === former.kind)?.id
@@ -185,13 +185,13 @@ export class Viewer {
   #show(viewModel: PageViewModel, query: ViewQuery, place: RunPlace): void {
     const { run, timeline, table } = viewModel
     if (query.table && table) this.table.take(table, viewModel.nodes)
-    // Most moments of a run are messages.
+    // Hides messages at first, because they make up most events of a simulated run.
     if (run && this.viewModel === undefined) this.withMessages = false
     if (run?.result && run.at >= timeline.toAt && this.#wanted.length === 0) this.isPlaying = false
     this.#place = place.move ? { step: run?.step } : place
-    this.node = this.#heirOf(this.node, viewModel) ?? this.node
+    this.node = this.#successorOf(this.node, viewModel) ?? this.node
     const { clock } = this.#connection
-    if (!run) clock.hear(viewModel.now)
+    if (!run) clock.sample(viewModel.now)
     const offsetMs = Math.round(Date.now() - (run ? viewModel.now : clock.now()))
     if (Math.abs(offsetMs - this.clockOffsetMs) > OFFSET_NOISE_MS) this.clockOffsetMs = offsetMs
     this.viewModel = viewModel

@@ -1,4 +1,4 @@
-// Texts for people.
+// Formats names, values and times for display.
 
 import type { NodeCondition } from '../../src/node/status/moments.ts'
 import { type Format, isDecimal } from '../shared/values.ts'
@@ -13,13 +13,13 @@ export const CONDITIONS: Readonly<Record<NodeCondition, string>> = {
   gone: 'gone',
 }
 
-/** No sensor measures more digits. A position to the millimetre has 11. */
+/** Significant digits to show. No sensor measures more: a position to the millimetre has 11. */
 const DIGITS_MAX = 12
 
 const collator = new Intl.Collator('en', { numeric: true })
 export const inOrder: (one: string, other: string) => number = collator.compare
 
-/** A text of a peer, without characters that would reverse or cover the text around it. */
+/** Truncates and sanitizes a peer's string: removes control and bidi characters, and long runs of combining marks. */
 export function plain(text: string, lengthMax = 4_000): string {
   const cut =
     text.length > lengthMax ? `${text.slice(0, lengthMax - 1).replace(/\p{Cs}$/u, '')}…` : text

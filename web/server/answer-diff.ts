@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto'
 
 /** Remembers a hash of each part of the last answer. */
-export class Changes {
+export class ReplyDiff {
   readonly #hashes = new Map<string, string>()
 
   /** The fields that differ from those of the last call. */

@@ -4,15 +4,15 @@ import type { Lyre } from '../../src/index.ts'
 import { listen } from '../../src/node/reporting/library-listeners.ts'
 import type { Answers } from '../shared/view-model.ts'
 
-/** While a tab looks, a result is renewed after this time. A node that only the server cannot reach causes no event. */
+/** While a tab is open, synced() is repeated after this time, because a node that only the server cannot reach causes no event. */
 const COMPLETE_MS = 30_000
-/** The same while nodes are missing. */
+/** The shorter interval while nodes are missing. */
 const INCOMPLETE_MS = 2_000
 const NAMES_MAX = 100
 const EARLY: Answers = { isEarly: true, missing: [] }
 
-/** Waits for all nodes when it is created, and after each start of the node. Create it after the node has asked for what the page shows. */
-export class Inquiry {
+/** Calls synced() when it is created, and after each start of the node. Create it after the node has subscribed to what the page shows. */
+export class SyncMonitor {
   readonly #lyre: Lyre
   readonly #unlisten: () => void
   #asking: AbortController | undefined
@@ -29,7 +29,7 @@ export class Inquiry {
     this.#ask()
   }
 
-  /** Whether the first wait goes on. */
+  /** Whether the first synced() is still pending. */
   get isEarly(): boolean {
     return this.#answers.isEarly
   }

@@ -81,7 +81,7 @@ const RULES: Readonly<Record<keyof WebOptions, readonly [string, (value: unknown
   readOnly: ['true or false', (value) => typeof value === 'boolean'],
 }
 
-/** A run has no node, so these mean nothing there. */
+/** A simulated run has no node, so these options do not apply to it. */
 const { inTheClear, room, peersMax, readOnly, ...RUN_RULES } = RULES
 
 /** @throws UsageError if an option is unknown or wrong. */

@@ -39,7 +39,8 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
   const addresses = new Addresses({ host, aliases, certificate, lyre })
   const isSealed = Boolean(lyre?.diagnostics().security)
   if (isSealed && !options.inTheClear) checkEncrypted(host, addresses)
-  // Each user of this machine could run a node in an open network anyway. An alias or a certificate means that others get in.
+  // Loopback needs no token in an open network, where any local user could run a node anyway. An alias or a certificate implies remote
+  // access.
   const isOpen = isLoopback(host) && !isSealed && aliases.length === 0 && !addresses.isSecure
   const token = options.token ?? (isOpen ? undefined : drawToken())
   const app = options.app === undefined ? undefined : await findApp(options.app)
@@ -114,7 +115,7 @@ function codeOf(url: string): string[] {
   return encodeQr(url, { border: 3 }).data.map((row) => row.map(Number).join(''))
 }
 
-/** A few random tokens look like words, and an error would repeat those. */
+/** Draws again if hideSecrets() would not redact the token, because it looks like a word and could then appear in errors. */
 function drawToken(): string {
   const token = randomBytes(16).toString('base64url')
   return hideSecrets(token) === token ? drawToken() : token

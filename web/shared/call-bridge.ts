@@ -7,7 +7,7 @@ import { HandlerStream } from '../../src/libraries/services/handler-stream.ts'
 import { isStream, leaveStream } from '../../src/libraries/services/handlers.ts'
 import { type ErrorData, errorFromData, errorToData, pack, unpack } from './data.ts'
 
-/** How many values of a stream may be on their way. */
+/** The flow-control window: how many values of a stream may be unacknowledged. */
 const WINDOW = 16
 
 /** `call`, `taken` and `cancel` go to the end that runs a call. The other steps come back. */

@@ -25,7 +25,7 @@ declare const Buffer: {
 }
 
 const CHUNK_BYTES = 8_192
-/** More bytes stand beside the JSON. In it, one character beyond Latin-1 would double the memory of all their base64. */
+/** Bytes beyond this go into separate frames. Inside the JSON, one character beyond Latin-1 would double the memory of all their base64. */
 const INLINE_BYTES_MAX = 4_194_304
 const CLASSES = new Map<string, new (message: string) => Error>([
   ['ERR_LYRE_USAGE', UsageError],

@@ -10,7 +10,7 @@ export const GOODBYE_PATH = '/lyre/goodbye'
 export const TOKEN_HEADER = 'lyre-token'
 /** Only responses of the server have this header. Error pages and login pages of a proxy lack it. */
 export const SERVER_HEADER = 'lyre-server'
-/** How often the server asks tabs whether they are awake. */
+/** The interval of the server's heartbeats (beats), which tabs answer with a post. */
 export const BEAT_MS = 1_000
 /** The most characters of the commands in one post. */
 export const POST_LENGTH_MAX = 4_194_304
@@ -22,9 +22,9 @@ export const READ_ONLY = 'this page can only read, because its server has readOn
 /** A command, a reply or an event. */
 export type TabLine = Readonly<Record<string, unknown>>
 
-/** The body of a post. To send it twice does no harm. */
+/** The body of a post. It is idempotent. */
 export interface TabPost {
-  /** A random text that the tab has chosen. */
+  /** The random id that the tab has chosen. */
   readonly tab: string
   /** Whether the server may not know the tab yet. */
   readonly isNew: boolean

@@ -1,4 +1,4 @@
-// What the view Log asks its server with the command `readLog`, and what it gets.
+// What the Log view asks its server with the command `readLog`, and what it gets.
 
 import type { LogLevel } from '../../protocol/log/log.ts'
 
@@ -8,7 +8,7 @@ export const SEARCH_LENGTH_MAX = 200
 /** The rows of one reply. */
 export const PAGE_ROWS_MAX = 200
 
-/** The choices of a person. */
+/** The choices of a user. */
 export interface LogFilter {
   /** This level and more severe ones. */
   readonly level: LogLevel

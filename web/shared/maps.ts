@@ -1,8 +1,8 @@
-// What a browser and its server exchange about maps. The browser has a copy, and asks for the changes since its last question.
+// What a browser and its server exchange about maps. The browser has a copy, and asks for the changes since its last query.
 
 import type { MapEntry, MapStatus } from '../../src/libraries/maps/types.ts'
 
-/** How far a copy is. */
+/** The position of a replica in the server's log of changes. */
 export interface MapCursor {
   /** Names one opening of the map at the server. With another one, the changes begin again. */
   readonly opening: string
@@ -35,7 +35,7 @@ export interface MapRefusal {
   }
 }
 
-/** The reply to `{ readValue: TEXT, expires: TEXT }`: what a person has typed into the form of a map. */
+/** The reply to `{ readValue: TEXT, expires: TEXT }`: what a user has typed into the form of a map. */
 export interface TypedValue {
   readonly value: unknown
   readonly expiresMs?: number | undefined

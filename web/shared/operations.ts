@@ -1,4 +1,4 @@
-// What the view Operate and its server exchange.
+// What the Operate view and its server exchange.
 
 import type { RoleStatus } from '../../src/libraries/leaders/types.ts'
 import type { PeerMap } from '../../src/libraries/maps/types.ts'
@@ -20,7 +20,7 @@ export interface ServiceRow {
   readonly nodes: readonly ServiceNode[]
 }
 
-/** How far a node is with the latest version of an offer. `full`: it waits for room on its disk. */
+/** How far a node is with the latest version of an offer. `full`: it waits for free disk space. */
 export type MemberState = 'failed' | 'full' | 'behind' | 'fetching' | 'trying' | 'done'
 
 /** The latest version of an offer. */
@@ -93,7 +93,7 @@ export interface OfferFiles {
 /** The reply to `{ offerMembers: OfferKey }` has the members with the worst states first. */
 export type OfferMembers = readonly MemberRow[]
 
-/** The value of the command `invoke`. Its reply is a CallNews. */
+/** The value of the command `invoke`. Its reply is a CallReply. */
 export interface Invocation {
   /** The tab chooses it. `{ nextOf: id }` asks for the next value of a stream, and `{ cancelCall: id }` ends the call. */
   readonly id: number
@@ -107,15 +107,15 @@ export interface Invocation {
   readonly isConfirmed?: boolean | undefined
 }
 
-/** A result for a person. */
+/** A result for a user. */
 export interface ShownValue {
   readonly text: string
   /** What the text leaves out. */
   readonly note?: string | undefined
 }
 
-/** How a call goes on. After a `value`, the stream has more. After `doubts`, nothing was called. */
-export type CallNews =
+/** The next step of a call. After a `value`, the stream has more. `doubts` are warnings about the arguments: nothing was called. */
+export type CallReply =
   | { readonly step: 'doubts'; readonly doubts: readonly string[] }
   | { readonly step: 'result'; readonly value: ShownValue | null }
   | { readonly step: 'value'; readonly value: ShownValue }

@@ -1,4 +1,4 @@
-// What the page shows. A real network and a recorded run both answer its questions with a view model.
+// What the page shows. A real network and a recorded run both answer its queries with a view model.
 
 import type { Moment, MomentKind, NodeCondition } from '../../src/node/status/moments.ts'
 import type { LinePart, LineQuery, TableChanges, TableCursor } from './values.ts'
@@ -6,7 +6,7 @@ import type { LinePart, LineQuery, TableChanges, TableCursor } from './values.ts
 /** How many bars a timeline has. */
 export const BARS = 100
 
-/** What a person looks at. */
+/** The part of the network or run that the user has selected. */
 export interface ViewQuery {
   /** The id of the chosen node. */
   readonly node?: string | undefined
@@ -83,7 +83,7 @@ export interface FailedUpdate {
   readonly at: number
 }
 
-/** The contact between two nodes. `weak`: one does not hear the other. `cut`: a fault separates them. */
+/** The connection between two nodes. `weak`: one does not hear the other. `cut`: a fault separates them. */
 export type ViewLink = readonly [one: string, other: string, state: 'up' | 'weak' | 'cut']
 
 /** A line in the list of events. */
@@ -96,7 +96,7 @@ export interface ViewEvent
 }
 
 /** An event that has just happened. */
-export type ViewNews = Omit<ViewEvent, 'id' | 'at'>
+export type NewViewEvent = Omit<ViewEvent, 'id' | 'at'>
 
 /** The details of a node: tables of names and texts, by heading. */
 export type ViewDetails = Readonly<Record<string, readonly (readonly [string, string])[]>>
@@ -194,7 +194,7 @@ export interface PageFacts {
   /** The group in which the chat begins. Null if tabs cannot be peers. */
   readonly room: string | null
   readonly isSealed: boolean
-  /** False for a page that only shows, and for a run. */
+  /** False for a read-only page, and for a run. */
   readonly canAct: boolean
 }
 

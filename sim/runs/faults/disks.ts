@@ -1,7 +1,7 @@
 // The faults of disks.
 
 import type { DiskSnapshot, SimulatedDisk } from '../../world/disk/controls.ts'
-import type { Repair, Scene } from '../stage.ts'
+import type { FaultContext, Repair } from '../stage.ts'
 import type { Kind, NamedKind } from './kind.ts'
 import { addLayer, drawOne, drawPair, lasting, NO_REPAIR, PAIR, recurring } from './kind.ts'
 import { onMachines } from './processes.ts'
@@ -39,10 +39,10 @@ export const restore: Kind<'restore'> = {
     const snapshotOf = (machine: string): DiskSnapshot => simulation.disk(machine).snapshot()
     at(Math.min(fault.backupAt, fault.at), () => backups.set(fault, fault.machines.map(snapshotOf)))
   },
-  cause: (fault, scene) =>
+  cause: (fault, context) =>
     fault.machines.map((machine, index) => {
-      const backup = scene.backups.get(fault)?.[index] as DiskSnapshot
-      return whileOff(machine, scene, (disk) => disk.restore(backup))
+      const backup = context.backups.get(fault)?.[index] as DiskSnapshot
+      return whileOff(machine, context, (disk) => disk.restore(backup))
     }),
   describe: ({ backupAt }, { who, was }) =>
     `${who} ${was} restored from a backup made at ${describeInstant(backupAt)}`,
@@ -59,8 +59,8 @@ export const clone: Kind<'clone'> = {
     return [{ kind: 'clone', at, ms: random.between(100, EXCHANGE_MS), machines }]
   }),
   ...PAIR,
-  cause: ({ machines: [from = '', to = ''] }, scene) => [
-    whileOff(to, scene, (disk) => disk.restore(scene.simulation.disk(from).snapshot())),
+  cause: ({ machines: [from = '', to = ''] }, context) => [
+    whileOff(to, context, (disk) => disk.restore(context.simulation.disk(from).snapshot())),
   ],
   describe: (_, { first, rest }) => `${rest} got a copy of the disk of ${first}`,
   ofDisks: ({ machines: [from = '', to = ''] }, nameOf) => [
@@ -73,8 +73,8 @@ export const clone: Kind<'clone'> = {
 export const corrupt: Kind<'corrupt'> = {
   limits: { corruptGapMs: USUAL_GAP },
   storm: recurring('corruptGapMs', (span) => [{ kind: 'corrupt', ...drawOne(span, EXCHANGE_MS) }]),
-  cause: ({ machines }, scene) =>
-    machines.map((name) => whileOff(name, scene, (disk) => disk.damage())),
+  cause: ({ machines }, context) =>
+    machines.map((name) => whileOff(name, context, (disk) => disk.damage())),
   describe: (_, { who }) => `a file on the disk of ${who} was damaged`,
   ofDisks: ({ machines }) => machines.map((machine) => [machine, 'is damaged']),
   sparedBy: () => ['disk', 'crash', 'power'],
@@ -91,10 +91,14 @@ export const slowsync: NamedKind = {
 }
 
 /** Changes a disk while its machine is off, so that the program finds the change when it starts. */
-function whileOff(machine: string, scene: Scene, change: (disk: SimulatedDisk) => void): Repair {
-  const { simulation, stage } = scene
-  const comeback = { keepPort: false, keepUuid: false }
-  const start = stage.nodeOf(machine) && stage.crash(machine, 'power', comeback)
+function whileOff(
+  machine: string,
+  context: FaultContext,
+  change: (disk: SimulatedDisk) => void,
+): Repair {
+  const { simulation, target } = context
+  const kept = { keepPort: false, keepUuid: false }
+  const start = target.nodeOf(machine) && target.crash(machine, 'power', kept)
   change(simulation.disk(machine))
   return start ?? NO_REPAIR
 }

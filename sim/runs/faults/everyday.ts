@@ -18,7 +18,7 @@ interface EverydayFault {
   draw(random: Random, gap: (seconds: number) => number): Partial<Faults>
 }
 
-/** Crashes have the most ways to go wrong. Runs without a theme find the bugs that need faults of several themes. */
+/** Weighted towards crashes, which expose the most bugs. Runs without a theme find the bugs that need faults of several themes. */
 const THEMES: readonly (Theme | undefined)[] = [
   ...(['crashes', 'crashes', 'crashes', 'crashes', 'network', 'network'] as const),
   ...(['clocks', 'clocks', 'pauses', undefined, undefined] as const),

@@ -1,6 +1,6 @@
 // The faults of a run as plain numbers. They come from a list such as `loss=0.1,burst=3s,partition=halves,pause`, or from a seed. Each kind
-// has its own random numbers, so that removing one does not change the others. draw.ts makes a schedule of them. `swarm` (swarm testing)
-// omits half of the kinds, because many faults at once can hide problems that a few alone would show.
+// has its own random numbers, so that removing one does not change the others. schedule-generator.ts makes a schedule of them. `swarm`
+// (swarm testing) omits half of the kinds, because many faults at once can hide problems that a few alone would show.
 
 import { refuseUnknownOptions } from '../../../src/base/unknown-options.ts'
 import { UsageError } from '../../../src/errors.ts'
@@ -18,7 +18,7 @@ const LIMITS = new Map(KINDS.flatMap(({ limits }) => Object.entries(limits)))
 /** No faults. */
 export const NO_FAULTS: Faults = Object.assign({}, ...KINDS.map(without))
 
-/** The default faults of a scenario, for readFaults(). everyday.ts draws them. */
+/** The default faults of a scenario, for readFaults(). default-fault-mix.ts draws them. */
 export const SCENARIO_FAULTS = 'everyday'
 
 /** The names of all faults, for readFaults(). */

@@ -13,7 +13,7 @@ const WORDS: Readonly<Record<FetchFault, (who: string) => string>> = {
 
 export const FETCH_FAULTS = Object.keys(WORDS) as FetchFault[]
 
-/** It hits all machines, because they share the uplink and the servers. */
+/** This fault hits all machines, because they share the uplink and the servers. */
 export const fetch: Kind<'fetch'> = {
   limits: { fetches: FETCH_FAULTS, fetchGapMs: GAP },
   implies: () => ({ fetchGapMs: 10_000 }),
@@ -28,7 +28,7 @@ export const fetch: Kind<'fetch'> = {
     how: (value) =>
       FETCH_FAULTS.includes(value as FetchFault) ? undefined : `one of ${FETCH_FAULTS.join(', ')}`,
   },
-  cause: (fault, { stage }) => [stage.disturbRequests?.(fault)],
+  cause: (fault, { target }) => [target.disturbRequests?.(fault)],
   describe: ({ how }, { who, lasts }) => `${WORDS[how](who)} ${lasts}`,
   sparedBy: () => ['fetch'],
 }

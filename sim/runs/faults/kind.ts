@@ -2,7 +2,7 @@
 
 import type { Random } from '../../world/random.ts'
 import type { Layer } from '../settings-layers.ts'
-import type { Repair, Scene } from '../stage.ts'
+import type { FaultContext, Repair } from '../stage.ts'
 import type { Faults } from './fault-options.ts'
 import type { FaultOf, Schedule, ScheduledFault, SparedFault } from './scheduled-fault.ts'
 import { type Check, GAP, HOUR_MS, type Limit } from './values.ts'
@@ -20,7 +20,7 @@ export interface NamedKind {
   readonly limits: { readonly [Key in keyof Faults]?: Limit }
   /** Defaults for the fields that the value in the list, or `swarm`, did not set. */
   implies?(faults: Required<Faults>): Partial<Faults>
-  /** Missing if swarms leave it out. */
+  /** Draws its settings for swarm testing. Missing if `swarm` never includes this kind. */
   swarm?(random: Random): Partial<Faults>
   /** Whether it needs two machines. */
   readonly needsPeers?: boolean
@@ -40,14 +40,14 @@ export interface ScheduledKind<Name extends KindName = KindName> {
   /** Whether it needs a running node. A workload then redirects it to the next machine that has one. */
   readonly needsNode?: boolean
   /** Called when the fault is added to a player. */
-  prepare?(fault: FaultOf<Name>, scene: Scene): void
+  prepare?(fault: FaultOf<Name>, context: FaultContext): void
   /** @returns a repair for each effect, and undefined for each machine on which it had none. */
-  cause(fault: FaultOf<Name>, scene: Scene): (Repair | undefined)[]
+  cause(fault: FaultOf<Name>, context: FaultContext): (Repair | undefined)[]
   /** What happened, such as `store slept for 3.1 s`. */
   describe(fault: FaultOf<Name>, phrases: Phrases): string
   /** What happens to the disk of each machine, for the narrator. The history has all other effects. */
   ofDisks?(fault: FaultOf<Name>, nameOf: (machine: string) => string): [string, string][]
-  /** The words of the option `spare` that each protect a machine from it. */
+  /** The values of the option `spare` that exempt a machine from this fault. */
   sparedBy(fault: FaultOf<Name>): readonly SparedFault[]
   /** Restricts the fault to machines that are not spared. Undefined if nothing is left. Default: it hits the rest of `machines`. */
   spare?(
@@ -57,7 +57,7 @@ export interface ScheduledKind<Name extends KindName = KindName> {
   ): ScheduledFault | undefined
 }
 
-/** Most kinds are both. */
+/** A kind that both a list of faults and a schedule can name, as most are. */
 export type Kind<Name extends KindName> = NamedKind & ScheduledKind<Name>
 
 /** What a kind draws its faults from. */
@@ -127,8 +127,8 @@ export function drawPair({ machines, random }: KindSpan): string[] {
 }
 
 /** Causes a fault that consists of settings. */
-export function addLayer(fault: Layer, scene: Scene): Repair[] {
-  return [scene.layers.add(fault)]
+export function addLayer(fault: Layer, context: FaultContext): Repair[] {
+  return [context.layers.add(fault)]
 }
 
 /** Validates settings with the same function that the simulation uses for them. */

@@ -274,12 +274,12 @@ export const move: Kind<'move'> = {
   }),
   fields: { reset: CHECKS.flag },
   needsNode: true,
-  cause: ({ machines, reset = false }, { simulation, stage }) =>
+  cause: ({ machines, reset = false }, { simulation, target }) =>
     machines.map((machine) => {
-      const lyre = stage.nodeOf(machine)
+      const lyre = target.nodeOf(machine)
       if (lyre === undefined) return undefined
       simulation.moveTo(lyre, undefined, { reset })
-      return stage.moved?.(machine) ?? NO_REPAIR
+      return target.moved?.(machine) ?? NO_REPAIR
     }),
   describe: (_, { who }) => `the address of ${who} changed`,
   sparedBy: () => ['network'],

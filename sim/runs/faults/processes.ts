@@ -1,7 +1,7 @@
 // The faults of processes, of their machines, and of the applications in them.
 
 import { type MachineSettings, resolveMachine } from '../../world/machines.ts'
-import type { Repair, Scene } from '../stage.ts'
+import type { FaultContext, Repair } from '../stage.ts'
 import type { CrashKind, ReaderKind } from './fault-options.ts'
 import type { Kind, KindSpan, NamedKind, ScheduledKind } from './kind.ts'
 import { addLayer, checkSettings, lasting, recurring } from './kind.ts'
@@ -38,8 +38,8 @@ export const crash: Kind<'crash'> = {
     after: (value = '') => (typeof value === 'string' ? undefined : 'a string'),
   },
   needsNode: true,
-  cause: ({ machines, by, keepPort = false, keepUuid = false }, { stage }) =>
-    machines.map((name) => stage.nodeOf(name) && stage.crash(name, by, { keepPort, keepUuid })),
+  cause: ({ machines, by, keepPort = false, keepUuid = false }, { target }) =>
+    machines.map((name) => target.nodeOf(name) && target.crash(name, by, { keepPort, keepUuid })),
   describe({ by, ms, keepUuid, keepPort }, { who, was, lasts }) {
     const kept = [...(keepUuid ? ['uuid'] : []), ...(keepPort ? ['port'] : [])]
     const same = kept.length > 0 ? ` with the same ${list(kept)}` : ''
@@ -100,7 +100,7 @@ export const pause: Kind<'pause'> = {
   ...lasting('pause', 'pauseMs', 'pauseGapMs', MINUTE_MS),
   swarm: (random) => ({ pauseMs: random.between(100, 120_000) }),
   needsNode: true,
-  cause: ({ machines }, scene) => machines.map((name) => pauseNode(name, 'stop', scene)),
+  cause: ({ machines }, context) => machines.map((name) => pauseNode(name, 'stop', context)),
   describe: (_, { who, was, lasts }) => `${who} ${was} paused ${lasts}`,
   sparedBy: () => ['pause'],
 }
@@ -123,7 +123,7 @@ export const stutter: Kind<'stutter'> = {
       .slice(0, Math.ceil(all.length / 4))
       .flatMap(([index, name]) => draw({ ...span, name: `stutter of ${index}`, machines: [name] }))
   },
-  cause: ({ machines }, scene) => machines.map((name) => pauseNode(name, 'stop', scene)),
+  cause: ({ machines }, context) => machines.map((name) => pauseNode(name, 'stop', context)),
   describe: (_, { who, was, lasts }) => `${who} ${was} paused ${lasts}`,
   sparedBy: () => ['pause'],
 }
@@ -131,18 +131,22 @@ export const stutter: Kind<'stutter'> = {
 export const sleep: Kind<'sleep'> = {
   ...lasting('sleep', 'sleepMs', 'sleepGapMs', MINUTE_MS),
   needsNode: true,
-  cause: ({ machines }, scene) => machines.map((name) => pauseNode(name, 'suspend', scene)),
+  cause: ({ machines }, context) => machines.map((name) => pauseNode(name, 'suspend', context)),
   describe: (_, { who, lasts }) => `${who} slept ${lasts}`,
   sparedBy: () => ['pause'],
 }
 
-function pauseNode(machine: string, by: 'stop' | 'suspend', scene: Scene): Repair | undefined {
-  const { simulation, stage } = scene
-  const lyre = stage.nodeOf(machine)
+function pauseNode(
+  machine: string,
+  by: 'stop' | 'suspend',
+  context: FaultContext,
+): Repair | undefined {
+  const { simulation, target } = context
+  const lyre = target.nodeOf(machine)
   if (lyre === undefined) return undefined
   const node = simulation.node(lyre)
   if (node.state !== 'running') return undefined
-  if (stage.pause !== undefined) return stage.pause(machine, by)
+  if (target.pause !== undefined) return target.pause(machine, by)
   simulation.pause(lyre, { by })
   return () => {
     if (node.state === 'asleep') simulation.resume(lyre)
@@ -183,13 +187,13 @@ export const descriptors: NamedKind = {
   storm: (span) => onMachines(span, span.machines, span.own),
 }
 
-/** application-faults.ts causes it, without a schedule. */
+/** This fault is not scheduled: application-faults.ts injects it. */
 export const throws: NamedKind = {
   limits: { throws: { ...SHARE, usual: 0.1 } },
   swarm: (random) => ({ throws: random.between(1, 50) / 100 }),
 }
 
-/** application-faults.ts causes it, without a schedule. */
+/** This fault is not scheduled: application-faults.ts injects it. */
 export const reader: NamedKind = {
   limits: { readers: READERS },
   swarm(random) {

@@ -1,5 +1,5 @@
 // The faults of a run as plain JSON. Each entry includes its repair, so every subset of a schedule is a schedule too.
-// draw.ts draws a schedule, player.ts plays it, and shrink.ts makes it smaller.
+// schedule-generator.ts draws a schedule, fault-player.ts plays it, and schedule-shrinker.ts makes it smaller.
 
 import { UsageError } from '../../../src/errors.ts'
 import { kindOf, SCHEDULED_KINDS } from './kinds.ts'

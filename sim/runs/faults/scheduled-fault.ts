@@ -21,7 +21,9 @@ export type ScheduledFault = {
       readonly keepPort?: boolean
       /** Whether the new node has the uuid of the old one. */
       readonly keepUuid?: boolean
-      /** In a scenario: the crash waits for disk calls of its machine, and happens after this many. See scenarios/ambush.ts. */
+      /**
+       * In a scenario: the crash waits for disk calls of its machine, and happens after this many. See scenarios/disk-triggered-crashes.ts.
+       */
       readonly diskCalls?: number
       /** Counting starts at a disk call that the machine has not made for at least this long. Default: 0. */
       readonly restedMs?: number

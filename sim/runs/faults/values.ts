@@ -13,7 +13,7 @@ interface Range {
   readonly usual?: number
 }
 
-/** A range, the words that a list can have, or `boolean`. */
+/** The valid values of a field: a numeric range, a set of allowed words, or `boolean`. */
 export type Limit = Range | readonly string[] | 'boolean'
 
 /** Describes what a field should be. Undefined if the value is right. */
@@ -57,7 +57,9 @@ export function readValue(
     const exactMs = Number(digits) * (UNITS.get(unit) ?? DAY_MS)
     const ms = Math.round(exactMs)
     if (exactMs === 0 || (ms >= min && ms <= max)) return ms
-    refuse(`a duration from ${spoken(min)} to ${spoken(max)}, or 0, such as ${spoken(usual)}`)
+    refuse(
+      `a duration from ${formatDuration(min)} to ${formatDuration(max)}, or 0, such as ${formatDuration(usual)}`,
+    )
   }
   const number = value === '' ? Number.NaN : Number(value)
   if (number >= min && number <= max && (!isWhole || Number.isInteger(number))) return number
@@ -66,7 +68,7 @@ export function readValue(
 }
 
 /** Writes a duration in the largest unit that needs no decimals. */
-function spoken(ms: number): string {
+function formatDuration(ms: number): string {
   const units = [...UNITS].filter(([, unitMs]) => ms >= unitMs && ms % unitMs === 0)
   const [unit, unitMs] = units.at(-1) ?? ['ms', 1]
   return `${ms / unitMs}${unit}`

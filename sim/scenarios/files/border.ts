@@ -7,8 +7,8 @@ import type { Machine } from './machine.ts'
 
 type AnyFunction = (...args: unknown[]) => unknown
 
-/** Wraps what crosses the border of one process. Plain data crosses as it is. */
-export class Border {
+/** Wraps objects and functions that pass between one process and the scenario. Plain data passes unchanged. */
+export class Membrane {
   readonly #machine: Machine
   /** Maps each object of the scenario to its proxy in the process. `#outer` is the reverse map. */
   readonly #inner = new WeakMap<object, unknown>()

@@ -18,7 +18,7 @@ type AnyFunction = (...args: unknown[]) => unknown
 const SERVERS = 'createServer|createSecureServer|Server'
 const ALL = /./
 
-/** The modules that only compute, or that globals.ts has made virtual. Their parts, such as `stream/web`, count too. */
+/** The modules that only compute, or that virtual-globals.ts has made virtual. Their parts, such as `stream/web`, count too. */
 const HARMLESS: ReadonlySet<string> = new Set([
   ...['assert', 'async_hooks', 'buffer', 'constants', 'crypto', 'diagnostics_channel', 'events'],
   ...['path', 'punycode', 'querystring', 'readline', 'stream', 'string_decoder', 'timers', 'url'],

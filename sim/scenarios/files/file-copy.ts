@@ -3,21 +3,21 @@
 import { UsageError } from '../../../src/errors.ts'
 import type { Lyre } from '../../../src/node/lyre.ts'
 import type { CrashKind } from '../../runs/faults/fault-options.ts'
-import type { Comeback, Repair } from '../../runs/stage.ts'
+import type { KeptIdentity, Repair } from '../../runs/stage.ts'
 import type { SimulatedDisk } from '../../world/disk/controls.ts'
 import type { Broken } from '../checks.ts'
-import type { CopySettings, Surroundings } from '../copy.ts'
+import type { CopySettings, SharedByCopies } from '../copy.ts'
 import { describeError, userStack } from '../stacks.ts'
-import { type Bundle, type BundleOrder, bundleAll } from './bundle/bundle.ts'
+import { type Bundle, type BundleRequest, bundleAll } from './bundle/bundle.ts'
 import { ProjectFiles } from './fs/project-files.ts'
-import { Life } from './life.ts'
+import { ProgramProcess } from './life.ts'
 import { loadEntries } from './lyre-entries.ts'
 import { filesOf } from './options.ts'
 import { StartCheck } from './start-check.ts'
 import type { ProgramFileCopy, ProgramFileOptions, RunningFile } from './types.ts'
 
 /** The settings that a scenario gives to one copy of a program file. */
-export interface FileCopySettings extends Omit<CopySettings, 'main'>, BundleOrder {
+export interface FileCopySettings extends Omit<CopySettings, 'main'>, BundleRequest {
   readonly options: ProgramFileOptions
 }
 
@@ -32,10 +32,10 @@ export class FileCopy implements ProgramFileCopy<unknown> {
   readonly output: string[] = []
   restarts = -1
   readonly #progress: StartCheck
-  readonly #surroundings: Surroundings
+  readonly #shared: SharedByCopies
   #code: { readonly bundle: Bundle; readonly projectFiles: ProjectFiles } | undefined
-  #life: Life | undefined
-  #last: Life | undefined
+  #current: ProgramProcess | undefined
+  #last: ProgramProcess | undefined
 
   /** Loads the code of these copies. Call it before they start. @throws UsageError if a file cannot be loaded. */
   static async load(copies: readonly FileCopy[]): Promise<void> {
@@ -47,51 +47,51 @@ export class FileCopy implements ProgramFileCopy<unknown> {
     }
   }
 
-  constructor(settings: FileCopySettings, surroundings: Surroundings) {
+  constructor(settings: FileCopySettings, shared: SharedByCopies) {
     this.settings = settings
     this.name = settings.name
     this.index = settings.index
     this.#progress = new StartCheck(settings.options.node !== false)
-    this.#surroundings = surroundings
+    this.#shared = shared
   }
 
   get status(): ProgramFileCopy<unknown>['status'] {
-    if (this.#life === undefined) return 'down'
-    if (this.#life.isPaused) return 'paused'
-    return this.#life.state === undefined ? 'starting' : 'running'
+    if (this.#current === undefined) return 'down'
+    if (this.#current.isPaused) return 'paused'
+    return this.#current.state === undefined ? 'starting' : 'running'
   }
 
   get state(): RunningFile<unknown> | undefined {
-    return this.#life?.state
+    return this.#current?.state
   }
 
   get disk(): SimulatedDisk {
-    return this.#surroundings.simulation.disk(this.name)
+    return this.#shared.simulation.disk(this.name)
   }
 
   /** The node through which faults reach the process. Undefined while it is down. */
   get lyre(): Lyre | undefined {
-    return this.#life?.anchor
+    return this.#current?.anchor
   }
 
   /** The nodes that the program has created. */
   get nodes(): readonly Lyre[] {
-    return this.#life?.nodes ?? []
+    return this.#current?.nodes ?? []
   }
 
   kill(signal = 'SIGTERM'): boolean {
-    const life = this.#life
-    life?.signal(signal)
-    return life !== undefined
+    const current = this.#current
+    current?.signal(signal)
+    return current !== undefined
   }
 
   /** The failure after the recovery period, if any: the program did not start, or has set an exit code and runs no node. */
   checkEnd(): Broken | undefined {
     const { name, settings } = this
     const failure = { kind: 'error', program: name } as const
-    const text = this.#progress.describeLack(name)
+    const text = this.#progress.describeFailure(name)
     if (text !== undefined) return { ...failure, check: `${settings.program} starts`, text }
-    const error = this.#life?.surrender
+    const error = this.#current?.pendingExitError
     if (error === undefined) return undefined
     const stack = userStack(error)
     return {
@@ -103,12 +103,12 @@ export class FileCopy implements ProgramFileCopy<unknown> {
   }
 
   /** Starts a new process. */
-  start(kept?: Comeback): void {
+  start(kept?: KeptIdentity): void {
     if (this.#code === undefined) throw new Error('FileCopy.load() has to come before start()')
-    const { simulation } = this.#surroundings
+    const { simulation } = this.#shared
     const { name, index, node, options } = this.settings
     const last = this.#last
-    const life = new Life(
+    const current = new ProgramProcess(
       {
         name,
         index,
@@ -122,22 +122,24 @@ export class FileCopy implements ProgramFileCopy<unknown> {
           ? simulation.restart(last.anchor)
           : simulation.createLyre({ name }, { machine: name }),
         kept: last?.keptBy(kept) ?? {},
-        ended: (obstacle) => this.#restart(obstacle),
+        ended: (startError) => this.#restart(startError),
       },
-      this.#surroundings,
+      this.#shared,
     )
     const { projectFiles } = this.#code
     if (last === undefined) {
-      life.ask(() => projectFiles.install(life.files.raw, filesOf(options, life.context)))
+      current.evaluateOptions(() =>
+        projectFiles.install(current.files.raw, filesOf(options, current.context)),
+      )
     }
-    this.#life = life
-    this.#last = life
-    life.start()
+    this.#current = current
+    this.#last = current
+    current.start()
   }
 
   /** Kills the process, so its nodes send no goodbye. @returns a function that starts the next process. */
-  crash(by: CrashKind, kept?: Comeback): Repair {
-    const { simulation } = this.#surroundings
+  crash(by: CrashKind, kept?: KeptIdentity): Repair {
+    const { simulation } = this.#shared
     simulation.crash(this.lyre as Lyre, { by })
     this.end()
     return () => void simulation.schedule(0, () => this.start(kept))
@@ -145,18 +147,18 @@ export class FileCopy implements ProgramFileCopy<unknown> {
 
   /** Stops all further callbacks of the current process, and aborts its signal. */
   end(): void {
-    const life = this.#life
-    this.#life = undefined
-    life?.end()
+    const current = this.#current
+    this.#current = undefined
+    current?.end()
   }
 
   /** Restarts later, as a service manager does. If a node cannot start at time 0, before any fault, its options must be wrong. */
-  #restart(obstacle: unknown): void {
-    const { simulation, handlers } = this.#surroundings
+  #restart(startError: unknown): void {
+    const { simulation, handlers } = this.#shared
     simulation.schedule(RESTART_MS, this.crash('kill'))
-    this.#progress.ended(obstacle)
-    if (obstacle === undefined || simulation.now > 0) return
-    const text = `the node of ${this.name} cannot start: ${describeError(obstacle)}`
-    handlers.refuse(new UsageError(text, { cause: obstacle }))
+    this.#progress.ended(startError)
+    if (startError === undefined || simulation.now > 0) return
+    const text = `the node of ${this.name} cannot start: ${describeError(startError)}`
+    handlers.refuse(new UsageError(text, { cause: startError }))
   }
 }

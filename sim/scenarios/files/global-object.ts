@@ -54,11 +54,11 @@ const shared = new Set<string | symbol>()
 export function share(key: string): void {
   if (key in globalThis) return
   const ofScenario = {}
-  const holder = () => addedBy.get(currentRealm() as Realm) ?? ofScenario
+  const owner = () => addedBy.get(currentRealm() as Realm) ?? ofScenario
   shared.add(key)
   Object.defineProperty(globalThis, key, {
     configurable: true,
-    get: () => Reflect.get(holder(), key),
-    set: (value: unknown) => Reflect.set(holder(), key, value),
+    get: () => Reflect.get(owner(), key),
+    set: (value: unknown) => Reflect.set(owner(), key, value),
   })
 }

@@ -16,7 +16,7 @@ export function idleServersOf(real: typeof import('node:http')): object {
 
     constructor(...args: ServerArguments) {
       super(...args)
-      // The listener of Node.js starts a real timer.
+      // The built-in 'listening' listener would start a real timer.
       this.removeAllListeners('listening')
       Object.defineProperty(this, 'listening', { get: () => this.#address !== null })
     }

@@ -8,9 +8,9 @@ import type { LyreOptions } from '../../../src/node/options.ts'
 import type { NetworkKey } from '../../../src/node/security/network-key.ts'
 import { copyNodeOptions } from '../../../src/node/settings.ts'
 import { NodeCreator } from '../../node-creator.ts'
-import type { Comeback } from '../../runs/stage.ts'
+import type { KeptIdentity } from '../../runs/stage.ts'
 import type { SimulatedNodeRecord } from '../../world/simulated-node.ts'
-import type { Surroundings } from '../copy.ts'
+import type { SharedByCopies } from '../copy.ts'
 import { outside, Realm, type RealmHandlers } from '../realm.ts'
 import { userSite } from '../stacks.ts'
 import { viewOf } from '../view.ts'
@@ -36,8 +36,8 @@ const HARMLESS = /^SIG(CHLD|CONT|PIPE|URG|USR1|WINCH)$/
 /** The error code of an import() that esbuild has not seen, such as one in eval(). */
 const IMPORT_ERROR = 'ERR_VM_DYNAMIC_IMPORT_CALLBACK_MISSING'
 
-/** What a process needs of its copy. */
-export interface LifeSettings {
+/** The settings that a process gets from the program instance (copy) that starts it. */
+export interface ProcessSettings {
   readonly name: string
   readonly index: number
   readonly restarts: number
@@ -52,12 +52,12 @@ export interface LifeSettings {
   readonly anchor: Lyre
   /** The uuid and port that its first node takes over from the previous process. */
   readonly kept: { readonly uuid?: string | undefined; readonly port?: number | undefined }
-  /** Called when the process ends by itself. @param obstacle the error with which its node failed to start, if that is the cause. */
-  ended(obstacle?: unknown): void
+  /** Called when the process ends by itself. @param startError the error with which its node failed to start, if that is the cause. */
+  ended(startError?: unknown): void
 }
 
 /** One process. */
-export class Life implements Machine {
+export class ProgramProcess implements Machine {
   readonly realm: Realm
   readonly host: Host
   readonly anchor: Lyre
@@ -66,15 +66,15 @@ export class Life implements Machine {
   readonly files: ProcessFiles
   /** Undefined while the top level of the file runs. */
   state: RunningFile<unknown> | undefined
-  readonly #settings: LifeSettings
-  readonly #surroundings: Surroundings
+  readonly #settings: ProcessSettings
+  readonly #shared: SharedByCopies
   readonly #record: SimulatedNodeRecord
   readonly #aborter = new AbortController()
   #first: SimulatedNodeRecord | undefined
   #modules: Modules | undefined
   #readExports: () => Readonly<Record<string, unknown>> | undefined = () => undefined
   /** Why its node did not start at the last try. */
-  #obstacle: unknown
+  #startError: unknown
   /** Set while `process.exitCode` is not 0. Its stack has the line that set it. */
   #plannedExit: Error | undefined
   #hasStarted = false
@@ -83,12 +83,12 @@ export class Life implements Machine {
   #isExiting = false
   #openLine = ''
 
-  constructor(settings: LifeSettings, surroundings: Surroundings) {
-    const { simulation, calm } = surroundings
+  constructor(settings: ProcessSettings, shared: SharedByCopies) {
+    const { simulation, calm } = shared
     const { name, index, restarts, anchor } = settings
     const random = simulation.random.fork(`start ${restarts} of ${name}`)
     this.#settings = settings
-    this.#surroundings = surroundings
+    this.#shared = shared
     this.#record = simulation.node(anchor) as SimulatedNodeRecord
     this.anchor = anchor
     this.host = anchor.host
@@ -98,7 +98,7 @@ export class Life implements Machine {
     this.context = { name, index, restarts, calm, signal: this.#aborter.signal }
     const { process } = this.#record
     process.application = this.realm
-    this.files = new ProcessFiles(this, process, settings.projectFiles, surroundings.blocked)
+    this.files = new ProcessFiles(this, process, settings.projectFiles, shared.blocked)
   }
 
   get isPaused(): boolean {
@@ -106,7 +106,7 @@ export class Life implements Machine {
   }
 
   /** The error of a process that has set an exit code and runs no node. A simulated process does not exit when idle, so it would pass. */
-  get surrender(): Error | undefined {
+  get pendingExitError(): Error | undefined {
     return this.nodes.some((node) => node.state === 'started') ? undefined : this.#plannedExit
   }
 
@@ -145,7 +145,10 @@ export class Life implements Machine {
   }
 
   /** The uuid and port that the first node of the next process takes over. */
-  keptBy({ keepUuid = false, keepPort = false }: Partial<Comeback> = {}): LifeSettings['kept'] {
+  keptBy({
+    keepUuid = false,
+    keepPort = false,
+  }: Partial<KeptIdentity> = {}): ProcessSettings['kept'] {
     const { uuid, port } = this.#first ?? {}
     return { uuid: keepUuid ? uuid : undefined, port: keepPort ? port : undefined }
   }
@@ -180,8 +183,8 @@ export class Life implements Machine {
     // A program that gives up because its node did not start is started again.
     const check = (): void => {
       const isAllowed = this.#restartsOn(code) && this.#plannedExit === error
-      if (this.surrender !== undefined && (isAllowed || this.#obstacle !== undefined)) {
-        this.#die(this.#obstacle)
+      if (this.pendingExitError !== undefined && (isAllowed || this.#startError !== undefined)) {
+        this.#die(this.#startError)
       } else if (isAllowed) this.realm.clock.schedule(LOAD_MS, check)
     }
     this.realm.clock.schedule(LOAD_MS, check)
@@ -214,7 +217,7 @@ export class Life implements Machine {
 
   createLyre(given: LyreOptions, complete = (options: LyreOptions) => options): Lyre {
     this.checkAlive()
-    const { admission } = this.#surroundings
+    const { admission } = this.#shared
     const { name, node, kept } = this.#settings
     const { uuid, port } = this.#first === undefined ? kept : {}
     try {
@@ -233,13 +236,13 @@ export class Life implements Machine {
       this.#watchStarts(lyre)
       return lyre
     } catch (error) {
-      this.#noteObstacle(error, this.#surroundings.isUndisturbed())
+      this.#noteStartError(error, this.#shared.isUndisturbed())
       throw error
     }
   }
 
   networkKey(): NetworkKey | string {
-    const { admission } = this.#surroundings
+    const { admission } = this.#shared
     const { name, node } = this.#settings
     return admission.keyOf(name, node).networkKey ?? node.networkKey ?? admission.networkKey
   }
@@ -253,7 +256,7 @@ export class Life implements Machine {
         () => (typeof given === 'function' ? given(context) : given),
       ]),
     )
-    const launch = this.ask(() => ({
+    const launch = this.evaluateOptions(() => ({
       args: argsOf(options, context),
       env: envOf(options, context),
     }))
@@ -263,7 +266,7 @@ export class Life implements Machine {
   }
 
   /** Evaluates options of the program. An error in them is reported as a mistake in the scenario. */
-  ask<Result>(read: () => Result): Result {
+  evaluateOptions<Result>(read: () => Result): Result {
     try {
       return this.realm.run(read)
     } catch (cause) {
@@ -290,22 +293,22 @@ export class Life implements Machine {
   #watchStarts(lyre: Lyre): void {
     const start = lyre.start.bind(lyre)
     const value: Lyre['start'] = async (...args) => {
-      const wasUndisturbed = this.#surroundings.isUndisturbed()
+      const wasUndisturbed = this.#shared.isUndisturbed()
       try {
         await start(...args)
-        this.#obstacle = undefined
+        this.#startError = undefined
         this.#hasStarted = true
         this.#settings.progress.started()
       } catch (error) {
-        this.#noteObstacle(error, wasUndisturbed && this.#surroundings.isUndisturbed())
+        this.#noteStartError(error, wasUndisturbed && this.#shared.isUndisturbed())
         throw error
       }
     }
     Object.defineProperty(lyre, 'start', { value, configurable: true, writable: true })
   }
 
-  #noteObstacle(error: unknown, isUndisturbed: boolean): void {
-    this.#obstacle = error
+  #noteStartError(error: unknown, isUndisturbed: boolean): void {
+    this.#startError = error
     if (isUndisturbed && !this.#hasStarted && !this.realm.isOver)
       this.#settings.progress.failed(error)
   }
@@ -363,18 +366,19 @@ export class Life implements Machine {
     return error
   }
 
-  #die(obstacle?: unknown): void {
-    if (!this.realm.isOver) outside(() => this.#settings.ended(obstacle))
+  #die(startError?: unknown): void {
+    if (!this.realm.isOver) outside(() => this.#settings.ended(startError))
   }
 
   #handlers(): RealmHandlers {
-    const { handlers } = this.#surroundings
+    const { handlers } = this.#shared
     return {
       ...handlers,
       threw: (realm, error) => {
         if (isCausedBySignal(this.#modules?.process ?? this, error)) return
-        const obstacle = this.#obstacle
-        if (obstacle !== undefined && (error === obstacle || this.#isExiting)) this.#die(obstacle)
+        const startError = this.#startError
+        if (startError !== undefined && (error === startError || this.#isExiting))
+          this.#die(startError)
         else if (Object(error).code === IMPORT_ERROR)
           this.#refusal(...COMPILED_IMPORT, userSite(error))
         else handlers.threw(realm, error)
@@ -383,7 +387,7 @@ export class Life implements Machine {
         this.#hasTimer = true
         handlers.note(realm, text)
       },
-      leave: (realm, what, canStop) => {
+      beginRealIo: (realm, what, canStop) => {
         if (canStop) this.refuse(`uses real ${what}`, REPLACE)
         if (!realm.isOver) this.#refusal(`uses real ${what}`, REPLACE, userSite())
       },

@@ -7,7 +7,7 @@ import util from 'node:util'
 import { createDisk } from '../../../src/host/disk/disk.ts'
 import type { FileSystem } from '../../../src/host/disk/file-system.ts'
 import { type FetchArguments, lacksServer } from '../internet.ts'
-import { Border } from './border.ts'
+import { Membrane } from './border.ts'
 import { createBuiltin } from './builtins.ts'
 import type { Loader, OwnGlobals } from './bundle/bundle.ts'
 import { IMPORT_JSON, isPath, META_RESOLVE, nameOf } from './bundle/names.ts'
@@ -33,7 +33,7 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive' | 'refuseIm
   readonly #machine: Machine
   readonly #sources: ModuleSources
   readonly #console: Console
-  readonly #border: Border
+  readonly #membrane: Membrane
   readonly #made = new Map<string, unknown>()
   /** `require.cache`. It has only the JSON files, because the bundle keeps the modules of code. */
   readonly #cache = new Proxy<Record<string, { readonly exports: unknown }>>(Object.create(null), {
@@ -49,7 +49,7 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive' | 'refuseIm
   constructor(machine: Machine, sources: ModuleSources) {
     this.#machine = machine
     this.#sources = sources
-    this.#border = new Border(machine)
+    this.#membrane = new Membrane(machine)
     const process = createProcess(machine, sources, {
       getBuiltinModule: (name: string) => (isBuiltin(name) ? this.#require(name, '/') : undefined),
       loadEnvFile: (path = '.env') => {
@@ -98,7 +98,7 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive' | 'refuseIm
     return this.#once(`replacement of ${name}`, () => {
       const exports = this.#sources.replacements.get(name)?.()
       if (Object(exports) === exports && !util.types.isPromise(exports)) {
-        return this.#border.wrap(exports as object)
+        return this.#membrane.wrap(exports as object)
       }
       const advice = 'A function in `modules` has to return the exports, without a promise'
       return this.#machine.refuse(`gets ${util.inspect(exports)} for ${name}`, advice)

@@ -17,7 +17,7 @@ export const FILE_OPTIONS = {
 } as const
 
 /**
- * The real path of a URL or of an absolute path. Test runners have their own class URL, so only `href` shows that a value is one.
+ * The real path of a URL or of an absolute path. Test runners have their own URL class, so a URL is recognized by its `href`.
  * @returns undefined if the value is neither.
  * @throws UsageError if there is no such file.
  */

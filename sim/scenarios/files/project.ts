@@ -5,7 +5,7 @@ import { dirname, isAbsolute, join, posix, relative, sep } from 'node:path'
 
 const PACKAGES = '/node_modules/'
 /** The root of a workspace or of a repository has one of these, or `workspaces` in its package.json. */
-const ROOT_MARKS = ['.git', 'pnpm-workspace.yaml', 'lerna.json', 'rush.json']
+const ROOT_MARKER_FILES = ['.git', 'pnpm-workspace.yaml', 'lerna.json', 'rush.json']
 
 /** The folder with the nearest package.json above a file, or else the folder of the file. */
 export class Project {
@@ -77,7 +77,7 @@ function foldersAbove(folder: string): string[] {
 }
 
 function isRoot(folder: string): boolean {
-  if (ROOT_MARKS.some((name) => existsSync(join(folder, name)))) return true
+  if (ROOT_MARKER_FILES.some((name) => existsSync(join(folder, name)))) return true
   try {
     return 'workspaces' in JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
   } catch {

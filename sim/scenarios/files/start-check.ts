@@ -6,7 +6,7 @@ import { describeError } from '../stacks.ts'
 export class StartCheck {
   #isDue: boolean
   /** Why a node did not start, if none has started since. */
-  #obstacle: unknown
+  #startError: unknown
   /** The error with which a node failed to start, if that ended the last process. Another of its nodes may have started. */
   #fatal: unknown
 
@@ -17,7 +17,7 @@ export class StartCheck {
   /** A node has started. */
   started(): void {
     this.#isDue = false
-    this.#obstacle = undefined
+    this.#startError = undefined
   }
 
   usedSocket(): void {
@@ -25,8 +25,8 @@ export class StartCheck {
   }
 
   /** A process could not create or start its node, and no injected fault explains the error. */
-  failed(obstacle: unknown): void {
-    this.#obstacle = obstacle
+  failed(startError: unknown): void {
+    this.#startError = startError
   }
 
   /** A process has lived through its first second. */
@@ -34,16 +34,16 @@ export class StartCheck {
     this.#fatal = undefined
   }
 
-  /** A process has ended by itself. @param obstacle why its node did not start, if that is the cause. */
-  ended(obstacle: unknown): void {
-    this.#fatal = obstacle
+  /** A process has ended by itself. @param startError why its node did not start, if that is the cause. */
+  ended(startError: unknown): void {
+    this.#fatal = startError
   }
 
   /** Describes why the copy has not started properly. Undefined if it has. */
-  describeLack(name: string): string | undefined {
-    const obstacle = this.#fatal ?? this.#obstacle
-    if (obstacle !== undefined)
-      return `the node of ${name} could not start: ${describeError(obstacle)}`
+  describeFailure(name: string): string | undefined {
+    const startError = this.#fatal ?? this.#startError
+    if (startError !== undefined)
+      return `the node of ${name} could not start: ${describeError(startError)}`
     if (!this.#isDue) return undefined
     return (
       `${name} never started a node or a socket of lyre/zeromq. ` +

@@ -30,7 +30,7 @@ export function withoutLocalTime(args: unknown[]): unknown[] {
   return [zone.fromLocal(Reflect.apply(Date.UTC, Date, args))]
 }
 
-/** Call it once. */
+/** Patches the local-time methods of `Date` and `Intl`. Call it only once. */
 export function replaceLocalTime(): void {
   for (const field of FIELDS) {
     const [get, set] = [methodOf(`getUTC${field}`), methodOf(`setUTC${field}`)]

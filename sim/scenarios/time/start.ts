@@ -6,7 +6,7 @@ import type { Schedule, ScheduledFault } from '../../runs/faults/scheduled-fault
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../runs/faults/values.ts'
 import { EPOCH_MS } from '../../world/machines.ts'
 import { Random } from '../../world/random.ts'
-import { isAmbush } from '../ambush.ts'
+import { isDiskTriggered } from '../ambush.ts'
 import { REAL_ZONE, TimeZone } from './zone.ts'
 
 /** When the runs of a scenario begin. `'random'` is the same as `{}`. */
@@ -77,20 +77,20 @@ export function spareMoment(
   const momentAt = leadOf(seed, busyMs)
   const isHarmless = ({ kind, at, ms }: ScheduledFault): boolean => {
     if (at >= momentAt + MARGIN_MS) return true
-    // These shift a timer that is already set.
+    // Clock jumps and sleep shift a timer that is already set.
     if (kind === 'clock' || kind === 'sleep') return false
     return at + ms < momentAt - MARGIN_MS || (kind !== 'crash' && kind !== 'pause')
   }
-  // A crash that waits for a disk call may strike at any later time.
+  // A crash that waits for a disk call may fire at any later time.
   const postponed = (fault: ScheduledFault): ScheduledFault =>
-    isAmbush(fault) ? { ...fault, at: Math.max(fault.at, momentAt + MARGIN_MS) } : fault
+    isDiskTriggered(fault) ? { ...fault, at: Math.max(fault.at, momentAt + MARGIN_MS) } : fault
   return schedule
     .map(postponed)
     .filter(isHarmless)
     .sort((one, other) => one.at - other.at)
 }
 
-/** The values that a run works with. @throws UsageError if the time is wrong. */
+/** Converts the time of a plan to a start timestamp and a zone. @throws UsageError if the time is wrong. */
 export function readTime(time: RunTime | undefined): {
   startMs: number
   zone: TimeZone | undefined

@@ -76,7 +76,7 @@ export class TimeZone {
   }
 }
 
-/** local-time.ts replaces the method later. */
+/** The real Date.parse(), saved before local-time.ts replaces it. */
 const parseReally = Date.parse
 
 /** The zone of the simulator's own process. Undefined if `TZ` holds a rule in place of a name. */

@@ -141,7 +141,7 @@ export class SimulatedCalls implements FileCalls {
     const [{ entry }, { entry: replaced }] = [source, target]
     if (entry === replaced) return
     if (source.name === '' || target.name === '') throw new DiskError('EBUSY')
-    if (target.trail.some(({ folder }) => folder === entry)) throw new DiskError('EINVAL')
+    if (target.steps.some(({ folder }) => folder === entry)) throw new DiskError('EINVAL')
     if (replaced instanceof FolderEntry) {
       if (!(entry instanceof FolderEntry)) throw new DiskError('EISDIR')
       if (replaced.entries.size > 0) throw new DiskError('ENOTEMPTY')
@@ -169,8 +169,8 @@ export class SimulatedCalls implements FileCalls {
   }
 
   realpath(path: string): string {
-    const { trail } = this.#existing(path, true)
-    return `/${trail.map(({ name }) => name).join('/')}`
+    const { steps } = this.#existing(path, true)
+    return `/${steps.map(({ name }) => name).join('/')}`
   }
 
   chmod(path: string, mode: number): void {

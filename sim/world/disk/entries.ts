@@ -9,7 +9,7 @@ const NOTHING = new Uint8Array()
 
 export type Entry = FileEntry | FolderEntry | LinkEntry
 
-/** A name in a folder. */
+/** A directory entry: a folder and a name in it. */
 export interface Place {
   readonly folder: FolderEntry
   readonly name: string
@@ -21,7 +21,7 @@ abstract class Inode {
   mode: number
   mtimeMs: number
   ctimeMs: number
-  /** How many names it has. */
+  /** Its number of hard links. */
   nlink = 0
   /** Its latest folder and name, which watchers receive when it changes. */
   place: Place | undefined
@@ -37,7 +37,7 @@ abstract class Inode {
 export class FolderEntry extends Inode {
   readonly entries = new Map<string, Entry>()
 
-  /** Gives a name to an entry, or removes the name. @returns what had the name before. */
+  /** Links an entry under a name, or unlinks the name. @returns the entry that had the name before. */
   set(name: string, entry: Entry | undefined): Entry | undefined {
     const before = this.entries.get(name)
     if (before !== undefined) before.nlink--
@@ -160,8 +160,9 @@ export class FileEntry extends Inode {
   }
 
   #resize(size: number): void {
-    const room = this.#bytes.length
-    if (size > room) this.#bytes = extended(this.#bytes, Math.max(size, Math.ceil(1.5 * room)))
+    const capacity = this.#bytes.length
+    if (size > capacity)
+      this.#bytes = extended(this.#bytes, Math.max(size, Math.ceil(1.5 * capacity)))
     else this.#bytes.fill(0, size, this.size)
     this.size = size
   }

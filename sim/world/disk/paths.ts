@@ -55,8 +55,8 @@ export const PATHS: DiskPaths = {
 export interface Found extends Place {
   /** Undefined if the folder has no such name. */
   readonly entry: Entry | undefined
-  /** The places from the root to here. */
-  readonly trail: readonly Place[]
+  /** Each folder and name on the way from the root. */
+  readonly steps: readonly Place[]
 }
 
 /**
@@ -67,9 +67,9 @@ export function find(root: FolderEntry, path: string, follows: boolean): Found {
   if (path === '') throw new DiskError('ENOENT')
   const names = namesOf(path)
   const mustBeFolder = path.endsWith('/')
-  let trail: Place[] = []
+  let steps: Place[] = []
   const here = () => {
-    const last = trail.at(-1)
+    const last = steps.at(-1)
     return last === undefined ? root : last.folder.entries.get(last.name)
   }
   let linkCount = 0
@@ -81,14 +81,14 @@ export function find(root: FolderEntry, path: string, follows: boolean): Found {
     const entry = folder.entries.get(name)
     if (entry instanceof LinkEntry && (follows || names.length > 0)) {
       if (++linkCount > LINKS_MAX) throw new DiskError('ELOOP')
-      if (entry.target.startsWith('/')) trail = []
+      if (entry.target.startsWith('/')) steps = []
       names.unshift(...namesOf(entry.target))
-    } else if (name === '..') trail.pop()
-    else if (name !== '.') trail.push({ folder, name })
+    } else if (name === '..') steps.pop()
+    else if (name !== '.') steps.push({ folder, name })
   }
   const entry = here()
   if (mustBeFolder && entry && !(entry instanceof FolderEntry)) throw new DiskError('ENOTDIR')
-  return { ...(trail.at(-1) ?? { folder: root, name: '' }), entry, trail }
+  return { ...(steps.at(-1) ?? { folder: root, name: '' }), entry, steps }
 }
 
 function namesOf(path: string): string[] {

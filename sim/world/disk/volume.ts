@@ -1,4 +1,4 @@
-// The disk of one machine: its entries, their unsynced changes, and its faults. calls.ts has the rules of each system call.
+// The disk of one machine: its entries, their unsynced changes, and its faults. system-calls.ts has the rules of each system call.
 
 import type { VirtualClock } from '../clock.ts'
 import type { MachineClock } from '../machines.ts'
@@ -14,7 +14,7 @@ const BLOCK_BYTES = 4_096
 /** Limited because simulated files are kept in memory. */
 const FILE_BYTES_MAX = 2 ** 30
 
-/** The faults of a disk, which controls.ts describes. */
+/** The faults of a disk, which simulated-disk.ts describes. */
 export interface DiskCondition {
   isFull: boolean
   isReadOnly: boolean
@@ -120,7 +120,7 @@ export class Volume {
     for (const [place] of namings) {
       place.folder.mtimeMs = this.date
       place.folder.ctimeMs = this.date
-      this.#tell(place)
+      this.#notify(place)
     }
   }
 
@@ -128,7 +128,7 @@ export class Volume {
   put(place: Place, entry: Entry): void {
     this.#journal.change([[place, entry]], this.#clock.nowUs)
     this.#journal.sync(place.folder, this.#clock.nowUs)
-    this.#tell(place)
+    this.#notify(place)
   }
 
   /** Makes the changes of a file or folder up to this time survive a power cut. */
@@ -163,10 +163,10 @@ export class Volume {
   #changed(entry: Entry, change: object): void {
     Object.assign(entry, change, { ctimeMs: this.date })
     if (entry instanceof FileEntry) this.#unsynced.add(entry)
-    this.#tell(entry.place)
+    this.#notify(entry.place)
   }
 
-  #tell(place: Place | undefined): void {
+  #notify(place: Place | undefined): void {
     if (this.#clock.nowUs >= this.#writeBackAtUs) this.#writeBack()
     if (place !== undefined) for (const watcher of this.watchers) watcher(place)
   }

@@ -59,7 +59,7 @@ export interface Station extends Sender {
   readonly radio: Radio
 }
 
-/** An access point, and the air around it. The clock runs it when a frame begins and when it ends. */
+/** An access point and its channel. The clock runs it when a frame begins and when it ends. */
 export class Air implements ClockEntry {
   at = Number.POSITIVE_INFINITY
   queuedAt = Number.POSITIVE_INFINITY
@@ -74,7 +74,7 @@ export class Air implements ClockEntry {
   readonly #held = new Map<Station | 'all', Packet[]>()
   /** The active senders in the order of their turns. The first one sends. */
   readonly #turns: Sender[] = []
-  /** The packets of the frame in the air. */
+  /** The packets of the frame that is being transmitted. */
   #frame: Packet[] | undefined
   /** When the next frame begins, or the present one began. */
   #startUs = 0

@@ -16,7 +16,7 @@ export interface AirtimeShare {
   readonly peak: number
 }
 
-/** How much of the air of a subnet was used. */
+/** How much of the WiFi airtime of a subnet was used. */
 export interface Airtime extends AirtimeShare {
   /** The name of the subnet. */
   readonly subnet: string

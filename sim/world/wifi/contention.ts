@@ -8,7 +8,7 @@ const BISECTIONS = 40
 
 /** The mean cost of one frame that gets through. */
 export interface Contention {
-  /** Slots of silence. All senders count them down at the same time, so a lone sender has the most: 7.5. */
+  /** Idle backoff slots. All senders count them down at the same time, so a lone sender has the most: 7.5. */
   readonly idleSlots: number
   /** Attempts in which several senders began in the same slot. */
   readonly collisions: number

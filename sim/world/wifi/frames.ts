@@ -19,7 +19,7 @@ export interface Standard {
   /** The rate of a station with a good signal. */
   readonly rateMbps: number
   readonly rateMbpsMax: number
-  /** The silence before each frame. */
+  /** The interframe space: the idle time before each frame. */
   readonly waitUs: number
   readonly preambleUs: number
   /** What a frame adds to an IP packet. */

@@ -1,7 +1,7 @@
 // Classifies traffic for the airtime statistics: by its purpose, and by the node that sent it.
 
 import type { SimulatedNode } from '../history.ts'
-import type { Load } from '../parcels.ts'
+import type { Payload } from '../parcels.ts'
 
 /** The beginnings of the frames of heartbeats, without their lengths: PING, PONG, ROLLCALL and ROLL of ZMTP, and PING and PING-OK of ZRE. */
 const HEARTBEATS = [
@@ -15,7 +15,7 @@ const HEARTBEATS = [
 const HEARTBEAT_TYPES: readonly unknown[] = ['ping', 'pong', 'ping-ok', 'roll-call', 'roll']
 
 /** The name under which the airtime of a node is reported. */
-export function payerOf(node: SimulatedNode): string {
+export function airtimeNameOf(node: SimulatedNode): string {
   return node.lyre?.name ?? node.machine
 }
 
@@ -25,7 +25,7 @@ export function isBeacon(bytes: Uint8Array): boolean {
 }
 
 /** Whether data of a connection consists of heartbeats only. */
-export function isHeartbeat(load: Load | undefined): boolean {
+export function isHeartbeat(load: Payload | undefined): boolean {
   if (load === undefined) return false
   if (!(load instanceof Uint8Array)) {
     const { message, control } = load as Record<string, { readonly type: string } | undefined>

@@ -1,12 +1,12 @@
 // Simulates one direction of a TCP connection over WiFi: packets, ACKs and a congestion window. Packets dropped by a full queue are
-// retransmitted. streams.ts applies the faults of links and machines afterwards.
+// retransmitted. tcp-connections.ts applies the faults of links and machines afterwards.
 
 import { ResettableTimer, type VirtualClock } from '../clock.ts'
 import type { SimulatedNode } from '../history.ts'
-import type { Parcel } from '../parcels.ts'
-import { DIAL_PATIENCE, LOAD_PATIENCE, WAIT_US_MAX } from '../retransmission.ts'
+import type { Chunk } from '../parcels.ts'
+import { DATA_RETRY_TIMES, DIAL_RETRY_TIMES, WAIT_US_MAX } from '../retransmission.ts'
 import type { Packet, Station } from './air.ts'
-import { isHeartbeat, payerOf } from './purposes.ts'
+import { airtimeNameOf, isHeartbeat } from './purposes.ts'
 
 /** The most data in one packet. */
 export const SEGMENT_BYTES = 1_448
@@ -25,16 +25,16 @@ export interface FlowOwner {
   readonly node: SimulatedNode
   /** Whether the other side gets nothing at present, and so acknowledges nothing. */
   isBlocked(): boolean
-  /** Gets each parcel that has crossed the air, in order. */
-  land(parcel: Parcel): void
+  /** Gets each chunk that has crossed the air, in order. */
+  land(chunk: Chunk): void
 }
 
 /** The data of one packet. */
 interface Segment {
   readonly bytes: number
   readonly purpose: Packet['purpose']
-  /** The parcels that end in it. */
-  readonly parcels: readonly Parcel[]
+  /** The chunks that end in it. */
+  readonly chunks: readonly Chunk[]
   hasArrived: boolean
 }
 
@@ -45,8 +45,8 @@ export class Flow {
   readonly #owner: FlowOwner
   readonly #from: Station
   readonly #to: Station | undefined
-  /** The first parcel that is not completely in segments. The later ones are linked to it. */
-  #unsent: Parcel | undefined
+  /** The first chunk that is not completely in segments. The later ones are linked to it. */
+  #unsent: Chunk | undefined
   #takenBytes = 0
   #isFlushDue = false
   /** Segments not yet passed to land(), in order. */
@@ -61,7 +61,7 @@ export class Flow {
   #missedNumber = 0
   /** The last packet that was sent before the window shrank. Losses up to it do not shrink it again. */
   #recoveryNumber = 0
-  #timeoutUs = DIAL_PATIENCE.firstUs
+  #timeoutUs = DIAL_RETRY_TIMES.firstUs
   readonly #timeout = new ResettableTimer(() => this.#handleTimeout())
   /** The last packet that has arrived, when it was sent, and the last one for which an acknowledgement has left. */
   #arrivedNumber = 0
@@ -88,9 +88,9 @@ export class Flow {
     back.#back = this
   }
 
-  /** Sends a parcel that is linked to the one before. Data of the same instant shares packets. */
-  send(parcel: Parcel): void {
-    this.#unsent ??= parcel
+  /** Sends a chunk that is linked to the one before. Data of the same instant shares packets. */
+  send(chunk: Chunk): void {
+    this.#unsent ??= chunk
     if (this.#isFlushDue) return
     this.#isFlushDue = true
     this.#owner.clock.defer(() => {
@@ -117,21 +117,21 @@ export class Flow {
   }
 
   #cutSegment(): Segment {
-    const parcels: Parcel[] = []
+    const chunks: Chunk[] = []
     let bytes = 0
     let purpose: Packet['purpose'] = 'heartbeats'
     while (this.#unsent !== undefined && bytes < SEGMENT_BYTES) {
-      const parcel: Parcel = this.#unsent
-      if (!isHeartbeat(parcel.load)) purpose = 'messages'
-      const taken = Math.min(parcel.bytes - this.#takenBytes, SEGMENT_BYTES - bytes)
+      const chunk: Chunk = this.#unsent
+      if (!isHeartbeat(chunk.load)) purpose = 'messages'
+      const taken = Math.min(chunk.bytes - this.#takenBytes, SEGMENT_BYTES - bytes)
       bytes += taken
       this.#takenBytes += taken
-      if (this.#takenBytes < parcel.bytes) break
-      parcels.push(parcel)
-      this.#unsent = parcel.next
+      if (this.#takenBytes < chunk.bytes) break
+      chunks.push(chunk)
+      this.#unsent = chunk.next
       this.#takenBytes = 0
     }
-    const segment = { bytes, purpose, parcels, hasArrived: false }
+    const segment = { bytes, purpose, chunks, hasArrived: false }
     this.#segments.push(segment)
     return segment
   }
@@ -143,7 +143,7 @@ export class Flow {
     this.#from.air.send(this.#from, {
       bytes: HEADER_BYTES + segment.bytes,
       to: this.#to,
-      node: payerOf(this.#owner.node),
+      node: airtimeNameOf(this.#owner.node),
       purpose: segment.purpose,
       arrive: () => {
         this.#receive(segment, number, sentUs)
@@ -160,7 +160,7 @@ export class Flow {
   #receive(segment: Segment, number: number, sentUs: number): void {
     segment.hasArrived = true
     while (this.#segments[0]?.hasArrived) {
-      for (const parcel of (this.#segments.shift() as Segment).parcels) this.#owner.land(parcel)
+      for (const chunk of (this.#segments.shift() as Segment).chunks) this.#owner.land(chunk)
     }
     this.#arrivedNumber = number
     this.#arrivedSentUs = sentUs
@@ -174,16 +174,16 @@ export class Flow {
   #acknowledge(): void {
     const ack = this.#takeAck()
     if (ack === undefined) return
-    // streams.ts holds the data back in this case, so the window only has to open again.
+    // tcp-connections.ts holds the data back in this case, so the window only has to open again.
     if (this.#to === undefined || this.#owner.isBlocked()) {
       ack.arrive()
       return
     }
-    const [node, purpose] = [payerOf(this.#owner.node), this.#arrivedPurpose]
+    const [node, purpose] = [airtimeNameOf(this.#owner.node), this.#arrivedPurpose]
     this.#to.air.send(this.#to, { bytes: HEADER_BYTES, to: this.#from, node, purpose, ...ack })
   }
 
-  /** The acknowledgement that the receiver owes, if any. */
+  /** Takes the receiver's pending ACK, if there is one. */
   #takeAck(): Pick<Packet, 'arrive' | 'drop'> | undefined {
     const [number, sentUs] = [this.#arrivedNumber, this.#arrivedSentUs]
     if (number === this.#answeredNumber) return undefined
@@ -194,7 +194,7 @@ export class Flow {
 
   #handleAck(number: number, sentUs: number): void {
     const { clock } = this.#owner
-    this.#timeoutUs = LOAD_PATIENCE.firstUs + clock.nowUs - sentUs
+    this.#timeoutUs = DATA_RETRY_TIMES.firstUs + clock.nowUs - sentUs
     const count = number - this.#ackedNumber
     if (count <= 0) return
     this.#ackedNumber = number

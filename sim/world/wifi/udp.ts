@@ -2,7 +2,7 @@
 
 import type { SentDatagram } from '../network.ts'
 import type { Packet, Station } from './air.ts'
-import { isBeacon, payerOf } from './purposes.ts'
+import { airtimeNameOf, isBeacon } from './purposes.ts'
 
 const IP_HEADER_BYTES = 20
 const UDP_HEADER_BYTES = 8
@@ -26,7 +26,7 @@ export function sendDatagram(
   let missingCount = fragmentCount(datagram)
   const fragment: Omit<Packet, 'bytes'> = {
     to,
-    node: payerOf(datagram.sender),
+    node: airtimeNameOf(datagram.sender),
     purpose: isBeacon(datagram.bytes) ? 'beacons' : 'datagrams',
     arrive() {
       if (--missingCount === 0) done(from.air.isolates(to) ? 'isolation' : undefined)

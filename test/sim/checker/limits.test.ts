@@ -3,14 +3,14 @@
 import t from 'tap'
 import type { ExitCause } from '../../../protocol/peers/peer-record.ts'
 import { LimitChecks } from '../../../sim/checker/limits.ts'
-import { JudgedNodes } from '../../../sim/checker/nodes.ts'
+import { CheckedNodes } from '../../../sim/checker/nodes.ts'
 
 const EMPTY = { peers: [], connections: 0, dials: 0, arrivals: 0, counters: {}, log: {} }
 
 /** Checks a node that opens a connection in the quiet time, this long after the exit of its peer, and returns the findings. */
 function checker(cause: ExitCause, afterMs: number): string[] {
   const clock = { now: 0 }
-  const nodes = new JudgedNodes(clock)
+  const nodes = new CheckedNodes(clock)
   const findings: string[] = []
   const checks = new LimitChecks({ clock, nodes }, { driftPpm: 0 }, (invariant, { expected }) => {
     findings.push(`${invariant}: ${expected}`)

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { MessageChecks } from '../../../sim/checker/messages.ts'
-import { JudgedNodes } from '../../../sim/checker/nodes.ts'
+import { CheckedNodes } from '../../../sim/checker/nodes.ts'
 
 const CONDITIONS = {
   travelMs: 1,
@@ -18,7 +18,7 @@ const CONDITIONS = {
  */
 function checker(steps: readonly string[]): string[] {
   const clock = { now: 0 }
-  const nodes = new JudgedNodes(clock)
+  const nodes = new CheckedNodes(clock)
   const findings: string[] = []
   const run = { clock, nodes, troubles: { has: () => false } }
   const checks = new MessageChecks(run, CONDITIONS, (invariant, { expected }) => {

@@ -3,7 +3,7 @@
 import t from 'tap'
 import { planRun, readRepro, run, Simulation } from '../../../sim/index.ts'
 import { Narrator } from '../../../sim/runs/narrator.ts'
-import { Player } from '../../../sim/runs/player.ts'
+import { FaultPlayer } from '../../../sim/runs/player.ts'
 
 /** Plays faults on the machines a and b. `history` has a line for each change. */
 async function play(...faults) {
@@ -31,7 +31,7 @@ async function play(...faults) {
     machines: ['a'],
     ...more,
   }))
-  new Player(stage, { played: ({ at }) => played.push(at) }).play(schedule)
+  new FaultPlayer(stage, { played: ({ at }) => played.push(at) }).play(schedule)
   return { simulation, history, played }
 }
 

@@ -1,4 +1,4 @@
-// The moving picture of the network. It draws frames only while something moves.
+// The animated graph of the network. It draws frames only while something moves.
 
 import type { ViewEvent, ViewLink, ViewModel } from '../../shared/view-model.ts'
 import { label } from '../words.ts'
@@ -7,11 +7,11 @@ import { Painter, type Point, type Stroke } from './painter.ts'
 
 const PULSE_MS = 1_100
 const QUOTE_MS = 3_000
-/** Events this long before the end of the timeline are not shown as they travel. */
+/** Events older than this are not animated. */
 const STALE_MS = 6_000
 const PULSES_MAX = 12
 const QUOTES_MAX = 2
-/** With more nodes, only those that matter have a name. */
+/** With more nodes than this, only notable ones get a label. */
 const NAMES_MAX = 60
 /** How many colours the style sheet has for the sides of partitions. */
 const SIDE_COLOURS = 4
@@ -57,8 +57,8 @@ export class Graph {
     this.#pulses = this.#pulses.filter(
       (pulse) => begunAt - pulse.begunAt < (pulse.event.quote ? QUOTE_MS : PULSE_MS),
     )
-    const news = this.#takeNews(viewModel).slice(0, PULSES_MAX - this.#pulses.length)
-    this.#pulses.unshift(...news.map((event) => ({ event, begunAt })))
+    const newEvents = this.#takeNewEvents(viewModel).slice(0, PULSES_MAX - this.#pulses.length)
+    this.#pulses.unshift(...newEvents.map((event) => ({ event, begunAt })))
     this.#viewModel = viewModel
     this.#focus = focus
     const { clientWidth, clientHeight } = this.#canvas
@@ -67,8 +67,8 @@ export class Graph {
     this.#drawSoon()
   }
 
-  /** A change of the filter also brings old events into a view model. Only a run can go back in time. */
-  #takeNews({ events, run, timeline }: ViewModel): ViewEvent[] {
+  /** The events to animate. It compares ids, because a new filter also brings old events. Only a simulated run can go back in time. */
+  #takeNewEvents({ events, run, timeline }: ViewModel): ViewEvent[] {
     const lastId = this.#lastId ?? Number.POSITIVE_INFINITY
     this.#lastId = run ? events[0]?.id : Math.max(this.#lastId ?? 0, events[0]?.id ?? 0)
     return events.filter(({ id, at }) => id > lastId && (run || timeline.toAt - at < STALE_MS))
@@ -128,7 +128,7 @@ export class Graph {
     return isMoving || moving.length + quoted.length > 0
   }
 
-  /** Each side of a partition stands on an island of its own colour. */
+  /** Each side of a partition gets a background of its own colour. */
   #drawSides(painter: Painter): void {
     const { sides, radius, isRing } = this.#layout
     for (const [index, side] of sides.entries()) {
@@ -221,7 +221,7 @@ export class Graph {
       travel(from, via, 2 * part)
       return
     }
-    // In a run, a message travels only along the contacts that the picture has.
+    // In a run, a message travels only along the links that the graph shows.
     const { run, links = [] } = this.#viewModel ?? {}
     const reached =
       run && new Set(links.filter((link) => link[2] !== 'cut' && link.includes(node)).flat())

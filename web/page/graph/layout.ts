@@ -1,5 +1,5 @@
 // Finds a place for each node. In a real network, members gather around their groups. In a run, each machine keeps its place, so that
-// the eye can follow the contacts, until a partition moves its sides apart.
+// the eye can follow the links, until a partition moves its sides apart.
 
 import {
   forceCollide,
@@ -16,7 +16,7 @@ import { groupsOf } from '../words.ts'
 /** More groups than these would hide the nodes. The others are among the filters. */
 const GROUPS_MAX = 12
 const RING_MAX = 40
-/** The share of its way to a new seat that a node moves in one frame. */
+/** The fraction of the distance to its destination that a node moves in one frame. */
 const GLIDE = 0.15
 const GOLDEN_ANGLE = Math.PI * (3 - Math.sqrt(5))
 
@@ -45,11 +45,11 @@ export class Layout {
   radius = 10
   readonly #forces = forceSimulation<Spot>().stop().alphaDecay(0.03)
   #shape = ''
-  /** The seats of the nodes that are on their way. */
-  readonly #seats = new Map<Spot, { readonly x: number; readonly y: number }>()
+  /** The destinations of the nodes that are still moving. */
+  readonly #destinations = new Map<Spot, { readonly x: number; readonly y: number }>()
 
   get isMoving(): boolean {
-    return this.#forces.alpha() > 0.01 || this.#seats.size > 0
+    return this.#forces.alpha() > 0.01 || this.#destinations.size > 0
   }
 
   /** Whether the nodes of a run sit in a ring, so that those of one side are next to each other. */
@@ -91,19 +91,19 @@ export class Layout {
       this.memberships.length,
       ...[...this.spots.keys()].sort(),
     ].join()
-    if (viewModel.run) this.#seat(viewModel.run.sides, shape !== this.#shape)
+    if (viewModel.run) this.#placeMachines(viewModel.run.sides, shape !== this.#shape)
     else if (shape !== this.#shape)
-      this.#shake(aspect, Math.abs(former.size - this.spots.size) > former.size / 3)
+      this.#restartForces(aspect, Math.abs(former.size - this.spots.size) > former.size / 3)
     this.#shape = shape
   }
 
   /** Moves the nodes a little, or to their final places, and fits them into the canvas. */
   advance(width: number, height: number, isAtOnce: boolean): void {
-    if (this.#seats.size > 0) this.#glide(isAtOnce ? 1 : GLIDE)
+    if (this.#destinations.size > 0) this.#glide(isAtOnce ? 1 : GLIDE)
     else if (this.isMoving) this.#forces.tick(isAtOnce ? 150 : 1)
     const spots = [...this.spots.values()]
     const [across, down] = [extentOf(spots.map(({ x }) => x)), extentOf(spots.map(({ y }) => y))]
-    // Few nodes are drawn large, and need more room at the edge.
+    // Few nodes are drawn large, and need a wider margin.
     const margin = spots.length > 8 ? Math.min(90, height / 4) : 90
     const [wide, high] = [
       Math.max(1, width - 70 - width / 12) / across.size,
@@ -118,37 +118,38 @@ export class Layout {
     }
   }
 
-  #seat(sides: readonly (readonly string[])[], isAtOnce: boolean): void {
+  #placeMachines(sides: readonly (readonly string[])[], isAtOnce: boolean): void {
     this.sides = sides
       .map((side) => side.flatMap((id) => this.spots.get(id) ?? []))
       .filter((side) => side.length > 0)
     const parted = new Set(this.sides.flat())
     const rest = [...this.spots.values()].filter((spot) => !parted.has(spot))
     const parts = rest.length > 0 ? [...this.sides, rest] : this.sides
-    // Empty seats stand between the sides.
+    // Empty slots separate the sides of a partition.
     const gap = parts.length > 1 ? Array<undefined>(Math.ceil(this.spots.size / 8)) : []
-    const seats = parts.flatMap((part) => [...part, ...gap])
-    const radius = Math.max(160, 8 * seats.length)
-    this.#seats.clear()
-    for (const [index, spot] of seats.entries()) {
+    const slots = parts.flatMap((part) => [...part, ...gap])
+    const radius = Math.max(160, 8 * slots.length)
+    this.#destinations.clear()
+    for (const [index, spot] of slots.entries()) {
       if (spot === undefined) continue
-      const angle = (2 * Math.PI * index) / seats.length
+      const angle = (2 * Math.PI * index) / slots.length
       const onRing = { x: radius * Math.sin(angle), y: -radius * Math.cos(angle) }
-      this.#seats.set(spot, this.isRing ? onRing : onSpiral(index + 0.5, 28))
+      this.#destinations.set(spot, this.isRing ? onRing : onSpiral(index + 0.5, 28))
     }
     this.#glide(isAtOnce ? 1 : 0)
     this.#forces.alpha(0)
   }
 
   #glide(share: number): void {
-    for (const [spot, seat] of this.#seats) {
-      spot.x += share * (seat.x - spot.x)
-      spot.y += share * (seat.y - spot.y)
-      if (Math.hypot(seat.x - spot.x, seat.y - spot.y) < 0.5) this.#seats.delete(spot)
+    for (const [spot, destination] of this.#destinations) {
+      spot.x += share * (destination.x - spot.x)
+      spot.y += share * (destination.y - spot.y)
+      if (Math.hypot(destination.x - spot.x, destination.y - spot.y) < 0.5)
+        this.#destinations.delete(spot)
     }
   }
 
-  #shake(aspect: number, isNew: boolean): void {
+  #restartForces(aspect: number, isNew: boolean): void {
     const pull = ({ node }: Spot): number =>
       node?.kind === 'host' && this.spots.size > 8 ? 0.5 : 0.06
     const stretch = Math.sqrt(Math.max(0.4, Math.min(2.5, aspect)))

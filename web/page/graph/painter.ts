@@ -36,7 +36,7 @@ export class Painter {
   readonly #colours = new Map<string, string>()
   readonly #width: number
   readonly #family: string
-  /** The places that a name must not cover. */
+  /** The areas already drawn, which labels must not overlap. */
   readonly #taken: Box[] = []
 
   /** Clears the canvas. */
@@ -107,7 +107,7 @@ export class Painter {
     this.#taken.push({ left: at.left, top: at.top, width: 2 * size, height: 2 * size })
   }
 
-  /** A text on a plate: a group, or a message. */
+  /** Draws text on a rounded background: a group, or a message. */
   plate(
     text: string,
     at: Point,
@@ -120,7 +120,7 @@ export class Painter {
     this.#taken.push(box)
   }
 
-  /** Writes a name next to its node, if there is room or if it is needed. */
+  /** Writes a name next to its node, if it fits or if `isNeeded`. */
   name(text: string, { left, top }: Point, radius: number, isNeeded: boolean): void {
     const font = `${isNeeded ? 600 : 400} ${radius > 12 ? 14 : 12}px`
     const below = this.#measure(text, { left, top: top + radius + 13 }, font, {

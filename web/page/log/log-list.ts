@@ -9,7 +9,7 @@ import {
   PAGE_ROWS_MAX,
 } from '../../shared/log.ts'
 
-/** With more, a phone scrolls badly. */
+/** Limited because longer lists scroll slowly on phones. */
 const ROWS_MAX = 2_000
 
 /** The list for one filter. Its replies have to be taken in the order of its queries. */
@@ -21,7 +21,7 @@ export class LogList {
   hasEarlier = false
   /** The latest reply. */
   page: LogPage | undefined
-  /** A list that is held takes no new rows. */
+  /** Whether the list is paused, so that it takes no new rows. */
   isHeld = false
   /** Whether the server has rows that a held list has not taken. */
   hasLater = false
@@ -43,7 +43,7 @@ export class LogList {
     return { ...this.filter, before: first && { at: first.at, id: first.id } }
   }
 
-  /** Follows the end again. */
+  /** Resumes following the end of the log. */
   release(): void {
     this.isHeld = this.hasLater = false
     this.#isStale = true
@@ -74,7 +74,7 @@ export class LogList {
   }
 
   #extend(page: LogPage): void {
-    // Before the first row of a part that has earlier ones, the list would have holes.
+    // Drops rows from before the start of a truncated part, because the list would have holes there.
     const starts = [this, page].flatMap(({ hasEarlier, rows }) => (hasEarlier && rows[0]) || [])
     const all = [...this.rows, ...page.rows].sort(byPlace)
     const whole = all.filter((row) => starts.every((start) => byPlace(start, row) <= 0))

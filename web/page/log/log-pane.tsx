@@ -1,4 +1,4 @@
-// The place of the view Log in the page. It loads the script and the styles of the view.
+// The container of the Log view. It lazy-loads the script and the styles of the view.
 
 import type { VNode } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'

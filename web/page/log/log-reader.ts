@@ -6,20 +6,20 @@ import { LogList } from './log-list.ts'
 
 const REFRESH_MS = 400
 
-/** It has one query open at a time. */
+/** Polls the log, with one query in flight at a time. */
 export class LogReader {
-  /** It stays on the screen until the list for a new filter has its first reply. */
+  /** The visible list. It stays until the list for a new filter has its first reply. */
   list: LogList
   /** Why the last query has failed. */
   failure: string | undefined
-  /** Added to the time of a row, this gives the time of day here. */
+  /** Added to the time of a row, this gives the browser's wall-clock time. */
   clockOffsetMs = 0
   readonly #viewer: Viewer
   readonly #draw: () => void
   #wanted: LogList
   #wantsEarlier = false
   #isOpen = true
-  #hurry = (): void => {}
+  #wake = (): void => {}
 
   constructor(viewer: Viewer, draw: () => void) {
     this.#viewer = viewer
@@ -31,7 +31,7 @@ export class LogReader {
   choose(filter: LogFilter): void {
     if (filter === this.#wanted.filter) return
     this.#wanted = new LogList(filter)
-    this.#hurry()
+    this.#wake()
   }
 
   hold(): void {
@@ -43,13 +43,13 @@ export class LogReader {
   release(): void {
     this.list.release()
     this.#draw()
-    this.#hurry()
+    this.#wake()
   }
 
   showEarlier(): void {
     this.hold()
     this.#wantsEarlier = true
-    this.#hurry()
+    this.#wake()
   }
 
   close(): void {
@@ -58,8 +58,8 @@ export class LogReader {
 
   async #follow(): Promise<void> {
     while (this.#isOpen) {
-      const rested = new Promise<void>((resolve) => {
-        this.#hurry = resolve
+      const delay = new Promise<void>((resolve) => {
+        this.#wake = resolve
         setTimeout(resolve, REFRESH_MS)
       })
       const list = this.#wanted
@@ -73,8 +73,8 @@ export class LogReader {
         this.list = list
       }
       this.#draw()
-      await rested
-      // A hidden tab gets no frames, and so asks for nothing.
+      await delay
+      // A hidden tab gets no animation frames, so this pauses the polling.
       await new Promise(requestAnimationFrame)
     }
   }

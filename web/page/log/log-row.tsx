@@ -7,7 +7,7 @@ import { age, dayTime, label, plain } from '../words.ts'
 import { partsOf, summaryOf } from './fields.ts'
 
 const LINE_LENGTH_MAX = 400
-/** More than a record can have. */
+/** Longer than any record, so nothing is truncated. */
 const WHOLE_LENGTH = 100_000
 /** The lines of a stack that are not those of the program. */
 const FOREIGN_FRAME = /^\s+at .*(node:|node_modules)/
@@ -24,13 +24,13 @@ interface RowProps {
 export function Row(props: RowProps): VNode {
   const { row, clockOffsetMs, pattern, isTabStop } = props
   const [isOpen, setOpen] = useState(false)
-  // The page draws itself five times a second, and most rows stay as they are.
+  // Memoized, because the page renders five times a second and most rows do not change.
   return useMemo(() => {
     const { id, level, event, text } = row
     const at = row.at + clockOffsetMs
     const isNote = event === 'gap' || level === 'restart'
     const line = (whole: string): VNode => (
-      <Marked text={plain(whole, LINE_LENGTH_MAX)} pattern={pattern} />
+      <Highlighted text={plain(whole, LINE_LENGTH_MAX)} pattern={pattern} />
     )
     return (
       <li class={isNote ? `note ${event}` : level} data-id={id}>
@@ -47,17 +47,19 @@ export function Row(props: RowProps): VNode {
               {line(text)} <span class="brief">{line(summaryOf(row.fields, text))}</span>
             </span>
           </summary>
-          {isOpen && <Whole {...props} />}
+          {isOpen && <RecordDetails {...props} />}
         </details>
       </li>
     )
   }, [row, clockOffsetMs, pattern, isTabStop, isOpen])
 }
 
-function Whole({ row, pattern, chooseNode }: RowProps): VNode {
+function RecordDetails({ row, pattern, chooseNode }: RowProps): VNode {
   const { node, address, text, behindSeconds } = row
   const { values, stacks } = partsOf(row.fields)
-  const whole = (all: string): VNode => <Marked text={plain(all, WHOLE_LENGTH)} pattern={pattern} />
+  const whole = (all: string): VNode => (
+    <Highlighted text={plain(all, WHOLE_LENGTH)} pattern={pattern} />
+  )
   const element = useRef<HTMLDivElement>(null)
   useLayoutEffect(() => element.current?.parentElement?.scrollIntoView({ block: 'nearest' }), [])
   return (
@@ -96,7 +98,10 @@ function Whole({ row, pattern, chooseNode }: RowProps): VNode {
   )
 }
 
-function Marked({ text, pattern }: Pick<RowProps, 'pattern'> & { readonly text: string }): VNode {
+function Highlighted({
+  text,
+  pattern,
+}: Pick<RowProps, 'pattern'> & { readonly text: string }): VNode {
   const pieces = pattern === undefined ? [text] : text.split(pattern)
   return (
     <bdi>

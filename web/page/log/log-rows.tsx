@@ -1,4 +1,4 @@
-// The list of rows. It follows the end of the log, until the person scrolls, selects or opens a row.
+// The list of rows. It follows the end of the log, until the user scrolls, selects or opens a row.
 
 import type { VNode } from 'preact'
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
@@ -70,7 +70,7 @@ export function Rows(props: {
         onPointerDown={() => reader.hold()}
         onFocusIn={handleFocus}
         onKeyDown={moveFocus}
-        // The end of a selection with the mouse is no click on a row.
+        // The click that ends a text selection must not toggle the row.
         onClick={(event) => event.detail === 1 && hasSelection() && event.preventDefault()}
       >
         {rows.map((row) => (

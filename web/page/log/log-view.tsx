@@ -1,4 +1,4 @@
-// The view Log. It is a script of its own, with its own copy of Preact, because a first visit does not need it.
+// The Log view. It is a separate bundle, with its own copy of Preact, because a first visit does not need it.
 
 import { render, type VNode } from 'preact'
 import { useLayoutEffect, useState } from 'preact/hooks'
@@ -98,13 +98,13 @@ function shortCount(count: number): string {
 }
 
 function Empty({ filter, page }: Shown): VNode {
-  const say = (heading: string, advice?: VNode | string): VNode => (
+  const notice = (heading: string, advice?: VNode | string): VNode => (
     <div class="nothing" role="status">
       <h3>{heading}</h3>
       <p>{advice}</p>
     </div>
   )
-  if (page === undefined || page.isEarly) return say('Asking the nodes…')
+  if (page === undefined || page.isEarly) return notice('Asking the nodes…')
   const { node, level, search } = filter
   const howTo = (
     <>
@@ -113,12 +113,12 @@ function Empty({ filter, page }: Shown): VNode {
       to <code>lyre log</code>.
     </>
   )
-  if (page.nodeCount === 0 && page.nodes.length === 0) return say('No node logs', howTo)
+  if (page.nodeCount === 0 && page.nodes.length === 0) return notice('No node logs', howTo)
   if (node !== undefined && !page.nodes.includes(node))
-    return say(`${label(node)} has sent no records`, howTo)
+    return notice(`${label(node)} has sent no records`, howTo)
   if (search.trim() !== '')
-    return say('No record matches the search', 'Try fewer words, all nodes, or a lower level.')
-  return say(`No records of the level ${level} or above`, 'New records appear here at once.')
+    return notice('No record matches the search', 'Try fewer words, all nodes, or a lower level.')
+  return notice(`No records of the level ${level} or above`, 'New records appear here at once.')
 }
 
 function Foot({ reader }: { readonly reader: LogReader }): VNode {

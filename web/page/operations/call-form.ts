@@ -1,4 +1,4 @@
-// What a person has chosen and typed for the next call.
+// What a user has chosen and typed for the next call.
 
 import type { Invocation, ServiceNode, ServiceRow } from '../../shared/operations.ts'
 import { inOrder } from '../words.ts'
@@ -6,14 +6,14 @@ import { inOrder } from '../words.ts'
 export type CallRequest = Omit<Invocation, 'id' | 'isConfirmed'>
 export type ChosenNode = Pick<ServiceNode, 'uuid' | 'name'>
 
-/** A choice stays when its node leaves. Otherwise a call could reach another device than the person has seen. */
+/** The chosen node stays selected after it leaves. Otherwise a call could reach a different device than the user saw. */
 export class CallForm {
   service: string | undefined
   /** Null: the least busy one. */
   node: ChosenNode | null | undefined
   method: string | undefined
   args: readonly string[] = ['']
-  /** Whether the chosen node shared its name when it was last here. Its twin is no restart of it. */
+  /** Whether another node had the same name when the chosen one was last present. That node must not be mistaken for its restart. */
   #hadTwin = false
 
   /** @param node default: the first one. */
@@ -28,7 +28,7 @@ export class CallForm {
     this.args = ['']
   }
 
-  /** Empty fields at the end are no arguments. */
+  /** The request to send. Trailing empty fields are omitted. */
   get request(): CallRequest {
     const { service = '', method = '', node } = this
     const args = this.args.slice(0, this.args.findLastIndex((word) => word !== '') + 1)

@@ -1,8 +1,8 @@
-// The calls of this tab, and how far each is.
+// The calls of this tab, and the progress of each.
 
 import { NetworkError } from '../../../src/errors.ts'
 import { CallError } from '../../../src/libraries/services/errors.ts'
-import type { CallNews, Invocation, ShownValue } from '../../shared/operations.ts'
+import type { CallReply, Invocation, ShownValue } from '../../shared/operations.ts'
 import type { Viewer } from '../viewer.ts'
 import type { CallRequest } from './call-form.ts'
 
@@ -51,7 +51,7 @@ export class CallLog {
     return this.calls.some((call) => isOpen(call) && JSON.stringify(call.request) === json)
   }
 
-  /** Why the server has not made this call. If the person calls again, it does. */
+  /** The warnings about its arguments that made the server hold this call back. Repeating the call confirms it. */
   doubtsAbout(request: CallRequest): readonly string[] {
     return JSON.stringify(request) === this.#last.json ? this.#last.doubts : []
   }
@@ -75,11 +75,11 @@ export class CallLog {
     this.#last = last
     this.#update()
     try {
-      const news = await this.#viewer.request<CallNews>({ invoke })
-      if (news.step === 'doubts') {
-        Object.assign(last, { doubts: news.doubts })
+      const reply = await this.#viewer.request<CallReply>({ invoke })
+      if (reply.step === 'doubts') {
+        Object.assign(last, { doubts: reply.doubts })
         this.calls = this.calls.filter((each) => each !== call)
-      } else await this.#follow(call, news)
+      } else await this.#follow(call, reply)
     } catch (error) {
       if (isOpen(call)) Object.assign(call, failureOf(error as Error))
     }
@@ -93,22 +93,22 @@ export class CallLog {
     this.#update()
   }
 
-  async #follow(call: LoggedCall, first: CallNews): Promise<void> {
-    for (let news = first; call.state !== 'ended'; ) {
-      if ('value' in news && news.value !== null) {
-        call.values = [news.value, ...call.values].slice(0, VALUES_MAX)
+  async #follow(call: LoggedCall, first: CallReply): Promise<void> {
+    for (let reply = first; call.state !== 'ended'; ) {
+      if ('value' in reply && reply.value !== null) {
+        call.values = [reply.value, ...call.values].slice(0, VALUES_MAX)
         call.valueCount++
       }
-      // An answer that has crossed a cancellation is still the truth.
-      if (news.step === 'value' && isOpen(call)) call.state = 'streaming'
+      // A result that raced with a cancellation is still shown, because the method did run.
+      if (reply.step === 'value' && isOpen(call)) call.state = 'streaming'
       else {
-        call.state = news.step === 'result' ? 'done' : 'ended'
+        call.state = reply.step === 'result' ? 'done' : 'ended'
         return
       }
       this.#update()
-      // A stream goes no faster than the screen, and waits while the tab is hidden.
+      // Backpressure: takes one value per animation frame, and none while the tab is hidden.
       await new Promise(requestAnimationFrame)
-      news = await this.#viewer.request<CallNews>({ nextOf: call.id })
+      reply = await this.#viewer.request<CallReply>({ nextOf: call.id })
     }
   }
 }

@@ -6,7 +6,7 @@ import { Name, numberOf, Rows, sizeOf, Tag, type Trouble } from './rows.tsx'
 
 type Reader = FeedRow['readers'][number]
 
-/** A reader that is here catches up with a shorter backlog in a moment. */
+/** A present reader clears a shorter backlog quickly, so only a longer one is a warning. */
 const LONG_BACKLOG = 1_000
 /** A feed deletes its oldest entries when it is full. */
 const NEARLY_FULL = 0.8

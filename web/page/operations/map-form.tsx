@@ -1,4 +1,4 @@
-// The form with which a person changes and deletes the keys of a map.
+// The form with which a user changes and deletes the keys of a map.
 
 import type { RefObject, VNode } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
@@ -15,7 +15,7 @@ import { Literal } from './services.tsx'
 /** How long the page waits until all present holders have saved a change. */
 const CONFIRM_MS = 10_000
 
-/** What a person has typed. */
+/** What a user has typed. */
 interface Draft {
   readonly key: string
   readonly text: string
@@ -24,7 +24,7 @@ interface Draft {
   readonly taken?: MapEntry
 }
 
-/** How the last change has ended. After a `doubt`, nothing was written, and the same button writes it. */
+/** The result of the last change. `doubt` is a warning: nothing was written, and pressing Save again confirms it. */
 interface Outcome {
   readonly kind: 'waiting' | 'done' | 'doubt' | 'failed'
   readonly text: string
@@ -50,7 +50,7 @@ export function useEditor(viewer: Viewer, copy: MapCopy, stranded: readonly MapE
   const [outcome, setOutcome] = useState<Outcome>()
   const form = useRef<HTMLFormElement>(null)
   const isBusy = useRef(false)
-  /** A double tap acts once. */
+  /** Ignores further taps while a change is in progress. */
   const act = async (work: () => Promise<Outcome>): Promise<void> => {
     if (isBusy.current) return
     isBusy.current = true
@@ -66,7 +66,7 @@ export function useEditor(viewer: Viewer, copy: MapCopy, stranded: readonly MapE
     event.preventDefault()
     const isConfirmed = outcome?.kind === 'doubt'
     void act(async () => {
-      // Phones add spaces, but a key of the map may have some.
+      // Trims the spaces that phone keyboards add, unless the key exists exactly as typed.
       const isKnown = draft.key === draft.taken?.key || copy.get(draft.key) !== undefined
       const key = isKnown ? draft.key : draft.key.trim()
       const previous = copy.get(key) ?? stranded.find((entry) => entry.key === key)
@@ -75,7 +75,7 @@ export function useEditor(viewer: Viewer, copy: MapCopy, stranded: readonly MapE
       const doubts = doubtsOf(typed, previous).map((doubt) => `The value ${doubt}.`)
       if (doubts.length > 0 && !isConfirmed) return { kind: 'doubt', text: doubts.join(' ') }
       const { value, expiresMs } = typed
-      // The form shows bytes and such an object alike.
+      // Bytes and an object with the field `base64` look the same in the form, so the previous value decides.
       const isObject = Object.hasOwn(Object((draft.taken ?? previous)?.value), 'base64')
       const saved = await write(
         copy,
@@ -101,7 +101,7 @@ export function useEditor(viewer: Viewer, copy: MapCopy, stranded: readonly MapE
 
 export function EntryForm({ editor }: { readonly editor: Editor }): VNode {
   const { draft, outcome, form, edit, save } = editor
-  // A phone shows neither the line below the button, nor the form below a long list.
+  // Scrolls the result into view, because on a phone it is off screen below the button or a long list.
   useEffect(() => {
     if (outcome !== undefined) form.current?.lastElementChild?.scrollIntoView({ block: 'nearest' })
   }, [outcome, form])
@@ -151,7 +151,7 @@ function Field(props: {
   )
 }
 
-/** Resolves once a holder has the change, and says whether all have. */
+/** Writes a change, and reports whether all nodes that store the map have saved it. */
 async function write(copy: MapCopy, command: TabLine, done: string): Promise<Outcome> {
   await copy.change(command)
   try {
@@ -165,7 +165,7 @@ async function write(copy: MapCopy, command: TabLine, done: string): Promise<Out
 }
 
 function failureOf(error: Error): Outcome {
-  // The page has another copy of the class NetworkError.
+  // Compares the name, because this bundle has its own copy of the class NetworkError.
   const isOpen = error.name === 'NetworkError' || error instanceof MapTimeoutError
   const result = isOpen ? 'The change may have been saved or not' : 'Not saved'
   return { kind: 'failed', text: `${result}: ${error.message}` }

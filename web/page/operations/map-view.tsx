@@ -1,4 +1,4 @@
-// The keys of one map. It is a script of its own, with its own copy of Preact, because a first visit does not need it.
+// The keys of one map. It is a separate bundle, with its own copy of Preact, because a first visit does not need it.
 
 import { render, type VNode } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
@@ -48,7 +48,7 @@ function useCopy(
   return { copy, ...state }
 }
 
-/** The stranded values of the holders, fetched again when their number or the holders change. */
+/** The stranded values (whose writers lack the right), fetched again when their number or the nodes that store the map change. */
 function useStranded(copy: MapCopy): readonly MapEntry[] {
   const [entries, setEntries] = useState<readonly MapEntry[]>([])
   const { stranded: count = 0, holders = [] } = copy.status ?? {}
@@ -56,7 +56,7 @@ function useStranded(copy: MapCopy): readonly MapEntry[] {
     if (count === 0) return setEntries([])
     let isCurrent = true
     const show = (fetched: readonly MapEntry[]) => isCurrent && setEntries(fetched)
-    // The view still says how many there are, and where to see them.
+    // If this fails, the view still shows their number and the command that lists them.
     copy.fetchStranded().then(show, () => show([]))
     return () => {
       isCurrent = false

@@ -125,7 +125,7 @@ function Offer(props: OfferProps): VNode {
   )
 }
 
-/** By its name and its publisher, the server finds an offer that has a new version meanwhile. */
+/** Includes the name and the publisher, so that the server still finds the offer after it got a new version. */
 function keyOf({ id, group, name, from }: OfferRow): OfferKey {
   return { id, group, name, from }
 }
@@ -162,7 +162,7 @@ function Files({ viewer, viewModel, row }: OfferProps): VNode {
     try {
       const { timeZone } = Intl.DateTimeFormat().resolvedOptions()
       const ticket = await viewer.request<string>({ download: offer, file, timeZone })
-      // With `download`, the page stays also if the server refuses.
+      // The attribute `download` keeps the browser on this page even if the server refuses.
       Object.assign(document.createElement('a'), {
         href: DOWNLOAD_PATH + ticket,
         download: '',

@@ -1,4 +1,4 @@
-// The view in which a person operates the network: services, maps, files, leaders and feeds.
+// The view in which a user operates the network: services, maps, files, leaders and feeds.
 
 import type { ComponentChildren, VNode } from 'preact'
 import { useLayoutEffect } from 'preact/hooks'
@@ -20,7 +20,7 @@ const TITLES: Readonly<Record<Topic, string>> = {
   feeds: 'Feeds',
   offers: 'Files',
 }
-/** What is missing, and the code that makes it. */
+/** For each empty topic: a hint, and the module or command that would fill it. */
 const EMPTY: Readonly<Record<Topic, readonly [text: string, code: string]>> = {
   services: ['No node serves anything. Programs offer methods with', 'lyre/services'],
   maps: ['No node has a map open. Programs keep their settings with', 'lyre/maps'],

@@ -1,4 +1,4 @@
-// The state of the view Operate. It outlasts the view, so that a look at the map loses no call.
+// The state of the Operate view. It outlives the view, so that switching views loses no call.
 
 import { useLayoutEffect, useState } from 'preact/hooks'
 import type { Overview } from '../../shared/operations.ts'
@@ -14,14 +14,14 @@ const REFRESH_MS = 500
 
 const operators = new WeakMap<Viewer, Operator>()
 
-/** It is created at the first use. */
+/** The Operator of a viewer, created at first use. */
 export function operatorOf(viewer: Viewer): Operator {
   const operator = operators.get(viewer) ?? new Operator(viewer)
   operators.set(viewer, operator)
   return operator
 }
 
-/** Keeps the overview fresh while a component is there, and draws that again at each change. */
+/** Polls the overview while the component is mounted, and renders the component again after each change. */
 export function useOperator(viewer: Viewer): Operator {
   const operator = operatorOf(viewer)
   const [, setCount] = useState(0)
@@ -93,7 +93,7 @@ export class Operator {
       this.answerCount++
       this.update()
       await new Promise((resolve) => setTimeout(resolve, REFRESH_MS))
-      // A hidden tab gets no frames, and so asks for nothing.
+      // A hidden tab gets no animation frames, so this pauses the polling.
       await new Promise(requestAnimationFrame)
     }
     this.#isFollowing = false

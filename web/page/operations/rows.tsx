@@ -1,13 +1,13 @@
-// The parts that the lists of the view Operate share.
+// The parts that the lists of the Operate view share.
 
 import type { ComponentChildren, VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { inOrder, label } from '../words.ts'
 
-/** How bad the state of a row is. It is also its class. */
+/** The severity of a row, which is also its CSS class. */
 export type Trouble = 'bad' | 'warn' | undefined
 
-/** So many rows are shown at first. A longer list gets a search field. */
+/** This many rows are shown at first. A longer list gets a search field. */
 const SHORT_LIST = 8
 const MORE_ROWS = 50
 const NAMES_MAX = 12
@@ -17,14 +17,14 @@ interface RowsProps<Row> {
   readonly rows: readonly Row[]
   /** The label of the search field. */
   readonly find: string
-  /** Rows are sorted and found by it. */
+  /** The text by which rows are sorted and searched. */
   readonly textOf: (row: Row) => string
   readonly troubleOf: (row: Row) => Trouble
   /** Returns an `li` with a key. */
   readonly children: (row: Row) => VNode
 }
 
-/** A list with its trouble first. */
+/** A searchable list in which rows with problems come first. */
 export function Rows<Row>({ rows, find, textOf, troubleOf, children }: RowsProps<Row>): VNode {
   const [search, setSearch] = useState('')
   const [countMax, setCountMax] = useState(SHORT_LIST)

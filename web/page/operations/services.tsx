@@ -16,7 +16,7 @@ const LITERAL = { autocapitalize: 'off', autocomplete: 'off', spellcheck: false 
 type ServicesProps = PaneProps & { readonly rows: readonly ServiceRow[] }
 type Option = readonly [value: string, text: string]
 
-/** For a page that only shows. */
+/** The list of services on a read-only page. */
 export function ServiceList({ rows }: ServicesProps): VNode {
   const namesOf = (nodes: readonly ServiceNode[]): string[] => nodes.map(({ name }) => name)
   return (
@@ -57,7 +57,7 @@ export function Caller({ viewer, rows }: ServicesProps): VNode {
   }
   const submit = (event: Event): void => {
     event.preventDefault()
-    // Keys can come faster than the page is drawn.
+    // Checks again, because keystrokes can arrive before the next render.
     if (isReady()) void log.call(form.request, form.node?.name)
   }
   return (
@@ -168,7 +168,7 @@ function Choice(props: {
   readonly options: readonly Option[]
   readonly onChange: (value: string) => void
 }): VNode {
-  // An `input` event comes first. The page must not be drawn with the former value between it and `change`.
+  // Also handles `input`, which fires first. A render between it and `change` would reset the selection.
   const take = (event: Event): void => {
     const { value } = event.currentTarget as HTMLSelectElement
     if (value !== props.value) props.onChange(value)

@@ -8,10 +8,10 @@ import { rowsOf } from '../operations/operator.ts'
 import { inOrder } from '../words.ts'
 import type { Trouble } from './troubles.ts'
 
-/** A card has so many readings. The view Values has the others. */
+/** The most values on a card. The Values view shows the others. */
 export const READINGS_MAX = 4
 
-/** A part that a node has in a leader role, a feed or an offer. */
+/** A node's involvement in a leader role, a feed or an offer. */
 export interface Duty {
   readonly text: string
   readonly isLeading: boolean

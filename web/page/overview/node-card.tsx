@@ -7,11 +7,11 @@ import { Clipped, Dot, Icon, type PaneProps, Quantity, Unbroken } from '../parts
 import { age, CONDITIONS, counted, formatted, label, plain, rolesOf } from '../words.ts'
 import { type Card, READINGS_MAX } from './cards.ts'
 
-/** The details of a node have the others. */
+/** The most chips of each kind on a card. The node's details show the others. */
 const CHIPS_MAX = 6
 /** An older reading shows its age. */
 const FRESH_MS = 60_000
-/** A longer value gets small letters. */
+/** Values with more characters use a smaller font. */
 const SHORT_VALUE = 9
 
 type CardProps = PaneProps & { readonly card: Card }

@@ -1,4 +1,4 @@
-// The view Overview: what is wrong, and below it a card for each node.
+// The Overview view: what is wrong, and below it a card for each node.
 
 import type { VNode } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
@@ -12,7 +12,7 @@ import { troublesOf } from './troubles.ts'
 
 /** More nodes than these get a search field. */
 const FEW_NODES = 12
-/** So many cards are drawn at first, and are added at each click. */
+/** How many cards are shown at first, and are added by each click on "Show more". */
 const CARDS_MAX = 60
 
 export function OverviewPane(props: PaneProps): VNode {

@@ -1,12 +1,12 @@
-// The last minutes of the readings on the cards.
+// The sparklines on the cards: the last minutes of each value.
 
 import type { LinePart, LineQuery } from '../../shared/values.ts'
 
-/** Five minutes. */
+/** Together, the steps cover five minutes. */
 const STEPS = 50
 const STEP_MS = 6_000
 const REFRESH_MS = 2_000
-/** The server sends so many in one reply. Further readings have no line. */
+/** The most lines that the server sends in one reply. Further values get no sparkline. */
 const LINES_MAX = 256
 
 export class Trends {
@@ -26,7 +26,7 @@ export class Trends {
     this.#lines = new Map(parts.map(([id, , , numbers]) => [id, numbers]))
   }
 
-  /** The ids of rows mean nothing to another server. */
+  /** Call this when the server has forgotten the tab, because a restarted server has different row ids. */
   clear(): void {
     this.#lines.clear()
   }
@@ -36,7 +36,7 @@ export class Trends {
     const all = this.#lines.get(row) ?? []
     const numbers = all.slice(all.findIndex((number) => number !== null))
     const known = numbers.filter((number) => number !== null)
-    // The whole difference could be infinite.
+    // Halved, because the full difference could overflow to Infinity.
     const [least, most] = [Math.min(...known) / 2, Math.max(...known) / 2]
     let [line, area] = ['', '']
     for (const [index, number] of numbers.entries()) {

@@ -19,13 +19,13 @@ export interface Trouble {
   readonly text: string
   readonly node?: ViewNode | undefined
   readonly beganAt?: number
-  /** The text is in the words of the node, and does not continue its name. */
+  /** Whether the text is quoted from the node, instead of continuing a sentence that begins with its name. */
   readonly isQuote?: boolean
-  /** A loss happened at `beganAt`, and does not last. */
+  /** Whether this is a one-off loss at `beganAt`, not an ongoing problem. */
   readonly isPast?: boolean
-  /** The id with which a person can take it off the page. */
+  /** The id with which a user can take it off the page. */
   readonly dismissal?: string | undefined
-  /** The part of the view Operate that says more. */
+  /** The part of the Operate view that says more. */
   readonly topic?: Topic
 }
 
@@ -53,12 +53,12 @@ function absenceOf(node: ViewNode): Trouble | [] {
       dismissal: node.id,
     }
   }
-  // Phones sleep all the time.
+  // A silent browser is normal, because phones sleep often.
   if (kind === 'browser' || condition !== 'silent') return []
   return { kind: 'warn', who, node, text: 'does not answer' }
 }
 
-/** A node that the server has met has a line of its own when it falls silent. */
+/** Lists the nodes that the server has never reached. absenceOf() covers those that it has met. */
 function unreachableOf({ nodes, answers }: ViewModel): Trouble[] {
   const met = new Set(nodes.map(({ id }) => id))
   const text = 'is on the network, but the server cannot reach it, so this page lacks its data'
@@ -81,12 +81,12 @@ function isGoneWithDevice(
 
 function missingDevicesOf(viewModel: ViewModel): Trouble[] {
   const { nodes, crashes = [], missingDevices = [] } = viewModel
-  const told = new Set([
+  const reported = new Set([
     ...nodes.flatMap(({ name, death }) => (death?.hasLeft === false ? name : [])),
     ...crashes.map(({ subject }) => subject),
   ])
   return missingDevices
-    .filter(({ name }) => !told.has(name))
+    .filter(({ name }) => !reported.has(name))
     .map(({ id, name, roles }) => {
       const gone = nodes.filter(
         (node) => node.device?.id === id && isGoneWithDevice(viewModel, node),
@@ -147,18 +147,24 @@ function lineOf({
   return { kind, beganAt, text: wholeTextOf({ subject, text }), isPast: count !== null }
 }
 
-/** What the server sees of leader roles and feeds. It only counts beside nodes with an earlier Lyre, which cannot report it themselves. */
+/**
+ * Problems of leader roles and feeds that the server detects itself. They are listed only for nodes with an older Lyre, which cannot report
+ * them.
+ */
 function seenTroubles(
   { nodes, statuses = [] }: ViewModel,
   overview: Overview | undefined,
 ): Trouble[] {
   if (overview?.isEarly !== false) return []
   const problems = statuses.flatMap(({ problems }) => problems)
-  const mute = new Set(statuses.flatMap(({ node, state }) => (state === 'unknown' ? node : [])))
-  const hasMuteMember = ({ voters, contenders }: RoleStatus): boolean =>
+  const nonReporting = new Set(
+    statuses.flatMap(({ node, state }) => (state === 'unknown' ? node : [])),
+  )
+  const hasNonReportingMember = ({ voters, contenders }: RoleStatus): boolean =>
     nodes.some(
       ({ id, name }) =>
-        mute.has(id) && (contenders.includes(name) || (voters !== 'none' && voters.includes(name))),
+        nonReporting.has(id) &&
+        (contenders.includes(name) || (voters !== 'none' && voters.includes(name))),
     )
   const isReported = (name: string, kind: Trouble['kind']): boolean =>
     problems.some(
@@ -168,7 +174,7 @@ function seenTroubles(
   for (const row of rowsOf(overview.roles)) {
     const { role: who, leader, missing } = row
     const kind = troubleOfRole(row)
-    if (kind === undefined || !hasMuteMember(row) || isReported(who, kind)) continue
+    if (kind === undefined || !hasNonReportingMember(row) || isReported(who, kind)) continue
     const weakness =
       missing.length > 0
         ? `lacks the vote of ${missing.join(', ')}`
@@ -181,7 +187,8 @@ function seenTroubles(
     })
   }
   for (const row of rowsOf(overview.feeds)) {
-    if (troubleOfFeed(row) !== 'bad' || !mute.has(row.uuid) || isReported(row.name, 'bad')) continue
+    if (troubleOfFeed(row) !== 'bad' || !nonReporting.has(row.uuid) || isReported(row.name, 'bad'))
+      continue
     const node = nodes.find(({ id }) => id === row.uuid)
     const text = `will soon delete unread entries of the feed ${row.name}, which is nearly full`
     troubles.push({ kind: 'bad', who: row.node, node, text, topic: 'feeds' })

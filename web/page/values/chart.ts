@@ -17,14 +17,14 @@ export interface ChartLine {
 }
 
 export interface ChartData {
-  /** Times of day. */
+  /** Wall-clock timestamps. */
   readonly times: number[]
   readonly lines: readonly ChartLine[]
-  /** The words for 0 and 1, if the values are switches. */
+  /** The words for 0 and 1, if the values are booleans or on/off. */
   readonly states: readonly string[] | undefined
 }
 
-/** What a person does with a chart. */
+/** What a user does with a chart. */
 export interface ChartHandlers {
   /** Gets the index of the time under the pointer. */
   point(index: number | undefined): void
@@ -44,7 +44,7 @@ export class Chart {
     this.#element = element
     this.#handlers = handlers
     this.#observer.observe(element)
-    // uPlot follows only a mouse.
+    // uPlot tracks only the mouse, so this moves its cursor for touch and pen.
     element.onpointermove = element.onpointerdown = ({ pointerType, clientX }) => {
       const left = clientX - (this.#plot?.over.getBoundingClientRect().left ?? 0)
       if (pointerType !== 'mouse') this.#plot?.setCursor({ left, top: 1 })
@@ -118,7 +118,7 @@ export class Chart {
         {
           ...axis,
           size: 22,
-          // Labels with seconds need more room. They begin at steps of half a minute.
+          // Labels with seconds need more width. They begin at steps of half a minute.
           space: (_, _axis, from, to, width) => ((width * 30_000) / (to - from) < 42 ? 42 : 64),
           values: (_, times, _axis, _space, stepMs) => times.map((at) => timeLabel(at, stepMs)),
         },

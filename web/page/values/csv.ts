@@ -40,7 +40,7 @@ export function csvOf(lines: readonly CsvLine[], offsetMs: number): string {
   return `\ufefftime,node,key,field,value,unit\r\n${rows.join('')}`
 }
 
-/** Peers choose these texts. After an apostrophe, none is a formula. */
+/** Prevents CSV formula injection: peers choose these strings, and a leading apostrophe disables a formula. */
 function cellOf(text: string): string {
   return `"${text.replace(FORMULA, "$1'").replaceAll('"', '""')}"`
 }

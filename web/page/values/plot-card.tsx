@@ -39,7 +39,7 @@ export function PlotCard({ viewer, viewModel, plot }: PaneProps & { readonly plo
     )
     return undefined
   }, [chart])
-  // A new plot is the first one. Which of these two scrolls depends on the screen.
+  // Scrolls to the top, where a new plot appears. Which of these two elements scrolls depends on the screen size.
   useEffect(() => {
     for (const name of ['.plots', '.values']) element.current?.closest(name)?.scrollTo(0, 0)
   }, [])
@@ -100,7 +100,7 @@ function Title({ viewer, viewModel, plot, pointedAt }: TitleProps): VNode {
   const { key, rows } = plot
   const [failure, setFailure] = useState('')
   const zoomIn = (): void => {
-    // The latest points stay in sight at the first step.
+    // The first zoom keeps the right half, so that the latest points stay visible.
     plots.move(plots.zoom ? [0.25, -0.25] : [0.5, 0], viewModel.now)
     viewer.change({})
   }

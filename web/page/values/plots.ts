@@ -1,4 +1,4 @@
-// The keys that a person has chosen to plot, and the copy that the tab has of their history.
+// The keys that a user has chosen to plot, and the copy that the tab has of their history.
 
 import {
   LINES_MAX,
@@ -19,7 +19,7 @@ export const SPANS: ReadonlyMap<string, number> = new Map([
   ['24 hours', 86_400_000],
   ['7 days', 604_800_000],
 ])
-/** Another plot closes the oldest. */
+/** Opening one more plot closes the oldest. */
 const PLOTS_MAX = 4
 const REFRESH_MS = 1_000
 /** More lines than these are drawn with fewer steps. */
@@ -31,10 +31,10 @@ const ZOOM_MS = { min: 3_000, max: 604_800_000 }
 /** A span of time, on the clock of the view model. */
 export type Period = Pick<PointsQuery, 'fromAt' | 'toAt'>
 
-/** One key of all nodes. */
+/** The plot of one key, with a line for each node. */
 export class Plot {
   readonly key: string
-  /** By the names of their nodes. */
+  /** Sorted by node name. */
   rows: readonly ValueRow[] = []
   /** How many rows have no line, because they are too many. */
   restCount = 0
@@ -91,7 +91,7 @@ export class Plots {
     this.#findRows()
   }
 
-  /** The ids of rows mean nothing to another server. */
+  /** Call this when the server has forgotten the tab, because a restarted server has different row ids. */
   clear(): void {
     this.zoom = undefined
     this.#lines.clear()
@@ -112,7 +112,7 @@ export class Plots {
     this.zoom = { fromAt: toAt - spanMs, toAt }
   }
 
-  /** Moves both ends of the time, each by a part of its length. */
+  /** Pans or zooms: moves each end of the period by a fraction of its length. */
   move([from, to]: readonly [number, number], now: number): void {
     const { fromAt, toAt } = this.period(now)
     const spanMs = toAt - fromAt
@@ -137,7 +137,7 @@ export class Plots {
           return isWhole ? [] : [[id, stepMs, first, last]]
         }
         if (!isCurrent) return [[id, stepMs, first]]
-        // The last step was not over.
+        // Fetches the last step again, because it was still incomplete.
         return isDue ? [[id, stepMs, Math.max(first, begin + numbers.length / 2 - 1)]] : []
       })
     })
@@ -145,12 +145,12 @@ export class Plots {
   }
 
   take(parts: readonly LinePart[]): void {
-    for (const [id, stepMs, first, news] of parts) {
+    for (const [id, stepMs, first, added] of parts) {
       const [, hadMs, begin = 0, numbers = []] = this.#lines.get(id) ?? []
       const end = 2 * (first - begin)
       const isJoined = hadMs === stepMs && end >= 0 && end <= numbers.length
       const kept = isJoined ? numbers.slice(0, end).slice(-2 * FINE_STEPS) : []
-      this.#lines.set(id, [id, stepMs, first - kept.length / 2, kept.concat(news)])
+      this.#lines.set(id, [id, stepMs, first - kept.length / 2, kept.concat(added)])
       const row = this.#table.rows.get(id)
       if (row !== undefined) this.#revisions.set(row, this.#asked.get(row))
     }

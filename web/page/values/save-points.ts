@@ -5,7 +5,7 @@ import type { Viewer } from '../viewer.ts'
 import { type CsvLine, csvLineOf, csvOf } from './csv.ts'
 import type { Period, Plot } from './plots.ts'
 
-/** Safari reads the blob only after the person has confirmed the download. */
+/** Safari reads the blob only after the user has confirmed the download. */
 const BLOB_MS = 60_000
 
 /** Saves the lines that are shown. @throws Error if the server has forgotten the tab. */

@@ -1,4 +1,4 @@
-// The copy that a tab has of the table of values, in the order that the person has chosen.
+// The copy that a tab has of the table of values, in the order that the user has chosen.
 
 import { taggedName } from '../../../protocol/status/status.ts'
 import {
@@ -67,7 +67,7 @@ export class Table {
     this.shape++
   }
 
-  /** A twin also has the beginning of its uuid. */
+  /** The name of a row's node, with a uuid prefix if another node has the same name. */
   nameOf({ node }: ValueRow): string {
     const name = this.nodes.get(node)?.name ?? ''
     return this.#twins.has(node) ? taggedName(name, node) : name

@@ -13,7 +13,7 @@ export interface Ticks {
 
 export function ticksFor(least: number, most: number): Ticks {
   const size = Math.max(Math.abs(least), Math.abs(most))
-  // The difference itself could be infinite.
+  // Divides first, because the difference could overflow to Infinity.
   const spread = most / SPACES - least / SPACES
   const isFlat = spread <= size * SPREAD_MIN
   const rough = Math.max(1e-300, isFlat ? size / 100 || 1 : spread)

@@ -1,4 +1,4 @@
-// The view Values: the plots, and the table below them.
+// The Values view: the plots, and the table below them.
 
 import type { VNode } from 'preact'
 import { TABLE_START } from '../../shared/values.ts'
@@ -12,7 +12,7 @@ import { ZoomBar } from './zoom-bar.tsx'
 export function ValuesPane(props: PaneProps): VNode {
   const { viewer, viewModel } = props
   const { table, plots } = viewer
-  // Rows must not run away from the keyboard.
+  // Freezes the order while a row has the keyboard focus.
   const rows = table.list(
     viewModel.now,
     document.querySelector('.rows tbody :focus-visible') !== null,

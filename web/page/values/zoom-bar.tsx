@@ -4,7 +4,7 @@ import type { VNode } from 'preact'
 import { IconButton, type PaneProps } from '../parts.tsx'
 import { dayTime } from '../words.ts'
 
-/** Nothing while the plots follow the present. */
+/** Renders nothing unless the plots are zoomed. */
 export function ZoomBar({ viewer, viewModel }: PaneProps): VNode | null {
   const { plots, clockOffsetMs } = viewer
   if (plots.zoom === undefined || plots.all.length === 0) return null

@@ -23,7 +23,7 @@ export function rootOf(alias: string): URL | undefined {
   return new URL(alias.replace(/\/*$/, '/'))
 }
 
-/** What a server was told about its addresses. */
+/** The options that determine the addresses of a server. */
 export interface AddressOptions {
   readonly host: string
   readonly aliases: readonly string[]

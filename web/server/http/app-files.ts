@@ -41,7 +41,7 @@ export async function serveAppFile(
   response: ServerResponse,
 ): Promise<void> {
   const found = await openFile(app, path).catch(() => {
-    // Strangers learn nothing about the disk.
+    // Every failure becomes the same 404, so that clients learn nothing about the file system.
     throw new Refusal(404, 'there is no such page')
   })
   if (found === 'folder') {
@@ -77,7 +77,7 @@ async function openFile(app: string, path: string): Promise<OpenFile | 'folder'>
 }
 
 async function fileOf(given: string, name: string): Promise<string> {
-  // An update may move a link to another version while the server runs.
+  // Resolved for each request, because an update may point a symlink to another version while the server runs.
   const app = await realpath(given)
   if (name === '' && (await stat(app)).isFile()) return app
   const file = await realpath(join(app, name.replace(/(^|\/)$/, '$1index.html')))

@@ -83,7 +83,7 @@ export class Certificate {
     }
   }
 
-  /** This is no error, because the clock of this machine may be wrong, and a renewal may follow. */
+  /** Only warns, because the clock of this machine may be wrong, and a renewal may follow. */
   #warnIfExpired(): void {
     const { validTo } = this.#leaf
     if (Date.parse(validTo) < Date.now())

@@ -33,7 +33,7 @@ function declaredIn(head: string): string | undefined {
   }
 }
 
-/** In other encodings, few characters are valid UTF-8 by chance. */
+/** Whether at least half of the non-ASCII characters are valid UTF-8, which rarely happens by chance in other encodings. */
 function isDamagedUtf8(bytes: Buffer): boolean {
   const special = String(bytes).replace(/\p{ASCII}+/gu, '')
   return special.replaceAll('\ufffd', '').length * 2 >= special.length

@@ -1,4 +1,4 @@
-// Decides which requests may pass. Other sites can make a browser send requests here, also under a name of their own.
+// Access checks for requests: the token, and the Host and Origin headers against DNS rebinding and cross-site requests.
 
 import { createHash, timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
@@ -6,7 +6,7 @@ import { TOKEN_HEADER } from '../../shared/exchange.ts'
 import { Refusal } from '../refusal.ts'
 import { type Addresses, inUrl } from './addresses.ts'
 
-/** Proxies add these. */
+/** Headers that show that a request came through a proxy. */
 const PROXY_HEADERS = ['forwarded', 'via', 'x-forwarded-for', 'x-forwarded-host', 'x-real-ip']
 const PROXY_ADVICE =
   'give the server the URL of this page in aliases (--alias URL), and open the link that it then shows'

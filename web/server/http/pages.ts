@@ -16,7 +16,7 @@ const MORE_TYPES: ReadonlyMap<string, string> = new Map([
 
 const NEVER = "object-src 'none'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
-/** The content security policies. `hashes` allows the scripts that stand in a file itself. Markup from peers has other ones. */
+/** The content security policies. `hashes` allows only the file's own inline scripts, not any in markup from peers. */
 const POLICIES = {
   lyre: (hashes: string): string =>
     `default-src 'self'; script-src 'self'${hashes}; style-src 'self'; img-src 'self' blob: data:; ${NEVER}`,

@@ -6,9 +6,9 @@ import { JSON_BYTES_MAX, jsonExcess, measureJson } from '../../../protocol/base/
 import { POST_BYTES_MAX, type TabPost } from '../../shared/exchange.ts'
 import { Refusal } from '../refusal.ts'
 
-/** If all unfinished posts together have more, long ones are refused for now. */
+/** Above this total size of posts being read, long ones are refused with 503. */
 const UNREAD_BYTES_MAX = 67_108_864
-/** Most posts are shorter. They always pass, because each is a sign of life. */
+/** Posts up to this size are always accepted, because each is also a heartbeat. */
 export const SHORT_POST_BYTES = 65_536
 const TAB_ID = /^\w{16,64}$/
 
@@ -20,7 +20,7 @@ export class PostReader {
   async read(request: IncomingMessage, bytesMax = POST_BYTES_MAX): Promise<TabPost> {
     const body = new GrowingBytes()
     try {
-      // The connection has to stay, so that a refusal reaches the tab.
+      // Keeps the socket open, so that the tab receives the error response.
       for await (const chunk of request.iterator({ destroyOnReturn: false })) {
         body.add(chunk)
         this.#unreadBytes += chunk.length

@@ -18,12 +18,12 @@ import { checkDirect, checkHost, checkOrigin, checkToken, tokenOf } from './guar
 import { builtFile, type Headers } from './pages.ts'
 import { type PostReader, SHORT_POST_BYTES } from './posts.ts'
 
-/** Only beats are written to a stream that is full. After so many it is closed, and its tabs go on in a new one. */
+/** Only heartbeats are written to a full stream. After this many it is closed, and its tabs continue on a new one. */
 const UNREAD_BEATS_MAX = 120
 
-/** How the paths of a server begin. */
+/** Matches the paths that this server serves. */
 const OWN_PATH = /^\/($|index\.html$|lyre\.js$|lyre\/|app(\/|$))/
-/** The page needs it to say why its origin is refused. Other sites cannot use it, because it has no CORS headers. */
+/** Exempt from the origin check, so that the page can show why its origin is refused. Without CORS headers, other sites cannot use it. */
 const PAGE_SCRIPT = '/lyre/page.js'
 const TAB_PATHS: readonly string[] = [EVENTS_PATH, POST_PATH, GOODBYE_PATH]
 
@@ -72,7 +72,7 @@ export async function answer(
   }
 }
 
-/** A proxy may leave its own path before that of the server, or only its last slash. */
+/** The request path without the prefix that a reverse proxy may have left on it, which can be just an extra slash. */
 function pathOf({ addresses, app }: Site, url: string): string {
   const path = url.replace(/\?.*/, '').replace(/^\/+/, '/')
   if (app !== undefined && path.startsWith(APP_PATH)) return path
@@ -117,7 +117,10 @@ async function answerFile(
   }
 }
 
-/** Its token is in its body, so it is read before it is trusted. Browsers do not let other sites send its type. */
+/**
+ * Reads the last post of a closing tab. Its token is in the body, so it is read before authentication. The JSON content type keeps other
+ * sites out.
+ */
 async function readGoodbye(site: Site, request: IncomingMessage): Promise<TabPost> {
   if (request.headers['content-type'] !== 'application/json') {
     throw new Refusal(415, 'a goodbye has the type application/json')
@@ -129,7 +132,7 @@ async function readGoodbye(site: Site, request: IncomingMessage): Promise<TabPos
 
 function stream(tabs: Tabs, response: ServerResponse): void {
   response.writeHead(200, {
-    // Proxies must neither collect nor compress the events.
+    // Proxies must neither buffer nor compress the events.
     'cache-control': 'no-store, no-transform',
     'content-type': 'text/event-stream',
     'x-accel-buffering': 'no',

@@ -4,11 +4,11 @@ import { randomUUID } from 'node:crypto'
 import { COUNT, type Field, field, objectOf, TEXT } from '../../../json/shapes.ts'
 import { type LogLine, type LogWatch, type Lyre, watchLogs } from '../../../src/index.ts'
 import { LEVELS, type LogPage, type LogQuery, SEARCH_LENGTH_MAX } from '../../shared/log.ts'
-import { Inquiry } from '../inquiry.ts'
+import { SyncMonitor } from '../inquiry.ts'
 import { LogHistory } from './log-history.ts'
 import { rowOf } from './log-rows.ts'
 
-/** A watch outlasts the last query by this time, so that a look at another view loses nothing. */
+/** A watch outlasts the last query by this time, so that a brief switch to another view loses nothing. */
 const LINGER_MS = 60_000
 /** If the clock differs by more from what was expected, it was set. */
 const JUMP_MS = 2_000
@@ -31,7 +31,7 @@ type Depth = 'info' | 'debug'
 
 interface Watching {
   readonly watch: LogWatch
-  readonly inquiry: Inquiry
+  readonly syncMonitor: SyncMonitor
   cancelEnd(): void
 }
 
@@ -46,7 +46,7 @@ export class LiveLog {
   #bootAt: number
   /** The wall clock minus the monotonic one. */
   #skewMs: number = Number.NEGATIVE_INFINITY
-  /** How far the wall clock was set in all. Rows keep their order over that. */
+  /** The sum of all jumps of the wall clock. It is subtracted, so that rows stay in order. */
   #jumpedMs = 0
 
   constructor(lyre: Lyre) {
@@ -58,14 +58,14 @@ export class LiveLog {
   read(query: LogQuery): LogPage {
     const { clock } = this.#lyre
     const info = this.#watch('info')
-    const { inquiry } = query.level === 'debug' ? this.#watch('debug') : info
+    const { syncMonitor } = query.level === 'debug' ? this.#watch('debug') : info
     return {
       ...this.#history.find(query),
       history: this.#historyId,
       lastId: this.#lastId,
       now: this.#steady(clock.wall()),
       nodeCount: info.watch.nodeCount,
-      isEarly: inquiry.isEarly,
+      isEarly: syncMonitor.isEarly,
     }
   }
 
@@ -77,7 +77,7 @@ export class LiveLog {
     const { clock } = this.#lyre
     const watching = this.#watching.get(depth) ?? {
       watch: watchLogs(this.#lyre, { level: depth }).on('line', (line) => this.#take(line, depth)),
-      inquiry: new Inquiry(this.#lyre),
+      syncMonitor: new SyncMonitor(this.#lyre),
       cancelEnd: (): void => {},
     }
     this.#watching.set(depth, watching)
@@ -86,11 +86,11 @@ export class LiveLog {
     return watching
   }
 
-  /** Its rows go too, because the next watch gets them again. */
+  /** Closes a watch and drops its rows, because the next watch receives them again. */
   #end(depth: Depth): void {
     const watching = this.#watching.get(depth)
     watching?.cancelEnd()
-    watching?.inquiry.close()
+    watching?.syncMonitor.close()
     watching?.watch.close()
     this.#watching.delete(depth)
     for (const level of ['restart', ...LEVELS] as const)
@@ -108,12 +108,12 @@ export class LiveLog {
     return uuid === this.#lyre.uuid ? this.#lyre.name : this.#lyre.peer(uuid)?.name
   }
 
-  /** A time of day, as if the clock had never been set. */
+  /** Converts a wall-clock time to one without the jumps of the clock. */
   #steady(time: number): number {
     const { clock } = this.#lyre
     const skewMs = clock.wall() - clock.now()
     if (Math.abs(skewMs - this.#skewMs) > JUMP_MS) {
-      // Only the uptime tells a jump from a sleep, and it is too costly to read for each record.
+      // Only the uptime distinguishes a jump from a sleep, and it is too costly to read for each record.
       const bootAt = clock.wall() - clock.uptime()
       this.#jumpedMs += bootAt - this.#bootAt
       this.#bootAt = bootAt

@@ -10,11 +10,11 @@ import {
   patternOf,
   wordsOf,
 } from '../../shared/log.ts'
-import { bytesOf, type Lane, RowBuffer } from './row-buffer.ts'
+import { bytesOf, type NodeRows, RowBuffer } from './row-buffer.ts'
 
 type Level = LogRow['level']
 
-/** Each level has its own room, so that chatter never pushes out an error. */
+/** Each level has its own byte budget, so that verbose records never evict an error. */
 const BYTES_MAX: Readonly<Record<Level, number>> = {
   restart: 1_000_000,
   error: 8_000_000,
@@ -22,7 +22,7 @@ const BYTES_MAX: Readonly<Record<Level, number>> = {
   info: 24_000_000,
   debug: 8_000_000,
 }
-/** A reply with large records has fewer rows, so that it does not put its tab behind. */
+/** A reply with large records has fewer rows, so that it does not fill the send queue of its tab. */
 const PAGE_BYTES_MAX = 300_000
 
 /** A bounded history. */
@@ -43,19 +43,19 @@ export class LogHistory {
     const levels: Level[] = ['restart', ...LEVELS.slice(0, LEVELS.indexOf(query.level) + 1)]
     const counts = { restart: 0, error: 0, warning: 0, info: 0, debug: 0 }
     const nodes = new Set<string>()
-    const lanes: Lane[] = []
+    const byNode: NodeRows[] = []
     let cutAt = Number.NEGATIVE_INFINITY
     for (const [level, rowBuffer] of this.#rowBuffers) {
-      for (const lane of rowBuffer.lanes) {
-        nodes.add(lane.node)
-        if (lane.node !== (query.node ?? lane.node)) continue
-        counts[level] += lane.rows.length
+      for (const nodeRows of rowBuffer.byNode) {
+        nodes.add(nodeRows.node)
+        if (nodeRows.node !== (query.node ?? nodeRows.node)) continue
+        counts[level] += nodeRows.rows.length
         if (!levels.includes(level)) continue
-        lanes.push(lane)
-        cutAt = Math.max(cutAt, rowBuffer.cutAt, lane.cutAt)
+        byNode.push(nodeRows)
+        cutAt = Math.max(cutAt, rowBuffer.cutAt, nodeRows.cutAt)
       }
     }
-    const found = latestOf(lanes, testOf(query), PAGE_ROWS_MAX + 1)
+    const found = latestOf(byNode, testOf(query), PAGE_ROWS_MAX + 1)
     let bytes = 0
     const rows = found.slice(0, PAGE_ROWS_MAX).filter((row) => {
       bytes += bytesOf(row)
@@ -89,9 +89,13 @@ function testOf({ search, afterId = 0, before }: LogQuery): (row: LogRow) => boo
 }
 
 /** The latest comes first. */
-function latestOf(lanes: readonly Lane[], fits: (row: LogRow) => boolean, count: number): LogRow[] {
+function latestOf(
+  byNode: readonly NodeRows[],
+  fits: (row: LogRow) => boolean,
+  count: number,
+): LogRow[] {
   let found: LogRow[] = []
-  for (const { rows } of lanes) {
+  for (const { rows } of byNode) {
     const oldest = found[count - 1]
     const more: LogRow[] = []
     for (let index = rows.length - 1; index >= 0 && more.length < count; index--) {

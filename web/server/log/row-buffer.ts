@@ -1,16 +1,16 @@
-// Keeps the latest rows of one level within a limit, and shares the room fairly among the nodes.
+// Keeps the latest rows of one level within a limit, and shares that budget fairly among the nodes.
 
 import { byPlace, type LogRow } from '../../shared/log.ts'
 
-/** A program without a name has a new one at each start. */
-const LANES_MAX = 1_000
+/** Limited because an unnamed program gets a new name at each start. */
+const NODES_MAX = 1_000
 /** The memory of a row without its texts. */
 const ROW_BYTES = 200
-/** A lane drops this share at once, because each drop moves the rest of it. */
+/** A node drops this fraction of its rows at once, because each drop shifts the rest of the array. */
 const DROPPED_SHARE = 1 / 16
 
 /** The rows of one node. */
-export interface Lane {
+export interface NodeRows {
   readonly node: string
   /** Sorted by time. */
   readonly rows: LogRow[]
@@ -19,60 +19,60 @@ export interface Lane {
   cutAt: number
 }
 
-/** When it is full, the node that takes the most room loses its oldest rows. */
+/** When it is full, the node that uses the most bytes loses its oldest rows. */
 export class RowBuffer {
   /** The time of the latest row of the nodes that it has forgotten. */
   cutAt: number = Number.NEGATIVE_INFINITY
   readonly #bytesMax: number
-  readonly #lanes = new Map<string, Lane>()
+  readonly #byNode = new Map<string, NodeRows>()
   #bytes = 0
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax
   }
 
-  get lanes(): Iterable<Lane> {
-    return this.#lanes.values()
+  get byNode(): Iterable<NodeRows> {
+    return this.#byNode.values()
   }
 
   add(row: LogRow): void {
-    const lane = this.#laneOf(row)
-    lane.rows.splice(lane.rows.findLastIndex((each) => byPlace(each, row) < 0) + 1, 0, row)
-    this.#count(lane, bytesOf(row))
+    const nodeRows = this.#rowsOf(row)
+    nodeRows.rows.splice(nodeRows.rows.findLastIndex((each) => byPlace(each, row) < 0) + 1, 0, row)
+    this.#count(nodeRows, bytesOf(row))
     while (this.#bytes > this.#bytesMax) this.#shorten(this.#highest(({ bytes }) => bytes)[1])
   }
 
-  #laneOf({ node, address }: LogRow): Lane {
+  #rowsOf({ node, address }: LogRow): NodeRows {
     // Clones of one device have the same name.
     const key = `${address} ${node}`
-    const known = this.#lanes.get(key)
+    const known = this.#byNode.get(key)
     if (known !== undefined) return known
-    if (this.#lanes.size >= LANES_MAX) this.#forgetQuietest()
-    const lane = { node, rows: [], bytes: 0, cutAt: Number.NEGATIVE_INFINITY }
-    this.#lanes.set(key, lane)
-    return lane
+    if (this.#byNode.size >= NODES_MAX) this.#forgetQuietest()
+    const nodeRows = { node, rows: [], bytes: 0, cutAt: Number.NEGATIVE_INFINITY }
+    this.#byNode.set(key, nodeRows)
+    return nodeRows
   }
 
-  #shorten(lane: Lane): void {
-    for (const row of lane.rows.splice(0, Math.ceil(lane.rows.length * DROPPED_SHARE))) {
-      this.#count(lane, -bytesOf(row))
-      lane.cutAt = Math.max(lane.cutAt, row.at)
+  #shorten(nodeRows: NodeRows): void {
+    for (const row of nodeRows.rows.splice(0, Math.ceil(nodeRows.rows.length * DROPPED_SHARE))) {
+      this.#count(nodeRows, -bytesOf(row))
+      nodeRows.cutAt = Math.max(nodeRows.cutAt, row.at)
     }
   }
 
   #forgetQuietest(): void {
-    const [key, lane] = this.#highest((each) => -lastAtOf(each))
-    this.#lanes.delete(key)
-    this.#bytes -= lane.bytes
-    this.cutAt = Math.max(this.cutAt, lastAtOf(lane))
+    const [key, nodeRows] = this.#highest((each) => -lastAtOf(each))
+    this.#byNode.delete(key)
+    this.#bytes -= nodeRows.bytes
+    this.cutAt = Math.max(this.cutAt, lastAtOf(nodeRows))
   }
 
-  #highest(rank: (lane: Lane) => number): [string, Lane] {
-    return [...this.#lanes].reduce((best, each) => (rank(each[1]) > rank(best[1]) ? each : best))
+  #highest(rank: (nodeRows: NodeRows) => number): [string, NodeRows] {
+    return [...this.#byNode].reduce((best, each) => (rank(each[1]) > rank(best[1]) ? each : best))
   }
 
-  #count(lane: Lane, bytes: number): void {
-    lane.bytes += bytes
+  #count(nodeRows: NodeRows, bytes: number): void {
+    nodeRows.bytes += bytes
     this.#bytes += bytes
   }
 }
@@ -82,6 +82,6 @@ export function bytesOf({ text, fields }: LogRow): number {
   return ROW_BYTES + 2 * (text.length + fields.length)
 }
 
-function lastAtOf({ rows, cutAt }: Lane): number {
+function lastAtOf({ rows, cutAt }: NodeRows): number {
   return rows.at(-1)?.at ?? cutAt
 }

@@ -7,9 +7,9 @@ import type { Lyre } from '../../../src/index.ts'
 import type { MapEntry, SharedMap } from '../../../src/libraries/maps/index.ts'
 import type { ChangedEntry, MapChanges, MapCursor } from '../../shared/maps.ts'
 
-/** A reply ends after about so many bytes. */
+/** A reply ends after about this many bytes. */
 const REPLY_BYTES = 262_144
-/** After this time without a change, a reply brings the status. */
+/** The timeout of a long poll. The reply then has only the status. */
 const WAIT_MS = 3_000
 
 /** The last change of a key, without its value, which the map has. */
@@ -45,7 +45,7 @@ export class ChangeLog {
     let count = isKnown ? after.count : 0
     if (waits && isKnown && count >= this.#count) await this.#changed()
     const status = this.map.status()
-    // watch() reports in a later turn what the status already counts.
+    // Waits for watch(), which reports asynchronously the changes that the status already counts.
     await new Promise<void>((resolve) => this.#clock.defer(resolve))
     const entries: ChangedEntry[] = []
     let bytes = 0

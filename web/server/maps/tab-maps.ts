@@ -9,18 +9,18 @@ import type { ChangedEntry, MapChanges, MapCursor, MapRefusal } from '../../shar
 import { ChangeLog, firstToJson } from './change-log.ts'
 
 /** The command with which a tab reads a map. */
-export const MAP_QUESTION: Shape = {
+export const MAP_QUERY: Shape = {
   needed: { mapChanges: NAME },
   optional: { after: objectOf({ needed: { opening: NAME, count: COUNT } }), waits: BOOLEAN },
 }
 
 /** The command with which the page reads the stranded entries of a map. */
-export const STRANDED_QUESTION: Shape = { needed: { mapStranded: NAME } }
+export const STRANDED_QUERY: Shape = { needed: { mapStranded: NAME } }
 
-/** A map closes when no tab has used it for so long. */
+/** A map closes when no tab has used it for this long. */
 const IDLE_MS = 10_000
 const MAPS_MAX = 32
-/** No further map opens while the open ones have as much as two full ones. */
+/** No further map opens above these totals, which equal two full maps. */
 const TOTAL_MAX = { keys: 100_000, bytes: 16_777_216 }
 
 interface Use {
@@ -34,14 +34,14 @@ interface Use {
 export class TabMaps {
   readonly #parent: Lyre
   readonly #uses = new Map<string, Use>()
-  /** It runs while a map is open. */
+  /** The node for the maps. It runs only while a map is open. */
   #node: Lyre | undefined
 
   constructor(parent: Lyre) {
     this.#parent = parent
   }
 
-  /** Runs MAP_QUESTION, STRANDED_QUESTION or one of MAP_CHANGES. @throws UsageError if it is wrong, or exceeds a limit. */
+  /** Runs MAP_QUERY, STRANDED_QUERY or one of MAP_CHANGES. @throws UsageError if it is wrong, or exceeds a limit. */
   async run(command: Command): Promise<MapChanges | ChangedEntry[] | MapRefusal | undefined> {
     const { [command.verb]: given, after, waits } = command.fields
     const name = given as string
@@ -79,7 +79,7 @@ export class TabMaps {
   }
 
   #open(name: string): Use {
-    this.#checkRoom(name)
+    this.#checkCapacity(name)
     this.#node ??= this.#createNode()
     const { clock } = this.#node
     const opened = viewMap(this.#node, name).then(({ map }) => {
@@ -91,7 +91,7 @@ export class TabMaps {
     return use
   }
 
-  #checkRoom(name: string): void {
+  #checkCapacity(name: string): void {
     if (this.#parent.state !== 'started') {
       throw new UsageError(
         `the map ${name} cannot be opened, because the node of the server does not run`,

@@ -1,11 +1,11 @@
 // Writes the files of an offer as a ZIP archive, without compression, so that its size is known before it begins.
 // The format is that of APPNOTE.TXT by PKWARE, section 4.3, without ZIP64.
-// Readers of streams find the end of an entry only if it has the method Deflate, so the content stands in its uncompressed blocks (RFC 1951, 3.2.4).
+// Streaming readers find the end of an entry only with Deflate, so the content goes into its stored blocks (RFC 1951, 3.2.4).
 
 import { crc32 } from 'node:zlib'
 import type { FileEntry, Offer } from '../../../src/libraries/files/index.ts'
 
-/** The time to find a file in its offer grows with their number. */
+/** Limited because looking up a file in an offer gets slower with the number of files. */
 const FILES_MAX = 10_000
 /** An archive has less than 4 GiB. This leaves room for the longest names. */
 const BYTES_MAX = 4_000_000_000
@@ -40,7 +40,7 @@ export function bytesOfArchive(files: readonly FileEntry[]): number {
 
 /**
  * The bytes of the archive.
- * @param timeZone that of the person who unpacks it. Default: that of this machine.
+ * @param timeZone that of the user who unpacks it. Default: that of this machine.
  * @throws what `read` throws.
  */
 export async function* archiveOf(
@@ -56,7 +56,7 @@ export async function* archiveOf(
     for (const next of files.slice(index, index + AHEAD.filesMax)) {
       if (next.bytes > AHEAD.fileBytesMax || early.has(next)) continue
       const pieces = collect(read(next.name))
-      // The archive fails when it reaches this file.
+      // Avoids an unhandled rejection. The error is thrown when the archive reaches this file.
       pieces.catch(() => {})
       early.set(next, pieces)
     }
@@ -178,7 +178,7 @@ function calendarOf(timeZone: string | undefined): Intl.DateTimeFormat {
   }
 }
 
-/** Some readers know only this time. It is local, from 1980 to 2107, in steps of two seconds. */
+/** The MS-DOS timestamp, the only one that some readers know. It is local time, from 1980 to 2107, in steps of two seconds. */
 function dosTimeOf({ modifiedAt = 0 }: FileEntry, calendar: Intl.DateTimeFormat): number {
   if (!(modifiedAt > 0 && modifiedAt < Date.UTC(2107, 0))) return EARLIEST_DOS_TIME
   const parts = calendar.formatToParts(modifiedAt)

@@ -1,4 +1,4 @@
-// Reads the arguments and values that a person has typed, and writes results for that person.
+// Reads the arguments and values that a user has typed, and writes results for that user.
 
 import { parseArguments } from '../../../json/calls.ts'
 import { valueToJson } from '../../../json/data.ts'
@@ -12,7 +12,7 @@ const SHOWN_LENGTH_MAX = 10_000
 const SHOWN_BYTES_MAX = 64
 /** Longer JSON gets a line for each value. */
 const LINE_LENGTH_MAX = 40
-/** No shell has touched what was typed on a page. */
+/** Matches the advice about shell quoting in a warning, which does not apply to input from the page. */
 const ABOUT_SHELLS = /, which a shell .*|; in cmd\.exe.*/
 
 /** Arguments, and what may be wrong with them. */
@@ -39,7 +39,7 @@ export function readValue(word: string, expires: string, bytesMax: number): Type
   return { value, expiresMs, doubt: warning?.replace(ABOUT_SHELLS, '') }
 }
 
-/** Phones turn quotes into curly ones. They are turned back only if that makes JSON of a word that was none. */
+/** Phones turn quotes into curly ones. They are straightened only if that turns invalid JSON into valid JSON. */
 function readWord(word: string, bytesMax: number): TypedData {
   const typed = parseData(word, bytesMax)
   if (typed.value !== word) return typed

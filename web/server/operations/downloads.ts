@@ -10,7 +10,7 @@ import { Refusal } from '../refusal.ts'
 import { archiveOf, bytesOfArchive, fitsArchive } from './archive.ts'
 import type { ListedOffer } from './offered-files.ts'
 
-/** A ticket works so long after its last use, because browsers hand the link to download managers, and continue after a break. */
+/** A ticket stays valid this long after its last use, because browsers hand the link to download managers, and continue after a break. */
 const TICKET_MS = 900_000
 const TICKETS_MAX = 10_000
 /** Tickets keep their offers and lists of files in memory. */
@@ -28,7 +28,7 @@ interface Download {
   readonly source: object
   readonly name: string
   readonly bytes: number
-  /** Only a download with it can start after its first byte. */
+  /** Only a download with an ETag can be resumed with a range request. */
   readonly etag: string | undefined
   read(signal: AbortSignal, start: number): AsyncIterable<Uint8Array>
 }
@@ -90,7 +90,7 @@ export class Downloads {
     }
   }
 
-  /** When a WiFi breaks, the browser notices first. The server would keep the old response until STALL_MS. */
+  /** Ends the stale response of a resumed download. The browser notices a broken WiFi first, and the server would wait until STALL_MS. */
   #endOldest(ticket: string): void {
     const [response] = [...this.#running].find(([, each]) => each === ticket) ?? []
     if (response !== undefined) this.#running.delete(response.destroy())
@@ -148,13 +148,13 @@ function allFiles(listed: ListedOffer, timeZone: string | undefined): Download {
     source: listed,
     name: `${offer.name}.zip`,
     bytes: bytesOfArchive(files),
-    // Its directory has the checksums of all files, so all have to be read.
+    // Not resumable: the ZIP directory has the checksums of all files, so all have to be read.
     etag: undefined,
     read: (signal) => archiveOf(files, (name) => offer.read(name, { signal }), timeZone),
   }
 }
 
-/** Any peer can offer a page with scripts. No browser may show it, because it could read the token of this origin. */
+/** Forces a download. Any peer can offer HTML with scripts, which could read the token of this origin if a browser rendered it. */
 function headersOf({ name }: Download): OutgoingHttpHeaders {
   return {
     'cache-control': 'no-store, no-transform',

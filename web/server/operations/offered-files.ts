@@ -6,10 +6,10 @@ import { type FileEntry, listOffers, type Offer } from '../../../src/libraries/f
 import { listsOf } from '../../../src/libraries/kit.ts'
 import type { OfferFiles, OfferKey } from '../../shared/operations.ts'
 
-/** A list can take 16 MiB. So many are kept, and as many can be on their way. */
+/** A list can take 16 MiB, so only this many are cached, and as many can be loading. */
 const LISTS_MAX = 4
 const LIST_MS = 30_000
-/** A tab gets so many names, and searches for others. */
+/** The most file names in a reply. The user finds others by searching. */
 const SHOWN_MAX = 100
 
 /** An offer that has its list of files. */

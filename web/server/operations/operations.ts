@@ -1,4 +1,4 @@
-// The commands of the view Operate, and which of them a server allows.
+// The commands of the Operate view, and which of them a server allows.
 
 import { MAP_CHANGES } from '../../../json/maps.ts'
 import {
@@ -15,8 +15,8 @@ import {
 import { type Lyre, UsageError } from '../../../src/index.ts'
 import type { Invocation, OfferKey } from '../../shared/operations.ts'
 import type { Point, PointsQuery } from '../../shared/values.ts'
-import { Changes } from '../answer-diff.ts'
-import { MAP_QUESTION, STRANDED_QUESTION, type TabMaps } from '../maps/tab-maps.ts'
+import { ReplyDiff } from '../answer-diff.ts'
+import { MAP_QUERY, STRANDED_QUERY, type TabMaps } from '../maps/tab-maps.ts'
 import { POINTS_QUERY } from '../view-models/view-query.ts'
 import { readValue } from './call-texts.ts'
 import type { Downloads } from './downloads.ts'
@@ -34,19 +34,19 @@ const WORDS = field(
     value.every((word) => typeof word === 'string'),
 )
 
-/** A page that only shows has these commands, too. */
-const QUESTIONS: Readonly<Record<string, Shape>> = {
+/** The commands that a read-only page may also use. */
+const QUERIES: Readonly<Record<string, Shape>> = {
   overview: { needed: { overview: TRUE } },
   offerFiles: { needed: { offerFiles: OFFER }, optional: { search: TEXT } },
   offerMembers: { needed: { offerMembers: OFFER } },
   points: { needed: { points: POINTS_QUERY } },
-  mapChanges: MAP_QUESTION,
-  mapStranded: STRANDED_QUESTION,
+  mapChanges: MAP_QUERY,
+  mapStranded: STRANDED_QUERY,
 }
 
 /** For checkCommand(). web/shared/operations.ts has their replies. */
 export const OPERATION_COMMANDS: Readonly<Record<string, Shape>> = {
-  ...QUESTIONS,
+  ...QUERIES,
   invoke: {
     needed: {
       invoke: objectOf({
@@ -75,7 +75,7 @@ export interface OperationsOptions {
   readonly points: ((query: PointsQuery) => Point[]) | undefined
 }
 
-/** What one tab does in the view Operate. */
+/** What one tab does in the Operate view. */
 export interface TabOperations {
   /** Runs one of OPERATION_COMMANDS. @throws UsageError if it is an action, and the page only shows. */
   run(command: Command): unknown
@@ -91,9 +91,9 @@ export function createOperations(options: OperationsOptions): () => TabOperation
   const ownCaller = new OwnCaller(lyre)
   return () => {
     const calls = new PageCalls(lyre, ownCaller)
-    const changes = new Changes()
+    const changes = new ReplyDiff()
     const run = ({ verb, fields }: Command): unknown => {
-      if (!canAct && !Object.hasOwn(QUESTIONS, verb)) {
+      if (!canAct && !Object.hasOwn(QUERIES, verb)) {
         throw new UsageError(
           'this page only shows, because its server has readOnly (--read-only), or peersMax (--peers-max) is 0',
         )

@@ -1,4 +1,4 @@
-// Lists the services, offers, roles, feeds and maps of a network for the view Operate.
+// Lists the services, offers, roles, feeds and maps of a network for the Operate view.
 
 import { FEED_PREFIX } from '../../../protocol/feeds/feeds.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
@@ -47,7 +47,7 @@ export class Overviews {
     const lyre = this.#lyre
     const at = lyre.clock.now()
     if (this.#last !== undefined && at - this.#last.at < FRESH_MS) return this.#last.overview
-    // The node may belong to a program, which must get no warning about a list of the page.
+    // Uses peek(), because the node may belong to a user's program, which must not get warnings about the page's queries.
     const overview = listsOf(lyre).peek(() => ({
       services: orWhyNot(() => servicesOf(lyre)),
       offers: orWhyNot(() => listOffers(lyre).map(rowOf)),
@@ -61,7 +61,7 @@ export class Overviews {
     return overview
   }
 
-  /** The first look has asked the peers for their lists. The view model names those that do not answer. */
+  /** Waits for the lists that the first get() has requested from the peers. The view model names the peers that do not answer. */
   #awaitAnswers(): void {
     this.#search = 'running'
     this.#lyre.synced().then(

@@ -1,10 +1,10 @@
-// Makes the calls that a person begins in the view Operate.
+// Makes the calls that a user begins in the Operate view.
 
 import { BROWSER_HEADER, VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
 import { isStream, leaveStream } from '../../../src/libraries/services/handlers.ts'
 import { CallError, defineService, methodOf, use } from '../../../src/libraries/services/index.ts'
-import type { CallNews, Invocation } from '../../shared/operations.ts'
+import type { CallReply, Invocation } from '../../shared/operations.ts'
 import { readArguments, show } from './call-texts.ts'
 
 const TAB_CALLS_MAX = 8
@@ -28,7 +28,7 @@ export class OwnCaller {
     this.#lyre = lyre
   }
 
-  /** The node that makes a call. @param callee its uuid, if the person chose one. @param signal ends the loan. */
+  /** The node that makes a call. @param callee its uuid, if the user chose one. @param signal ends the loan. */
   async borrow(callee: string | undefined, signal: AbortSignal): Promise<Lyre> {
     const isDevice = this.#lyre.device !== undefined
     if (!isDevice && callee !== this.#lyre.uuid) return this.#lyre
@@ -51,7 +51,7 @@ export class OwnCaller {
   }
 }
 
-/** The open calls of one tab. They have no time limit: the person cancels them, or they end with the tab. */
+/** The open calls of one tab. They have no time limit: the user cancels them, or they end with the tab. */
 export class PageCalls {
   readonly #lyre: Lyre
   readonly #ownCaller: OwnCaller
@@ -63,7 +63,7 @@ export class PageCalls {
   }
 
   /** @throws UsageError if nothing was called; the error of the call. */
-  async invoke(invocation: Invocation): Promise<CallNews> {
+  async invoke(invocation: Invocation): Promise<CallReply> {
     const { id, service, method, node, isConfirmed } = invocation
     const { args, doubts } = readArguments(invocation.args, this.#lyre.limits.jsonBytesMax)
     if (doubts.length > 0 && !isConfirmed) return { step: 'doubts', doubts }
@@ -85,7 +85,7 @@ export class PageCalls {
   }
 
   /** @throws UsageError unless a stream waits; the error of the call. */
-  async next(id: number): Promise<CallNews> {
+  async next(id: number): Promise<CallReply> {
     const call = this.#open.get(id)
     const values = call?.values
     if (call === undefined || values === undefined) throw new UsageError('no such stream is open')
@@ -102,18 +102,18 @@ export class PageCalls {
     for (const call of this.#open.values()) end(call)
   }
 
-  async #step(call: OpenCall, act: () => Promise<CallNews>): Promise<CallNews> {
-    let news: CallNews | undefined
+  async #step(call: OpenCall, act: () => Promise<CallReply>): Promise<CallReply> {
+    let reply: CallReply | undefined
     try {
-      news = await act()
-      return news
+      reply = await act()
+      return reply
     } finally {
-      if (news?.step !== 'value') end(call)
+      if (reply?.step !== 'value') end(call)
     }
   }
 }
 
-async function pull(call: OpenCall, values: AsyncIterator<unknown>): Promise<CallNews> {
+async function pull(call: OpenCall, values: AsyncIterator<unknown>): Promise<CallReply> {
   call.values = undefined
   const { done, value } = await values.next()
   call.values = values

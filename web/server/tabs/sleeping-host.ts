@@ -85,7 +85,7 @@ export class SleepingHost {
       close: (...why) => this.#whenAwake(() => handlers().close(...why)),
       receive: (bytes) => {
         if (this.#waiting !== undefined) {
-          // The rest waits at the sender.
+          // Backpressure: further data waits at the sender.
           stream().pause()
           this.#whenAwake(() => stream().resume())
         }

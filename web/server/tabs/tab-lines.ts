@@ -1,18 +1,18 @@
-// The lines for one tab. Each is kept until the tab confirms it, so that it can be written again to another stream.
+// The send queue of one tab. Each line (a reply or an event) is kept until the tab confirms it, so that it can be resent on a new stream.
 
 import { encodeJson } from '../../../json/json-writer.ts'
 import type { StreamData, TabLine } from '../../shared/exchange.ts'
 
-/** With more bytes on their way, a tab is behind. */
+/** The high-water mark: with more unconfirmed bytes, a tab counts as behind. */
 const UNSEEN_BYTES_MAX = 1_048_576
-/** If all tabs together have more, each is behind with a sixteenth of its limit. */
+/** Above this total for all tabs, each tab's high-water mark drops to a sixteenth. */
 const CROWDED_BYTES = 33_554_432
-/** If all tabs together would have more, they miss long messages. */
+/** Above this total for all tabs, long messages are dropped. */
 const TOTAL_BYTES_MAX = 268_435_456
-/** What a line takes beside its text, about. */
+/** The approximate memory overhead of a line. */
 const LINE_COST_BYTES = 128
 
-/** A server-sent event. Long ones are bytes, which take no room in the heap. */
+/** A server-sent event. Long ones are bytes, which live outside the JavaScript heap. */
 export type EncodedEvent = string | Uint8Array
 
 /** The event stream of a browser. */
@@ -57,7 +57,7 @@ export class TabLines {
   }
 
   /** Whether the server has the memory for a message of this size. */
-  hasRoomFor(bytes: number): boolean {
+  hasMemoryFor(bytes: number): boolean {
     return bytes <= UNSEEN_BYTES_MAX || this.#total.bytes + bytes <= TOTAL_BYTES_MAX
   }
 
@@ -85,7 +85,7 @@ export class TabLines {
     this.flush()
   }
 
-  /** Writes what waits. */
+  /** Writes queued lines until the stream is full. */
   flush(): void {
     while (this.#writtenCount < this.#count && this.#stream?.isFull() === false) {
       this.#stream.write(this.#unseen.get(++this.#writtenCount) as EncodedEvent)

@@ -47,7 +47,7 @@ export class TabNodeCalls {
       send: (call) => send({ call }),
       run: (call, signal) => this.#call(call, signal),
     })
-    // From this call on, the node learns what peers serve.
+    // The first call of servers() subscribes the node to the services of its peers.
     listsOf(lyre).peek(() => servers(lyre))
   }
 
@@ -121,7 +121,7 @@ export class TabNodeCalls {
       return Object.defineProperty(handler, 'length', { value: PARAMETERS })
     }
     const handlers = new Proxy({}, { get })
-    // The tab learns of its errors itself.
+    // The tab reports the errors of its handlers itself.
     const options = { onError: (): void => {} }
     const serving = isExact
       ? serve(this.#lyre, defineService<object>(name, methods), handlers, options)

@@ -25,7 +25,7 @@ import { ValueAges } from './value-ages.ts'
 const MESSAGE_BYTES_MAX = 16_777_216
 /** Longer messages go as base64, because a text can be six times as long in JSON. */
 const TEXT_BYTES_MAX = 1_048_576
-/** Each waitForPeers() costs time at each event. */
+/** Limited because each pending waitForPeers() adds work to every event. */
 const WAITS_MAX = 256
 /** The commands of a tab that can only read. It joins groups to get their shouts and values. */
 const READING: readonly string[] = [
@@ -43,11 +43,11 @@ export interface TabNodeOptions extends Pick<LyreOptions, 'name' | 'headers'> {
   readonly isReadOnly: boolean
 }
 
-/** The way to a tab. */
+/** The channel on which a node sends to its tab. */
 export interface TabNodeLines {
   send(line: TabLine): void
   /** Whether the server has the memory for a message of this size. */
-  hasRoomFor(bytes: number): boolean
+  hasMemoryFor(bytes: number): boolean
 }
 
 /** Runs the commands of a tab, and sends it the events. */
@@ -83,7 +83,7 @@ export class TabNode {
     return { ...identityOf(this.#lyre), endpoint, headers, isReadOnly: this.#isReadOnly }
   }
 
-  /** Commands take effect in their order. The reply to a message waits while the queues for it are long. */
+  /** Commands take effect in their order. For backpressure, the reply to a send waits until congested queues drain. */
   run(command: Command): unknown {
     if (this.#isReadOnly && !READING.includes(command.verb)) throw new UsageError(READ_ONLY)
     if (this.#calls.run(command.fields)) return undefined
@@ -110,7 +110,7 @@ export class TabNode {
     this.#lyre.off('heard', this.#forwardHeard, this)
     this.#leaving.abort()
     this.#calls.close()
-    // It wakes after it began to stop. Otherwise it would greet the peers that have given it up.
+    // Wakes the node only after stop() has begun. Otherwise it would reconnect to the peers that have expired it.
     this.#parent.clock.defer(() => this.#host.wake())
     await this.#lyre.stop()
   }
@@ -134,7 +134,7 @@ export class TabNode {
   #forward(event: LyreEvent): void {
     const content = 'content' in event ? event.content : []
     const bytes = bytesOfContent(content)
-    if (bytes > MESSAGE_BYTES_MAX || !this.#lines.hasRoomFor(bytes)) {
+    if (bytes > MESSAGE_BYTES_MAX || !this.#lines.hasMemoryFor(bytes)) {
       this.#lines.send({ event: 'overrun', count: 1 })
       return
     }

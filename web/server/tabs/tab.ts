@@ -6,18 +6,18 @@ import { errorToData } from '../../shared/data.ts'
 import { BEAT_MS, type TabLine, type TabPost } from '../../shared/exchange.ts'
 import type { LogPage, LogQuery } from '../../shared/log.ts'
 import type { PageFacts, ViewModel, ViewQuery } from '../../shared/view-model.ts'
-import { Changes } from '../answer-diff.ts'
+import { ReplyDiff } from '../answer-diff.ts'
 import { OPERATION_COMMANDS, type TabOperations } from '../operations/operations.ts'
 import { TAB_COMMANDS } from './tab-commands.ts'
 import { type BrowserStream, type LineTotal, TabLines } from './tab-lines.ts'
 import type { TabNode, TabNodeLines } from './tab-node.ts'
 
-/** A tab that has missed a beat sleeps. */
+/** The node of a tab is paused when the tab has missed a heartbeat. */
 const AWAKE_MS = 1.5 * BEAT_MS
 /** After this time, the other commands of a post wait for the next one, so that a tab cannot hold up the server. */
-const TURN_MS = 50
-/** The last post of a tab is short, and it has no next one. */
-const LAST_TURN_MS = 1_000
+const TIME_SLICE_MS = 50
+/** The last post of a tab gets more time, because it is short and no post follows it. */
+const LAST_TIME_SLICE_MS = 1_000
 /** With more commands that wait for their replies, the next ones wait for a later post. */
 const OPEN_COMMANDS_MAX = 1_024
 
@@ -43,7 +43,7 @@ export class Tab {
   #commandCount = 0
   #openCount = 0
   #isLeaving = false
-  readonly #viewModelChanges = new Changes()
+  readonly #viewModelChanges = new ReplyDiff()
   readonly #operations: TabOperations | undefined
 
   constructor(id: string, services: TabServices) {
@@ -66,7 +66,7 @@ export class Tab {
     this.#isLeaving = isLast
     this.#lines.confirm(seen)
     this.#lines.listen(stream, attempt)
-    const endAt = this.heardAt + (isLast ? LAST_TURN_MS : TURN_MS)
+    const endAt = this.heardAt + (isLast ? LAST_TIME_SLICE_MS : TIME_SLICE_MS)
     // Commands come first, because a flood of events would always put the tab behind again.
     for (let index = this.#commandCount + 1 - first; index in commands; index++) {
       if (!isLast && (this.#lines.isBehind || this.#openCount >= OPEN_COMMANDS_MAX)) break
@@ -82,7 +82,7 @@ export class Tab {
     if (now - this.heardAt > AWAKE_MS) this.#tabNode?.setAwake(false)
   }
 
-  /** A stream has room again. */
+  /** Called when an event stream has drained. */
   handleDrain(): void {
     this.#lines.flush()
   }
@@ -131,7 +131,7 @@ export class Tab {
     if (this.#tabNode !== undefined) throw new UsageError('this tab has joined already')
     this.#tabNode = this.#services.createTabNode(start as LyreOptions, {
       send: (line) => this.#send(line),
-      hasRoomFor: (bytes) => this.#lines.hasRoomFor(bytes),
+      hasMemoryFor: (bytes) => this.#lines.hasMemoryFor(bytes),
     })
     return this.#tabNode.start()
   }

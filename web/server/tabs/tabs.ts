@@ -13,7 +13,7 @@ import { Tab, type TabServices } from './tab.ts'
 import { type BrowserStream, type EncodedEvent, formatEvent } from './tab-lines.ts'
 import { TabNode } from './tab-node.ts'
 
-/** Tabs that only look cost little. */
+/** The limit is high, because tabs without a node cost little. */
 const TABS_MAX = 1_024
 /** A silent tab is kept this much longer than peers wait for its node, so that they report the true cause. */
 const GRACE_MS = 5_000
@@ -35,7 +35,7 @@ export interface TabsOptions extends Pick<TabServices, 'viewModel'> {
 export class Tabs {
   readonly downloads: Downloads
   readonly #clock: NodeClock
-  /** Its uptime is that of view models and values. */
+  /** The node's clock. Times in view models and values are its uptime. */
   readonly #nodeClock: NodeClock
   readonly #services: TabServices
   readonly #log: LiveLog | undefined
@@ -122,7 +122,7 @@ export class Tabs {
     return count
   }
 
-  /** A stream that was full has room again. */
+  /** Called when a full event stream has drained. */
   handleDrain(): void {
     for (const tab of this.#tabs.values()) tab.handleDrain()
   }

@@ -7,7 +7,7 @@ import { knownValues } from '../../../src/libraries/kit.ts'
 /** Values that have waited arrive within this time after the node wakes. */
 const BACKLOG_MS = 2_000
 
-/** Asks the node of the server, which was awake. */
+/** Corrects ages with the help of the server's own node, which was not paused. */
 export class ValueAges {
   readonly #parent: Lyre
   #sleptAt: number | undefined

@@ -1,4 +1,4 @@
-// Decides which reports of missing nodes the page shows: all, except those that it shows as nodes, and those that a person has dismissed.
+// Decides which reports of missing nodes the page shows: all, except those that it shows as nodes, and those that a user has dismissed.
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import type { ViewProblem } from '../../shared/view-model.ts'
@@ -6,14 +6,14 @@ import type { ViewProblem } from '../../shared/view-model.ts'
 /** The code with which peers report an absence. */
 export const MISSING = 'peer-missing'
 const DISMISSED_MAX = 4_096
-/** Of one subject. */
+/** The most dismissals that are remembered for one node name. */
 const SPANS_MAX = 16
-/** Peers do not hear a node for the last time at the same instant. */
+/** Tolerance, because each peer last hears a node at a slightly different time. */
 const SLACK_MS = 5_000
 
-/** Tells the absence of a node from that of a namesake. */
+/** Identifies the absence of one node, as opposed to that of another node with the same name. */
 export interface Absence {
-  /** What peers call the node: its name, and its tagged name if it has a twin. */
+  /** What peers call the node: its name, and its tagged name if another node has the same name. */
   readonly subjects: readonly string[]
   /** An absence that began earlier is another one. */
   readonly enteredAt: number

@@ -5,7 +5,7 @@ import type { Lyre } from '../../../src/index.ts'
 import { UsageError } from '../../../src/index.ts'
 import type { Leader } from '../../../src/libraries/leaders/types.ts'
 import { watchLeader } from '../../../src/libraries/leaders/watch.ts'
-import type { ViewNews } from '../../shared/view-model.ts'
+import type { NewViewEvent } from '../../shared/view-model.ts'
 
 /** Peers can invent roles without end. The role that has been quiet for the longest time goes first. */
 const ROLES_MAX = 256
@@ -13,12 +13,12 @@ const ROLES_MAX = 256
 /** Watches each role that appears in a value, until close(). */
 export class Elections {
   readonly #lyre: Lyre
-  readonly #tell: (news: ViewNews) => void
+  readonly #emit: (event: NewViewEvent) => void
   readonly #unwatches = new Map<string, () => void>()
 
-  constructor(lyre: Lyre, tell: (news: ViewNews) => void) {
+  constructor(lyre: Lyre, emit: (event: NewViewEvent) => void) {
     this.#lyre = lyre
-    this.#tell = tell
+    this.#emit = emit
   }
 
   /** A node has a value with this key. */
@@ -41,16 +41,16 @@ export class Elections {
 
   #watch(role: string): () => void {
     let former: Leader | undefined
-    const tell = (leader: Leader | undefined): void => {
+    const emit = (leader: Leader | undefined): void => {
       const { uuid: node, name: who } = (leader ?? former) as Leader
       const term = leader?.term === undefined ? '' : `, in term ${leader.term}`
       former = leader
       if (leader)
-        this.#tell({ node, who, kind: 'change', text: `was elected to lead ${role}${term}` })
-      else this.#tell({ node, who, kind: 'trouble', text: `no longer leads ${role}` })
+        this.#emit({ node, who, kind: 'change', text: `was elected to lead ${role}${term}` })
+      else this.#emit({ node, who, kind: 'trouble', text: `no longer leads ${role}` })
     }
     try {
-      return watchLeader(this.#lyre, role, tell)
+      return watchLeader(this.#lyre, role, emit)
     } catch (error) {
       // A peer has set a key that names no valid role.
       if (error instanceof UsageError) return () => {}

@@ -1,4 +1,4 @@
-// Interrupts the lines of a node while the server does not hear it: because the node is quiet, or because the server sleeps.
+// Puts gaps into the plot lines of a node while the server does not hear it, because the node is quiet or the server is suspended.
 
 import type { Lyre } from '../../../src/index.ts'
 import type { ValueTable } from './value-table.ts'
@@ -7,7 +7,7 @@ import type { ValueTable } from './value-table.ts'
 const SLEEP_MS = 1_500
 /** Values that have waited for the server arrive within this time after it wakes. */
 const BACKLOG_MS = 5_000
-/** Those of one node arrive together. This takes at most such a part of the sleep. */
+/** The delayed values of one node arrive in a burst, which takes at most this fraction of the sleep. */
 const BURST_SHARE = 0.05
 
 /** Why the lines of a node are interrupted. */
@@ -48,7 +48,7 @@ export class Gaps {
   }
 
   /** Continues the lines of the nodes that are heard again. Call it twice a second. */
-  look(now: number): void {
+  poll(now: number): void {
     this.noticeSleep(now)
     for (const [uuid, away] of this.#away) {
       const state = this.#lyre.peer(uuid)?.state
@@ -63,7 +63,7 @@ export class Gaps {
     if (untilAt <= now) this.#away.set(uuid, { untilAt: now, burstMs: 0 })
   }
 
-  /** A new contact brings all values again, with their true ages. */
+  /** A new session brings all values again, with their true ages. */
   handleEnter(uuid: string): void {
     this.#away.delete(uuid)
   }

@@ -10,7 +10,7 @@ const KEPT_MS = 604_800_000
 /** All points of the last minute are equally important. */
 const RECENT_MS = 60_000
 
-/** Times and numbers in turn. A number holds until the next point. NaN begins a gap. */
+/** Alternating times and numbers. A number holds until the next point. NaN begins a gap. */
 export interface Series {
   points: number[]
   /** The unit of each point. Missing if the series never had one. */

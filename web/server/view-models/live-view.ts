@@ -23,22 +23,22 @@ import {
   concerns,
   isProblem,
   membersOf,
+  type NewViewEvent,
   type ViewDetails,
   type ViewEvent,
   type ViewModel,
-  type ViewNews,
   type ViewQuery,
 } from '../../shared/view-model.ts'
-import { Inquiry } from '../inquiry.ts'
+import { SyncMonitor } from '../inquiry.ts'
 import { Absences } from './absences.ts'
 import { Elections } from './elections.ts'
 import { Gaps } from './gaps.ts'
 import { groupsShown, NodeTable } from './node-table.ts'
 import { cut, isInternal, show } from './readings.ts'
-import { deviceDetails, RollCall } from './roll-call.ts'
+import { deviceDetails, MissingDevices } from './roll-call.ts'
 import { Statuses } from './statuses.ts'
 import { UpdateLog } from './update-log.ts'
-import { type ValueNews, ValueTable } from './value-table.ts'
+import { ValueTable, type ValueUpdate } from './value-table.ts'
 
 /** How many messages, values and other events are kept. They are apart, so that a flood of one kind hides no other. */
 const KEPT_MAX = 1_000
@@ -46,8 +46,8 @@ const LISTED_MAX = 50
 const BAR_MS = 3_000
 /** A smaller difference between the clocks is noise, and would make each view model differ from the last one. */
 const CLOCK_JUMP_MS = 1_000
-/** How often the view looks at quiet peers, and at the values that the libraries of its own node set. */
-const LOOK_MS = 500
+/** How often the view polls quiet peers, and the values that the libraries of its own node set. */
+const POLL_MS = 500
 const QUOTE_LENGTH_MAX = 200
 const NAME_LENGTH_MAX = 255
 const VALUE_LENGTH_MAX = 2_000
@@ -85,18 +85,18 @@ export class LiveView {
   readonly #messages: ViewEvent[] = []
   readonly #values: ViewEvent[] = []
   readonly #bars = new RecentMap<number, [number, number]>(BARS)
-  readonly #table = new ValueTable(() => this.#nodeTable.makeRoom())
+  readonly #table = new ValueTable(() => this.#nodeTable.evictDeadRows())
   readonly #nodeTable: NodeTable
-  readonly #rollCall: RollCall
-  readonly #inquiry: Inquiry
+  readonly #missingDevices: MissingDevices
+  readonly #syncMonitor: SyncMonitor
   readonly #gaps: Gaps
   readonly #elections: Elections
   readonly #statuses: Statuses
   readonly #absences = new Absences()
-  readonly #updates = new UpdateLog((news) => this.#add(news))
+  readonly #updates = new UpdateLog((update) => this.#add(update))
   readonly #withdrawSubscription: () => void
   readonly #unwatchServers: () => void
-  #cancelLook = (): void => {}
+  #cancelPoll = (): void => {}
   #count = 0
   /** When `clock.uptime()` was 0. Events and bars are kept on that clock, because the other one jumps when it is set. */
   #bootAt = Number.NEGATIVE_INFINITY
@@ -105,10 +105,12 @@ export class LiveView {
     const now = lyre.clock.uptime()
     this.#lyre = lyre
     this.#nodeTable = new NodeTable(lyre, this.#table)
-    this.#rollCall = new RollCall(lyre, (revoked) => this.#nodeTable.dismissDevices(revoked))
+    this.#missingDevices = new MissingDevices(lyre, (revoked) =>
+      this.#nodeTable.dismissDevices(revoked),
+    )
     this.#gaps = new Gaps(lyre, this.#table)
     this.#statuses = new Statuses(lyre)
-    this.#elections = new Elections(lyre, (news) => this.#add(news))
+    this.#elections = new Elections(lyre, (update) => this.#add(update))
     const noteServers = (): void => {
       for (const { peer } of knownServers(lyre)) this.#nodeTable.handleWork(peer.uuid, 'work', now)
     }
@@ -122,16 +124,16 @@ export class LiveView {
     for (const peer of lyre.peers()) this.#nodeTable.handleEnter(peer, now)
     for (const value of knownValues(lyre)) this.#takeValue(value)
     noteServers()
-    this.#inquiry = new Inquiry(lyre)
-    this.#look()
+    this.#syncMonitor = new SyncMonitor(lyre)
+    this.#poll()
   }
 
   close(): void {
-    this.#cancelLook()
-    this.#inquiry.close()
+    this.#cancelPoll()
+    this.#syncMonitor.close()
     this.#elections.close()
     this.#statuses.close()
-    this.#rollCall.close()
+    this.#missingDevices.close()
     this.#unwatchServers()
     this.#withdrawSubscription()
     for (const unlisten of this.#unlistens) unlisten()
@@ -139,7 +141,7 @@ export class LiveView {
 
   /** Forgets a dead node or a missing device, or all of them for `*`. A node that only its peers miss has its name as its id. */
   dismiss(id: string): void {
-    this.#rollCall.dismiss(id)
+    this.#missingDevices.dismiss(id)
     const byName = { subjects: [id.slice(0, NAME_LENGTH_MAX)], enteredAt: Number.NEGATIVE_INFINITY }
     for (const absence of [...this.#nodeTable.dismiss(id), byName])
       this.#absences.dismiss(absence, this.#lyre.clock.uptime())
@@ -161,7 +163,7 @@ export class LiveView {
     const bootAt = Math.round(clock.wall() - now)
     if (Math.abs(bootAt - this.#bootAt) > CLOCK_JUMP_MS) this.#bootAt = bootAt
     const { statuses, crashes } = this.#statuses.get(now)
-    const answers = this.#inquiry.renew()
+    const answers = this.#syncMonitor.renew()
     return {
       now,
       ...(query.table && { table: this.#table.changes(query.table) }),
@@ -169,7 +171,7 @@ export class LiveView {
       statuses,
       crashes: this.#absences.select(crashes, this.#nodeTable.absences()),
       failedUpdates: this.#updates.failures(),
-      missingDevices: answers.isEarly ? [] : this.#rollCall.missing(),
+      missingDevices: answers.isEarly ? [] : this.#missingDevices.missing(),
       answers,
       nodes,
       links: peers.map(({ id, condition }) => [uuid, id, condition === 'here' ? 'up' : 'weak']),
@@ -204,7 +206,7 @@ export class LiveView {
     if (event.type === 'enter') {
       this.#gaps.handleEnter(event.peer.uuid)
       this.#nodeTable.handleEnter(event.peer, now)
-      this.#rollCall.handleEnter(event.peer.device)
+      this.#missingDevices.handleEnter(event.peer.device)
     }
     if (event.type === 'evasive') {
       this.#gaps.handleEvasive(event.peer.uuid, now)
@@ -219,48 +221,49 @@ export class LiveView {
         ? this.#takeValue(event) && !isDeepStrictEqual(event.value, event.previous)
         : !('group' in event && isInternal(event.group))
     if (!isShown) return
-    const news = { node: event.peer.uuid, who: event.peer.name, ...describe(event, this.#lyre) }
-    if (event.type === 'value') this.#add(news, this.#values)
-    else this.#add(news, news.kind === 'message' ? this.#messages : this.#changes)
+    const update = { node: event.peer.uuid, who: event.peer.name, ...describe(event, this.#lyre) }
+    if (event.type === 'value') this.#add(update, this.#values)
+    else this.#add(update, update.kind === 'message' ? this.#messages : this.#changes)
   }
 
   /** @returns whether the page shows it. */
-  #takeValue(news: ValueNews & Pick<ValueEvent, 'peer'>): boolean {
-    const { uuid } = news.peer
+  #takeValue(update: ValueUpdate & Pick<ValueEvent, 'peer'>): boolean {
+    const { uuid } = update.peer
     const now = this.#lyre.clock.uptime()
-    this.#handleLibraryValue(news)
-    this.#updates.handleStatus(news, Math.round(now - news.ageMs))
+    this.#handleLibraryValue(update)
+    this.#updates.handleStatus(update, Math.round(now - update.ageMs))
     // The node drops the values of a peer that has exited, but they are its last ones.
     if (this.#lyre.peer(uuid) === undefined) return false
-    const isShown = !isInternal(news.key)
+    const isShown = !isInternal(update.key)
     this.#nodeTable.handleWork(uuid, isShown ? 'values' : 'work', now)
-    if (isShown) this.#table.set(uuid, { ...news, isStale: this.#gaps.handleValue(uuid, now) }, now)
-    return isShown && isReading(news.key)
+    if (isShown)
+      this.#table.set(uuid, { ...update, isStale: this.#gaps.handleValue(uuid, now) }, now)
+    return isShown && isReading(update.key)
   }
 
-  #takeOwnValue(news: ValueNews): void {
-    if (isInternal(news.key)) return
+  #takeOwnValue(update: ValueUpdate): void {
+    if (isInternal(update.key)) return
     const now = this.#lyre.clock.uptime()
     this.#gaps.noticeSleep(now)
-    this.#table.set(this.#lyre.uuid, news, now)
+    this.#table.set(this.#lyre.uuid, update, now)
   }
 
-  #handleLibraryValue({ key, value }: ValueNews): void {
+  #handleLibraryValue({ key, value }: ValueUpdate): void {
     this.#elections.handleKey(key)
     this.#updates.handleOffer(key, value)
   }
 
-  #look(): void {
+  #poll(): void {
     const { clock } = this.#lyre
-    this.#cancelLook = clock.schedule(LOOK_MS, () => this.#look())
-    this.#gaps.look(clock.uptime())
-    this.#nodeTable.look()
+    this.#cancelPoll = clock.schedule(POLL_MS, () => this.#poll())
+    this.#gaps.poll(clock.uptime())
+    this.#nodeTable.poll()
     for (const own of this.#lyre.ownValues()) this.#handleLibraryValue(own)
   }
 
-  #add(news: ViewNews, events: ViewEvent[] = this.#changes): void {
+  #add(update: NewViewEvent, events: ViewEvent[] = this.#changes): void {
     const at = Math.floor(this.#lyre.clock.uptime())
-    const event = { id: ++this.#count, at, ...news }
+    const event = { id: ++this.#count, at, ...update }
     if (events.push(event) > KEPT_MAX) events.shift()
     const bar = Math.floor(at / BAR_MS)
     const [all, problems] = this.#bars.get(bar) ?? [0, 0]
@@ -273,12 +276,12 @@ function isReading(key: string): boolean {
   return !isInternal(key) && !key.startsWith(HINT_PREFIX)
 }
 
-/** Such a peer is gone because an owner wants that. */
+/** Whether the device list forbids a peer to join, so that its exit is intended. */
 function isLockedOut(peer: Peer, host: Lyre): boolean {
   return !Rights.of(host).allows(peer, 'join', '')
 }
 
-function describe(event: WatchedEvent, host: Lyre): ViewNews {
+function describe(event: WatchedEvent, host: Lyre): NewViewEvent {
   switch (event.type) {
     case 'enter':
       return { kind: 'change', text: 'is here' }
@@ -324,7 +327,7 @@ function quoteOf(content: readonly Uint8Array[]): string {
   return isBinary ? `${content.reduce((sum, { length }) => sum + length, 0)} bytes` : quote
 }
 
-/** The node may belong to a program, which must get no warning about a list of the page. */
+/** Uses peek(), because the node may belong to a user's program, which must not get warnings about the page's queries. */
 function knownServers(lyre: Lyre): Server[] {
   return listsOf(lyre).peek(() => servers(lyre))
 }

@@ -6,7 +6,7 @@ import type { ExitCause, Lyre, Peer } from '../../../src/index.ts'
 import { isNameless } from '../../../src/node/status/recognition.ts'
 import type { ViewDetails, ViewNode } from '../../shared/view-model.ts'
 import type { Absence } from './absences.ts'
-import { likeness, type Marks, marksOf, passOn, tellApart } from './kinship.ts'
+import { flagDuplicates, type Identity, identityOf, inheritFlags, matchScore } from './kinship.ts'
 import { cut, isInternal } from './readings.ts'
 import { deviceDetails, deviceField } from './roll-call.ts'
 import type { ValueTable } from './value-table.ts'
@@ -16,15 +16,15 @@ const DEAD_MAX = 250
 const LINGER_MS = 4_000
 /** The last values of a run can arrive this much later than the next run. */
 const OVERLAP_MS = 4_000
-/** A node without a name cannot return to its place. If it says goodbye sooner than this, it was only a trial. */
+/** A node without a name cannot return to its place. If it says goodbye sooner than this, it was only a test, and is not kept. */
 const TRIAL_MS = 60_000
 /** The details of a living node have all its groups and headers. */
 const LISTED_MAX = 32
 const HEADER_LENGTH_MAX = 200
 
 /** What is known of a peer beyond its snapshot. */
-interface Life {
-  readonly marks: Marks
+interface LiveNode {
+  readonly identity: Identity
   readonly enteredAt: number
   /** When it last set a value. */
   activeAt: number
@@ -36,7 +36,7 @@ interface Life {
   has: 'nothing' | 'work' | 'values'
 }
 
-interface Dead extends Pick<Life, 'marks' | 'formerMs' | 'has'> {
+interface Dead extends Pick<LiveNode, 'identity' | 'formerMs' | 'has'> {
   readonly node: ViewNode
   readonly details: ViewDetails
   /** Undefined for a command that has ended. The page does not show it, and keeps its lines for its next run. */
@@ -47,7 +47,7 @@ interface Dead extends Pick<Life, 'marks' | 'formerMs' | 'has'> {
 export class NodeTable {
   readonly #lyre: Lyre
   readonly #table: ValueTable
-  readonly #lives = new Map<string, Life>()
+  readonly #liveNodes = new Map<string, LiveNode>()
   readonly #dead = new Map<string, Dead>()
   #leaving: { readonly node: ViewNode; readonly at: number }[] = []
 
@@ -72,9 +72,9 @@ export class NodeTable {
   /** The programs that the page shows as silent or dead. */
   absences(): Absence[] {
     const silent = this.#lyre.peers().flatMap((peer) => {
-      const life = this.#lives.get(peer.uuid)
+      const live = this.#liveNodes.get(peer.uuid)
       const isSilent = peer.state === 'silent' && peer.headers[BROWSER_HEADER] === undefined
-      return life && isSilent ? absenceOf(peer, life) : []
+      return live && isSilent ? absenceOf(peer, live) : []
     })
     return [...silent, ...[...this.#dead.values()].flatMap(({ absence }) => absence ?? [])]
   }
@@ -85,60 +85,60 @@ export class NodeTable {
   }
 
   handleEnter(peer: Peer, now: number): void {
-    const marks = marksOf(peer)
-    const life: Life = { marks, enteredAt: now, activeAt: now, formerMs: 0, has: 'nothing' }
-    this.#lives.set(peer.uuid, life)
+    const identity = identityOf(peer)
+    const live: LiveNode = { identity, enteredAt: now, activeAt: now, formerMs: 0, has: 'nothing' }
+    this.#liveNodes.set(peer.uuid, live)
     const former =
       this.#dead.get(peer.uuid) ??
-      bestOf([...this.#dead.values()].reverse(), (dead) => likeness(dead.marks, marks))
+      bestOf([...this.#dead.values()].reverse(), (dead) => matchScore(dead.identity, identity))
     if (former !== undefined) this.#replace(former, peer.uuid)
   }
 
   /** A peer has been quiet since `at`. */
   handleQuiet(uuid: string, at: number): void {
-    const life = this.#lives.get(uuid)
-    if (life !== undefined) life.quietAt = at
+    const live = this.#liveNodes.get(uuid)
+    if (live !== undefined) live.quietAt = at
   }
 
   /** Notices the quiet peers that are heard again. */
-  look(): void {
-    for (const [uuid, life] of this.#lives) {
-      if (life.quietAt !== undefined && this.#lyre.peer(uuid)?.state === 'entered')
-        life.quietAt = undefined
+  poll(): void {
+    for (const [uuid, live] of this.#liveNodes) {
+      if (live.quietAt !== undefined && this.#lyre.peer(uuid)?.state === 'entered')
+        live.quietAt = undefined
     }
   }
 
-  /** A peer has shown that it does more than look around. */
+  /** A peer has set values or done other work, so it is more than an observer. */
   handleWork(uuid: string, what: 'work' | 'values', now: number): void {
-    const life = this.#lives.get(uuid)
-    if (life === undefined) return
-    if (what === 'values') life.activeAt = now
-    if (life.has !== 'values') life.has = what
+    const live = this.#liveNodes.get(uuid)
+    if (live === undefined) return
+    if (what === 'values') live.activeAt = now
+    if (live.has !== 'values') live.has = what
   }
 
   handleExit(peer: Peer, cause: ExitCause, now: number): void {
-    const life = this.#lives.get(peer.uuid)
-    if (life === undefined) return
-    this.#lives.delete(peer.uuid)
+    const live = this.#liveNodes.get(peer.uuid)
+    if (live === undefined) return
+    this.#liveNodes.delete(peer.uuid)
     const silentMs = cause === 'expired' ? this.#lyre.timeouts.expiredTimeoutMs : 0
-    const [heir, { enteredAt: heirAt = now } = {}] = this.#findHeir(life, now) ?? []
-    const at = Math.round(Math.max(life.activeAt, Math.min(now - silentMs, heirAt)))
+    const [successor, { enteredAt: successorAt = now } = {}] = this.#findSuccessor(live, now) ?? []
+    const at = Math.round(Math.max(live.activeAt, Math.min(now - silentMs, successorAt)))
     this.#table.end(peer.uuid, at)
     const node: ViewNode = { ...nodeOf(peer), condition: 'gone' }
-    const formerMs = life.formerMs + at - life.enteredAt
-    const { marks } = life
+    const formerMs = live.formerMs + at - live.enteredAt
+    const { identity } = live
     const hasLeft = cause === 'goodbye'
-    const isOver = marks.role === 'visitor' && hasLeft && marks.id === undefined
+    const isOver = identity.role === 'visitor' && hasLeft && identity.id === undefined
     const dead: Dead = {
       node: { ...node, death: { at, hasLeft } },
       details: lastDetailsOf(peer),
-      marks,
-      absence: isOver ? undefined : absenceOf(peer, life),
+      identity,
+      absence: isOver ? undefined : absenceOf(peer, live),
       formerMs,
-      has: life.has,
+      has: live.has,
     }
-    if (heir !== undefined) {
-      this.#replace(dead, heir)
+    if (successor !== undefined) {
+      this.#replace(dead, successor)
       return
     }
     if (isKept(peer, dead)) this.#dead.set(peer.uuid, dead)
@@ -166,31 +166,32 @@ export class NodeTable {
     }
   }
 
-  /** Takes the rows of a dead node out of the table, because the living need them more. The node stays. */
-  makeRoom(): void {
+  /** Takes the rows of a dead node out of the table, to free space for running nodes. The node stays. */
+  evictDeadRows(): void {
     const least = leastOf([...this.#dead.values()].filter(({ node }) => this.#table.has(node.id)))
     if (least !== undefined) this.#table.forget(least.node.id)
   }
 
   /** A program that crashes and restarts is back before its earlier run has exited. A node that ran beside it is another machine. */
-  #findHeir(ended: Life, now: number): [uuid: string, life: Life] | undefined {
-    const { marks, enteredAt, activeAt, quietAt } = ended
+  #findSuccessor(ended: LiveNode, now: number): [uuid: string, life: LiveNode] | undefined {
+    const { identity, enteredAt, activeAt, quietAt } = ended
     const heardAt = Math.max(activeAt, quietAt ?? now - this.#lyre.timeouts.evasiveTimeoutMs)
-    const isLater = (life: Life): boolean => {
-      if (marks.id === undefined) return life.enteredAt > heardAt && life.formerMs === 0
+    const isLater = (live: LiveNode): boolean => {
+      if (identity.id === undefined) return live.enteredAt > heardAt && live.formerMs === 0
       const fromAt = Math.max(enteredAt, heardAt - OVERLAP_MS)
-      return life.marks.id === marks.id && life.enteredAt >= fromAt
+      return live.identity.id === identity.id && live.enteredAt >= fromAt
     }
-    for (const life of this.#lives.values()) if (!isLater(life)) tellApart(marks, life.marks)
-    const later = [...this.#lives].filter(([, life]) => isLater(life))
-    return bestOf(later, ([, life]) => likeness(marks, life.marks))
+    for (const live of this.#liveNodes.values())
+      if (!isLater(live)) flagDuplicates(identity, live.identity)
+    const later = [...this.#liveNodes].filter(([, live]) => isLater(live))
+    return bestOf(later, ([, live]) => matchScore(identity, live.identity))
   }
 
-  #replace({ node, marks, formerMs, has }: Dead, uuid: string): void {
-    const life = this.#lives.get(uuid) as Life
-    passOn(marks, life.marks)
-    life.formerMs = formerMs
-    if (life.has !== 'values' && has !== 'nothing') life.has = has
+  #replace({ node, identity, formerMs, has }: Dead, uuid: string): void {
+    const live = this.#liveNodes.get(uuid) as LiveNode
+    inheritFlags(identity, live.identity)
+    live.formerMs = formerMs
+    if (live.has !== 'values' && has !== 'nothing') live.has = has
     this.#dead.delete(node.id)
     this.#table.inherit(uuid, node.id)
   }
@@ -201,19 +202,19 @@ function bestOf<Item>(all: readonly Item[], scoreOf: (item: Item) => number): It
   return all.filter((item) => scoreOf(item) > 0).sort((a, b) => scoreOf(b) - scoreOf(a))[0]
 }
 
-/** The shortest life goes first, so that a flood of new names does not push out a sensor. */
+/** The node to evict: the one that ran for the shortest time, so that a flood of new names does not push out a sensor. */
 function leastOf(all: Dead[]): Dead | undefined {
   return all.sort((one, other) => one.formerMs - other.formerMs)[0]
 }
 
-function absenceOf({ uuid, name, headers }: Peer, { enteredAt }: Life): Absence {
+function absenceOf({ uuid, name, headers }: Peer, { enteredAt }: LiveNode): Absence {
   return { subjects: [name, taggedName(name, headers[ID_HEADER] ?? uuid)], enteredAt }
 }
 
-/** Whether people want to know that a node is gone, or what it has set. */
-function isKept(peer: Peer, { node, has, formerMs, marks }: Dead): boolean {
+/** Whether a node stays on the page after its exit, because its absence or its last values matter. */
+function isKept(peer: Peer, { node, has, formerMs, identity }: Dead): boolean {
   if (node.kind === 'browser') return false
-  if (marks.role === 'visitor' && has !== 'values') return false
+  if (identity.role === 'visitor' && has !== 'values') return false
   if (!node.death?.hasLeft) return true
   return has !== 'nothing' && !(isNameless(peer) && formerMs < TRIAL_MS)
 }

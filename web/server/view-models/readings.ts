@@ -86,7 +86,7 @@ function stepOf(name: string): string {
 function readingOf(value: unknown, hintPath: string): Reading {
   const text =
     typeof value === 'string' ? cut(value, TEXT_LENGTH_MAX) : show(value, TEXT_LENGTH_MAX)
-  // A serial number would lose its last digits.
+  // Larger numbers, such as serial numbers, stay strings, because they would lose digits.
   const fits = isDecimal(text) && Math.abs(Number(text)) <= Number.MAX_SAFE_INTEGER
   const isNumber = Number.isFinite(value) || fits
   return {
@@ -104,6 +104,6 @@ export function show(value: unknown, lengthMax: number): string {
 
 /** The beginning of a text. */
 export function cut(long: string, lengthMax: number): string {
-  // A slice would keep the whole text in memory.
+  // Copies the characters, because a sliced string would keep the whole original in memory.
   return long.length > lengthMax ? [...long.slice(0, lengthMax), '…'].join('') : long
 }

@@ -7,7 +7,7 @@ import { type DeviceListing, devices, hasDevices } from '../../../src/libraries/
 import type { ViewDetails, ViewDevice } from '../../shared/view-model.ts'
 
 /** The devices of the network of one node. Without a device key, there are none. */
-export class RollCall {
+export class MissingDevices {
   readonly #lyre: Lyre
   readonly #unwatch: () => void = () => {}
   /** The ids of devices, until they are here again. */
@@ -44,7 +44,7 @@ export class RollCall {
     return this.#absent().filter(({ id }) => !this.#dismissed.has(id))
   }
 
-  /** Owners are laptops, which leave. */
+  /** The listed devices without a node. Owners are left out, because they are usually laptops that come and go. */
   #absent(): ViewDevice[] {
     if (this.#listing === undefined) return []
     const here = new Set([this.#lyre, ...this.#lyre.peers()].map(({ device }) => device?.id))

@@ -72,7 +72,7 @@ export function sidesOf(state: RunState, at: number): string[][] {
   return [...sides.values()]
 }
 
-/** The contacts between nodes. If they are too many: those of the chosen node, or else some that have a problem. */
+/** The links between nodes. If they are too many: those of the chosen node, or else some that have a problem. */
 export function linksOf(
   state: RunState,
   { at, chosen }: { at: number; chosen: string | undefined },

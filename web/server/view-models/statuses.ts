@@ -12,7 +12,7 @@ import { Problems } from '../../../src/node/reporting/problems.ts'
 import type { NodeStatus, ViewProblem } from '../../shared/view-model.ts'
 import { MISSING } from './absences.ts'
 
-/** A page that is visible asks several times a second. */
+/** The watch closes after this long without a query. A visible page queries several times a second. */
 const IDLE_MS = 10_000
 /** All tabs get the same list for this long. */
 const FRESH_MS = 500
@@ -27,7 +27,10 @@ interface Report {
   readonly crashes: readonly ViewProblem[]
 }
 
-type Told = Pick<PeerStatus, 'state' | 'uptimeMs' | 'version' | 'problems' | 'omittedCount'> & {
+type ReportedStatus = Pick<
+  PeerStatus,
+  'state' | 'uptimeMs' | 'version' | 'problems' | 'omittedCount'
+> & {
   readonly node: string
 }
 
@@ -53,24 +56,24 @@ export class Statuses {
   get(now: number): Report {
     if (this.#last !== undefined && now - this.#last.at < FRESH_MS) return this.#last.report
     this.#cancelIdle()
-    this.#cancelIdle = this.#lyre.clock.schedule(IDLE_MS, () => this.#rest())
+    this.#cancelIdle = this.#lyre.clock.schedule(IDLE_MS, () => this.#stopWatching())
     this.#last = { at: now, report: this.#reportOf(this.#ask(), now) }
     return this.#last.report
   }
 
   close(): void {
     this.#unlisten()
-    this.#rest()
+    this.#stopWatching()
   }
 
   /** Stops asking, until the next get(). */
-  #rest(): void {
+  #stopWatching(): void {
     this.#cancelIdle()
     this.#watch?.close()
     this.#watch = undefined
   }
 
-  #ask(): Told[] {
+  #ask(): ReportedStatus[] {
     const lyre = this.#lyre
     const problems = lyre.problems()
     try {
@@ -95,7 +98,7 @@ export class Statuses {
     ]
   }
 
-  #reportOf(all: readonly Told[], now: number): Report {
+  #reportOf(all: readonly ReportedStatus[], now: number): Report {
     const former = this.#times
     this.#times = new Map()
     const steady = (key: string, ageMs: number): number => {

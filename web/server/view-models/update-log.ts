@@ -4,7 +4,7 @@ import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { groupOfOffer, readOffer } from '../../../protocol/files/files.ts'
 import { FLEET_SUBSCRIPTION, readStatus, statusKey } from '../../../protocol/files/fleet.ts'
 import type { ValueEvent } from '../../../src/index.ts'
-import type { FailedUpdate, ViewNews } from '../../shared/view-model.ts'
+import type { FailedUpdate, NewViewEvent } from '../../shared/view-model.ts'
 
 const STATUS_PREFIX = FLEET_SUBSCRIPTION.slice(0, -1)
 const OFFERS_MAX = 1_024
@@ -19,7 +19,7 @@ interface KnownOffer {
 
 /** Reads the live values of `lyre/files`. */
 export class UpdateLog {
-  readonly #tell: (news: ViewNews) => void
+  readonly #emit: (event: NewViewEvent) => void
   /** By the key of their statuses. */
   readonly #offers = new RecentMap<string, KnownOffer>(OFFERS_MAX)
   /** By node and key. */
@@ -27,8 +27,8 @@ export class UpdateLog {
     FAILURES_MAX,
   )
 
-  constructor(tell: (news: ViewNews) => void) {
-    this.#tell = tell
+  constructor(emit: (event: NewViewEvent) => void) {
+    this.#emit = emit
   }
 
   /** Leaves out failures of versions that their publisher has replaced. */
@@ -48,12 +48,12 @@ export class UpdateLog {
 
   /** @param at when the peer set the value. */
   handleStatus(
-    news: Pick<ValueEvent, 'peer' | 'key' | 'value'> & { readonly previous?: unknown },
+    event: Pick<ValueEvent, 'peer' | 'key' | 'value'> & { readonly previous?: unknown },
     at: number,
   ): void {
-    const { peer, key } = news
+    const { peer, key } = event
     if (!key.startsWith(STATUS_PREFIX)) return
-    const [status, former] = [readStatus(news.value), readStatus(news.previous)]
+    const [status, former] = [readStatus(event.value), readStatus(event.previous)]
     const place = `${peer.uuid} ${key}`
     if (status?.state !== 'failed') this.#failures.delete(place)
     if (status === undefined || (status.state === former?.state && status.id === former.id)) return
@@ -62,13 +62,13 @@ export class UpdateLog {
     const update = `${this.#nameOf(key)} to version ${id.slice(0, 8)}`
     if (state === 'failed') {
       this.#failures.set(place, { node: peer.uuid, key, id, reason, at })
-      this.#tell({
+      this.#emit({
         ...about,
         kind: 'fault',
         text: `failed to update ${update}${reason && `: ${reason}`}`,
       })
     } else if (state === 'done' && former?.state === 'trying') {
-      this.#tell({ ...about, kind: 'change', text: `updated ${update}` })
+      this.#emit({ ...about, kind: 'change', text: `updated ${update}` })
     }
   }
 

@@ -1,4 +1,4 @@
-// The last values of all nodes with their history, and what a tab lacks of them.
+// The last values of all nodes with their history, and the changes that each tab still needs.
 
 import { HINT_PREFIX } from '../../../protocol/mqtt/mqtt.ts'
 import {
@@ -18,11 +18,11 @@ import { formatOf, type Reading, readingsOf } from './readings.ts'
 import { type Latest, losesHint, takesHint } from './units.ts'
 
 const ROWS_MAX = 20_000
-/** One node cannot fill the table. */
+/** A limit for each node, so that one cannot fill the table. */
 const NODE_ROWS_MAX = 2_000
 /** How many deleted values keep their history, in case they are set again. */
 const DELETED_MAX = 2_000
-/** A tab that follows a line misses a change that lies further back. */
+/** Tabs poll only the end of a line, so a change older than this needs a new revision. */
 const AMENDMENT_MS = 1_000
 const REMOVALS_MAX = 10_000
 /** The rest of a long reply waits for the next query. */
@@ -60,7 +60,7 @@ interface Owner {
 }
 
 /** A value that a node has set, or deleted. */
-export interface ValueNews {
+export interface ValueUpdate {
   readonly key: string
   readonly value: unknown
   readonly ageMs: number
@@ -70,7 +70,7 @@ export interface ValueNews {
 
 /** A row for each value of each node, until forget(). */
 export class ValueTable {
-  readonly #makeRoom: () => void
+  readonly #evict: () => void
   readonly #history = new History()
   readonly #owners = new Map<string, Owner>()
   /** In the order of their ids. */
@@ -83,9 +83,9 @@ export class ValueTable {
   #lastId = 0
   #version = 0
 
-  /** @param makeRoom is called when a row does not fit. It may forget other nodes. */
-  constructor(makeRoom: () => void = () => {}) {
-    this.#makeRoom = makeRoom
+  /** @param evict is called when a row does not fit. It may forget other nodes. */
+  constructor(evict: () => void = () => {}) {
+    this.#evict = evict
   }
 
   get isFull(): boolean {
@@ -102,7 +102,7 @@ export class ValueTable {
     return [...this.#owners.keys()]
   }
 
-  set(node: string, { key, value, ageMs, isStale }: ValueNews, now: number): void {
+  set(node: string, { key, value, ageMs, isStale }: ValueUpdate, now: number): void {
     const owner = this.#ownerOf(node)
     const setAt = Math.round(now - ageMs)
     if (key.startsWith(HINT_PREFIX)) {
@@ -115,7 +115,7 @@ export class ValueTable {
     for (const entry of owner.entries.get(key)?.values() ?? []) {
       if (readings.has(entry.path)) continue
       const { id, path, points, reading } = entry
-      // A sensor that fails says so in place of all its fields, whose lines stay.
+      // A failing sensor sets null or an error string instead of its object. Its fields then show that, and keep their plot lines.
       if (isFailure && id !== 0 && points.length > 0)
         readings.set(path, { ...whole, hintPath: reading.hintPath })
       else {
@@ -125,7 +125,7 @@ export class ValueTable {
     }
     for (const [path, reading] of readings) {
       const known = owner.entries.get(key)?.get(path)
-      if (!known?.id && !this.#findRoom(owner)) continue
+      if (!known?.id && !this.#ensureCapacity(owner)) continue
       const entry = known ?? adopt({ owner, key, path, reading, setAt, ...blankLine(now) })
       // An old value that arrives again must not cover the time in which its node was away.
       const isOld = reading.number === entry.reading.number && setAt < entry.points.at(-2)!
@@ -171,21 +171,21 @@ export class ValueTable {
       entry.fixedAt = entry.points.at(-2) ?? entry.fixedAt
       entry.latest = undefined
       this.#hide(entry)
-      const heir = owner.entries.get(entry.key)?.get(entry.path)
-      if (heir === undefined) {
+      const successor = owner.entries.get(entry.key)?.get(entry.path)
+      if (successor === undefined) {
         adopt(Object.assign(entry, { owner }))
         continue
       }
-      this.#prepend(heir, entry)
-      if (heir.id === 0) continue
+      this.#prepend(successor, entry)
+      if (successor.id === 0) continue
       // The new id makes tabs ask for the longer history.
-      this.#hide(heir)
-      this.#show(heir)
+      this.#hide(successor)
+      this.#show(successor)
     }
     this.#trim()
   }
 
-  /** Takes the rows of a node away, and keeps their history for an heir. */
+  /** Takes the rows of a node away, and keeps their history for a successor. */
   hide(node: string): void {
     for (const entry of this.#entriesOf(node)) this.#hide(entry)
     this.#trim()
@@ -266,20 +266,20 @@ export class ValueTable {
     this.#history.add(entry, Math.max(entry.datedAt, Math.round(at)), number, unitOf(entry))
   }
 
-  /** Values of the heir that are older than the end of the earlier line count from their arrival. */
-  #prepend(heir: Entry, earlier: Entry): void {
+  /** Values of the successor that are older than the end of the earlier line count from their arrival. */
+  #prepend(successor: Entry, earlier: Entry): void {
     const { fixedAt, foundAt } = earlier
-    const fromAt = heir.points[0]! < fixedAt ? Math.max(fixedAt, heir.foundAt) : fixedAt
-    this.#history.prepend(heir, earlier, fromAt)
-    heir.datedAt = Math.max(heir.datedAt, fromAt)
-    heir.fixedAt = Math.max(heir.fixedAt, fixedAt)
-    heir.foundAt = foundAt
+    const fromAt = successor.points[0]! < fixedAt ? Math.max(fixedAt, successor.foundAt) : fixedAt
+    this.#history.prepend(successor, earlier, fromAt)
+    successor.datedAt = Math.max(successor.datedAt, fromAt)
+    successor.fixedAt = Math.max(successor.fixedAt, fixedAt)
+    successor.foundAt = foundAt
     this.#unlist(earlier)
   }
 
-  #findRoom({ rowCount }: Owner): boolean {
+  #ensureCapacity({ rowCount }: Owner): boolean {
     if (rowCount >= NODE_ROWS_MAX) return false
-    if (this.isFull) this.#makeRoom()
+    if (this.isFull) this.#evict()
     return !this.isFull
   }
 

@@ -8,7 +8,7 @@ import type { Project } from '../project.ts'
 import { coveredModules } from './coverage.ts'
 import { findMetadataRequest } from './decorators.ts'
 import { checkImportedNames } from './import-rules.ts'
-import { type BundleOrder, type Imported, programPlugin } from './plugin.ts'
+import { type BundleRequest, type Imported, programPlugin } from './plugin.ts'
 import { findWaiting } from './waiting.ts'
 import { ENTRY, type SpecialFiles } from './written.ts'
 
@@ -31,11 +31,11 @@ export interface Built {
 /** @throws Esbuild.BuildFailure or UsageError if the program cannot be loaded. */
 export async function build(
   esbuild: typeof Esbuild,
-  order: BundleOrder,
+  request: BundleRequest,
   project: Project,
 ): Promise<Built> {
   const { folder } = project
-  const built = await buildOnce(esbuild, order, project, { waiting: [], whole: [] })
+  const built = await buildOnce(esbuild, request, project, { waiting: [], whole: [] })
   const { text, inputs, imported, main, own } = built
   const ownModules = own.filter(
     (path) => inputs[path]?.format === 'esm' && !imported.replacedFiles.has(join(folder, path)),
@@ -50,19 +50,19 @@ export async function build(
       `${config} sets emitDecoratorMetadata, which esbuild cannot follow. Compile the program with tsc, and give program() the JavaScript file`,
     )
   }
-  const unused = order.replaced.find((key) => !imported.replacements.has(key))
+  const unused = request.replaced.find((key) => !imported.replacements.has(key))
   if (unused !== undefined && !LOADS_LATE.test(text)) {
     throw new UsageError(`\`modules\` replaces ${unused}, but the program does not import it`)
   }
   const waiting = await findWaiting(esbuild, folder, inputs, ownModules, main)
   const whole = coveredModules(inputs, ownModules, main).map((path) => join(folder, path))
   if (waiting.length + whole.length === 0) return built
-  return buildOnce(esbuild, order, project, { waiting, whole })
+  return buildOnce(esbuild, request, project, { waiting, whole })
 }
 
 async function buildOnce(
   esbuild: typeof Esbuild,
-  order: BundleOrder,
+  request: BundleRequest,
   project: Project,
   special: SpecialFiles,
 ): Promise<Built> {
@@ -77,7 +77,7 @@ async function buildOnce(
     entryPoints: [ENTRY],
     absWorkingDir: project.folder,
     outfile: 'program.js',
-    plugins: [programPlugin(order, project, imported, special)],
+    plugins: [programPlugin(request, project, imported, special)],
     bundle: true,
     write: false,
     metafile: true,
@@ -102,7 +102,7 @@ async function buildOnce(
     map: new SourceMap(JSON.parse(textOf('.map') as string)),
     inputs: metafile.inputs,
     imported,
-    main: relative(project.folder, order.file).replaceAll('\\', '/'),
+    main: relative(project.folder, request.file).replaceAll('\\', '/'),
     files,
     own: files.filter((path) => !path.includes('node_modules/')),
   }

@@ -17,13 +17,13 @@ import {
   withoutLate,
 } from './declarations.ts'
 import { LOADER, quote } from './names.ts'
-import type { BundleOrder } from './plugin.ts'
+import type { BundleRequest } from './plugin.ts'
 import { resolveIn } from './resolving.ts'
 import { nameWithSources } from './source-lines.ts'
 import { findUndeclared } from './undeclared.ts'
 import { awaitImportsTogether } from './waiting.ts'
 
-export type { BundleOrder }
+export type { BundleRequest }
 
 /** The globals of which each process has its own instance. */
 export const OWN_GLOBALS = [
@@ -81,22 +81,22 @@ const HIDES_IMPORT = /(?<![\w$.])(new )?Function\("\w+", "return import\(\w+\);?
 const bundles = new Map<string, Bundle>()
 
 /** Bundles the programs that this thread has not bundled yet. @throws UsageError if esbuild is missing, or refuses a file. */
-export async function bundleAll(orders: readonly BundleOrder[]): Promise<Bundle[]> {
+export async function bundleAll(requests: readonly BundleRequest[]): Promise<Bundle[]> {
   const used = new Set<typeof Esbuild>()
   try {
     const all: Bundle[] = []
-    for (const order of orders) {
-      const key = JSON.stringify([order.file, order.replaced])
+    for (const request of requests) {
+      const key = JSON.stringify([request.file, request.replaced])
       if (!bundles.has(key)) {
-        const esbuild = findEsbuild(order.file)
+        const esbuild = findEsbuild(request.file)
         used.add(esbuild)
-        bundles.set(key, await bundle(esbuild, order))
+        bundles.set(key, await bundle(esbuild, request))
       }
       all.push(bundles.get(key) as Bundle)
     }
     return all
   } finally {
-    // Each thread has its own process of esbuild. Earlier versions have no stop().
+    // Each thread has its own esbuild child process. Older versions of esbuild have no stop().
     for (const esbuild of used) await esbuild.stop?.()
   }
 }
@@ -116,17 +116,17 @@ function findEsbuild(file: string): typeof Esbuild {
   )
 }
 
-async function bundle(esbuild: typeof Esbuild, order: BundleOrder): Promise<Bundle> {
-  const project = new Project(order.file)
+async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<Bundle> {
+  const project = new Project(request.file)
   const { folder } = project
   const refuse = (error: unknown): never => {
-    throw explain(error, order.file, folder)
+    throw explain(error, request.file, folder)
   }
-  const built = await build(esbuild, order, project).catch(refuse)
+  const built = await build(esbuild, request, project).catch(refuse)
   const { text, map, inputs, imported, main, files, own } = built
   // Strict mode also applies to nested code, so the bundle can be strict only if all its files are.
   const isStrict = files.every(
-    (path) => inputs[path]?.format === 'esm' || path.endsWith('.json') || saysStrict(text, path),
+    (path) => inputs[path]?.format === 'esm' || path.endsWith('.json') || hasUseStrict(text, path),
   )
   const guarded = guardCatchBlocks(text, map, `${LOADER}.checkAlive();`)
   const { code, late } = restoreDeclarations(guarded, map, folder)
@@ -138,8 +138,8 @@ async function bundle(esbuild: typeof Esbuild, order: BundleOrder): Promise<Bund
   )
   const script = functionOf(withoutLate({ code: body, late }), globals, isStrict)
   const scoped = `(function () { with (arguments[0]) return ${script} })`
-  const name = nameWithSources({ code: scoped, map, folder, file: order.file })
-  const compiled = compile(scoped, name, order.file)
+  const name = nameWithSources({ code: scoped, map, folder, file: request.file })
+  const compiled = compile(scoped, name, request.file)
   if (!isStrict) {
     const whole = `run(${functionOf(body, globals, false)})`
     for (const name of await findUndeclared(esbuild, whole).catch(refuse)) share(name)
@@ -147,7 +147,7 @@ async function bundle(esbuild: typeof Esbuild, order: BundleOrder): Promise<Bund
   const createModuleObjects = prepareModuleObjects(inputs, main, project)
   return {
     project,
-    main: project.simulatedPathOf(order.file),
+    main: project.simulatedPathOf(request.file),
     sources: new Set([
       ...own.map((path) => project.simulatedPathOf(join(folder, path))),
       ...imported.requiredJson,
@@ -189,7 +189,7 @@ function functionOf(body: string, globals: readonly string[], isStrict: boolean)
 }
 
 /** Whether esbuild's wrapper function for a CommonJS file begins with "use strict". */
-function saysStrict(bundled: string, path: string): boolean {
+function hasUseStrict(bundled: string, path: string): boolean {
   const at = bundled.indexOf(`\n  ${quote(path)}(`)
   return at >= 0 && /^\n.*\n\s*"use strict"/.test(bundled.slice(at))
 }

@@ -3,7 +3,7 @@
 import { join, posix } from 'node:path'
 import type { Metafile } from 'esbuild'
 import type { Project } from '../project.ts'
-import { WRITTEN } from './written.ts'
+import { VIRTUAL } from './written.ts'
 
 /** Matches where esbuild's helper creates `module`. The capture group is the expression for the file's path. */
 const NEW_MODULE = /(?<=\[(\w+\(\w+\)\[0\])\]\)\(\(\w+ = )\{ exports: \{\} \}/
@@ -38,7 +38,7 @@ export function prepareModuleObjects(
       else imported.add(path)
     }
   }
-  const isWritten = (path: string) => path.startsWith(`${WRITTEN}:`)
+  const isVirtual = (path: string) => path.startsWith(`${VIRTUAL}:`)
   const isModule = (path: string) => inputs[path]?.format === 'esm'
 
   return (requireFrom) => {
@@ -50,7 +50,7 @@ export function prepareModuleObjects(
       return imported.has(path) ? undefined : (made.get(main) ?? describe(main, null))
     }
     const describe = (path: string, parent: object | null | undefined) => {
-      const filename = isWritten(path) ? path : project.simulatedPathOf(join(project.folder, path))
+      const filename = isVirtual(path) ? path : project.simulatedPathOf(join(project.folder, path))
       const folder = posix.dirname(filename)
       const require = (name: string) => requireFrom(filename)(name)
       const id = path === main ? '.' : filename

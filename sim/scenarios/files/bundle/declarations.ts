@@ -4,7 +4,7 @@
 import { readFileSync } from 'node:fs'
 import type { SourceMap, SourceMapping } from 'node:module'
 import { resolve } from 'node:path'
-import { WRITTEN } from './written.ts'
+import { VIRTUAL } from './written.ts'
 
 const DECLARES = /^(export\s+)?(abstract\s+)?(const(?!\s+enum\b)|let|class)\b/
 const BEFORE_NAME = /\b(const|let|class)\s+$/
@@ -27,7 +27,7 @@ export function restoreDeclarations(code: string, map: SourceMap, folder: string
     const entry: Partial<SourceMapping> = map.findEntry(line, column)
     const { originalSource: path = '', originalLine = 0, originalColumn } = entry
     const isExact = entry.generatedLine === line && entry.generatedColumn === column
-    if (!isExact || path.startsWith(`${WRITTEN}:`)) return { path, before: '', after: '' }
+    if (!isExact || path.startsWith(`${VIRTUAL}:`)) return { path, before: '', after: '' }
     if (!sources.has(path))
       sources.set(path, linesOf(resolve(folder, decodeURI(path.replace(/[?#].*/, '')))))
     const text = sources.get(path)?.[originalLine] ?? ''

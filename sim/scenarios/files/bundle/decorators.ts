@@ -24,15 +24,15 @@ function configIn(folder: string): string | undefined {
   return dirname(folder) === folder ? undefined : configIn(dirname(folder))
 }
 
-/** @param heirs the files that extend this one. */
-function asksForMetadata(path: string, heirs: readonly string[]): boolean | undefined {
-  if (heirs.includes(path)) return undefined
+/** @param extenders the files that extend this one. */
+function asksForMetadata(path: string, extenders: readonly string[]): boolean | undefined {
+  if (extenders.includes(path)) return undefined
   // esbuild has accepted the file as JSON. It may have comments and trailing commas, as JavaScript may.
   const [config = {}]: Config[] = runInNewContext(`[${readFileSync(path, 'utf8')}\n]`)
   const inherited = [config.extends ?? []]
     .flat()
     .flatMap((name) => findBase(name, path) ?? [])
-    .map((base) => asksForMetadata(base, [...heirs, path]))
+    .map((base) => asksForMetadata(base, [...extenders, path]))
   return [...inherited, config.compilerOptions?.emitDecoratorMetadata].findLast(
     (value) => value !== undefined,
   )
@@ -44,7 +44,7 @@ function findBase(name: string, from: string): string | undefined {
       const path = createRequire(from).resolve(name + ending)
       if (path.endsWith('.json')) return path
     } catch {
-      // The next ending may fit.
+      // Try the next extension.
     }
   }
   return undefined

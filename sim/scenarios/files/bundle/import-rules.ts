@@ -132,14 +132,14 @@ async function exportsOfFile(
 async function exportsOf(name: string): Promise<readonly string[] | undefined> {
   if (!isBuiltin(name)) return exportsOfEntry(name)
   const names = Object.keys(createRequire(process.execPath)(name))
-  // Only the main thread has all members of `process`.
+  // A worker thread lacks some members of `process`, so its names cannot be checked here.
   return name === 'node:process' ? undefined : names
 }
 
 /** @returns undefined for an entry that cannot be simulated. */
 async function exportsOfEntry(name: string): Promise<readonly string[] | undefined> {
   await loadEntries([name])
-  // Nothing of the entry is called, so it needs no process.
+  // No export is called here, so empty stubs can stand in for the process.
   const names = Object.keys(
     createEntry(name, {} as Machine, {} as Parameters<typeof createEntry>[2]),
   )

@@ -15,7 +15,7 @@ export function nameOf(name: string): string {
   return isBuiltin(name) ? name.replace(/^(node:)?/, 'node:') : name
 }
 
-/** Whether the name of a module is a path. */
+/** Whether a module specifier is a path. */
 export function isPath(name: string): boolean {
   return name.startsWith('.') || isAbsolute(name)
 }

@@ -6,7 +6,7 @@ import type { OnLoadResult, PluginBuild } from 'esbuild'
 import { isOfPackage, type Project, urlOf } from '../project.ts'
 import { isTypeScript, LOADER, META_RESOLVE, quote } from './names.ts'
 
-const ASKS_PLACE = /import\.meta|__dirname|__filename|require\.(main|resolve)/
+const READS_OWN_PATH = /import\.meta|__dirname|__filename|require\.(main|resolve)/
 /** esbuild follows require() only if no variable shadows it. */
 const OWN_REQUIRE =
   /(?<=\b(?:const|let|var) )require(?= = [\w.]*createRequire\(import\.meta\.url\))/
@@ -18,7 +18,7 @@ type Esbuild = PluginBuild['esbuild']
  * @param main the real path of the program's file.
  * @returns undefined for other files, which esbuild loads itself.
  */
-export async function withPlace(
+export async function withSimulatedPaths(
   esbuild: Esbuild,
   real: string,
   project: Project,
@@ -26,15 +26,15 @@ export async function withPlace(
 ): Promise<OnLoadResult | undefined> {
   if (!/\.[cm]?[jt]s$/.test(real)) return undefined
   const text = readFileSync(real, 'utf8')
-  const asksPlace = ASKS_PLACE.test(text)
+  const readsOwnPath = READS_OWN_PATH.test(text)
   const asksRequire = /\brequire\b/.test(text) && !text.includes('createRequire')
-  if (!asksPlace && !asksRequire) return undefined
+  if (!readsOwnPath && !asksRequire) return undefined
   const filename = project.simulatedPathOf(real)
   // TypeScript may be compiled to CommonJS, or run by tsx.
   const isModule = isTypeScript(real)
     ? extname(real) === '.mts'
     : await isEsModule(esbuild, real, text, isOfPackage(filename))
-  if (!asksPlace && !isModule) return undefined
+  if (!readsOwnPath && !isModule) return undefined
   const isMain = real === main
   const meta = { url: urlOf(filename), filename, dirname: posix.dirname(filename), main: isMain }
   const lacksRequire = isModule && asksRequire

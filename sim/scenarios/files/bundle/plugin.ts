@@ -7,8 +7,8 @@ import type { Project } from '../project.ts'
 import { errorOfAttribute, errorOfImport, importKey } from './import-rules.ts'
 import { absentJsonOf, diskPathOf, importOfJson } from './json.ts'
 import { isPath, isTypeScript, nameOf } from './names.ts'
-import { withPlace } from './place.ts'
-import { type SpecialFiles, WRITTEN, WrittenModules } from './written.ts'
+import { withSimulatedPaths } from './place.ts'
+import { type SpecialFiles, VIRTUAL, VirtualModules } from './written.ts'
 
 /** The entries of Lyre. The adapters import a package of the user, so they are bundled with it. */
 const LYRE = /^lyre($|\/(?!yjs$|automerge$|package\.json$))/
@@ -18,7 +18,7 @@ const ADAPTER_FILE = /[\\/]services[\\/]documents[\\/](yjs|automerge)\.mjs$/
 const ASKED = Symbol('asked')
 
 /** A program, and the keys of its option `modules`. */
-export interface BundleOrder {
+export interface BundleRequest {
   readonly file: string
   readonly replaced: readonly string[]
 }
@@ -37,26 +37,26 @@ export interface Imported {
   readonly requiredJson: Set<string>
 }
 
-/** What resolving needs. */
+/** The state that the plugin's resolvers share. */
 interface Context {
   readonly file: string
   readonly project: Project
   readonly imported: Imported
-  readonly written: WrittenModules
+  readonly virtual: VirtualModules
   /** The keys of the option `modules`, by the real paths of files and the names of other modules. */
   readonly keys: ReadonlyMap<string, string>
 }
 
 /** @param imported is filled with what the program imports. */
 export function programPlugin(
-  { file, replaced }: BundleOrder,
+  { file, replaced }: BundleRequest,
   project: Project,
   imported: Imported,
   special: SpecialFiles,
 ): Plugin {
   const keys = new Map<string, string>()
-  const written = new WrittenModules(file, special, imported.replacements)
-  const context = { file, project, imported, written, keys }
+  const virtual = new VirtualModules(file, special, imported.replacements)
+  const context = { file, project, imported, virtual, keys }
   return {
     name: 'lyre',
     setup(build) {
@@ -64,8 +64,8 @@ export function programPlugin(
         for (const key of replaced) keys.set(await targetOf(build, key, file), key)
       })
       build.onResolve({ filter: /./ }, (args) => resolve(build, args, context))
-      build.onLoad({ filter: /./, namespace: WRITTEN }, ({ path }) => ({
-        contents: written.texts.get(path) as string,
+      build.onLoad({ filter: /./, namespace: VIRTUAL }, ({ path }) => ({
+        contents: virtual.texts.get(path) as string,
         resolveDir: project.folder,
       }))
       // The files of an import() with a pattern come here without a call of onResolve().
@@ -73,11 +73,11 @@ export function programPlugin(
         const key = keys.get(path)
         if (key !== undefined) {
           imported.replacedFiles.add(path)
-          return { contents: written.importOf(key), loader: 'js' }
+          return { contents: virtual.importOf(key), loader: 'js' }
         }
         const json = diskPathOf(project, path)
         if (json !== undefined) return { contents: importOfJson(json), loader: 'js' }
-        return withPlace(build.esbuild, path, project, file)
+        return withSimulatedPaths(build.esbuild, path, project, file)
       })
     },
   }
@@ -89,25 +89,25 @@ async function resolve(
   context: Context,
 ): Promise<OnResolveResult | undefined> {
   const { path, kind, importer, resolveDir } = args
-  const { project, imported, written, keys } = context
+  const { project, imported, virtual, keys } = context
   if (args.pluginData === ASKED) return undefined
-  if (written.texts.has(path)) return { path, namespace: WRITTEN }
+  if (virtual.texts.has(path)) return { path, namespace: VIRTUAL }
   const isImport = kind !== 'require-call'
   const replacing = (key: string) =>
     isImport
-      ? written.add('import', key, written.importOf(key))
-      : written.asking('replacement', key)
+      ? virtual.add('import', key, virtual.importOf(key))
+      : virtual.fromLoader('replacement', key)
   const name = path === '../../index.mjs' && ADAPTER_FILE.test(importer) ? 'lyre' : nameOf(path)
   const key = isPath(name) ? undefined : keys.get(name)
   if (key !== undefined) return replacing(key)
   if (isBuiltin(name) || LYRE.test(name)) {
     imported.modules.add(name)
-    return written.asking('module', name)
+    return virtual.fromLoader('module', name)
   }
   const found = await build.resolve(path, { kind, importer, resolveDir, pluginData: ASKED })
   if (found.errors.length > 0) return resolveAbsent(args, context)
   const error = isPlainImport(args, context) ? errorOfImport(args, found.path) : undefined
-  if (error !== undefined) return written.failing(path, error)
+  if (error !== undefined) return virtual.failing(path, error)
   const fileKey = keys.get(found.path)
   if (fileKey !== undefined) {
     imported.replacedImports.set(importKey(args), found.path)
@@ -119,21 +119,23 @@ async function resolve(
     // An external file goes to the require() of the process at each call, so `require.cache` counts.
     return { path: json, external: true }
   }
-  return found.path.endsWith('.node') ? written.asking('addon', basename(found.path)) : undefined
+  return found.path.endsWith('.node')
+    ? virtual.fromLoader('addon', basename(found.path))
+    : undefined
 }
 
 /** Packages try to load optional ones, so a missing module is an error only when it is loaded. */
 function resolveAbsent(args: OnResolveArgs, context: Context): OnResolveResult {
   const { path, kind } = args
-  const { project, written } = context
+  const { project, virtual } = context
   const json = absentJsonOf(project, args)
   if (json === undefined) {
     const code = kind === 'require-call' ? 'MODULE_NOT_FOUND' : 'ERR_MODULE_NOT_FOUND'
-    return written.failing(path, { code, message: `Cannot find module '${path}'` })
+    return virtual.failing(path, { code, message: `Cannot find module '${path}'` })
   }
   if (kind === 'require-call') return { path: json, external: true }
   const error = isPlainImport(args, context) ? errorOfAttribute(args, json) : undefined
-  return error ? written.failing(path, error) : written.add('json', json, importOfJson(json))
+  return error ? virtual.failing(path, error) : virtual.add('json', json, importOfJson(json))
 }
 
 /** Whether the import rules of Node.js apply. TypeScript compilers and runners have their own rules. */

@@ -4,7 +4,7 @@
 import type { SourceMapping } from 'node:module'
 import { resolve } from 'node:path'
 import { type CoveredScript, prepareCoverage } from './coverage.ts'
-import { WRITTEN } from './written.ts'
+import { VIRTUAL } from './written.ts'
 
 /** Matches `name:line:column` in one of the bundles. */
 let places: RegExp
@@ -38,7 +38,7 @@ function sourceOf(place: string, name: string, line: string, column: string): st
     bundle?.map.findEntry(Number(line) - 1, Number(column) - 1) ?? {}
   const { generatedLine, originalSource: source, originalLine = 0, originalColumn = 0 } = found
   // The helpers of esbuild have no source.
-  const isWritten = generatedLine !== Number(line) - 1 || source?.startsWith(`${WRITTEN}:`)
-  if (bundle === undefined || source === undefined || isWritten) return `${WRITTEN}:${place}`
+  const isVirtual = generatedLine !== Number(line) - 1 || source?.startsWith(`${VIRTUAL}:`)
+  if (bundle === undefined || source === undefined || isVirtual) return `${VIRTUAL}:${place}`
   return `${resolve(bundle.folder, decodeURI(source))}:${originalLine + 1}:${originalColumn + 1}`
 }

@@ -5,19 +5,19 @@ import type * as Esbuild from 'esbuild'
 
 /** A name before `=`, or in the head of a loop, as esbuild prints it. */
 const ASSIGNED = /(?<![\w$.#])[A-Za-z_$][\w$]*(?= = )|(?<=\bfor \()[A-Za-z_$][\w$]*(?= (?:in|of) )/g
-const MARK = '__lyreUndeclared_'
+const PREFIX = '__lyreUndeclared_'
 
 /** The variables that a script assigns to and does not declare. `define` of esbuild replaces only those that are not declared. */
 export async function findUndeclared(esbuild: typeof Esbuild, script: string): Promise<string[]> {
   const names = [...new Set(script.match(ASSIGNED))].filter(isVariable)
-  const define = Object.fromEntries(names.map((name) => [name, MARK + name]))
+  const define = Object.fromEntries(names.map((name) => [name, PREFIX + name]))
   const { code } = await esbuild.transform(script, { define, logLevel: 'silent' })
   return [...new Set(code.match(ASSIGNED))]
-    .filter((name) => name.startsWith(MARK))
-    .map((name) => name.slice(MARK.length))
+    .filter((name) => name.startsWith(PREFIX))
+    .map((name) => name.slice(PREFIX.length))
 }
 
-/** A string or a member of a class may have a keyword before `=`. */
+/** Filters out keywords, which ASSIGNED also matches in strings and as class members. */
 function isVariable(name: string): boolean {
   try {
     return Boolean(new Script(`var ${name}`))

@@ -1,23 +1,23 @@
-// The virtual modules that the plugin generates ("writes") for a bundle.
+// The virtual modules that the plugin generates for a bundle.
 
 import type { OnResolveResult } from 'esbuild'
 import type { LoadError } from './import-rules.ts'
 import { LOADER, quote } from './names.ts'
 
-/** The namespace of the modules that the plugin writes. Stacks show their frames as those of Node.js. */
-export const WRITTEN = 'node'
+/** The namespace of the modules that the plugin generates. Stacks show their frames as those of Node.js. */
+export const VIRTUAL = 'node'
 export const ENTRY = 'lyre-program:entry'
 
 /** The files that a second build treats differently, by their real paths. */
 export interface SpecialFiles {
-  /** esbuild has to wrap these in functions (see waiting.ts). An import() that never runs forces that. */
+  /** esbuild has to wrap these in functions (see top-level-await.ts). An import() that never runs forces that. */
   readonly waiting: readonly string[]
   /** Their unused exports have to stay in the bundle. */
   readonly whole: readonly string[]
 }
 
 /** The virtual modules of one bundle. */
-export class WrittenModules {
+export class VirtualModules {
   /** Their code, by their paths. */
   readonly texts: Map<string, string>
   readonly #replacements: Set<string>
@@ -47,11 +47,11 @@ export class WrittenModules {
     // Without the semicolon, esbuild would infer the module format from the extension in the name.
     const path = `${kind} ${name};`
     this.texts.set(path, text)
-    return { path, namespace: WRITTEN }
+    return { path, namespace: VIRTUAL }
   }
 
   /** A module that gets its exports from a method of the `Loader`. */
-  asking(method: string, name: string): OnResolveResult {
+  fromLoader(method: string, name: string): OnResolveResult {
     if (method === 'replacement') this.#replacements.add(name)
     return this.add(method, name, `module.exports = ${LOADER}.${method}(${quote(name)})`)
   }
@@ -63,7 +63,7 @@ export class WrittenModules {
 
   /** A default import gets the replacement's `default` if it has one, and otherwise the whole replacement. */
   importOf(key: string): string {
-    const from = quote(this.asking('replacement', key).path)
+    const from = quote(this.fromLoader('replacement', key).path)
     return `export * from ${from}; const all = require(${from}); export default 'default' in all ? all.default : all`
   }
 }

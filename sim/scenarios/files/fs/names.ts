@@ -20,8 +20,9 @@ export function nameFunctions(machine: Machine) {
       const stats = yield* unless(mayLack ? MISSING : [], call(name, pathOf(path)))
       return stats && statsOf(stats, options)
     }
-  const dater = (name: 'utimes' | 'lutimes') => (path: unknown, atime: unknown, mtime: unknown) =>
-    call(name, pathOf(path), secondsOf(atime), secondsOf(mtime))
+  const timeSetter =
+    (name: 'utimes' | 'lutimes') => (path: unknown, atime: unknown, mtime: unknown) =>
+      call(name, pathOf(path), secondsOf(atime), secondsOf(mtime))
   return {
     access,
     opendir,
@@ -34,8 +35,8 @@ export function nameFunctions(machine: Machine) {
     },
     stat: statter('stat'),
     lstat: statter('lstat'),
-    utimes: dater('utimes'),
-    lutimes: dater('lutimes'),
+    utimes: timeSetter('utimes'),
+    lutimes: timeSetter('lutimes'),
     rmdir: (path: unknown, options?: unknown) =>
       optionsOf(options).recursive ? rm(path, options) : call('rmdir', pathOf(path)),
     unlink: (path: unknown) => call('unlink', pathOf(path)),

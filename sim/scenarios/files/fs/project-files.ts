@@ -12,9 +12,15 @@ import { isOfPackage } from '../project.ts'
 
 const DEVICES = /^\/(dev|sys|proc)(\/|$)/
 /** The calls, besides open(), that read from a path or test whether it exists. */
-const LOOKS: ReadonlySet<string> = new Set(['stat', 'lstat', 'realpath', 'readdir', 'readlink'])
+const LOOKUP_CALLS: ReadonlySet<string> = new Set([
+  'stat',
+  'lstat',
+  'realpath',
+  'readdir',
+  'readlink',
+])
 /** The calls that can create a path, with the index of that argument. */
-const NAMES: ReadonlyMap<string, number> = new Map([
+const CREATING_CALLS: ReadonlyMap<string, number> = new Map([
   ['open', 0],
   ['mkdir', 0],
   ['rename', 1],
@@ -49,7 +55,7 @@ export class ProjectFiles {
 
   /** Call this before each call of the program. It copies the code that the call needs to the disk, or fails the run. */
   check(machine: Machine, fs: FileSystem, call: keyof FileCalls, args: readonly unknown[]): void {
-    const given = args[NAMES.get(call) ?? 0]
+    const given = args[CREATING_CALLS.get(call) ?? 0]
     if (typeof given !== 'string') return
     const path = posix.resolve('/', given)
     if (call === 'readdir' && isOfPackage(path)) this.#copyFolder(machine, fs, path)
@@ -58,9 +64,9 @@ export class ProjectFiles {
       const advice = `${REPLACE}, or give the file a content with the option \`files\``
       machine.refuse(`uses ${path}`, advice)
     }
-    const isRead = call === 'open' ? (args[1] as Opening).flags[0] === 'r' : LOOKS.has(call)
+    const isRead = call === 'open' ? (args[1] as Opening).flags[0] === 'r' : LOOKUP_CALLS.has(call)
     if (isRead) this.#checkRead(machine, fs, given, call)
-    else if (NAMES.has(call)) this.#checkNew(machine, fs, given, call)
+    else if (CREATING_CALLS.has(call)) this.#checkNew(machine, fs, given, call)
   }
 
   /** Copies the entries of a package's folder, because the package is about to list them. */
