@@ -5,7 +5,7 @@ import { CommanderError } from 'commander'
 import manifest from '../package.json' with { type: 'json' }
 import { readVariable, withoutReturn } from '../src/node/text-options.ts'
 import { type Call, Subcommand } from './shared/subcommand.ts'
-import type { Surroundings } from './shared/surroundings.ts'
+import type { ProcessIo } from './shared/surroundings.ts'
 import { guard } from './terminal/controls.ts'
 
 const EXIT_USAGE = 2
@@ -202,8 +202,8 @@ NO_COLOR turns colours off.
 Exit codes: 0 it worked, 1 it failed, 2 it was used wrongly. lyre sim has more.`
 
 /** Runs the command with these arguments. @returns the exit code. */
-export async function call(args: readonly string[], surroundings: Surroundings): Promise<number> {
-  const { output, errors } = surroundings
+export async function call(args: readonly string[], io: ProcessIo): Promise<number> {
+  const { output, errors } = io
   guard(output, { isData: !('isTTY' in output && output.isTTY === true) })
   guard(errors, { isData: false })
   let failure: NodeJS.ErrnoException | undefined
@@ -211,7 +211,7 @@ export async function call(args: readonly string[], surroundings: Surroundings):
     failure ??= error
   }
   output.on('error', fail)
-  const run: Call = { surroundings, exitCode: 0 }
+  const run: Call = { io, exitCode: 0 }
   let usageError = ''
   try {
     const words = withoutHelpSubcommand(args)
@@ -221,13 +221,13 @@ export async function call(args: readonly string[], surroundings: Surroundings):
     await program.parseAsync(words, { from: 'user' })
     return run.exitCode
   } catch (error) {
-    if (!(error instanceof CommanderError)) return await report(error, args, surroundings)
-    if (usageError !== '') errors.write(await withoutSecrets(usageError, args, surroundings))
+    if (!(error instanceof CommanderError)) return await report(error, args, io)
+    if (usageError !== '') errors.write(await withoutSecrets(usageError, args, io))
     // Commander may have written the help text. The reader may have closed the pipe because it has read enough.
     await new Promise((resolve) => output.write('', () => setImmediate(resolve)))
     if (failure !== undefined && failure.code !== 'EPIPE') {
       const unwritten = new Error(`standard output cannot be written: ${failure.message}`)
-      return await report(unwritten, args, surroundings)
+      return await report(unwritten, args, io)
     }
     return error.exitCode === 0 ? 0 : EXIT_USAGE
   } finally {
@@ -248,7 +248,7 @@ export async function createProgram(
   run: Call,
   writeErr: (text: string) => void,
 ): Promise<Subcommand> {
-  const { output } = run.surroundings
+  const { output } = run.io
   const program = new Subcommand('lyre', run)
     .description(
       'Programs on a local network find each other without a server. They talk, share live values and files, and call each other.',
@@ -295,21 +295,17 @@ function loadFormatters(): Promise<ErrorFormatters> {
 }
 
 /** Writes an error message. @returns the exit code. */
-async function report(
-  error: unknown,
-  args: readonly string[],
-  surroundings: Surroundings,
-): Promise<number> {
+async function report(error: unknown, args: readonly string[], io: ProcessIo): Promise<number> {
   const { name = '', message = String(error), cause } = error instanceof Error ? error : {}
   const reason =
     cause instanceof Error && !message.includes(cause.message) ? ` (${cause.message})` : ''
   const { nameFlag } = await loadFormatters()
-  const text = await withoutSecrets(`${nameFlag(message)}${reason}`, args, surroundings)
-  surroundings.errors.write(`lyre: ${text}\n`)
+  const text = await withoutSecrets(`${nameFlag(message)}${reason}`, args, io)
+  io.errors.write(`lyre: ${text}\n`)
   if (args.includes('--json')) {
     const code = String(Object(error).code ?? 'ERR_LYRE_FAILED')
     const line = { event: 'error', time: Date.now(), message: text, code }
-    surroundings.output.write(`${JSON.stringify(line)}\n`)
+    io.output.write(`${JSON.stringify(line)}\n`)
   }
   // Compare the name, because importing the class would load all of Lyre.
   return name === 'UsageError' ? EXIT_USAGE : 1
@@ -319,7 +315,7 @@ async function report(
 async function withoutSecrets(
   text: string,
   args: readonly string[],
-  { variables }: Surroundings,
+  { variables }: ProcessIo,
 ): Promise<string> {
   const { hideSecrets } = await loadFormatters()
   const token = readVariable(variables, 'LYRE_WEB_TOKEN') ?? ''

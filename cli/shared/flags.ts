@@ -71,7 +71,7 @@ export function withWait(
   { ms, prefix }: { readonly ms: number; readonly prefix?: readonly string[] },
 ): Command {
   const text = `${what} (default ${formatDuration(ms)}; ${formatDuration(SCAN_WAIT_MS)} with --scan)`
-  command.addOption(createFlag('--wait <duration>', text, prefix).argParser(parsePatience))
+  command.addOption(createFlag('--wait <duration>', text, prefix).argParser(parseTimeoutMs))
   return command.hook('preAction', () => {
     const { scan, wait } = command.opts<{ scan?: boolean; wait?: number }>()
     command.setOptionValue('wait', wait ?? (scan ? SCAN_WAIT_MS : ms))
@@ -87,7 +87,7 @@ export interface WaitSettings {
 /** Adds --wait to a subcommand that prints a list as soon as all nodes have answered. @param prefix as for createFlag(). */
 export function withMinimumWait(command: Command, prefix?: readonly string[]): Command {
   const text = 'look for at least this long (default: until all nodes have answered)'
-  return command.addOption(createFlag('--wait <duration>', text, prefix).argParser(parsePatience))
+  return command.addOption(createFlag('--wait <duration>', text, prefix).argParser(parseTimeoutMs))
 }
 
 /** The flag of withMinimumWait(). */
@@ -156,7 +156,7 @@ function shared<Value>(
 export const listed = repeated(String)
 
 /** Parses a timeout. The upper limit is that of JavaScript timers. */
-export function parsePatience(text: string): number {
+export function parseTimeoutMs(text: string): number {
   const ms = parseDuration(text)
   if (ms <= TIMEOUT_MAX_MS) return ms
   throw new InvalidArgumentError('The longest time is 24 days: 576h.')

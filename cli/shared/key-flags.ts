@@ -71,7 +71,7 @@ function findKey(subcommand: Subcommand): void {
     subcommand.error('error: --key and --open exclude each other.')
   if (open && !isTyped('key')) subcommand.setOptionValue('key', undefined)
   if (open || key !== undefined) return
-  const { variables, errors } = subcommand.surroundings
+  const { variables, errors } = subcommand.io
   const file = userKeyFile(variables)
   if (file === undefined || !hasKey(file)) {
     try {

@@ -1,7 +1,7 @@
 // Reports that a result is incomplete because some nodes have not answered.
 
 import type { Peer, Synced } from '../../src/index.ts'
-import { clean } from '../terminal/controls.ts'
+import { sanitize } from '../terminal/controls.ts'
 import { comparePeers } from './order.ts'
 import { listNames } from './words.ts'
 
@@ -25,5 +25,5 @@ export function describeMissing({ missing }: Synced): string {
     return 'this may be incomplete, because the search for nodes did not end: run lyre doctor'
   }
   const names = missing.toSorted(comparePeers).map(({ name }) => name)
-  return `this may be incomplete: no answer from ${clean(listNames(names))}`
+  return `this may be incomplete: no answer from ${sanitize(listNames(names))}`
 }

@@ -3,7 +3,7 @@
 import type { Command } from 'commander'
 import { peersOf } from '../../json/commands.ts'
 import { type Lyre, type Peer, TimeoutError, UsageError } from '../../src/index.ts'
-import { clean } from '../terminal/controls.ts'
+import { sanitize } from '../terminal/controls.ts'
 import { parseText } from './flags.ts'
 import { describeMissing } from './missing.ts'
 import { comparePeers, sorted } from './order.ts'
@@ -79,7 +79,7 @@ type KnownPeer = Pick<Peer, 'name'> & {
 }
 
 /** Whether `word` is the peer's name, its stable id, its uuid, or a prefix of the uuid with at least six digits. */
-export function isCalled({ name, uuid = '', headers = {} }: KnownPeer, word: string): boolean {
+export function matchesPeer({ name, uuid = '', headers = {} }: KnownPeer, word: string): boolean {
   if (word === name || word === stableIdOf(headers)) return true
   const [, before = name, digits] = SHORT_UUID.exec(word) ?? []
   return digits !== undefined && before === name && uuid.startsWith(digits)
@@ -87,7 +87,7 @@ export function isCalled({ name, uuid = '', headers = {} }: KnownPeer, word: str
 
 /** Whether --peer lets a list show this peer. */
 export function isChosen(peer: KnownPeer, { peer: words }: PeerFilterSettings): boolean {
-  return words?.some((word) => isCalled(peer, word)) ?? true
+  return words?.some((word) => matchesPeer(peer, word)) ?? true
 }
 
 /** Like isChosen(), for a voter or a feed reader, which is known only by name and may be offline. */
@@ -98,7 +98,7 @@ export function isNameChosen(lyre: Lyre, name: string, settings: PeerFilterSetti
 /** The peers that match `word`. An exact name or id wins over a uuid prefix, and a program over a browser tab with the same name. */
 export function peersMatching(lyre: Lyre, word: string): Peer[] {
   const exact = peersOf(lyre, word)
-  const hasDigits = ({ name, uuid }: Peer) => isCalled({ name, uuid }, word)
+  const hasDigits = ({ name, uuid }: Peer) => matchesPeer({ name, uuid }, word)
   const peers = exact.length > 0 ? exact : lyre.peers().filter(hasDigits)
   return (peers.every(isTab) ? peers : peers.filter((peer) => !isTab(peer))).toSorted(comparePeers)
 }
@@ -117,7 +117,7 @@ export async function findPeer(
   if (found === undefined) {
     if (synced.missing.length > 0) warn(describeMissing(synced))
     const isClaimed = lyre.peerByStableId(word) !== undefined
-    const what = isClaimed ? `${clean(word)} ${UNPROVED}` : describeAbsent([word])
+    const what = isClaimed ? `${sanitize(word)} ${UNPROVED}` : describeAbsent([word])
     throw new TimeoutError(what + describeHere(lyre))
   }
   const { peer, others } = found
@@ -134,31 +134,31 @@ export async function findName(visit: Visit, word: string): Promise<string> {
   if (!SHORT_UUID.test(word)) return word
   await lyre.start({ signal })
   const synced = await lyre.synced({ signal })
-  const [peer = synced.missing.find((missing) => isCalled(missing, word))] = peersMatching(
+  const [peer = synced.missing.find((missing) => matchesPeer(missing, word))] = peersMatching(
     lyre,
     word,
   )
   // If the name of a node is not known yet, `name` holds its endpoint.
   if (peer !== undefined && peer.name !== peer.endpoint) return peer.name
   if (!synced.isComplete) warn(describeMissing(synced))
-  warn(`${clean(word)} is not here, so it counts as a name and not as a uuid`)
+  warn(`${sanitize(word)} is not here, so it counts as a name and not as a uuid`)
   return word
 }
 
 /** Explains why a list is empty. @param lack completes the sentence "none of 3 peers ...", such as `serves anything`. */
 export function reportEmpty(
-  { lyre, complain }: Visit,
+  { lyre, printError }: Visit,
   settings: PeerFilterSettings,
   lack: string,
 ): void {
   const { peer: words } = settings
   const peers = lyre.peers()
   if (words !== undefined && peers.some((peer) => isChosen(peer, settings))) {
-    complain(`no peer called ${clean(words.join(' or '))} ${lack}`)
+    printError(`no peer called ${sanitize(words.join(' or '))} ${lack}`)
     return
   }
   const what = words === undefined ? `none of ${peers.length} peers ${lack}` : describeAbsent(words)
-  complain(what + describeHere(lyre), hintsOfSearch(lyre))
+  printError(what + describeHere(lyre), hintsOfSearch(lyre))
 }
 
 /** Troubleshooting hints for a search that found too little. A node without peers gets general advice if no cause is known. */
@@ -169,11 +169,11 @@ export function hintsOfSearch(lyre: Lyre): string[] {
 }
 
 function describeAbsent(words: readonly string[]): string {
-  return `${clean(words.join(', '))} ${words.length === 1 ? 'is' : 'are'} not here`
+  return `${sanitize(words.join(', '))} ${words.length === 1 ? 'is' : 'are'} not here`
 }
 
 /** `. Here: ada, bob`, or nothing without peers. */
 function describeHere(lyre: Lyre): string {
-  const names = sorted(lyre.peers().map(({ name }) => clean(name)))
+  const names = sorted(lyre.peers().map(({ name }) => sanitize(name)))
   return names.length === 0 ? '' : `. Here: ${listNames(names)}`
 }

@@ -3,7 +3,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { hostname, tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
-import { clean } from '../terminal/controls.ts'
+import { sanitize } from '../terminal/controls.ts'
 import type { NodeSettings } from './flags.ts'
 
 /** A name has at most 255 bytes. This many characters are enough for any usual user or host name. */
@@ -15,7 +15,7 @@ export function defaultName(
   host: string = hostname(),
 ): string {
   const [label = ''] = host.split('.')
-  const parts = [user ?? '', label].map((part) => clean(part.trim(), PART_LENGTH_MAX))
+  const parts = [user ?? '', label].map((part) => sanitize(part.trim(), PART_LENGTH_MAX))
   return parts.filter((part) => part !== '').join('@') || 'somebody'
 }
 

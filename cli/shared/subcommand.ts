@@ -18,7 +18,7 @@ import {
   type TextOption,
   withoutReturn,
 } from '../../src/node/text-options.ts'
-import type { Surroundings } from './surroundings.ts'
+import type { ProcessIo } from './surroundings.ts'
 
 const HELP_WIDTH = 80
 /** Matches flags. Anything else that begins with a dash is an argument, such as the text `- two eggs`. */
@@ -80,7 +80,7 @@ export function commaSeparated<Value>(parse: (text: string) => Value): ListParse
 
 /** One invocation of the command. */
 export interface Call {
-  readonly surroundings: Surroundings
+  readonly io: ProcessIo
   /** Set by the subcommand when it ends. */
   exitCode: number
 }
@@ -99,8 +99,8 @@ export class Subcommand extends Command {
     this.#path = path
   }
 
-  get surroundings(): Surroundings {
-    return this.#call.surroundings
+  get io(): ProcessIo {
+    return this.#call.io
   }
 
   override createCommand(name = ''): Subcommand {
@@ -138,17 +138,13 @@ export class Subcommand extends Command {
     return help
   }
 
-  /** Sets the action of the subcommand. It gets the flags, the surroundings and the arguments, and returns an exit code. */
-  performs<Settings, Arguments extends unknown[]>(
-    act: (
-      settings: Settings,
-      surroundings: Surroundings,
-      ...words: Arguments
-    ) => number | Promise<number>,
+  /** Sets the action of the subcommand. It gets the flags, the ProcessIo and the arguments, and returns an exit code. */
+  setAction<Settings, Arguments extends unknown[]>(
+    act: (settings: Settings, io: ProcessIo, ...words: Arguments) => number | Promise<number>,
   ): this {
     return this.action(async () => {
       const words = this.processedArgs as Arguments
-      this.#call.exitCode = await act(this.opts() as Settings, this.#call.surroundings, ...words)
+      this.#call.exitCode = await act(this.opts() as Settings, this.#call.io, ...words)
     })
   }
 
@@ -166,7 +162,7 @@ export class Subcommand extends Command {
   complete(): void {
     this.#takeFlagsBeforeName()
     for (const option of this.options) {
-      const text = readVariable(this.#call.surroundings.variables, this.variableFor(option))
+      const text = readVariable(this.#call.io.variables, this.variableFor(option))
       const key = option.attributeName()
       if (text === undefined || this.getOptionValueSource(key) === 'cli') continue
       const value = this.#parseVariable(option, text)

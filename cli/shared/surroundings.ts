@@ -5,7 +5,7 @@ import type { Readable, Writable } from 'node:stream'
 import type { Collector, CollectorOptions, Lyre, LyreOptions } from '../../src/index.ts'
 
 /** The inputs and outputs of a subcommand. */
-export interface Surroundings {
+export interface ProcessIo {
   readonly input: Readable
   readonly output: Writable
   readonly errors: Writable

@@ -20,7 +20,7 @@ import type { Output } from '../terminal/output.ts'
 import { serveMetrics } from './exporter.ts'
 import { type NodeSettings, nodeOptions } from './flags.ts'
 import { describeMissing } from './missing.ts'
-import type { Network, Surroundings } from './surroundings.ts'
+import type { Network, ProcessIo } from './surroundings.ts'
 import { asVisitor } from './visitors.ts'
 import { hintsOf, warningLines } from './words.ts'
 
@@ -31,11 +31,11 @@ export interface VisitHooks {
   /** Aborted by a process signal, with the exit code as its reason, or when the reader closes the output. */
   readonly signal: AbortSignal
   /** Prints a line of text, unless `--json` was given. */
-  say(line: string): void
+  print(line: string): void
   /** Prints a line of JSON, if `--json` was given. */
-  tell(line: JsonLine): void
+  printJson(line: JsonLine): void
   /** Writes the reason of a failure to standard error, with hints. @param fields are added to its line of JSON. */
-  complain(why: string, hints?: readonly string[], fields?: JsonLine): void
+  printError(why: string, hints?: readonly string[], fields?: JsonLine): void
   /** Writes a warning to standard error. */
   warn(what: string): void
   /** Resolves after `ms` milliseconds, or rejects with the signal's reason. */
@@ -116,22 +116,22 @@ export const REAL_NETWORK: Network = {
  */
 export async function visit(
   settings: NodeSettings & { readonly options?: LyreOptions; readonly isObserver?: boolean },
-  surroundings: Surroundings,
+  io: ProcessIo,
   act: (visit: Visit) => Promise<number>,
 ): Promise<number> {
-  const { network = REAL_NETWORK, errors } = surroundings
+  const { network = REAL_NETWORK, errors } = io
   const options = { ...nodeOptions(settings), ...settings.options }
   const lyre = network.createLyre(asVisitor(options, settings.isObserver))
   try {
     for (const group of settings.group ?? []) lyre.join(group)
-    return await perform(settings, surroundings, async (context) => {
+    return await perform(settings, io, async (context) => {
       showOwnWarnings(lyre, context)
       await serveMetrics(settings, () => lyre, errors)
       return act({
         ...context,
         lyre,
-        complain: (why, hints = hintsOf(lyre.diagnostics()), fields = {}) =>
-          context.complain(why, hints, fields),
+        printError: (why, hints = hintsOf(lyre.diagnostics()), fields = {}) =>
+          context.printError(why, hints, fields),
         find: (options) => find(lyre, { ...options, network, signal: context.signal }),
         search: (options) => search(lyre, { ...options, network, signal: context.signal }),
         gather: async (ask, wait = 0) => {
@@ -157,7 +157,7 @@ export async function visit(
  */
 export async function perform(
   settings: { readonly json?: true },
-  { network = REAL_NETWORK, output: stdout, errors, signal }: Surroundings,
+  { network = REAL_NETWORK, output: stdout, errors, signal }: ProcessIo,
   act: (context: VisitHooks) => Promise<number>,
 ): Promise<number> {
   const leaving = new AbortController()
@@ -171,9 +171,9 @@ export async function perform(
       network,
       output,
       signal: leaving.signal,
-      say: (line) => json || output.write(`${wrapToTerminal(line, stdout)}\n`),
-      tell: (line) => json && output.writeLine(line),
-      complain: (reason, hints = [], fields = {}) => {
+      print: (line) => json || output.write(`${wrapToTerminal(line, stdout)}\n`),
+      printJson: (line) => json && output.writeLine(line),
+      printError: (reason, hints = [], fields = {}) => {
         const why = hideSecrets(reason)
         const line = { event: 'error', time: Date.now(), message: why, code: 'ERR_LYRE_FAILED' }
         if (json) output.writeLine({ ...line, ...fields })

@@ -14,7 +14,7 @@ import {
   type WarningEvent,
 } from '../../src/index.ts'
 import { type ColourDepth, Colours } from '../terminal/colours.ts'
-import { clean, MESSAGE_LENGTH_MAX, styled } from '../terminal/controls.ts'
+import { MESSAGE_LENGTH_MAX, sanitize, styled } from '../terminal/controls.ts'
 import type { Prompt } from '../terminal/terminal.ts'
 import { compareTexts } from './order.ts'
 import { personOf } from './presence.ts'
@@ -56,7 +56,8 @@ export class EventFormatter {
     this.#colours = new Colours(depth)
     const quote = (name: string) => name.replaceAll(/[\\^$.*+?()[\]{}|/]/g, '\\$&')
     // The user part alone also counts as a mention: `ada` for ada@laptop.
-    const [, user = clean(lyre.name), host = ''] = /^(.+)(@[^@]+)$/.exec(clean(lyre.name)) ?? []
+    const [, user = sanitize(lyre.name), host = ''] =
+      /^(.+)(@[^@]+)$/.exec(sanitize(lyre.name)) ?? []
     const pattern = user.trim() === '' ? '[]' : `${quote(user)}(?:${quote(host)})?`
     this.#ownName = new RegExp(`(?<![\\p{L}\\p{N}_])${pattern}(?![\\p{L}\\p{N}_])`, 'giu')
   }
@@ -65,31 +66,33 @@ export class EventFormatter {
   describe(event: LyreEvent | OverrunEvent): string {
     switch (event.type) {
       case 'enter':
-        return this.notice(`${this.nameOf(event.peer)} enters, from ${clean(event.peer.endpoint)}`)
+        return this.notice(
+          `${this.nameOf(event.peer)} enters, from ${sanitize(event.peer.endpoint)}`,
+        )
       case 'exit': {
         this.#colours.release(personOf(event.peer))
         const { peer, cause, lost } = event
         const why = cause === 'goodbye' ? [] : [CAUSES[cause]]
-        if (lost > 0) why.push(`${counted(lost, 'message')} of ours may not have arrived`)
+        if (lost > 0) why.push(`${pluralize(lost, 'message')} of ours may not have arrived`)
         const rest = why.length === 0 ? '' : `: ${why.join('; ')}`
         return this.notice(`${this.nameOf(peer)} exits (${cause})${rest}`)
       }
       case 'join':
-        return this.notice(`${this.nameOf(event.peer)} joins ${clean(event.group)}`)
+        return this.notice(`${this.nameOf(event.peer)} joins ${sanitize(event.group)}`)
       case 'leave':
-        return this.notice(`${this.nameOf(event.peer)} leaves ${clean(event.group)}`)
+        return this.notice(`${this.nameOf(event.peer)} leaves ${sanitize(event.group)}`)
       case 'leader':
-        return this.notice(`${this.nameOf(event.peer)} leads ${clean(event.group)}`)
+        return this.notice(`${this.nameOf(event.peer)} leads ${sanitize(event.group)}`)
       case 'value':
         return this.notice(
-          `${this.nameOf(event.peer)}: ${clean(event.key)} ${showValue(event.value)}`,
+          `${this.nameOf(event.peer)}: ${sanitize(event.key)} ${showValue(event.value)}`,
         )
       case 'evasive':
         return this.notice(`${this.nameOf(event.peer)} is evasive: it has sent nothing for a while`)
       case 'silent':
         return this.notice(`${this.nameOf(event.peer)} is silent: it does not answer`)
       case 'shout':
-        return this.#message(event.peer, `[${clean(event.group)}]`, event.content)
+        return this.#message(event.peer, `[${sanitize(event.group)}]`, event.content)
       case 'whisper':
         return this.#message(event.peer, '(whisper)', event.content)
       case 'warning':
@@ -115,9 +118,9 @@ export class EventFormatter {
 
   /** Formats a message that this node has sent to a group or to one peer. */
   own(body: string, to: { readonly group: string } | { readonly peer: Peer }): string {
-    const where = 'group' in to ? `[${clean(to.group)}]` : `(whisper to ${this.nameOf(to.peer)})`
-    const name = this.#bold(clean(this.#lyre.name, NAME_LENGTH_MAX))
-    return messageLines(body, { where, name, show: clean })
+    const where = 'group' in to ? `[${sanitize(to.group)}]` : `(whisper to ${this.nameOf(to.peer)})`
+    const name = this.#bold(sanitize(this.#lyre.name, NAME_LENGTH_MAX))
+    return messageLines(body, { where, name, show: sanitize })
   }
 
   /** Formats a message from before we joined the group, with its age. */
@@ -125,8 +128,8 @@ export class EventFormatter {
     body: Pick<Peer, 'uuid' | 'name'> & { readonly text: string; readonly ageMs: number },
     group: string,
   ): string {
-    const where = `${this.#dim(`(earlier, ${formatAge(body.ageMs)} ago)`)} [${clean(group)}]`
-    const show = (line: string) => this.#named(clean(line))
+    const where = `${this.#dim(`(earlier, ${formatAge(body.ageMs)} ago)`)} [${sanitize(group)}]`
+    const show = (line: string) => this.#named(sanitize(line))
     return messageLines(body.text, { where, name: this.nameOf(body), show })
   }
 
@@ -137,7 +140,7 @@ export class EventFormatter {
 
   /** The name of a peer, with digits of its uuid if another node has a similar name. */
   nameOf({ uuid, name }: Pick<Peer, 'uuid' | 'name'>): string {
-    const shown = clean(name, NAME_LENGTH_MAX)
+    const shown = sanitize(name, NAME_LENGTH_MAX)
     const appearance = this.#appearanceOf(name)
     const isLike = (other: string) => other === name || this.#appearanceOf(other) === appearance
     // A name that already ends in `#` and six digits also gets a suffix, so that a peer cannot imitate another one.
@@ -163,7 +166,7 @@ export class EventFormatter {
   #appearanceOf(name: string): string {
     let appearance = this.#appearances.get(name)
     if (appearance === undefined) {
-      const seen = clean(name, NAME_LENGTH_MAX).replaceAll(/\p{Cf}/gu, '')
+      const seen = sanitize(name, NAME_LENGTH_MAX).replaceAll(/\p{Cf}/gu, '')
       appearance = seen.replaceAll(/\s+/g, ' ').trim().normalize()
       if (this.#appearances.size >= APPEARANCES_MAX) this.#appearances.clear()
       this.#appearances.set(name, appearance)
@@ -177,11 +180,11 @@ export class EventFormatter {
     rooms: readonly RoomSummary[],
     { isAway = false }: { readonly isAway?: boolean } = {},
   ): Prompt {
-    const name = group === undefined ? '(no group)' : clean(group, NAME_LENGTH_MAX)
+    const name = group === undefined ? '(no group)' : sanitize(group, NAME_LENGTH_MAX)
     const here = isAway ? `${name} [away]` : name
     const unread = rooms.filter((room) => room.unreadCount > 0)
     const counts = unread.slice(0, PROMPT_ROOMS_MAX).map((room) => ({
-      text: `${clean(room.group, PROMPT_NAME_LENGTH_MAX)} ${room.unreadCount}${room.named ? '!' : ''}`,
+      text: `${sanitize(room.group, PROMPT_NAME_LENGTH_MAX)} ${room.unreadCount}${room.named ? '!' : ''}`,
       named: room.named,
     }))
     const more = unread.length > counts.length ? [`+${unread.length - counts.length}`] : []
@@ -198,7 +201,7 @@ export class EventFormatter {
   #message(peer: Peer, where: string, content: readonly Uint8Array[]): string {
     const name = this.#colours.paint(personOf(peer), this.nameOf(peer))
     const body = beginningOf(content)
-    return messageLines(body, { where, name, show: (line) => this.#named(clean(line)) })
+    return messageLines(body, { where, name, show: (line) => this.#named(sanitize(line)) })
   }
 
   #named(line: string): string {
@@ -271,20 +274,20 @@ export function formatAge(ms: number): string {
 
 /** Possible reasons why a node has no peers, each with its remedy. The likeliest comes first. */
 export function hintsOf(evidence: Evidence): string[] {
-  return causesOf(evidence).flatMap((cause) => [clean(cause.seen), remedyOf(cause)])
+  return causesOf(evidence).flatMap((cause) => [sanitize(cause.seen), remedyOf(cause)])
 }
 
 /** A warning and the remedies of its causes. The text already names the likeliest cause. */
 export function warningLines({ text, causes }: WarningEvent): string[] {
   const [likeliest, ...others] = causes
-  const result = [clean(text)]
+  const result = [sanitize(text)]
   if (likeliest !== undefined) result.push(remedyOf(likeliest))
-  for (const cause of others) result.push(clean(cause.seen), remedyOf(cause))
+  for (const cause of others) result.push(sanitize(cause.seen), remedyOf(cause))
   return result
 }
 
 function remedyOf({ remedy }: Finding): string {
-  return `  ${clean(remedy)}`
+  return `  ${sanitize(remedy)}`
 }
 
 function lines(text: string): string[] {
@@ -308,7 +311,7 @@ export function listNames(names: readonly string[]): string {
   return shown.join(', ')
 }
 
-export function counted(count: number, noun: string): string {
+export function pluralize(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`
 }
 
@@ -323,6 +326,6 @@ export function headersOf({ headers }: Peer): string[] {
 /** Formats a live value for one line of output. */
 export function showValue(value: unknown): string {
   if (value === undefined) return 'is gone'
-  if (value instanceof Uint8Array) return counted(value.length, 'byte')
-  return clean(typeof value === 'string' ? value : JSON.stringify(value))
+  if (value instanceof Uint8Array) return pluralize(value.length, 'byte')
+  return sanitize(typeof value === 'string' ? value : JSON.stringify(value))
 }

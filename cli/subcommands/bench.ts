@@ -7,7 +7,7 @@ import {
   formatDuration,
   integer,
   type NodeSettings,
-  parsePatience,
+  parseTimeoutMs,
   type WaitSettings,
   withJson,
   withMetrics,
@@ -18,9 +18,9 @@ import {
 import { comparePeers } from '../shared/order.ts'
 import { peersMatching, withPeer } from '../shared/peer-flags.ts'
 import { ARGUMENTS, type Subcommand, withChoice } from '../shared/subcommand.ts'
-import type { Surroundings } from '../shared/surroundings.ts'
+import type { ProcessIo } from '../shared/surroundings.ts'
 import { type Visit, visit } from '../shared/visit.ts'
-import { clean } from '../terminal/controls.ts'
+import { sanitize } from '../terminal/controls.ts'
 import { tableOf } from '../terminal/table.ts'
 
 /** The flags of `lyre bench`. */
@@ -59,7 +59,7 @@ export function declare(subcommand: Subcommand): void {
     .option(
       '--duration <duration>',
       `time for each figure (default ${formatDuration(DURATION_MS)})`,
-      parsePatience,
+      parseTimeoutMs,
     )
   withWait(subcommand, 'how long to look for the peer', { ms: WAIT_MS })
   withChoice(subcommand, ['serve'], [ARGUMENTS, 'peer'])
@@ -77,19 +77,15 @@ Examples:
   lyre bench --peer kitchen
   lyre bench --size "20,1024" --duration 500ms --json`,
   )
-  subcommand.performs(bench)
+  subcommand.setAction(bench)
 }
 
-function bench(
-  settings: BenchSettings,
-  surroundings: Surroundings,
-  word: string | undefined,
-): Promise<number> {
+function bench(settings: BenchSettings, io: ProcessIo, word: string | undefined): Promise<number> {
   const to = word ?? settings.peer
   if (settings.serve && to !== undefined) {
     throw new UsageError(`--serve answers all nodes: leave out ${to}`)
   }
-  return visit({ ...settings, group: [] }, surroundings, (visit) =>
+  return visit({ ...settings, group: [] }, io, (visit) =>
     settings.serve ? serve(visit) : measure(visit, to, settings),
   )
 }
@@ -105,7 +101,7 @@ interface Count {
   bytes: number
 }
 
-async function serve({ lyre, signal, say, tell }: Visit): Promise<number> {
+async function serve({ lyre, signal, print, printJson }: Visit): Promise<number> {
   const counts = new Map<string, Count>()
   lyre.join(GROUP)
   lyre.on('whisper', ({ peer, content }) => {
@@ -130,11 +126,13 @@ async function serve({ lyre, signal, say, tell }: Visit): Promise<number> {
     }
   })
   lyre.on('exit', ({ peer }) => counts.delete(peer.uuid))
-  lyre.on('enter', ({ peer }) => say(`${clean(peer.name)} enters, from ${clean(peer.endpoint)}`))
+  lyre.on('enter', ({ peer }) =>
+    print(`${sanitize(peer.name)} enters, from ${sanitize(peer.endpoint)}`),
+  )
   await lyre.start({ signal })
   const { uuid, name, endpoint, headers } = lyre
-  tell({ event: 'start', time: Date.now(), uuid, name, endpoint, headers })
-  say(`${clean(name)} answers at ${endpoint}; run lyre bench on another machine`)
+  printJson({ event: 'start', time: Date.now(), uuid, name, endpoint, headers })
+  print(`${sanitize(name)} answers at ${endpoint}; run lyre bench on another machine`)
   await new Promise((resolve) => signal.addEventListener('abort', resolve))
   return 0
 }
@@ -166,15 +164,17 @@ async function measure(
   to: string | undefined,
   { size: sizes = SIZES, duration = DURATION_MS, wait }: BenchSettings,
 ): Promise<number> {
-  const { lyre, signal, say, tell, complain } = visit
+  const { lyre, signal, print, printJson, printError } = visit
   await lyre.start({ signal })
   const peer = await findServer(visit, { to, timeoutMs: wait }).catch((error: unknown) => {
     if (!(error instanceof TimeoutError)) throw error
-    const [who, where] = to === undefined ? ['anybody', 'another'] : [clean(to), 'that']
-    complain(`no answer from ${who}; run lyre bench --serve on ${where} machine`)
+    const [who, where] = to === undefined ? ['anybody', 'another'] : [sanitize(to), 'that']
+    printError(`no answer from ${who}; run lyre bench --serve on ${where} machine`)
   })
   if (peer === undefined) return 1
-  say(`against ${clean(peer.name)} at ${clean(peer.endpoint)}, ${duration} ms for each figure`)
+  print(
+    `against ${sanitize(peer.name)} at ${sanitize(peer.endpoint)}, ${duration} ms for each figure`,
+  )
   const connection = new BenchConnection(lyre, peer, signal)
   const results: Result[] = []
   for (const size of sizes) {
@@ -183,9 +183,9 @@ async function measure(
     const oneWay = await measureOneWay(connection, amount)
     const result = { size, roundTrip, oneWay }
     results.push(result)
-    tell({ event: 'result', time: Date.now(), uuid: peer.uuid, name: peer.name, ...result })
+    printJson({ event: 'result', time: Date.now(), uuid: peer.uuid, name: peer.name, ...result })
   }
-  say(tableOf(HEADS, results.map(cellsOf), { right: [0, 1, 2, 3, 4, 5] }))
+  print(tableOf(HEADS, results.map(cellsOf), { right: [0, 1, 2, 3, 4, 5] }))
   return 0
 }
 
@@ -201,7 +201,7 @@ async function findServer(
   }
   const [peer, ...others] = await find({ timeoutMs, poll, group: GROUP })
   if (others.length === 0) return peer as Peer
-  const all = [peer as Peer, ...others].map(({ name, uuid }) => `${clean(name)} (${uuid})`)
+  const all = [peer as Peer, ...others].map(({ name, uuid }) => `${sanitize(name)} (${uuid})`)
   throw new UsageError(`several peers answer; use the uuid of one: ${all.join(', ')}`)
 }
 
@@ -221,14 +221,15 @@ class BenchConnection {
       if (from.uuid === peer.uuid) this.#answer?.(content[1] ?? new Uint8Array())
     })
     lyre.on('exit', ({ peer: from, cause }) => {
-      if (from.uuid === peer.uuid) this.#fail?.(new Error(`${clean(peer.name)} has left: ${cause}`))
+      if (from.uuid === peer.uuid)
+        this.#fail?.(new Error(`${sanitize(peer.name)} has left: ${cause}`))
     })
     signal.addEventListener('abort', () => this.#fail?.(signal.reason))
   }
 
   send(word: string, payload: Uint8Array): void {
     if (this.#lyre.whisper(this.#peer, [word, payload]) > 0) return
-    throw new Error(`${clean(this.#peer.name)} has left`)
+    throw new Error(`${sanitize(this.#peer.name)} has left`)
   }
 
   /** Sends a command, and waits for the answer. */

@@ -26,7 +26,7 @@ import {
   formatDuration,
   type NodeSettings,
   parsePath,
-  parsePatience,
+  parseTimeoutMs,
   SCAN_WAIT_MS,
   withJson,
   withName,
@@ -36,10 +36,10 @@ import { type JsonLimitSettings, limitsOf, withJsonLimit } from '../shared/json-
 import { describeMissing } from '../shared/missing.ts'
 import { findPeer, withPeer } from '../shared/peer-flags.ts'
 import { type Subcommand, withChoice } from '../shared/subcommand.ts'
-import type { Surroundings } from '../shared/surroundings.ts'
+import type { ProcessIo } from '../shared/surroundings.ts'
 import { unlessAborted, type Visit, visit } from '../shared/visit.ts'
 import { showValue } from '../shared/words.ts'
-import { clean } from '../terminal/controls.ts'
+import { sanitize } from '../terminal/controls.ts'
 import { decodeStream } from '../terminal/decoding.ts'
 import { withoutBom } from '../terminal/lines.ts'
 
@@ -89,7 +89,7 @@ export function declare(subcommand: Subcommand): void {
     .option(
       '--timeout <duration>',
       `how long to wait for the answer (default ${formatDuration(TIMEOUT_MS)})`,
-      parsePatience,
+      parseTimeoutMs,
     )
   withJsonLimit(subcommand, 'the arguments or the result')
   withNetwork(withJson(withName(subcommand))).addHelpText(
@@ -108,12 +108,12 @@ Examples:
   lyre call printer.print "a string" 2
   lyre call printer.print --args job.json`,
   )
-  subcommand.performs(callMethod)
+  subcommand.setAction(callMethod)
 }
 
 async function callMethod(
   settings: CallSettings,
-  surroundings: Surroundings,
+  io: ProcessIo,
   target: string,
   words: readonly string[],
 ): Promise<number> {
@@ -127,23 +127,23 @@ async function callMethod(
   const { args: file, jsonBytesMax = JSON_BYTES_MAX } = settings
   const args =
     file === undefined
-      ? parseWords(words, jsonBytesMax, surroundings)
-      : await readArguments(file, jsonBytesMax, surroundings)
-  if (args === undefined) return Number(surroundings.signal.reason)
-  return visit({ ...settings, options: limitsOf(settings) }, surroundings, async (visit) => {
+      ? parseWords(words, jsonBytesMax, io)
+      : await readArguments(file, jsonBytesMax, io)
+  if (args === undefined) return Number(io.signal.reason)
+  return visit({ ...settings, options: limitsOf(settings) }, io, async (visit) => {
     const { lyre, signal } = visit
     const { timeout: timeoutMs = TIMEOUT_MS } = settings
     const findMs = settings.scan ? SCAN_WAIT_MS : FIND_MS
     const request = { service, method, args, options: { timeoutMs, findMs, signal } }
-    const { errors } = surroundings
-    const print = printer(visit, settings, 'isTTY' in errors && errors.isTTY === true)
+    const { errors } = io
+    const printResult = printer(visit, settings, 'isTTY' in errors && errors.isTTY === true)
     // The first call of servers() makes the node track the services of its peers.
     servers(lyre)
     await lyre.start({ signal })
     try {
-      if (settings.all) return await callAll(visit, settings, request, print)
-      if (settings.peer === undefined) await callAny(visit, request, print)
-      else await callOne(visit, request, await findPeer(visit, settings.peer, findMs), print)
+      if (settings.all) return await callAll(visit, settings, request, printResult)
+      if (settings.peer === undefined) await callAny(visit, request, printResult)
+      else await callOne(visit, request, await findPeer(visit, settings.peer, findMs), printResult)
       return 0
     } catch (error) {
       if (!(error instanceof CallError || error instanceof TimeoutError)) throw error
@@ -154,7 +154,7 @@ async function callMethod(
 }
 
 /** Tries the servers in turn until one accepts the call. The command picks the peer itself, because a result does not name its sender. */
-async function callAny(visit: Visit, request: Request, print: Print): Promise<void> {
+async function callAny(visit: Visit, request: Request, printResult: Print): Promise<void> {
   const { network } = visit
   const { findMs, timeoutMs } = request.options
   const endAt = network.now + Math.min(findMs, timeoutMs)
@@ -167,7 +167,7 @@ async function callAny(visit: Visit, request: Request, print: Print): Promise<vo
     try {
       // If no peer was found, call anyway, so that the library reports the reason.
       const options = { ...request.options, findMs: 0 }
-      return await callOne(visit, { ...request, options }, peer, print)
+      return await callOne(visit, { ...request, options }, peer, printResult)
     } catch (error) {
       if (peer === undefined || !isRefusal(error, peer)) throw error
       refusals.set(peer.uuid, error)
@@ -188,11 +188,11 @@ async function callOne(
   { lyre, output }: Visit,
   { service, method, args, options }: Request,
   peer: Peer | undefined,
-  print: Print,
+  printResult: Print,
 ): Promise<void> {
   const remote = use(lyre, defineService(service), { ...options, peer })
   for await (const value of methodOf(remote, method)(...args)) {
-    print(value, peer)
+    printResult(value, peer)
     await output.ready()
   }
 }
@@ -222,14 +222,18 @@ async function findServer(
 }
 
 /** @param isTerminal whether a person reads standard error. */
-function printer({ say, tell, warn }: Visit, settings: CallSettings, isTerminal: boolean): Print {
+function printer(
+  { print, printJson, warn }: Visit,
+  settings: CallSettings,
+  isTerminal: boolean,
+): Print {
   let isUnnamed = isTerminal && !settings.all
   return (value, peer) => {
-    const name = clean(peer?.name ?? '')
+    const name = sanitize(peer?.name ?? '')
     if (isUnnamed && peer !== undefined) warn(`${name} answered`)
     isUnnamed = false
-    if (settings.json) tell({ reply: 'value', value: valueToJson(value), ...fieldsOf(peer) })
-    else say(settings.all ? `${name}  ${showResult(value)}` : showResult(value))
+    if (settings.json) printJson({ reply: 'value', value: valueToJson(value), ...fieldsOf(peer) })
+    else print(settings.all ? `${name}  ${showResult(value)}` : showResult(value))
   }
 }
 
@@ -238,7 +242,7 @@ async function callAll(
   visit: Visit,
   settings: CallSettings,
   request: Request,
-  print: Print,
+  printResult: Print,
 ): Promise<number> {
   const { lyre, signal, output, warn } = visit
   const { service, method, args, options } = request
@@ -252,14 +256,14 @@ async function callAll(
     if (error !== undefined) {
       reportFailure(visit, settings, error, peer)
       code = 1
-    } else print(value, peer)
+    } else printResult(value, peer)
     await output.ready()
   }
   return code
 }
 
 function reportFailure(
-  { complain }: Visit,
+  { printError }: Visit,
   { json, all: isAll }: CallSettings,
   error: Error,
   peer: Pick<Peer, 'uuid' | 'name'> | undefined,
@@ -267,7 +271,7 @@ function reportFailure(
   // Use the handler's own message in JSON, because programs compare it.
   const why = json && error instanceof CallError ? error.reason : error.message
   const isUnnamed = isAll && !json && peer !== undefined && !why.includes(peer.name)
-  complain(clean(isUnnamed ? `${peer.name}: ${why}` : why), undefined, fieldsOf(peer))
+  printError(sanitize(isUnnamed ? `${peer.name}: ${why}` : why), undefined, fieldsOf(peer))
 }
 
 /** The fields of a JSON line that name a peer. */
@@ -278,7 +282,7 @@ function fieldsOf(peer: Pick<Peer, 'uuid' | 'name'> | undefined): JsonLine {
 function parseWords(
   words: readonly string[],
   jsonBytesMax: number,
-  { errors }: Surroundings,
+  { errors }: ProcessIo,
 ): unknown[] {
   return words.map((word, index) => {
     const { value, warning } = parseData(word, jsonBytesMax)
@@ -291,7 +295,7 @@ function parseWords(
 async function readArguments(
   file: string,
   jsonBytesMax: number,
-  { input, signal }: Surroundings,
+  { input, signal }: ProcessIo,
 ): Promise<unknown[] | undefined> {
   const bytesMax = Math.max(LINE_BYTES_MAX, jsonBytesMax)
   const json = new GrowingBytes()
@@ -307,7 +311,7 @@ async function readArguments(
     // Print only the error code: the system's message repeats the path, which may be a secret passed by mistake.
     const { message, syscall, code } = error as NodeJS.ErrnoException
     const why = error instanceof SyntaxError ? `it is not JSON: ${message}` : message
-    throw new UsageError(`the file of --args cannot be read: ${syscall ? code : clean(why)}`)
+    throw new UsageError(`the file of --args cannot be read: ${syscall ? code : sanitize(why)}`)
   }
 }
 

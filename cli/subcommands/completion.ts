@@ -45,7 +45,7 @@ Examples:
   eval "$(lyre completion zsh)"                  # in ~/.zshrc, after compinit
   lyre completion fish > ~/.config/fish/completions/lyre.fish`,
     )
-    .performs((_, { output }, shell: Shell) => {
+    .setAction((_, { output }, shell: Shell) => {
       output.write(completionOf(subcommand.parent as Command, shell))
       return 0
     })

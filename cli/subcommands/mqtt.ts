@@ -16,18 +16,18 @@ import {
   listed,
   type NodeSettings,
   parsePath,
-  parsePatience,
   parseText,
+  parseTimeoutMs,
   withJson,
   withMetrics,
   withName,
   withNetwork,
 } from '../shared/flags.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
-import type { Surroundings } from '../shared/surroundings.ts'
+import type { ProcessIo } from '../shared/surroundings.ts'
 import { OWN_WARNINGS, type Visit, visit } from '../shared/visit.ts'
-import { counted, warningLines } from '../shared/words.ts'
-import { clean } from '../terminal/controls.ts'
+import { pluralize, warningLines } from '../shared/words.ts'
+import { sanitize } from '../terminal/controls.ts'
 
 /** The flags of `lyre mqtt`. */
 interface MqttSettings extends NodeSettings {
@@ -126,17 +126,17 @@ Examples:
     if (subcommand.getOptionValueSource('password') !== 'cli') return
     subcommand.error('error: others can see flags. Put the password into LYRE_MQTT_PASSWORD.')
   })
-  subcommand.performs(mqtt)
+  subcommand.setAction(mqtt)
 }
 
 function parseTimeout(text: string): number {
-  return text === 'never' ? Number.POSITIVE_INFINITY : parsePatience(text)
+  return text === 'never' ? Number.POSITIVE_INFINITY : parseTimeoutMs(text)
 }
 
-function mqtt(settings: MqttSettings, surroundings: Surroundings, url: string): Promise<number> {
+function mqtt(settings: MqttSettings, io: ProcessIo, url: string): Promise<number> {
   const broker = brokerOf(settings, url)
   // The bridge joins its groups and subscribes to its values by itself.
-  return visit({ ...settings, group: [], options: { want: [] } }, surroundings, (visit) => {
+  return visit({ ...settings, group: [], options: { want: [] } }, io, (visit) => {
     const options = { ...broker, signal: visit.signal }
     if (settings.forget !== undefined) return forget(visit, settings.forget, options)
     return bridge(visit, { ...options, ...crossingOf(settings) })
@@ -189,21 +189,21 @@ function readPem(flag: string, path: string | undefined): string | undefined {
 }
 
 async function bridge(visit: Visit, options: MqttBridgeOptions): Promise<number> {
-  const { lyre, signal, say, tell, warn } = visit
+  const { lyre, signal, print, printJson, warn } = visit
   const { site } = options
   lyre.on('warning', (warning) => {
     const { code, text, afterGoodbye } = warning
     if (afterGoodbye) return
     if (!OWN_WARNINGS.includes(code)) warn(warningLines(warning).join('\n'))
-    tell({ event: 'warning', time: Date.now(), code, text })
+    printJson({ event: 'warning', time: Date.now(), code, text })
   })
   const onState = (state: MqttBridgeState) => {
-    say(describeState(clean(site), state))
-    tell({ event: 'bridge', time: Date.now(), site, state })
+    print(describeState(sanitize(site), state))
+    printJson({ event: 'bridge', time: Date.now(), site, state })
   }
   await lyre.start({ signal })
   const { uuid, name, endpoint } = lyre
-  tell({ event: 'start', time: Date.now(), uuid, name, endpoint, site })
+  printJson({ event: 'start', time: Date.now(), uuid, name, endpoint, site })
   try {
     const running = await bridgeMqtt(lyre, { ...options, onState })
     if (!signal.aborted) await once(signal, 'abort')
@@ -225,14 +225,14 @@ function describeState(site: string, state: MqttBridgeState): string {
 }
 
 async function forget(visit: Visit, node: string, options: MqttBrokerOptions): Promise<number> {
-  const { lyre, say, tell, complain } = visit
+  const { lyre, print, printJson, printError } = visit
   const { site } = options
   const topics = await forgetMqttNode(lyre, node, options)
   if (topics === 0) {
-    complain(`the broker has nothing of ${clean(node)} at the site ${clean(site)}`, [])
+    printError(`the broker has nothing of ${sanitize(node)} at the site ${sanitize(site)}`, [])
     return 1
   }
-  say(`${clean(node)} is forgotten: deleted ${counted(topics, 'topic')}`)
-  tell({ reply: 'forget', site, node, topics })
+  print(`${sanitize(node)} is forgotten: deleted ${pluralize(topics, 'topic')}`)
+  printJson({ reply: 'forget', site, node, topics })
   return 0
 }

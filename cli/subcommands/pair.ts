@@ -41,9 +41,9 @@ import { sorted } from '../shared/order.ts'
 import { withPeer } from '../shared/peer-flags.ts'
 import { defaultName } from '../shared/person.ts'
 import { NodeFlag, repeated, type Subcommand } from '../shared/subcommand.ts'
-import type { Surroundings } from '../shared/surroundings.ts'
+import type { ProcessIo } from '../shared/surroundings.ts'
 import { perform, type VisitHooks } from '../shared/visit.ts'
-import { clean, control } from '../terminal/controls.ts'
+import { control, sanitize } from '../terminal/controls.ts'
 import { Questions } from '../terminal/questions.ts'
 import { visitDevices } from './devices/change.ts'
 import { type ListSettings, withDescription, withDeviceKey } from './devices/flags.ts'
@@ -128,13 +128,13 @@ Examples:
   lyre pair --join
   lyre pair --join --peer heron-violin --key /etc/lyre/network.key`,
   )
-  subcommand.performs(pair)
+  subcommand.setAction(pair)
 }
 
-async function pair(settings: PairSettings, surroundings: Surroundings): Promise<number> {
+async function pair(settings: PairSettings, io: ProcessIo): Promise<number> {
   const { join, peer, from, replace, invitation, as } = settings
   // Without --join the key is only read, so it may be the key's text from a variable instead of a path.
-  const key = (join ? undefined : settings.key) ?? keyFileOf(settings, surroundings)
+  const key = (join ? undefined : settings.key) ?? keyFileOf(settings, io)
   if (!join && peer !== undefined) {
     throw new UsageError(`${from === undefined ? '--peer' : '--from'} goes with --join`)
   }
@@ -148,16 +148,16 @@ async function pair(settings: PairSettings, surroundings: Surroundings): Promise
         : `the invitation says what its machines become: give --${described} to ${ownCommand()} devices invite`,
     )
   }
-  const visitor = (): ListSettings => visitorOf({ ...settings, key }, surroundings)
+  const visitor = (): ListSettings => visitorOf({ ...settings, key }, io)
   if (!join && (as ?? invitation) !== undefined && hasDeviceFile({ ...settings, key })) {
     // Sync the device list first, because other owners may have used a name or revoked a key.
-    const code = await visitDevices(visitor(), surroundings, async () => 0)
+    const code = await visitDevices(visitor(), io, async () => 0)
     if (code !== 0) return code
   }
-  const code = await perform(settings, surroundings, async (context) => {
+  const code = await perform(settings, io, async (context) => {
     try {
       if (invitation === undefined)
-        return await (join ? receive : offer)({ ...settings, key }, context, surroundings)
+        return await (join ? receive : offer)({ ...settings, key }, context, io)
       const { deviceKey, wait, name } = settings
       const options = { networkKey: key, deviceKey, signal: context.signal, ...networkOf(settings) }
       return await (join
@@ -165,25 +165,25 @@ async function pair(settings: PairSettings, surroundings: Surroundings): Promise
         : serveInvitation(invitation, { ...options, forMs: wait }, context))
     } catch (error) {
       if (!(error instanceof PairingError || error instanceof TimeoutError)) throw error
-      context.complain(error.message)
+      context.printError(error.message)
       if (join && !settings.scan && error instanceof TimeoutError) {
-        context.complain('if the access point drops broadcasts, add --scan')
+        context.printError('if the access point drops broadcasts, add --scan')
       }
       return 1
     }
   })
   if (code !== 0 || as === undefined || !replace) return code
   const json = settings.json && { json: settings.json }
-  return finishReplacement({ ...visitor(), ...json }, surroundings, as)
+  return finishReplacement({ ...visitor(), ...json }, io, as)
 }
 
 type Found = PairSettings & { readonly key: string }
 
 /** The flags for a node in the network of the devices. */
-function visitorOf(settings: Found, surroundings: Surroundings): ListSettings {
+function visitorOf(settings: Found, io: ProcessIo): ListSettings {
   const { key, deviceKey, interface: wanted, scan } = settings
   // Here --port is the port of the pairing, and not that of the network.
-  const text = readVariable(surroundings.variables ?? {}, TEXT_OPTIONS.port.variable)
+  const text = readVariable(io.variables ?? {}, TEXT_OPTIONS.port.variable)
   const port = text === undefined ? undefined : parsePort(text)
   return { key, deviceKey, interface: wanted, scan, port, wait: CATCH_UP_MS } as ListSettings
 }
@@ -191,8 +191,8 @@ function visitorOf(settings: Found, surroundings: Surroundings): ListSettings {
 /** Shows codes until a machine has joined. */
 async function offer(
   settings: Found,
-  { network, signal, output, say, tell }: VisitHooks,
-  surroundings: Surroundings,
+  { network, signal, output, print, printJson }: VisitHooks,
+  io: ProcessIo,
 ): Promise<number> {
   const { key, wait: forMs = MEMBER_WAIT_MS } = settings
   if (!looksLikeKey(key) && readNetworkKey(key) === undefined) {
@@ -212,7 +212,7 @@ async function offer(
     ...networkOf(settings),
   })
   const { name } = pairing
-  const isLive = !settings.json && (surroundings.output as Partial<WriteStream>).isTTY === true
+  const isLive = !settings.json && (io.output as Partial<WriteStream>).isTTY === true
   let cancel = () => {}
   const show = () => {
     const { code } = pairing
@@ -222,8 +222,8 @@ async function offer(
       output.write(control('\r') + line + control('\x1b[K'))
       cancel = network.schedule(1_000, show)
     } else {
-      say(line)
-      tell({ event: 'code', time: Date.now(), code, name, leftMs })
+      print(line)
+      printJson({ event: 'code', time: Date.now(), code, name, leftMs })
     }
   }
   const endLine = () => {
@@ -231,25 +231,27 @@ async function offer(
     if (isLive) output.write('\n')
   }
   if (as === undefined && hasDeviceFile(settings)) {
-    say('Without --as, the other machine gets only the network key, and does not become a device.')
+    print(
+      'Without --as, the other machine gets only the network key, and does not become a device.',
+    )
   }
-  say('Run lyre pair --join on the other machine, and type this code there.')
-  say(`If it asks which machine shows the code, answer ${name}.`)
+  print('Run lyre pair --join on the other machine, and type this code there.')
+  print(`If it asks which machine shows the code, answer ${name}.`)
   show()
   pairing.on('code', () => {
     endLine()
-    say('That code is no longer valid: a wrong one was typed, or a machine left. The new code is')
+    print('That code is no longer valid: a wrong one was typed, or a machine left. The new code is')
     show()
   })
   const joined = await pairing.done.finally(endLine)
-  const joinedName = clean(joined.name) || 'the other machine'
-  tell({
+  const joinedName = sanitize(joined.name) || 'the other machine'
+  printJson({
     event: 'joined',
     time: Date.now(),
     name: joinedName,
     ...(joined.device && { device: joined.device }),
   })
-  say(
+  print(
     joined.device
       ? `${describeAdmitted(joined.device)} is a device now.`
       : `${joinedName} has the key now.`,
@@ -260,11 +262,11 @@ async function offer(
 /** Asks for the code, and saves the key. */
 async function receive(
   settings: Found,
-  { signal, say, tell }: VisitHooks,
-  surroundings: Surroundings,
+  { signal, print, printJson }: VisitHooks,
+  io: ProcessIo,
 ): Promise<number> {
   const { key: file, replace } = settings
-  const questions = new Questions(surroundings, signal)
+  const questions = new Questions(io, signal)
   const { isThere, formerKey } = inspectKeyFile(file)
   let device: Admitted | undefined
   try {
@@ -273,25 +275,25 @@ async function receive(
       device = admitted
     }
     const { publicKey } = await getKey({ ...settings, formerKey, onAdmitted }, questions, signal)
-    tell({ event: 'paired', time: Date.now(), file, publicKey, ...(device && { device }) })
+    printJson({ event: 'paired', time: Date.now(), file, publicKey, ...(device && { device }) })
   } finally {
     questions.close()
   }
-  if (device !== undefined) say(`This machine is the device ${describeAdmitted(device)} now.`)
+  if (device !== undefined) print(`This machine is the device ${describeAdmitted(device)} now.`)
   else if (hasDeviceFile(settings)) {
-    say(
+    print(
       'This machine keeps its device key. In another network, an owner has to admit it with lyre pair --as NAME.',
     )
   }
-  const isOwn = file === userKeyFile(surroundings.variables)
+  const isOwn = file === userKeyFile(io.variables)
   const shown = hideSecrets(file)
   const use = isOwn
     ? 'All commands use it from now on'
     : `Other commands use it with --key ${shown}`
-  say(`This machine has the key of the network now, in ${shown}. ${use}: try lyre peers.`)
-  say(sealingAdvice(file, surroundings))
+  print(`This machine has the key of the network now, in ${shown}. ${use}: try lyre peers.`)
+  print(sealingAdvice(file, io))
   if (isThere)
-    say('Restart the programs of this machine: until then, they use the keys that they had.')
+    print('Restart the programs of this machine: until then, they use the keys that they had.')
   return 0
 }
 

@@ -21,10 +21,10 @@ import {
   withPeerFilter,
 } from '../shared/peer-flags.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
-import type { Surroundings } from '../shared/surroundings.ts'
+import type { ProcessIo } from '../shared/surroundings.ts'
 import { visit } from '../shared/visit.ts'
 import { headersOf } from '../shared/words.ts'
-import { clean } from '../terminal/controls.ts'
+import { sanitize } from '../terminal/controls.ts'
 import { tableOf } from '../terminal/table.ts'
 
 /** The flags of `lyre peers`. */
@@ -57,16 +57,16 @@ Examples:
   lyre peers --peer pump --count 1
   lyre peers --json | jq -r ".peers[].name"`,
   )
-  subcommand.performs(listPeers)
+  subcommand.setAction(listPeers)
 }
 
-function listPeers(settings: PeersSettings, surroundings: Surroundings): Promise<number> {
+function listPeers(settings: PeersSettings, io: ProcessIo): Promise<number> {
   const { wait, count } = settings
   const timeoutMs = wait ?? (settings.scan ? SCAN_WAIT_MS : COUNT_WAIT_MS)
   const [group] = settings.group ?? []
   // A node can see the members of a group without joining it.
-  return visit({ ...settings, group: [] }, surroundings, async (visit) => {
-    const { lyre, say, tell, warn, complain } = visit
+  return visit({ ...settings, group: [] }, io, async (visit) => {
+    const { lyre, print, printJson, warn, printError } = visit
     await lyre.start({ signal: visit.signal })
     const all = () => (group === undefined ? lyre.peers() : lyre.peersInGroup(group))
     const matching = () => all().filter((peer) => isChosen(peer, settings))
@@ -79,11 +79,12 @@ function listPeers(settings: PeersSettings, surroundings: Surroundings): Promise
     const peers = matching()
       .map((peer) => ({ ...peer, groups: sorted(peer.groups) }))
       .sort(comparePeers)
-    tell({ reply: 'peers', peers, ...completenessOf(synced) })
-    if (peers.length > 0) say(tableOfPeers(peers))
+    printJson({ reply: 'peers', peers, ...completenessOf(synced) })
+    if (peers.length > 0) print(tableOfPeers(peers))
     if (peers.length >= (count ?? 1)) return 0
-    const called = settings.peer === undefined ? '' : ` called ${clean(settings.peer.join(' or '))}`
-    complain(
+    const called =
+      settings.peer === undefined ? '' : ` called ${sanitize(settings.peer.join(' or '))}`
+    printError(
       count === undefined
         ? `no peer${called} answered`
         : `${peers.length} of ${count} peers${called} answered within ${timeoutMs / 1_000} s`,
@@ -104,10 +105,10 @@ function tableOfPeers(peers: readonly Peer[]): string {
 function cellsOf(peer: Peer): string[] {
   const { name, device, uuid, state, endpoint, groups } = peer
   const who = [name, device?.name ?? '-', device?.roles.join(', ') || '-'].map((cell) =>
-    clean(cell, CELL_LENGTH_MAX),
+    sanitize(cell, CELL_LENGTH_MAX),
   )
   const shown = [groups.join(', '), headersOf(peer).join(', ')].map((cell) =>
-    clean(cell, CELL_LENGTH_MAX),
+    sanitize(cell, CELL_LENGTH_MAX),
   )
-  return [...who, uuid, state, clean(endpoint), ...shown]
+  return [...who, uuid, state, sanitize(endpoint), ...shown]
 }

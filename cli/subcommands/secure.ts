@@ -12,7 +12,7 @@ import { ownCommand, withJson } from '../shared/flags.ts'
 import { KEY_FLAG, withKeyFile } from '../shared/key-flags.ts'
 import { keyFileOf, sealingAdvice } from '../shared/key-use.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
-import type { Surroundings } from '../shared/surroundings.ts'
+import type { ProcessIo } from '../shared/surroundings.ts'
 import { perform } from '../shared/visit.ts'
 
 /** The flags of `lyre secure`. */
@@ -48,37 +48,37 @@ Examples:
   lyre pair --join
   lyre secure rotate --now`,
   )
-  subcommand.performs(secure)
+  subcommand.setAction(secure)
   const rotate = subcommand
     .command('rotate')
     .description('replace the key; machines that stay have to be paired again')
     .option('--now', `end the old key at once, and not after ${FORMER_DAYS} days`) as Subcommand
   withKeyFile(withJson(rotate), KEY_FLAG)
-  rotate.performs(replace)
+  rotate.setAction(replace)
 }
 
-function secure(settings: SecureSettings, surroundings: Surroundings): Promise<number> {
-  return perform(settings, surroundings, async ({ say, tell }) => {
-    const file = keyFileOf(settings, surroundings)
+function secure(settings: SecureSettings, io: ProcessIo): Promise<number> {
+  return perform(settings, io, async ({ print, printJson }) => {
+    const file = keyFileOf(settings, io)
     const there = readNetworkKey(file)
     const key = there ?? (await createNetworkKey())
     if (there === undefined) saveNetworkKey(file, key)
-    tell({ reply: 'secure', file, publicKey: key.publicKey, isNew: there === undefined })
+    printJson({ reply: 'secure', file, publicKey: key.publicKey, isNew: there === undefined })
     const lyre = ownCommand()
-    say(
+    print(
       there === undefined
         ? `Your network is sealed now. Its key is in ${hideSecrets(file)}.`
         : `Your network is sealed already, with the key in ${hideSecrets(file)}.`,
     )
-    say(sealingAdvice(file, surroundings))
-    say(`Let another machine in: ${lyre} pair here, and ${lyre} pair --join there.`)
+    print(sealingAdvice(file, io))
+    print(`Let another machine in: ${lyre} pair here, and ${lyre} pair --join there.`)
     return 0
   })
 }
 
-function replace(settings: RotateSettings, surroundings: Surroundings): Promise<number> {
-  return perform(settings, surroundings, async ({ say, tell }) => {
-    const file = keyFileOf(settings, surroundings)
+function replace(settings: RotateSettings, io: ProcessIo): Promise<number> {
+  return perform(settings, io, async ({ print, printJson }) => {
+    const file = keyFileOf(settings, io)
     const former = readNetworkKey(file)
     if (former === undefined) {
       throw new UsageError(`there is no key in ${file}: create one with ${ownCommand()} secure`)
@@ -86,11 +86,11 @@ function replace(settings: RotateSettings, surroundings: Surroundings): Promise<
     const days = settings.now ? 0 : FORMER_DAYS
     const key = await replaceNetworkKey(former, { acceptFormerMs: days * DAY_MS })
     saveNetworkKey(file, key)
-    tell({ reply: 'rotate', file, publicKey: key.publicKey, formerDays: days })
-    say(
+    printJson({ reply: 'rotate', file, publicKey: key.publicKey, formerDays: days })
+    print(
       `There is a new key in ${hideSecrets(file)}. Restart the programs of this machine that use it.`,
     )
-    say(
+    print(
       settings.now
         ? 'Restarted programs do not accept the old key any more. Pair the machines that stay.'
         : `They accept the old key for ${days} days. Until then, pair the machines that stay.`,

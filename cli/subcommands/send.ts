@@ -26,11 +26,11 @@ import { comparePeers, sorted } from '../shared/order.ts'
 import { findPeer, withPeer } from '../shared/peer-flags.ts'
 import { defaultName } from '../shared/person.ts'
 import { type Subcommand, withChoice } from '../shared/subcommand.ts'
-import type { Surroundings } from '../shared/surroundings.ts'
+import type { ProcessIo } from '../shared/surroundings.ts'
 import { type Visit, visit } from '../shared/visit.ts'
 import { isVisitor } from '../shared/visitors.ts'
 import { listNames } from '../shared/words.ts'
-import { clean } from '../terminal/controls.ts'
+import { sanitize } from '../terminal/controls.ts'
 
 /** The flags of `lyre send`. */
 interface SendSettings extends NodeSettings, WaitSettings {
@@ -70,12 +70,12 @@ Examples:
   lyre send --group CHAT --count 3 good morning
   hostname | lyre send --group OPS -`,
   )
-  subcommand.performs(send)
+  subcommand.setAction(send)
 }
 
 async function send(
   settings: SendSettings,
-  surroundings: Surroundings,
+  io: ProcessIo,
   words: readonly string[],
 ): Promise<number> {
   const { peer: to, group: groups = [], count = 1 } = settings
@@ -96,11 +96,11 @@ async function send(
     throw new UsageError('the message is missing; - reads it from standard input')
   }
   const isInput = words.length === 1 && words[0] === '-'
-  const content = isInput ? await readInput(surroundings) : words.join(' ')
+  const content = isInput ? await readInput(io) : words.join(' ')
   // A node need not be in a group to send to it.
   const { name = defaultName() } = settings
-  return visit({ ...settings, name, group: [] }, surroundings, async (visit) => {
-    const { lyre, tell, say, warn, complain } = visit
+  return visit({ ...settings, name, group: [] }, io, async (visit) => {
+    const { lyre, printJson, print, warn, printError } = visit
     await lyre.start({ signal: visit.signal })
     const { peers, ...synced } = await recipients(visit, settings)
     if (peers.length < count) return 1
@@ -112,25 +112,25 @@ async function send(
       visit,
       sent.count === 0 ? [] : members,
     )
-    tell({ ...sent, confirmed, lost, ...(group !== undefined && completenessOf(synced)) })
+    printJson({ ...sent, confirmed, lost, ...(group !== undefined && completenessOf(synced)) })
     if (!synced.isComplete && synced.missing.length === 0) warn(describeMissing(synced))
-    const names = peers.map(({ name, uuid }) => clean(name) || uuid).join(', ')
+    const names = peers.map(({ name, uuid }) => sanitize(name) || uuid).join(', ')
     if (sent.count < peers.length || lost > 0 || missing) {
-      complain(`${confirmed} of ${peers.length} recipients confirmed the message: ${names}`)
+      printError(`${confirmed} of ${peers.length} recipients confirmed the message: ${names}`)
       return leftOut(visit, synced, 1)
     }
     const open = sent.count - confirmed
-    if (open === 0) say(`${names} ${peers.length === 1 ? 'has' : 'have'} read it`)
-    else say(`sent to ${names}; ${open} of ${sent.count} do not confirm messages`)
+    if (open === 0) print(`${names} ${peers.length === 1 ? 'has' : 'have'} read it`)
+    else print(`sent to ${names}; ${open} of ${sent.count} do not confirm messages`)
     return leftOut(visit, synced, 0)
   })
 }
 
 /** Names the members that did not get the message. @returns `code` if there are none, or else 1. */
-function leftOut({ complain }: Visit, { missing }: Synced, code: number): number {
+function leftOut({ printError }: Visit, { missing }: Synced, code: number): number {
   if (missing.length === 0) return code
-  const names = clean(listNames(sorted(missing.map(({ name }) => name))))
-  complain(`the message was not sent to ${names}, which cannot be reached`)
+  const names = sanitize(listNames(sorted(missing.map(({ name }) => name))))
+  printError(`the message was not sent to ${names}, which cannot be reached`)
   return 1
 }
 
@@ -139,13 +139,13 @@ async function recipients(
   visit: Visit,
   { peer, group = [], count = 1, wait }: SendSettings,
 ): Promise<Synced & { readonly peers: readonly Peer[] }> {
-  const { lyre, search, warn, complain } = visit
+  const { lyre, search, warn, printError } = visit
   if (peer !== undefined) {
     const peers = await findPeer(visit, peer, wait).then(
       (found) => [found],
       (error: unknown) => {
         if (!(error instanceof TimeoutError)) throw error
-        complain(error.message)
+        printError(error.message)
         return []
       },
     )
@@ -164,7 +164,7 @@ async function recipients(
   })
   if (found === undefined) {
     if (!synced.isComplete) warn(describeMissing(synced))
-    complain(`group ${clean(groupName)} has ${fitting().length} of ${count} peers`)
+    printError(`group ${sanitize(groupName)} has ${fitting().length} of ${count} peers`)
     return { peers: [], ...synced }
   }
   // A slow but connected member is not missing: it gets the message, and its confirmation decides the result.
@@ -238,7 +238,7 @@ function isOwed({ waiting, backlogBytes, confirms }: Diagnostics['peers'][number
 }
 
 /** Reads standard input to its end, or until a signal arrives. */
-async function readInput({ input, signal }: Surroundings): Promise<Uint8Array> {
+async function readInput({ input, signal }: ProcessIo): Promise<Uint8Array> {
   const parts: Uint8Array[] = []
   let bytes = 0
   const leave = () => input.destroy()

@@ -19,9 +19,9 @@ import {
   withPeerFilter,
 } from '../shared/peer-flags.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
-import type { Surroundings } from '../shared/surroundings.ts'
+import type { ProcessIo } from '../shared/surroundings.ts'
 import { visit } from '../shared/visit.ts'
-import { clean } from '../terminal/controls.ts'
+import { sanitize } from '../terminal/controls.ts'
 import { tableOf } from '../terminal/table.ts'
 
 /** The flags of `lyre services`. */
@@ -47,21 +47,21 @@ Examples:
   lyre services --peer kitchen
   lyre services --json | jq -r ".servers[].name"`,
   )
-  subcommand.performs(listServices)
+  subcommand.setAction(listServices)
 }
 
-function listServices(settings: ServicesSettings, surroundings: Surroundings): Promise<number> {
-  return visit(settings, surroundings, async (visit) => {
-    const { lyre, say, tell } = visit
+function listServices(settings: ServicesSettings, io: ProcessIo): Promise<number> {
+  return visit(settings, io, async (visit) => {
+    const { lyre, print, printJson } = visit
     await lyre.start({ signal: visit.signal })
     const answer = await visit.gather((options) => findServers(lyre, options), settings.wait)
     const found = answer.items
       .filter(({ peer }) => isChosen(peer, settings))
       .map(sortServices)
       .sort((one, other) => comparePeers(one.peer, other.peer))
-    tell({ reply: 'services', servers: found.map(serverToJson), ...completenessOf(answer) })
+    printJson({ reply: 'services', servers: found.map(serverToJson), ...completenessOf(answer) })
     if (found.length === 0) reportEmpty(visit, settings, 'serves anything')
-    else say(tableOf(HEADS, found.flatMap(rowsOf)))
+    else print(tableOf(HEADS, found.flatMap(rowsOf)))
     return 0
   })
 }
@@ -74,7 +74,11 @@ function sortServices({ peer, services, methods }: Server): Server {
 /** A row for each service. */
 function rowsOf({ peer, services, methods }: Server): string[][] {
   return services.flatMap((service) => {
-    const head = [clean(peer.name, CELL_LENGTH_MAX), peer.uuid, clean(service, CELL_LENGTH_MAX)]
+    const head = [
+      sanitize(peer.name, CELL_LENGTH_MAX),
+      peer.uuid,
+      sanitize(service, CELL_LENGTH_MAX),
+    ]
     const names = (Object.hasOwn(methods, service) && methods[service]) || ['?']
     return listsOf(names).map((list, index) => [
       ...head.map((cell) => (index === 0 ? cell : '')),
@@ -92,7 +96,7 @@ function listsOf(names: readonly string[]): string[] {
       lists.push(`${list},`)
       list = ''
     }
-    list += `${list === '' ? '' : ', '}${clean(name, CELL_LENGTH_MAX)}`
+    list += `${list === '' ? '' : ', '}${sanitize(name, CELL_LENGTH_MAX)}`
   }
   return [...lists, list]
 }

@@ -14,10 +14,10 @@ import {
 } from '../shared/flags.ts'
 import { defaultName } from '../shared/person.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
-import type { Surroundings } from '../shared/surroundings.ts'
+import type { ProcessIo } from '../shared/surroundings.ts'
 import { type Visit, visit } from '../shared/visit.ts'
 import { showValue } from '../shared/words.ts'
-import { clean } from '../terminal/controls.ts'
+import { sanitize } from '../terminal/controls.ts'
 import { readLines } from '../terminal/lines.ts'
 
 /** The flags of `lyre set`. */
@@ -50,50 +50,46 @@ Examples:
   lyre set battery 80 --keep 10m
   vmstat 5 | lyre set load - --name server`,
   )
-  subcommand.performs(setValue)
+  subcommand.setAction(setValue)
 }
 
 function setValue(
   settings: SetSettings,
-  surroundings: Surroundings,
+  io: ProcessIo,
   key: string,
   argument: string,
 ): Promise<number> {
   const { name = defaultName(), keep: keepMs, group: [group] = [] } = settings
   // A node need not be in the group.
-  return visit(
-    { ...settings, name, group: [], options: { want: [] } },
-    surroundings,
-    async (visit) => {
-      const { lyre, signal, say, tell, warn } = visit
-      const warned = new Set<string>()
-      const set = (line: string) => {
-        const { value, warning } = parseData(line, lyre.limits.jsonBytesMax)
-        lyre.set(key, value, { group, keepMs })
-        // Print each warning only once, even for a stream of input lines.
-        if (warning !== undefined && !warned.has(warning)) {
-          warned.add(warning)
-          warn(`the value ${warning}`)
-        }
-        say(`${clean(key)}  ${showValue(value)}`)
-        tell({ reply: 'set', key, value })
+  return visit({ ...settings, name, group: [], options: { want: [] } }, io, async (visit) => {
+    const { lyre, signal, print, printJson, warn } = visit
+    const warned = new Set<string>()
+    const set = (line: string) => {
+      const { value, warning } = parseData(line, lyre.limits.jsonBytesMax)
+      lyre.set(key, value, { group, keepMs })
+      // Print each warning only once, even for a stream of input lines.
+      if (warning !== undefined && !warned.has(warning)) {
+        warned.add(warning)
+        warn(`the value ${warning}`)
       }
-      // A wrong key or flag ends the command before any line is read.
-      if (argument === '-') lyre.set(key, undefined, { group, keepMs })
-      else set(argument)
-      const events = lyre.events({ signal })
-      await lyre.start({ signal })
-      if (argument === '-') await readValues(surroundings, visit, set)
-      for await (const _ of events);
-      return 0
-    },
-  )
+      print(`${sanitize(key)}  ${showValue(value)}`)
+      printJson({ reply: 'set', key, value })
+    }
+    // A wrong key or flag ends the command before any line is read.
+    if (argument === '-') lyre.set(key, undefined, { group, keepMs })
+    else set(argument)
+    const events = lyre.events({ signal })
+    await lyre.start({ signal })
+    if (argument === '-') await readValues(io, visit, set)
+    for await (const _ of events);
+    return 0
+  })
 }
 
 /** Sets each line of standard input, until it ends or a signal arrives. After a bad line, the last value stays. */
 async function readValues(
-  { input, errors }: Surroundings,
-  { signal, output, complain }: Visit,
+  { input, errors }: ProcessIo,
+  { signal, output, printError }: Visit,
   set: (line: string) => void,
 ): Promise<void> {
   const leave = () => input.destroy()
@@ -107,7 +103,7 @@ async function readValues(
         } catch (error) {
           if (!(error instanceof UsageError)) throw error
           // Skip the message while standard error is blocked, because unread messages would fill the memory.
-          if (!errors.writableNeedDrain) complain(clean(error.message), [])
+          if (!errors.writableNeedDrain) printError(sanitize(error.message), [])
         }
         await output.ready()
       }

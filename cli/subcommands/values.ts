@@ -21,10 +21,10 @@ import {
   withPeerFilter,
 } from '../shared/peer-flags.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
-import type { Surroundings } from '../shared/surroundings.ts'
+import type { ProcessIo } from '../shared/surroundings.ts'
 import { type Visit, visit } from '../shared/visit.ts'
 import { isInternal, showValue } from '../shared/words.ts'
-import { clean } from '../terminal/controls.ts'
+import { sanitize } from '../terminal/controls.ts'
 import { tableOf } from '../terminal/table.ts'
 
 /** The flags of `lyre values`. */
@@ -56,28 +56,28 @@ Examples:
   lyre values temperature --watch
   lyre values --json | jq ".values[].value"`,
   )
-  subcommand.performs(showValues)
+  subcommand.setAction(showValues)
 }
 
 function showValues(
   settings: ValuesSettings,
-  surroundings: Surroundings,
+  io: ProcessIo,
   key: string | undefined,
 ): Promise<number> {
   const want = key ?? '*'
-  return visit({ ...settings, options: { want } }, surroundings, async (visit) => {
-    const { lyre, say, tell } = visit
+  return visit({ ...settings, options: { want } }, io, async (visit) => {
+    const { lyre, print, printJson } = visit
     if (settings.watch) return watchValues(visit, settings, key)
     await lyre.start({ signal: visit.signal })
     const answer = await visit.gather((options) => lyre.findValues(key, options), settings.wait)
     const values = answer.items
       .filter(({ peer }) => isChosen(peer, settings))
       .sort((one, other) => comparePeers(one.peer, other.peer) || compareTexts(one.key, other.key))
-    tell({ reply: 'values', values: values.map(peerValueToJson), ...completenessOf(answer) })
+    printJson({ reply: 'values', values: values.map(peerValueToJson), ...completenessOf(answer) })
     const shown = values.filter((value) => settings.json || isShown(value.key, key))
-    if (shown.length > 0) say(tableOf(HEADS, shown.map(cellsOf), { right: [3] }))
+    if (shown.length > 0) print(tableOf(HEADS, shown.map(cellsOf), { right: [3] }))
     else {
-      const what = key === undefined ? 'a value' : `a value of ${clean(key)}`
+      const what = key === undefined ? 'a value' : `a value of ${sanitize(key)}`
       reportEmpty(visit, settings, `has ${what}`)
     }
     return 0
@@ -85,7 +85,7 @@ function showValues(
 }
 
 async function watchValues(
-  { lyre, signal, output, say, tell }: Visit,
+  { lyre, signal, output, print, printJson }: Visit,
   settings: PeerFilterSettings,
   key: string | undefined,
 ): Promise<number> {
@@ -94,9 +94,9 @@ async function watchValues(
   for await (const event of events) {
     if (event.type !== 'value' || !isChosen(event.peer, settings)) continue
     if (isShown(event.key, key)) {
-      say(`${clean(event.peer.name)}  ${clean(event.key)}  ${showValue(event.value)}`)
+      print(`${sanitize(event.peer.name)}  ${sanitize(event.key)}  ${showValue(event.value)}`)
     }
-    tell(eventToJson(event, Date.now()))
+    printJson(eventToJson(event, Date.now()))
     await output.ready()
   }
   return 0
@@ -107,7 +107,7 @@ function isShown(key: string, named: string | undefined): boolean {
 }
 
 function cellsOf({ peer, key, value, ageMs, isOld }: PeerValue): string[] {
-  const cells = [peer.name, key, showValue(value)].map((cell) => clean(cell, CELL_LENGTH_MAX))
+  const cells = [peer.name, key, showValue(value)].map((cell) => sanitize(cell, CELL_LENGTH_MAX))
   const seconds = Math.round(ageMs / 1_000)
   const known = seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`
   // The largest age on the wire also stands for an unknown one, as of a retained MQTT message.

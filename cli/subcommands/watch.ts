@@ -15,7 +15,7 @@ import {
 import { sorted } from '../shared/order.ts'
 import { isChosen, type PeerFilterSettings, withPeerFilter } from '../shared/peer-flags.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
-import type { Surroundings } from '../shared/surroundings.ts'
+import type { ProcessIo } from '../shared/surroundings.ts'
 import { OWN_WARNINGS, tryJoin, visit } from '../shared/visit.ts'
 import {
   EventFormatter,
@@ -25,7 +25,7 @@ import {
   warningLines,
   withoutLineEnd,
 } from '../shared/words.ts'
-import { clean } from '../terminal/controls.ts'
+import { sanitize } from '../terminal/controls.ts'
 import { ColumnFormatter } from '../terminal/sheet.ts'
 import { fill } from '../terminal/table.ts'
 
@@ -61,10 +61,10 @@ Examples:
   lyre watch --metrics 9464
   lyre watch --json | jq -r .event`,
   )
-  subcommand.performs(watch)
+  subcommand.setAction(watch)
 }
 
-function watch(settings: WatchSettings, surroundings: Surroundings): Promise<number> {
+function watch(settings: WatchSettings, io: ProcessIo): Promise<number> {
   const isAll = settings.group === undefined
   let trace: ((trace: Trace) => void) | undefined
   const options = {
@@ -73,36 +73,36 @@ function watch(settings: WatchSettings, surroundings: Surroundings): Promise<num
   }
   return visit(
     { ...settings, options, isObserver: isAll },
-    surroundings,
-    async ({ lyre, output, signal, say, tell }) => {
+    io,
+    async ({ lyre, output, signal, print, printJson }) => {
       const lines = new WatchOutput(lyre)
       trace = (record) => {
-        say(lines.trace(record))
-        tell({ event: 'trace', time: Date.now(), ...record })
+        print(lines.trace(record))
+        printJson({ event: 'trace', time: Date.now(), ...record })
       }
       // The first call of values() makes the events include live values.
       lyre.values()
       const events = lyre.events({ signal })
       await lyre.start({ signal })
       const { uuid, name, endpoint, headers } = lyre
-      tell({ event: 'start', time: Date.now(), uuid, name, endpoint, headers })
+      printJson({ event: 'start', time: Date.now(), uuid, name, endpoint, headers })
       // With IPv6 an interface has several addresses.
       const names = new Set(lyre.diagnostics().interface?.chosen.map((chosen) => chosen.name))
-      say(
+      print(
         lines.notice(
-          `watching as ${clean(name)} at ${endpoint}, on ${sorted([...names]).join(', ') || 'no interface yet'}`,
+          `watching as ${sanitize(name)} at ${endpoint}, on ${sorted([...names]).join(', ') || 'no interface yet'}`,
         ),
       )
       for await (const event of events) {
         if (isAll && event.type === 'join') tryJoin(lyre, event.group)
         if ('peer' in event && !isChosen(event.peer, settings)) continue
-        if (!isHidden(event)) say(lines.event(event))
-        if (settings.json) tell(eventToJson(event, Date.now()))
+        if (!isHidden(event)) print(lines.event(event))
+        if (settings.json) printJson(eventToJson(event, Date.now()))
         await output.ready()
       }
       await lyre.stop()
-      say(lines.event({ type: 'stop' }))
-      tell(eventToJson({ type: 'stop' }, Date.now()))
+      print(lines.event({ type: 'stop' }))
+      printJson(eventToJson({ type: 'stop' }, Date.now()))
       return 0
     },
   )
@@ -143,7 +143,7 @@ class WatchOutput {
 
   trace({ type, uuid, endpoint, reason }: Trace): string {
     const parts = [uuid?.slice(0, 6), endpoint, reason].filter((part) => part !== undefined)
-    return this.#columns.labelledRow('trace', `${type}  ${clean(parts.join('  '))}`, Date.now())
+    return this.#columns.labelledRow('trace', `${type}  ${sanitize(parts.join('  '))}`, Date.now())
   }
 
   notice(text: string): string {
@@ -154,20 +154,20 @@ class WatchOutput {
     switch (event.type) {
       case 'enter': {
         const { uuid, endpoint } = event.peer
-        return clean([endpoint, uuid, ...headersOf(event.peer)].join('  '), DETAIL_LENGTH_MAX)
+        return sanitize([endpoint, uuid, ...headersOf(event.peer)].join('  '), DETAIL_LENGTH_MAX)
       }
       case 'exit':
         return `${event.cause}: ${this.#formatter.causeOf(event.cause)}${event.lost > 0 ? `, lost ${event.lost}` : ''}`
       case 'join':
       case 'leave':
       case 'leader':
-        return clean(event.group)
+        return sanitize(event.group)
       case 'shout':
-        return `[${clean(event.group)}] ${contentOf(event.content)}`
+        return `[${sanitize(event.group)}] ${contentOf(event.content)}`
       case 'whisper':
         return contentOf(event.content)
       case 'value':
-        return `${clean(event.key)}  ${showValue(event.value)}`
+        return `${sanitize(event.key)}  ${showValue(event.value)}`
       case 'evasive':
         return 'sent nothing for a while'
       case 'silent':
@@ -183,6 +183,6 @@ function contentOf(content: readonly Uint8Array[]): string {
     .map((frame) => withoutLineEnd(text(frame.subarray(0, 4 * DETAIL_LENGTH_MAX))))
     .map((body) => body.replaceAll(/\r?\n/g, ' ⏎ '))
     .join(' | ')
-  const shown = clean(body, DETAIL_LENGTH_MAX)
+  const shown = sanitize(body, DETAIL_LENGTH_MAX)
   return shown.endsWith('…') ? `${shown} (${bytes} bytes)` : shown
 }

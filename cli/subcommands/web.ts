@@ -16,7 +16,7 @@ import {
 import { type JsonLimitSettings, limitsOf, withJsonLimit } from '../shared/json-limit.ts'
 import { defaultName } from '../shared/person.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
-import type { Surroundings } from '../shared/surroundings.ts'
+import type { ProcessIo } from '../shared/surroundings.ts'
 import { OWN_WARNINGS, tryJoin, visit } from '../shared/visit.ts'
 import { isPassiveVisitor } from '../shared/visitors.ts'
 import { warningLines } from '../shared/words.ts'
@@ -85,15 +85,15 @@ Examples:
   lyre web --lan --cert cert.pem --cert-key key.pem
   lyre web --alias https://home.example/lyre/`,
   )
-  subcommand.performs(web)
+  subcommand.setAction(web)
 }
 
-function web(settings: WebSettings, surroundings: Surroundings): Promise<number> {
+function web(settings: WebSettings, io: ProcessIo): Promise<number> {
   const { name = defaultName('web'), lan, listen, group, alias: aliases } = settings
   const { app, token, peersMax, readOnly, inTheClear, cert, certKey } = settings
   const host = listen?.host ?? (lan && '0.0.0.0')
   const own = { ...settings, name, options: limitsOf(settings), isObserver: group === undefined }
-  return visit(own, surroundings, async ({ lyre, signal, output, say, tell }) => {
+  return visit(own, io, async ({ lyre, signal, output, print, printJson }) => {
     const place = { host, port: listen?.port, aliases, token, inTheClear, cert, certKey }
     const server = await serveWeb(lyre, { ...place, app, peersMax, readOnly, room: group?.[0] })
     try {
@@ -101,11 +101,11 @@ function web(settings: WebSettings, surroundings: Surroundings): Promise<number>
         lyre.on('join', (event) => joinOrEvict(lyre, event.peer, event.group))
       lyre.on('warning', (warning) => {
         if (warning.afterGoodbye || OWN_WARNINGS.includes(warning.code)) return
-        say(warningLines(warning).join('\n'))
+        print(warningLines(warning).join('\n'))
       })
       await lyre.start({ signal })
-      tell({ event: 'web', time: Date.now(), url: server.url, joinUrl: server.joinUrl })
-      // Write directly, because say() would wrap the links and the QR code.
+      printJson({ event: 'web', time: Date.now(), url: server.url, joinUrl: server.joinUrl })
+      // Write directly, because print() would wrap the links and the QR code.
       if (!settings.json) output.write(`${describe(server, settings).join('\n')}\n`)
       if (!signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve))
       return 0

@@ -39,7 +39,7 @@ export function visible(text: string): string {
 }
 
 /** Removes control characters and those that change the direction of writing, and cuts a text that is too long. */
-export function clean(text: string, lengthMax = MESSAGE_LENGTH_MAX): string {
+export function sanitize(text: string, lengthMax = MESSAGE_LENGTH_MAX): string {
   const printable = text
     .slice(0, lengthMax + 1)
     .replaceAll('\t', ' ')

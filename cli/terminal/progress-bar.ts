@@ -30,8 +30,8 @@ export class ProgressBar {
     this.#drawnAt = now
     const speed = this.measure(bytes)
     const left = speed > 0 ? [`${timeOf((total - bytes) / speed)} left`] : []
-    const amount = `${sizeOf(bytes)} of ${sizeOf(total)}`
-    const pace = speed > 0 ? [`${sizeOf(speed * 1_000)}/s`] : []
+    const amount = `${formatSize(bytes)} of ${formatSize(total)}`
+    const pace = speed > 0 ? [`${formatSize(speed * 1_000)}/s`] : []
     this.#bar.draw(total === 0 ? 1 : bytes / total, [amount, ...pace, ...left, ...facts])
   }
 
@@ -56,7 +56,7 @@ export class ProgressBar {
 }
 
 /** A size for people: `12 MiB`. */
-export function sizeOf(bytes: number): string {
+export function formatSize(bytes: number): string {
   let size = bytes
   let unit = 'bytes'
   for (const next of UNITS) {

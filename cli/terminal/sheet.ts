@@ -2,7 +2,7 @@
 
 import { Colours } from './colours.ts'
 import { textWidth } from './columns.ts'
-import { clean, styled } from './controls.ts'
+import { sanitize, styled } from './controls.ts'
 import { fill } from './table.ts'
 import { colourDepth } from './terminal.ts'
 
@@ -23,7 +23,7 @@ export class ColumnFormatter {
 
   /** A line about a node. `id` begins with hexadecimal digits, which choose the colour. Times are in milliseconds since 1970. */
   row({ id, name }: { readonly id: string; readonly name: string }, what: string, at: number) {
-    const shown = clean(name, NAME_WIDTH.max)
+    const shown = sanitize(name, NAME_WIDTH.max)
     this.#nameWidth = Math.min(NAME_WIDTH.max, Math.max(this.#nameWidth, textWidth(shown)))
     const who = this.#colours.paint(id, fill(shown, this.#nameWidth))
     return `${this.#time(at)}  ${who}  ${what}`.trimEnd()

@@ -36,7 +36,7 @@ const LISTS = [
 ]
 
 async function subcommandAt(path: readonly string[], variables = {}): Promise<Subcommand> {
-  const call = { surroundings: { variables }, exitCode: 0 }
+  const call = { io: { variables }, exitCode: 0 }
   // Only `lyre completion` declares all subcommands.
   const program = await createProgram([path[0] ?? 'completion'], call, () => {})
   return path.reduce(

@@ -22,7 +22,7 @@ const fail = (message: string) => {
 t.test('a folder of logs is read', async (t) => {
   const { signal } = new AbortController()
   const lines: LogLine[] = []
-  const options = { signal, bar: new Bar({ shown: false }), complain: fail }
+  const options = { signal, bar: new Bar({ shown: false }), printError: fail }
   for await (const some of readHistory(join(SAMPLES, 'log'), options)) lines.push(...some)
   const records = lines.map((line) => (line.event === 'record' ? line : fail(line.event)))
   const events = (name: string) =>

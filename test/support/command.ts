@@ -13,7 +13,7 @@ import { finished } from 'node:stream/promises'
 import { fileURLToPath } from 'node:url'
 import type { Test } from 'tap'
 import { call } from '../../cli/program.ts'
-import type { Network, Surroundings } from '../../cli/shared/surroundings.ts'
+import type { Network, ProcessIo } from '../../cli/shared/surroundings.ts'
 import type { Simulation } from '../../sim/index.ts'
 import { Child } from './child.ts'
 import { Heard } from './heard.ts'
@@ -179,10 +179,8 @@ class CalledProcess extends EventEmitter {
     const { stdin: input, stdout: output, stderr: errors } = this
     const { signal } = this.#leaving
     const streams = { input, output, errors, variables, signal, file: MAIN }
-    const surroundings = network === undefined ? streams : { ...streams, network }
-    const code = await (simulation === undefined
-      ? call(args, surroundings)
-      : callIn(simulation, args, surroundings))
+    const io = network === undefined ? streams : { ...streams, network }
+    const code = await (simulation === undefined ? call(args, io) : callIn(simulation, args, io))
     for (const stream of [output, errors]) stream.end()
     await Promise.all([finished(output), finished(errors)])
     this.emit('close', code, null)
@@ -193,7 +191,7 @@ class CalledProcess extends EventEmitter {
 async function callIn(
   simulation: Simulation,
   args: readonly string[],
-  surroundings: Surroundings,
+  io: ProcessIo,
 ): Promise<number> {
   let create = () => {}
   const created = new Promise<void>((resolve) => {
@@ -213,7 +211,7 @@ async function callIn(
       return simulation.createCollector(options)
     },
   }
-  const code = call(args, { ...surroundings, network })
+  const code = call(args, { ...io, network })
   await Promise.race([created, code])
   return simulation.runUntil(code, { timeoutMs: 3_600_000 })
 }

@@ -21,7 +21,7 @@ export async function recalled(
   writeFileSync(join(folder, '00000001-20231114T221320Z.ndjson'), text)
   const { signal } = new AbortController()
   const all: LogLine[] = []
-  const complain = (why: string) => complaints.push(why)
-  for await (const some of readHistory(folder, { signal, bar, complain })) all.push(...some)
+  const printError = (why: string) => complaints.push(why)
+  for await (const some of readHistory(folder, { signal, bar, printError })) all.push(...some)
   return all
 }

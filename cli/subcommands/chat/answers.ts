@@ -6,7 +6,7 @@ import type { Presence } from '../../shared/presence.ts'
 import type { Rooms } from '../../shared/rooms.ts'
 import { isVisitor } from '../../shared/visitors.ts'
 import { type EventFormatter, formatTime, listNames } from '../../shared/words.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import type { Outcome } from './deliveries.ts'
 import { isPrivateRoom } from './private-rooms.ts'
 import type { ChatStatus } from './status.ts'
@@ -41,9 +41,9 @@ export function describeSelf(lyre: Lyre): string[] {
   const { interface: choice, beacon } = lyre.diagnostics()
   const where =
     sorted(choice?.chosen.map(({ name }) => name) ?? []).join(', ') || 'no interface yet'
-  const groups = sorted(lyre.ownGroups()).map((group) => clean(group))
+  const groups = sorted(lyre.ownGroups()).map((group) => sanitize(group))
   return [
-    `you are ${clean(lyre.name)} at ${lyre.endpoint}, beacon port ${beacon?.port}, on ${where}`,
+    `you are ${sanitize(lyre.name)} at ${lyre.endpoint}, beacon port ${beacon?.port}, on ${where}`,
     `you are in ${groups.join(', ')}; type a message and press Enter, or /help`,
   ]
 }
@@ -51,7 +51,7 @@ export function describeSelf(lyre: Lyre): string[] {
 /** `in CHAT: ada (you), bob` */
 export function describeNames({ lyre, formatter }: ChatContext, group: string): string {
   const others = peopleIn(lyre, group).map((peer) => formatter.nameOf(peer))
-  return `in ${clean(group)}: ${listNames([`${clean(lyre.name)} (you)`, ...others])}`
+  return `in ${sanitize(group)}: ${listNames([`${sanitize(lyre.name)} (you)`, ...others])}`
 }
 
 /** A line for each person in a group, or in all groups. */
@@ -60,7 +60,7 @@ export function describeWho(context: ChatContext, group: string | undefined): st
   const others = peopleIn(lyre, group).map((peer) => describePerson(context, peer))
   if (group !== undefined && !rooms.has(group)) return others
   const state = status.away === undefined ? 'here' : describeAway(status.away)
-  return [`${clean(lyre.name)} (you) is ${state}`, ...others]
+  return [`${sanitize(lyre.name)} (you) is ${state}`, ...others]
 }
 
 /** `bob is away: lunch` */
@@ -75,14 +75,15 @@ export function describePerson({ formatter, status, presence }: ChatContext, pee
 /** @param reason undefined if the person has come back. */
 export function describeAway(reason: string | undefined): string {
   if (reason === undefined) return 'no longer away'
-  return reason === '' ? 'away' : `away: ${clean(reason)}`
+  return reason === '' ? 'away' : `away: ${sanitize(reason)}`
 }
 
 /** `topic of CHAT, set by ada: release on Friday` */
 export function describeTopic(group: string, topic: Topic | undefined): string {
-  if (topic === undefined) return `${clean(group)} has no topic; /topic TEXT sets one`
-  if (topic.text === '') return `${clean(group)} has no topic: ${clean(topic.by)} has removed it`
-  return `topic of ${clean(group)}, set by ${clean(topic.by)}: ${clean(topic.text)}`
+  if (topic === undefined) return `${sanitize(group)} has no topic; /topic TEXT sets one`
+  if (topic.text === '')
+    return `${sanitize(group)} has no topic: ${sanitize(topic.by)} has removed it`
+  return `topic of ${sanitize(group)}, set by ${sanitize(topic.by)}: ${sanitize(topic.text)}`
 }
 
 /** A hint for each existing group that differs only in case or a leading `#`. Unlike in IRC, `ops`, `OPS` and `#ops` are three groups. */
@@ -92,7 +93,7 @@ export function describeLookalikes(lyre: Lyre, group: string): string[] {
     .filter((other) => other !== group && fold(other) === fold(group))
     .slice(0, LOOKALIKES_MAX)
     .map((other) => {
-      const [name, count] = [clean(other), peopleIn(lyre, other).length]
+      const [name, count] = [sanitize(other), peopleIn(lyre, other).length]
       return `${name} is a different room (others there: ${count}); if you meant it, type /part and /join ${name}`
     })
 }
@@ -108,12 +109,12 @@ export function describePeers({ lyre, formatter, presence }: ChatContext, now: n
   const peers = peopleIn(lyre)
   if (peers.length === 0) return ['you are alone']
   return peers.map((peer) => {
-    const groups = clean(sorted(peer.groups).join(', ')) || 'no group'
+    const groups = sanitize(sorted(peer.groups).join(', ')) || 'no group'
     const since = presence.quietSince(peer.uuid)
     const quiet = since === undefined ? '' : `, not heard since ${formatTime({ at: since, now })}`
     const ignored = presence.isIgnored(peer) ? ', ignored' : ''
     const state = `${peer.state}${quiet}${ignored}`
-    return `${formatter.nameOf(peer)}: ${state}, in ${groups}, ${clean(peer.endpoint)}, ${peer.uuid}`
+    return `${formatter.nameOf(peer)}: ${state}, in ${groups}, ${sanitize(peer.endpoint)}, ${peer.uuid}`
   })
 }
 
@@ -121,17 +122,17 @@ export function describePeers({ lyre, formatter, presence }: ChatContext, now: n
 export function describeRooms({ lyre, formatter, rooms, labelOf }: ChatContext): string[] {
   const lines = rooms.list().map(({ group, unreadCount, named }, index) => {
     const here = group === rooms.current ? ' (here)' : ''
-    if (isPrivateRoom(group)) return `${index + 1} ${clean(labelOf(group))}${here}: private`
+    if (isPrivateRoom(group)) return `${index + 1} ${sanitize(labelOf(group))}${here}: private`
     const names = peopleIn(lyre, group).map((peer) => formatter.nameOf(peer))
     const unread =
       unreadCount === 0 ? '' : `, ${unreadCount} unread${named ? ', you are named' : ''}`
     const members = names.length === 0 ? 'nobody else' : listNames(names)
-    return `${index + 1} ${clean(group)}${here}${unread}: ${members}`
+    return `${index + 1} ${sanitize(group)}${here}${unread}: ${members}`
   })
   if (lines.length === 0) lines.push(NO_GROUP)
   const others = sorted(lyre.peerGroups()).filter((group) => !rooms.has(group))
   if (others.length > 0) {
-    lines.push(`others are in ${listNames(others.map((group) => clean(group)))}`)
+    lines.push(`others are in ${listNames(others.map((group) => sanitize(group)))}`)
   }
   return lines
 }

@@ -13,8 +13,8 @@ import { sorted } from '../../shared/order.ts'
 import { Presence } from '../../shared/presence.ts'
 import { ROOM_LINES_MAX, type RoomSummary, Rooms } from '../../shared/rooms.ts'
 import { isVisitor } from '../../shared/visitors.ts'
-import { counted, EventFormatter, formatTime } from '../../shared/words.ts'
-import { clean } from '../../terminal/controls.ts'
+import { EventFormatter, formatTime, pluralize } from '../../shared/words.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import type { Completion } from '../../terminal/editor.ts'
 import { colourDepth, type Terminal } from '../../terminal/terminal.ts'
 import {
@@ -209,7 +209,7 @@ export class Conversation {
       .filter((peer) => this.#isRelevant(peer))
       .map((peer) => this.#formatter.nameOf(peer))
     const rest = names.length === 0 ? '' : `; not found again yet: ${sorted(names).join(', ')}`
-    this.notice(`you are now ${clean(this.#lyre.name)}${rest}`)
+    this.notice(`you are now ${sanitize(this.#lyre.name)}${rest}`)
   }
 
   // Events.
@@ -227,7 +227,7 @@ export class Conversation {
     const message = event.type === 'shout' || event.type === 'whisper'
     if (message && this.#presence.isIgnored(event.peer)) return
     if (event.type === 'warning' && event.code === 'offer-failed') {
-      this.notice(clean(event.text))
+      this.notice(sanitize(event.text))
       return
     }
     this.#presence.handleEvent(event, now)
@@ -324,7 +324,7 @@ export class Conversation {
   #showEarlier(group: string, source: Peer, given: readonly AgedLine[]): void {
     const lines = given.filter((line) => !this.#presence.isIgnored(line))
     if (lines.length === 0 || this.#presence.isIgnored(source)) return
-    const what = `${counted(lines.length, 'earlier line')} of ${clean(group)}`
+    const what = `${pluralize(lines.length, 'earlier line')} of ${sanitize(group)}`
     this.#post(this.#formatter.notice(`${this.#formatter.nameOf(source)} remembers ${what}`), {
       group,
     })
@@ -336,7 +336,7 @@ export class Conversation {
   #reportNamesake({ name }: Peer): void {
     if (this.#namesakeReported || this.#options.json || name !== this.#lyre.name) return
     this.#namesakeReported = true
-    this.notice(`somebody else is called ${clean(name)}, too; /nick NAME changes your name`)
+    this.notice(`somebody else is called ${sanitize(name)}, too; /nick NAME changes your name`)
   }
 
   // Typed lines.
@@ -381,9 +381,11 @@ export class Conversation {
     const { keyword, names, rest } = parseCommand(line)
     const [name, ...others] = names
     if (name === undefined) {
-      this.#refuse(`there is no command /${clean(keyword)}; /help lists them, and // sends a slash`)
+      this.#refuse(
+        `there is no command /${sanitize(keyword)}; /help lists them, and // sends a slash`,
+      )
     } else if (others.length > 0) {
-      this.#refuse(`/${clean(keyword)} can be ${names.map((each) => `/${each}`).join(' or ')}`)
+      this.#refuse(`/${sanitize(keyword)} can be ${names.map((each) => `/${each}`).join(' or ')}`)
     } else {
       this.#execute(name, rest)
     }
@@ -451,7 +453,7 @@ export class Conversation {
     this.#echo(this.#formatter.own(body, { group }), group)
     if (members.length > 0) return
     // Without a terminal, undelivered messages are reported at exit instead.
-    if (this.#options.interactive) this.notice(`nobody else is in ${clean(group)}`)
+    if (this.#options.interactive) this.notice(`nobody else is in ${sanitize(group)}`)
   }
 
   #join(group: string): void {
@@ -469,7 +471,7 @@ export class Conversation {
     this.#rooms.enter(group)
     this.#received.dismiss()
     this.#prompt()
-    this.notice(`you join ${clean(group)}; others there: ${peopleIn(this.#lyre, group).length}`)
+    this.notice(`you join ${sanitize(group)}; others there: ${peopleIn(this.#lyre, group).length}`)
     for (const line of describeLookalikes(this.#lyre, group)) this.notice(line)
   }
 
@@ -483,7 +485,7 @@ export class Conversation {
       return
     }
     const count = peopleIn(this.#lyre, group).length
-    this.notice(`you are back in ${clean(group)}; others there: ${count}`)
+    this.notice(`you are back in ${sanitize(group)}; others there: ${count}`)
     if (droppedCount > 0) this.notice(`${droppedCount} older lines were not kept`)
     for (const { at, text } of lines) this.#show(text, at)
   }
@@ -497,7 +499,7 @@ export class Conversation {
   #leave(rest: string): void {
     const before = this.#rooms.current
     const room = rest === '' ? (before ?? '') : this.#roomCalled(rest)
-    const label = clean(this.#whispers.labelOf(room))
+    const label = sanitize(this.#whispers.labelOf(room))
     if (!this.#rooms.has(room)) {
       this.notice(room === '' ? NO_GROUP : `you are not in ${label}`)
       return
@@ -516,7 +518,7 @@ export class Conversation {
       this.notice(`you leave ${label}`)
       this.#go(current)
     } else {
-      const next = current === undefined ? 'no group' : clean(this.#whispers.labelOf(current))
+      const next = current === undefined ? 'no group' : sanitize(this.#whispers.labelOf(current))
       this.notice(`you leave ${label}; your lines go to ${next}`)
       this.#prompt()
     }
@@ -566,8 +568,8 @@ export class Conversation {
 
   #maySpeak(room: string): boolean {
     if (maySpeak(this.#lyre, room)) return true
-    const advice = `An owner allows it with: lyre allow ROLE shout ${clean(room)}`
-    this.#refuse(`not sent: this device may not shout to ${clean(room)}. ${advice}`)
+    const advice = `An owner allows it with: lyre allow ROLE shout ${sanitize(room)}`
+    this.#refuse(`not sent: this device may not shout to ${sanitize(room)}. ${advice}`)
     return false
   }
 
@@ -583,7 +585,7 @@ export class Conversation {
     const { peers, text } = matchPeople(this.#context, rest)
     if (peers.length > 0 && text !== '' && isPath(rest) && isPath(text)) {
       throw new UsageError(
-        `there are both "${clean(rest)}" and "${clean(text)}": put the one that you mean in quotes`,
+        `there are both "${sanitize(rest)}" and "${sanitize(text)}": put the one that you mean in quotes`,
       )
     }
     if (peers.length > 0 && !isPath(rest)) {
@@ -631,7 +633,7 @@ export class Conversation {
   }
 
   #nick(name: string): void {
-    const own = clean(this.#lyre.name)
+    const own = sanitize(this.#lyre.name)
     if (name === '') this.notice(`you are ${own}; /nick NAME changes your name`)
     else if (name === this.#lyre.name) this.notice(`you are ${own} already`)
     else this.#options.nick(name)
@@ -657,12 +659,12 @@ export class Conversation {
     const before = this.#transcript
     if (path !== '') {
       this.#openTranscript(path)
-      this.notice(`the transcript ${clean(path)} begins, whispers included; /transcript ends it`)
+      this.notice(`the transcript ${sanitize(path)} begins, whispers included; /transcript ends it`)
     } else if (before === undefined) {
       this.notice('there is no transcript; /transcript FILE begins one')
     } else {
       this.close()
-      this.notice(`the transcript ${clean(before.path)} ends here`)
+      this.notice(`the transcript ${sanitize(before.path)} ends here`)
     }
   }
 

@@ -38,7 +38,7 @@ Examples:
   lyre chat --name ada --interface wlan0 --port 5999
   echo finished | lyre chat --group OPS`,
   )
-  subcommand.performs(async (settings: ChatSettings, { signal }) => {
+  subcommand.setAction(async (settings: ChatSettings, { signal }) => {
     const { chat } = await import('./chat.ts')
     return chat(settings, signal)
   })

@@ -3,7 +3,7 @@
 import type { Peer } from '../../../src/index.ts'
 import { sorted } from '../../shared/order.ts'
 import { formatTime } from '../../shared/words.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { type ChatContext, describePeopleHere, peopleIn } from './answers.ts'
 import { type Addressee, findAddressees } from './commands.ts'
 
@@ -48,9 +48,9 @@ function describeAbsence(
   const [wanted = ''] = line.split(/\s/)
   const gone = presence.gone(line)
   if (gone === undefined) {
-    return wanted === '' ? `type a name, too: ${usage}` : `${clean(wanted)} is not here`
+    return wanted === '' ? `type a name, too: ${usage}` : `${sanitize(wanted)} is not here`
   }
   const time = formatTime({ at: gone.at, now: Date.now() })
   const cause = gone.cause === 'goodbye' ? '' : `: ${formatter.causeOf(gone.cause)}`
-  return `${clean(gone.name)} left at ${time}${cause}`
+  return `${sanitize(gone.name)} left at ${time}${cause}`
 }

@@ -3,8 +3,8 @@
 import { type Lyre, type Peer, UsageError } from '../../../src/index.ts'
 import type { FetchProgress, Offer } from '../../../src/libraries/files/index.ts'
 import { Recent } from '../../shared/recent.ts'
-import { clean } from '../../terminal/controls.ts'
-import { sizeOf } from '../../terminal/progress-bar.ts'
+import { sanitize } from '../../terminal/controls.ts'
+import { formatSize } from '../../terminal/progress-bar.ts'
 import { describeOmissions, listOf } from '../files/words.ts'
 import { isFileName, isPath, pathOf, splitName } from './paths.ts'
 import { OFFERS_MAX, RoomOffers, type RoomOffersOptions } from './room-offers.ts'
@@ -116,14 +116,14 @@ export class ReceivedFiles {
     const wanted = splitName(typed, names)
     if (wanted.name === undefined && isFileName(typed)) {
       throw new UsageError(
-        `no offer is called ${clean(typed)}. /get lists them; for a new folder, add a slash`,
+        `no offer is called ${sanitize(typed)}. /get lists them; for a new folder, add a slash`,
       )
     }
     const found = all.filter(({ offer }) =>
       wanted.name === undefined ? !this.#done.has(offer) : offer.name === wanted.name,
     )
     if (found.length === 0) {
-      const where = typeof from === 'string' ? `in ${clean(from)}` : 'to you'
+      const where = typeof from === 'string' ? `in ${sanitize(from)}` : 'to you'
       const who = typeof from === 'object' ? `${nameOf(from)} offers no` : 'nobody offers'
       const hint =
         all.length === 0
@@ -137,9 +137,9 @@ export class ReceivedFiles {
     this.#question = { folder, found }
     // Point out a new folder, because a misspelt file name is taken for one.
     const isNew = !isPath(wanted.folder)
-    const other = wanted.name === undefined ? '/get FOLDER' : `/get ${clean(wanted.name)} FOLDER`
+    const other = wanted.name === undefined ? '/get FOLDER' : `/get ${sanitize(wanted.name)} FOLDER`
     notice(
-      `save this in ${isNew ? 'the new folder ' : ''}${clean(folder)}? y or n; ${other} chooses another folder`,
+      `save this in ${isNew ? 'the new folder ' : ''}${sanitize(folder)}? y or n; ${other} chooses another folder`,
     )
   }
 
@@ -149,7 +149,7 @@ export class ReceivedFiles {
     const caution = this.#saved.has(placeOf(offer, folder))
       ? '; it replaces the one that you saved, if the same chat sent both'
       : ''
-    return `${clean(offer.name)}: ${count}${sizeOf(offer.bytes)}, from ${from}${caution}`
+    return `${sanitize(offer.name)}: ${count}${formatSize(offer.bytes)}, from ${from}${caution}`
   }
 
   /** The offers that can still be fetched. */
@@ -176,14 +176,14 @@ export class ReceivedFiles {
   async #save({ offer, group }: Found, folder: string): Promise<void> {
     const { notice } = this.#options
     const lyre = this.#lyre
-    const name = clean(offer.name)
+    const name = sanitize(offer.name)
     let progress: FetchProgress | undefined
     let reportedBytes = 0
     const reportProgress = (): void => {
       const { bytes = 0, total = offer.bytes, isDiskFull = false } = progress ?? {}
       if (isDiskFull) notice(`the disk is full: make room, and ${name} goes on`)
       else if (bytes === reportedBytes) notice(`waiting for somebody who sends ${name}`)
-      else notice(`${name}: ${sizeOf(bytes)} of ${sizeOf(total)}`)
+      else notice(`${name}: ${formatSize(bytes)} of ${formatSize(total)}`)
       reportedBytes = bytes
       cancel = lyre.clock.schedule(PROGRESS_MS, reportProgress)
     }
@@ -212,7 +212,7 @@ export class ReceivedFiles {
     this.#done.add(offer)
     for (const line of describeOmissions(offer.leftOut)) this.#options.refuse(line)
     this.#saved.add(placeOf(offer, folder))
-    notice(`${name} is in ${clean(folder)}`)
+    notice(`${name} is in ${sanitize(folder)}`)
   }
 
   async #run(work: Promise<unknown>): Promise<void> {
@@ -223,7 +223,7 @@ export class ReceivedFiles {
       const message = error instanceof Error ? error.message : String(error)
       // Replace the library's advice about options, which a chat does not have.
       this.#options.refuse(
-        clean(message.replace(/(, or set overwrite|: choose one of them).*/, ': /get FOLDER')),
+        sanitize(message.replace(/(, or set overwrite|: choose one of them).*/, ': /get FOLDER')),
       )
     } finally {
       this.#runningCount--

@@ -11,8 +11,8 @@ import {
 import { describeMissing } from '../../shared/missing.ts'
 import { sortedOffers } from '../../shared/order.ts'
 import { Recent } from '../../shared/recent.ts'
-import { clean } from '../../terminal/controls.ts'
-import { sizeOf } from '../../terminal/progress-bar.ts'
+import { sanitize } from '../../terminal/controls.ts'
+import { formatSize } from '../../terminal/progress-bar.ts'
 
 /** How many offers of a room are kept. */
 export const OFFERS_MAX = 256
@@ -33,7 +33,7 @@ export interface RoomOffersOptions {
 
 /** How an offer is announced, after the name of its sender. */
 export function offerLine(name: string, bytes: number, where = ''): string {
-  return `offers ${name}, ${sizeOf(bytes)}${where}; /get saves it`
+  return `offers ${name}, ${formatSize(bytes)}${where}; /get saves it`
 }
 
 /** The offers in one room. */
@@ -92,7 +92,7 @@ export class RoomOffers {
   /** The sender of an offer, for the screen. */
   senderOf({ from, peers }: Offer): string {
     const [peer, other] = peers.filter(({ name }) => this.#group === undefined || name === from)
-    return peer === undefined || other !== undefined ? clean(from) : this.#options.nameOf(peer)
+    return peer === undefined || other !== undefined ? sanitize(from) : this.#options.nameOf(peer)
   }
 
   close(): void {
@@ -134,9 +134,9 @@ export class RoomOffers {
       announced.set(key, true)
     }
     this.#fresh.clear()
-    const where = this.#group === undefined ? ', to you alone' : `, in ${clean(this.#group)}`
+    const where = this.#group === undefined ? ', to you alone' : `, in ${sanitize(this.#group)}`
     for (const offer of sortedOffers(news).slice(0, LINES_MAX)) {
-      notice(`${this.senderOf(offer)} ${offerLine(clean(offer.name), offer.bytes, where)}`)
+      notice(`${this.senderOf(offer)} ${offerLine(sanitize(offer.name), offer.bytes, where)}`)
     }
     if (news.length > LINES_MAX)
       notice(`${news.length - LINES_MAX} more offers${where}; /get lists all`)

@@ -4,8 +4,8 @@ import { basename } from 'node:path'
 import type { Lyre, Peer } from '../../../src/index.ts'
 import { publish, type Share } from '../../../src/libraries/files/index.ts'
 import { expandWildcards } from '../../shared/wildcards.ts'
-import { clean } from '../../terminal/controls.ts'
-import { sizeOf } from '../../terminal/progress-bar.ts'
+import { sanitize } from '../../terminal/controls.ts'
+import { formatSize } from '../../terminal/progress-bar.ts'
 import { describeOmissions } from '../files/words.ts'
 import { pathOf, unquote } from './paths.ts'
 import { offerLine } from './room-offers.ts'
@@ -58,7 +58,7 @@ export class SentFiles {
     const renew = (sent: Sent): void => {
       if (!former.delete(sent)) return
       void this.#publish(sent, () =>
-        this.#options.notice(`you offer ${clean(sent.path)} again, as it is now`),
+        this.#options.notice(`you offer ${sanitize(sent.path)} again, as it is now`),
       )
     }
     for (const sent of this.#sent) {
@@ -81,7 +81,7 @@ export class SentFiles {
     const { notice, nameOf } = this.#options
     this.#add(peer, typed, (name, bytes) =>
       notice(
-        `you offer ${name}, ${sizeOf(bytes)}, to ${nameOf(peer)} alone; stay until it is saved`,
+        `you offer ${name}, ${formatSize(bytes)}, to ${nameOf(peer)} alone; stay until it is saved`,
       ),
     )
   }
@@ -116,7 +116,7 @@ export class SentFiles {
     }
     if (this.#sent.size >= OFFERS_MAX) {
       this.#options.refuse(
-        `${clean(typed)} is not sent, because ${OFFERS_MAX} offers are open. /part ends those of a room, and a folder counts as one`,
+        `${sanitize(typed)} is not sent, because ${OFFERS_MAX} offers are open. /part ends those of a room, and a folder counts as one`,
       )
       return
     }
@@ -135,7 +135,7 @@ export class SentFiles {
     const rival = replaced.find((other) => other.path !== sent.path && other.state !== 'saved')
     if (rival !== undefined) {
       this.#options.refuse(
-        `${clean(typed)} is not sent, because ${clean(rival.path)} has the same name and is not saved yet: rename one`,
+        `${sanitize(typed)} is not sent, because ${sanitize(rival.path)} has the same name and is not saved yet: rename one`,
       )
       return
     }
@@ -144,9 +144,9 @@ export class SentFiles {
       for (const other of replaced) {
         this.#remove(other)
         if (other.path !== sent.path)
-          this.#options.notice(`this replaces your offer of ${clean(other.path)}`)
+          this.#options.notice(`this replaces your offer of ${sanitize(other.path)}`)
       }
-      announce(clean(name), bytes)
+      announce(sanitize(name), bytes)
     })
   }
 
@@ -170,7 +170,7 @@ export class SentFiles {
     } catch (error) {
       if (signal.aborted) return
       this.#remove(sent)
-      refuse(clean(error instanceof Error ? error.message : String(error)))
+      refuse(sanitize(error instanceof Error ? error.message : String(error)))
     }
   }
 
@@ -192,7 +192,7 @@ export class SentFiles {
         return
       }
       const lines = describe()
-      for (const line of lines) if (!reported.includes(line)) this.#options.notice(clean(line))
+      for (const line of lines) if (!reported.includes(line)) this.#options.notice(sanitize(line))
       reported = lines
       const savers = share.fleet.filter(({ state }) => state === 'done')
       if (savers.length > 0) sent.state = 'saved'
@@ -209,7 +209,7 @@ export class SentFiles {
     if (!this.#remove(sent) || sent.state === 'saved') return
     const { refuse, nameOf } = this.#options
     const who = typeof sent.to === 'string' ? 'nobody has' : `${nameOf(sent.to)} has not`
-    refuse(`${who} saved ${clean(sent.path)}, and it is no longer offered`)
+    refuse(`${who} saved ${sanitize(sent.path)}, and it is no longer offered`)
   }
 
   #remove(sent: Sent): boolean {

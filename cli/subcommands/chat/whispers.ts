@@ -1,7 +1,7 @@
 // Lines for one person: /whisper, /reply, and the private rooms of /query. On the wire they are all plain whispers.
 
 import type { Peer } from '../../../src/index.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { type ChatContext, describeAway } from './answers.ts'
 import type { Deliveries } from './deliveries.ts'
 import { findPerson } from './people.ts'
@@ -76,7 +76,7 @@ export class Whispers {
     const found = findPerson(context, line, '/query NAME')
     const [word = ''] = line.split(/\s/)
     const uuid = found?.peer.uuid
-    const name = found === undefined ? clean(word) : context.formatter.nameOf(found.peer)
+    const name = found === undefined ? sanitize(word) : context.formatter.nameOf(found.peer)
     const room =
       this.roomWith(uuid ?? '') ??
       this.#findRoom((partner) => partner.name === name && this.#peerOf(partner) === undefined) ??

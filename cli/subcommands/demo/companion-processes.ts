@@ -2,7 +2,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { text } from '../../../src/index.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { COMPANIONS } from './companion.ts'
 
 /** Time for a companion to leave by itself. */
@@ -66,7 +66,7 @@ export class CompanionProcesses {
     // Writing to a process that has died is an error.
     child.stdin?.on('error', () => {})
     child.stderr?.on('data', (chunk: Uint8Array) => {
-      if (this.#errors.length < ERRORS_LENGTH_MAX) this.#errors += clean(text(chunk))
+      if (this.#errors.length < ERRORS_LENGTH_MAX) this.#errors += sanitize(text(chunk))
     })
     child.once('error', ({ message }) => this.#failed?.(`${name} did not start: ${message}`))
     child.once('exit', (code, signal) => {

@@ -4,7 +4,7 @@
 import { createLyre, type Lyre, type Peer, text } from '../../../src/index.ts'
 import { type NodeSettings, nodeOptions, withName, withNetwork } from '../../shared/flags.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 
 /** The group of the demonstration. */
 export const DEMO_GROUP = 'CHAT'
@@ -20,14 +20,11 @@ const FAREWELL_MS = 300
 /** Adds the flags of `lyre companion`, and what it does. */
 export function declare(subcommand: Subcommand): void {
   withNetwork(withName(subcommand))
-  subcommand.performs(runCompanion)
+  subcommand.setAction(runCompanion)
 }
 
 /** Runs until it has said goodbye, a signal arrives, or standard input closes, which means that the demo has ended. */
-async function runCompanion(
-  settings: NodeSettings,
-  { input, signal }: Surroundings,
-): Promise<number> {
+async function runCompanion(settings: NodeSettings, { input, signal }: ProcessIo): Promise<number> {
   const lyre = createLyre({
     ...nodeOptions(settings),
     headers: { [COMPANION_HEADER]: 'companion' },

@@ -13,7 +13,7 @@ import {
 } from '../../shared/flags.ts'
 import { withIdentity } from '../../shared/person.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { isInteractive } from '../../terminal/terminal.ts'
 import { runChat } from '../chat/chat.ts'
 import { DEMO_GROUP } from './companion.ts'
@@ -37,11 +37,11 @@ Examples:
   lyre demo --name ada
   echo play | lyre demo`,
     )
-  subcommand.performs(demonstrate)
+  subcommand.setAction(demonstrate)
 }
 
 /** Without a terminal, it ends with 1 if a line of the conversation did not arrive. */
-async function demonstrate(settings: NodeSettings, { signal }: Surroundings): Promise<number> {
+async function demonstrate(settings: NodeSettings, { signal }: ProcessIo): Promise<number> {
   const port = settings.port ?? (await findPort())
   const name = settings.name ?? 'guest'
   const companions = new CompanionProcesses({ address: LOOPBACK, port })

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import type { DeviceListing, Right } from '../../../src/libraries/devices/index.ts'
 import { splitList } from '../../../src/node/text-options.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { type DecisionSettings, reviewAfterChange, withDecision } from '../map/stranded.ts'
 import { report, visitDevices } from './change.ts'
 import { type ListSettings, withList } from './flags.ts'
@@ -42,19 +42,19 @@ Examples:
   lyre allow controller lead,call 'pump*'
   lyre allow everyone shout '*' --remove`,
   )
-  subcommand.performs(allow)
+  subcommand.setAction(allow)
 }
 
 function allow(
   settings: AllowSettings,
-  surroundings: Surroundings,
+  io: ProcessIo,
   role: string,
   given: string,
   words: string[],
 ): Promise<number> {
   const rights = splitList(given) as Right[]
   const patterns = words.flatMap((word) => splitList(word))
-  return visitDevices(settings, surroundings, async (context) => {
+  return visitDevices(settings, io, async (context) => {
     const { list, waiting, warn } = context
     const { remove } = settings
     if (patterns.length > 1 && patterns.every((pattern) => existsSync(pattern))) {
@@ -71,7 +71,7 @@ function allow(
       : warningForRole(list.list(), role)
     if (warning !== undefined) warn(warning)
     if (!remove || !rights.includes('write')) return code
-    return Math.max(code, await reviewAfterChange(context, settings, surroundings))
+    return Math.max(code, await reviewAfterChange(context, settings, io))
   })
 }
 

@@ -9,7 +9,7 @@ import {
 } from '../../../src/libraries/devices/index.ts'
 import { ownCommand } from '../../shared/flags.ts'
 import { describeMissing } from '../../shared/missing.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { type Visit, type VisitHooks, visit } from '../../shared/visit.ts'
 import type { ListSettings } from './flags.ts'
 
@@ -23,7 +23,7 @@ export interface ListVisit extends Visit {
 /** Starts a node, and first syncs with the devices that are online, so that our change does not conflict with theirs. */
 export function visitDevices(
   settings: ListSettings,
-  surroundings: Surroundings,
+  io: ProcessIo,
   act: (visit: ListVisit) => Promise<number>,
 ): Promise<number> {
   if (settings.key === undefined) {
@@ -31,7 +31,7 @@ export function visitDevices(
       `this machine has no keys: begin with ${ownCommand()} devices init, or let an owner run ${ownCommand()} pair --as NAME`,
     )
   }
-  return visit(settings, surroundings, async (context) => {
+  return visit(settings, io, async (context) => {
     const { lyre, signal } = context
     const list = devices(lyre)
     await lyre.start({ signal })
@@ -57,24 +57,25 @@ export async function report(
 ): Promise<number> {
   try {
     const spread = await changing
-    context.tell({ reply, ...spread })
-    context.say(done)
+    context.printJson({ reply, ...spread })
+    context.print(done)
     printSpread(context, spread)
     return spread.behind.length === 0 ? 0 : 1
   } catch (error) {
     if (!(error instanceof TimeoutError)) throw error
-    context.complain(error.message, [])
+    context.printError(error.message, [])
     return 1
   }
 }
 
-function printSpread({ say }: VisitHooks, { saved, unsaved, behind, absent }: Spread): void {
+function printSpread({ print }: VisitHooks, { saved, unsaved, behind, absent }: Spread): void {
   if (saved.length > 0)
-    say(`Saved on ${saved.length > 5 ? `${saved.length} devices` : saved.join(', ')}.`)
-  if (unsaved.length > 0) say(`Cannot save it, and forget it at a restart: ${unsaved.join(', ')}.`)
-  if (behind.length > 0) say(`Here, but did not confirm it: ${behind.join(', ')}.`)
+    print(`Saved on ${saved.length > 5 ? `${saved.length} devices` : saved.join(', ')}.`)
+  if (unsaved.length > 0)
+    print(`Cannot save it, and forget it at a restart: ${unsaved.join(', ')}.`)
+  if (behind.length > 0) print(`Here, but did not confirm it: ${behind.join(', ')}.`)
   if (absent.length > 0)
-    say(`Not here, and get it from the first device that they meet: ${absent.join(', ')}.`)
+    print(`Not here, and get it from the first device that they meet: ${absent.join(', ')}.`)
 }
 
 export function ignoreTimeout(error: unknown): void {

@@ -12,7 +12,7 @@ import { integer, ownCommand, parsePath, parseText, withJson } from '../../share
 import { KEY_FLAG, withKeyFile } from '../../shared/key-flags.ts'
 import { keyFileOf } from '../../shared/key-use.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { perform } from '../../shared/visit.ts'
 import { tableOf } from '../../terminal/table.ts'
 import { type DecisionSettings, reviewAfterChange, withDecision } from '../map/stranded.ts'
@@ -72,7 +72,7 @@ Examples:
   lyre devices
   lyre revoke pi-1`,
   )
-  subcommand.performs(show)
+  subcommand.setAction(show)
   const init = subcommand
     .command('init')
     .description('begin a list, with this machine as its owner') as Subcommand
@@ -80,7 +80,7 @@ Examples:
     .option('--name <name>', 'name of this machine in the list (default its host name)', parseText)
     .option('--enforce', 'enforce the list at once, although there is a network key already')
   withDeviceKey(withKeyFile(withJson(init), KEY_FLAG))
-  init.performs(begin)
+  init.setAction(begin)
   const set = subcommand
     .command('set')
     .description('give a device roles or names of nodes') as Subcommand
@@ -88,7 +88,7 @@ Examples:
     .option('--remove', 'take these roles and names away')
     .option('--rename <name>', 'new name of the device', parseText)
   withList(withDecision(set))
-  set.performs(change)
+  set.setAction(change)
   const invite = subcommand
     .command('invite')
     .description('write a file with which many machines pair') as Subcommand
@@ -100,7 +100,7 @@ Examples:
       parseText,
     )
   withDeviceKey(withKeyFile(withJson(invite), KEY_FLAG))
-  invite.performs(writeInvitation)
+  invite.setAction(writeInvitation)
   declareEnforce(
     subcommand
       .command('enforce')
@@ -113,12 +113,12 @@ Examples:
   )
 }
 
-function show(settings: ListSettings, surroundings: Surroundings): Promise<number> {
-  return visitDevices(settings, surroundings, async ({ list, lyre, waiting, say, tell }) => {
+function show(settings: ListSettings, io: ProcessIo): Promise<number> {
+  return visitDevices(settings, io, async ({ list, lyre, waiting, print, printJson }) => {
     const spread = await list.spread(waiting)
     const listing = list.list()
     const keyOnly = lyre.peers().flatMap(({ name, device }) => (device === undefined ? [name] : []))
-    tell({ reply: 'devices', ...listing, ...spread, keyOnly })
+    printJson({ reply: 'devices', ...listing, ...spread, keyOnly })
     const stateOf = (name: string): string =>
       Object.entries(STATES).findLast(([key]) => spread[key as keyof Spread].includes(name))?.[1] ??
       'this machine'
@@ -129,10 +129,10 @@ function show(settings: ListSettings, surroundings: Surroundings): Promise<numbe
       nodes.join(', '),
       stateOf(name),
     ])
-    say(tableOf(['DEVICE', 'ID', 'ROLES', 'NODES', 'LIST'], rows).trimEnd())
-    say(`\n${tableOf(['ROLE', 'RIGHT', 'PATTERN'], rulesOf(listing)).trimEnd()}`)
+    print(tableOf(['DEVICE', 'ID', 'ROLES', 'NODES', 'LIST'], rows).trimEnd())
+    print(`\n${tableOf(['ROLE', 'RIGHT', 'PATTERN'], rulesOf(listing)).trimEnd()}`)
     const notes = notesOf(listing, keyOnly)
-    if (notes.length > 0) say(`\n${notes.join('\n')}`)
+    if (notes.length > 0) print(`\n${notes.join('\n')}`)
     return lyre.device === undefined || spread.behind.length > 0 ? 1 : 0
   })
 }
@@ -183,25 +183,25 @@ function warningsFor(
   return [...own.roles.filter(isEmpty).map((role) => `The role ${role} has no rules.`), ...shared]
 }
 
-function begin(settings: InitSettings, surroundings: Surroundings): Promise<number> {
-  return perform(settings, surroundings, async ({ say, tell }) => {
+function begin(settings: InitSettings, io: ProcessIo): Promise<number> {
+  return perform(settings, io, async ({ print, printJson }) => {
     const { name = machineName(), enforce, deviceKey } = settings
-    const networkKey = keyFileOf(settings, surroundings)
+    const networkKey = keyFileOf(settings, io)
     const founded = await initDevices({ networkKey, deviceKey, name, enforce })
     const lyre = ownCommand()
-    tell({ reply: 'init', name, file: networkKey, ...founded })
-    say(
+    printJson({ reply: 'init', name, file: networkKey, ...founded })
+    print(
       `This machine is ${name}, the owner of the list. Its own key is in ${hideSecrets(founded.deviceKey)}.`,
     )
-    say(
+    print(
       'Write this recovery key on paper. You need it if this machine is lost, and it is not shown again:',
     )
-    say(`\n  ${founded.recoveryKey}\n`)
-    say(
+    print(`\n  ${founded.recoveryKey}\n`)
+    print(
       `Give roles their rights with ${lyre} allow. Then admit each machine: ${lyre} pair --as NAME --role ROLE.`,
     )
     if (!founded.isEnforced) {
-      say(
+      print(
         `The network has a key already, so nothing is refused until you run ${lyre} devices enforce. Restart the programs of this machine.`,
       )
     }
@@ -209,12 +209,12 @@ function begin(settings: InitSettings, surroundings: Surroundings): Promise<numb
   })
 }
 
-function change(settings: SetSettings, surroundings: Surroundings, word: string): Promise<number> {
+function change(settings: SetSettings, io: ProcessIo, word: string): Promise<number> {
   const { role, node, rename: name, remove } = settings
   if (role === undefined && node === undefined && name === undefined) {
     throw new UsageError('say what to change, with --role, --node or --rename')
   }
-  return visitDevices(settings, surroundings, async (context) => {
+  return visitDevices(settings, io, async (context) => {
     const { list, waiting } = context
     const before = list.device(word)
     const edit = (present: readonly string[], given: readonly string[] = []): string[] => {
@@ -237,26 +237,22 @@ function change(settings: SetSettings, surroundings: Surroundings, word: string)
     const code = await report(context, changing, { done, reply: 'set' })
     for (const warning of warningsFor(list.list(), { roles, nodes })) context.warn(warning)
     if (!remove || role === undefined) return code
-    return Math.max(code, await reviewAfterChange(context, settings, surroundings))
+    return Math.max(code, await reviewAfterChange(context, settings, io))
   })
 }
 
-function writeInvitation(
-  settings: InviteSettings,
-  surroundings: Surroundings,
-  file: string,
-): Promise<number> {
-  return perform(settings, surroundings, async ({ say, tell }) => {
+function writeInvitation(settings: InviteSettings, io: ProcessIo, file: string): Promise<number> {
+  return perform(settings, io, async ({ print, printJson }) => {
     const { count, as, role: roles, node: nodes, deviceKey } = settings
-    const networkKey = settings.key ?? keyFileOf(settings, surroundings)
+    const networkKey = settings.key ?? keyFileOf(settings, io)
     await createInvitation(file, { networkKey, deviceKey, count, as, roles, nodes })
     const lyre = ownCommand()
-    tell({ reply: 'invite', file, count })
-    say(
+    printJson({ reply: 'invite', file, count })
+    print(
       `${file} admits ${count === 1 ? 'one machine' : `${count} machines`}. Keep it secret, and keep this copy.`,
     )
-    say(`Each machine runs with its own copy: ${lyre} pair --join --invitation FILE`)
-    say(`They wait until you run here: ${lyre} pair --invitation ${file}`)
+    print(`Each machine runs with its own copy: ${lyre} pair --join --invitation FILE`)
+    print(`They wait until you run here: ${lyre} pair --invitation ${file}`)
     return 0
   })
 }

@@ -2,7 +2,7 @@
 
 import type { PeerStatus } from '../../../src/index.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import type { Questions } from '../../terminal/questions.ts'
 import { type DecisionSettings, reviewMaps, withDecision, withQuestions } from '../map/stranded.ts'
 import { type ListVisit, report, visitDevices } from './change.ts'
@@ -22,14 +22,12 @@ day, and the nodes of that day that it would lock out. So let your programs do
 all their work once before. Then it shows the entries of maps that no rule
 allows, and asks which to write again.`,
   )
-  subcommand.performs(enforce)
+  subcommand.setAction(enforce)
 }
 
-function enforce(settings: EnforceSettings, surroundings: Surroundings): Promise<number> {
-  return visitDevices(settings, surroundings, (context) =>
-    withQuestions(surroundings, context.signal, (questions) =>
-      enforceList(context, settings, questions),
-    ),
+function enforce(settings: EnforceSettings, io: ProcessIo): Promise<number> {
+  return visitDevices(settings, io, (context) =>
+    withQuestions(io, context.signal, (questions) => enforceList(context, settings, questions)),
   )
 }
 
@@ -38,18 +36,18 @@ async function enforceList(
   settings: EnforceSettings,
   questions: Questions,
 ): Promise<number> {
-  const { list, lyre, waiting, say, tell, complain } = context
+  const { list, lyre, waiting, print, printJson, printError } = context
   const isDue = !list.list().isEnforced && lyre.device?.roles.includes('owner')
   const breaks = isDue ? await findBreaks(context) : []
   if (breaks.length > 0) {
-    tell({ event: 'would-break', time: Date.now(), texts: breaks })
-    say(
+    printJson({ event: 'would-break', time: Date.now(), texts: breaks })
+    print(
       ['This would break, or could not be checked:', ...breaks.map((text) => `- ${text}`)].join(
         '\n',
       ),
     )
     if (!settings.force && !(await isWanted(questions))) {
-      complain('nothing has changed: mend this first, or add --force', [])
+      printError('nothing has changed: mend this first, or add --force', [])
       return 1
     }
   }

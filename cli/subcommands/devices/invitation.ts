@@ -19,19 +19,19 @@ export function describeAdmitted({ name, roles }: Admitted): string {
 export async function serveInvitation(
   path: string,
   options: AdmitOptions,
-  { say, tell, warn, complain }: VisitHooks,
+  { print, printJson, warn, printError }: VisitHooks,
 ): Promise<number> {
   const { count, takenCount, unconfirmed } = await admitInvited(path, {
     ...options,
     onProgress(places, device) {
       const taken = `${places.takenCount} of ${places.count} places are taken`
-      tell({
+      printJson({
         event: device ? 'joined' : 'invitation',
         time: Date.now(),
         ...places,
         ...(device && { name: device.name, device }),
       })
-      say(
+      print(
         device
           ? `${describeAdmitted(device)} is a device now: ${taken}.`
           : `Waiting for the invited machines: ${taken}.`,
@@ -41,7 +41,7 @@ export async function serveInvitation(
   })
   if (takenCount >= count && unconfirmed.length === 0) return 0
   const open = unconfirmed.length === 0 ? '' : `, and ${unconfirmed.join(', ')} did not finish`
-  complain(
+  printError(
     `the time is over: ${takenCount} of ${count} places are taken${open}. Run this again for the others`,
   )
   return 1
@@ -54,10 +54,10 @@ export async function acceptInvited(
     name = machineName(),
     ...options
   }: Omit<AcceptOptions, 'name'> & { readonly name: string | undefined },
-  { say, tell, warn, network }: VisitHooks,
+  { print, printJson, warn, network }: VisitHooks,
 ): Promise<number> {
   const cancel = network.schedule(3_000, () =>
-    say('Waiting until an owner runs lyre pair --invitation.'),
+    print('Waiting until an owner runs lyre pair --invitation.'),
   )
   const accepting = acceptInvitation(path, {
     ...options,
@@ -65,8 +65,8 @@ export async function acceptInvited(
     onFailure: ({ message }) => warn(message),
   })
   const device = await accepting.finally(cancel)
-  tell({ event: 'paired', time: Date.now(), file: options.networkKey, device })
-  say(
+  printJson({ event: 'paired', time: Date.now(), file: options.networkKey, device })
+  print(
     `This machine is the device ${describeAdmitted(device)}. Programs that started before it was admitted need a restart.`,
   )
   return 0

@@ -10,7 +10,7 @@ import { splitList } from '../../../src/node/text-options.ts'
 import { nodeOptions, ownCommand, parseText } from '../../shared/flags.ts'
 import { keyFileOf } from '../../shared/key-use.ts'
 import { commaSeparated, type Subcommand } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { perform, type VisitHooks } from '../../shared/visit.ts'
 import { asVisitor } from '../../shared/visitors.ts'
 import { Questions } from '../../terminal/questions.ts'
@@ -65,25 +65,25 @@ pair --join here.
 Example:
   lyre devices recover --without laptop`,
   )
-  subcommand.performs(recover)
+  subcommand.setAction(recover)
 }
 
-function recover(settings: RecoverSettings, surroundings: Surroundings): Promise<number> {
+function recover(settings: RecoverSettings, io: ProcessIo): Promise<number> {
   if (settings.without === undefined && (settings.drop ?? settings.keep) !== undefined) {
     throw new UsageError(
       '--drop and --keep are about the changes of an owner: name it with --without',
     )
   }
-  return perform(settings, surroundings, async (context) => {
-    const { signal, say } = context
+  return perform(settings, io, async (context) => {
+    const { signal, print } = context
     const { name = machineName(), without = [], deviceKey, wait } = settings
-    const networkKey = keyFileOf(settings, surroundings)
-    const questions = new Questions(surroundings, signal)
+    const networkKey = keyFileOf(settings, io)
+    const questions = new Questions(io, signal)
     let recovery: Recovery | undefined
     try {
       const recoveryKey = await questions.ask('Recovery key: ')
       const node = asVisitor({ ...nodeOptions(settings), name: undefined })
-      say('Gathering the list from the devices.')
+      print('Gathering the list from the devices.')
       recovery = await openRecovery({
         networkKey,
         deviceKey,
@@ -107,23 +107,23 @@ function recover(settings: RecoverSettings, surroundings: Surroundings): Promise
       )
       if (back.length > 0) {
         const names = [...new Set(back.map((change) => change.name))].join(', ')
-        say(
+        print(
           `No longer revoked: ${names}. If you have revoked one of them yourself, do that again now.`,
         )
       }
       if (without.length === 0) return code
-      say(
+      print(
         `Publish your updates again from here: those of a removed owner stay installed, but spread no further.`,
       )
       await recovery.close()
       const { name: _, ...unnamed } = settings
-      const reviewed = await visitDevices({ ...unnamed, key: networkKey }, surroundings, (visit) =>
+      const reviewed = await visitDevices({ ...unnamed, key: networkKey }, io, (visit) =>
         reviewMaps(visit, { ...settings, questions }),
       )
       return Math.max(code, reviewed)
     } catch (error) {
       if (!(error instanceof TimeoutError)) throw error
-      context.complain(error.message)
+      context.printError(error.message)
       return 1
     } finally {
       questions.close()
@@ -136,16 +136,16 @@ function recover(settings: RecoverSettings, surroundings: Surroundings): Promise
 async function decide(
   { changes, absent }: Recovery,
   { drop, keep = [], without = [] }: RecoverSettings,
-  { say, tell, complain, warn, questions }: VisitHooks & { readonly questions: Questions },
+  { print, printJson, printError, warn, questions }: VisitHooks & { readonly questions: Questions },
 ): Promise<string[] | undefined> {
-  tell({ event: 'gathered', time: Date.now(), absent, changes })
+  printJson({ event: 'gathered', time: Date.now(), absent, changes })
   if (absent.length > 0 && without.length > 0) {
-    say(
+    print(
       `Not reached: ${absent.join(', ')}. Changes of ${without.join(', ')} that only they have become void, also revocations.`,
     )
   }
   if (changes.length === 0) return []
-  say(
+  print(
     [
       `${without.join(', ')} has signed:`,
       ...changes.map(({ id, text }) => `  ${id.slice(0, ID_DIGITS)}  ${text}`),
@@ -154,7 +154,7 @@ async function decide(
   const kept = idsOf(changes, keep)
   if (drop !== undefined) return idsOf(changes, drop).filter((id) => !kept.includes(id))
   if (!questions.isPerson) {
-    complain(
+    printError(
       `nothing has changed: say which of these changes are not yours, as in ${ownCommand()} devices recover --drop none`,
     )
     return undefined

@@ -1,6 +1,6 @@
 // Finishes the replacement of a device after its pairing.
 
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { reviewMaps } from '../map/stranded.ts'
 import { report, visitDevices } from './change.ts'
 import type { ListSettings } from './flags.ts'
@@ -8,10 +8,10 @@ import type { ListSettings } from './flags.ts'
 /** Spreads the revocation of the old key, and signs its entries in maps again. @returns the exit code. */
 export function finishReplacement(
   settings: ListSettings,
-  surroundings: Surroundings,
+  io: ProcessIo,
   name: string,
 ): Promise<number> {
-  return visitDevices(settings, surroundings, async (context) => {
+  return visitDevices(settings, io, async (context) => {
     const done = `The former key of ${name} is revoked.`
     const code = await report(context, context.list.spread(context.waiting), {
       done,

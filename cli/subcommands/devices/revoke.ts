@@ -1,7 +1,7 @@
 // `lyre revoke`: locks a device out.
 
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { type DecisionSettings, reviewAfterChange, withDecision } from '../map/stranded.ts'
 import { report, visitDevices } from './change.ts'
 import { type ListSettings, withList } from './flags.ts'
@@ -20,15 +20,15 @@ entries, and asks which to write again, as lyre map review does.
 Example:
   lyre revoke bed-7`,
   )
-  subcommand.performs(revoke)
+  subcommand.setAction(revoke)
 }
 
 function revoke(
   settings: ListSettings & DecisionSettings,
-  surroundings: Surroundings,
+  io: ProcessIo,
   device: string,
 ): Promise<number> {
-  return visitDevices(settings, surroundings, async (context) => {
+  return visitDevices(settings, io, async (context) => {
     const { list, waiting, warn } = context
     const code = await report(context, list.revoke(device, waiting), {
       done: `${device} is revoked.`,
@@ -42,6 +42,6 @@ function revoke(
     if (!isEnforced) warn(`${back}, with all rights: run lyre devices enforce`)
     else if (mayJoin)
       warn(`${back}, because key-only may join: remove that rule, or run lyre secure rotate --now`)
-    return Math.max(code, await reviewAfterChange(context, settings, surroundings))
+    return Math.max(code, await reviewAfterChange(context, settings, io))
   })
 }

@@ -20,10 +20,10 @@ import {
 } from '../../shared/flags.ts'
 import { sealingCall } from '../../shared/key-use.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { type Visit, visit } from '../../shared/visit.ts'
 import { asVisitor } from '../../shared/visitors.ts'
-import { clean, styled } from '../../terminal/controls.ts'
+import { sanitize, styled } from '../../terminal/controls.ts'
 import { fill } from '../../terminal/table.ts'
 import { colourDepth } from '../../terminal/terminal.ts'
 import { type Diagnosis, type Examined, examine, type StartFailure } from './examination.ts'
@@ -63,26 +63,26 @@ Examples:
 
 Exit codes: 0: no problem, perhaps warnings; 1: a problem; 2: wrong usage.`,
   )
-  subcommand.performs((settings: DoctorSettings, surroundings) => doctor(settings, surroundings))
+  subcommand.setAction((settings: DoctorSettings, io) => doctor(settings, io))
 }
 
 /** Ends with 1 if there is a problem. Warnings do not count. */
 export function doctor(
   given: DoctorSettings,
-  surroundings: Surroundings,
+  io: ProcessIo,
   machine: Machine = systemMachine,
 ): Promise<number> {
   // Do not use the state folder: another node may have it open, and each use counts as a start.
   const { state, remember: _, ...settings } = given
   const { port: beaconPort = BEACON_PORT, mailboxPort: mailboxPorts, wait } = settings
-  return visit({ ...settings, options: SHORT_TIMEOUTS }, surroundings, async (visit) => {
+  return visit({ ...settings, options: SHORT_TIMEOUTS }, io, async (visit) => {
     const { lyre, failures } = await open(visit, settings, machine)
     try {
       const facts = gatherFacts(machine)
       const timing = await measureLag(() => (lyre === undefined ? undefined : listen(visit, wait)))
       const node = lyre?.diagnostics()
       const ports = { beaconPort, mailboxPorts }
-      const sealing = settings.key && sealingCall(settings.key, surroundings)
+      const sealing = settings.key && sealingCall(settings.key, io)
       const examined: Examined = {
         node: node && withIdentity(node, state, machine),
         failures,
@@ -94,8 +94,14 @@ export function doctor(
       const findings = examine(examined).map((one) => ({ ...one, seen: hideSecrets(one.seen) }))
       const problems = findings.filter(({ severity }) => severity === 'problem').length
       const healthy = problems === 0
-      visit.tell({ reply: 'doctor', healthy, findings, facts: examined.facts, diagnostics: node })
-      visit.say(reportOf(findings, { waitMs: wait, beaconPort }))
+      visit.printJson({
+        reply: 'doctor',
+        healthy,
+        findings,
+        facts: examined.facts,
+        diagnostics: node,
+      })
+      visit.print(reportOf(findings, { waitMs: wait, beaconPort }))
       return healthy ? 0 : 1
     } finally {
       await lyre?.stop()
@@ -241,8 +247,8 @@ function reportOf(
     const label = fill(LABELS[severity], LABEL_WIDTH)
     const painted = isColoured ? styled(label, COLOURS[severity], 39) : label
     const indent = ' '.repeat(LABEL_WIDTH)
-    const more = [`why: ${why}`, `do:  ${remedy}`].map((line) => indent + clean(line))
-    return [`${painted}${clean(seen)} [${code}]`, ...(why === '' ? [] : more)]
+    const more = [`why: ${why}`, `do:  ${remedy}`].map((line) => indent + sanitize(line))
+    return [`${painted}${sanitize(seen)} [${code}]`, ...(why === '' ? [] : more)]
   })
   const counts = SEVERITIES.map((severity) => {
     const count = findings.filter((found) => found.severity === severity).length

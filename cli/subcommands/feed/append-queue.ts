@@ -3,7 +3,7 @@
 
 import { createHash } from 'node:crypto'
 import { formatDuration } from '../../shared/flags.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { pause, type Visit } from '../../shared/visit.ts'
 import { type FeedSettings, isFolderInUse, visitFeeds } from './settings.ts'
 
@@ -16,14 +16,14 @@ const POLL_MS = 500
 /** Like visitFeeds(), but retries while another process initializes a new folder, during which no node can be created. */
 export async function visitWhenFree(
   settings: FeedSettings,
-  surroundings: Surroundings,
+  io: ProcessIo,
   act: (visit: Visit) => Promise<number>,
 ): Promise<number> {
-  const { signal, network } = surroundings
+  const { signal, network } = io
   for (let waitedMs = 0; ; waitedMs += RETRY_MS) {
     let hasNode = false
     try {
-      return await visitFeeds(settings, surroundings, (visit) => {
+      return await visitFeeds(settings, io, (visit) => {
         hasNode = true
         return act(visit)
       })

@@ -6,9 +6,9 @@ import { DeliveryError, type Feed, openFeed } from '../../../src/libraries/feeds
 import { formatDuration, parseDuration, SCAN_WAIT_MS } from '../../shared/flags.ts'
 import { findName, withPeer } from '../../shared/peer-flags.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { find, type Visit } from '../../shared/visit.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { type BadLine, isBlank, readLines } from '../../terminal/lines.ts'
 import { onQueue, startWhenFree, visitWhenFree } from './append-queue.ts'
 import {
@@ -73,19 +73,19 @@ Examples:
 Exit codes: 0: all is stored; 1: an entry is not stored, not confirmed, not
 allowed, or was deleted before it left; 2: wrong usage.`,
   )
-  subcommand.performs(appendValues)
+  subcommand.setAction(appendValues)
 }
 
 async function appendValues(
   settings: AppendSettings,
-  surroundings: Surroundings,
+  io: ProcessIo,
   name: string,
   word: string,
 ): Promise<number> {
   const { confirm, memory, scan } = settings
   const { wait = confirm ? CONFIRM_MS : scan ? SCAN_WAIT_MS : WAIT_MS } = settings
   const act = async (visit: Visit, timeoutMs: number) => {
-    const { lyre, signal, tell, warn, complain } = visit
+    const { lyre, signal, printJson, warn, printError } = visit
     const reader = settings.peer && { peer: await findName(visit, settings.peer) }
     const feed = await openFeed(lyre, name, feedOptions(settings))
     try {
@@ -96,21 +96,21 @@ async function appendValues(
         return appender(line)
       }
       let isWhole = true
-      if (word === '-') isWhole = await appendLines(linesOf(surroundings, signal), append, visit)
+      if (word === '-') isWhole = await appendLines(linesOf(io, signal), append, visit)
       else await append(word)
       const outcome = await handOver(feed, visit, timeoutMs, memory)
       const isFetched = outcome === true
-      tell({ reply: 'fetched', feed: name, isFetched })
+      printJson({ reply: 'fetched', feed: name, isFetched })
       if (outcome instanceof DeliveryError) {
-        complain(outcome.message)
+        printError(outcome.message)
         return 1
       }
       if (!isFetched && memory) {
-        complain('no reader or keeper has fetched the entries, and --memory does not keep them')
+        printError('no reader or keeper has fetched the entries, and --memory does not keep them')
         return 1
       }
       if (!isFetched && isForbidden(lyre)) {
-        complain('the entries are stored in --state, and wait there for the missing right', [])
+        printError('the entries are stored in --state, and wait there for the missing right', [])
         return 1
       }
       if (!isFetched && !signal.aborted) {
@@ -126,7 +126,7 @@ async function appendValues(
     }
   }
   let isOffline = false
-  const code = await visitWhenFree(settings, surroundings, async (visit) => {
+  const code = await visitWhenFree(settings, io, async (visit) => {
     try {
       await startWhenFree(visit, name, wait)
     } catch (error) {
@@ -139,7 +139,7 @@ async function appendValues(
   })
   if (!isOffline) return code
   // Store the entries without a network, so that a missing WiFi adapter does not lose a sensor reading.
-  return visitFeeds(withoutNetwork(settings), surroundings, async (visit) => {
+  return visitFeeds(withoutNetwork(settings), io, async (visit) => {
     await startWhenFree(visit, name, wait)
     return act(visit, 0)
   })
@@ -154,7 +154,7 @@ function withoutNetwork(settings: FeedSettings): FeedSettings {
 
 function appenderOf(
   feed: Feed,
-  { lyre, signal, tell, warn }: Visit,
+  { lyre, signal, printJson, warn }: Visit,
   { peer: to, expires: expiresMs, confirm, wait: timeoutMs }: AppendSettings,
 ): Append {
   const warned = new Set<string>()
@@ -165,22 +165,22 @@ function appenderOf(
       warn(`the value ${warning}`)
     }
     const id = await feed.append(value, { to, expiresMs })
-    tell({ reply: 'append', feed: feed.name, id })
+    printJson({ reply: 'append', feed: feed.name, id })
     if (!confirm) return
     try {
       await feed.delivered(id, { signal, timeoutMs })
     } catch (error) {
       if (!(error instanceof TimeoutError)) throw error
-      const reader = to === undefined ? 'no reader has' : `${clean(to)} has not`
+      const reader = to === undefined ? 'no reader has' : `${sanitize(to)} has not`
       throw new DeliveryError(`${reader} confirmed ${id} in time (--wait); it may still arrive`)
     }
-    tell({ reply: 'delivered', feed: feed.name, id })
+    printJson({ reply: 'delivered', feed: feed.name, id })
   }
 }
 
 /** The lines of standard input, until it ends or a signal arrives. */
 async function* linesOf(
-  { input }: Surroundings,
+  { input }: ProcessIo,
   signal: AbortSignal,
 ): AsyncGenerator<(string | BadLine)[], void> {
   const leave = () => input.destroy()
@@ -201,7 +201,7 @@ async function* linesOf(
 async function appendLines(
   chunks: AsyncIterable<(string | BadLine)[]>,
   append: Append,
-  { output, signal, complain }: Visit,
+  { output, signal, printError }: Visit,
 ): Promise<boolean> {
   let isWhole = true
   let lineCount = 0
@@ -211,7 +211,7 @@ async function appendLines(
         if (typeof line !== 'string') throw new UsageError(line.message)
         if (!isBlank(line)) await append(line)
       } catch (error) {
-        return error === signal.reason ? 'not confirmed' : clean((error as Error).message)
+        return error === signal.reason ? 'not confirmed' : sanitize((error as Error).message)
       }
       return undefined
     })
@@ -223,7 +223,7 @@ async function appendLines(
       failures.get(reason)?.push(lineCount)
     }
     for (const [reason, [first, ...others]] of failures) {
-      complain(
+      printError(
         `line ${first}${others.length > 0 ? ` and ${others.length} more` : ''}: ${reason}`,
         [],
       )

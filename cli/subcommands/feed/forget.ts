@@ -16,9 +16,9 @@ import {
 } from '../../shared/flags.ts'
 import { completenessOf } from '../../shared/missing.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { type Visit, visit } from '../../shared/visit.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { isFolderInUse, isForbidden } from './settings.ts'
 
 /** The flags of `lyre feed forget`. */
@@ -48,29 +48,29 @@ Examples:
 Exit codes: 0: it is forgotten; 1: no node knows it, or one still does;
 2: wrong usage.`,
   )
-  subcommand.performs(forget)
+  subcommand.setAction(forget)
 }
 
 async function forget(
   settings: ForgetSettings,
-  surroundings: Surroundings,
+  io: ProcessIo,
   name: string,
   word: string,
 ): Promise<number> {
   try {
-    return await visit({ ...settings, options: { want: [] } }, surroundings, (visit) =>
+    return await visit({ ...settings, options: { want: [] } }, io, (visit) =>
       forgetAt(visit, settings, name, word),
     )
   } catch (error) {
     if (!isFolderInUse(error)) throw error
     // The node that holds the folder is running, so reach it as a peer instead.
     const { state: _, remember: __, ...rest } = settings
-    return await forget(rest, surroundings, name, word)
+    return await forget(rest, io, name, word)
   }
 }
 
 async function forgetAt(
-  { lyre, network, signal, gather, pause, say, tell, complain }: Visit,
+  { lyre, network, signal, gather, pause, print, printJson, printError }: Visit,
   { state, wait }: ForgetSettings,
   name: string,
   word: string,
@@ -81,7 +81,9 @@ async function forgetAt(
     readers.some(({ name, id, isPresent }) => !isPresent && (name === word || id === word))
   const listers = () => [
     ...(lists(feed.status()) ? ['--state'] : []),
-    ...listFeeds(lyre).flatMap((it) => (it.name === name && lists(it) ? clean(it.peer.name) : [])),
+    ...listFeeds(lyre).flatMap((it) =>
+      it.name === name && lists(it) ? sanitize(it.peer.name) : [],
+    ),
   ]
   const answer = await gather((options) => findFeeds(lyre, options), wait)
   const before = listers()
@@ -90,15 +92,15 @@ async function forgetAt(
   while (listers().length > 0 && network.now < lateAt) await pause(POLL_MS)
   const left = listers()
   const nodes = before.filter((node) => !left.includes(node))
-  tell({ reply: 'forget', feed: name, reader: word, nodes, ...completenessOf(answer) })
-  if (nodes.length > 0) say(`${clean(word)} is forgotten by ${nodes.join(', ')}`)
+  printJson({ reply: 'forget', feed: name, reader: word, nodes, ...completenessOf(answer) })
+  if (nodes.length > 0) print(`${sanitize(word)} is forgotten by ${nodes.join(', ')}`)
   if (before.length === 0) {
-    complain(
-      `no running node lists an absent reader ${clean(word)} of the feed ${clean(name)}: see lyre feed status, or add the --state of a writer`,
+    printError(
+      `no running node lists an absent reader ${sanitize(word)} of the feed ${sanitize(name)}: see lyre feed status, or add the --state of a writer`,
     )
   } else if (left.length > 0) {
     const advice = isForbidden(lyre) ? 'this machine needs the right keep' : 'update Lyre there'
-    complain(`${clean(word)} is still listed by ${left.join(', ')}: ${advice}`, [])
+    printError(`${sanitize(word)} is still listed by ${left.join(', ')}: ${advice}`, [])
   }
   return before.length > 0 && left.length === 0 ? 0 : 1
 }

@@ -3,9 +3,9 @@
 import { once } from 'node:events'
 import { openFeed } from '../../../src/libraries/feeds/index.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
-import { clean } from '../../terminal/controls.ts'
-import { sizeOf } from '../../terminal/progress-bar.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
+import { sanitize } from '../../terminal/controls.ts'
+import { formatSize } from '../../terminal/progress-bar.ts'
 import { type FeedSettings, feedOptions, visitFeeds, withStore } from './settings.ts'
 
 /** Adds the flags of `lyre feed keep`, and what it does. */
@@ -21,21 +21,17 @@ Examples:
   lyre feed keep farm --state copies
   lyre feed keep farm orders --state copies --max 1G --keep 720h`,
   )
-  subcommand.performs(keep)
+  subcommand.setAction(keep)
 }
 
-function keep(
-  settings: FeedSettings,
-  surroundings: Surroundings,
-  names: readonly string[],
-): Promise<number> {
-  return visitFeeds(settings, surroundings, async ({ lyre, signal, say, tell }) => {
+function keep(settings: FeedSettings, io: ProcessIo, names: readonly string[]): Promise<number> {
+  return visitFeeds(settings, io, async ({ lyre, signal, print, printJson }) => {
     await lyre.start({ signal })
     for (const name of new Set(names)) {
       const feed = await openFeed(lyre, name, { ...feedOptions(settings), keeper: true })
       const { entries, bytes, bytesMax } = feed.status()
-      say(`keeping ${clean(name)}: ${sizeOf(bytes)} of ${sizeOf(bytesMax)}`)
-      tell({ reply: 'keep', feed: name, entries, bytes, bytesMax })
+      print(`keeping ${sanitize(name)}: ${formatSize(bytes)} of ${formatSize(bytesMax)}`)
+      printJson({ reply: 'keep', feed: name, entries, bytes, bytesMax })
     }
     if (!signal.aborted) await once(signal, 'abort')
     return 0

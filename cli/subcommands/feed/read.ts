@@ -6,8 +6,8 @@ import { formatLine } from '../../../json/json.ts'
 import { type FeedEntry, type FeedGap, openFeed } from '../../../src/libraries/feeds/index.ts'
 import { integer } from '../../shared/flags.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
-import { clean } from '../../terminal/controls.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { claimPosition } from './owner.ts'
 import {
   type FeedSettings,
@@ -61,19 +61,19 @@ Examples:
   lyre feed read farm --state logger --from now --count 0
   lyre feed read farm --memory`,
   )
-  subcommand.performs(read)
+  subcommand.setAction(read)
 }
 
-function read(settings: ReadSettings, surroundings: Surroundings, name: string): Promise<number> {
+function read(settings: ReadSettings, io: ProcessIo, name: string): Promise<number> {
   const { count, json, from, orderWait: orderWaitMs } = settings
   const { idle: idleMs = count === 0 ? 1 : undefined } = settings
-  return visitFeeds(settings, surroundings, async ({ lyre, signal, tell, warn }) => {
+  return visitFeeds(settings, io, async ({ lyre, signal, printJson, warn }) => {
     await lyre.start({ signal })
     const feed = await openFeed(lyre, name, feedOptions(settings))
     feed.on('gap', ({ writer, count, cause }) => {
       const entries = count === 1 ? '1 entry' : `${count} entries`
-      warn(`${entries} of ${clean(writer)} will never arrive: ${CAUSES[cause]}`)
-      tell({ event: 'gap', time: Date.now(), feed: name, writer, count, cause })
+      warn(`${entries} of ${sanitize(writer)} will never arrive: ${CAUSES[cause]}`)
+      printJson({ event: 'gap', time: Date.now(), feed: name, writer, count, cause })
     })
     const ending = new AbortController()
     const end = () => ending.abort()
@@ -81,19 +81,19 @@ function read(settings: ReadSettings, surroundings: Surroundings, name: string):
     const owner = mayTake ? await claimPosition(lyre, feed) : undefined
     if (owner !== undefined) {
       warn(
-        `the position in --state belongs to ${clean(owner)}, so this call only looks; add --name ${clean(owner)} to move it`,
+        `the position in --state belongs to ${sanitize(owner)}, so this call only looks; add --name ${sanitize(owner)} to move it`,
       )
     }
     const options = { from, orderWaitMs, idleMs, peek: settings.peek ?? owner !== undefined }
     let writtenCount = 0
-    const print = async (entry: FeedEntry) => {
+    const printEntry = async (entry: FeedEntry) => {
       if (count === 0) throw ENOUGH
-      await write(surroundings.output, json ? jsonOf(name, entry) : lineOf(entry), signal)
+      await write(io.output, json ? jsonOf(name, entry) : lineOf(entry), signal)
       if (++writtenCount === count) end()
     }
     signal.addEventListener('abort', end)
     try {
-      if (!signal.aborted) await feed.read(print, { ...options, signal: ending.signal })
+      if (!signal.aborted) await feed.read(printEntry, { ...options, signal: ending.signal })
     } catch (error) {
       if (error !== signal.reason && error !== ENOUGH) throw error
     } finally {
@@ -130,5 +130,5 @@ function jsonOf(feed: string, { id, writer, to, writtenAt, ageMs, value }: FeedE
 function lineOf({ writtenAt, writer, value }: FeedEntry): string {
   const isPlain = typeof value === 'string' && !/[\n\r]/.test(value)
   const shown = isPlain ? `${value}\n` : `${JSON.stringify(valueToJson(value))}\n`
-  return `${new Date(writtenAt).toJSON()}  ${clean(writer)}  ${shown}`
+  return `${new Date(writtenAt).toJSON()}  ${sanitize(writer)}  ${shown}`
 }

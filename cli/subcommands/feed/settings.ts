@@ -6,7 +6,7 @@ import type { FeedOptions } from '../../../src/libraries/feeds/index.ts'
 import {
   type NodeSettings,
   parseDuration,
-  parsePatience,
+  parseTimeoutMs,
   USER_NAME,
   withJson,
   withMetrics,
@@ -15,9 +15,9 @@ import {
 } from '../../shared/flags.ts'
 import { defaultName } from '../../shared/person.ts'
 import { SharedFlag } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { type Visit, visit } from '../../shared/visit.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { parseSize } from '../log/settings.ts'
 
 /** The flags of the subcommands that open a feed. */
@@ -60,7 +60,7 @@ function parseMax(text: string): number {
 
 /** A time to wait, in milliseconds. 0 needs no unit. */
 export function parseWait(text: string): number {
-  return text === '0' ? 0 : parsePatience(text)
+  return text === '0' ? 0 : parseTimeoutMs(text)
 }
 
 function parseKeep(text: string): number {
@@ -105,7 +105,7 @@ export function feedOptions({
 /** Runs a subcommand with a node that can open feeds, and shows their warnings. */
 export function visitFeeds(
   settings: FeedSettings,
-  surroundings: Surroundings,
+  io: ProcessIo,
   act: (visit: Visit) => Promise<number>,
 ): Promise<number> {
   const { name = defaultName(), state, memory, max } = settings
@@ -114,13 +114,13 @@ export function visitFeeds(
   }
   if (max !== undefined && max < BYTES_MIN) throw new UsageError('--max has to be at least 64k')
   const options = { ...settings.options, want: [] }
-  return visit({ ...settings, name, options }, surroundings, (visit) => {
+  return visit({ ...settings, name, options }, io, (visit) => {
     visit.lyre.on(
       'warning',
       ({ code, text }) =>
         code.startsWith('feed-') &&
         !REPORTED_BY_SUBCOMMANDS.includes(code) &&
-        visit.warn(clean(text)),
+        visit.warn(sanitize(text)),
     )
     return act(visit)
   })

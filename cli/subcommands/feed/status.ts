@@ -19,10 +19,10 @@ import {
   withPeerFilter,
 } from '../../shared/peer-flags.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { visit } from '../../shared/visit.ts'
-import { clean } from '../../terminal/controls.ts'
-import { sizeOf } from '../../terminal/progress-bar.ts'
+import { sanitize } from '../../terminal/controls.ts'
+import { formatSize } from '../../terminal/progress-bar.ts'
 import { tableOf } from '../../terminal/table.ts'
 
 /** The flags of `lyre feed status`. */
@@ -47,16 +47,16 @@ Examples:
   lyre feed status --peer sensor
   lyre feed status farm --json`,
   )
-  subcommand.performs(showStatus)
+  subcommand.setAction(showStatus)
 }
 
 function showStatus(
   { state: _, remember: __, wait, ...settings }: StatusSettings,
-  surroundings: Surroundings,
+  io: ProcessIo,
   name: string | undefined,
 ): Promise<number> {
-  return visit({ ...settings, options: { want: [] } }, surroundings, async (visit) => {
-    const { lyre, signal, say, tell } = visit
+  return visit({ ...settings, options: { want: [] } }, io, async (visit) => {
+    const { lyre, signal, print, printJson } = visit
     await lyre.start({ signal })
     const answer = await visit.gather((options) => findFeeds(lyre, options), wait)
     const found = answer.items
@@ -76,10 +76,10 @@ function showStatus(
       name: peer.name,
       ...status,
     }))
-    tell({ reply: 'feeds', feeds, ...completenessOf(answer) })
-    if (found.length > 0) say(tableOf(HEADS, found.flatMap(rowsOf), { right: [3, 4, 6] }))
+    printJson({ reply: 'feeds', feeds, ...completenessOf(answer) })
+    if (found.length > 0) print(tableOf(HEADS, found.flatMap(rowsOf), { right: [3, 4, 6] }))
     else {
-      const what = name === undefined ? 'a feed' : `the feed ${clean(name)}`
+      const what = name === undefined ? 'a feed' : `the feed ${sanitize(name)}`
       reportEmpty(visit, settings, `has ${what} open`)
     }
     return 0
@@ -88,14 +88,14 @@ function showStatus(
 
 /** A row for each reader. */
 function rowsOf({ name, peer, roles, entries, bytes, readers }: PeerFeedStatus): string[][] {
-  const names = [name, peer.name].map((cell) => clean(cell, CELL_LENGTH_MAX))
-  const head = [...names, sorted(roles).join(', '), String(entries), sizeOf(bytes)]
+  const names = [name, peer.name].map((cell) => sanitize(cell, CELL_LENGTH_MAX))
+  const head = [...names, sorted(roles).join(', '), String(entries), formatSize(bytes)]
   if (readers.length === 0) return [[...head, '', '']]
   const idOf = ({ name, id }: (typeof readers)[number]) =>
-    id && readers.some((other) => other.name === name && other.id !== id) ? ` ${clean(id)}` : ''
+    id && readers.some((other) => other.name === name && other.id !== id) ? ` ${sanitize(id)}` : ''
   return readers.map((reader, index) => [
     ...head.map((cell) => (index === 0 ? cell : '')),
-    `${clean(reader.name, CELL_LENGTH_MAX)}${idOf(reader)}${reader.isPresent ? '' : ' (absent)'}`,
+    `${sanitize(reader.name, CELL_LENGTH_MAX)}${idOf(reader)}${reader.isPresent ? '' : ' (absent)'}`,
     String(reader.backlog),
   ])
 }

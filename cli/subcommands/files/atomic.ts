@@ -9,9 +9,9 @@ import {
   updates,
 } from '../../../src/libraries/files/index.ts'
 import { childVariablesOf } from '../../shared/child-variables.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import type { Visit } from '../../shared/visit.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import type { Fetches, FetchSettings } from './fetches.ts'
 import { runTrial } from './trial.ts'
 
@@ -19,7 +19,7 @@ const TRIAL_MS = 60_000
 /** No timeout here: runTrial() has its own, so that it can report the output of a command that hangs. */
 const NO_LIMIT_MS = 2 ** 31 - 1
 
-interface AtomicOptions extends Pick<Surroundings, 'variables'>, Pick<UpdateOptions, 'accept'> {
+interface AtomicOptions extends Pick<ProcessIo, 'variables'>, Pick<UpdateOptions, 'accept'> {
   readonly settings: FetchSettings
   readonly group: string
   /** The names of the offers to accept. Empty for all. */
@@ -79,7 +79,7 @@ export class AtomicUpdates {
   }
 
   #show({ state, id, name, from, has, offer, error }: Update): void {
-    const { say, tell } = this.#visit
+    const { print, printJson } = this.#visit
     const fetches = this.#fetches
     if (offer !== undefined && state === 'fetching') {
       this.#fetching.add(offer)
@@ -90,27 +90,28 @@ export class AtomicUpdates {
       fetches.end(offer)
     }
     const facts = { state, id, name, from, has: has ?? null, reason: error?.message ?? null }
-    tell({ event: 'update', time: Date.now(), ...facts })
-    const title = clean(name)
+    printJson({ event: 'update', time: Date.now(), ...facts })
+    const title = sanitize(name)
     const key = JSON.stringify([name, from])
-    if (state === 'full') say('the disk is full: make room, and it goes on')
-    else if (state === 'waiting') say(clean(`${error?.message}`))
-    else if (state === 'trying') say(`${title} is on trial`)
-    else if (state === 'returning') say(`${title} has failed its trial: going back`)
+    if (state === 'full') print('the disk is full: make room, and it goes on')
+    else if (state === 'waiting') print(sanitize(`${error?.message}`))
+    else if (state === 'trying') print(`${title} is on trial`)
+    else if (state === 'returning') print(`${title} has failed its trial: going back`)
     else if (state === 'outdated') {
-      if (error === undefined) say(`a peer offers an earlier version of ${title}: keeping this one`)
+      if (error === undefined)
+        print(`a peer offers an earlier version of ${title}: keeping this one`)
       else if (error instanceof OfferEndedError)
-        say(`${title} has changed: fetching the new version`)
+        print(`${title} has changed: fetching the new version`)
       else
-        say(
-          `${clean(error.message)}: ${has ? 'keeping this version' : 'waiting for the next deploy'}`,
+        print(
+          `${sanitize(error.message)}: ${has ? 'keeping this version' : 'waiting for the next deploy'}`,
         )
     } else if (state === 'failed') {
       this.#failed.add(key)
       fetches.showFailure({ id, name }, error)
     } else if (state === 'done') {
       this.#failed.delete(key)
-      if (offer === undefined) say(`${title} has passed its trial`)
+      if (offer === undefined) print(`${title} has passed its trial`)
       else fetches.showSuccess(offer)
     }
   }

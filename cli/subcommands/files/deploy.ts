@@ -6,8 +6,8 @@ import {
   integer,
   listed,
   type NodeSettings,
-  parsePatience,
   parseText,
+  parseTimeoutMs,
   USER_NAME,
   withJson,
   withName,
@@ -15,10 +15,10 @@ import {
 } from '../../shared/flags.ts'
 import { defaultName } from '../../shared/person.ts'
 import { commaSeparated, type Subcommand } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { visit } from '../../shared/visit.ts'
 import { PUBLISHER_HEADERS } from '../../shared/visitors.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { showReading } from './reading.ts'
 import { RolloutReport } from './rollout-report.ts'
 
@@ -60,7 +60,7 @@ export function declare(subcommand: Subcommand): void {
     .option(
       '--probation <duration>',
       'how long --check of each machine has to succeed (default 30s)',
-      parsePatience,
+      parseTimeoutMs,
     )
     .option('--batch <n>', 'machines at once, after the first (default 5)', integer(1, BATCH_MAX))
     .option('--back', 'publish the previous version again; the machines have its files')
@@ -68,7 +68,7 @@ export function declare(subcommand: Subcommand): void {
     .option(
       '--wait <duration>',
       'give up after this time without progress (default 10m)',
-      parsePatience,
+      parseTimeoutMs,
     )
   withNetwork(withJson(withName(subcommand, USER_NAME))).addHelpText(
     'after',
@@ -83,12 +83,12 @@ Examples:
 
 Exit codes: 0: done; 1: a machine failed or is missing; 2: wrong usage.`,
   )
-  subcommand.performs(run)
+  subcommand.setAction(run)
 }
 
 function run(
   settings: DeploySettings,
-  surroundings: Surroundings,
+  io: ProcessIo,
   [folder, ...more]: readonly string[],
 ): Promise<number> {
   const { group: [group] = [], name = defaultName(), back, exclude, data, notData } = settings
@@ -111,11 +111,11 @@ function run(
   const [flag] = Object.entries(forFiles).find(([, value]) => value !== undefined) ?? []
   if (back && flag !== undefined) throw new UsageError(`--back sends no files: leave out ${flag}`)
   const options = { want: [], headers: PUBLISHER_HEADERS }
-  return visit({ ...settings, name, options }, surroundings, async (visit) => {
-    const { lyre, network, signal, say, warn, complain } = visit
+  return visit({ ...settings, name, options }, io, async (visit) => {
+    const { lyre, network, signal, print, warn, printError } = visit
     lyre.on(
       'warning',
-      ({ code, text }) => code === 'offer-failed' && !report.hasBegun && warn(clean(text)),
+      ({ code, text }) => code === 'offer-failed' && !report.hasBegun && warn(sanitize(text)),
     )
     const report = new RolloutReport(visit)
     const reading = showReading(visit)
@@ -128,7 +128,8 @@ function run(
       onRollout: report.update.bind(report),
     }
     const cancel = network.schedule(SILENCE_MS, () => {
-      if (!report.hasBegun) say(`looking for the machines of ${clean(group)}. Ctrl-C ends this`)
+      if (!report.hasBegun)
+        print(`looking for the machines of ${sanitize(group)}. Ctrl-C ends this`)
     })
     try {
       await lyre.start({ signal })
@@ -154,7 +155,7 @@ function run(
       if (error instanceof RolloutError) report.end(error.rollout, false)
       else if (signal.aborted) report.interrupt()
       if (!(error instanceof RolloutError || error instanceof TimeoutError)) throw error
-      complain(clean(error.message), report.hasMachines ? [] : undefined)
+      printError(sanitize(error.message), report.hasMachines ? [] : undefined)
       return 1
     } finally {
       cancel()

@@ -5,8 +5,8 @@ import { type Peer, UsageError } from '../../../src/index.ts'
 import { findOffers, type Offer, offers } from '../../../src/libraries/files/index.ts'
 import {
   parsePath,
-  parsePatience,
   parseText,
+  parseTimeoutMs,
   USER_NAME,
   withJson,
   withName,
@@ -18,11 +18,11 @@ import { sortedOffers } from '../../shared/order.ts'
 import { findName, withPeer } from '../../shared/peer-flags.ts'
 import { defaultName } from '../../shared/person.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { type Visit, visit } from '../../shared/visit.ts'
-import { counted } from '../../shared/words.ts'
-import { clean } from '../../terminal/controls.ts'
-import { sizeOf } from '../../terminal/progress-bar.ts'
+import { pluralize } from '../../shared/words.ts'
+import { sanitize } from '../../terminal/controls.ts'
+import { formatSize } from '../../terminal/progress-bar.ts'
 import { parseSize } from '../log/settings.ts'
 import { AtomicUpdates } from './atomic.ts'
 import { Fetches, type FetchSettings } from './fetches.ts'
@@ -55,7 +55,7 @@ export function declare(subcommand: Subcommand): void {
     .option(
       '--probation <duration>',
       'how long that lasts, unless the deploy says it (default 30s)',
-      parsePatience,
+      parseTimeoutMs,
     )
     .option('--trial <duration>', 'how long each command may take (default 60s)', parseTrial)
     .option('--packages', 'ask lyre deploy to also send the packages of the application')
@@ -78,7 +78,7 @@ Examples:
   lyre fetch photos --group UPDATES --to inbox --watch
   lyre fetch app --group UPDATES --to /opt/shop --watch --then ./restart.sh`,
   )
-  subcommand.performs(fetch)
+  subcommand.setAction(fetch)
 }
 
 function parseCommand(text: string): string {
@@ -87,16 +87,12 @@ function parseCommand(text: string): string {
 }
 
 function parseTrial(text: string): number {
-  const ms = parsePatience(text)
+  const ms = parseTimeoutMs(text)
   if (ms > 0) return ms
   throw new InvalidArgumentError('It has to be at least 1ms.')
 }
 
-function fetch(
-  settings: FetchSettings,
-  surroundings: Surroundings,
-  names: readonly string[],
-): Promise<number> {
+function fetch(settings: FetchSettings, io: ProcessIo, names: readonly string[]): Promise<number> {
   const { group: [group] = [], to, list, name = defaultName() } = settings
   if (group === undefined) throw new UsageError('name the group that has the files: --group GROUP')
   if (to === undefined && !list) throw new UsageError('name the folder for the files: --to FOLDER')
@@ -110,17 +106,20 @@ function fetch(
   if (settings.packages && !isAtomic) {
     throw new UsageError('--packages is for updates: add --atomic, or --then COMMAND')
   }
-  return visit({ ...settings, name, options: { want: [] } }, surroundings, async (visit) => {
-    const { lyre, network, signal, say, warn, complain, pause } = visit
-    lyre.on('warning', ({ code, text }) => code === 'offer-failed' && complain(clean(text), []))
-    lyre.on('warning', ({ code, text }) => code === 'update-put-aside' && warn(clean(text)))
+  return visit({ ...settings, name, options: { want: [] } }, io, async (visit) => {
+    const { lyre, network, signal, print, warn, printError, pause } = visit
+    lyre.on(
+      'warning',
+      ({ code, text }) => code === 'offer-failed' && printError(sanitize(text), []),
+    )
+    lyre.on('warning', ({ code, text }) => code === 'update-put-aside' && warn(sanitize(text)))
     const from = settings.peer && (await findName(visit, settings.peer))
     const accept = (offer: Pick<Offer, 'name' | 'from'>) =>
       (names.length === 0 || names.includes(offer.name)) &&
       (from === undefined || from === offer.from)
     const found: Offer[] = []
     const fetches = new Fetches(visit, settings, to ?? '')
-    const { variables } = surroundings
+    const { variables } = io
     const atomic = isAtomic
       ? new AtomicUpdates(visit, fetches, { settings, group, names, accept, variables })
       : undefined
@@ -135,7 +134,7 @@ function fetch(
     try {
       await lyre.start({ signal })
       if (settings.watch) {
-        say(`waiting for files for ${clean(group)}. Ctrl-C ends this`)
+        print(`waiting for files for ${sanitize(group)}. Ctrl-C ends this`)
         await new Promise((resolve) => signal.addEventListener('abort', resolve))
         await work.done()
         return 0
@@ -155,15 +154,15 @@ function fetch(
       signal.throwIfAborted()
       const refusal = lyre.problems().findLast(({ code }) => code === 'forbidden')
       if (found.length === 0 && refusal !== undefined) {
-        complain(`no offer to ${clean(group)} can be taken: ${clean(refusal.text)}`, [])
+        printError(`no offer to ${sanitize(group)} can be taken: ${sanitize(refusal.text)}`, [])
         return 1
       }
       if (found.length === 0) {
-        const called = names.length === 0 ? '' : ` called ${clean(names.join(' or '))}`
+        const called = names.length === 0 ? '' : ` called ${sanitize(names.join(' or '))}`
         const flag = settings.from === undefined ? '--peer' : '--from'
-        const by = from === undefined ? '' : ` by ${clean(from)} (${flag})`
-        const why = `nothing${called} is offered to ${clean(group)}${by}: start lyre share there`
-        complain(`${why}, or wait longer with --wait while it reads large files`)
+        const by = from === undefined ? '' : ` by ${sanitize(from)} (${flag})`
+        const why = `nothing${called} is offered to ${sanitize(group)}${by}: start lyre share there`
+        printError(`${why}, or wait longer with --wait while it reads large files`)
         return 1
       }
       if (list) for (const offer of sortedOffers(found)) show(visit, offer)
@@ -183,8 +182,10 @@ async function publishersAmong({ lyre, signal }: Visit, members: readonly Peer[]
   return members.filter(({ uuid }) => missing.some((peer) => peer.uuid === uuid))
 }
 
-function show({ say, tell }: Visit, { id, name, from, files, bytes, peers }: Offer): void {
-  const size = `${counted(files, 'file')}, ${sizeOf(bytes)}`
-  say(`${clean(name)}: ${size}, from ${clean(from)}; ${counted(peers.length, 'peer')} can send it`)
-  tell({ event: 'offer', time: Date.now(), id, name, from, files, bytes, peers: peers.length })
+function show({ print, printJson }: Visit, { id, name, from, files, bytes, peers }: Offer): void {
+  const size = `${pluralize(files, 'file')}, ${formatSize(bytes)}`
+  print(
+    `${sanitize(name)}: ${size}, from ${sanitize(from)}; ${pluralize(peers.length, 'peer')} can send it`,
+  )
+  printJson({ event: 'offer', time: Date.now(), id, name, from, files, bytes, peers: peers.length })
 }

@@ -8,9 +8,9 @@ import {
 } from '../../../src/libraries/files/index.ts'
 import type { NodeSettings, WaitSettings } from '../../shared/flags.ts'
 import type { Visit } from '../../shared/visit.ts'
-import { counted } from '../../shared/words.ts'
-import { clean } from '../../terminal/controls.ts'
-import { ProgressBar, sizeOf } from '../../terminal/progress-bar.ts'
+import { pluralize } from '../../shared/words.ts'
+import { sanitize } from '../../terminal/controls.ts'
+import { formatSize, ProgressBar } from '../../terminal/progress-bar.ts'
 
 /** The flags of `lyre fetch`. */
 export interface FetchSettings extends NodeSettings, WaitSettings {
@@ -136,7 +136,7 @@ export class Fetches {
 
   /** Stops showing a fetch, and names what its publisher has left out. */
   end(offer: Offer): void {
-    const { say, tell, warn, signal } = this.#visit
+    const { print, printJson, warn, signal } = this.#visit
     const running = this.#running.get(offer)
     if (running === undefined) return
     this.#running.delete(offer)
@@ -146,29 +146,29 @@ export class Fetches {
     const { bytes, total } = running.progress
     if (signal.aborted && bytes > 0) {
       const percent = Math.floor((100 * bytes) / Math.max(1, total))
-      say(`${percent} % of ${clean(name)} is here: the same command goes on from there`)
+      print(`${percent} % of ${sanitize(name)} is here: the same command goes on from there`)
     }
     if (entries.length === 0) return
-    for (const line of linesOf(entries)) warn(`${clean(offer.from)} has left out ${line}`)
-    tell({ event: 'left-out', time: Date.now(), id, name, entries })
+    for (const line of linesOf(entries)) warn(`${sanitize(offer.from)} has left out ${line}`)
+    printJson({ event: 'left-out', time: Date.now(), id, name, entries })
   }
 
   showSuccess({ id, name, files, bytes }: Offer): void {
-    const { say, tell } = this.#visit
-    const what = files === 1 ? '' : `, ${counted(files, 'file')}`
-    say(`${clean(name)}${what}, ${sizeOf(bytes)}, is in ${this.#to}`)
-    tell({ event: 'fetched', time: Date.now(), id, name, files, bytes })
+    const { print, printJson } = this.#visit
+    const what = files === 1 ? '' : `, ${pluralize(files, 'file')}`
+    print(`${sanitize(name)}${what}, ${formatSize(bytes)}, is in ${this.#to}`)
+    printJson({ event: 'fetched', time: Date.now(), id, name, files, bytes })
   }
 
   showFailure({ id, name }: Pick<Offer, 'id' | 'name'>, error: unknown): void {
-    const { tell, complain } = this.#visit
+    const { printJson, printError } = this.#visit
     const entries = error instanceof IncompleteFetchError ? error.entries : []
-    if (entries.length > 0) tell({ event: 'unwritten', time: Date.now(), id, name, entries })
-    complain(clean(error instanceof Error ? error.message : String(error)), linesOf(entries))
+    if (entries.length > 0) printJson({ event: 'unwritten', time: Date.now(), id, name, entries })
+    printError(sanitize(error instanceof Error ? error.message : String(error)), linesOf(entries))
   }
 
   async #fetch(offer: Offer): Promise<boolean> {
-    const { say, signal } = this.#visit
+    const { print, signal } = this.#visit
     const { overwrite, max } = this.#settings
     try {
       await offer
@@ -185,7 +185,7 @@ export class Fetches {
       return true
     } catch (error) {
       if (error instanceof OfferEndedError) {
-        say(`${clean(offer.name)} has changed: fetching the new version`)
+        print(`${sanitize(offer.name)} has changed: fetching the new version`)
         return true
       }
       if (!signal.aborted) this.showFailure(offer, error)
@@ -194,18 +194,18 @@ export class Fetches {
   }
 
   #tick(): void {
-    const { network, tell } = this.#visit
+    const { network, printJson } = this.#visit
     this.#cancelTick = network.schedule(TICK_MS, () => {
       for (const running of this.#running.values()) this.#explain(running)
       this.#draw()
-      tell({ event: 'progress', time: Date.now(), ...this.#sum() })
+      printJson({ event: 'progress', time: Date.now(), ...this.#sum() })
       this.#tick()
     })
   }
 
   /** Prints why a fetch is stalled, once for each reason. */
   #explain(running: RunningFetch): void {
-    const { network, say, tell } = this.#visit
+    const { network, print, printJson } = this.#visit
     const { bytes, total, holders, isDiskFull, isChecking } = running.progress
     const isWaiting = (!isChecking || holders === 0) && network.now - running.movedAt >= WAITING_MS
     if (running.needsSpace) return
@@ -214,11 +214,11 @@ export class Fetches {
     running.reported = state
     if (state === undefined) return
     this.#progress.clear()
-    const name = clean(running.name)
+    const name = sanitize(running.name)
     if (state === 'full')
-      say(`the disk is full: make room for ${sizeOf(total - bytes)}, and it goes on`)
-    else say(`waiting for a peer that sends the rest of ${name}`)
-    tell({ event: state, time: Date.now(), name: running.name, bytes, total })
+      print(`the disk is full: make room for ${formatSize(total - bytes)}, and it goes on`)
+    else print(`waiting for a peer that sends the rest of ${name}`)
+    printJson({ event: state, time: Date.now(), name: running.name, bytes, total })
   }
 
   #sum() {
@@ -237,13 +237,15 @@ export class Fetches {
     // Restart the rate estimate, because checking local files is faster than fetching.
     if (isChecking !== this.#wasChecking) this.#progress.restart()
     this.#wasChecking = isChecking
-    const fact = isChecking ? 'looking at what is here' : `from ${counted(holders, 'peer')}`
+    const fact = isChecking ? 'looking at what is here' : `from ${pluralize(holders, 'peer')}`
     this.#progress.draw({ bytes, total }, [fact])
   }
 }
 
 function linesOf(entries: readonly { readonly name: string; readonly reason: string }[]): string[] {
-  const lines = entries.slice(0, ENTRIES_MAX).map(({ name, reason }) => clean(`${name}: ${reason}`))
+  const lines = entries
+    .slice(0, ENTRIES_MAX)
+    .map(({ name, reason }) => sanitize(`${name}: ${reason}`))
   const more = entries.length - lines.length
   return more === 0 ? lines : [...lines, `${more} more, which --json names`]
 }

@@ -3,9 +3,9 @@
 import type { JsonLine } from '../../../json/json.ts'
 import type { FleetFailure, FleetMember, Share } from '../../../src/libraries/files/index.ts'
 import type { Visit } from '../../shared/visit.ts'
-import { counted } from '../../shared/words.ts'
-import { clean } from '../../terminal/controls.ts'
-import { ProgressBar, sizeOf } from '../../terminal/progress-bar.ts'
+import { pluralize } from '../../shared/words.ts'
+import { sanitize } from '../../terminal/controls.ts'
+import { formatSize, ProgressBar } from '../../terminal/progress-bar.ts'
 import type { GoalStatus } from './goal.ts'
 import { describeOmissions, shortOf, tableOfMachines } from './words.ts'
 
@@ -40,7 +40,7 @@ export class FleetReport {
     }
     const { bytes } = this.#share
     const sent = active.reduce((sum, { progress }) => sum + progress * bytes, 0)
-    const names = busy.map(({ peer }) => clean(peer.name)).join(', ')
+    const names = busy.map(({ peer }) => sanitize(peer.name)).join(', ')
     this.#progress.draw({ bytes: sent, total: active.length * bytes }, [`to ${names}`])
   }
 
@@ -53,37 +53,37 @@ export class FleetReport {
       version: member.version,
       state: stateOf(member),
     }))
-    this.#visit.say(tableOfMachines(rows, missing))
+    this.#visit.print(tableOfMachines(rows, missing))
   }
 
   /** Writes the final JSON line. */
   writeResult(fleet: readonly FleetMember[], { isSuccess: ok, missing }: GoalStatus): void {
     const [{ id }, members] = [this.#share, fleet.map(jsonOf)]
-    this.#visit.tell({ event: 'fleet', time: Date.now(), id, ok, members, missing })
+    this.#visit.printJson({ event: 'fleet', time: Date.now(), id, ok, members, missing })
   }
 
   #checkVersion(): void {
     const { id, group, files, bytes, rival, name, omissions } = this.#share
-    const { lyre, say, tell, complain } = this.#visit
+    const { lyre, print, printJson, printError } = this.#visit
     if (id !== this.#id) {
       this.#progress.clear()
-      const size = `${counted(files, 'file')}, ${sizeOf(bytes)}`
+      const size = `${pluralize(files, 'file')}, ${formatSize(bytes)}`
       if (this.#id === undefined) {
         // Only for the first version. Later versions report their omissions in a warning.
-        for (const line of describeOmissions(omissions)) say(line)
-        say(`${size}, for ${clean(group)}. Ctrl-C ends this`)
-        say(`this is version ${shortOf(id)}`)
-      } else say(`the files have changed: ${size}, as version ${shortOf(id)}`)
-      tell({ event: 'share', time: Date.now(), id, group, files, bytes, leftOut: omissions })
+        for (const line of describeOmissions(omissions)) print(line)
+        print(`${size}, for ${sanitize(group)}. Ctrl-C ends this`)
+        print(`this is version ${shortOf(id)}`)
+      } else print(`the files have changed: ${size}, as version ${shortOf(id)}`)
+      printJson({ event: 'share', time: Date.now(), id, group, files, bytes, leftOut: omissions })
       this.#id = id
       this.#reported.clear()
     }
     // A clone (a peer with our stable id) is no conflict, because one of the two soon moves to another series.
     const isClone = lyre.stableId !== undefined && rival?.headers['X-LYRE-ID'] === lyre.stableId
     if (rival !== undefined && rival.uuid !== this.#rival && !isClone) {
-      const who = clean(rival.name)
-      complain(
-        `another node called ${who} offers other files as ${clean(name)}: use --as or --name`,
+      const who = sanitize(rival.name)
+      printError(
+        `another node called ${who} offers other files as ${sanitize(name)}: use --as or --name`,
       )
     }
     this.#rival = rival?.uuid
@@ -91,7 +91,7 @@ export class FleetReport {
 
   #report(member: FleetMember) {
     const { peer, state, version, progress, isDiskFull, lacks, failure } = member
-    const { say, tell } = this.#visit
+    const { print, printJson } = this.#visit
     const reported = this.#reported.get(peer.uuid)
     const stage = isDiskFull ? 'full' : state === 'done' ? 'done' : 'busy'
     const now = {
@@ -102,18 +102,20 @@ export class FleetReport {
     this.#progress.clear()
     const time = Date.now()
     if (now.holder !== undefined && now.holder !== reported?.holder) {
-      tell({ event: 'holder', time, name: peer.name, uuid: peer.uuid, progress, isDiskFull })
+      printJson({ event: 'holder', time, name: peer.name, uuid: peer.uuid, progress, isDiskFull })
     }
-    tell({ event: 'member', time, id: this.#id, ...jsonOf(member) })
-    const name = clean(peer.name)
+    printJson({ event: 'member', time, id: this.#id, ...jsonOf(member) })
+    const name = sanitize(peer.name)
     if (failure !== undefined) {
       const kept = version === undefined ? '' : `, and has version ${shortOf(version)}`
-      say([`${name} failed${kept}: ${clean(failure.reason)}`, ...entriesOf(failure)].join('\n  '))
-    } else if (isDiskFull) say(`the disk of ${name} is full: make room there, and it goes on`)
-    else if (state === 'trying') say(`${name} is trying the new version`)
+      print(
+        [`${name} failed${kept}: ${sanitize(failure.reason)}`, ...entriesOf(failure)].join('\n  '),
+      )
+    } else if (isDiskFull) print(`the disk of ${name} is full: make room there, and it goes on`)
+    else if (state === 'trying') print(`${name} is trying the new version`)
     else if (state === 'done') {
       const all = this.#share.omissions.length === 0 ? 'everything' : 'all that was offered'
-      say(`${name} has ${lacks.length === 0 ? all : 'all that its earlier Lyre can get'}`)
+      print(`${name} has ${lacks.length === 0 ? all : 'all that its earlier Lyre can get'}`)
     }
     return now
   }
@@ -134,6 +136,6 @@ function entriesOf({ reason: reported, entries, more }: FleetFailure): string[] 
   const unnamed = entries.filter(
     ({ name, reason }) => !reported.includes(name) || !reported.includes(reason),
   )
-  const lines = unnamed.map(({ name, reason }) => `${clean(name)}: ${clean(reason)}`)
+  const lines = unnamed.map(({ name, reason }) => `${sanitize(name)}: ${sanitize(reason)}`)
   return more > 0 ? [...lines, `and ${more} more`] : lines
 }

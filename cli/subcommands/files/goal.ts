@@ -2,7 +2,7 @@
 
 import type { FleetMember } from '../../../src/libraries/files/index.ts'
 import { sorted } from '../../shared/order.ts'
-import { isCalled } from '../../shared/peer-flags.ts'
+import { matchesPeer } from '../../shared/peer-flags.ts'
 
 /** The flags that say when to end. */
 export interface Goal {
@@ -57,7 +57,7 @@ export function goalStatusOf(fleet: readonly FleetMember[], goal: Goal): GoalSta
 
 /** Clones have one name, and all have to be done. An earlier Lyre that restarts leaves a member behind, which does not count. */
 function membersCalled(name: string, fleet: readonly FleetMember[]): FleetMember[] {
-  const all = fleet.filter(({ peer }) => isCalled(peer, name))
+  const all = fleet.filter(({ peer }) => matchesPeer(peer, name))
   const current = all.filter(
     ({ isHere, state }) => isHere || state === 'done' || state === 'failed',
   )

@@ -2,7 +2,7 @@
 
 import { stripVTControlCharacters } from 'node:util'
 import { hideSecrets } from '../../../src/index.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 
 const LINES_MAX = 8
 const LINE_LENGTH_MAX = 240
@@ -18,7 +18,7 @@ export function lastLinesOf(output: string): string {
     .split(/[\r\n]/)
     .filter((line) => !NOISE.test(line))
     .slice(-LINES_MAX)
-    .map((line) => clean(line.trim(), LINE_LENGTH_MAX))
+    .map((line) => sanitize(line.trim(), LINE_LENGTH_MAX))
   while (lines.join(SEPARATOR).length > LENGTH_MAX) lines.shift()
   return lines.join(SEPARATOR)
 }

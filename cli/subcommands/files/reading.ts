@@ -2,12 +2,12 @@
 
 import type { ReadProgress } from '../../../src/libraries/files/index.ts'
 import type { Visit } from '../../shared/visit.ts'
-import { ProgressBar, sizeOf } from '../../terminal/progress-bar.ts'
+import { formatSize, ProgressBar } from '../../terminal/progress-bar.ts'
 
 const LARGE_BYTES = 104_857_600
 
 /** @returns the handler for the progress, and a function that removes the bar. */
-export function showReading({ network, say }: Visit): {
+export function showReading({ network, print }: Visit): {
   onProgress(progress: ReadProgress): void
   clear(): void
 } {
@@ -15,7 +15,8 @@ export function showReading({ network, say }: Visit): {
   let isPrinted = false
   return {
     onProgress(progress) {
-      if (!isPrinted && progress.total >= LARGE_BYTES) say(`reading ${sizeOf(progress.total)}`)
+      if (!isPrinted && progress.total >= LARGE_BYTES)
+        print(`reading ${formatSize(progress.total)}`)
       isPrinted = true
       if (progress.bytes < progress.total) bar.draw(progress, ['reading'])
       else bar.clear()

@@ -3,9 +3,9 @@
 import type { JsonLine } from '../../../json/json.ts'
 import type { Rollout, RolloutMachine } from '../../../src/libraries/files/index.ts'
 import type { Visit } from '../../shared/visit.ts'
-import { counted } from '../../shared/words.ts'
-import { clean } from '../../terminal/controls.ts'
-import { ProgressBar, sizeOf } from '../../terminal/progress-bar.ts'
+import { pluralize } from '../../shared/words.ts'
+import { sanitize } from '../../terminal/controls.ts'
+import { formatSize, ProgressBar } from '../../terminal/progress-bar.ts'
 import { VolatileMachines } from './volatile-machines.ts'
 import { listOf, shortOf, tableOfMachines } from './words.ts'
 
@@ -34,19 +34,21 @@ export class RolloutReport {
 
   /** Prints what has changed since the last call. */
   update(rollout: Rollout): void {
-    const { say, tell } = this.#visit
+    const { print, printJson } = this.#visit
     const { id, name, files, bytes, data, stage, machines } = rollout
     this.#progress.clear()
     if (this.#last === undefined) {
-      say(`version ${shortOf(id)} of ${clean(name)}: ${counted(files, 'file')}, ${sizeOf(bytes)}`)
-      if (data.length > 0) say(`data that all versions share: ${clean(data.join(', '))}`)
-      tell({ event: 'deploy', time: Date.now(), id, name, files, bytes, data })
+      print(
+        `version ${shortOf(id)} of ${sanitize(name)}: ${pluralize(files, 'file')}, ${formatSize(bytes)}`,
+      )
+      if (data.length > 0) print(`data that all versions share: ${sanitize(data.join(', '))}`)
+      printJson({ event: 'deploy', time: Date.now(), id, name, files, bytes, data })
     }
     this.#reported = new Map(
       machines.map((machine) => [machine.peer.uuid, this.#report(machine, rollout)]),
     )
     if (stage !== this.#last?.stage) {
-      tell({ event: 'stage', time: Date.now(), id, stage })
+      printJson({ event: 'stage', time: Date.now(), id, stage })
       if (stage === 'open') this.#printOpening(rollout)
     }
     this.#last = rollout
@@ -58,14 +60,14 @@ export class RolloutReport {
 
   /** Prints the final table of machines. */
   end({ id, stage, machines, missing }: Rollout, ok: boolean): void {
-    const { say, tell, warn } = this.#visit
+    const { print, printJson, warn } = this.#visit
     this.#progress.clear()
     const rows = machines.map((machine) => ({
       name: machine.peer.name,
       version: machine.version,
       state: stateOf(machine),
     }))
-    if (rows.length + missing.length > 0) say(tableOfMachines(rows, missing))
+    if (rows.length + missing.length > 0) print(tableOfMachines(rows, missing))
     const unchecked = machines.filter(
       ({ state, isStaged, hasCheck }) => state === 'done' && isStaged && !hasCheck,
     )
@@ -75,10 +77,10 @@ export class RolloutReport {
       )
     }
     for (const [text, names] of this.#volatile.among(machines)) {
-      warn(`on ${listOf(names)}, ${clean(text)} there`)
-      tell({ event: 'warning', time: Date.now(), code: 'disk-volatile', text, names })
+      warn(`on ${listOf(names)}, ${sanitize(text)} there`)
+      printJson({ event: 'warning', time: Date.now(), code: 'disk-volatile', text, names })
     }
-    tell({
+    printJson({
       event: 'rollout',
       time: Date.now(),
       id,
@@ -100,43 +102,43 @@ export class RolloutReport {
   }
 
   #printOpening({ machines, missing }: Rollout): void {
-    const { say } = this.#visit
+    const { print } = this.#visit
     const others = machines.filter(({ isStaged }) => !isStaged)
-    say(
+    print(
       `last stage: all machines may take the version now${others.length > 0 ? `, also ${namesOf(others)}` : ''}`,
     )
     if (missing.length > 0)
-      say(`waiting for ${listOf(missing)}. After Ctrl-C, the other machines pass the version on`)
+      print(`waiting for ${listOf(missing)}. After Ctrl-C, the other machines pass the version on`)
   }
 
   #report(machine: RolloutMachine, { id, data, machines, missing }: Rollout): string {
     const { peer, state, isHere, reason, isStaged, putAside } = machine
-    const { say, tell } = this.#visit
+    const { print, printJson } = this.#visit
     const former = this.#reported.get(peer.uuid)
     const now = JSON.stringify([state, isHere, reason, putAside])
     if (now === former) return now
-    tell({ event: 'machine', time: Date.now(), id, ...jsonOf(machine) })
-    const [name, total] = [clean(peer.name), machines.length + missing.length]
+    printJson({ event: 'machine', time: Date.now(), id, ...jsonOf(machine) })
+    const [name, total] = [sanitize(peer.name), machines.length + missing.length]
     if (former === undefined && !isStaged) {
-      say(
+      print(
         `${name} runs an earlier Lyre, or fetches without --atomic: it gets the version in the last stage, without probation${data.length > 0 ? ', and does not remember --data' : ''}`,
       )
     }
     if (!isHere)
-      say(
+      print(
         `${name} has left${state === 'trying' || state === 'fetching' ? ' in its turn: waiting for it' : ''}`,
       )
     else if (reason !== undefined)
-      say(`${name}${state === 'failed' ? ' failed' : ''}: ${clean(reason)}`)
-    else if (state === 'trying') say(`${name} is trying the version`)
+      print(`${name}${state === 'failed' ? ' failed' : ''}: ${sanitize(reason)}`)
+    else if (state === 'trying') print(`${name} is trying the version`)
     else if (state === 'done' && !former?.startsWith('["done"'))
-      say(
+      print(
         `${name} has passed (${machines.filter((one) => one.state === 'done').length} of ${total})`,
       )
     if (isHere && putAside !== undefined && !former?.includes(JSON.stringify(putAside))) {
       const more = putAside.count - putAside.names.length
-      say(
-        `${name} has put aside ${listOf(putAside.names)}${more > 0 ? ` and ${more} more` : ''}: ${clean(putAside.reason)}`,
+      print(
+        `${name} has put aside ${listOf(putAside.names)}${more > 0 ? ` and ${more} more` : ''}: ${sanitize(putAside.reason)}`,
       )
     }
     return now

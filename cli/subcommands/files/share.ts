@@ -7,8 +7,8 @@ import {
   integer,
   listed,
   type NodeSettings,
-  parsePatience,
   parseText,
+  parseTimeoutMs,
   USER_NAME,
   withJson,
   withName,
@@ -17,12 +17,12 @@ import {
 import { comparePeers } from '../../shared/order.ts'
 import { defaultName } from '../../shared/person.ts'
 import { commaSeparated, type Subcommand } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { type Visit, visit } from '../../shared/visit.ts'
 import { PUBLISHER_HEADERS } from '../../shared/visitors.ts'
 import { expandWildcards } from '../../shared/wildcards.ts'
-import { counted } from '../../shared/words.ts'
-import { clean } from '../../terminal/controls.ts'
+import { pluralize } from '../../shared/words.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { FleetReport } from './fleet-report.ts'
 import { type Goal, goalStatusOf } from './goal.ts'
 import { showReading } from './reading.ts'
@@ -58,7 +58,7 @@ export function declare(subcommand: Subcommand): void {
     .option(
       '--wait <duration>',
       `end after this time (default ${formatDuration(WAIT_MS)} with --expect, else never)`,
-      parsePatience,
+      parseTimeoutMs,
     )
   withNetwork(withJson(withName(subcommand, NAME))).addHelpText(
     'after',
@@ -74,12 +74,12 @@ Examples:
 Exit codes: 0: done; 1: a machine failed or is missing, or a file was left out;
 2: wrong usage.`,
   )
-  subcommand.performs(share)
+  subcommand.setAction(share)
 }
 
 function share(
   settings: ShareSettings,
-  surroundings: Surroundings,
+  io: ProcessIo,
   patterns: readonly string[],
 ): Promise<number> {
   const { group: [group] = [], name = defaultName(), as, exclude } = settings
@@ -88,15 +88,15 @@ function share(
   if (group === undefined) throw new UsageError('name the group that gets the files: --group GROUP')
   const paths = patterns.flatMap(expandWildcards)
   const options = { want: [], headers: PUBLISHER_HEADERS }
-  return visit({ ...settings, name, options }, surroundings, async (visit) => {
-    const { lyre, signal, complain } = visit
+  return visit({ ...settings, name, options }, io, async (visit) => {
+    const { lyre, signal, printError } = visit
     let share: Share | undefined
     lyre.on('warning', ({ code, text }) => {
       if (code !== 'offer-failed') return
       // The text report already names each failed machine, so skip the duplicate warning. JSON output has both.
       const isAbout = ({ peer, state }: FleetMember) =>
         state === 'failed' && text.startsWith(`${peer.name} has not got `)
-      if (settings.json || !share?.fleet.some(isAbout)) complain(clean(text), [])
+      if (settings.json || !share?.fleet.some(isAbout)) printError(sanitize(text), [])
     })
     if (lyre.device !== undefined) await syncDeviceList(visit)
     const { onProgress, clear } = showReading(visit)
@@ -113,11 +113,14 @@ function share(
     report.end(fleet, missing)
     if (!isSuccess) {
       const why = shortfallOf(fleet, { missing, count })
-      complain(isLate ? `the time is up (--wait): ${why}` : why, fleet.length > 0 ? [] : undefined)
+      printError(
+        isLate ? `the time is up (--wait): ${why}` : why,
+        fleet.length > 0 ? [] : undefined,
+      )
     }
     const { leftOut } = share
     if (leftOut.length > 0) {
-      complain(`the version lacks ${listOf(leftOut)}: repair that, or exclude it (--exclude)`, [])
+      printError(`the version lacks ${listOf(leftOut)}: repair that, or exclude it (--exclude)`, [])
     }
     const isWhole = isSuccess && leftOut.length === 0
     report.writeResult(fleet, { ...status, isSuccess: isWhole })
@@ -181,7 +184,7 @@ function shortfallOf(
     missing,
   }
   return [
-    `${counted(doneCount, 'machine')} done${doneCount < count ? ` of ${count} (--count)` : ''}`,
+    `${pluralize(doneCount, 'machine')} done${doneCount < count ? ` of ${count} (--count)` : ''}`,
     ...Object.entries(lists).flatMap(([label, names]) =>
       names.length === 0 ? [] : `${label}: ${listOf(names)}`,
     ),

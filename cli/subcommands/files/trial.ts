@@ -6,7 +6,7 @@ import type { Readable, Writable } from 'node:stream'
 import { finished } from 'node:stream/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Trial } from '../../../src/libraries/files/index.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { lastLinesOf } from './last-lines.ts'
 
 /** A shell exits with 128 + N if signal N has killed its program. */
@@ -48,7 +48,7 @@ interface TrialCommand {
 export async function runTrial(
   { flag, command, limitMs }: TrialCommand,
   { id = '', name, from, folder, isReturn, attempt, signal }: Trial,
-  variables: Surroundings['variables'],
+  variables: ProcessIo['variables'],
 ): Promise<void> {
   const env = {
     ...variables,

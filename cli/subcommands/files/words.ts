@@ -2,7 +2,7 @@
 
 import type { FailedEntry } from '../../../src/libraries/files/index.ts'
 import { compareTexts, sorted } from '../../shared/order.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { tableOf } from '../../terminal/table.ts'
 
 const NAMES_MAX = 5
@@ -17,13 +17,15 @@ export function describeOmissions(entries: readonly FailedEntry[]): string[] {
     names.push(name)
     namesByReason.set(reason, names)
   }
-  return [...namesByReason].map(([reason, names]) => `left out ${listOf(names)}: ${clean(reason)}`)
+  return [...namesByReason].map(
+    ([reason, names]) => `left out ${listOf(names)}: ${sanitize(reason)}`,
+  )
 }
 
 /** The first names, and how many more there are. */
 export function listOf(names: readonly string[]): string {
   const more = names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : ''
-  return clean(sorted(names).slice(0, NAMES_MAX).join(', ')) + more
+  return sanitize(sorted(names).slice(0, NAMES_MAX).join(', ')) + more
 }
 
 /** The abbreviated id of a version. */
@@ -38,7 +40,7 @@ export function tableOfMachines(
 ): string {
   const absent = missing.map((name) => ({ name, version: undefined, state: 'missing' }))
   const rows = [...machines, ...absent].map(({ name, version, state }) => [
-    clean(name),
+    sanitize(name),
     shortOf(version),
     state,
   ])

@@ -10,7 +10,7 @@ import {
 } from '../../../src/index.ts'
 import { devices, hasDevices, type ListedDevice } from '../../../src/libraries/devices/index.ts'
 import { ownCommand } from '../../shared/flags.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { visit } from '../../shared/visit.ts'
 import type { InstallFlags } from './flags.ts'
 import type { Findings } from './machine/installer.ts'
@@ -38,10 +38,7 @@ export interface Admission {
 }
 
 /** @throws UsageError if the flags do not fit the network. */
-export async function readMembership(
-  flags: InstallFlags,
-  surroundings: Surroundings,
-): Promise<Membership> {
+export async function readMembership(flags: InstallFlags, io: ProcessIo): Promise<Membership> {
   const { key: given, local } = flags
   const key =
     given === undefined
@@ -51,7 +48,7 @@ export async function readMembership(
         : readNetworkKey(given)
   let listed: readonly ListedDevice[] | undefined
   if (given !== undefined) {
-    await visit(networkFlags(flags), surroundings, async ({ lyre, signal }) => {
+    await visit(networkFlags(flags), io, async ({ lyre, signal }) => {
       if (!hasDevices(lyre)) return 0
       // Another owner may have given a name, or revoked a key.
       if (!local && !flags.dryRun) await lyre.start({ signal }).then(() => lyre.synced({ signal }))

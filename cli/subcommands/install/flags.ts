@@ -4,8 +4,8 @@ import {
   listed,
   type NodeSettings,
   parsePath,
-  parsePatience,
   parseText,
+  parseTimeoutMs,
   withJson,
   withNetwork,
 } from '../../shared/flags.ts'
@@ -80,7 +80,7 @@ export function withInstallFlags(subcommand: Subcommand): void {
     .option(
       '--wait <duration>',
       'how long a machine that has started may take to be ok (default 60s)',
-      parsePatience,
+      parseTimeoutMs,
     )
   withNetwork(withJson(subcommand))
 }

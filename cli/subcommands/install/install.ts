@@ -5,9 +5,9 @@ import { basename, resolve } from 'node:path'
 import { UsageError } from '../../../src/index.ts'
 import { ownCommand } from '../../shared/flags.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { perform } from '../../shared/visit.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { readMembership } from './admission.ts'
 import { packLyre } from './bootstrap.ts'
 import { type InstallFlags, withInstallFlags } from './flags.ts'
@@ -39,36 +39,32 @@ Examples:
 
 Exit codes: 0: all machines are ok; 1: one is not; 2: wrong usage.`,
   )
-  subcommand.performs(run)
+  subcommand.setAction(run)
 }
 
-async function run(
-  flags: InstallFlags,
-  surroundings: Surroundings,
-  given: readonly string[],
-): Promise<number> {
+async function run(flags: InstallFlags, io: ProcessIo, given: readonly string[]): Promise<number> {
   const hosts = [...new Set(given)]
   const { app, folder } = checkUsage(flags, hosts)
-  const membership = flags.remove ? undefined : await readMembership(flags, surroundings)
-  const pack = flags.local ? undefined : packLyre(packageOf(surroundings.file))
-  const passwords = new Passwords(surroundings)
-  return perform(flags, surroundings, async ({ say, tell, warn, complain, signal }) => {
+  const membership = flags.remove ? undefined : await readMembership(flags, io)
+  const pack = flags.local ? undefined : packLyre(packageOf(io.file))
+  const passwords = new Passwords(io)
+  return perform(flags, io, async ({ print, printJson, warn, printError, signal }) => {
     const names = new Set<string>()
     const setUp = async (host: string): Promise<Result> => {
-      if (pack) say(clean(`${host}: connecting`))
+      if (pack) print(sanitize(`${host}: connecting`))
       const askPassword = (attempt: number) => passwords.ask(host, attempt)
       const target: Target = pack
-        ? await connect(host, { app, pack, signal, askPassword, variables: surroundings.variables })
-        : createInstaller(app, surroundings)
+        ? await connect(host, { app, pack, signal, askPassword, variables: io.variables })
+        : createInstaller(app, io)
       const setup = {
         target,
         app,
         folder,
         flags,
         names,
-        surroundings: { ...surroundings, signal },
-        say: (line: string) => say(clean(`${host}: ${line}`)),
-        warn: (line: string) => warn(clean(`${host}: ${line}`)),
+        io: { ...io, signal },
+        print: (line: string) => print(sanitize(`${host}: ${line}`)),
+        warn: (line: string) => warn(sanitize(`${host}: ${line}`)),
       }
       return (membership ? install(setup, membership) : remove(setup)).finally(() => target.close())
     }
@@ -79,11 +75,13 @@ async function run(
         try {
           const result = await setUp(host)
           results.set(host, result)
-          tell({ event: 'install', time: Date.now(), host, ...result })
+          printJson({ event: 'install', time: Date.now(), host, ...result })
         } catch (error) {
           signal.throwIfAborted()
-          const [why, ...details] = (error as Error).message.split('\n').map((line) => clean(line))
-          complain(`${host}: ${why}`, details, { host, details })
+          const [why, ...details] = (error as Error).message
+            .split('\n')
+            .map((line) => sanitize(line))
+          printError(`${host}: ${why}`, details, { host, details })
         }
       }
     } finally {
@@ -91,20 +89,22 @@ async function run(
     }
     const failed = flags.local ? [] : hosts.filter((host) => !results.has(host))
     if (hosts.length > 1 && failed.length > 0) {
-      warn(`${failed.length} of ${hosts.length} machines have failed: ${clean(failed.join(' '))}`)
+      warn(
+        `${failed.length} of ${hosts.length} machines have failed: ${sanitize(failed.join(' '))}`,
+      )
     }
     if (failed.length > 0 || results.size === 0) return 1
     const [{ state, group = '' }] = [...results.values()] as [Result]
     if (state === 'ok' && !flags.local) {
-      const split = results.size > 1 && (await compare(flags, { ...surroundings, signal }, names))
-      if (split) warn(clean(split))
+      const split = results.size > 1 && (await compare(flags, { ...io, signal }, names))
+      if (split) warn(sanitize(split))
       const words = [
         folder,
         '--group',
         group,
         ...(flags.exclude ?? []).flatMap((one) => ['--exclude', one]),
       ].map((word) => (/^[\w./-]+$/.test(word) ? word : shellWord(word)))
-      say(`Send the next version with: ${ownCommand()} deploy ${clean(words.join(' '))}`)
+      print(`Send the next version with: ${ownCommand()} deploy ${sanitize(words.join(' '))}`)
     }
     return 0
   })
@@ -125,7 +125,7 @@ function checkUsage(
     )
   }
   const wrong = hosts.find((host) => !/^[^\s-]\S*$/.test(host))
-  if (wrong !== undefined) throw new UsageError(`'${clean(wrong)}' is no destination for ssh`)
+  if (wrong !== undefined) throw new UsageError(`'${sanitize(wrong)}' is no destination for ssh`)
   if (flags.as !== undefined && hosts.length > 1)
     throw new UsageError('--as names one machine: install one at a time')
   if (flags.invitation !== undefined && !local)
@@ -134,7 +134,7 @@ function checkUsage(
   const app = basename(resolve(folder))
   if (!PLAIN_NAME.test(app)) {
     throw new UsageError(
-      `the folder of --app gives the services their name, so that has ${PLAIN_NAME_RULE}: rename '${clean(app)}'`,
+      `the folder of --app gives the services their name, so that has ${PLAIN_NAME_RULE}: rename '${sanitize(app)}'`,
     )
   }
   if (!flags.remove && !statSync(folder, { throwIfNoEntry: false })?.isDirectory()) {

@@ -3,27 +3,27 @@
 import { createInterface } from 'node:readline'
 import { Writable } from 'node:stream'
 import type { ReadStream } from 'node:tty'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { Questions } from '../../terminal/questions.ts'
 
 /** The passwords of one command. Without a terminal, they are the lines of standard input. */
 export class Passwords {
-  readonly #surroundings: Surroundings
+  readonly #io: ProcessIo
   #questions: Questions | undefined
   #last: string | undefined
 
-  constructor(surroundings: Surroundings) {
-    this.#surroundings = surroundings
+  constructor(io: ProcessIo) {
+    this.#io = io
   }
 
   /** @param attempt 1, and one more after each wrong password for this host. @throws Error if there is no answer. */
   async ask(host: string, attempt: number): Promise<string> {
     if (attempt === 1 && this.#last !== undefined) return this.#last
-    const { input, signal } = this.#surroundings
+    const { input, signal } = this.#io
     const question = `${attempt === 1 ? '' : 'That password is wrong. '}Password for sudo on ${host}: `
     if ((input as Partial<ReadStream>).isTTY) this.#last = await this.#askHidden(question)
     else {
-      this.#questions ??= new Questions(this.#surroundings, signal)
+      this.#questions ??= new Questions(this.#io, signal)
       this.#last = await this.#questions.ask(question).catch(() => {
         throw new Error(
           'sudo needs a password: run this in a terminal, or write the right one to standard input',
@@ -39,7 +39,7 @@ export class Passwords {
 
   /** The terminal is free again afterwards, because ssh may ask questions of its own for the next machine. */
   async #askHidden(question: string): Promise<string> {
-    const { input, errors, signal } = this.#surroundings
+    const { input, errors, signal } = this.#io
     const output = new Writable({ write: (_chunk, _encoding, done) => done() })
     const lines = createInterface({ input, output, terminal: true, historySize: 0, signal })
     lines.on('SIGINT', () => process.kill(process.pid, 'SIGINT'))

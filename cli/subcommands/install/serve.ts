@@ -2,7 +2,7 @@
 
 import { createInterface } from 'node:readline'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { createInstaller, type Installer } from './machine/installer.ts'
 
 /** Starts each reply line, because the user's shell may print other lines. */
@@ -22,12 +22,12 @@ export interface Reply {
 
 /** Adds the argument of `lyre installer`, and what it does. */
 export function declare(subcommand: Subcommand): void {
-  subcommand.argument('<app>').performs(serve)
+  subcommand.argument('<app>').setAction(serve)
 }
 
-async function serve(_: object, surroundings: Surroundings, app: string): Promise<number> {
-  const { input, output, signal } = surroundings
-  const installer = createInstaller(app, surroundings)
+async function serve(_: object, io: ProcessIo, app: string): Promise<number> {
+  const { input, output, signal } = io
+  const installer = createInstaller(app, io)
   const reply = (line: Reply) => output.write(`${PREFIX}${JSON.stringify(line)}\n`)
   reply({})
   try {

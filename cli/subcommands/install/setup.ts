@@ -2,10 +2,10 @@
 
 import { listVersion, type Proof, signVersion } from '../../../src/libraries/files/index.ts'
 import { readSwitch, TEXT_OPTIONS } from '../../../src/node/text-options.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { visit } from '../../shared/visit.ts'
-import { counted } from '../../shared/words.ts'
-import { sizeOf } from '../../terminal/progress-bar.ts'
+import { pluralize } from '../../shared/words.ts'
+import { formatSize } from '../../terminal/progress-bar.ts'
 import { finishReplacement } from '../devices/replacement.ts'
 import { type Membership, networkFlags, planAdmission } from './admission.ts'
 import type { InstallFlags } from './flags.ts'
@@ -23,10 +23,10 @@ export interface Setup {
   readonly app: string
   readonly folder: string
   readonly flags: InstallFlags
-  readonly surroundings: Surroundings
+  readonly io: ProcessIo
   /** The names that the machines before this one have taken. */
   readonly names: Set<string>
-  say(line: string): void
+  print(line: string): void
   warn(line: string): void
 }
 
@@ -43,8 +43,8 @@ const ALLOW_VOLATILE = TEXT_OPTIONS.allowVolatile.variable
 
 /** @throws Error with the cause. Its further lines are details. */
 export async function install(setup: Setup, membership: Membership): Promise<Result> {
-  const { target, app, folder, flags, surroundings, names, say, warn } = setup
-  const { signal } = surroundings
+  const { target, app, folder, flags, io, names, print, warn } = setup
+  const { signal } = io
   const findings = await inspect(setup)
   const wanted = merge({ main: findMain(folder) }, findings.settings, changesOf(flags))
   const admission = planAdmission(flags, membership, findings, wanted.name ?? findings.hostName)
@@ -59,13 +59,13 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
   const entries = await listVersion(folder, { exclude, signal })
   checkPrograms(folder, entries, settings)
   const sizes = entries.flatMap((entry) => (entry.kind === 'file' ? entry.bytes : []))
-  const size = `${counted(sizes.length, 'file')}, ${sizeOf(sizes.reduce((sum, bytes) => sum + bytes, 0))}`
+  const size = `${pluralize(sizes.length, 'file')}, ${formatSize(sizes.reduce((sum, bytes) => sum + bytes, 0))}`
   const step = async (
     lines: readonly string[],
     act: () => Promise<unknown> | undefined,
   ): Promise<void> => {
     signal.throwIfAborted()
-    for (const line of lines) say(flags.dryRun ? `would ${line}` : line)
+    for (const line of lines) print(flags.dryRun ? `would ${line}` : line)
     if (!flags.dryRun) await act()
   }
   await step([`copy ${app} and its packages to ${APPS}/${app}: ${size}`], () =>
@@ -74,7 +74,7 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
   await step([admission.what], () => admission.perform?.(target, settings, signal))
   if (admission.isReplacement && !flags.dryRun) {
     const visitor = { ...networkFlags(flags), wait: REPLACEMENT_MS }
-    const code = await finishReplacement(visitor, surroundings, name)
+    const code = await finishReplacement(visitor, io, name)
     if (code !== 0)
       warn('not all devices have confirmed the replacement: run lyre map review later')
   }
@@ -86,25 +86,25 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
   if (!findings.isBooted) {
     if (findings.keys.device !== undefined)
       warn(`all copies of this disk would be one device: an image needs an --invitation`)
-    say('done. systemd does not run here, so the services start at the next boot')
+    print('done. systemd does not run here, so the services start at the next boot')
     return { state: 'written', group }
   }
-  say('installed; waiting until the services have started')
+  print('installed; waiting until the services have started')
   await verify(setup, name, settings)
-  say(`ok, as ${name}`)
+  print(`ok, as ${name}`)
   return { state: 'ok', name, group }
 }
 
 /** @throws as install() */
 export async function remove(setup: Setup): Promise<Result> {
-  const { target, app, flags, say } = setup
+  const { target, app, flags, print } = setup
   const { units } = await inspect(setup)
   const listed = units.map(({ name }) => name).join(', ')
   if (!flags.dryRun) await target.remove()
-  if (units.length === 0) say(`${app} has no services there`)
+  if (units.length === 0) print(`${app} has no services there`)
   else {
     const kept = `${APPS}/${app}, the state in /var/lib/${app} and the keys in ${KEYS} stay`
-    say(`${flags.dryRun ? 'would remove' : 'removed'} ${listed}. ${kept}`)
+    print(`${flags.dryRun ? 'would remove' : 'removed'} ${listed}. ${kept}`)
   }
   return { state: flags.dryRun ? 'planned' : 'removed' }
 }
@@ -163,21 +163,21 @@ function describe(app: string, settings: Settings, { node, units }: Findings): s
 }
 
 async function sign(
-  { folder, flags, surroundings }: Setup,
+  { folder, flags, io }: Setup,
   { group, exclude }: Settings,
 ): Promise<Proof | undefined> {
   let signature: Proof | undefined
-  await visit(networkFlags(flags), surroundings, async ({ lyre, signal }) => {
+  await visit(networkFlags(flags), io, async ({ lyre, signal }) => {
     await lyre.start({ signal })
     signature = await signVersion(lyre, group, folder, { exclude, signal })
     return 0
   })
-  surroundings.signal.throwIfAborted()
+  io.signal.throwIfAborted()
   return signature
 }
 
 async function verify(
-  { target, flags, surroundings, warn }: Setup,
+  { target, flags, io, warn }: Setup,
   name: string,
   settings: Settings,
 ): Promise<void> {
@@ -191,7 +191,7 @@ async function verify(
       interface: variables.get('LYRE_INTERFACE')?.split(',') ?? [],
     }),
   }
-  await visit({ ...networkFlags(flags), ...own }, surroundings, async (visitor) => {
+  await visit({ ...networkFlags(flags), ...own }, io, async (visitor) => {
     const { faults, warnings } = await awaitHealth(
       visitor,
       { name, addresses },
@@ -203,17 +203,17 @@ async function verify(
     for (const warning of warnings) warn(warning)
     return 0
   })
-  surroundings.signal.throwIfAborted()
+  io.signal.throwIfAborted()
 }
 
 /** Compares the versions of the installed machines. @returns a warning if they differ. */
 export async function compare(
   flags: InstallFlags,
-  surroundings: Surroundings,
+  io: ProcessIo,
   names: ReadonlySet<string>,
 ): Promise<string | undefined> {
   let warning: string | undefined
-  await visit(networkFlags(flags), surroundings, async ({ lyre, signal }) => {
+  await visit(networkFlags(flags), io, async ({ lyre, signal }) => {
     const watch = lyre.watchStatus()
     await lyre.start({ signal })
     await lyre.synced({ signal, timeoutMs: flags.wait ?? WAIT_MS })

@@ -2,7 +2,7 @@
 
 import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { bootstrapOf, PASSWORD_PROMPT } from './bootstrap.ts'
 import type { Installer } from './machine/installer.ts'
 import { PREFIX, type Reply, type Request } from './serve.ts'
@@ -10,7 +10,7 @@ import { PREFIX, type Reply, type Request } from './serve.ts'
 /** The methods of an installer, here or on another machine. */
 export type Target = Pick<Installer, keyof Installer>
 
-interface SshOptions extends Pick<Surroundings, 'variables' | 'signal'> {
+interface SshOptions extends Pick<ProcessIo, 'variables' | 'signal'> {
   readonly app: string
   /** From packLyre(). */
   readonly pack: Uint8Array

@@ -5,9 +5,9 @@ import type { MinimumWaitSettings, NodeSettings } from '../../shared/flags.ts'
 import { completenessOf } from '../../shared/missing.ts'
 import { compareTexts, sorted } from '../../shared/order.ts'
 import { isNameChosen, type PeerFilterSettings, reportEmpty } from '../../shared/peer-flags.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { visit } from '../../shared/visit.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { tableOf } from '../../terminal/table.ts'
 
 /** The flags of `lyre leader list`. */
@@ -18,9 +18,9 @@ const CELL_LENGTH_MAX = 60
 const HEADS = ['ROLE', 'LEADER', 'TERM', 'CONTENDERS', 'VOTERS', 'MISSING']
 
 /** Looks for roles, and prints them. */
-export function listLeaders(settings: ListSettings, surroundings: Surroundings): Promise<number> {
-  return visit({ ...settings, options: { want: [] } }, surroundings, async (visit) => {
-    const { lyre, signal, say, tell, warn } = visit
+export function listLeaders(settings: ListSettings, io: ProcessIo): Promise<number> {
+  return visit({ ...settings, options: { want: [] } }, io, async (visit) => {
+    const { lyre, signal, print, printJson, warn } = visit
     await lyre.start({ signal })
     const answer = await visit.gather((options) => findRoles(lyre, options), settings.wait)
     const isShown = (name: string) => isNameChosen(lyre, name, settings)
@@ -28,16 +28,18 @@ export function listLeaders(settings: ListSettings, surroundings: Surroundings):
       .filter((role) => settings.peer === undefined || namesIn(role).some(isShown))
       .map(sortNames)
       .sort((one, other) => compareTexts(one.role, other.role))
-    tell({
+    printJson({
       reply: 'roles',
       roles: roles.map((role) => ({ ...role, leader: role.leader ?? null })),
       ...completenessOf(answer),
     })
     if (roles.length === 0) reportEmpty(visit, settings, 'takes part in a role')
-    else say(tableOf(HEADS, roles.map(rowOf)))
+    else print(tableOf(HEADS, roles.map(rowOf)))
     for (const { role, disagreeing } of roles.filter((role) => role.disagreeing.length > 0)) {
-      const names = clean(disagreeing.join(', '))
-      warn(`${clean(role)}: other --voters or another --lease on ${names}; use the same everywhere`)
+      const names = sanitize(disagreeing.join(', '))
+      warn(
+        `${sanitize(role)}: other --voters or another --lease on ${names}; use the same everywhere`,
+      )
     }
     return 0
   })
@@ -60,5 +62,5 @@ function sortNames(role: RoleStatus): RoleStatus {
 function rowOf({ role, leader, contenders, voters, missing }: RoleStatus): string[] {
   const lists = [contenders, voters === 'none' ? [voters] : voters, missing]
   const cells = [role, leader?.name, leader?.term?.toString(), ...lists.map((list) => list.join())]
-  return cells.map((cell) => clean(cell || '-', CELL_LENGTH_MAX))
+  return cells.map((cell) => sanitize(cell || '-', CELL_LENGTH_MAX))
 }

@@ -57,7 +57,7 @@ Examples:
   ${RUN}
   lyre leader run clock --voters none -- node clock.js`,
     )
-  run.performs(runWhileLeader)
+  run.setAction(runWhileLeader)
 
   const vote = subcommand
     .command('vote')
@@ -70,7 +70,7 @@ It needs --state, and a --name that is one of the voters. It runs until Ctrl-C.
 Examples:
   ${VOTE}`,
   )
-  vote.performs(castVotes)
+  vote.setAction(castVotes)
 
   const list = subcommand
     .command('list')
@@ -84,12 +84,12 @@ Examples:
   lyre leader list
   lyre leader list --json | jq -r ".roles[].leader.name"`,
   )
-  list.performs(listLeaders)
+  list.setAction(listLeaders)
 
   const watchdog = subcommand.command('watchdog', { hidden: true }) as Subcommand
-  watchdog.performs(watch)
+  watchdog.setAction(watch)
   const sweeper = subcommand.command('sweep', { hidden: true }) as Subcommand
-  sweeper.argument('<mark>').argument('<pid>').performs(sweep)
+  sweeper.argument('<mark>').argument('<pid>').setAction(sweep)
 }
 
 function withRole(subcommand: Subcommand, voters: string): Command {

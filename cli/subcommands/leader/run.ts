@@ -4,9 +4,9 @@ import { accessSync, closeSync, constants, openSync, readSync, statSync } from '
 import { delimiter, resolve } from 'node:path'
 import { UsageError } from '../../../src/index.ts'
 import { type Leadership, whileLeader } from '../../../src/libraries/leaders/index.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { visit } from '../../shared/visit.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { environmentOf } from './environment.ts'
 import { createMarker } from './family.ts'
 import type { Ending } from './orders.ts'
@@ -17,30 +17,26 @@ import { WatchdogProcess } from './watchdog-process.ts'
 /** @returns the exit code of the command, if it ends by itself. */
 export async function runWhileLeader(
   settings: RoleSettings,
-  surroundings: Surroundings,
+  io: ProcessIo,
   role: string,
   command: readonly string[],
 ): Promise<number> {
   const voters = votersOf(settings)
-  checkProgram(command[0] ?? '', surroundings.variables)
-  const watchdog = new WatchdogProcess(surroundings.file)
-  const output = new Relay(surroundings.output, (fd, text) => watchdog.write(fd, text))
-  const errors = new Relay(surroundings.errors, (fd, text) => watchdog.write(fd, text))
+  checkProgram(command[0] ?? '', io.variables)
+  const watchdog = new WatchdogProcess(io.file)
+  const output = new Relay(io.output, (fd, text) => watchdog.write(fd, text))
+  const errors = new Relay(io.errors, (fd, text) => watchdog.write(fd, text))
   try {
-    return await contend(
-      settings,
-      { ...surroundings, output, errors },
-      { role, voters, command, watchdog },
-    )
+    return await contend(settings, { ...io, output, errors }, { role, voters, command, watchdog })
   } finally {
-    await Promise.all([output, errors].map((relay) => relay.close(surroundings.signal)))
+    await Promise.all([output, errors].map((relay) => relay.close(io.signal)))
     await watchdog.close()
   }
 }
 
 function contend(
   settings: RoleSettings,
-  surroundings: Surroundings,
+  io: ProcessIo,
   {
     role,
     voters,
@@ -55,10 +51,10 @@ function contend(
 ): Promise<number> {
   const { lease: leaseMs, json } = settings
   const [program = ''] = command
-  return visit({ ...settings, options: { want: [] } }, surroundings, async (visit) => {
-    const { lyre, tell, warn } = visit
+  return visit({ ...settings, options: { want: [] } }, io, async (visit) => {
+    const { lyre, printJson, warn } = visit
     // Standard output belongs to the command, or to the lines of JSON.
-    const print = (line: string) => json || warn(line)
+    const report = (line: string) => json || warn(line)
     const done = new AbortController()
     const signal = AbortSignal.any([visit.signal, done.signal])
     let result: number | Error | undefined
@@ -70,21 +66,21 @@ function contend(
 
     const lead = async (leadership: Leadership) => {
       const { term } = leadership
-      const variables = environmentOf(surroundings.variables, {
+      const variables = environmentOf(io.variables, {
         name: lyre.name,
         state: settings.state,
         term,
       })
-      tell({ event: 'run', time: Date.now(), role, term })
+      printJson({ event: 'run', time: Date.now(), role, term })
       const job = { command, variables, mark: createMarker(), output: json ? 2 : 1 } as const
       const ending = await watchdog.run(job, leadership, lyre.clock)
       const code = ending.cause === 'exit' ? ending.code : undefined
-      print(describeEnding(clean(program), ending))
-      tell({ event: 'end', time: Date.now(), role, term, code })
+      report(describeEnding(sanitize(program), ending))
+      printJson({ event: 'end', time: Date.now(), role, term, code })
       if (code !== undefined) finish(code)
       if (ending.cause === 'unstarted') finish(new Error(ending.message))
       if (ending.cause === 'survived') {
-        const text = `the processes ${ending.pids.join(', ')} of ${clean(program)} may run beside the next leader: end them, and run the command without sudo`
+        const text = `the processes ${ending.pids.join(', ')} of ${sanitize(program)} may run beside the next leader: end them, and run the command without sudo`
         finish(new Error(text))
       }
     }
@@ -94,7 +90,7 @@ function contend(
     }
     try {
       await Promise.race([watchdog.ready, watchdog.ended])
-      await takePart(visit, role, { print, work })
+      await takePart(visit, role, { print: report, work })
       if (result instanceof Error) throw result
       return result ?? 0
     } finally {
@@ -113,7 +109,7 @@ function describeEnding(program: string, ending: Ending): string {
  * Checks the command now, because a standby would otherwise notice a typo only at failover. Skipped on Windows, whose lookup differs.
  * @throws UsageError
  */
-function checkProgram(program: string, { PATH }: Surroundings['variables']): void {
+function checkProgram(program: string, { PATH }: ProcessIo['variables']): void {
   if (process.platform === 'win32') return
   const folders = program.includes('/') ? ['.'] : (PATH ?? '/usr/bin:/bin').split(delimiter)
   const path = folders.map((folder) => resolve(folder, program)).find(isProgram)

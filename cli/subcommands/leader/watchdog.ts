@@ -6,7 +6,7 @@ import { once } from 'node:events'
 import { constants } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { UsageError } from '../../../src/index.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { isMarker, ProcessTree } from './family.ts'
 import {
   type Allowance,
@@ -38,7 +38,7 @@ interface Run {
 }
 
 /** The watchdog's main loop: handles requests until the parent disconnects. @throws UsageError if the parent is not `lyre leader run`. */
-export async function watch(_settings: object, { file }: Surroundings): Promise<number> {
+export async function watch(_settings: object, { file }: ProcessIo): Promise<number> {
   if (process.send === undefined) throw new UsageError('only lyre leader run starts the watchdog')
   // Ignore these signals: a service manager sends them to all processes of a service, and the watchdog has to outlive the command.
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
@@ -75,7 +75,7 @@ export async function watch(_settings: object, { file }: Surroundings): Promise<
 /** Kills the processes of a command whose watchdog was killed. */
 export function sweep(
   _settings: object,
-  _surroundings: Surroundings,
+  _surroundings: ProcessIo,
   mark: string,
   pid: string,
 ): number {

@@ -42,13 +42,13 @@ export async function* readHistory(
   options: {
     readonly signal: AbortSignal
     readonly bar: Bar
-    readonly complain: (why: string) => void
+    readonly printError: (why: string) => void
     readonly warn?: (what: string) => void
     /** The database that is filled. It may be in the folder. */
     readonly target?: string
   },
 ): AsyncGenerator<LogLine[], void> {
-  const { signal, bar, complain, warn } = options
+  const { signal, bar, printError, warn } = options
   const source = open(path, options.target)
   const sorter = new HistorySorter()
   let count = 0
@@ -76,14 +76,15 @@ export async function* readHistory(
     const isOnlyFile =
       others.length === 0 && !statSync(path, { throwIfNoEntry: false })?.isDirectory()
     if (count === 0 && only !== undefined && isOnlyFile) throw new UsageError(only)
-    for (const failure of failures) complain(`records are left out: ${failure}`)
+    for (const failure of failures) printError(`records are left out: ${failure}`)
     const { count: unreadable, reason } = source.unreadable()
     if (count === 0 && only === undefined) {
       const why = source.isEmpty() ? 'empty: it has no records' : `not a log: ${reason ?? REMEDY}`
       throw new UsageError(`${path} is ${why}`)
     }
     const why = reason === undefined ? '' : `, the first because ${reason}`
-    if (unreadable > 0) complain(`${path} has lines that are not log records: ${unreadable}${why}`)
+    if (unreadable > 0)
+      printError(`${path} has lines that are not log records: ${unreadable}${why}`)
     const damage = source.damage()
     if (damage !== undefined) warn?.(damage)
     if (sorter.misplacedCount > 0) {
@@ -133,15 +134,15 @@ function open(path: string, target: string | undefined): Source {
 }
 
 /** Wraps `complain` to track the exit code, which is 1 if readHistory() had to leave something out. */
-export function trackFailures(complain: (why: string) => void): {
-  readonly complain: (why: string) => void
+export function trackFailures(printError: (why: string) => void): {
+  readonly printError: (why: string) => void
   code(): number
 } {
   let code = 0
   return {
-    complain(why) {
+    printError(why) {
       code = 1
-      complain(why)
+      printError(why)
     },
     code: () => code,
   }

@@ -13,7 +13,7 @@ import {
 } from '../../shared/flags.ts'
 import { compareTexts, sorted } from '../../shared/order.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import {
   OWN_WARNINGS,
   perform,
@@ -22,7 +22,7 @@ import {
   type VisitHooks,
 } from '../../shared/visit.ts'
 import { warningLines } from '../../shared/words.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { tableOf } from '../../terminal/table.ts'
 import { ROTATION } from './archive.ts'
 import { DuplicateDetector } from './duplicate-records.ts'
@@ -95,7 +95,7 @@ Examples:
   lyre log stats logs
   lyre log import logs --sqlite logs.db`,
   )
-  subcommand.performs(collect)
+  subcommand.setAction(collect)
   declareReaders(subcommand)
 }
 
@@ -116,23 +116,23 @@ Examples:
   lyre log show logs --since 10m --level warning --peer kitchen
   lyre log show logs --event exit --json | jq -r .record.fields.cause`,
   )
-  lookUp.performs(query)
+  lookUp.setAction(query)
   const summarize = subcommand('stats', 'count the records, gaps and lost peers of each node')
   withJson(withTimes(withNodes(summarize))).addHelpText(
     'after',
     '\nExamples:\n  lyre log stats logs\n  lyre log stats logs --since 24h',
   )
-  summarize.performs(stats)
+  summarize.setAction(stats)
   const fill = subcommand('import', 'copy saved logs into a database')
   logOption(fill, '--sqlite <file>', 'the database; it is created if it does not exist')
   withJson(fill).addHelpText('after', '\nExamples:\n  lyre log import logs --sqlite logs.db')
-  fill.performs(importLogs)
+  fill.setAction(importLogs)
 }
 
 /** Ends with 1 if records could not be saved. */
-async function collect(settings: LogSettings, surroundings: Surroundings): Promise<number> {
+async function collect(settings: LogSettings, io: ProcessIo): Promise<number> {
   const { level, listen, hold } = settings
-  const { network = REAL_NETWORK } = surroundings
+  const { network = REAL_NETWORK } = io
   const saves = (settings.save ?? settings.sqlite) !== undefined
   const collector = network.createCollector({
     ...(level !== undefined && { level }),
@@ -142,10 +142,10 @@ async function collect(settings: LogSettings, surroundings: Surroundings): Promi
     node: { lonelyAfterMs: ALONE_MS, ...nodeOptions(settings) },
   })
   let isSaved = false
-  const code = await perform(settings, surroundings, async (context) => {
-    const { say, tell } = context
+  const code = await perform(settings, io, async (context) => {
+    const { print, printJson } = context
     // The context's signal also aborts when the output is closed, which must not stop saving.
-    const { signal } = saves ? surroundings : context
+    const { signal } = saves ? io : context
     context.signal.addEventListener('abort', () => {
       if (!signal.aborted) context.warn('the output is closed; saving continues')
     })
@@ -184,15 +184,15 @@ async function collect(settings: LogSettings, surroundings: Surroundings): Promi
       const { endpoints = [] } = collector.diagnostics() ?? {}
       const { uuid = '', name = '', headers = {} } = lyre ?? {}
       lyre?.on('warning', (warning) => {
-        tell({ event: 'warning', time: Date.now(), code: warning.code, text: warning.text })
+        printJson({ event: 'warning', time: Date.now(), code: warning.code, text: warning.text })
         if (OWN_WARNINGS.includes(warning.code)) return
-        for (const line of warningLines(warning)) say(printer.notice(line))
+        for (const line of warningLines(warning)) print(printer.notice(line))
       })
-      tell({ event: 'start', time: Date.now(), uuid, name, headers, endpoints })
-      say(printer.notice(`collecting as ${clean(name)} at ${endpoints.join(', ')}`))
+      printJson({ event: 'start', time: Date.now(), uuid, name, headers, endpoints })
+      print(printer.notice(`collecting as ${sanitize(name)} at ${endpoints.join(', ')}`))
       const endWait = explainSilence(collector, network, (text) => {
-        tell({ event: 'notice', time: Date.now(), text })
-        say(printer.notice(text))
+        printJson({ event: 'notice', time: Date.now(), text })
+        print(printer.notice(text))
       })
       await aborted(signal)
       endWait()
@@ -205,7 +205,7 @@ async function collect(settings: LogSettings, surroundings: Surroundings): Promi
       stores.close()
     }
     isSaved = saves && !stores.isIncomplete
-    if (isSaved) surroundings.succeeded?.()
+    if (isSaved) io.succeeded?.()
     return stores.isIncomplete ? 1 : 0
   })
   return isSaved ? 0 : code
@@ -215,7 +215,7 @@ async function collect(settings: LogSettings, surroundings: Surroundings): Promi
 function showSummary(
   known: ReturnType<Collector['diagnostics']>,
   duplicates: DuplicateDetector,
-  { say, tell }: VisitHooks,
+  { print, printJson }: VisitHooks,
 ): void {
   const { nodes: heard = [], refused = {}, counters = {} } = known ?? {}
   const nodes: LoggingNodeDiagnostics[] = heard.map((node) => ({
@@ -223,12 +223,12 @@ function showSummary(
     ...duplicates.countsOf(node.uuid),
   }))
   nodes.sort((one, other) => compareTexts(one.name, other.name))
-  tell({ event: 'stop', time: Date.now(), nodes, refused, counters })
-  if (nodes.length > 0) say(tableOf(HEADS, nodes.map(cellsOf), { right: RIGHT }))
+  printJson({ event: 'stop', time: Date.now(), nodes, refused, counters })
+  if (nodes.length > 0) print(tableOf(HEADS, nodes.map(cellsOf), { right: RIGHT }))
   const suspicious = countsOf(refused, SUSPICIOUS)
-  if (suspicious !== '') say(`rejected messages: ${suspicious}`)
+  if (suspicious !== '') print(`rejected messages: ${suspicious}`)
   const closed = countsOf(counters)
-  if (closed !== '') say(`refused or closed connections: ${closed}`)
+  if (closed !== '') print(`refused or closed connections: ${closed}`)
 }
 
 const HEADS = ['NAME', 'UUID', 'ADDRESS', 'RECORDS', 'LOST', 'RESTARTS', 'CLOCK']
@@ -248,7 +248,7 @@ function cellsOf(node: LoggingNodeDiagnostics): string[] {
   const counts = [records, lost, restarts].map(String)
   const id = uuid ?? hash?.toString(16).padStart(4, '0') ?? ''
   const clock = Number.isFinite(offsetMs) ? clockOf(offsetMs) : ''
-  return [clean(name, NAME_LENGTH_MAX), id, address, ...counts, clock]
+  return [sanitize(name, NAME_LENGTH_MAX), id, address, ...counts, clock]
 }
 
 /** Shows lines as fast as the reader takes them. */
@@ -282,9 +282,9 @@ class LinePrinter {
   }
 
   #write(line: LogLine): void {
-    const { say, tell, output } = this.#context
-    say(this.#formatter.describe(line))
-    tell(line)
+    const { print, printJson, output } = this.#context
+    print(this.#formatter.describe(line))
+    printJson(line)
     const ready = output.ready()
     if (ready === undefined) return
     this.#isBusy = true
@@ -300,9 +300,9 @@ class LinePrinter {
     this.#overrunCount = 0
     for (const line of lines) this.show(line)
     if (count === 0) return
-    const { say, tell } = this.#context
-    say(this.notice(`too many records: ${count} are not shown`))
-    tell({ event: 'overrun', count })
+    const { print, printJson } = this.#context
+    print(this.notice(`too many records: ${count} are not shown`))
+    printJson({ event: 'overrun', count })
   }
 }
 

@@ -1,7 +1,7 @@
 // `lyre log query` shows saved logs, and `lyre log import` copies them into a database.
 
 import { UsageError } from '../../../src/index.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { perform } from '../../shared/visit.ts'
 import { Bar } from '../../terminal/bar.ts'
 import { ClockMismatches } from './clock-doubts.ts'
@@ -22,21 +22,17 @@ interface ImportSettings {
 }
 
 /** Shows the saved records that the flags choose. It ends with 0 also if there are none, and with 1 if some cannot be read. */
-export function query(
-  settings: QuerySettings,
-  surroundings: Surroundings,
-  path: string,
-): Promise<number> {
-  return perform(settings, surroundings, async ({ say, tell, output, complain, warn, signal }) => {
+export function query(settings: QuerySettings, io: ProcessIo, path: string): Promise<number> {
+  return perform(settings, io, async ({ print, printJson, output, printError, warn, signal }) => {
     // On a terminal, the records themselves show the progress.
     const bar = new Bar({ shown: process.stdout.isTTY !== true })
     const formatter = new LogFormatter({ dated: true })
-    const failures = trackFailures(complain)
+    const failures = trackFailures(printError)
     const isWanted = filterOf(settings)
     const mismatches = new ClockMismatches(settings)
     for await (const lines of readHistory(path, {
       bar,
-      complain: failures.complain,
+      printError: failures.printError,
       warn,
       signal,
     })) {
@@ -47,8 +43,8 @@ export function query(
           mismatches.add(line)
           continue
         }
-        if (settings.json) tell(line)
-        else say(formatter.describe(line))
+        if (settings.json) printJson(line)
+        else print(formatter.describe(line))
         const ready = output.ready()
         if (ready !== undefined) await ready
         signal.throwIfAborted()
@@ -60,20 +56,16 @@ export function query(
 }
 
 /** Adds saved records to a database, except those that it has. */
-export function importLogs(
-  settings: ImportSettings,
-  surroundings: Surroundings,
-  path: string,
-): Promise<number> {
+export function importLogs(settings: ImportSettings, io: ProcessIo, path: string): Promise<number> {
   const { sqlite } = settings
   if (sqlite === undefined) throw new UsageError('name the database: --sqlite FILE')
-  return perform(settings, surroundings, async ({ say, tell, complain, warn, signal }) => {
+  return perform(settings, io, async ({ print, printJson, printError, warn, signal }) => {
     const database = LogDatabase.open(sqlite)
-    const failures = trackFailures(complain)
+    const failures = trackFailures(printError)
     let [records, added] = [0, 0]
     try {
       const bar = new Bar({ shown: true })
-      const options = { bar, complain: failures.complain, warn, signal, target: sqlite }
+      const options = { bar, printError: failures.printError, warn, signal, target: sqlite }
       for await (const lines of readHistory(path, options)) {
         records += lines.filter(({ event }) => event === 'record').length
         added += database.add(lines)
@@ -81,8 +73,8 @@ export function importLogs(
     } finally {
       database.close()
     }
-    tell({ reply: 'import', records, added })
-    say(`${added} of ${records} records are new in ${sqlite}`)
+    printJson({ reply: 'import', records, added })
+    print(`${added} of ${records} records are new in ${sqlite}`)
     return failures.code()
   })
 }

@@ -10,7 +10,7 @@ import {
   UsageError,
 } from '../../../src/index.ts'
 import { parseDuration, parseText } from '../../shared/flags.ts'
-import { isCalled, withPeerFilter } from '../../shared/peer-flags.ts'
+import { matchesPeer, withPeerFilter } from '../../shared/peer-flags.ts'
 import { repeated, SharedFlag } from '../../shared/subcommand.ts'
 
 /** The flags that select which lines to show. */
@@ -124,7 +124,7 @@ function levelOf(level: string): number {
 /** A node without a uuid is shown with its hash. */
 function isNodeCalled(node: LogLine['node'], called: string): boolean {
   const hash = node.uuid === undefined ? node.hash?.toString(16).padStart(4, '0') : undefined
-  return hash === called || node.stableId === called || isCalled(node, called)
+  return hash === called || node.stableId === called || matchesPeer(node, called)
 }
 
 /** A size in bytes. */

@@ -4,7 +4,7 @@ import type { Collector } from '../../../src/index.ts'
 import { sorted } from '../../shared/order.ts'
 import type { Network } from '../../shared/surroundings.ts'
 import { listNames } from '../../shared/words.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 
 /** After this time without a peer or without a record, it shows what may be the reason. */
 export const ALONE_MS = 5_000
@@ -67,5 +67,5 @@ function describeSilence(collector: Collector): string | undefined {
 }
 
 function namesOf(nodes: readonly { readonly name: string }[]): string {
-  return nodes.length === 0 ? '' : listNames(sorted(nodes.map(({ name }) => clean(name))))
+  return nodes.length === 0 ? '' : listNames(sorted(nodes.map(({ name }) => sanitize(name))))
 }

@@ -1,7 +1,7 @@
 // Takes the stack traces out of a record, so that they can be shown whole, in lines below it.
 
 import type { LogFields, LogLineRecord } from '../../../src/index.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 
 /** Matches a stack frame of JavaScript, Java or Python. */
 const FRAME = /\n[ \t]+(at |File ")/
@@ -14,7 +14,7 @@ export function splitStacks(record: LogLineRecord): {
 } {
   const stacks: string[] = []
   const add = (lines: readonly string[]) => {
-    for (const line of lines) stacks.push(INDENT + clean(line, line.length))
+    for (const line of lines) stacks.push(INDENT + sanitize(line, line.length))
   }
   const strip = (value: unknown, path: readonly string[]): unknown => {
     const isStackKey = path.at(-1) === 'stack'

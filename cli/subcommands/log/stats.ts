@@ -4,11 +4,11 @@
 import { type LogFields, type LogLine, UsageError } from '../../../src/index.ts'
 import { compareTexts } from '../../shared/order.ts'
 import { dropOldest, Recent } from '../../shared/recent.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { perform } from '../../shared/visit.ts'
 import { formatTime } from '../../shared/words.ts'
 import { Bar } from '../../terminal/bar.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { tableOf } from '../../terminal/table.ts'
 import { ClockMismatches } from './clock-doubts.ts'
 import { readHistory, trackFailures } from './history.ts'
@@ -36,14 +36,10 @@ interface StatsSettings extends Pick<LogFilter, 'peer' | 'level' | 'since' | 'un
 }
 
 /** Shows figures about each node of saved logs. */
-export function stats(
-  settings: StatsSettings,
-  surroundings: Surroundings,
-  path: string,
-): Promise<number> {
-  return perform(settings, surroundings, async ({ say, tell, complain, warn, signal }) => {
+export function stats(settings: StatsSettings, io: ProcessIo, path: string): Promise<number> {
+  return perform(settings, io, async ({ print, printJson, printError, warn, signal }) => {
     const bar = new Bar({ shown: true })
-    const failures = trackFailures(complain)
+    const failures = trackFailures(printError)
     const isWanted = filterOf(settings)
     const mismatches = new ClockMismatches(settings)
     const nodes = new Map<string, NodeStats>()
@@ -52,7 +48,7 @@ export function stats(
     let joinedSize = OPEN_RUNS
     for await (const lines of readHistory(path, {
       bar,
-      complain: failures.complain,
+      printError: failures.printError,
       warn,
       signal,
     })) {
@@ -82,8 +78,8 @@ export function stats(
     mismatches.report(warn)
     const all = mergeRuns(nodes.values(), stableIds)
     // JSON lists the nodes in the order of their first records, and programs may rely on that.
-    tell({ reply: 'stats', nodes: all.map((node) => node.toJson()) })
-    say(reportOf(all.toSorted((one, other) => compareTexts(one.name, other.name))))
+    printJson({ reply: 'stats', nodes: all.map((node) => node.toJson()) })
+    print(reportOf(all.toSorted((one, other) => compareTexts(one.name, other.name))))
     return failures.code()
   })
 }
@@ -322,7 +318,7 @@ function reportOf(nodes: readonly NodeStats[]): string {
 }
 
 function labelOf(name: string): string {
-  return clean(name, NAME_LENGTH_MAX)
+  return sanitize(name, NAME_LENGTH_MAX)
 }
 
 /** A short id, for nodes without a name. */
@@ -334,5 +330,5 @@ function countsOf(counts: ReadonlyMap<string, number>): string {
   const entries = [...counts].sort(
     ([one, oneCount], [other, otherCount]) => otherCount - oneCount || compareTexts(one, other),
   )
-  return entries.map(([name, count]) => `${clean(name, NAME_LENGTH_MAX)} ${count}`).join(', ')
+  return entries.map(([name, count]) => `${sanitize(name, NAME_LENGTH_MAX)} ${count}`).join(', ')
 }

@@ -28,7 +28,7 @@ interface Store {
   close(): void
 }
 
-type StoreContext = Pick<VisitHooks, 'complain' | 'warn'> & { readonly network: Timers }
+type StoreContext = Pick<VisitHooks, 'printError' | 'warn'> & { readonly network: Timers }
 type Keeper = Pick<Collector, 'lyre' | 'keeps'>
 
 /** Nodes are asked to resend their records once a store has worked for this long. The delay doubles after each new failure. */
@@ -130,18 +130,18 @@ export class Stores {
   }
 
   #handlersOf(path: string): StoreHandlers {
-    const { complain, warn } = this.#context
+    const { printError, warn } = this.#context
     let endProblem: (() => void) | undefined
     return {
       failed: ({ message }) => {
         const text = `cannot save to ${path}: ${message}; collecting continues, and saving is tried again`
         this.#hasFailed = true
-        complain(text)
+        printError(text)
         endProblem = this.#collector.lyre?.report('log-unsaved', text, { subject: path })
       },
       recovered: (count) => {
         endProblem?.()
-        complain(
+        printError(
           `saving to ${path} works again; ${count} lines were not saved, unless their nodes send them again`,
         )
       },

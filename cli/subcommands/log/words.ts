@@ -3,7 +3,7 @@
 import { uncoloured } from '../../../json/uncoloured.ts'
 import type { LogLine, LogLineNode } from '../../../src/index.ts'
 import { Recent } from '../../shared/recent.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { ColumnFormatter } from '../../terminal/sheet.ts'
 import { fill } from '../../terminal/table.ts'
 import { splitStacks } from './stacks.ts'
@@ -48,18 +48,18 @@ export class LogFormatter {
         const row = [first, ...stacks].join('\n')
         return clock === undefined
           ? row
-          : `${this.notice(`${clean(name)}: ${clock}`, time)}\n${row}`
+          : `${this.notice(`${sanitize(name)}: ${clock}`, time)}\n${row}`
       }
       case 'gap': {
         const { count, level, sequence } = line
         const what = count === 1 ? 'one record is' : `${count} records are`
         return this.notice(
-          `${clean(name)}: ${what} missing (${clean(level)}, from number ${sequence} on)`,
+          `${sanitize(name)}: ${what} missing (${sanitize(level)}, from number ${sequence} on)`,
           time,
         )
       }
       case 'restart':
-        return this.notice(`${clean(name)}: it restarted`, time)
+        return this.notice(`${sanitize(name)}: it restarted`, time)
     }
   }
 
@@ -71,7 +71,7 @@ export class LogFormatter {
   /** The name of a node, with some digits if another one has the same name. */
   nameOf(node: LogLineNode): string {
     const id = idOf(node)
-    const shown = clean(node.name, NAME_LENGTH_MAX)
+    const shown = sanitize(node.name, NAME_LENGTH_MAX)
     if (shown === '')
       return node.uuid === undefined ? `${id.slice(4, 8)}@${node.address}` : id.slice(0, 6)
     this.#names.set(id, shown)
@@ -83,20 +83,20 @@ export class LogFormatter {
   #whatOf({ level, event, peer, group, text, fields }: RecordLine['record']): string {
     const parts: string[] = []
     if (peer !== undefined) parts.push(this.#peerOf(peer))
-    if (group !== undefined) parts.push(`[${clean(group)}]`)
-    if (text !== '') parts.push(clean(text.replaceAll(/\r?\n/g, ' ⏎ '), DETAIL_LENGTH_MAX))
+    if (group !== undefined) parts.push(`[${sanitize(group)}]`)
+    if (text !== '') parts.push(sanitize(text.replaceAll(/\r?\n/g, ' ⏎ '), DETAIL_LENGTH_MAX))
     for (const [key, value] of Object.entries(fields ?? {})) {
-      parts.push(this.#columns.dim(clean(`${key}=${plain(value)}`, DETAIL_LENGTH_MAX)))
+      parts.push(this.#columns.dim(sanitize(`${key}=${plain(value)}`, DETAIL_LENGTH_MAX)))
     }
     const colour = Object.hasOwn(COLOURS, level) ? COLOURS[level] : undefined
-    const label = fill(clean(level), LEVEL_WIDTH)
+    const label = fill(sanitize(level), LEVEL_WIDTH)
     const shown = colour === undefined ? label : this.#columns.paint(colour, label)
-    return `${shown}  ${fill(clean(event), EVENT_WIDTH)}  ${parts.join('  ')}`
+    return `${shown}  ${fill(sanitize(event), EVENT_WIDTH)}  ${parts.join('  ')}`
   }
 
   #peerOf(peer: string | number): string {
     if (typeof peer === 'number') return peer.toString(16).padStart(4, '0')
-    return this.#names.get(peer) ?? clean(peer.slice(0, 6))
+    return this.#names.get(peer) ?? sanitize(peer.slice(0, 6))
   }
 
   /** A notice if the estimated error of a clock has changed. */

@@ -6,9 +6,9 @@ import { valueOfEntry } from '../../../json/maps.ts'
 import { UsageError } from '../../../src/index.ts'
 import { parseText } from '../../shared/flags.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
-import { counted } from '../../shared/words.ts'
-import { clean } from '../../terminal/controls.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
+import { pluralize } from '../../shared/words.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { reachMap } from './shared.ts'
 import {
   confirm,
@@ -42,7 +42,7 @@ Example:
   lyre map get doors --json > doors.json
   lyre map import doors doors.json`,
   )
-  subcommand.performs(restore)
+  subcommand.setAction(restore)
 }
 
 /** @returns undefined unless this is the reply of `lyre map get --json`. @throws UsageError if one of its entries is wrong. */
@@ -64,13 +64,13 @@ export function entriesOfReply(line: unknown): Write[] | undefined {
 
 function restore(
   settings: WriteSettings,
-  surroundings: Surroundings,
+  io: ProcessIo,
   name: string,
   file: string,
 ): Promise<number> {
-  return visitAsWriter(settings, surroundings, async (context) => {
-    const { signal, say, warn } = context
-    const { entries, strandedCount } = await readBackup(file, surroundings, signal)
+  return visitAsWriter(settings, io, async (context) => {
+    const { signal, print, warn } = context
+    const { entries, strandedCount } = await readBackup(file, io, signal)
     const reached = await reachMap(context, name, settings.wait)
     const { map } = reached
     const present = new Map(map.entries().map((entry) => [entry.key, entry]))
@@ -83,11 +83,11 @@ function restore(
     if (!(await isAccepted(context, map, writes, settings))) return 1
     await writeAll(map, writes, signal)
     const unchanged = entries.length - writes.length
-    say(
-      `Written to ${clean(name)}: ${counted(writes.length, 'key')}. Already the same: ${unchanged}.`,
+    print(
+      `Written to ${sanitize(name)}: ${pluralize(writes.length, 'key')}. Already the same: ${unchanged}.`,
     )
     if (strandedCount > 0)
-      warn(`the ${counted(strandedCount, 'stranded key')} of the file were left out`)
+      warn(`the ${pluralize(strandedCount, 'stranded key')} of the file were left out`)
     const fields = { reply: 'import', map: name, written: writes.length, unchanged }
     return confirm(context, reached, settings, fields)
   })
@@ -101,7 +101,7 @@ function plainOf(value: unknown): unknown {
 /** @throws UsageError */
 async function readBackup(
   file: string,
-  { input }: Surroundings,
+  { input }: ProcessIo,
   signal: AbortSignal,
 ): Promise<{ readonly entries: Write[]; readonly strandedCount: number }> {
   const name = file === '-' ? 'standard input' : file
@@ -111,7 +111,7 @@ async function readBackup(
     line = JSON.parse(await readText(source, { name, lengthMax: BACKUP_LENGTH_MAX, signal }))
   } catch (error) {
     if (error instanceof UsageError || signal.aborted) throw error
-    throw new UsageError(clean(`cannot read ${name}: ${(error as Error).message}`))
+    throw new UsageError(sanitize(`cannot read ${name}: ${(error as Error).message}`))
   }
   const entries = entriesOfReply(line)
   if (entries !== undefined) return { entries, strandedCount: Object(line).stranded?.length ?? 0 }

@@ -8,10 +8,10 @@ import { parseData } from '../../../json/typed-data.ts'
 import { UsageError } from '../../../src/index.ts'
 import { formatDuration, parseDuration, parseText } from '../../shared/flags.ts'
 import { createFlag, type Subcommand } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import type { Visit } from '../../shared/visit.ts'
 import { formatAge, showValue } from '../../shared/words.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { entriesOfReply } from './backup.ts'
 import { PREFIX, reachMap } from './shared.ts'
 import {
@@ -64,7 +64,7 @@ Examples:
   lyre map set doors card/17 Ada --expires 24h --confirm door-1,door-2
   lyre map set heating plan - < plan.json`,
   )
-  subcommand.performs(set)
+  subcommand.setAction(set)
 }
 
 /** Adds the flags of `lyre map delete`, and what it does. */
@@ -73,7 +73,7 @@ export function declareDelete(subcommand: Subcommand): void {
     'after',
     `\n${ENDING}\n\nExample:\n  lyre map delete doors card/9 --confirm door-1,door-2`,
   )
-  subcommand.performs(remove)
+  subcommand.setAction(remove)
 }
 
 function withKey(subcommand: Command): Command {
@@ -98,14 +98,14 @@ function parseExpiry(text: string): number {
 
 function set(
   settings: ChangeSettings,
-  surroundings: Surroundings,
+  io: ProcessIo,
   map: string,
   key: string,
   word: string,
 ): Promise<number> {
-  return visitAsWriter(settings, surroundings, async (context) => {
+  return visitAsWriter(settings, io, async (context) => {
     const limits = { name: 'standard input', lengthMax: INPUT_LENGTH_MAX, signal: context.signal }
-    const text = word === '-' ? await readText(surroundings.input, limits) : word
+    const text = word === '-' ? await readText(io.input, limits) : word
     const { value, warning } = parseData(text, context.lyre.limits.jsonBytesMax)
     if (warning !== undefined) context.warn(`the value ${warning}`)
     const printed = entriesOfReply(value)
@@ -122,11 +122,11 @@ function set(
 
 function remove(
   settings: ChangeSettings,
-  surroundings: Surroundings,
+  io: ProcessIo,
   map: string,
   key: string,
 ): Promise<number> {
-  return visitAsWriter(settings, surroundings, (context) =>
+  return visitAsWriter(settings, io, (context) =>
     change(context, settings, { map, key, value: undefined }),
   )
 }
@@ -136,7 +136,7 @@ async function change(
   settings: ChangeSettings,
   { map: name, key, value }: Change,
 ): Promise<number> {
-  const { signal, say, warn, complain } = context
+  const { signal, print, warn, printError } = context
   const { expires: expiresMs } = settings
   const reached = await reachMap(context, name, settings.wait)
   const { map, unruled } = reached
@@ -144,7 +144,7 @@ async function change(
   const previous = entry?.value
   const leftMs = entry?.expiresInMs ?? stranded?.expiresInMs
   if (value !== undefined && expiresMs === undefined && leftMs !== undefined) {
-    complain(clean(`${key} expires in ${formatAge(leftMs)}, so it was not changed`), [
+    printError(sanitize(`${key} expires in ${formatAge(leftMs)}, so it was not changed`), [
       `add --expires ${Math.ceil(leftMs / 1_000)}s to keep that, another duration, or --expires never`,
     ])
     return 1
@@ -152,10 +152,10 @@ async function change(
   const writes = [{ key, value, ...(expiresMs !== undefined && { expiresInMs: expiresMs }) }]
   if (!(await isAccepted(context, map, writes, settings))) return 1
   await writeAll(map, writes, signal)
-  say(sentenceOf({ map: name, key, value }, previous, expiresMs))
-  if (stranded !== undefined) say('This replaces a stranded entry.')
+  print(sentenceOf({ map: name, key, value }, previous, expiresMs))
+  if (stranded !== undefined) print('This replaces a stranded entry.')
   const warning = warningFor(value, (entry ?? stranded)?.value)
-  if (warning !== undefined) warn(`${clean(key)} ${warning}`)
+  if (warning !== undefined) warn(`${sanitize(key)} ${warning}`)
   const values = { value: valueToJson(value), previous: valueToJson(previous) }
   const reply = value === undefined ? 'delete' : 'set'
   return confirm(context, reached, settings, { reply, map: name, key, ...values })
@@ -166,10 +166,10 @@ function sentenceOf(
   previous: unknown,
   expiresMs = Number.POSITIVE_INFINITY,
 ): string {
-  const shown = (some: unknown): string => clean(showValue(some), SHOWN_LENGTH_MAX)
+  const shown = (some: unknown): string => sanitize(showValue(some), SHOWN_LENGTH_MAX)
   const lasting = Number.isFinite(expiresMs) ? ` for ${formatDuration(expiresMs)}` : ''
   const now = value === undefined ? 'deleted' : shown(value) + lasting
-  return `${clean(key)} is ${now}${previous === undefined ? '' : `, and was ${shown(previous)}`}.`
+  return `${sanitize(key)} is ${now}${previous === undefined ? '' : `, and was ${shown(previous)}`}.`
 }
 
 /** Many programs have no validators, so the command points out what is often a mistake. */

@@ -2,7 +2,7 @@
 
 import type { MapEntry } from '../../../src/libraries/maps/index.ts'
 import { formatAge, formatTime, showValue } from '../../shared/words.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { tableOf } from '../../terminal/table.ts'
 
 /** Longer values and names are cut. Keys are not, because people copy them. */
@@ -13,9 +13,9 @@ const HEADS = ['KEY', 'VALUE', 'WRITER', 'WRITTEN', 'EXPIRES']
 export function tableOfEntries(entries: readonly MapEntry[]): string {
   const now = Date.now()
   const rows = entries.map(({ key, value, writer, writtenAt, expiresInMs }) => [
-    clean(key),
-    clean(value === undefined ? '(deleted)' : showValue(value), CELL_LENGTH_MAX),
-    clean(writer, CELL_LENGTH_MAX),
+    sanitize(key),
+    sanitize(value === undefined ? '(deleted)' : showValue(value), CELL_LENGTH_MAX),
+    sanitize(writer, CELL_LENGTH_MAX),
     formatTime({ at: writtenAt, now }),
     expiresInMs === undefined ? '' : `in ${formatAge(expiresInMs)}`,
   ])

@@ -5,10 +5,10 @@ import type { SharedMap } from '../../../src/libraries/maps/index.ts'
 import { parseText } from '../../shared/flags.ts'
 import { completenessOf } from '../../shared/missing.ts'
 import { createFlag, type Subcommand } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import type { Visit } from '../../shared/visit.ts'
-import { counted, listNames, showValue } from '../../shared/words.ts'
-import { clean } from '../../terminal/controls.ts'
+import { listNames, pluralize, showValue } from '../../shared/words.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { tableOfEntries } from './entries.ts'
 import {
   PREFIX,
@@ -46,36 +46,31 @@ Examples:
   lyre map get doors limit
   lyre map get doors "card/*" --watch`,
   )
-  subcommand.performs(get)
+  subcommand.setAction(get)
 }
 
-function get(
-  settings: GetSettings,
-  surroundings: Surroundings,
-  name: string,
-  pattern = '*',
-): Promise<number> {
-  return visitMaps(withoutState(settings), surroundings, async (context) => {
-    const { output, say, tell, warn, complain } = context
+function get(settings: GetSettings, io: ProcessIo, name: string, pattern = '*'): Promise<number> {
+  return visitMaps(withoutState(settings), io, async (context) => {
+    const { output, print, printJson, warn, printError } = context
     const { map, unruled, ...synced } = await reachMap(context, name, settings.wait)
     if (unruled.length > 0) {
-      const keys = clean(listNames(unruled.map(({ key }) => key)))
+      const keys = sanitize(listNames(unruled.map(({ key }) => key)))
       warn(
         `no rule lets the writers of ${keys} write them, so holders may differ: run lyre map review`,
       )
     }
     const stranded = strandedOf(unruled, pattern)
     const printStranded = () =>
-      stranded.length > 0 && say(`${STRANDED}\n${tableOfEntries(stranded)}`)
+      stranded.length > 0 && print(`${STRANDED}\n${tableOfEntries(stranded)}`)
     if (settings.watch) {
       printStranded()
       const entries = stranded.map(entryToJson)
-      if (entries.length > 0) tell({ event: 'stranded', time: Date.now(), map: name, entries })
+      if (entries.length > 0) printJson({ event: 'stranded', time: Date.now(), map: name, entries })
       return watch(context, map, pattern)
     }
     const entries = map.entries(pattern)
     const { holders, keys } = map.status()
-    tell({
+    printJson({
       reply: 'get',
       map: name,
       entries: entries.map(entryToJson),
@@ -85,25 +80,27 @@ function get(
     })
     const [first] = entries
     const isKey = !pattern.includes('*')
-    if (!isKey && first !== undefined) say(tableOfEntries(entries))
+    if (!isKey && first !== undefined) print(tableOfEntries(entries))
     if (!isKey && stranded.length > 0) {
       printStranded()
       return 0
     }
     if (first === undefined && stranded.length > 0) {
-      complain(clean(`the entry of ${pattern} is stranded`), ['lyre map review shows it'])
+      printError(sanitize(`the entry of ${pattern} is stranded`), ['lyre map review shows it'])
       return 1
     }
     if (first === undefined) {
-      const text = clean(`the map ${name} has ${counted(keys, 'key')}, and none is ${pattern}`)
-      if (isKey) complain(text, [])
-      else warn(keys === 0 ? `the map ${clean(name)} is empty` : text)
+      const text = sanitize(`the map ${name} has ${pluralize(keys, 'key')}, and none is ${pattern}`)
+      if (isKey) printError(text, [])
+      else warn(keys === 0 ? `the map ${sanitize(name)} is empty` : text)
       return isKey ? 1 : 0
     }
     if (!isKey || settings.json) return 0
     output.write(`${wholeValue(first.value)}\n`)
     if (typeof first.value === 'string' && isJson(first.value)) {
-      warn(`${clean(pattern)} is a string that looks like JSON: to copy it unchanged, use --json`)
+      warn(
+        `${sanitize(pattern)} is a string that looks like JSON: to copy it unchanged, use --json`,
+      )
     }
     return 0
   })
@@ -126,11 +123,11 @@ function isJson(text: string): boolean {
 
 /** Prints each change, until the signal aborts. */
 async function watch(context: Visit, map: SharedMap, pattern: string): Promise<never> {
-  const { output, say, tell, warn, pause } = context
-  map.on('conflict', (conflict) => tell(conflictToJson(map.name, conflict, Date.now())))
+  const { output, print, printJson, warn, pause } = context
+  map.on('conflict', (conflict) => printJson(conflictToJson(map.name, conflict, Date.now())))
   const end = followMap(map, pattern, (entry) => {
-    say(`${clean(entry.key)}  ${showValue(entry.value)}`)
-    tell({ event: 'map', time: Date.now(), map: map.name, ...entryToJson(entry) })
+    print(`${sanitize(entry.key)}  ${showValue(entry.value)}`)
+    printJson({ event: 'map', time: Date.now(), map: map.name, ...entryToJson(entry) })
     return output.ready()
   })
   try {
@@ -139,9 +136,9 @@ async function watch(context: Visit, map: SharedMap, pattern: string): Promise<n
       const { holders } = map.status()
       if (hadHolder === holders.length > 0) continue
       hadHolder = !hadHolder
-      tell({ event: 'holders', time: Date.now(), map: map.name, holders })
+      printJson({ event: 'holders', time: Date.now(), map: map.name, holders })
       const who = hadHolder ? listNames(holders) : 'no present node'
-      warn(clean(`${who} keeps the map ${map.name} now`))
+      warn(sanitize(`${who} keeps the map ${map.name} now`))
     }
   } finally {
     end()

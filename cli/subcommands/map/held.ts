@@ -5,10 +5,10 @@ import { UsageError } from '../../../src/index.ts'
 import { type HeldMap, readHeldMap } from '../../../src/libraries/maps/index.ts'
 import { type NodeSettings, parseText, withJson, withNetwork } from '../../shared/flags.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { type Visit, visit } from '../../shared/visit.ts'
-import { counted, listNames } from '../../shared/words.ts'
-import { clean } from '../../terminal/controls.ts'
+import { listNames, pluralize } from '../../shared/words.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { reachMap, withoutState } from './shared.ts'
 import {
   confirm,
@@ -36,7 +36,7 @@ It writes the keys that the map of this network has never had.
 Example:
   lyre map adopt doors --state /var/lib/door`,
   )
-  subcommand.performs(adopt)
+  subcommand.setAction(adopt)
 }
 
 /** Adds the flags of `lyre map drop`, and what it does. */
@@ -45,12 +45,12 @@ export function declareDrop(subcommand: Subcommand): void {
     'after',
     `\n${HELD}\n\nExample:\n  lyre map drop doors --state /var/lib/door`,
   )
-  subcommand.performs(drop)
+  subcommand.setAction(drop)
 }
 
-function adopt(settings: WriteSettings, surroundings: Surroundings, name: string): Promise<number> {
-  return visitAsWriter(settings, surroundings, async (context) => {
-    const { signal, say } = context
+function adopt(settings: WriteSettings, io: ProcessIo, name: string): Promise<number> {
+  return visitAsWriter(settings, io, async (context) => {
+    const { signal, print } = context
     const held = await findHeld(context, settings, name)
     const reached = await reachMap(context, name, settings.wait)
     const { map } = reached
@@ -64,19 +64,22 @@ function adopt(settings: WriteSettings, surroundings: Surroundings, name: string
     await writeAll(map, writes, signal)
     await held.drop()
     const written = writes.filter(({ value }) => value !== undefined).length
-    say(`Adopted into ${clean(name)}: ${counted(written, 'key')}.`)
-    if (left.length > 0) say(`These keep the values of this network: ${clean(listNames(left))}.`)
+    print(`Adopted into ${sanitize(name)}: ${pluralize(written, 'key')}.`)
+    if (left.length > 0)
+      print(`These keep the values of this network: ${sanitize(listNames(left))}.`)
     return confirm(context, reached, settings, { reply: 'adopt', map: name, written, left })
   })
 }
 
-function drop(settings: NodeSettings, surroundings: Surroundings, name: string): Promise<number> {
-  return visit(withoutState(settings), surroundings, async (context) => {
+function drop(settings: NodeSettings, io: ProcessIo, name: string): Promise<number> {
+  return visit(withoutState(settings), io, async (context) => {
     const held = await findHeld(context, settings, name)
     await held.drop()
     const dropped = held.entries.filter(({ value }) => value !== undefined).length
-    context.say(`Dropped from another network: ${counted(dropped, 'key')} of ${clean(name)}.`)
-    context.tell({ reply: 'drop', map: name, dropped })
+    context.print(
+      `Dropped from another network: ${pluralize(dropped, 'key')} of ${sanitize(name)}.`,
+    )
+    context.printJson({ reply: 'drop', map: name, dropped })
     return 0
   })
 }
@@ -87,8 +90,8 @@ async function findHeld({ lyre }: Visit, { state }: NodeSettings, name: string):
     throw new UsageError('name the state folder of the program that has the map: --state FOLDER')
   }
   const held = await readHeldMap(lyre, name, state).catch((error: Error) => {
-    throw new UsageError(clean(`cannot read ${state}: ${error.message}`))
+    throw new UsageError(sanitize(`cannot read ${state}: ${error.message}`))
   })
   if (held !== undefined) return held
-  throw new UsageError(clean(`${state} holds back no map ${name}: lyre status names the folder`))
+  throw new UsageError(sanitize(`${state} holds back no map ${name}: lyre status names the folder`))
 }

@@ -14,9 +14,9 @@ import {
 } from '../../shared/flags.ts'
 import { defaultName } from '../../shared/person.ts'
 import { repeated, type Subcommand } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
-import { counted, listNames } from '../../shared/words.ts'
-import { clean } from '../../terminal/controls.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
+import { listNames, pluralize } from '../../shared/words.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { visitMaps } from './shared.ts'
 
 /** Adds the flags of `lyre map keep`, and what it does. */
@@ -31,24 +31,20 @@ programs are off. It needs --state, with a folder of its own.
 Example:
   lyre map keep doors heating --state copies --name nas`,
   )
-  subcommand.performs(keep)
+  subcommand.setAction(keep)
 }
 
-function keep(
-  settings: NodeSettings,
-  surroundings: Surroundings,
-  names: readonly string[],
-): Promise<number> {
+function keep(settings: NodeSettings, io: ProcessIo, names: readonly string[]): Promise<number> {
   const { name = defaultName(), state } = settings
   if (state === undefined) throw new UsageError('lyre map keep needs a folder: add --state FOLDER')
-  return visitMaps({ ...settings, name }, surroundings, async ({ lyre, signal, say, tell }) => {
+  return visitMaps({ ...settings, name }, io, async ({ lyre, signal, print, printJson }) => {
     const open = async (map: string): Promise<void> => {
       const { name: _, ...status } = (await openMap(lyre, map, { signal })).status()
       const { keys, holders } = status
       const others =
         holders.length > 0 ? `also on ${listNames(holders)}` : 'no other holder is here'
-      say(clean(`keeping ${map}: ${counted(keys, 'key')}, ${others}`))
-      tell({ reply: 'keep', map, ...status })
+      print(sanitize(`keeping ${map}: ${pluralize(keys, 'key')}, ${others}`))
+      printJson({ reply: 'keep', map, ...status })
     }
     await Promise.all([...new Set(names)].map(open))
     if (!signal.aborted) await once(signal, 'abort')

@@ -12,9 +12,9 @@ import {
 import { completenessOf } from '../../shared/missing.ts'
 import { reportEmpty } from '../../shared/peer-flags.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { listNames } from '../../shared/words.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { tableOf } from '../../terminal/table.ts'
 import { PREFIX, visitMaps, withoutState } from './shared.ts'
 
@@ -22,23 +22,20 @@ import { PREFIX, visitMaps, withoutState } from './shared.ts'
 export function declareList(subcommand: Subcommand): void {
   withMinimumWait(subcommand, PREFIX)
   withNetwork(withJson(withName(subcommand))).addHelpText('after', '\nExample:\n  lyre map list')
-  subcommand.performs(list)
+  subcommand.setAction(list)
 }
 
-function list(
-  settings: NodeSettings & MinimumWaitSettings,
-  surroundings: Surroundings,
-): Promise<number> {
-  return visitMaps(withoutState(settings), surroundings, async (context) => {
+function list(settings: NodeSettings & MinimumWaitSettings, io: ProcessIo): Promise<number> {
+  return visitMaps(withoutState(settings), io, async (context) => {
     const answer = await context.gather((options) => findMaps(context.lyre, options), settings.wait)
     const maps = answer.items
-    context.tell({
+    context.printJson({
       reply: 'maps',
       maps: maps.map(({ name, nodes }) => ({ map: name, nodes })),
       ...completenessOf(answer),
     })
-    const rows = maps.map(({ name, nodes }) => [clean(name), clean(listNames(nodes))])
-    if (rows.length > 0) context.say(tableOf(['MAP', 'NODES'], rows))
+    const rows = maps.map(({ name, nodes }) => [sanitize(name), sanitize(listNames(nodes))])
+    if (rows.length > 0) context.print(tableOf(['MAP', 'NODES'], rows))
     else reportEmpty(context, {}, 'has a map open')
     return 0
   })

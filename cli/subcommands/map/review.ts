@@ -4,9 +4,9 @@ import { listMaps } from '../../../src/libraries/maps/index.ts'
 import { parseText } from '../../shared/flags.ts'
 import { reportEmpty } from '../../shared/peer-flags.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { listNames } from '../../shared/words.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { visitDevices } from '../devices/change.ts'
 import { type ListSettings, withList } from '../devices/flags.ts'
 import { withoutState } from './shared.ts'
@@ -26,24 +26,24 @@ Examples:
   lyre map review
   lyre map review doors --keep-entries "doors/card/*" --drop-entries all`,
   )
-  subcommand.performs(review)
+  subcommand.setAction(review)
 }
 
 function review(
   settings: ListSettings & DecisionSettings,
-  surroundings: Surroundings,
+  io: ProcessIo,
   name: string | undefined,
 ): Promise<number> {
-  return visitDevices(withoutState(settings), surroundings, async (context) => {
+  return visitDevices(withoutState(settings), io, async (context) => {
     const maps = name === undefined ? listMaps(context.lyre).map((map) => map.name) : [name]
     if (maps.length === 0) {
       reportEmpty(context, {}, 'has a map open')
       return 1
     }
-    const code = await withQuestions(surroundings, context.signal, (questions) =>
+    const code = await withQuestions(io, context.signal, (questions) =>
       reviewMaps(context, { ...settings, questions, maps, looksAhead: true }),
     )
-    if (code === 0) context.say(`A rule allows each entry of ${clean(listNames(maps))}.`)
+    if (code === 0) context.print(`A rule allows each entry of ${sanitize(listNames(maps))}.`)
     return code
   })
 }

@@ -14,10 +14,10 @@ import {
 } from '../../shared/flags.ts'
 import { describeMissing } from '../../shared/missing.ts'
 import { hintsOfSearch } from '../../shared/peer-flags.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { type Visit, visit } from '../../shared/visit.ts'
 import { listNames } from '../../shared/words.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 
 /** The flags of withSearch(). */
 export type SearchSettings = NodeSettings & WaitSettings
@@ -36,12 +36,12 @@ export function withSearch(command: Command, name?: string): Command {
 /** Runs a subcommand with a node that can open maps. It prints their warnings, and returns 1 on a MapError or a timeout. */
 export function visitMaps(
   settings: NodeSettings,
-  surroundings: Surroundings,
+  io: ProcessIo,
   act: (visit: Visit) => Promise<number>,
 ): Promise<number> {
-  return visit({ ...settings, options: { want: [] } }, surroundings, async (context) => {
-    const { lyre, signal, warn, complain } = context
-    lyre.on('warning', ({ code, text }) => code.startsWith('map-') && warn(clean(text)))
+  return visit({ ...settings, options: { want: [] } }, io, async (context) => {
+    const { lyre, signal, warn, printError } = context
+    lyre.on('warning', ({ code, text }) => code.startsWith('map-') && warn(sanitize(text)))
     try {
       await lyre.start({ signal })
       return await act(context)
@@ -51,7 +51,7 @@ export function visitMaps(
       const reason = error instanceof MapError ? error.reason : undefined
       // Do not print it twice: the warning `forbidden` has the same text.
       if (reason === 'forbidden' && !settings.json) return 1
-      complain(clean(error.message), reason === 'no-holder' ? hintsOfSearch(lyre) : [])
+      printError(sanitize(error.message), reason === 'no-holder' ? hintsOfSearch(lyre) : [])
       return 1
     }
   })

@@ -14,10 +14,10 @@ import {
 import { splitList } from '../../../src/node/text-options.ts'
 import { ownCommand } from '../../shared/flags.ts'
 import { commaSeparated } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import type { Visit } from '../../shared/visit.ts'
-import { counted, listNames } from '../../shared/words.ts'
-import { clean } from '../../terminal/controls.ts'
+import { listNames, pluralize } from '../../shared/words.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { Questions } from '../../terminal/questions.ts'
 import { tableOfEntries } from './entries.ts'
 import { writeAll } from './writing.ts'
@@ -59,11 +59,11 @@ function parseChoice(word: string): string {
 
 /** Lets `act` ask a person, and then stops reading the input. */
 export async function withQuestions(
-  surroundings: Surroundings,
+  io: ProcessIo,
   signal: AbortSignal,
   act: (questions: Questions) => Promise<number>,
 ): Promise<number> {
-  const questions = new Questions(surroundings, signal)
+  const questions = new Questions(io, signal)
   try {
     return await act(questions)
   } finally {
@@ -75,16 +75,16 @@ export async function withQuestions(
 export function reviewAfterChange(
   context: Visit,
   settings: DecisionSettings,
-  surroundings: Surroundings,
+  io: ProcessIo,
 ): Promise<number> {
-  return withQuestions(surroundings, context.signal, (questions) =>
+  return withQuestions(io, context.signal, (questions) =>
     reviewMaps(context, { ...settings, questions }),
   )
 }
 
 /** Reviews one map at a time, because each may take much memory. @returns the exit code: 1 if stranded entries remain, or may remain. */
 export async function reviewMaps(context: Visit, review: Review): Promise<number> {
-  const { lyre, signal, warn, complain } = context
+  const { lyre, signal, warn, printError } = context
   const names = review.maps ?? listMaps(lyre).map((map) => map.name)
   if (names.length === 0) {
     warn(
@@ -99,7 +99,7 @@ export async function reviewMaps(context: Visit, review: Review): Promise<number
     } catch (error) {
       signal.throwIfAborted()
       if (!(error instanceof MapError || error instanceof TimeoutError)) throw error
-      complain(clean(`the review of the map ${name} is not complete: ${error.message}`), [
+      printError(sanitize(`the review of the map ${name} is not complete: ${error.message}`), [
         `repeat it with ${ownCommand()} map review`,
       ])
       code = 1
@@ -115,24 +115,31 @@ async function reviewMap(
   map: SharedMap,
   found: readonly ReviewedEntry[],
 ): Promise<boolean> {
-  const { lyre, signal, say, tell, complain } = context
+  const { lyre, signal, print, printJson, printError } = context
   if (!map.status().isCaughtUp) throw new MapError('no-holder', 'no holder has sent it', [])
   const list = devices(lyre).list()
   const isRevoked = ({ signer }: ReviewedEntry) => list.revoked.some(({ id }) => id === signer?.id)
-  const name = clean(map.name)
+  const name = sanitize(map.name)
   const inherited = new Set(found.filter((entry) => isInherited(list, map.name, entry)))
   if (inherited.size > 0) {
     await writeAll(map, [...inherited], signal)
     await map.synced({ signal })
-    say(`Signed again for a replaced device: ${counted(inherited.size, 'key')} of the map ${name}.`)
-    tell({ event: 'inherited', time: Date.now(), map: map.name, keys: keysOf([...inherited]) })
+    print(
+      `Signed again for a replaced device: ${pluralize(inherited.size, 'key')} of the map ${name}.`,
+    )
+    printJson({ event: 'inherited', time: Date.now(), map: map.name, keys: keysOf([...inherited]) })
   }
   const others = found.filter((entry) => !inherited.has(entry))
   const entries = list.isEnforced || review.looksAhead ? others : others.filter(isRevoked)
   if (entries.length === 0 || review.questions === undefined) return true
-  tell({ event: 'stranded', time: Date.now(), map: map.name, entries: entries.map(entryToJson) })
-  say(`No rule lets their writers write these keys of the map ${name}:`)
-  say(tableOfEntries(entries))
+  printJson({
+    event: 'stranded',
+    time: Date.now(),
+    map: map.name,
+    entries: entries.map(entryToJson),
+  })
+  print(`No rule lets their writers write these keys of the map ${name}:`)
+  print(tableOfEntries(entries))
   const decision = await decide(context, review, map.name, entries)
   const { keepEntries = [], dropEntries = [] } = decision
   // An allowed writer may have changed a key while the person was reading.
@@ -141,9 +148,10 @@ async function reviewMap(
   const open = all.filter((entry) => !entry.isAllowed && shown.get(entry.key) === versionOf(entry))
   const misspelt = keepEntries.find((choice) => isMisspelt(choice, lyre, map.name, all))
   if (misspelt !== undefined) {
-    complain(clean(`--keep-entries ${misspelt} names no key, so the map ${name} is unchanged`), [
-      `correct it, and run ${ownCommand()} map review`,
-    ])
+    printError(
+      sanitize(`--keep-entries ${misspelt} names no key, so the map ${name} is unchanged`),
+      [`correct it, and run ${ownCommand()} map review`],
+    )
     return false
   }
   // Any decision keeps the deletions. They are signed again, because they would otherwise not reach a holder that was offline.
@@ -158,15 +166,15 @@ async function reviewMap(
     const deletions = dropped.map(({ key }) => ({ key, value: undefined }))
     await writeAll(map, [...kept, ...deletions], signal)
     await map.synced({ signal })
-    const holders = clean(listNames(map.status().holders))
-    say(`Written again: ${kept.length}. Deleted: ${dropped.length}. Saved on ${holders}.`)
+    const holders = sanitize(listNames(map.status().holders))
+    print(`Written again: ${kept.length}. Deleted: ${dropped.length}. Saved on ${holders}.`)
   }
   const keys = { kept: keysOf(kept), dropped: keysOf(dropped), left: keysOf(left) }
-  tell({ reply: 'review', map: map.name, ...keys })
+  printJson({ reply: 'review', map: map.name, ...keys })
   if (left.length === 0) return true
   const hasDeletions = left.some(({ value }) => value === undefined)
-  complain(
-    `the map ${name} still has ${counted(left.length, 'such key')}. Holders use them, and do not pass them on`,
+  printError(
+    `the map ${name} still has ${pluralize(left.length, 'such key')}. Holders use them, and do not pass them on`,
     [
       `decide with ${ownCommand()} map review, and its --keep-entries and --drop-entries`,
       ...(hasDeletions ? [`undo a deletion with ${ownCommand()} map set`] : []),
@@ -193,7 +201,7 @@ async function decide(
     const isUnknown = (choice: string) => !entries.some(({ key }) => isChosen([choice], map, key))
     const unknown = choices.findIndex(isUnknown)
     if (unknown >= 0) {
-      warn(`"${clean(words[unknown] ?? '')}" is none of these keys`)
+      warn(`"${sanitize(words[unknown] ?? '')}" is none of these keys`)
       continue
     }
     const hasOthers = entries.some(

@@ -8,13 +8,13 @@ import {
   MapTimeoutError,
   type SharedMap,
 } from '../../../src/libraries/maps/index.ts'
-import { formatDuration, parsePatience, parseText, USER_NAME } from '../../shared/flags.ts'
+import { formatDuration, parseText, parseTimeoutMs, USER_NAME } from '../../shared/flags.ts'
 import { defaultName } from '../../shared/person.ts'
 import { commaSeparated, createFlag } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { unlessAborted, type Visit } from '../../shared/visit.ts'
 import { listNames } from '../../shared/words.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { readLines } from '../../terminal/lines.ts'
 import { PREFIX, type SearchSettings, visitMaps, withoutState, withSearch } from './shared.ts'
 
@@ -51,22 +51,22 @@ export function withConfirmation(subcommand: Command): Command {
   const what = `how long to wait after the first (default ${TIMEOUT_MS / 1_000}s)`
   subcommand
     .addOption(confirm.argParser(commaSeparated(parseText)))
-    .addOption(createFlag('--timeout <duration>', what, PREFIX).argParser(parsePatience))
+    .addOption(createFlag('--timeout <duration>', what, PREFIX).argParser(parseTimeoutMs))
   return withSearch(subcommand, USER_NAME)
 }
 
 export function visitAsWriter(
   settings: WriteSettings,
-  surroundings: Surroundings,
+  io: ProcessIo,
   act: (context: Visit) => Promise<number>,
 ): Promise<number> {
   const { name = defaultName() } = settings
-  return visitMaps({ ...withoutState(settings), name }, surroundings, act)
+  return visitMaps({ ...withoutState(settings), name }, io, act)
 }
 
 /** @param name the input in messages. @throws UsageError if it is empty, too long or no text. */
 export async function readText(
-  input: Surroundings['input'],
+  input: ProcessIo['input'],
   { name, lengthMax, signal }: { name: string; lengthMax: number; signal: AbortSignal },
 ): Promise<string> {
   const read = async (): Promise<string> => {
@@ -88,7 +88,7 @@ export async function readText(
 
 /** Asks the holders to validate the values, and prints any refusal. @returns whether to write them. */
 export async function isAccepted(
-  { signal, warn, complain }: Visit,
+  { signal, warn, printError }: Visit,
   map: SharedMap,
   writes: readonly Write[],
   { force }: WriteSettings,
@@ -97,14 +97,14 @@ export async function isAccepted(
   const { refusals, unknown } = await map.check(values, { timeoutMs: CHECK_MS, signal })
   if (unknown.length > 0) {
     const why = 'their Lyre is older, or they have not answered'
-    warn(clean(`cannot ask whether ${listNames(unknown)} would accept this, because ${why}`))
+    warn(sanitize(`cannot ask whether ${listNames(unknown)} would accept this, because ${why}`))
   }
   const [first] = refusals
   if (first === undefined) return true
   const nodes = refusals.map(({ node }) => node)
-  const text = clean(`${listNames(nodes)} would ignore this, because ${first.reason}`)
+  const text = sanitize(`${listNames(nodes)} would ignore this, because ${first.reason}`)
   if (force) warn(text)
-  else complain(text, ['nothing was written: correct the value, or add --force'], { refusals })
+  else printError(text, ['nothing was written: correct the value, or add --force'], { refusals })
   return force === true
 }
 
@@ -122,7 +122,7 @@ export async function writeAll(
 
 /** Waits until the holders have saved the writes, and says which have. @param fields those of the JSON reply. @returns the exit code. */
 export async function confirm(
-  { signal, say, tell, complain }: Visit,
+  { signal, print, printJson, printError }: Visit,
   { map, isComplete }: { readonly map: SharedMap; readonly isComplete: boolean },
   { confirm: nodes, timeout: timeoutMs = TIMEOUT_MS }: WriteSettings,
   fields: JsonLine,
@@ -130,16 +130,19 @@ export async function confirm(
   const asked = [...new Set(nodes ?? map.status().holders)]
   const missing = await missingOf(map, { nodes, timeoutMs, signal })
   const saved = asked.filter((node) => !missing.includes(node))
-  tell({ ...fields, saved, missing, isComplete })
-  if (saved.length > 0) say(`Saved on ${clean(listNames(saved))}.`)
+  printJson({ ...fields, saved, missing, isComplete })
+  if (saved.length > 0) print(`Saved on ${sanitize(listNames(saved))}.`)
   if (missing.length === 0) return 0
   const { holders } = map.status()
-  complain(clean(`${listNames(missing)} did not confirm it within ${formatDuration(timeoutMs)}`), [
-    'another holder has saved the change, and passes it on when they meet',
-    holders.some((holder) => missing.includes(holder))
-      ? 'lyre status shows the problems of holders'
-      : clean(`the present holders are: ${listNames(holders) || 'none'}`),
-  ])
+  printError(
+    sanitize(`${listNames(missing)} did not confirm it within ${formatDuration(timeoutMs)}`),
+    [
+      'another holder has saved the change, and passes it on when they meet',
+      holders.some((holder) => missing.includes(holder))
+        ? 'lyre status shows the problems of holders'
+        : sanitize(`the present holders are: ${listNames(holders) || 'none'}`),
+    ],
+  )
   return 1
 }
 

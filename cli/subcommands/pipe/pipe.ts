@@ -21,7 +21,7 @@ import {
 } from '../../shared/flags.ts'
 import { type JsonLimitSettings, limitsOf, withJsonLimit } from '../../shared/json-limit.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { REAL_NETWORK, unlessAborted } from '../../shared/visit.ts'
 import { JsonOutput } from '../../terminal/json-output.ts'
 import { readByteLines } from '../../terminal/lines.ts'
@@ -85,18 +85,18 @@ Examples:
   my-program | lyre pipe --interface 127.0.0.1 --port 5999 > events
   my-program | lyre pipe --name sensor-7 --header kind=thermometer | my-reader`,
   )
-  subcommand.performs(pipe)
+  subcommand.setAction(pipe)
 }
 
 /** @returns 0, or 1 if nobody reads its output any more. */
-async function pipe(settings: PipeSettings, surroundings: Surroundings): Promise<number> {
-  const { network = REAL_NETWORK, input, errors, signal } = surroundings
+async function pipe(settings: PipeSettings, io: ProcessIo): Promise<number> {
+  const { network = REAL_NETWORK, input, errors, signal } = io
   const want = settings.want ?? (settings.wantNothing ? [] : undefined)
   const lyre = network.createLyre({ ...nodeOptions(settings), ...limitsOf(settings), want })
   for (const group of settings.group ?? []) lyre.join(group)
   const leaving = new AbortController()
   const leave = () => leaving.abort()
-  const output = new JsonOutput(surroundings.output, leave, errors)
+  const output = new JsonOutput(io.output, leave, errors)
   signal.addEventListener('abort', leave)
   await serveMetrics(settings, () => lyre, errors)
   const events = lyre.events()
@@ -106,7 +106,7 @@ async function pipe(settings: PipeSettings, surroundings: Surroundings): Promise
   const start = { event: 'start', time: Date.now(), ...identityOf(lyre), endpoint, headers }
   output.writeLine(start)
   const write: ProgramOutput['write'] = (line, limit) => {
-    corkUntilNextTick(surroundings.output)
+    corkUntilNextTick(io.output)
     output.writeLine(line, limit)
   }
   const written = writeEvents(events, write)

@@ -13,8 +13,8 @@ import type { AnyProgress, ScenarioVerdict } from '../../../sim/sweeps/messages.
 import type { Outcome } from '../../../sim/sweeps/outcome.ts'
 import { WorkerPool } from '../../../sim/sweeps/pool.ts'
 import { indent, WORDS } from '../../../sim/sweeps/story.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
-import { clean } from '../../terminal/controls.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { Output } from '../../terminal/output.ts'
 import { SimProgress } from './progress.ts'
 import { exitCodeOf } from './runner.ts'
@@ -51,7 +51,7 @@ export class CapacityRunner {
   readonly #scenario: string
   readonly #program: string
   readonly #settings: SimSettings
-  readonly #surroundings: Surroundings
+  readonly #io: ProcessIo
   readonly #output: Output
   readonly #progress: SimProgress
   readonly #unread = new AbortController()
@@ -59,20 +59,20 @@ export class CapacityRunner {
   readonly #runs: Measured[] = []
 
   /** @throws UsageError if a flag does not fit. */
-  constructor(scenario: string, settings: SimSettings, surroundings: Surroundings) {
+  constructor(scenario: string, settings: SimSettings, io: ProcessIo) {
     const flag = firstFlag(settings, OTHER_FLAGS)
     if (flag !== undefined) throw new UsageError(`--capacity cannot be used with ${flag}`)
     this.#scenario = scenario
     this.#program = settings.capacity as string
     this.#settings = settings
-    this.#surroundings = surroundings
-    this.#output = new Output(surroundings.output, () => this.#unread.abort(), surroundings.errors)
-    this.#progress = new SimProgress(surroundings.errors, { hasBar: !settings.json })
+    this.#io = io
+    this.#output = new Output(io.output, () => this.#unread.abort(), io.errors)
+    this.#progress = new SimProgress(io.errors, { hasBar: !settings.json })
   }
 
   /** @returns the exit code. @throws UsageError if the scenario is wrong. */
   async search(): Promise<number> {
-    const { file: entry, signal } = this.#surroundings
+    const { file: entry, signal } = this.#io
     const pool = new WorkerPool({
       entry,
       scenario: this.#scenario,
@@ -89,7 +89,7 @@ export class CapacityRunner {
       if (!(error instanceof NoMeasurement)) throw error
       const { ending, message: reason } = error
       const word = ending === 'interrupted' ? 'INTERRUPTED' : WORDS[ending]
-      this.#print([`${word}  ${clean(reason, TEXT_LENGTH_MAX)}`], { verdict: ending, reason })
+      this.#print([`${word}  ${sanitize(reason, TEXT_LENGTH_MAX)}`], { verdict: ending, reason })
       return exitCodeOf(ending, [this.#output], signal)
     } finally {
       this.#progress.clear()
@@ -121,7 +121,7 @@ export class CapacityRunner {
     const text = `${copies}: at ${instant(failure.at)} ${failure.text}`
     // Calls time out on a saturated channel, so a failure there counts as full airtime and not as an error.
     if (count === 1 || airtime.peak < SHARES[1]) throw new NoMeasurement('failed', `with ${text}`)
-    this.#print([`${clean(text, TEXT_LENGTH_MAX)}; this counts as full air`], {
+    this.#print([`${sanitize(text, TEXT_LENGTH_MAX)}; this counts as full air`], {
       ...capacity,
       failure,
     })

@@ -17,7 +17,7 @@ import { sweep } from '../../../sim/sweeps/sweep.ts'
 import { type Seeds, Totals } from '../../../sim/sweeps/totals.ts'
 import { hideSecrets } from '../../../src/index.ts'
 import type { RunServer } from '../../../web/server/index.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { styled } from '../../terminal/controls.ts'
 import { Output } from '../../terminal/output.ts'
 import { isColoured } from '../../terminal/terminal.ts'
@@ -75,7 +75,7 @@ export class SimRunner {
   constructor(
     subject: Subject,
     settings: SimSettings,
-    { output, errors, signal, file }: Surroundings,
+    { output, errors, signal, file }: ProcessIo,
   ) {
     if (settings.listen && !settings.web) throw new UsageError('--listen needs --web')
     this.#subject = subject
@@ -297,7 +297,7 @@ function openTrace(file: string): WriteStream {
 }
 
 function openArchive(folder: string, errors: Writable): Archive {
-  const complain = (what: string) => errors.write(`lyre: ${hideSecrets(what)}\n`)
+  const printError = (what: string) => errors.write(`lyre: ${hideSecrets(what)}\n`)
   if (hasLogs(folder)) {
     throw new UsageError(
       `${folder} already has logs; two runs have the same virtual time, so give another folder`,
@@ -305,8 +305,8 @@ function openArchive(folder: string, errors: Writable): Archive {
   }
   try {
     return new Archive(folder, ROTATION, {
-      failed: ({ message }) => complain(`the log cannot be saved to ${folder}: ${message}`),
-      recovered: (count) => complain(`saving to ${folder} works again; ${count} lines were lost`),
+      failed: ({ message }) => printError(`the log cannot be saved to ${folder}: ${message}`),
+      recovered: (count) => printError(`saving to ${folder} works again; ${count} lines were lost`),
     })
   } catch (error) {
     throw new UsageError((error as Error).message)

@@ -6,7 +6,7 @@ import { UsageError } from '../../../sim/index.ts'
 import { createReproFolder, readRun } from '../../../sim/sweeps/repro-file.ts'
 import { SCENARIO_SEEDS } from '../../../sim/sweeps/totals.ts'
 import { ARGUMENTS, type Subcommand, withChoice } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { CapacityRunner } from './capacity.ts'
 import { SimRunner } from './runner.ts'
 import { ScenarioSubject } from './scenario.ts'
@@ -55,7 +55,7 @@ Exit codes: 0: no fault was found; 1: a check failed, or Lyre broke a promise;
 2: wrong usage, or a wrong scenario; 3: the same seed gave another run;
 4: a run could not be finished; 130: Ctrl-C; 141: the output was closed early.`,
     )
-  subcommand.performs(simulate)
+  subcommand.setAction(simulate)
   const again = subcommand
     .command('replay <file>')
     .description('repeat a failed run from the file that it wrote') as Subcommand
@@ -70,15 +70,11 @@ Examples:
   lyre sim replay repro-3.json --web
   lyre sim replay repro-42-I6.json --until 00:13:08 --trace history.ndjson`,
     )
-  again.performs(replay)
+  again.setAction(replay)
 }
 
 /** @throws UsageError */
-function simulate(
-  settings: SimSettings,
-  surroundings: Surroundings,
-  file: string | undefined,
-): Promise<number> {
+function simulate(settings: SimSettings, io: ProcessIo, file: string | undefined): Promise<number> {
   const { repro } = settings
   if (settings.capacity !== undefined) {
     if (file === undefined) {
@@ -87,7 +83,7 @@ function simulate(
       )
     }
     refuseWorkloadFlags(settings)
-    return new CapacityRunner(file, settings, surroundings).search()
+    return new CapacityRunner(file, settings, io).search()
   }
   if (settings.strict && file === undefined) {
     throw new UsageError('--strict needs a scenario: lyre sim shop.mjs --strict')
@@ -103,10 +99,10 @@ function simulate(
   }
   const subject =
     file === undefined
-      ? new WorkloadSubject((seed) => runOfSeed(settings, seed), repro, surroundings.errors)
+      ? new WorkloadSubject((seed) => runOfSeed(settings, seed), repro, io.errors)
       : scenarioOf(file, settings)
   createReproFolder(repro)
-  const runner = new SimRunner(subject, settings, surroundings)
+  const runner = new SimRunner(subject, settings, io)
   return seeds ? runner.playMany(seeds) : runner.playOne(settings.seed ?? randomInt(2 ** 32))
 }
 
@@ -125,7 +121,7 @@ function scenarioOf(scenario: string, settings: SimSettings): ScenarioSubject {
 }
 
 /** @throws UsageError */
-function replay(settings: SimSettings, surroundings: Surroundings, file: string): Promise<number> {
+function replay(settings: SimSettings, io: ProcessIo, file: string): Promise<number> {
   const json = readReproFile(file)
   const { scenario } = settings
   const saved = readRun(file, json, scenario)
@@ -133,12 +129,12 @@ function replay(settings: SimSettings, surroundings: Surroundings, file: string)
     refuseWorkloadFlags(settings)
     const replay = ['replay', file, ...(scenario === undefined ? [] : ['--scenario', scenario])]
     const subject = new ScenarioSubject({ ...saved, replay })
-    return new SimRunner(subject, settings, surroundings).playOne(saved.plan.seed)
+    return new SimRunner(subject, settings, io).playOne(saved.plan.seed)
   }
   const run = runOfFile(file, settings, json)
   if (scenario !== undefined) throw new UsageError(`${file} is of a workload; leave out --scenario`)
-  const subject = new WorkloadSubject(() => run, undefined, surroundings.errors)
-  return new SimRunner(subject, settings, surroundings).playOne(run.plan.seed)
+  const subject = new WorkloadSubject(() => run, undefined, io.errors)
+  return new SimRunner(subject, settings, io).playOne(run.plan.seed)
 }
 
 function refuseWorkloadFlags(settings: SimSettings): void {

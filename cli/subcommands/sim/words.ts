@@ -18,7 +18,7 @@ import {
   indent,
 } from '../../../sim/sweeps/story.ts'
 import { wifiLine } from '../../../sim/sweeps/wifi-line.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import type { PlannedRun } from './settings.ts'
 import { NO_PROOF } from './subject.ts'
 
@@ -81,8 +81,8 @@ export function describeShortly(
   const { finding } = outcome.verdict
   if (finding === undefined) return `${endOf(outcome.verdict)}  seed ${seed}`
   const { invariant, at, expected, seen } = finding
-  const [first = ''] = clean(seen, SEEN_LENGTH_MAX).split('\n')
-  const what = `expected ${clean(expected)}; seen ${first}`
+  const [first = ''] = sanitize(seen, SEEN_LENGTH_MAX).split('\n')
+  const what = `expected ${sanitize(expected)}; seen ${first}`
   const head = `FAILED  seed ${seed}: ${invariant} at ${instant(at)}${who(finding)}: ${what}`
   return [`${head}${replay}${file}`, ...shrunkLines(outcome.shrunk)].join('\n')
 }
@@ -201,13 +201,13 @@ function findingLines(finding: Finding): string[] {
   const { invariant, at, expected, seen, chain } = finding
   const lines = [
     `FAILED  ${invariant} at ${instant(at)}${who(finding)}`,
-    `  expected  ${clean(expected)}`,
+    `  expected  ${sanitize(expected)}`,
     `  seen      ${indented(seen)}`,
   ]
   if (chain.length > 0) lines.push('', 'causes, the latest first:')
   for (const { id, at: when, text, cause } of chain.slice(0, CHAIN_LENGTH_MAX)) {
     const because = cause === 0 ? '' : `  <- #${cause}`
-    lines.push(`  ${instant(when)}  #${id}  ${clean(text)}${because}`)
+    lines.push(`  ${instant(when)}  #${id}  ${sanitize(text)}${because}`)
   }
   const more = chain.length - CHAIN_LENGTH_MAX
   if (more > 0) lines.push(`  and ${more} more, which --json and the file have`)
@@ -223,6 +223,6 @@ function indented(text: string): string {
   return text
     .slice(0, SEEN_LENGTH_MAX)
     .split('\n')
-    .map((line) => clean(line))
+    .map((line) => sanitize(line))
     .join(`\n${' '.repeat(12)}`)
 }

@@ -21,9 +21,9 @@ import {
 import { hintsOfSearch } from '../../shared/peer-flags.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { commaSeparated } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { type Visit, visit } from '../../shared/visit.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { tableOf } from '../../terminal/table.ts'
 import { type DeviceRow, listingOf } from './roll-call.ts'
 import { type Row, type Survey, surveyOf } from './survey.ts'
@@ -94,11 +94,11 @@ Examples:
   lyre status --expect bed-1,bed-2,pump
   lyre status --json | jq ".nodes[].problems[]"`,
   )
-  subcommand.performs(showStatus)
+  subcommand.setAction(showStatus)
 }
 
-function showStatus(settings: StatusSettings, surroundings: Surroundings): Promise<number> {
-  return visit(settings, surroundings, async (visit) => {
+function showStatus(settings: StatusSettings, io: ProcessIo): Promise<number> {
+  return visit(settings, io, async (visit) => {
     const { lyre, network, pause } = visit
     const { expect = [], optional = [], wait, searchMs: timeoutMs } = settings
     const watch = lyre.watchStatus()
@@ -118,7 +118,7 @@ function showStatus(settings: StatusSettings, surroundings: Surroundings): Promi
     let survey = takeSurvey()
     const known = survey.devices?.flatMap(({ name, roles }) => [name, ...roles]) ?? []
     for (const word of optional.filter((one) => !known.includes(one)))
-      visit.warn(`--optional names ${clean(word)}, but no device has that name or role`)
+      visit.warn(`--optional names ${sanitize(word)}, but no device has that name or role`)
     if (survey.nodes.some(({ name, uuid }) => uuid === null && name.includes('*')))
       visit.warn(
         '--expect takes no pattern, because that cannot say who is missing: list the names',
@@ -135,7 +135,7 @@ function showStatus(settings: StatusSettings, surroundings: Surroundings): Promi
       const before = survey
       survey = takeSurvey()
       if (fingerprintOf(survey) === fingerprintOf(before)) continue
-      visit.say('')
+      visit.print('')
       show(visit, survey)
       await visit.output.ready()
     }
@@ -145,12 +145,12 @@ function showStatus(settings: StatusSettings, surroundings: Surroundings): Promi
 
 /** @returns whether no node reports a loss any more. */
 async function acknowledge(visit: Visit, watch: StatusWatch, waitMs: number): Promise<boolean> {
-  const { network, pause, say, complain } = visit
+  const { network, pause, print, printError } = visit
   const nodesWithLosses = (): string[] =>
     watch
       .list()
       .filter(({ problems }) => problems.some(({ count }) => count !== null))
-      .map(({ peer }) => clean(peer.name))
+      .map(({ peer }) => sanitize(peer.name))
   const before = nodesWithLosses()
   watch.acknowledge()
   const endAt = network.now + waitMs
@@ -159,19 +159,19 @@ async function acknowledge(visit: Visit, watch: StatusWatch, waitMs: number): Pr
     nodesWithLosses(),
     before.filter((name) => !nodesWithLosses().includes(name)),
   ]
-  if (before.length === 0) say('No node reports a loss.')
-  if (done.length > 0) say(`Acknowledged the losses of ${done.join(', ')}.`)
+  if (before.length === 0) print('No node reports a loss.')
+  if (done.length > 0) print(`Acknowledged the losses of ${done.join(', ')}.`)
   if (left.length === 0) return true
-  complain(`the losses of ${left.join(', ')} are still reported`, [
+  printError(`the losses of ${left.join(', ')} are still reported`, [
     'a node keeps them if it has lost more meanwhile, or has an earlier Lyre',
     'with an enforced list of devices, only an owner can acknowledge them',
   ])
   return false
 }
 
-function show({ lyre, say, tell, warn }: Visit, survey: Survey): void {
+function show({ lyre, print, printJson, warn }: Visit, survey: Survey): void {
   const { nodes, causes, devices, doubts } = survey
-  tell({ reply: 'status', ...survey })
+  printJson({ reply: 'status', ...survey })
   // Do not split the table by width: the terminal wraps the long texts of its last column.
   const layout = { widthMax: Number.POSITIVE_INFINITY }
   const hasHeard = nodes.some(({ uuid }) => uuid !== null)
@@ -190,10 +190,10 @@ function show({ lyre, say, tell, warn }: Visit, survey: Survey): void {
   ]
   const shown = (cells: readonly string[]) =>
     cells.filter((_, index) => devices !== undefined || HEADS[index] !== 'DEVICE')
-  if (lines.length > 0) say(tableOf(shown(HEADS), lines.map(shown), layout))
+  if (lines.length > 0) print(tableOf(shown(HEADS), lines.map(shown), layout))
   if (doubts.length === 0) return
   const hints = lyre.peers().length === 0 ? hintsOfSearch(lyre) : ['give it more time: --wait 30s']
-  warn([`this may be incomplete: ${clean(doubts.join('; '))}`, ...hints].join('\n  '))
+  warn([`this may be incomplete: ${sanitize(doubts.join('; '))}`, ...hints].join('\n  '))
 }
 
 /** The parts of a survey whose change makes --watch print a new table. Times are left out. */
@@ -219,13 +219,13 @@ function lineOfMissing({ name }: DeviceRow, nodes: readonly Row[], isCertain: bo
   const advice = isCertain ? `. If it is gone for good: lyre revoke ${name}` : ''
   const names = nodes.length === 0 ? '' : ` (${nodes.map((row) => row.name).join(', ')})`
   const text = `missing: no node of this device is here${names}${advice}`
-  return ['-', clean(name, NAME_LENGTH_MAX), '-', '-', clean(text)]
+  return ['-', sanitize(name, NAME_LENGTH_MAX), '-', '-', sanitize(text)]
 }
 
 function lineOfCause(cause: SharedCause<Problem>): string[] {
   const { problem } = cause
-  const text = `${describe({ ...problem, subject: '' })}, ${clean(describeNoticers(cause))}`
-  return [clean(problem.subject, NAME_LENGTH_MAX), '-', '-', '-', text]
+  const text = `${describe({ ...problem, subject: '' })}, ${sanitize(describeNoticers(cause))}`
+  return [sanitize(problem.subject, NAME_LENGTH_MAX), '-', '-', '-', text]
 }
 
 function linesOf(row: Row): string[][] {
@@ -241,7 +241,7 @@ function linesOf(row: Row): string[][] {
   ]
   const up = uptimeMs === null ? '-' : durationOf(uptimeMs)
   const node = [name, device?.name ?? '-', up, version ?? '-'].map((cell) =>
-    clean(cell, NAME_LENGTH_MAX),
+    sanitize(cell, NAME_LENGTH_MAX),
   )
   return states.map((line, index) => [...(index === 0 ? node : node.map(() => '')), line])
 }
@@ -249,7 +249,7 @@ function linesOf(row: Row): string[][] {
 function describe({ code, subject, text, severity, ageMs, count }: Problem): string {
   const about = subject === '' || wordsOf(text).includes(wordsOf(subject)) ? '' : `${subject}: `
   const age = count === null ? `for ${durationOf(ageMs)}` : `${durationOf(ageMs)} ago`
-  const line = clean(`${about}${text} (${age}) [${code}]`.replaceAll('\n', ' '))
+  const line = sanitize(`${about}${text} (${age}) [${code}]`.replaceAll('\n', ' '))
   return severity === 'warning' ? `warning: ${line}` : line
 }
 

@@ -3,7 +3,7 @@
 import type { Device, Lyre, Peer, PeerStatus, Problem, Synced } from '../../../src/index.ts'
 import { type SharedCause, sharedCausesOf } from '../../../src/index.ts'
 import { compareTexts, sorted } from '../../shared/order.ts'
-import { isCalled } from '../../shared/peer-flags.ts'
+import { matchesPeer } from '../../shared/peer-flags.ts'
 import { isNameless, isTab, isVisitor } from '../../shared/visitors.ts'
 import { type DeviceRow, deviceOfName, deviceRowsOf, listingOf } from './roll-call.ts'
 
@@ -65,7 +65,7 @@ export function surveyOf(
   const reports = crashes.filter((crash) => !isLoopHere(crash))
   const loopsOf = (peer: Peer) =>
     crashes.filter((crash) => isLoopHere(crash) && crash.subject === peer.name && !isTab(peer))
-  const answersTo = listing?.isEnforced ? isProvablyCalled : isCalled
+  const answersTo = listing?.isEnforced ? isProvablyCalled : matchesPeer
   const unseen = expected.filter((word) => !nodesHere.some((peer) => answersTo(peer, word)))
   const absent = [...new Set([...unseen, ...reports.map(({ subject }) => subject)])].map(
     (name): Row => {
@@ -100,7 +100,7 @@ export function surveyOf(
 /** A stricter isCalled(), because any device can claim a stable id, or generate uuids until one has the wanted prefix. */
 function isProvablyCalled({ name, uuid }: Peer, word: string): boolean {
   if (word === name || word === uuid) return true
-  return word.startsWith(`${name}#`) && isCalled({ name, uuid }, word)
+  return word.startsWith(`${name}#`) && matchesPeer({ name, uuid }, word)
 }
 
 function isSevere({ severity }: Problem): boolean {

@@ -6,7 +6,7 @@ import { formatLine, type JsonFrame, type JsonLine, jsonFrame } from '../../../j
 import { parseSavedObject } from '../../../json/saved-json.ts'
 import { UsageError, type WireEvent, type ZreMessage } from '../../../src/index.ts'
 import { type Damage, readEntries } from '../../shared/saved-lines.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 
 /** The fields of every line except the first. */
 interface Moment {
@@ -134,7 +134,7 @@ function headOf(file: string, line: unknown): 'head' | undefined {
   if (lyre !== 'trace') return undefined
   if (version === VERSION) return 'head'
   const found =
-    version === undefined ? 'no version' : `version ${clean(JSON.stringify(version), 40)}`
+    version === undefined ? 'no version' : `version ${sanitize(JSON.stringify(version), 40)}`
   throw new UsageError(`${file} has ${found}, but this command only reads version ${VERSION}`)
 }
 

@@ -1,10 +1,10 @@
 // Draws ZRE messages as a sequence diagram of text, with a column for each node and an arrow in a line for each message. Messages of
 // nodes for which there is no column are described in words.
 
-import { isCalled } from '../../shared/peer-flags.ts'
+import { matchesPeer } from '../../shared/peer-flags.ts'
 import { Recent } from '../../shared/recent.ts'
 import { textWidth } from '../../terminal/columns.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { fill } from '../../terminal/table.ts'
 import type { Captured } from './capture.ts'
 
@@ -41,7 +41,7 @@ export class Participants {
 
   nameOf(uuid: string | null): string {
     if (uuid === null) return '?'
-    return clean(this.#names.get(uuid) || uuid.slice(0, 6), NAME_WIDTH)
+    return sanitize(this.#names.get(uuid) || uuid.slice(0, 6), NAME_WIDTH)
   }
 
   /** Whether to show a line. */
@@ -49,7 +49,7 @@ export class Participants {
     const { node, peer } = line
     const isEnd = (uuid: string | null, call: string) =>
       uuid !== null &&
-      (isCalled({ name: this.#names.get(uuid) ?? uuid, uuid }, call) ||
+      (matchesPeer({ name: this.#names.get(uuid) ?? uuid, uuid }, call) ||
         (call.length >= 4 && uuid.startsWith(call)))
     if (!who.every((call) => isEnd(node, call) || isEnd(peer, call))) return false
     if (where.length === 0) return true
@@ -125,17 +125,17 @@ export class Diagram {
 function messageText(line: Message, { confirmed, tookMs }: Delivery): string {
   const { command, sequence, group, bytes, frames, connection, name, content } = line
   const parts = [`${command} #${sequence}`]
-  if (group !== undefined) parts.push(`[${clean(group)}]`)
+  if (group !== undefined) parts.push(`[${sanitize(group)}]`)
   parts.push(`${bytes} bytes`)
   if (frames.length > 1) parts.push(`${frames.length} frames`)
   parts.push(`c${connection}`)
   if (tookMs === null) parts.push('never came')
   else if (tookMs !== undefined) parts.push(`${tookMs.toFixed(1)} ms`)
   if (confirmed !== undefined) parts.push(confirmed ? 'confirmed' : 'unconfirmed')
-  if (command === 'hello') parts.push(`as ${clean(name ?? '', NAME_WIDTH)}`)
+  if (command === 'hello') parts.push(`as ${sanitize(name ?? '', NAME_WIDTH)}`)
   if (content !== undefined && content.length > 0) {
     const body = content.map((frame) => (typeof frame === 'string' ? frame : '(bytes)')).join(' | ')
-    parts.push(`"${clean(body.replaceAll(/\r?\n/g, ' ⏎ '), TEXT_LENGTH_MAX)}"`)
+    parts.push(`"${sanitize(body.replaceAll(/\r?\n/g, ' ⏎ '), TEXT_LENGTH_MAX)}"`)
   }
   return parts.join('  ')
 }
@@ -144,7 +144,7 @@ function otherText(line: Exclude<Captured, { readonly type: 'message' }>): strin
   if (line.type === 'confirmed') {
     return `confirmed up to #${line.sequence}  c${line.connection}`
   }
-  const reason = line.reason === null ? '' : `  ${clean(line.reason, TEXT_LENGTH_MAX)}`
+  const reason = line.reason === null ? '' : `  ${sanitize(line.reason, TEXT_LENGTH_MAX)}`
   return `link ${line.change}  c${line.connection}${reason}`
 }
 

@@ -18,9 +18,9 @@ import {
 } from '../../shared/flags.ts'
 import { type Damage, describeDamage } from '../../shared/saved-lines.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { Surroundings } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/surroundings.ts'
 import { tryJoin, visit, wrapToTerminal } from '../../shared/visit.ts'
-import { clean } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/controls.ts'
 import { Output } from '../../terminal/output.ts'
 import {
   type Captured,
@@ -75,7 +75,7 @@ Examples:
   lyre trace --peer ada --save ada.ndjson
   lyre trace show ada.ndjson --group CHAT`,
   )
-  subcommand.performs(trace)
+  subcommand.setAction(trace)
   const show = subcommand
     .command('show <file>')
     .description('draw the messages in a saved file') as Subcommand
@@ -89,7 +89,7 @@ Examples:
   lyre trace show ada.ndjson
   lyre trace show run.ndjson --peer node-1 --peer node-2`,
   )
-  show.performs(showTrace)
+  show.setAction(showTrace)
 }
 
 /** Adds --peer, for one or both ends of a message. */
@@ -101,7 +101,7 @@ function withPeers(command: Command): Command {
   )
 }
 
-async function trace(settings: TraceSettings, surroundings: Surroundings): Promise<number> {
+async function trace(settings: TraceSettings, io: ProcessIo): Promise<number> {
   checkChoice(settings)
   const done = new AbortController()
   const { content = CONTENT_BYTES, count: countMax = Number.POSITIVE_INFINITY } = settings
@@ -119,10 +119,10 @@ async function trace(settings: TraceSettings, surroundings: Surroundings): Promi
     wake()
   }
   const file = settings.save === undefined ? undefined : openCapture(settings.save)
-  const signal = AbortSignal.any([surroundings.signal, done.signal])
-  const { errors } = surroundings
-  return visit({ ...settings, options: { wire } }, { ...surroundings, signal }, async (visited) => {
-    const { lyre, output, say } = visited
+  const signal = AbortSignal.any([io.signal, done.signal])
+  const { errors } = io
+  return visit({ ...settings, options: { wire } }, { ...io, signal }, async (visited) => {
+    const { lyre, output, print } = visited
     const saved = file && new Output(file, () => done.abort(1), errors)
     saved?.write(captureHead(content))
     const participants = new Participants()
@@ -137,16 +137,16 @@ async function trace(settings: TraceSettings, surroundings: Surroundings): Promi
         if (line.type === 'message') count++
         saved?.write(captureLine(line))
         if (settings.json) output.write(captureLine(line))
-        else for (const drawn of diagram.draw(line)) say(drawn)
+        else for (const drawn of diagram.draw(line)) print(drawn)
         await saved?.ready()
         await output.ready()
       }
-      if (leftOut > 0) say(`* too many messages: ${leftOut} are not shown`)
+      if (leftOut > 0) print(`* too many messages: ${leftOut} are not shown`)
       leftOut = 0
     }
     if (settings.group === undefined) lyre.on('join', ({ group }) => tryJoin(lyre, group))
     await lyre.start({ signal: visited.signal })
-    say(`* tracing as ${clean(lyre.name)} at ${lyre.endpoint}`)
+    print(`* tracing as ${sanitize(lyre.name)} at ${lyre.endpoint}`)
     const { signal } = visited
     signal.addEventListener('abort', () => wake(), { once: true })
     while (!signal.aborted && count < countMax) {
@@ -172,7 +172,7 @@ function checkChoice({ peer = [] }: Choice): void {
 
 async function showTrace(
   settings: ShowSettings,
-  { output: stdout, errors, signal }: Surroundings,
+  { output: stdout, errors, signal }: ProcessIo,
   file: string,
 ): Promise<number> {
   checkChoice(settings)

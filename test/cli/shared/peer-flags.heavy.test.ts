@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import t, { type Test } from 'tap'
 import { sorted } from '../../../cli/shared/order.ts'
-import { isCalled } from '../../../cli/shared/peer-flags.ts'
+import { matchesPeer } from '../../../cli/shared/peer-flags.ts'
 import type { Lyre } from '../../../src/index.ts'
 import { openFeed } from '../../../src/libraries/feeds/index.ts'
 import { whileLeader } from '../../../src/libraries/leaders/index.ts'
@@ -44,8 +44,8 @@ t.test('texts are sorted as in a dictionary, and numbers by their value', async 
 t.test('a peer is called by its name, its stable id, or digits of its uuid', async (t) => {
   const [uuid, id] = ['4f1c2a'.padEnd(32, '0'), 'b'.repeat(32)]
   const peer = { name: 'bob', uuid, headers: { 'X-LYRE-ID': id } }
-  for (const word of ['bob', uuid, id, '4f1c2a', 'bob#4f1c2a']) t.ok(isCalled(peer, word), word)
-  for (const word of ['bo', '4f1c2', 'eve#4f1c2a', 'bbbbbb']) t.notOk(isCalled(peer, word), word)
+  for (const word of ['bob', uuid, id, '4f1c2a', 'bob#4f1c2a']) t.ok(matchesPeer(peer, word), word)
+  for (const word of ['bo', '4f1c2', 'eve#4f1c2a', 'bbbbbb']) t.notOk(matchesPeer(peer, word), word)
 })
 
 t.test('each list is sorted, and --peer narrows it', async (t) => {

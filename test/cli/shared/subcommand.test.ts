@@ -20,8 +20,8 @@ function parse(
   let parsed: Parsed = { words: [], settings: {} }
   const [input, output] = [new PassThrough(), new PassThrough()]
   const { signal } = new AbortController()
-  const surroundings = { input, output, errors: output, variables, signal, file: '' }
-  const program = new Subcommand('lyre', { surroundings, exitCode: 0 })
+  const io = { input, output, errors: output, variables, signal, file: '' }
+  const program = new Subcommand('lyre', { io, exitCode: 0 })
     .enablePositionalOptions()
     .exitOverride()
     .configureOutput({ writeErr: (text) => errors.push(text) })
@@ -32,9 +32,9 @@ function parse(
     parsed = { words, settings }
     return 0
   }
-  send.performs(keep)
+  send.setAction(keep)
   const look = withNetwork(withName(program.command('look') as Subcommand)) as Subcommand
-  withName(look.command('again') as Subcommand).performs(keep)
+  withName(look.command('again') as Subcommand).setAction(keep)
   try {
     program.parse([subcommand, ...args], { from: 'user' })
   } catch {

@@ -8,7 +8,7 @@ import { createServer } from 'node:net'
 import { hostname, networkInterfaces } from 'node:os'
 import { disk } from '../../../../src/index.ts'
 import { installVersion, type Proof, type PutAside } from '../../../../src/libraries/files/index.ts'
-import type { Surroundings } from '../../../shared/surroundings.ts'
+import type { ProcessIo } from '../../../shared/surroundings.ts'
 import { packageOf } from '../own-files.ts'
 import type { Changes, Settings } from '../settings.ts'
 import { needsCopyOfNode, readSettings, variablesOf, writeGeneration } from './generation.ts'
@@ -58,7 +58,7 @@ const PLACES = [APPS, KEYS, UNITS, '/var/lib']
 const RUN_FOLDER = /^[\da-f]{12}(\.incoming)?$/
 
 /** The installer of this process. @throws Error unless it runs as root on Linux. */
-export function createInstaller(app: string, { file, variables }: Surroundings): Installer {
+export function createInstaller(app: string, { file, variables }: ProcessIo): Installer {
   if (process.platform !== 'linux') throw new Error('only Linux with systemd is supported')
   if (process.getuid?.() !== 0) throw new Error('only root can install: run this with sudo')
   // The services read what root writes here, whatever umask sudo has.

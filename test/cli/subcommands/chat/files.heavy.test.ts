@@ -16,12 +16,12 @@ import { IS_WINDOWS } from '../../../support/platform.ts'
 const NEEDS_SLASHES = { skip: IS_WINDOWS && 'a simulated disk has the paths of Linux' }
 
 /** The files of a person in a chat, and the lines that the person sees and says. */
-function open(lyre: Lyre, say?: (group: string, line: string) => void) {
+function open(lyre: Lyre, print?: (group: string, line: string) => void) {
   const lines = new Heard<string>()
   const options = {
     notice: (line) => lines.add(line),
     refuse: (line) => lines.add(line),
-    sendLine: say ?? ((group, line) => lines.add(`${group}: ${line}`)),
+    sendLine: print ?? ((group, line) => lines.add(`${group}: ${line}`)),
     nameOf: ({ name }) => name,
     isIgnored: () => false,
   }

@@ -3,7 +3,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { ProgressBar, sizeOf, timeOf } from '../../../../cli/terminal/progress-bar.ts'
+import { formatSize, ProgressBar, timeOf } from '../../../../cli/terminal/progress-bar.ts'
 import { publish } from '../../../../src/libraries/files/index.ts'
 import { callCommand, lyre, network } from '../../../support/command.ts'
 import { startNodes } from '../../../support/simulation.ts'
@@ -76,7 +76,7 @@ t.test('fetch does not miss a member that has nothing to do with files', async (
 })
 
 t.test('sizes, times and speeds are short', async (t) => {
-  t.same([0, 999, 1_000, 1_048_576, 15_728_640, 2 ** 42].map(sizeOf), [
+  t.same([0, 999, 1_000, 1_048_576, 15_728_640, 2 ** 42].map(formatSize), [
     '0 bytes',
     '999 bytes',
     '1.0 KiB',

@@ -50,9 +50,9 @@ t.test('a machine is refused with the cause', async (t) => {
       app: 'app',
       folder,
       flags: { dryRun: true },
-      surroundings: { signal: new AbortController().signal },
+      io: { signal: new AbortController().signal },
       names: new Set(names),
-      say: () => {},
+      print: () => {},
     }
     return install(setup as unknown as Setup, { key, devices: undefined })
   }

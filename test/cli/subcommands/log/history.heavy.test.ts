@@ -175,8 +175,8 @@ t.test('a line in another encoding is reported', async (t) => {
   )
   const complaints: string[] = []
   const { signal } = new AbortController()
-  const complain = (why: string) => complaints.push(why)
-  for await (const _ of readHistory(file, { signal, bar, complain }));
+  const printError = (why: string) => complaints.push(why)
+  for await (const _ of readHistory(file, { signal, bar, printError }));
   t.match(complaints, [/not log records: 2, the first because this line is not UTF-8$/])
 })
 
@@ -185,7 +185,7 @@ t.test('a file without a record causes an error with the reason', async (t) => {
   const file = join(folder, 'it.ndjson')
   const { signal } = new AbortController()
   const read = async () => {
-    for await (const _ of readHistory(file, { signal, bar, complain: () => {} }));
+    for await (const _ of readHistory(file, { signal, bar, printError: () => {} }));
   }
   const record = JSON.stringify(recordLine(1), undefined, 2)
   for (const [text, message] of [

@@ -26,9 +26,9 @@ t.test('a long history is read in small parts', async (t) => {
   const text = lines.map((line) => `${JSON.stringify(line)}\n`).join('')
   writeFileSync(join(folder, '00000001-20231114T221320Z.ndjson'), text)
   const { signal } = new AbortController()
-  const complain = () => t.fail('nothing is wrong')
+  const printError = () => t.fail('nothing is wrong')
   let [next, most] = [1, 0]
-  for await (const some of readHistory(folder, { signal, bar, complain })) {
+  for await (const some of readHistory(folder, { signal, bar, printError })) {
     most = Math.max(most, some.length)
     for (const line of some) if (plain(line) !== String(next++)) t.fail(plain(line))
   }
@@ -96,7 +96,7 @@ t.test('a notice counts the records that came too late to be sorted', async (t) 
   const said: string[] = []
   const warn = (text: string) => void said.push(text)
   let count = 0
-  for await (const some of readHistory(file, { signal, bar, complain: warn, warn }))
+  for await (const some of readHistory(file, { signal, bar, printError: warn, warn }))
     count += some.length
   t.equal(count, lines.length)
   t.match(said, [/^\d+ records are not in the order of their time/])

@@ -26,10 +26,10 @@ const NEEDS_SQLITE = hasSqlite ? NEEDS_UNLINK : { skip: 'this Node.js has no SQL
 function storesOf(settings: StoreSettings) {
   const lyre = createLyre({ interface: '127.0.0.1' })
   const said: string[] = []
-  const say = (text: string) => void said.push(text)
+  const print = (text: string) => void said.push(text)
   const collector = { lyre, keeps: true }
   const network = new Simulation({ seed: 1 })
-  const stores = new Stores(settings, collector, { complain: say, warn: say, network })
+  const stores = new Stores(settings, collector, { printError: print, warn: print, network })
   return { lyre, said, stores, collector, network }
 }
 
