@@ -13,7 +13,7 @@ const ORDER = {
   'src/node/':
     'reporting < lifecycle < security < transport < discovery < channels < log, values < status < *.ts + devices < collector, pairing, prometheus',
   'sim/':
-    'world < devices.ts + loop.ts + node-creator.ts + options.ts + simulation.ts < checker < runs < scenarios < sweeps < former-names.ts < index.ts',
+    'world < devices.ts + simulation-loop.ts + node-creator.ts + options.ts + simulation.ts < checker < runs < scenarios < sweeps < former-names.ts < index.ts',
   'web/': 'shared < client, server < page',
   'cli/': 'terminal < shared < subcommands < program.ts < main.ts',
 }
@@ -28,10 +28,10 @@ const WITH_KIT = 'src/libraries/(?!devices/|zeromq/)'
 const REAL = `src/index.ts src/host/system/ json/ ${ZEROMQ} ${LIBRARY_ENTRIES}`
 
 /** Gives the entries to programs that are files, with a simulated machine in place of the real one (docs/adr/0029). */
-const PROGRAM_ENTRIES = 'sim/scenarios/files/lyre-entries.ts'
+const PROGRAM_ENTRIES = 'sim/scenarios/files/lyre-entry-points.ts'
 
 /** The options of a node with their flags and variables. */
-const TEXT_OPTIONS = 'src/node/text-options.ts'
+const TEXT_OPTIONS = 'src/node/flag-options.ts'
 
 /** Of Lyre, these folders import only their own files and what is listed. */
 const IMPORTS_ONLY = {
@@ -42,7 +42,7 @@ const IMPORTS_ONLY = {
   'json/': `protocol/base/ src/index.ts ${LIBRARY_ENTRIES}`,
   'sim/world/disk/': 'protocol/ src/host/host.ts src/errors.ts src/base/ src/host/disk/ sim/world/',
   'sim/world/wifi/': 'src/errors.ts src/base/copy-options.ts sim/world/',
-  [PROGRAM_ENTRIES]: `protocol/index.ts src/index.ts ${LIBRARY_ENTRIES} ${ZEROMQ} src/host/system/program.ts src/host/host.ts src/base/ src/node/*.ts src/node/reporting/ src/node/security/ sim/scenarios/files/`,
+  [PROGRAM_ENTRIES]: `protocol/index.ts src/index.ts ${LIBRARY_ENTRIES} ${ZEROMQ} src/host/system/signal-handling.ts src/host/host.ts src/base/ src/node/*.ts src/node/reporting/ src/node/security/ sim/scenarios/files/`,
   // What the command cannot do through the entries is a gap in the API.
   'cli/': `src/index.ts ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} json/ sim/index.ts sim/sweeps/ web/server/index.ts`,
   'cli/shared/': `src/index.ts ${TEXT_OPTIONS} json/ cli/terminal/`,

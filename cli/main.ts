@@ -10,7 +10,7 @@ const LEAVE_TIMEOUT_MS = 5_000
 
 async function main(): Promise<void> {
   if (!isMainThread) {
-    const { playTasks } = await import('../sim/sweeps/thread.ts')
+    const { playTasks } = await import('../sim/sweeps/worker-tasks.ts')
     const { CONTENT_BYTES, captured, captureLine } = await import('./subcommands/trace/capture.ts')
     await playTasks((event) => captureLine(captured(event, CONTENT_BYTES)))
     return

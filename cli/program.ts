@@ -3,10 +3,10 @@
 
 import { CommanderError } from 'commander'
 import manifest from '../package.json' with { type: 'json' }
-import { readVariable, withoutReturn } from '../src/node/text-options.ts'
+import { readVariable, withoutReturn } from '../src/node/flag-options.ts'
+import type { ProcessIo } from './shared/process-io.ts'
 import { type Call, Subcommand } from './shared/subcommand.ts'
-import type { ProcessIo } from './shared/surroundings.ts'
-import { guard } from './terminal/controls.ts'
+import { guard } from './terminal/control-characters.ts'
 
 const EXIT_USAGE = 2
 /** Longer error messages are truncated, because they can quote text from a file or a peer. */
@@ -131,7 +131,7 @@ const SUBCOMMANDS_BY_HEADING: Readonly<Record<string, Readonly<Record<string, Su
       // `lyre install` starts it.
       installer: {
         what: 'do the work of lyre install on this machine',
-        load: () => import('./subcommands/install/serve.ts'),
+        load: () => import('./subcommands/install/remote-installer.ts'),
         isHidden: true,
       },
       pair: {

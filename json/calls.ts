@@ -2,9 +2,9 @@
 
 import { UsageError } from '../src/index.ts'
 import type { Server } from '../src/libraries/services/index.ts'
+import { isName } from './command-schemas.ts'
 import { dataFromJson } from './data.ts'
 import { identityOf, type JsonLine } from './json.ts'
-import { isName } from './shapes.ts'
 
 /** Many more would exceed the stack. */
 const ARGUMENTS_MAX = 10_000

@@ -3,8 +3,17 @@
 
 import { type Lyre, type Peer, UsageError, type ValueOptions } from '../src/index.ts'
 import { devices, hasDevices } from '../src/libraries/devices/index.ts'
+import {
+  ANY,
+  type Command,
+  DURATION,
+  type Field,
+  NAME,
+  type Shape,
+  TEXT,
+  TRUE,
+} from './command-schemas.ts'
 import { contentFromJson, type JsonLine, peerValueToJson, valueFromJson } from './json.ts'
-import { ANY, type Command, DURATION, type Field, NAME, type Shape, TEXT, TRUE } from './shapes.ts'
 
 /** The result of a command. `stop`: the caller has to stop the node. */
 export type CommandReply = JsonLine | 'stop' | undefined

@@ -4,7 +4,7 @@
 import { randomUUID } from 'node:crypto'
 import { jsonExcess, measureJson } from '../protocol/base/json-size.ts'
 import { UsageError } from '../src/index.ts'
-import { keepsDigits } from './numbers.ts'
+import { keepsDigits } from './number-precision.ts'
 
 export { JSON_BYTES_MAX } from '../protocol/base/json-size.ts'
 

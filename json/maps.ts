@@ -1,7 +1,7 @@
 // The entries of maps and the commands that change them, as JSON, for `lyre map`, `lyre pipe` and browsers.
 // The format is documented in docs/reference/pipe.md.
 
-import { matches } from '../protocol/base/patterns.ts'
+import { matches } from '../protocol/base/glob-patterns.ts'
 import { type Lyre, UsageError } from '../src/index.ts'
 import { type DeviceListing, devices } from '../src/libraries/devices/index.ts'
 import {
@@ -16,8 +16,6 @@ import {
   type ReviewedEntry,
   type SharedMap,
 } from '../src/libraries/maps/index.ts'
-import { bytesFromJson, valueToJson } from './data.ts'
-import type { JsonLine } from './json.ts'
 import {
   ANY,
   BOOLEAN,
@@ -28,7 +26,9 @@ import {
   NAME,
   type Shape,
   TEXT,
-} from './shapes.ts'
+} from './command-schemas.ts'
+import { bytesFromJson, valueToJson } from './data.ts'
+import type { JsonLine } from './json.ts'
 
 const NAMES = field('an array of names', (value) => Array.isArray(value) && value.every(isName))
 

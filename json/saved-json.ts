@@ -1,8 +1,8 @@
 // JSON in files that the command reads: logs, captures and repro files.
 
-import { parseForeignJson } from '../protocol/base/foreign-json.ts'
+import { parseForeignJson } from '../protocol/base/untrusted-json.ts'
 
-export { heapBytesOf, parseForeignJson } from '../protocol/base/foreign-json.ts'
+export { heapBytesOf, parseForeignJson } from '../protocol/base/untrusted-json.ts'
 
 /** Parses the object in a line. @returns undefined if there is none, or if it exceeds the limits of parseForeignJson(). */
 export function parseSavedObject(text: string, bytesMax: number): unknown {

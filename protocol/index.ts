@@ -34,7 +34,7 @@ export {
   ChannelBook,
   type ChannelBookHandlers,
   type ChannelEvent,
-} from './channels/channel-book.ts'
+} from './channels/channel-table.ts'
 export {
   type ChannelMark,
   channelOfGroup,
@@ -175,7 +175,6 @@ export type {
   Trace,
 } from './peers/effects.ts'
 export { Harmony, type RunningSync } from './peers/harmony.ts'
-export type { Jam } from './peers/jams.ts'
 export type { ConnectionId } from './peers/link-state.ts'
 export type {
   KeptMessages,
@@ -186,6 +185,7 @@ export type {
   Wire,
   Withdrawal,
 } from './peers/mailbox.ts'
+export type { SyncContacts, Synced, SyncOptions, SyncState } from './peers/member-sync.ts'
 export {
   HARMONY_LIMITS,
   type HarmonyLimits,
@@ -200,8 +200,8 @@ export type {
   PeerState,
   Source,
 } from './peers/peer-record.ts'
-export type { ContactOffer } from './peers/resumption.ts'
-export type { SyncContacts, Synced, SyncOptions, SyncState } from './peers/sync.ts'
+export type { ContactOffer } from './peers/session-resumption.ts'
+export type { Jam } from './peers/stalled-sessions.ts'
 export {
   type CertificateFields,
   decodeCertificate,
@@ -276,6 +276,8 @@ export {
   type ValueEntry,
   type ValuesMessage,
 } from './values/values.ts'
+export type { Allocate } from './zmtp/frame-reader.ts'
+export type { Roll, RollCall } from './zmtp/indirect-heartbeat-commands.ts'
 export {
   AcceptingMechanism,
   type AcceptingOptions,
@@ -287,10 +289,8 @@ export {
   type Prove,
   TOKEN_BYTES,
   tokenOf,
-} from './zmtp/contact-mechanism.ts'
-export type { Allocate } from './zmtp/frames.ts'
-export type { JamCause, JamClaim } from './zmtp/jam-claim.ts'
-export type { Roll, RollCall } from './zmtp/rolls.ts'
+} from './zmtp/session-mechanism.ts'
+export type { JamCause, JamClaim } from './zmtp/stall-report.ts'
 export {
   type AnySocketType,
   type Command,

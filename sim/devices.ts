@@ -1,12 +1,12 @@
 // Sets up a simulated network with a key for each device. It writes the files directly to the virtual disks, instead of pairing.
 
 import { toHex } from '../protocol/base/bytes.ts'
-import { signEntry } from '../protocol/devices/entries.ts'
+import { signEntry } from '../protocol/devices/list-entries.ts'
 import { OWNER, type Right } from '../protocol/devices/rights.ts'
 import type { SigningPair } from '../protocol/devices/signatures.ts'
 import { refuseUnknownOptions } from '../src/base/unknown-options.ts'
 import type { Ciphers, Host, Storage } from '../src/host/host.ts'
-import { initDevicesAt } from '../src/libraries/devices/founding.ts'
+import { initDevicesAt } from '../src/libraries/devices/init-devices.ts'
 import { parseRecoveryKey } from '../src/libraries/devices/recovery-key.ts'
 import { devicePathOf, signingPairOf, writeDeviceKey } from '../src/node/devices/device-key.ts'
 import { checkRoles, ListEditor } from '../src/node/devices/list-editor.ts'
@@ -15,7 +15,7 @@ import { OwnDevice } from '../src/node/devices/own-device.ts'
 import { writeKeyFile } from '../src/node/security/key-file.ts'
 import type { NetworkKey } from '../src/node/security/network-key.ts'
 import { createCiphers, drawSimulatedKey, mix } from './world/ciphers.ts'
-import type { SimulatedDisk } from './world/disk/controls.ts'
+import type { SimulatedDisk } from './world/disk/simulated-disk.ts'
 import type { Random } from './world/random.ts'
 
 /** Options of `simulation.createDevices()`. */

@@ -46,12 +46,14 @@ export type {
   MomentKind,
   NodeCondition,
   NodeFacts,
-} from '../src/node/status/moments.ts'
-export type { WireEvent } from '../src/node/status/wire.ts'
+} from '../src/node/status/simulation-timeline.ts'
+export type { WireEvent } from '../src/node/status/wire-reporter.ts'
 export type { ChainRecord, Finding, Invariant } from './checker/findings.ts'
 export type { SimulatedDevice, SimulatedDevices, SimulatedDevicesOptions } from './devices.ts'
 export type { Link, Observer, Place, Whereabouts } from './former-names.ts'
 export type { NodePlace, SimulationOptions } from './options.ts'
+export { FAULT_KINDS, NO_FAULTS, readFaults } from './runs/faults/fault-list-parser.ts'
+export type { CheckedFaults } from './runs/faults/fault-names.ts'
 export type {
   CrashKind,
   Faults,
@@ -59,8 +61,6 @@ export type {
   PartitionShape,
   ReaderKind,
 } from './runs/faults/fault-options.ts'
-export { FAULT_KINDS, NO_FAULTS, readFaults } from './runs/faults/faults.ts'
-export type { CheckedFaults } from './runs/faults/names.ts'
 export type { Schedule, ScheduledFault, SparedFault } from './runs/faults/scheduled-fault.ts'
 export {
   describePlan,
@@ -103,8 +103,8 @@ export type { ScenarioTime } from './scenarios/time/start.ts'
 export { type MachineOrNode, Simulation, type Statistics } from './simulation.ts'
 export { check } from './sweeps/check.ts'
 export type { CheckOptions, CheckResult } from './sweeps/check-types.ts'
-export type { DiskSnapshot, SimulatedDisk } from './world/disk/controls.ts'
-export type { FileLoss } from './world/disk/losses.ts'
+export type { FileLoss } from './world/disk/power-cut-losses.ts'
+export type { DiskSnapshot, SimulatedDisk } from './world/disk/simulated-disk.ts'
 export type {
   ActionRecord,
   ConnectionRecord,

@@ -1,6 +1,6 @@
 // The options of a simulation, and their checks.
 
-import { checkInteger, checkType } from '../src/base/checks.ts'
+import { checkInteger, checkType } from '../src/base/argument-checks.ts'
 import {
   type NamesFor,
   refuseUnknownOptions,

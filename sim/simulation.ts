@@ -1,8 +1,8 @@
 // A simulated network: real nodes on virtual machines, with a virtual clock and random numbers from a seed. Applications use their nodes
 // as on a real network, but time passes only in run() and runUntil().
 
-import { checkInteger } from '../src/base/checks.ts'
-import { isOn } from '../src/base/switches.ts'
+import { checkInteger } from '../src/base/argument-checks.ts'
+import { isOn } from '../src/base/boolean-settings.ts'
 import { refuseUnknownOptions, warnOfUnknownOptions } from '../src/base/unknown-options.ts'
 import { TimeoutError, UsageError } from '../src/errors.ts'
 import type { CompleteHost } from '../src/host/host.ts'
@@ -13,7 +13,6 @@ import type { LyreEvent } from '../src/node/reporting/events.ts'
 import type { NetworkKey } from '../src/node/security/network-key.ts'
 import { copyNodeOptions } from '../src/node/settings.ts'
 import { createDevices, type SimulatedDevices, type SimulatedDevicesOptions } from './devices.ts'
-import { SimulationLoop } from './loop.ts'
 import { NodeCreator } from './node-creator.ts'
 import {
   checkOptions,
@@ -22,10 +21,11 @@ import {
   type SimulationOptions,
   warnOfUnknownCallbacks,
 } from './options.ts'
+import { SimulationLoop } from './simulation-loop.ts'
 import { drawSimulatedKey } from './world/ciphers.ts'
 import { VirtualClock } from './world/clock.ts'
-import { SimulatedDisk } from './world/disk/controls.ts'
 import { volumeOf } from './world/disk/file-system.ts'
+import { SimulatedDisk } from './world/disk/simulated-disk.ts'
 import {
   type Fault,
   type HistoryObserver,

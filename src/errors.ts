@@ -1,6 +1,6 @@
 // The errors that an application can get. Mistakes of peers are WireErrors, which the node handles itself.
 
-import { hideSecrets } from './base/secrets.ts'
+import { hideSecrets } from './base/secret-redaction.ts'
 
 /** The base class of all errors of Lyre. They never repeat a key or a token, also not in their cause. */
 export abstract class LyreError extends Error {

@@ -6,9 +6,11 @@ import { UsageError } from './errors.ts'
 import type { Disk } from './host/host.ts'
 import { systemHost } from './host/system/index.ts'
 import { LineStream } from './host/system/line-stream.ts'
-import { startAsProgram } from './host/system/program.ts'
-import { userKeyFile, userVariables } from './host/system/user.ts'
+import { startAsProgram } from './host/system/signal-handling.ts'
+import { userKeyFile, userVariables } from './host/system/user-key-path.ts'
 import { Collector, type CollectorOptions } from './node/collector/collector.ts'
+import { withVariables } from './node/environment-options.ts'
+import { readVariable } from './node/flag-options.ts'
 import { type LogStream, logSink } from './node/log/stream.ts'
 import { Lyre } from './node/lyre.ts'
 import type { LyreOptions } from './node/options.ts'
@@ -29,8 +31,6 @@ import {
   needsDeviceKey,
   succeed,
 } from './node/security/network-key.ts'
-import { readVariable } from './node/text-options.ts'
-import { withVariables } from './node/variables.ts'
 
 export type { Uuid } from '../protocol/base/bytes.ts'
 export { WireError } from '../protocol/base/errors.ts'
@@ -60,21 +60,21 @@ export type {
   LogRefusal,
 } from '../protocol/log/log-collector.ts'
 export type { PeerEvent, Trace } from '../protocol/peers/effects.ts'
+export type { Synced } from '../protocol/peers/member-sync.ts'
 export type { ExitCause, Peer, PeerDiagnostics, PeerState } from '../protocol/peers/peer-record.ts'
-export type { Synced } from '../protocol/peers/sync.ts'
 export {
   describeNoticers,
   isShared as isSharedProblem,
   type SharedCause,
   sharedCausesOf,
-} from '../protocol/status/causes.ts'
+} from '../protocol/status/shared-causes.ts'
 export type { Problem } from '../protocol/status/status.ts'
 export type { PeerValue } from '../protocol/values/peer-values.ts'
 export type { Headers, ZreCommand, ZreMessage } from '../protocol/zre/zre.ts'
 export type { Closable, Subscription } from './base/closable.ts'
-export type { Content } from './base/content.ts'
+export type { Content } from './base/message-content.ts'
 export type { NodeClock } from './base/node-clock.ts'
-export { hideSecrets } from './base/secrets.ts'
+export { hideSecrets } from './base/secret-redaction.ts'
 export type { SchemaInput, SchemaOutput } from './base/standard-schema.ts'
 export {
   LyreError,
@@ -96,8 +96,8 @@ export type {
   DiskWriteOptions,
 } from './host/host.ts'
 export { loadFile, saveFile } from './host/saving/save-file.ts'
-export type { Variables } from './host/system/user.ts'
-export { userKeyFile } from './host/system/user.ts'
+export type { Variables } from './host/system/user-key-path.ts'
+export { userKeyFile } from './host/system/user-key-path.ts'
 export type {
   Channel,
   ChannelEvents,
@@ -121,15 +121,15 @@ export type {
 export type { InterfaceChoice, SkipCode, SkippedInterface } from './node/discovery/interfaces.ts'
 export type { MdnsDiagnostics } from './node/discovery/mdns.ts'
 export type { ScanDiagnostics } from './node/discovery/scan.ts'
+export type { ChosenInterface } from './node/lifecycle/node-addresses.ts'
 export type { StopHook } from './node/lifecycle/stop-participant.ts'
-export type { ChosenInterface } from './node/lifecycle/whereabouts.ts'
+export type { LogDiagnostics, Observation } from './node/log/event-logger.ts'
 export type { LogLine, LogLineNode, LogLineRecord } from './node/log/lines.ts'
-export type { LogDiagnostics, Observation } from './node/log/observer.ts'
 export type { LogReceiverDiagnostics } from './node/log/receiver.ts'
 export type { LogSenderDiagnostics, LogTargetDiagnostics } from './node/log/sender.ts'
 export type { LogStream } from './node/log/stream.ts'
 export type { LogOptions, LyreLimits, LyreOptions } from './node/options.ts'
-export type { Admitted, OwnerKeys } from './node/pairing/admitting.ts'
+export type { Admitted, OwnerKeys } from './node/pairing/admission-owner.ts'
 export type {
   JoinedMachine,
   Pairing,
@@ -138,6 +138,7 @@ export type {
   PairingOptions,
   PairWithOptions,
 } from './node/pairing/pairing.ts'
+export type { Round } from './node/periodic-loop.ts'
 export { type PrometheusRegistry, registerMetrics } from './node/prometheus/prometheus.ts'
 export {
   type EventOf,
@@ -152,11 +153,11 @@ export {
 } from './node/reporting/events.ts'
 export type { ProblemEvent } from './node/reporting/problems.ts'
 export type { WarningEvent } from './node/reporting/warning-event.ts'
-export type { Round } from './node/rounds.ts'
 export { looksLikeKey } from './node/security/key-text.ts'
 export type { SecurityDiagnostics } from './node/security/membership.ts'
 export { NetworkKey } from './node/security/network-key.ts'
-export type { SiblingOptions } from './node/siblings.ts'
+export type { SiblingOptions } from './node/sibling-nodes.ts'
+export type { ReportOptions } from './node/status/application-problems.ts'
 export type { Diagnostics, RememberedPeer, StateDiagnostics } from './node/status/diagnostics.ts'
 export {
   causesOf,
@@ -180,7 +181,6 @@ export {
   type MetricSample,
   type Metrics,
 } from './node/status/metrics.ts'
-export type { ReportOptions } from './node/status/own-problems.ts'
 export type { PeerStatus, StatusWatch, StatusWatchEvents } from './node/status/status-watch.ts'
 export type {
   WireConfirmation,
@@ -188,7 +188,7 @@ export type {
   WireLink,
   WireMessage,
   WireMoment,
-} from './node/status/wire.ts'
+} from './node/status/wire-reporter.ts'
 export {
   type TypedValue,
   type TypedValueEvent,
@@ -340,4 +340,4 @@ export function openPairing(options: PairingOptions): Promise<Pairing> {
 export function pairWith(code: string, options: PairWithOptions = {}): Promise<NetworkKey> {
   return pairAt({ host: systemHost, createLyre }, code, options)
 }
-export type { FindOptions, Found } from './node/lists.ts'
+export type { FindOptions, Found } from './node/list-queries.ts'

@@ -10,9 +10,9 @@ import {
   type TextOption,
   type TextSettings,
   withOption,
-} from '../../src/node/text-options.ts'
-import type { HttpAddress, MetricsSettings } from './exporter.ts'
+} from '../../src/node/flag-options.ts'
 import { type KeySettings, withKey } from './key-flags.ts'
+import type { HttpAddress, MetricsSettings } from './metrics-server.ts'
 import { createFlag, NodeFlag, repeated, SharedFlag } from './subcommand.ts'
 
 export { formatDuration, parseDuration }

@@ -3,15 +3,15 @@
 import type { Command } from 'commander'
 import { peersOf } from '../../json/commands.ts'
 import { type Lyre, type Peer, TimeoutError, UsageError } from '../../src/index.ts'
-import { sanitize } from '../terminal/controls.ts'
+import { sanitize } from '../terminal/control-characters.ts'
+import { hintsOf, listNames } from './event-formatter.ts'
 import { parseText } from './flags.ts'
-import { describeMissing } from './missing.ts'
-import { comparePeers, sorted } from './order.ts'
-import { stableIdOf } from './presence.ts'
+import { describeMissing } from './incomplete-results.ts'
+import { stableIdOf } from './peer-presence.ts'
+import { comparePeers, sorted } from './sort-order.ts'
 import { createFlag, repeated } from './subcommand.ts'
-import type { Visit } from './visit.ts'
-import { isTab } from './visitors.ts'
-import { hintsOf, listNames } from './words.ts'
+import type { Visit } from './subcommand-runner.ts'
+import { isTab } from './visitor-headers.ts'
 
 /** The --peer flag of a subcommand that prints a list. */
 export interface PeerFilterSettings {

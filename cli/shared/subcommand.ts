@@ -17,8 +17,8 @@ import {
   splitList,
   type TextOption,
   withoutReturn,
-} from '../../src/node/text-options.ts'
-import type { ProcessIo } from './surroundings.ts'
+} from '../../src/node/flag-options.ts'
+import type { ProcessIo } from './process-io.ts'
 
 const HELP_WIDTH = 80
 /** Matches flags. Anything else that begins with a dash is an argument, such as the text `- two eggs`. */

@@ -2,7 +2,7 @@
 // two frames: a one-letter command and a payload.
 
 import { type Lyre, type Peer, TimeoutError, text, UsageError } from '../../src/index.ts'
-import { splitList } from '../../src/node/text-options.ts'
+import { splitList } from '../../src/node/flag-options.ts'
 import {
   formatDuration,
   integer,
@@ -15,12 +15,12 @@ import {
   withNetwork,
   withWait,
 } from '../shared/flags.ts'
-import { comparePeers } from '../shared/order.ts'
 import { peersMatching, withPeer } from '../shared/peer-flags.ts'
+import type { ProcessIo } from '../shared/process-io.ts'
+import { comparePeers } from '../shared/sort-order.ts'
 import { ARGUMENTS, type Subcommand, withChoice } from '../shared/subcommand.ts'
-import type { ProcessIo } from '../shared/surroundings.ts'
-import { type Visit, visit } from '../shared/visit.ts'
-import { sanitize } from '../terminal/controls.ts'
+import { type Visit, visit } from '../shared/subcommand-runner.ts'
+import { sanitize } from '../terminal/control-characters.ts'
 import { tableOf } from '../terminal/table.ts'
 
 /** The flags of `lyre bench`. */

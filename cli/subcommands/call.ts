@@ -3,13 +3,13 @@
 import { isUtf8 } from 'node:buffer'
 import { createReadStream } from 'node:fs'
 import { addAbortSignal } from 'node:stream'
+import { parseData } from '../../json/argument-parser.ts'
 import { parseArguments, parseTarget } from '../../json/calls.ts'
 import { valueToJson } from '../../json/data.ts'
 import { GrowingBytes } from '../../json/growing-bytes.ts'
 import type { JsonLine } from '../../json/json.ts'
 import { JSON_BYTES_MAX, LINE_BYTES_MAX, parseJson } from '../../json/json-reader.ts'
 import { encodeJson, piecesOf } from '../../json/json-writer.ts'
-import { parseData } from '../../json/typed-data.ts'
 import { type Peer, TimeoutError, UsageError } from '../../src/index.ts'
 import {
   all,
@@ -22,6 +22,7 @@ import {
   use,
   watchServers,
 } from '../../src/libraries/services/index.ts'
+import { showValue } from '../shared/event-formatter.ts'
 import {
   formatDuration,
   type NodeSettings,
@@ -32,16 +33,15 @@ import {
   withName,
   withNetwork,
 } from '../shared/flags.ts'
+import { describeMissing } from '../shared/incomplete-results.ts'
 import { type JsonLimitSettings, limitsOf, withJsonLimit } from '../shared/json-limit.ts'
-import { describeMissing } from '../shared/missing.ts'
 import { findPeer, withPeer } from '../shared/peer-flags.ts'
+import type { ProcessIo } from '../shared/process-io.ts'
 import { type Subcommand, withChoice } from '../shared/subcommand.ts'
-import type { ProcessIo } from '../shared/surroundings.ts'
-import { unlessAborted, type Visit, visit } from '../shared/visit.ts'
-import { showValue } from '../shared/words.ts'
-import { sanitize } from '../terminal/controls.ts'
-import { decodeStream } from '../terminal/decoding.ts'
-import { withoutBom } from '../terminal/lines.ts'
+import { unlessAborted, type Visit, visit } from '../shared/subcommand-runner.ts'
+import { sanitize } from '../terminal/control-characters.ts'
+import { withoutBom } from '../terminal/line-reader.ts'
+import { decodeStream } from '../terminal/text-decoding.ts'
 
 /** The flags of `lyre call`. */
 interface CallSettings extends NodeSettings, JsonLimitSettings {

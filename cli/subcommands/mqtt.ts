@@ -11,6 +11,7 @@ import {
   type MqttBridgeState,
   type MqttBrokerOptions,
 } from '../../src/libraries/mqtt/index.ts'
+import { pluralize, warningLines } from '../shared/event-formatter.ts'
 import {
   integer,
   listed,
@@ -23,11 +24,10 @@ import {
   withName,
   withNetwork,
 } from '../shared/flags.ts'
+import type { ProcessIo } from '../shared/process-io.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
-import type { ProcessIo } from '../shared/surroundings.ts'
-import { OWN_WARNINGS, type Visit, visit } from '../shared/visit.ts'
-import { pluralize, warningLines } from '../shared/words.ts'
-import { sanitize } from '../terminal/controls.ts'
+import { OWN_WARNINGS, type Visit, visit } from '../shared/subcommand-runner.ts'
+import { sanitize } from '../terminal/control-characters.ts'
 
 /** The flags of `lyre mqtt`. */
 interface MqttSettings extends NodeSettings {

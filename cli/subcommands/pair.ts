@@ -25,7 +25,7 @@ import {
   readVariable,
   TEXT_OPTIONS,
   type TextSettings,
-} from '../../src/node/text-options.ts'
+} from '../../src/node/flag-options.ts'
 import {
   formatDuration,
   ownCommand,
@@ -35,19 +35,19 @@ import {
   withJson,
   withName,
 } from '../shared/flags.ts'
+import { keyFileOf, sealingAdvice } from '../shared/key-advice.ts'
 import { KEY_FLAG, withKeyFile } from '../shared/key-flags.ts'
-import { keyFileOf, sealingAdvice } from '../shared/key-use.ts'
-import { sorted } from '../shared/order.ts'
 import { withPeer } from '../shared/peer-flags.ts'
-import { defaultName } from '../shared/person.ts'
+import type { ProcessIo } from '../shared/process-io.ts'
+import { sorted } from '../shared/sort-order.ts'
 import { NodeFlag, repeated, type Subcommand } from '../shared/subcommand.ts'
-import type { ProcessIo } from '../shared/surroundings.ts'
-import { perform, type VisitHooks } from '../shared/visit.ts'
-import { control, sanitize } from '../terminal/controls.ts'
-import { Questions } from '../terminal/questions.ts'
-import { visitDevices } from './devices/change.ts'
+import { perform, type VisitHooks } from '../shared/subcommand-runner.ts'
+import { defaultName } from '../shared/user-identity.ts'
+import { control, sanitize } from '../terminal/control-characters.ts'
+import { Questions } from '../terminal/prompts.ts'
 import { type ListSettings, withDescription, withDeviceKey } from './devices/flags.ts'
 import { acceptInvited, describeAdmitted, serveInvitation } from './devices/invitation.ts'
+import { visitDevices } from './devices/list-change.ts'
 import { finishReplacement } from './devices/replacement.ts'
 
 /** The flags of `lyre pair`. */

@@ -1,6 +1,7 @@
 // `lyre peers`: lists the peers in a table, and leaves.
 
 import type { Peer } from '../../src/index.ts'
+import { headersOf } from '../shared/event-formatter.ts'
 import {
   integer,
   type MinimumWaitSettings,
@@ -12,19 +13,18 @@ import {
   withName,
   withNetwork,
 } from '../shared/flags.ts'
-import { completenessOf, describeMissing } from '../shared/missing.ts'
-import { comparePeers, sorted } from '../shared/order.ts'
+import { completenessOf, describeMissing } from '../shared/incomplete-results.ts'
 import {
   hintsOfSearch,
   isChosen,
   type PeerFilterSettings,
   withPeerFilter,
 } from '../shared/peer-flags.ts'
+import type { ProcessIo } from '../shared/process-io.ts'
+import { comparePeers, sorted } from '../shared/sort-order.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
-import type { ProcessIo } from '../shared/surroundings.ts'
-import { visit } from '../shared/visit.ts'
-import { headersOf } from '../shared/words.ts'
-import { sanitize } from '../terminal/controls.ts'
+import { visit } from '../shared/subcommand-runner.ts'
+import { sanitize } from '../terminal/control-characters.ts'
 import { tableOf } from '../terminal/table.ts'
 
 /** The flags of `lyre peers`. */

@@ -9,11 +9,11 @@ import {
   UsageError,
 } from '../../src/index.ts'
 import { ownCommand, withJson } from '../shared/flags.ts'
+import { keyFileOf, sealingAdvice } from '../shared/key-advice.ts'
 import { KEY_FLAG, withKeyFile } from '../shared/key-flags.ts'
-import { keyFileOf, sealingAdvice } from '../shared/key-use.ts'
+import type { ProcessIo } from '../shared/process-io.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
-import type { ProcessIo } from '../shared/surroundings.ts'
-import { perform } from '../shared/visit.ts'
+import { perform } from '../shared/subcommand-runner.ts'
 
 /** The flags of `lyre secure`. */
 interface SecureSettings {

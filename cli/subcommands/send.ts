@@ -9,6 +9,7 @@ import {
   TimeoutError,
   UsageError,
 } from '../../src/index.ts'
+import { listNames } from '../shared/event-formatter.ts'
 import {
   integer,
   type NodeSettings,
@@ -21,16 +22,15 @@ import {
   withNetwork,
   withWait,
 } from '../shared/flags.ts'
-import { completenessOf, describeMissing } from '../shared/missing.ts'
-import { comparePeers, sorted } from '../shared/order.ts'
+import { completenessOf, describeMissing } from '../shared/incomplete-results.ts'
 import { findPeer, withPeer } from '../shared/peer-flags.ts'
-import { defaultName } from '../shared/person.ts'
+import type { ProcessIo } from '../shared/process-io.ts'
+import { comparePeers, sorted } from '../shared/sort-order.ts'
 import { type Subcommand, withChoice } from '../shared/subcommand.ts'
-import type { ProcessIo } from '../shared/surroundings.ts'
-import { type Visit, visit } from '../shared/visit.ts'
-import { isVisitor } from '../shared/visitors.ts'
-import { listNames } from '../shared/words.ts'
-import { sanitize } from '../terminal/controls.ts'
+import { type Visit, visit } from '../shared/subcommand-runner.ts'
+import { defaultName } from '../shared/user-identity.ts'
+import { isVisitor } from '../shared/visitor-headers.ts'
+import { sanitize } from '../terminal/control-characters.ts'
 
 /** The flags of `lyre send`. */
 interface SendSettings extends NodeSettings, WaitSettings {

@@ -10,18 +10,18 @@ import {
   withName,
   withNetwork,
 } from '../shared/flags.ts'
-import { completenessOf } from '../shared/missing.ts'
-import { comparePeers, sorted } from '../shared/order.ts'
+import { completenessOf } from '../shared/incomplete-results.ts'
 import {
   isChosen,
   type PeerFilterSettings,
   reportEmpty,
   withPeerFilter,
 } from '../shared/peer-flags.ts'
+import type { ProcessIo } from '../shared/process-io.ts'
+import { comparePeers, sorted } from '../shared/sort-order.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
-import type { ProcessIo } from '../shared/surroundings.ts'
-import { visit } from '../shared/visit.ts'
-import { sanitize } from '../terminal/controls.ts'
+import { visit } from '../shared/subcommand-runner.ts'
+import { sanitize } from '../terminal/control-characters.ts'
 import { tableOf } from '../terminal/table.ts'
 
 /** The flags of `lyre services`. */

@@ -1,7 +1,8 @@
 // `lyre set`: publishes a live value to all peers. The value lives as long as its node, so the command runs until a signal arrives.
 
-import { parseData } from '../../json/typed-data.ts'
+import { parseData } from '../../json/argument-parser.ts'
 import { UsageError } from '../../src/index.ts'
+import { showValue } from '../shared/event-formatter.ts'
 import {
   type NodeSettings,
   parseDuration,
@@ -12,13 +13,12 @@ import {
   withName,
   withNetwork,
 } from '../shared/flags.ts'
-import { defaultName } from '../shared/person.ts'
+import type { ProcessIo } from '../shared/process-io.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
-import type { ProcessIo } from '../shared/surroundings.ts'
-import { type Visit, visit } from '../shared/visit.ts'
-import { showValue } from '../shared/words.ts'
-import { sanitize } from '../terminal/controls.ts'
-import { readLines } from '../terminal/lines.ts'
+import { type Visit, visit } from '../shared/subcommand-runner.ts'
+import { defaultName } from '../shared/user-identity.ts'
+import { sanitize } from '../terminal/control-characters.ts'
+import { readLines } from '../terminal/line-reader.ts'
 
 /** The flags of `lyre set`. */
 interface SetSettings extends NodeSettings {

@@ -2,6 +2,7 @@
 
 import { eventToJson, peerValueToJson } from '../../json/json.ts'
 import type { PeerValue } from '../../src/index.ts'
+import { isInternal, showValue } from '../shared/event-formatter.ts'
 import {
   type MinimumWaitSettings,
   type NodeSettings,
@@ -12,19 +13,18 @@ import {
   withName,
   withNetwork,
 } from '../shared/flags.ts'
-import { completenessOf } from '../shared/missing.ts'
-import { comparePeers, compareTexts } from '../shared/order.ts'
+import { completenessOf } from '../shared/incomplete-results.ts'
 import {
   isChosen,
   type PeerFilterSettings,
   reportEmpty,
   withPeerFilter,
 } from '../shared/peer-flags.ts'
+import type { ProcessIo } from '../shared/process-io.ts'
+import { comparePeers, compareTexts } from '../shared/sort-order.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
-import type { ProcessIo } from '../shared/surroundings.ts'
-import { type Visit, visit } from '../shared/visit.ts'
-import { isInternal, showValue } from '../shared/words.ts'
-import { sanitize } from '../terminal/controls.ts'
+import { type Visit, visit } from '../shared/subcommand-runner.ts'
+import { sanitize } from '../terminal/control-characters.ts'
 import { tableOf } from '../terminal/table.ts'
 
 /** The flags of `lyre values`. */

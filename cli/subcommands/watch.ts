@@ -4,6 +4,14 @@
 import { eventToJson } from '../../json/json.ts'
 import { type Lyre, type LyreEvent, type OverrunEvent, type Trace, text } from '../../src/index.ts'
 import {
+  EventFormatter,
+  headersOf,
+  isInternal,
+  showValue,
+  warningLines,
+  withoutLineEnd,
+} from '../shared/event-formatter.ts'
+import {
   type NodeSettings,
   withGroups,
   withHeaders,
@@ -12,21 +20,13 @@ import {
   withName,
   withNetwork,
 } from '../shared/flags.ts'
-import { sorted } from '../shared/order.ts'
 import { isChosen, type PeerFilterSettings, withPeerFilter } from '../shared/peer-flags.ts'
+import type { ProcessIo } from '../shared/process-io.ts'
+import { sorted } from '../shared/sort-order.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
-import type { ProcessIo } from '../shared/surroundings.ts'
-import { OWN_WARNINGS, tryJoin, visit } from '../shared/visit.ts'
-import {
-  EventFormatter,
-  headersOf,
-  isInternal,
-  showValue,
-  warningLines,
-  withoutLineEnd,
-} from '../shared/words.ts'
-import { sanitize } from '../terminal/controls.ts'
-import { ColumnFormatter } from '../terminal/sheet.ts'
+import { OWN_WARNINGS, tryJoin, visit } from '../shared/subcommand-runner.ts'
+import { ColumnFormatter } from '../terminal/column-formatter.ts'
+import { sanitize } from '../terminal/control-characters.ts'
 import { fill } from '../terminal/table.ts'
 
 /** The flags of `lyre watch`. */

@@ -2,6 +2,7 @@
 
 import type { Lyre, Peer } from '../../src/index.ts'
 import { serveWeb, type WebServer } from '../../web/server/index.ts'
+import { warningLines } from '../shared/event-formatter.ts'
 import {
   integer,
   listed,
@@ -14,13 +15,12 @@ import {
   withNetwork,
 } from '../shared/flags.ts'
 import { type JsonLimitSettings, limitsOf, withJsonLimit } from '../shared/json-limit.ts'
-import { defaultName } from '../shared/person.ts'
+import type { ProcessIo } from '../shared/process-io.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
-import type { ProcessIo } from '../shared/surroundings.ts'
-import { OWN_WARNINGS, tryJoin, visit } from '../shared/visit.ts'
-import { isPassiveVisitor } from '../shared/visitors.ts'
-import { warningLines } from '../shared/words.ts'
-import { styled } from '../terminal/controls.ts'
+import { OWN_WARNINGS, tryJoin, visit } from '../shared/subcommand-runner.ts'
+import { defaultName } from '../shared/user-identity.ts'
+import { isPassiveVisitor } from '../shared/visitor-headers.ts'
+import { styled } from '../terminal/control-characters.ts'
 import { isColoured } from '../terminal/terminal.ts'
 
 /** The flags of `lyre web`. */

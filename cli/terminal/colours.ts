@@ -1,7 +1,7 @@
 // Gives each person a colour: the same one every time, and different from those of the others while there are enough. All colours
 // can be read on black and on white: their contrast to both is at least 3.3.
 
-import { styled } from './controls.ts'
+import { styled } from './control-characters.ts'
 
 /** From the 256-colour palette: red, azure, green, ochre, magenta, teal, violet, orange, olive, pink, sea green, indigo, brown, mauve. */
 export const PALETTE = [160, 33, 28, 136, 164, 31, 99, 166, 64, 198, 29, 62, 94, 132] as const

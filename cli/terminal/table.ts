@@ -1,6 +1,6 @@
 // Tables for people to read.
 
-import { textWidth } from './columns.ts'
+import { textWidth } from './text-width.ts'
 
 const GAP = '  '
 

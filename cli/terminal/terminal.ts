@@ -5,12 +5,12 @@ import type { ReadStream, WriteStream } from 'node:tty'
 import type { LongJson } from '../../json/json-writer.ts'
 import { UsageError } from '../../src/index.ts'
 import type { ColourDepth } from './colours.ts'
-import { breakRows, textWidth, wrapLine } from './columns.ts'
-import { control, visible } from './controls.ts'
-import { type Action, type Completion, Editor, type Key } from './editor.ts'
+import { control, visible } from './control-characters.ts'
 import { JsonOutput } from './json-output.ts'
-import { readLines } from './lines.ts'
+import { type Action, type Completion, Editor, type Key } from './line-editor.ts'
+import { readLines } from './line-reader.ts'
 import type { Output } from './output.ts'
+import { breakRows, textWidth, wrapLine } from './text-width.ts'
 
 /** Called for the person or program at the terminal. */
 export interface TerminalHandlers {

@@ -5,7 +5,6 @@
 import { assert } from '../base/assert.ts'
 import { concatenate, fromHex, NO_BYTES, Reader, toHex, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
-import type { Prove } from '../zmtp/contact-mechanism.ts'
 import {
   type Command,
   commandName,
@@ -13,10 +12,11 @@ import {
   type Mechanism,
   type Metadata,
 } from '../zmtp/mechanism.ts'
+import type { Prove } from '../zmtp/session-mechanism.ts'
 import { decodeIdentity } from '../zre/zre.ts'
 import { type Claim, isDeviceUuid, numberOfVia, uuidOfDevice, VIAS, type Via } from './device.ts'
-import { ListExchange } from './exchange.ts'
-import type { DeviceList } from './list.ts'
+import type { DeviceList } from './device-list.ts'
+import { ListExchange } from './list-exchange.ts'
 import { ID_BYTES, type Notary, SIGNATURE_BYTES, type SigningPair } from './signatures.ts'
 
 /** The side of a connection: the client dialled. */

@@ -2,7 +2,7 @@
 // Spec: device.md 4.
 
 import { toHex, type Uuid } from '../base/bytes.ts'
-import type { Prove } from '../zmtp/contact-mechanism.ts'
+import type { Prove } from '../zmtp/session-mechanism.ts'
 
 /** What a proxy node represents: a browser tab, or something behind an MQTT bridge. It has fewer rights than its machine. */
 export type Via = 'tab' | 'bridge'

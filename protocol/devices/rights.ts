@@ -1,7 +1,7 @@
 // The rights that a role can have, and the built-in roles, which cannot be granted.
 // Spec: device.md 7.
 
-import { matches } from '../base/patterns.ts'
+import { matches } from '../base/glob-patterns.ts'
 
 /** All rights. */
 export const RIGHTS = [

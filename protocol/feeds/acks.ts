@@ -3,9 +3,9 @@
 
 import type { EpochRange } from './epoch-ranges.ts'
 import type { Ack } from './feeds.ts'
-import { finishedIn, handledIn, presumedIn, sharedUpTo, weightOf } from './history.ts'
-import { isSurelyPassed } from './position.ts'
+import { finishedIn, handledIn, presumedIn, sharedUpTo, weightOf } from './history-comparison.ts'
 import { countOf, intersect, type Range, rangeAt, unite } from './ranges.ts'
+import { isSurelyPassed } from './read-position.ts'
 
 /** The most items in the acknowledgements of other readers. */
 export const ACKS_WEIGHT_MAX = 65_536

@@ -12,7 +12,7 @@ import {
   type Have,
   type HeldLog,
 } from './feeds.ts'
-import { tipOf, weightOf } from './history.ts'
+import { tipOf, weightOf } from './history-comparison.ts'
 
 /** Peers are served round-robin. This is the pause after each peer, and each item sent adds ITEM_MS to it. */
 export const SEND_PAUSE_MS = 100

@@ -3,7 +3,7 @@
 
 import type { EpochRange } from './epoch-ranges.ts'
 import type { Ack } from './feeds.ts'
-import { type BranchPosition, finishedIn } from './history.ts'
+import { type BranchPosition, finishedIn } from './history-comparison.ts'
 import { intersect, type Range, subtract, unite } from './ranges.ts'
 import { readerKeyOf, splitReaderKey } from './reader-keys.ts'
 

@@ -21,8 +21,8 @@ import {
   writeName,
   writeNumber,
   writeRanges,
-} from './fields.ts'
-import type { BranchPosition } from './history.ts'
+} from './field-codecs.ts'
+import type { BranchPosition } from './history-comparison.ts'
 import type { Range } from './ranges.ts'
 import { readerKeyOf, splitReaderKey } from './reader-keys.ts'
 

@@ -1,7 +1,7 @@
 // Finds the entries of an origin that a reader cannot get, either permanently (gaps) or for now (missing entries).
 // Spec: feeds.md.
 
-import { undisputedUpTo, upTo } from './history.ts'
+import { undisputedUpTo, upTo } from './history-comparison.ts'
 import { countOf, intersect, type Range, rangeAt, subtract, unite } from './ranges.ts'
 import type { RemoteLog } from './remote-log.ts'
 

@@ -4,7 +4,7 @@
 import { RecentMap } from '../base/recent-map.ts'
 import type { EpochRange } from './epoch-ranges.ts'
 import type { HeldLog } from './feeds.ts'
-import { RANGES_MAX } from './fields.ts'
+import { RANGES_MAX } from './field-codecs.ts'
 import {
   type BranchPosition,
   finishedIn,
@@ -12,7 +12,7 @@ import {
   tipOf,
   upTo,
   withEpochRanges,
-} from './history.ts'
+} from './history-comparison.ts'
 import { coarsen, intersect, type Range, rangeAt, subtract, unite } from './ranges.ts'
 
 /** The grace period: how long a reader waits for keepers to connect before it reports a gap or reads past a hole. */

@@ -23,8 +23,8 @@ import {
   writeList,
   writeName,
   writeNumber,
-} from './fields.ts'
-import type { BranchPosition } from './history.ts'
+} from './field-codecs.ts'
+import type { BranchPosition } from './history-comparison.ts'
 
 const VERSION = 1
 const RULE = 'feeds.md 8.1'

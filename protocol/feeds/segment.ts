@@ -2,8 +2,8 @@
 
 import { Reader, utf8, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
-import type { Stamp } from './ages.ts'
 import { type Batch, type Entry, epochRangeOf, predecessorOf } from './batch.ts'
+import type { Stamp } from './entry-ages.ts'
 import { bytesToName, type EpochRange, NAME_BYTES, nameToBytes } from './epoch-ranges.ts'
 
 const RULE = 'storage.md 3.1'

@@ -2,7 +2,7 @@
 // Spec: releases.md.
 
 import type { OfferValue } from './files.ts'
-import type { KeptVersion, MachineValue } from './machines.ts'
+import type { KeptVersion, MachineValue } from './machine-status.ts'
 
 /** The versions that a machine announces. */
 export type MachineVersions = Pick<MachineValue, 'current' | 'previous' | 'offered' | 'stop'>

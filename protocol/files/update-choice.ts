@@ -3,10 +3,10 @@
 
 import type { Uuid } from '../base/bytes.ts'
 import { coveredAt, replaces, type VersionMetadata } from './ancestry.ts'
-import { isSameContent, type ReleaseMetadata, type VersionCatalog } from './editions.ts'
 import type { OfferId, OfferValue } from './files.ts'
 import type { Proof } from './signatures.ts'
 import { FOUND, idOf, isSame, type UpdateState, type Version } from './update-state.ts'
+import { isSameContent, type ReleaseMetadata, type VersionCatalog } from './version-catalog.ts'
 
 /** What a node currently knows about the offers of its peers. Each `key` is that of an offer's live value. */
 export interface KnownOffers {

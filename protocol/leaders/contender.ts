@@ -2,6 +2,7 @@
 // Spec: leaders.md.
 
 import { NEVER } from '../base/time.ts'
+import type { Outlook } from './election-constraints.ts'
 import {
   type Claim,
   type ElectionConfig,
@@ -10,7 +11,6 @@ import {
   RENEWALS,
 } from './leaders.ts'
 import type { Sender } from './members.ts'
-import type { Outlook } from './outlook.ts'
 
 /** A message for the voters, or for all nodes in the channel. Both include this node. */
 export interface ContenderEffect {

@@ -3,7 +3,7 @@
 
 import type { Uuid } from '../base/bytes.ts'
 import { type Claim, isInReach, isSameClaim, type LeaderMessage, RENEWALS } from './leaders.ts'
-import type { Vote } from './votes.ts'
+import type { Vote } from './vote-format.ts'
 
 /** What the caller has to do. After `save`, it calls handleSaved(); if the disk refuses, it discards the voter. */
 export type VoterEffect =

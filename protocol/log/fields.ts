@@ -10,7 +10,7 @@ import {
   LOG_FIELDS_BYTES_MAX,
   type Part,
   partOf,
-} from './field-parts.ts'
+} from './field-conversion.ts'
 
 /** Data that an application adds to a log text. It may also have errors, maps, sets and bytes. */
 export type LogFields = Readonly<Record<string, unknown>>

@@ -4,10 +4,10 @@
 
 import { isUuid, type Uuid } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
-import { heapBytesOf } from '../base/foreign-json.ts'
 import { Heap, type Heaped } from '../base/heap.ts'
 import { Queue } from '../base/queue.ts'
 import { RecentMap } from '../base/recent-map.ts'
+import { heapBytesOf } from '../base/untrusted-json.ts'
 import { CLOCK_SET_MS_MIN, ClockOffset } from './clock-offset.ts'
 import {
   decodeLog,

@@ -2,7 +2,7 @@
 // Spec: log.md 7.3, 7.4 and 7.7.
 
 import { BATCH_HEAD_BYTES, type BatchEntry, ENTRY_HEAD_BYTES } from './log-batches.ts'
-import type { KeptRecord, LevelBuffer, LogRun } from './log-run.ts'
+import type { KeptRecord, LevelBuffer, LogRun } from './log-buffers.ts'
 
 /** A collector's read positions: for each level buffer, the last sequence number that it has, or knows to be lost. */
 export type ReadPositions = ReadonlyMap<LevelBuffer, number>

@@ -6,9 +6,9 @@ import type { Uuid } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 import { Queue } from '../base/queue.ts'
 import { collectorOf, encodeLog, encodeSource, hashOf } from './log.ts'
-import { type LogEntry, type OwnRecord, OwnRun } from './log-run.ts'
+import { type LogEntry, type OwnRecord, OwnRun } from './log-buffers.ts'
 
-export type { LogEntry } from './log-run.ts'
+export type { LogEntry } from './log-buffers.ts'
 
 /** The node, and the limits of its log. */
 export interface LogPublisherOptions {

@@ -6,18 +6,18 @@ import { isAddress, withoutZone } from '../base/addresses.ts'
 import { bytesToUuid, cut, Reader, type Uuid, utf8, uuidToBytes, Writer } from '../base/bytes.ts'
 import { formatEndpoint, parseEndpoint } from '../base/endpoints.ts'
 import { WireError } from '../base/errors.ts'
-import { parseForeignJson } from '../base/foreign-json.ts'
 import { JSON_BYTES_MAX } from '../base/json-size.ts'
+import { parseForeignJson } from '../base/untrusted-json.ts'
 import { TEXT_BYTES_MAX } from '../zre/zre.ts'
 import {
   ELLIPSIS,
   FIELDS_DEPTH_MAX,
   FIELDS_VALUES_MAX,
   LOG_FIELDS_BYTES_MAX,
-} from './field-parts.ts'
+} from './field-conversion.ts'
 import type { LogFields } from './fields.ts'
 
-export { LOG_FIELDS_BYTES_MAX } from './field-parts.ts'
+export { LOG_FIELDS_BYTES_MAX } from './field-conversion.ts'
 export { jsonFor, type LogFields } from './fields.ts'
 
 /** The levels and their numbers on the wire. A collector of one level also gets the more severe ones. */

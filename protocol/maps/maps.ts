@@ -17,7 +17,7 @@ import {
   VALUE_BYTES_MAX,
   writeEntry,
 } from './entry.ts'
-import { BRANCHES, LEAF_LEVEL, TREE_HASH_BYTES } from './tree.ts'
+import { BRANCHES, LEAF_LEVEL, TREE_HASH_BYTES } from './merkle-tree.ts'
 
 /** The channel of a map is this and its name. */
 export const MAP_PREFIX = 'lyre/maps/'

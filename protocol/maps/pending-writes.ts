@@ -12,7 +12,7 @@ import {
   SEEN_MAX,
   valueBytesOf,
 } from './entry.ts'
-import { type Counters, isAhead, type Table } from './table.ts'
+import { type Counters, isAhead, type Table } from './entry-table.ts'
 
 /** A write by the program, with its metadata. */
 export interface Change extends Pick<Head, 'writer' | 'writtenAt' | 'expiresMs' | 'signer'> {

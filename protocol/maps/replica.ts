@@ -5,7 +5,9 @@ import type { Uuid } from '../base/bytes.ts'
 import { RecentMap } from '../base/recent-map.ts'
 import { NEVER } from '../base/time.ts'
 import type { Frames } from '../zre/zre.ts'
+import { ROUND_MIN_MS, Rounds } from './anti-entropy.ts'
 import { type Entry, type Packed, sizeOf } from './entry.ts'
+import type { Table } from './entry-table.ts'
 import {
   type Answer,
   decodeMapMessage,
@@ -16,11 +18,9 @@ import {
   type Tag,
   tagOf,
 } from './maps.ts'
-import { PATIENCE_MS, Partner, type Reported } from './partner.ts'
-import { answerOf, Pull, piecesOf } from './pull.ts'
-import { ROUND_MIN_MS, Rounds } from './rounds.ts'
-import type { Table } from './table.ts'
-import { EMPTY } from './tree.ts'
+import { answerOf, Pull, piecesOf } from './merkle-sync.ts'
+import { EMPTY } from './merkle-tree.ts'
+import { PATIENCE_MS, Partner, type Reported } from './peer-sync-state.ts'
 
 const STRANDED_ROOTS_MAX = 64
 /** Request numbers start at a random value below this, so that a late answer from before a reopening matches no request. */

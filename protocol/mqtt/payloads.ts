@@ -3,8 +3,8 @@
 
 import { concatenate, fromUtf8, isUuid, NO_BYTES, type Uuid, utf8 } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
-import { parseForeignJson } from '../base/foreign-json.ts'
 import { isObject, mapFields, toPlainData } from '../base/plain-data.ts'
+import { parseForeignJson } from '../base/untrusted-json.ts'
 import type { Frames } from '../zre/zre.ts'
 import { decodeLevel, encodeLevel } from './topics.ts'
 

@@ -2,13 +2,13 @@
 
 import type { Uuid } from '../base/bytes.ts'
 import type { Claim } from '../devices/device.ts'
-import type { JamClaim } from '../zmtp/jam-claim.ts'
-import type { Roll, RollCall } from '../zmtp/rolls.ts'
+import type { Roll, RollCall } from '../zmtp/indirect-heartbeat-commands.ts'
+import type { JamClaim } from '../zmtp/stall-report.ts'
 import type { Frames } from '../zre/zre.ts'
 import type { ConnectionId } from './link-state.ts'
 import type { KeptMessages, Mark } from './mailbox.ts'
 import type { ExitCause, Peer } from './peer-record.ts'
-import type { ContactOffer } from './resumption.ts'
+import type { ContactOffer } from './session-resumption.ts'
 
 /** Something that happened to a connection. */
 export type LinkChange =

@@ -7,22 +7,9 @@ import { isAddress } from '../base/addresses.ts'
 import type { Uuid } from '../base/bytes.ts'
 import { type OwnEndpoint, parseEndpoint } from '../base/endpoints.ts'
 import type { Claim } from '../devices/device.ts'
-import type { KnownContact } from '../zmtp/contact-mechanism.ts'
-import type { Roll, RollCall } from '../zmtp/rolls.ts'
+import type { Roll, RollCall } from '../zmtp/indirect-heartbeat-commands.ts'
+import type { KnownContact } from '../zmtp/session-mechanism.ts'
 import type { Frames, ZreMessage } from '../zre/zre.ts'
-import { isAccepted } from './connections.ts'
-import { Core } from './core.ts'
-import { abortOutbound, dial } from './dialling.ts'
-import { discardMessages, forget } from './disconnecting.ts'
-import type { Effect, LinkChange } from './effects.ts'
-import { end, handleLoss, leave } from './exits.ts'
-import { advertisedEndpoint } from './greeting.ts'
-import { reconsider } from './identifying.ts'
-import { handleRollCommand } from './indirect-heartbeats.ts'
-import type { Jam } from './jams.ts'
-import type { ConnectionId } from './link-state.ts'
-import { sweepIntervalMs } from './liveness.ts'
-import type { Mailbox, MessageCounts, Withdrawal } from './mailbox.ts'
 import {
   accept,
   enter,
@@ -30,8 +17,33 @@ import {
   handlePendingMessage,
   handleReached,
   handleRestart,
-} from './meeting.ts'
+} from './connection-setup.ts'
+import { receiveOverOutbound } from './connection-sharing.ts'
+import { isAccepted } from './connection-table.ts'
+import { reconsider } from './device-identity.ts'
+import { abortOutbound, dial } from './dial-rules.ts'
+import type { Effect, LinkChange } from './effects.ts'
+import { end, handleLoss, leave } from './exit-rules.ts'
+import { handleNoAnswer, handleReport, sweep } from './failure-detection.ts'
+import { advertisedEndpoint } from './hello-exchange.ts'
+import { handleCommand } from './incoming-messages.ts'
+import { handleRollCommand } from './indirect-heartbeats.ts'
+import type { ConnectionId } from './link-state.ts'
+import { sweepIntervalMs } from './liveness.ts'
+import type { Mailbox, MessageCounts, Withdrawal } from './mailbox.ts'
+import { isEntering } from './member-list-responder.ts'
+import { Sync, type SyncContacts, type SyncOptions, type SyncState } from './member-sync.ts'
 import type { HarmonyOptions } from './options.ts'
+import {
+  askRead,
+  measure,
+  ping,
+  sendGroupChange,
+  shout,
+  whisper,
+  write,
+} from './outgoing-messages.ts'
+import { discardMessages, forget } from './peer-cleanup.ts'
 import {
   diagnose,
   type Peer,
@@ -39,14 +51,10 @@ import {
   type PeerRecord,
   type Source,
 } from './peer-record.ts'
-import { handleAnswer, startProbe } from './probing.ts'
-import { handleCommand } from './receiving.ts'
-import { askRead, measure, ping, sendGroupChange, shout, whisper, write } from './sending.ts'
-import { receiveOverOutbound } from './sharing.ts'
-import { pingSuspects } from './suspecting.ts'
-import { Sync, type SyncContacts, type SyncOptions, type SyncState } from './sync.ts'
-import { handleNoAnswer, handleReport, sweep } from './watching.ts'
-import { isEntering } from './witnessing.ts'
+import { handleAnswer, startProbe } from './probe-rules.ts'
+import { pingSuspects } from './quiet-peer-rules.ts'
+import { Core } from './shared-state.ts'
+import type { Jam } from './stalled-sessions.ts'
 
 /** A running wait until this node has met all nodes. Always close it. */
 export interface RunningSync {

@@ -1,11 +1,11 @@
 // Chooses the idle peers that are pinged, so that idle traffic grows with the number of nodes and not with its square.
 // Spec: harmony.md 4.13.
 
-import { isAccepted } from './connections.ts'
-import type { Core } from './core.ts'
+import { isAccepted } from './connection-table.ts'
 import { sweepIntervalMs } from './liveness.ts'
+import { measure } from './outgoing-messages.ts'
 import type { PeerRecord } from './peer-record.ts'
-import { measure } from './sending.ts'
+import type { Core } from './shared-state.ts'
 
 /** Pings one idle peer with `detectsDeadLinks` per call, round-robin. If this node seems firewalled, pings all such remote peers. */
 export function pingIdlePeers(core: Core): void {

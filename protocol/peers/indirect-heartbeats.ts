@@ -1,14 +1,14 @@
 // Indirect heartbeats: chooses the monitors ("watchers") of this node, and asks them which peers they recently heard (their "rolls").
 // Spec: harmony.md 10.
 
-import type { Roll, RollCall } from '../zmtp/rolls.ts'
-import type { Core } from './core.ts'
+import type { Roll, RollCall } from '../zmtp/indirect-heartbeat-commands.ts'
+import { FEW_PEERS } from './congestion-control.ts'
+import { idOf } from './indirect-heartbeat-lists.ts'
 import type { ConnectionId } from './link-state.ts'
 import { quietMs, sweepIntervalMs } from './liveness.ts'
-import { FEW_PEERS } from './pace.ts'
+import { measure } from './outgoing-messages.ts'
 import type { PeerRecord } from './peer-record.ts'
-import { idOf } from './rolls.ts'
-import { measure } from './sending.ts'
+import type { Core } from './shared-state.ts'
 
 /** Two, so that heartbeats continue if one watcher fails. */
 const WATCHER_COUNT = 2

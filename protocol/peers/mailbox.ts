@@ -3,8 +3,8 @@
 // Spec: harmony.md 4.1, 5.7 to 5.10, 7.6 to 7.8.
 
 import { channelOfGroup, isOfLog, MEMBERS_GROUP } from '../channels/channels.ts'
-import type { ContactToken } from '../zmtp/contact-mechanism.ts'
 import { COPY_BYTES_MAX } from '../zmtp/frame-writer.ts'
+import type { ContactToken } from '../zmtp/session-mechanism.ts'
 import type { ZreCommand, ZreMessage } from '../zre/zre.ts'
 
 /**

@@ -7,12 +7,17 @@ import { publicGroups } from '../channels/channels.ts'
 import type { Claim, Device } from '../devices/device.ts'
 import { type Headers, type Hello, NO_HEADERS, type ZreMessage } from '../zre/zre.ts'
 import { AddressBook } from './address-book.ts'
-import { Backoff } from './backoff.ts'
-import { type ContactChange, type ContactEvent, type ContactState, changeOf } from './contact.ts'
+import { Backoff } from './dial-backoff.ts'
 import type { ConnectionId, Link } from './link-state.ts'
 import { Liveness } from './liveness.ts'
 import type { Mailbox } from './mailbox.ts'
-import { Resumption } from './resumption.ts'
+import { Resumption } from './session-resumption.ts'
+import {
+  type ContactChange,
+  type ContactEvent,
+  type ContactState,
+  changeOf,
+} from './session-states.ts'
 
 /** How this node found a peer. `hello`: the peer connected first. `manual`: by requirePeer(). `list`: a peer named it. */
 export type Source = 'beacon' | 'gossip' | 'hello' | 'list' | 'manual' | 'mdns' | 'seed'

@@ -2,7 +2,7 @@
 // simulations need neither speed nor secrecy.
 
 import type { Signatures } from '../devices/signatures.ts'
-import type { Prove } from '../zmtp/contact-mechanism.ts'
+import type { Prove } from '../zmtp/session-mechanism.ts'
 
 /** An X25519 key pair. Both keys have 32 bytes. */
 export interface KeyPair {

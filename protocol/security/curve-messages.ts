@@ -3,7 +3,7 @@
 
 import { Reader, utf8, Writer } from '../base/bytes.ts'
 import { TamperError, WireError } from '../base/errors.ts'
-import { COMMAND, FrameReader, LONG, MORE } from '../zmtp/frames.ts'
+import { COMMAND, FrameReader, LONG, MORE } from '../zmtp/frame-reader.ts'
 import { begins, type Command, commandName, decodeCommand, type Seal } from '../zmtp/mechanism.ts'
 import type { Ciphers } from './ciphers.ts'
 

@@ -4,9 +4,9 @@
 
 import { utf8, Writer } from '../base/bytes.ts'
 import { TamperError, WireError } from '../base/errors.ts'
-import type { Prove } from '../zmtp/contact-mechanism.ts'
-import { type Allocate, FrameReader } from '../zmtp/frames.ts'
+import { type Allocate, FrameReader } from '../zmtp/frame-reader.ts'
 import type { Seal } from '../zmtp/mechanism.ts'
+import type { Prove } from '../zmtp/session-mechanism.ts'
 import type { Cipher } from './ciphers.ts'
 import { type CurveSide, writeHeader } from './curve-messages.ts'
 

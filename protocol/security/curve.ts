@@ -5,7 +5,7 @@
 import { assert } from '../base/assert.ts'
 import { concatenate, fromUtf8, isEqual, Reader, utf8, Writer } from '../base/bytes.ts'
 import { TamperError, WireError } from '../base/errors.ts'
-import { type Allocate, COMMAND } from '../zmtp/frames.ts'
+import { type Allocate, COMMAND } from '../zmtp/frame-reader.ts'
 import {
   begins,
   type Command,

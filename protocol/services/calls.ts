@@ -2,9 +2,9 @@
 // Spec: calls.md.
 
 import { cut, fromUtf8, Reader, utf8, Writer } from '../base/bytes.ts'
-import { fromExactData, toExactData } from '../base/exact-data.ts'
 import { type JsonSize, measureJson } from '../base/json-size.ts'
 import { type Path, toPlainData } from '../base/plain-data.ts'
+import { fromExactData, toExactData } from '../base/tagged-json.ts'
 import { type Frames, fits } from '../zre/zre.ts'
 
 /** The channel of all services. */

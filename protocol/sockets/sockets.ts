@@ -2,11 +2,11 @@
 // Spec: sockets.md.
 
 import type { AnySocketType } from '../zmtp/mechanism.ts'
-import { DealerPattern, PairPattern, PushPattern, RequestPattern } from './dealing.ts'
+import { DealerPattern, PairPattern, PushPattern, RequestPattern } from './dealer-patterns.ts'
 import { Pattern, type PatternHandlers, type PatternOptions } from './pattern.ts'
-import { PublisherPattern, XPublisherPattern } from './publishing.ts'
-import { ReplyPattern, RouterPattern, StreamPattern } from './routing.ts'
-import { SubscriberPattern, XSubscriberPattern } from './subscribing.ts'
+import { PublisherPattern, XPublisherPattern } from './publisher-patterns.ts'
+import { ReplyPattern, RouterPattern, StreamPattern } from './router-patterns.ts'
+import { SubscriberPattern, XSubscriberPattern } from './subscriber-patterns.ts'
 
 /** The types of ZMTP, and STREAM, which speaks plain TCP. */
 export type PatternType = AnySocketType | 'STREAM'

@@ -2,7 +2,7 @@
 // topics. Spec: sockets.md 6.1.
 
 import { concatenate, NO_BYTES } from '../base/bytes.ts'
-import { COMMAND_BYTES_MAX } from '../zmtp/frames.ts'
+import { COMMAND_BYTES_MAX } from '../zmtp/frame-reader.ts'
 
 /** The longest topic that fits into a command behind the name SUBSCRIBE (sockets.md 6.8). */
 export const SOCKET_TOPIC_BYTES_MAX = COMMAND_BYTES_MAX - 10

@@ -2,7 +2,7 @@
 // Spec: values.md 4.
 
 import { type Uuid, utf8 } from '../base/bytes.ts'
-import { matches } from '../base/patterns.ts'
+import { matches } from '../base/glob-patterns.ts'
 import { groupOfChannel } from '../channels/channels.ts'
 
 /** How many different subscriptions a node can have. */

@@ -3,8 +3,8 @@
 
 import type { Writer } from '../base/bytes.ts'
 import { concatenate, NO_BYTES } from '../base/bytes.ts'
-import { COMMAND, LONG, LONG_HEADER_BYTES, MORE, SHORT_HEADER_BYTES } from './frames.ts'
-import { KeptFrames } from './kept-frames.ts'
+import { COMMAND, LONG, LONG_HEADER_BYTES, MORE, SHORT_HEADER_BYTES } from './frame-reader.ts'
+import { KeptFrames } from './resend-buffer.ts'
 
 /** Bodies up to this size are copied behind their header, so that many small frames leave in one write (docs/adr/0003). */
 export const COPY_BYTES_MAX = 4_096

@@ -6,9 +6,16 @@
 import { assert } from '../base/assert.ts'
 import { fromUtf8, NO_BYTES, Reader, utf8, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
+import { SealedTraffic } from './encrypted-traffic.ts'
+import { type Allocate, COMMAND, COMMAND_BYTES_MAX, FrameReader, MORE } from './frame-reader.ts'
 import { encodeMessage, FrameWriter } from './frame-writer.ts'
-import { type Allocate, COMMAND, COMMAND_BYTES_MAX, FrameReader, MORE } from './frames.ts'
 import { GREETING_BYTES, greetingOf, isMechanism } from './greeting.ts'
+import {
+  decodeRollCommand,
+  encodeRollCommand,
+  type Roll,
+  type RollCall,
+} from './indirect-heartbeat-commands.ts'
 import {
   type AnySocketType,
   begins,
@@ -22,8 +29,6 @@ import {
   Refusal,
 } from './mechanism.ts'
 import { MemoryBudget } from './memory-budget.ts'
-import { decodeRollCommand, encodeRollCommand, type Roll, type RollCall } from './rolls.ts'
-import { SealedTraffic } from './sealed-traffic.ts'
 import {
   encodeSubscription,
   type Subscription,

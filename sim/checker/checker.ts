@@ -1,23 +1,23 @@
 // The checker of a run. It compares the events that nodes emit with the history. During a storm (a period with faults), it checks what must
 // always be true. After the calm (the recovery period), it also checks that all nodes agree.
 
-import type { Synced } from '../../protocol/peers/sync.ts'
+import type { Synced } from '../../protocol/peers/member-sync.ts'
 import type { LogLine } from '../../src/node/log/lines.ts'
 import type { Simulation } from '../simulation.ts'
 import type { SimulatedNode } from '../world/history.ts'
-import { SyncedChecks } from './answers.ts'
-import { type Conditions, SessionChecks } from './contacts.ts'
+import type { RunNetwork } from './checked-nodes.ts'
+import { CheckedNodes } from './checked-nodes.ts'
+import { MessageChecks } from './delivery-checks.ts'
+import { SealChecks } from './encryption-checks.ts'
 import type { Finding, Report } from './findings.ts'
-import { Journal, nameOf } from './journal.ts'
-import { LimitChecks } from './limits.ts'
-import { LogChecks } from './logs.ts'
+import { LogChecks } from './log-checks.ts'
 import { MessageTracer } from './message-tracer.ts'
-import { MessageChecks } from './messages.ts'
-import type { RunNetwork } from './nodes.ts'
-import { CheckedNodes } from './nodes.ts'
-import { ProblemChecks } from './problems.ts'
-import { SealChecks } from './seals.ts'
-import { Troubles } from './troubles.ts'
+import { ProblemChecks } from './problem-report-checks.ts'
+import { Troubles } from './recent-faults.ts'
+import { Journal, nameOf } from './recent-history.ts'
+import { LimitChecks } from './resource-checks.ts'
+import { type Conditions, SessionChecks } from './session-checks.ts'
+import { SyncedChecks } from './synced-checks.ts'
 
 /** The faults that change what the checker expects. runs/faults/fault-options.ts describes them. */
 type CheckedFault =

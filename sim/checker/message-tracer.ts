@@ -11,8 +11,8 @@ import type {
   OctetsRecord,
   SimulatedNode,
 } from '../world/history.ts'
-import { carriesValues } from '../world/value-traffic.ts'
-import type { Journal } from './journal.ts'
+import { carriesValues } from '../world/live-value-filter.ts'
+import type { Journal } from './recent-history.ts'
 
 const GREETING_BYTES = 64
 const MORE = 1

@@ -2,11 +2,11 @@
 // fault stays in its storm when a schedule is shrunk.
 
 import type { Random } from '../world/random.ts'
-import { drawFaults } from './draw.ts'
 import type { Faults } from './faults/fault-options.ts'
 import { endOf } from './faults/schedule.ts'
 import type { Schedule } from './faults/scheduled-fault.ts'
-import { WHOLE_RUN_MS } from './faults/values.ts'
+import { WHOLE_RUN_MS } from './faults/value-ranges.ts'
+import { drawFaults } from './schedule-generator.ts'
 
 /** The part of a plan that determines its rounds. */
 export interface RoundsPlan {

@@ -1,7 +1,7 @@
 // The networks of a run that share a subnet. Most runs have one open network. The workload `sealed` has several.
 
 import { drawNetworkKey, succeed } from '../../src/node/security/network-key.ts'
-import type { RunNetwork } from '../checker/nodes.ts'
+import type { RunNetwork } from '../checker/checked-nodes.ts'
 import { createCiphers, drawSimulatedKey } from '../world/ciphers.ts'
 import type { Random } from '../world/random.ts'
 

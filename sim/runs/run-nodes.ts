@@ -3,7 +3,7 @@
 
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options.ts'
-import { SLOT_HEADER } from '../checker/seals.ts'
+import { SLOT_HEADER } from '../checker/encryption-checks.ts'
 import type { Simulation } from '../simulation.ts'
 import type { Random } from '../world/random.ts'
 

@@ -1,8 +1,8 @@
 // The checks of one run, and what they have found.
 
 import { UsageError } from '../../src/errors.ts'
-import { describeError, userStack } from './stacks.ts'
-import type { ScenarioFailure } from './verdict.ts'
+import type { ScenarioFailure } from './plan-and-result-types.ts'
+import { describeError, userStack } from './stack-traces.ts'
 
 /** When a check has to be true. */
 export type CheckKind = 'always' | 'eventually' | 'sometimes'

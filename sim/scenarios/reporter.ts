@@ -1,12 +1,12 @@
 // Passes the events of a run to its `ScenarioWatch`. The callbacks run outside of all realms, so their timers and output are real.
 
+import { Narrator } from '../runs/event-narrator.ts'
 import type { ScheduledFault } from '../runs/faults/scheduled-fault.ts'
-import { Narrator } from '../runs/narrator.ts'
 import type { Simulation } from '../simulation.ts'
-import { outside } from './realm.ts'
-import { Recorder } from './records.ts'
-import { userSite } from './stacks.ts'
-import type { ScenarioFailure, ScenarioWatch } from './verdict.ts'
+import { outside } from './execution-context.ts'
+import { Recorder } from './history-recorder.ts'
+import type { ScenarioFailure, ScenarioWatch } from './plan-and-result-types.ts'
+import { userSite } from './stack-traces.ts'
 
 /** Reports one run, until end(). */
 export class Reporter {

@@ -1,34 +1,29 @@
 // One run of a scenario in this thread: a period with faults (the storm), then a recovery period (the calm). Checks watch its programs.
 
-import { checkType } from '../../src/base/checks.ts'
+import { checkType } from '../../src/base/argument-checks.ts'
 import { isOptionWarning, refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
-import { drawSchedule } from '../runs/draw.ts'
-import { readFaults, SCENARIO_FAULTS } from '../runs/faults/faults.ts'
+import { FaultPlayer } from '../runs/fault-player.ts'
+import type { FaultTarget } from '../runs/fault-target.ts'
+import { readFaults, SCENARIO_FAULTS } from '../runs/faults/fault-list-parser.ts'
 import { checkSchedule, endOf } from '../runs/faults/schedule.ts'
 import type { ScheduledFault } from '../runs/faults/scheduled-fault.ts'
-import { FaultPlayer } from '../runs/player.ts'
-import type { FaultTarget } from '../runs/stage.ts'
+import { drawSchedule } from '../runs/schedule-generator.ts'
 import { planWifi } from '../runs/wifi.ts'
 import { Simulation } from '../simulation.ts'
 import { turn } from '../world/event-loop-turn.ts'
 import { MachineClock } from '../world/machines.ts'
 import { Random } from '../world/random.ts'
-import { Admission } from './admission.ts'
-import { addDiskTriggeredCrashes, CrashTriggers, isDiskTriggered } from './ambush.ts'
-import { type AnyCopy, ScenarioDefinition } from './cast.ts'
 import type { Broken } from './checks.ts'
-import { CrashLosses } from './deaths.ts'
-import { installVirtualGlobals } from './globals.ts'
-import { Internet } from './internet.ts'
-import { describeRealIo, watchRealIo } from './real-io.ts'
-import { outside, Realm, type RealmClock, type RealmHandlers } from './realm.ts'
-import { Reporter } from './reporter.ts'
-import type { Scenario, ScenarioOptions } from './scenario.ts'
-import { spare } from './spare.ts'
-import { describeError, userSite, userStack } from './stacks.ts'
-import { planTime, readTime, spareMoment } from './time/start.ts'
-import type { TimeZone } from './time/zone.ts'
+import { CrashLosses } from './crash-losses.ts'
+import { Admission } from './device-list.ts'
+import {
+  addDiskTriggeredCrashes,
+  CrashTriggers,
+  isDiskTriggered,
+} from './disk-triggered-crashes.ts'
+import { outside, Realm, type RealmClock, type RealmHandlers } from './execution-context.ts'
+import { spare } from './fault-exemptions.ts'
 import type {
   CapacityTrial,
   ScenarioFailure,
@@ -36,7 +31,16 @@ import type {
   ScenarioPlan,
   ScenarioVerdict,
   ScenarioWatch,
-} from './verdict.ts'
+} from './plan-and-result-types.ts'
+import { describeRealIo, watchRealIo } from './real-io-detector.ts'
+import { Reporter } from './reporter.ts'
+import type { Scenario, ScenarioOptions } from './scenario.ts'
+import { type AnyCopy, ScenarioDefinition } from './scenario-definition.ts'
+import { Internet } from './simulated-fetch.ts'
+import { describeError, userSite, userStack } from './stack-traces.ts'
+import { planTime, readTime, spareMoment } from './time/start.ts'
+import type { TimeZone } from './time/zone.ts'
+import { installVirtualGlobals } from './virtual-globals.ts'
 
 const STORM_MS = 60_000
 const CALM_MS = 50_000

@@ -2,7 +2,7 @@
 
 import { AsyncResource } from 'node:async_hooks'
 import type { TimerOptions } from 'node:timers'
-import type { Realm } from './realm.ts'
+import type { Realm } from './execution-context.ts'
 
 const DELAY_MS_MAX = 2 ** 31 - 1
 

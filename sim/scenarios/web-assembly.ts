@@ -1,6 +1,6 @@
 // WebAssembly compiles in other threads, for a time that differs from run to run. Realms use the synchronous constructors instead.
 
-import type { Replace } from './rare-clocks.ts'
+import type { Replace } from './other-time-apis.ts'
 
 type Constructor = new (...args: unknown[]) => object
 

@@ -1,11 +1,11 @@
 // Searches for the number of copies of a program at which WiFi airtime reaches a given load. Large runs take long, so it interpolates,
 // and extrapolates beyond the largest run.
 
-import { COUNT_MAX } from '../scenarios/cast.ts'
-import type { ScenarioVerdict } from '../scenarios/verdict.ts'
-import { STANDARDS } from '../world/wifi/frames.ts'
+import type { ScenarioVerdict } from '../scenarios/plan-and-result-types.ts'
+import { COUNT_MAX } from '../scenarios/scenario-definition.ts'
+import { STANDARDS } from '../world/wifi/frame-timing.ts'
 import type { WifiSettings } from '../world/wifi/settings.ts'
-import { counted } from './story.ts'
+import { counted } from './result-formatting.ts'
 
 export { COUNT_MAX }
 

@@ -12,7 +12,7 @@ export async function check(
   file: string | { readonly href: string },
   options: CheckOptions = {},
 ): Promise<CheckResult> {
-  const { checkFile } = await import('./check-file.ts')
+  const { checkFile } = await import('./check-runner.ts')
   try {
     return await checkFile(file, options)
   } catch (error) {

@@ -5,7 +5,7 @@ import { dirname } from 'node:path'
 import { UsageError } from '../../src/errors.ts'
 import { formatJunit, type TestCase } from './junit.ts'
 import { endingOf, failureOf, type Outcome } from './outcome.ts'
-import { counted, describeSometimes, figure, listSeeds } from './story.ts'
+import { counted, describeSometimes, figure, listSeeds } from './result-formatting.ts'
 import type { Totals } from './totals.ts'
 
 const FINISH = 'the runs come to their end'

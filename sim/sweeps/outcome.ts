@@ -1,9 +1,9 @@
 // The outcome of one seed, for both workloads and scenarios.
 
 import type { Schedule } from '../runs/faults/scheduled-fault.ts'
-import type { Failure } from '../runs/shrink.ts'
-import type { ScenarioVerdict } from '../scenarios/verdict.ts'
-import type { AnyProgress, AnyVerdict } from './messages.ts'
+import type { Failure } from '../runs/schedule-shrinker.ts'
+import type { ScenarioVerdict } from '../scenarios/plan-and-result-types.ts'
+import type { AnyProgress, AnyVerdict } from './thread-messages.ts'
 
 /** A run that came to its end. */
 export interface Ended<Verdict = AnyVerdict> {

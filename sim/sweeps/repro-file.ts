@@ -6,8 +6,8 @@ import manifest from '../../package.json' with { type: 'json' }
 import { UsageError } from '../../src/errors.ts'
 import { checkSchedule } from '../runs/faults/schedule.ts'
 import { planWifi } from '../runs/wifi.ts'
+import type { ScenarioPlan, ScenarioVerdict } from '../scenarios/plan-and-result-types.ts'
 import { readTime } from '../scenarios/time/start.ts'
-import type { ScenarioPlan, ScenarioVerdict } from '../scenarios/verdict.ts'
 
 /** The JSON of a scenario's repro file. Readers ignore fields that they do not know. */
 interface ScenarioRepro extends ScenarioPlan {

@@ -1,11 +1,11 @@
 // Chooses which results of a scenario are reported, and saves their repro files.
 
-import type { ScenarioVerdict } from '../scenarios/verdict.ts'
-import type { ScenarioSettings } from './messages.ts'
+import type { ScenarioVerdict } from '../scenarios/plan-and-result-types.ts'
 import { endingOf, type Outcome } from './outcome.ts'
 import { saveRun } from './repro-file.ts'
-import { indent, storyOf, WORDS } from './story.ts'
-import { wifiLine } from './wifi-line.ts'
+import { indent, storyOf, WORDS } from './result-formatting.ts'
+import type { ScenarioSettings } from './thread-messages.ts'
+import { wifiLine } from './wifi-flag.ts'
 
 /** What a report needs to know. */
 export interface ReportOptions {

@@ -1,8 +1,8 @@
 // Counts the results of many seeds. It keeps no record for a seed that passed.
 
 import { createHash } from 'node:crypto'
-import type { AnyProgress } from './messages.ts'
 import { type Ending, endingOf, failureOf, isOfScenario, type Outcome } from './outcome.ts'
+import type { AnyProgress } from './thread-messages.ts'
 
 /** A range of seeds. */
 export interface Seeds {

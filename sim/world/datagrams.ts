@@ -19,7 +19,7 @@ import type {
   SimulatedMachine,
   Subnet,
 } from './network.ts'
-import type { Air, Packet } from './wifi/air.ts'
+import type { Air, Packet } from './wifi/shared-channel.ts'
 import { fragmentCount, sendDatagram } from './wifi/udp.ts'
 
 /** The longest datagram of UDP over IPv4. */

@@ -18,10 +18,10 @@ import { VirtualSocket } from './datagrams.ts'
 import { createFileSystem } from './disk/file-system.ts'
 import { VirtualMulticastDnsSocket } from './mdns.ts'
 import type { Process, SimulatedMachine } from './network.ts'
-import type { EndHandlers } from './parcels.ts'
 import type { Random } from './random.ts'
-import { Server } from './servers.ts'
-import { End } from './streams.ts'
+import type { EndHandlers } from './tcp-chunks.ts'
+import { End } from './tcp-connections.ts'
+import { Server } from './tcp-servers.ts'
 
 /**
  * Creates the host of a process.

@@ -1,7 +1,7 @@
 // The paths between machines: latency, bandwidth and faults. Each direction is a separate path, and each kind of fault has its own
 // random numbers, so that removing one fault does not change the others.
 
-import { checkInteger, checkNumber } from '../../src/base/checks.ts'
+import { checkInteger, checkNumber } from '../../src/base/argument-checks.ts'
 import { copyOptions } from '../../src/base/copy-options.ts'
 import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'

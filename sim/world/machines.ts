@@ -1,6 +1,6 @@
 // The settings of a simulated machine, and its clocks.
 
-import { checkNumber } from '../../src/base/checks.ts'
+import { checkNumber } from '../../src/base/argument-checks.ts'
 import { copyOptions } from '../../src/base/copy-options.ts'
 import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 

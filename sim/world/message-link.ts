@@ -5,9 +5,9 @@ import type { Uuid } from '../../protocol/base/bytes.ts'
 import { WireError } from '../../protocol/base/errors.ts'
 import type { Continuation } from '../../protocol/peers/effects.ts'
 import { isContent, type KeptMessages } from '../../protocol/peers/mailbox.ts'
-import { type ContactToken, TOKEN_BYTES, tokenOf } from '../../protocol/zmtp/contact-mechanism.ts'
-import type { JamClaim } from '../../protocol/zmtp/jam-claim.ts'
-import type { Roll, RollCall } from '../../protocol/zmtp/rolls.ts'
+import type { Roll, RollCall } from '../../protocol/zmtp/indirect-heartbeat-commands.ts'
+import { type ContactToken, TOKEN_BYTES, tokenOf } from '../../protocol/zmtp/session-mechanism.ts'
+import type { JamClaim } from '../../protocol/zmtp/stall-report.ts'
 import type { ZreCommand, ZreMessage } from '../../protocol/zre/zre.ts'
 import type { Host } from '../../src/host/host.ts'
 import type { Membership } from '../../src/node/security/membership.ts'
@@ -21,7 +21,7 @@ import {
   type LinkOwner,
   STRANGER_BYTES_MAX,
 } from '../../src/node/transport/link.ts'
-import type { End } from './streams.ts'
+import type { End } from './tcp-connections.ts'
 
 /** The first data of a link, like READY in ZMTP: the node's uuid, and the session that it begins or resumes. */
 interface Greeting {

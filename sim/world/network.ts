@@ -7,11 +7,11 @@ import type { VirtualClock } from './clock.ts'
 import type { DatagramRecord, HistoryRecorder, SimulatedNode } from './history.ts'
 import { LOOPBACK, Path, type PathSettings } from './links.ts'
 import { MACHINE_DEFAULTS, MachineClock, type MachineSettings } from './machines.ts'
-import type { EndHandlers } from './parcels.ts'
 import type { Random } from './random.ts'
-import { Slab } from './slab.ts'
-import { Air } from './wifi/air.ts'
+import { Slab } from './slab-allocator.ts'
+import type { EndHandlers } from './tcp-chunks.ts'
 import type { WifiSettings } from './wifi/settings.ts'
+import { Air } from './wifi/shared-channel.ts'
 
 /** The range of ports that the system chooses itself. */
 const PORT_MIN = 32_768

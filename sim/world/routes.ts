@@ -2,7 +2,7 @@
 
 import type { Path } from './links.ts'
 import type { Card, SimulatedMachine, SimulatedNetwork } from './network.ts'
-import type { Station } from './wifi/air.ts'
+import type { Station } from './wifi/shared-channel.ts'
 
 /** Takes the place of both cards if a connection stays within its machine. */
 const INSIDE = { connected: true, address: '' }

@@ -2,7 +2,7 @@
 
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import { UsageError } from '../errors.ts'
-import { shown } from './checks.ts'
+import { shown } from './argument-checks.ts'
 
 const LISTED_MAX = 10
 

@@ -1,6 +1,6 @@
 // What sockets use of a node. Both sides know only this file, so that a program loads only the side that it imports.
 
-import type { KeyHolder } from '../../protocol/devices/standing.ts'
+import type { KeyHolder } from '../../protocol/devices/effective-rights.ts'
 import type { Mechanism } from '../../protocol/zmtp/mechanism.ts'
 import type { Host } from '../host/host.ts'
 import { internalsOf } from './internals.ts'

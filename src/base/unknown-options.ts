@@ -2,9 +2,9 @@
 
 import { RecentMap } from '../../protocol/base/recent-map.ts'
 import { UsageError } from '../errors.ts'
-import { checkObject, shown } from './checks.ts'
+import { checkObject, shown } from './argument-checks.ts'
 import { suggestName } from './nearest-name.ts'
-import { hideSecrets } from './secrets.ts'
+import { hideSecrets } from './secret-redaction.ts'
 
 /** An object with a key for each option of a type. The compiler notices if one is missing. */
 export type OptionNames<Options> = Readonly<Record<keyof NonNullable<Options>, unknown>>

@@ -3,9 +3,9 @@
 
 import { TimeoutError, UsageError } from '../errors.ts'
 import type { Clock } from '../host/host.ts'
+import { onAbort } from './abort-signals.ts'
+import { checkSignal } from './argument-checks.ts'
 import { type CallSite, captureSite, withSite } from './call-site.ts'
-import { checkSignal } from './checks.ts'
-import { onAbort } from './signals.ts'
 
 interface Waiter {
   /** Resolves the promise if the condition is met. */

@@ -3,12 +3,10 @@
 
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
 import { internalsOf } from '../base/internals.ts'
-import { listsOf } from '../node/lists.ts'
+import { listsOf } from '../node/list-queries.ts'
 import type { Lyre } from '../node/lyre.ts'
 
-export { noteWork } from '../base/begun-work.ts'
-export { type BulkWriter, bulkWritersOf } from '../base/bulk-writer.ts'
-export { type CallSite, captureSite, withSite } from '../base/call-site.ts'
+export { onAbort, pause } from '../base/abort-signals.ts'
 export {
   checkInteger,
   checkNode,
@@ -17,16 +15,18 @@ export {
   checkSignal,
   checkType,
   shown,
-} from '../base/checks.ts'
+} from '../base/argument-checks.ts'
+export { isOn } from '../base/boolean-settings.ts'
+export { type BulkWriter, bulkWritersOf } from '../base/bulk-writer.ts'
+export { type CallSite, captureSite, withSite } from '../base/call-site.ts'
 export { type Closable, closable, type Subscription, subscription } from '../base/closable.ts'
 export { copyOptions } from '../base/copy-options.ts'
 export { closeAfter, codeOf, forEachAtOnce, isMissing } from '../base/files.ts'
 export type { NodeClock } from '../base/node-clock.ts'
 export { describeAbsence, nameOfNode } from '../base/peer-names.ts'
 export { ResettableTimer } from '../base/resettable-timer.ts'
-export { hideSecrets } from '../base/secrets.ts'
+export { hideSecrets } from '../base/secret-redaction.ts'
 export { SerialQueue } from '../base/serial-queue.ts'
-export { onAbort, pause } from '../base/signals.ts'
 export {
   formatIssues,
   isPromise,
@@ -36,7 +36,6 @@ export {
   type SchemaResult,
   type StandardSchema,
 } from '../base/standard-schema.ts'
-export { isOn } from '../base/switches.ts'
 export {
   type OptionNames,
   refuseUnknownOptions,
@@ -44,6 +43,7 @@ export {
   warnOfUnknownOptions,
 } from '../base/unknown-options.ts'
 export { Waiters, type WaitLimits } from '../base/waiters.ts'
+export { noteWork } from '../base/work-observer.ts'
 export { LyreError, NetworkError, TimeoutError, UsageError } from '../errors.ts'
 export type { Disk, DiskFile, DiskFlags, DiskStats, Host, Storage } from '../host/host.ts'
 export { saveFile } from '../host/saving/save-file.ts'
@@ -51,13 +51,14 @@ export type { Channel, ChannelMessage } from '../node/channels/channel.ts'
 export { peerChannelsOf } from '../node/channels/peer-channels.ts'
 export type { SlowPeers } from '../node/channels/slow-peers.ts'
 export { type Actor, quoted, Rights, type Signed } from '../node/devices/rights.ts'
-export { type FindOptions, type Found, type List, listsOf } from '../node/lists.ts'
+export { type FindOptions, type Found, type List, listsOf } from '../node/list-queries.ts'
 export { text, type ValueEvent } from '../node/reporting/events.ts'
 export { listen } from '../node/reporting/library-listeners.ts'
 export type { WarningEvent } from '../node/reporting/warning-event.ts'
 export type { WarningCode, WarningOptions } from '../node/reporting/warnings.ts'
 export type { MetricSource } from '../node/status/library-metrics.ts'
 export { Histogram, type MetricSample, type Metrics } from '../node/status/metrics.ts'
+export { wantUnseen } from '../node/values/hidden-subscriptions.ts'
 export {
   type InputAt,
   type KeyedValue,
@@ -70,10 +71,9 @@ export {
   type PatternsAt,
   validatorsOf,
 } from '../node/values/key-schemas.ts'
-export { wantUnseen } from '../node/values/unseen-subscriptions.ts'
 export { VALUES_CHANNEL } from '../node/values/values.ts'
-export { awaitAnswers, doubtOf } from './answers.ts'
-export { Opened } from './opened.ts'
+export { awaitAnswers, doubtOf } from './await-answers.ts'
+export { Opened } from './closable-emitter.ts'
 export { Scope } from './scope.ts'
 export type { StallDetector } from './stall-detector.ts'
 export type { Lyre }

@@ -21,7 +21,7 @@ import {
   prefixOf,
   type SkippedInterface,
 } from './discovery/interfaces.ts'
-import type { Place, Whereabouts } from './lifecycle/whereabouts.ts'
+import type { Place, Whereabouts } from './lifecycle/node-addresses.ts'
 import type { WarningEvent } from './reporting/warning-event.ts'
 import type { PortRange } from './transport/inbox-ports.ts'
 

@@ -3,11 +3,11 @@
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { Harmony } from '../../protocol/peers/harmony.ts'
 import type { Host } from '../host/host.ts'
-import type { NodePart } from './lifecycle/part.ts'
+import type { NodePart } from './lifecycle/node-part.ts'
 import type { Problems } from './reporting/problems.ts'
 import type { Membership } from './security/membership.ts'
 import type { Settings } from './settings.ts'
-import type { State } from './state.ts'
+import type { State } from './state-folder.ts'
 
 /** A node, as its parts see it. */
 export interface NodeContext {

@@ -7,8 +7,8 @@ import { channelOfGroup, publicGroups } from '../../protocol/channels/channels.t
 import type { Device } from '../../protocol/devices/device.ts'
 import type { LogFields, LogLevel } from '../../protocol/log/log.ts'
 import type { Harmony } from '../../protocol/peers/harmony.ts'
+import type { Synced } from '../../protocol/peers/member-sync.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
-import type { Synced } from '../../protocol/peers/sync.ts'
 import type { Problem } from '../../protocol/status/status.ts'
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
 import {
@@ -17,10 +17,10 @@ import {
   INCARNATION_HEADER,
   TEXT_BYTES_MAX,
 } from '../../protocol/zre/zre.ts'
+import { checkObject, checkSignal, checkType } from '../base/argument-checks.ts'
 import { captureSite } from '../base/call-site.ts'
-import { checkObject, checkSignal, checkType } from '../base/checks.ts'
-import { type Content, framesOf } from '../base/content.ts'
 import { codeOf } from '../base/files.ts'
+import { type Content, framesOf } from '../base/message-content.ts'
 import { clockOf, lendClock, type NodeClock } from '../base/node-clock.ts'
 import { peerNamed } from '../base/peer-names.ts'
 import {
@@ -37,12 +37,12 @@ import type { Dispatcher } from './dispatcher.ts'
 import type { Driver } from './driver.ts'
 import { LINGER_MS } from './lifecycle/shutdown.ts'
 import type { StopHook } from './lifecycle/stop-participant.ts'
-import type { FindOptions, Found, List } from './lists.ts'
+import type { FindOptions, Found, List } from './list-queries.ts'
 import type { LyreLimits, LyreOptions } from './options.ts'
+import { type Round, repeat } from './periodic-loop.ts'
 import type { LyreEvents } from './reporting/events.ts'
 import { EVENT_NAMES, type LyreEvent, type OverrunEvent } from './reporting/events.ts'
 import type { WarningEvent } from './reporting/warning-event.ts'
-import { type Round, repeat } from './rounds.ts'
 import { checkLogLevel, resolveOptions } from './settings.ts'
 import {
   hooksOfSibling,
@@ -51,15 +51,15 @@ import {
   type SiblingOptions,
   Siblings,
   stableIdOf,
-} from './siblings.ts'
+} from './sibling-nodes.ts'
 import type { SimulationHooks } from './simulation-hooks.ts'
+import { type ReportOptions, reportOwn } from './status/application-problems.ts'
 import type { Diagnostics } from './status/diagnostics.ts'
 import { type MetricSource, withSources } from './status/library-metrics.ts'
 import type { Metrics } from './status/metrics.ts'
-import { type ReportOptions, reportOwn } from './status/own-problems.ts'
 import type { StatusWatch } from './status/status-watch.ts'
 import { VolatileFolders } from './status/volatile-folders.ts'
-import { awaitStart } from './syncing.ts'
+import { awaitStart } from './sync-waits.ts'
 import { checkSubscriptions } from './values/own-subscriptions.ts'
 import type { OwnValue, ValueOptions } from './values/values.ts'
 import { VALUES_CHANNEL } from './values/values.ts'

@@ -17,7 +17,7 @@ import {
   INCARNATION_HEADER,
   TEXT_BYTES_MAX,
 } from '../../protocol/zre/zre.ts'
-import { checkInteger, checkObject, checkText, checkType, shown } from '../base/checks.ts'
+import { checkInteger, checkObject, checkText, checkType, shown } from '../base/argument-checks.ts'
 import { copyOptions } from '../base/copy-options.ts'
 import {
   type OptionNames,
@@ -29,7 +29,7 @@ import type { Address } from '../host/host.ts'
 import type { LogOptions, LyreLimits, LyreOptions } from './options.ts'
 import { refuseKey } from './security/key-text.ts'
 import { NetworkKey } from './security/network-key.ts'
-import type { WireEvent } from './status/wire.ts'
+import type { WireEvent } from './status/wire-reporter.ts'
 import { checkSubscriptions } from './values/own-subscriptions.ts'
 
 const LIMITS: LyreLimits = {

@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs'
 import t from 'tap'
 import { parseDuration } from '../../cli/shared/flags.ts'
-import { defaultName } from '../../cli/shared/person.ts'
+import { defaultName } from '../../cli/shared/user-identity.ts'
 import { Simulation } from '../../sim/index.ts'
 import { lyre } from '../support/command.ts'
 

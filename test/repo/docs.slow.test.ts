@@ -202,7 +202,7 @@ t.test('the page about troubleshooting has each code', async (t) => {
   const page = read('docs/reference/troubleshooting.md')
   const [, union = ''] =
     /type FindingCode =(.*?)\n\n/s.exec(read('src/node/reporting/finding.ts')) ?? []
-  const lines = read('cli/subcommands/doctor/examination.ts').match(/\bcode: .*'/g) ?? []
+  const lines = read('cli/subcommands/doctor/diagnosis.ts').match(/\bcode: .*'/g) ?? []
   const [, warnings = ''] =
     /readonly code:(.*?)\/\*\*/s.exec(read('src/node/reporting/events.ts')) ?? []
   const raised = readdirSync(`${ROOT}/src`, { recursive: true, encoding: 'utf8' })

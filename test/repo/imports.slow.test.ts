@@ -34,7 +34,11 @@ const PLANTED = [
   ['test/protocol/a.ts', 'src/node/b.ts', /^test\/protocol\/ imports only/],
   ['sim/runs/a.ts', 'src/index.ts', /^sim\/ imports none of/],
   ['sim/scenarios/files/a.ts', 'src/index.ts', /^sim\/ imports none of/],
-  ['sim/scenarios/files/lyre-entries.ts', 'src/host/system/b.ts', /lyre-entries\.ts imports only/],
+  [
+    'sim/scenarios/files/lyre-entry-points.ts',
+    'src/host/system/b.ts',
+    /lyre-entries\.ts imports only/,
+  ],
   ['web/page/a.ts', 'json/b.ts', /web\/page\/ imports none of/],
   ['src/node/c.ts', 'protocol/index.ts', /may import protocol\/index/],
   ['src/node/d.ts', 'src/host/disk/b.ts', /may import src\/host\/disk\/$/],

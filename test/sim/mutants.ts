@@ -4,8 +4,8 @@
  */
 
 import { Harmony } from '../../protocol/peers/harmony.ts'
-import { Jams } from '../../protocol/peers/jams.ts'
 import { Mailbox } from '../../protocol/peers/mailbox.ts'
+import { Jams } from '../../protocol/peers/stalled-sessions.ts'
 import type { Invariant } from '../../sim/index.ts'
 import { BeaconDiscovery } from '../../src/node/discovery/beacon.ts'
 import { Lyre } from '../../src/node/lyre.ts'

@@ -5,7 +5,7 @@
 
 import t, { type Test } from 'tap'
 import { Archive, ROTATION } from '../../cli/subcommands/log/archive.ts'
-import { filesOf, readFiles, readingOf } from '../../cli/subcommands/log/files.ts'
+import { filesOf, readFiles, readingOf } from '../../cli/subcommands/log/file-reader.ts'
 import { type LogLine, planRun, type RunOptions, run, Simulation } from '../../sim/index.ts'
 import type { Lyre } from '../../src/index.ts'
 import { newFolder } from '../support/folders.ts'

@@ -2,8 +2,8 @@
 
 import { createPrivateKey, createPublicKey, sign, verify } from 'node:crypto'
 import { toHex } from '../../protocol/base/bytes.ts'
-import { type Entry, type Statement, signEntry } from '../../protocol/devices/entries.ts'
-import { DeviceList } from '../../protocol/devices/list.ts'
+import { DeviceList } from '../../protocol/devices/device-list.ts'
+import { type Entry, type Statement, signEntry } from '../../protocol/devices/list-entries.ts'
 import { Notary, type Signatures } from '../../protocol/devices/signatures.ts'
 import { testCiphers } from './ciphers.ts'
 

@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, realpathSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { memoryOf } from '../../src/host/system/volatile.ts'
+import { memoryOf } from '../../src/host/system/memory-file-systems.ts'
 
 const folders = new WeakMap<object, string[]>()
 

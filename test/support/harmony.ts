@@ -14,7 +14,7 @@ import {
 } from '../../protocol/index.ts'
 import type { ConnectionId } from '../../protocol/peers/link-state.ts'
 import type { Source } from '../../protocol/peers/peer-record.ts'
-import type { ContactToken } from '../../protocol/zmtp/contact-mechanism.ts'
+import type { ContactToken } from '../../protocol/zmtp/session-mechanism.ts'
 import type { Frames, Headers, Hello, ZreCommand, ZreMessage } from '../../protocol/zre/zre.ts'
 
 /** Peers have numbers: number 1 is `p1`, at 10.0.0.1. This node is number 0. */

@@ -1,7 +1,7 @@
 /** Runs /lyre.js in Node.js, beside a real server. */
 
 import type { Test } from 'tap'
-import { ROOT } from '../../web/client/server-link.ts'
+import { ROOT } from '../../web/client/server-url-and-token.ts'
 import type { WebServer } from '../../web/server/index.ts'
 
 /** Gives the client the little that it needs of a browser. */

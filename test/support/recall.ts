@@ -3,8 +3,8 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
-import { readHistory } from '../../cli/subcommands/log/history.ts'
-import { Bar } from '../../cli/terminal/bar.ts'
+import { readHistory } from '../../cli/subcommands/log/history-reader.ts'
+import { Bar } from '../../cli/terminal/progress-line.ts'
 import type { LogLine } from '../../src/index.ts'
 import { newFolder } from './folders.ts'
 

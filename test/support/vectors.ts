@@ -4,7 +4,7 @@
  */
 
 import { readFileSync } from 'node:fs'
-import { FrameReader } from '../../protocol/zmtp/frames.ts'
+import { FrameReader } from '../../protocol/zmtp/frame-reader.ts'
 
 export type Vector = {
   readonly name: string

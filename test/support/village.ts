@@ -1,6 +1,6 @@
 /** One Harmony among Lyre nodes that answer by themselves. */
 
-import type { Roll } from '../../protocol/zmtp/rolls.ts'
+import type { Roll } from '../../protocol/zmtp/indirect-heartbeat-commands.ts'
 import { endpointOf, helloOf, line, Machine, uuidOf } from './harmony.ts'
 
 export const NEW = { reportsProgress: true }

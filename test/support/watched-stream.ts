@@ -1,6 +1,6 @@
 /** A simulated connection whose writes a test can count and delay, and whose reads it can cut into pieces. */
 
-import type { End } from '../../sim/world/streams.ts'
+import type { End } from '../../sim/world/tcp-connections.ts'
 import type { Stream, StreamHandlers } from '../../src/host/host.ts'
 
 /** The size of a read if the receiver offers no memory. */

@@ -6,8 +6,8 @@
 import type { MdnsPacket } from '../../protocol/index.ts'
 import { VirtualClock } from '../../sim/world/clock.ts'
 import type { VirtualSocket } from '../../sim/world/datagrams.ts'
-import { SimulatedDisk } from '../../sim/world/disk/controls.ts'
 import { volumeOf } from '../../sim/world/disk/file-system.ts'
+import { SimulatedDisk } from '../../sim/world/disk/simulated-disk.ts'
 import { turn } from '../../sim/world/event-loop-turn.ts'
 import { HistoryRecorder } from '../../sim/world/history.ts'
 import { createHost } from '../../sim/world/host.ts'
@@ -27,7 +27,7 @@ import type {
   Timer,
 } from '../../src/host/host.ts'
 import { chooseInterfaces } from '../../src/node/discovery/interfaces.ts'
-import type { Whereabouts } from '../../src/node/lifecycle/whereabouts.ts'
+import type { Whereabouts } from '../../src/node/lifecycle/node-addresses.ts'
 import { testCiphers } from './ciphers.ts'
 import { WatchedStream } from './watched-stream.ts'
 

@@ -1,7 +1,7 @@
 /** Helpers for all tests of ZMTP: connections, their events, and pairs of connections. */
 
 import { readFileSync } from 'node:fs'
-import type { Allocate } from '../../protocol/zmtp/frames.ts'
+import type { Allocate } from '../../protocol/zmtp/frame-reader.ts'
 import {
   type AnySocketType,
   type Mechanism,

@@ -6,8 +6,8 @@ import { inflateRawSync } from 'node:zlib'
 import t from 'tap'
 import { lendClock } from '../../src/base/node-clock.ts'
 import { systemHost } from '../../src/host/system/index.ts'
-import { archiveOf, bytesOfArchive } from '../../web/server/operations/archive.ts'
 import { Downloads } from '../../web/server/operations/downloads.ts'
+import { archiveOf, bytesOfArchive } from '../../web/server/operations/zip-archive.ts'
 
 /** @param contents a text, or a generator of pieces for a file of 1 GB. */
 async function start(t, contents) {

@@ -1,7 +1,7 @@
 /** The copy of a map in a browser, beside a scripted server. */
 
 import t from 'tap'
-import { MapCopy } from '../../web/client/map-copy.ts'
+import { MapCopy } from '../../web/client/map-replica.ts'
 
 t.test('after a restart of the server, keys go only when it has the whole map', async (t) => {
   const changes = []

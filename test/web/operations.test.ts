@@ -5,7 +5,7 @@ import { openFeed } from '../../src/libraries/feeds/index.ts'
 import { publish } from '../../src/libraries/files/index.ts'
 import { vote } from '../../src/libraries/leaders/index.ts'
 import { callContext, defineService, serve } from '../../src/libraries/services/index.ts'
-import { readArguments, show } from '../../web/server/operations/call-texts.ts'
+import { readArguments, show } from '../../web/server/operations/value-texts.ts'
 import { Tabs } from '../../web/server/tabs/tabs.ts'
 import { startNodes } from '../support/simulation.ts'
 

@@ -2,9 +2,9 @@
 
 import t from 'tap'
 import { planRun, run, Simulation } from '../../sim/index.ts'
-import { Narrator } from '../../sim/runs/narrator.ts'
+import { Narrator } from '../../sim/runs/event-narrator.ts'
 import { LiveView } from '../../web/server/view-models/live-view.ts'
-import { Recording } from '../../web/server/view-models/recording.ts'
+import { Recording } from '../../web/server/view-models/run-recording.ts'
 import { memory } from '../support/memory.ts'
 import { startNodes } from '../support/simulation.ts'
 

@@ -1,7 +1,7 @@
 /** The lines for a tab, and the memory of all tabs. */
 
 import t from 'tap'
-import { TabLines } from '../../web/server/tabs/tab-lines.ts'
+import { TabLines } from '../../web/server/tabs/tab-send-queue.ts'
 
 t.test('lines wait while the stream is full, and confirmed ones are not written', async (t) => {
   const lines = new TabLines('a', { bytes: 0 })

@@ -1,7 +1,7 @@
 /** The clock of the server as a tab knows it, and the ages of values on it. */
 
 import t from 'tap'
-import { PeerBook } from '../../web/client/peer-book.ts'
+import { PeerBook } from '../../web/client/peer-table.ts'
 import { ServerClock } from '../../web/client/server-clock.ts'
 
 function start() {

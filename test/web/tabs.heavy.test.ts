@@ -3,7 +3,7 @@
 import t from 'tap'
 import { defineService, serve } from '../../src/libraries/services/index.ts'
 import { Tabs } from '../../web/server/tabs/tabs.ts'
-import { pack, unpack } from '../../web/shared/data.ts'
+import { pack, unpack } from '../../web/shared/json-encoding.ts'
 import { startNodes, tell } from '../support/simulation.ts'
 
 /** A tab that has met ada. It answers each beat while it is awake. */

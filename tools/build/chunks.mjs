@@ -16,7 +16,7 @@ const WITHOUT_NODE = {
  * running node loads none, because the files of Lyre may have been replaced since the start.
  */
 const ON_DEMAND = {
-  state: ['src/node/state.ts'],
+  state: ['src/node/state-folder.ts'],
   discovery: [
     'src/node/discovery/gossip.ts',
     'src/node/discovery/mdns.ts',

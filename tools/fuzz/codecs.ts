@@ -2,8 +2,14 @@
 
 import { isUuid } from '../../protocol/base/bytes.ts'
 import { decodeBeacon, encodeBeacon, SECURE_BEACON_BYTES } from '../../protocol/discovery/beacon.ts'
+import {
+  COMMAND,
+  COMMAND_BYTES_MAX,
+  FrameReader,
+  LONG,
+  MORE,
+} from '../../protocol/zmtp/frame-reader.ts'
 import { FrameWriter } from '../../protocol/zmtp/frame-writer.ts'
-import { COMMAND, COMMAND_BYTES_MAX, FrameReader, LONG, MORE } from '../../protocol/zmtp/frames.ts'
 import {
   decodeZre,
   encodeZre,

@@ -4,12 +4,12 @@
  */
 
 import { CurveClient, CurveServer } from '../../protocol/security/curve.ts'
+import { type Mechanism, NullMechanism } from '../../protocol/zmtp/mechanism.ts'
 import {
   AcceptingMechanism,
   DiallingMechanism,
   TOKEN_BYTES,
-} from '../../protocol/zmtp/contact-mechanism.ts'
-import { type Mechanism, NullMechanism } from '../../protocol/zmtp/mechanism.ts'
+} from '../../protocol/zmtp/session-mechanism.ts'
 import { ZmtpConnection, type ZmtpLimits } from '../../protocol/zmtp/zmtp.ts'
 import { createCiphers } from '../../sim/world/ciphers.ts'
 import { Random as SimulatedRandom } from '../../sim/world/random.ts'

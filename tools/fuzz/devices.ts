@@ -2,15 +2,15 @@
 
 import { fromUtf8, toHex, utf8 } from '../../protocol/base/bytes.ts'
 import { decodeAdmission, encodeAdmission } from '../../protocol/devices/admission.ts'
+import { DeviceList } from '../../protocol/devices/device-list.ts'
 import { DeviceMechanism, type Side } from '../../protocol/devices/device-mechanism.ts'
 import {
   type Entry,
   packEntries,
   type Statement,
   signEntry,
-} from '../../protocol/devices/entries.ts'
-import { decodeListNews, encodeListNews } from '../../protocol/devices/exchange.ts'
-import { DeviceList } from '../../protocol/devices/list.ts'
+} from '../../protocol/devices/list-entries.ts'
+import { decodeListNews, encodeListNews } from '../../protocol/devices/list-exchange.ts'
 import { Notary, type SigningPair } from '../../protocol/devices/signatures.ts'
 import { decodeCommand, NullMechanism } from '../../protocol/zmtp/mechanism.ts'
 import { createCiphers } from '../../sim/world/ciphers.ts'

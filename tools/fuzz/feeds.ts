@@ -9,7 +9,7 @@ import {
 } from '../../protocol/base/checksummed-records.ts'
 import { Acks } from '../../protocol/feeds/acks.ts'
 import { type Batch, epochRangeOf } from '../../protocol/feeds/batch.ts'
-import { runsOf } from '../../protocol/feeds/deliveries.ts'
+import { runsOf } from '../../protocol/feeds/delivery-buffer.ts'
 import type { EpochRange } from '../../protocol/feeds/epoch-ranges.ts'
 import {
   type Ack,
@@ -19,11 +19,11 @@ import {
   type HeldLog,
   type Want,
 } from '../../protocol/feeds/feeds.ts'
-import { Losses } from '../../protocol/feeds/losses.ts'
-import { Assembler, splitMessage } from '../../protocol/feeds/parts.ts'
-import { Position } from '../../protocol/feeds/position.ts'
-import { Puller } from '../../protocol/feeds/puller.ts'
+import { Puller } from '../../protocol/feeds/fetch-scheduler.ts'
+import { Losses } from '../../protocol/feeds/lost-entries.ts'
+import { Assembler, splitMessage } from '../../protocol/feeds/message-fragments.ts'
 import { type Range, unite } from '../../protocol/feeds/ranges.ts'
+import { Position } from '../../protocol/feeds/read-position.ts'
 import {
   decodePeers,
   decodePosition,

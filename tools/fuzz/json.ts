@@ -1,9 +1,9 @@
 /** The measure, the reader and the writer of JSON, and data on the command line, each beside JSON.parse(). */
 
 import { isDeepStrictEqual } from 'node:util'
+import { parseData } from '../../json/argument-parser.ts'
 import { formatLine } from '../../json/json.ts'
 import { parseJson, salvageFields } from '../../json/json-reader.ts'
-import { parseData } from '../../json/typed-data.ts'
 import { measureJson } from '../../protocol/base/json-size.ts'
 import { UsageError } from '../../src/errors.ts'
 import { damage, drawData } from './json-texts.ts'

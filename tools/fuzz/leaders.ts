@@ -9,9 +9,9 @@ import {
   TERM_MAX,
 } from '../../protocol/leaders/leaders.ts'
 import { MajorityContender } from '../../protocol/leaders/majority-contender.ts'
+import { decodeVote, encodeVote } from '../../protocol/leaders/vote-format.ts'
 import { Voter } from '../../protocol/leaders/voter.ts'
 import { VoterlessContender } from '../../protocol/leaders/voterless-contender.ts'
-import { decodeVote, encodeVote } from '../../protocol/leaders/votes.ts'
 import { attempt, inputOf } from './decoders.ts'
 import type { Random } from './random.ts'
 import { expect, type Tally, type Target, type Trial } from './trial.ts'

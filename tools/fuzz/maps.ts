@@ -13,17 +13,17 @@ import {
   SEEN_MAX,
   valueBytesOf,
 } from '../../protocol/maps/entry.ts'
+import { type Checker, Table } from '../../protocol/maps/entry-table.ts'
+import { encodeBatch, encodeSeal, Log } from '../../protocol/maps/file-format.ts'
 import {
   decodeMapMessage,
   encodeMapMessage,
   type MapMessage,
   type Request,
 } from '../../protocol/maps/maps.ts'
+import { answerOf } from '../../protocol/maps/merkle-sync.ts'
 import { PendingWrites } from '../../protocol/maps/pending-writes.ts'
-import { answerOf } from '../../protocol/maps/pull.ts'
 import { Replica } from '../../protocol/maps/replica.ts'
-import { encodeBatch, encodeSeal, Log } from '../../protocol/maps/storage.ts'
-import { type Checker, Table } from '../../protocol/maps/table.ts'
 import { encodeValue } from '../../protocol/values/values.ts'
 import { sha256 } from '../../src/host/system/hash.ts'
 import { attempt, inputOf, statelessTarget } from './decoders.ts'

@@ -25,7 +25,7 @@ import {
   encodeValue,
 } from '../../protocol/mqtt/payloads.ts'
 import { decodeSiteStatus } from '../../protocol/mqtt/sites.ts'
-import { decodeSleeper, encodeClock, encodeKeptStatus } from '../../protocol/mqtt/sleepers.ts'
+import { decodeSleeper, encodeClock, encodeKeptStatus } from '../../protocol/mqtt/sleeping-nodes.ts'
 import {
   isFilter,
   isResponseTopic,

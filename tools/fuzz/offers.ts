@@ -1,11 +1,11 @@
 /** Signed offers and the values of machines: whatever is accepted can be passed on without a change of what was signed. */
 
 import { toHex, utf8 } from '../../protocol/base/bytes.ts'
-import { VersionCatalog } from '../../protocol/files/editions.ts'
 import { type OfferValue, readOffer, writeOffer } from '../../protocol/files/files.ts'
-import { readMachine } from '../../protocol/files/machines.ts'
+import { readMachine } from '../../protocol/files/machine-status.ts'
 import { PieceSet } from '../../protocol/files/piece-set.ts'
 import { contentOf, readProofs, statementOf, termsOf } from '../../protocol/files/signatures.ts'
+import { VersionCatalog } from '../../protocol/files/version-catalog.ts'
 import { statelessTarget } from './decoders.ts'
 import type { Random } from './random.ts'
 import { expect, type Target } from './trial.ts'

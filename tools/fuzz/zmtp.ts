@@ -3,7 +3,7 @@
  * report the same events. A third one, of the other kind, reads the answers of the first.
  */
 
-import { COMMAND_BYTES_MAX } from '../../protocol/zmtp/frames.ts'
+import { COMMAND_BYTES_MAX } from '../../protocol/zmtp/frame-reader.ts'
 import {
   NullMechanism,
   PING_CONTEXT_BYTES_MAX,

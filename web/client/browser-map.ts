@@ -1,6 +1,6 @@
 // A map in a tab: the methods of `lyre/maps` on top of a local replica, with the validators of the option `keys`.
 
-import { matches } from '../../protocol/base/patterns.ts'
+import { matches } from '../../protocol/base/glob-patterns.ts'
 import { isBytes } from '../../protocol/base/plain-data.ts'
 import { type Subscription, subscription } from '../../src/base/closable.ts'
 import { SerialQueue } from '../../src/base/serial-queue.ts'
@@ -16,10 +16,10 @@ import type {
   SharedMap,
 } from '../../src/libraries/maps/types.ts'
 import { type KeySchemas, KeyValidators } from '../../src/node/values/key-schemas.ts'
-import { READ_ONLY } from '../shared/exchange.ts'
+import { READ_ONLY } from '../shared/tab-protocol.ts'
 import { type BrowserLyre, requestsOf, valueToJson } from './browser-lyre.ts'
 import { HAS_LEFT } from './connection.ts'
-import { MapCopy } from './map-copy.ts'
+import { MapCopy } from './map-replica.ts'
 
 /**
  * A map in a tab. It has no disk, so its writes resolve when a holder (a node that stores the map) has saved them. It closes when the tab

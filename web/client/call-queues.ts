@@ -1,6 +1,6 @@
 // Keeps the calls of a tab in order and within their timeouts, although validators may be asynchronous.
 
-import { onAbort } from '../../src/base/signals.ts'
+import { onAbort } from '../../src/base/abort-signals.ts'
 import { isPromise } from '../../src/base/standard-schema.ts'
 
 /** setTimeout() fires at once for longer delays. */

@@ -3,7 +3,7 @@
 
 import { jsonExcess, measureJson } from '../../protocol/base/json-size.ts'
 import { NetworkError, UsageError } from '../../src/errors.ts'
-import { type ErrorData, errorFromData } from '../shared/data.ts'
+import { type ErrorData, errorFromData } from '../shared/json-encoding.ts'
 import {
   GOODBYE_PATH,
   POST_BYTES_MAX,
@@ -13,11 +13,11 @@ import {
   type TabLine,
   type TabPost,
   TOKEN_HEADER,
-} from '../shared/exchange.ts'
+} from '../shared/tab-protocol.ts'
 import { SILENCE_MS, type StreamMessage } from './event-reader.ts'
-import { listen } from './listen.ts'
+import { listen } from './event-subscription.ts'
 import { ServerClock } from './server-clock.ts'
-import { findToken, ROOT } from './server-link.ts'
+import { findToken, ROOT } from './server-url-and-token.ts'
 
 const COMMANDS_MAX = 100_000
 /** Posts are kept short, because each is also a heartbeat. Browsers send no more than 64 KiB for a tab that closes. */

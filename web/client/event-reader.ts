@@ -6,7 +6,7 @@ import {
   SERVER_HEADER,
   type StreamData,
   TOKEN_HEADER,
-} from '../shared/exchange.ts'
+} from '../shared/tab-protocol.ts'
 
 /** Data of the server, or a notice that the stream has broken. `refusal` is set if another attempt is useless. */
 export type StreamMessage = StreamData | { readonly refusal: string | undefined }

@@ -3,6 +3,12 @@
 import { copyOptions } from '../../src/base/copy-options.ts'
 import { UsageError } from '../../src/errors.ts'
 import type {
+  AllOptions,
+  Remote,
+  RemoteOfAll,
+  UseOptions,
+} from '../../src/libraries/services/client.ts'
+import type {
   CallContext,
   ContextStore,
   ServeOptions,
@@ -13,13 +19,7 @@ import type {
   Service,
   ServiceDefinition,
 } from '../../src/libraries/services/service.ts'
-import type {
-  AllOptions,
-  Remote,
-  RemoteOfAll,
-  UseOptions,
-} from '../../src/libraries/services/use.ts'
-import { READ_ONLY } from '../shared/exchange.ts'
+import { READ_ONLY } from '../shared/tab-protocol.ts'
 import { BrowserLyre, type JoinOptions, warnInTab } from './browser-lyre.ts'
 import { callsOf } from './tab-calls.ts'
 
@@ -28,7 +28,7 @@ export type { PeerValue } from '../../protocol/values/peer-values.ts'
 export { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
 export { MapError, MapTimeoutError } from '../../src/libraries/maps/errors.ts'
 export { CallError } from '../../src/libraries/services/errors.ts'
-export { methodOf } from '../../src/libraries/services/remote.ts'
+export { methodOf } from '../../src/libraries/services/remote-proxy.ts'
 export { defineService, inferService, service } from '../../src/libraries/services/service.ts'
 export { type LyreEvent, text } from '../../src/node/reporting/events.ts'
 export type { BrowserEvents, BrowserLyre, JoinOptions } from './browser-lyre.ts'

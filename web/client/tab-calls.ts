@@ -4,6 +4,7 @@ import type { Peer } from '../../protocol/peers/peer-record.ts'
 import type { CallSite } from '../../src/base/call-site.ts'
 import { closable } from '../../src/base/closable.ts'
 import { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
+import type { UseOptions } from '../../src/libraries/services/client.ts'
 import { CallError, slowValidator, withOrigin } from '../../src/libraries/services/errors.ts'
 import { HandlerStream } from '../../src/libraries/services/handler-stream.ts'
 import {
@@ -15,15 +16,14 @@ import {
   type ServedService,
   within,
 } from '../../src/libraries/services/handlers.ts'
-import { type CallTarget, createRemote } from '../../src/libraries/services/remote.ts'
+import { type CallTarget, createRemote } from '../../src/libraries/services/remote-proxy.ts'
 import type { Serving } from '../../src/libraries/services/serve.ts'
 import { type AnyService, optionsOf, validate } from '../../src/libraries/services/service.ts'
-import type { UseOptions } from '../../src/libraries/services/use.ts'
 import { type BridgedCall, CallBridge, type CallStep } from '../shared/call-bridge.ts'
-import { type ErrorData, errorFromData, errorToData, pack } from '../shared/data.ts'
-import type { TabLine } from '../shared/exchange.ts'
+import { type ErrorData, errorFromData, errorToData, pack } from '../shared/json-encoding.ts'
+import type { TabLine } from '../shared/tab-protocol.ts'
 import { CallQueues, withDeadline } from './call-queues.ts'
-import { MethodLocks } from './method-turns.ts'
+import { MethodLocks } from './method-locks.ts'
 
 /** The calls of each node. */
 export const callsOf = new WeakMap<object, TabCalls>()

@@ -3,8 +3,8 @@
 import type { VNode } from 'preact'
 import { useRef } from 'preact/hooks'
 import type { ChatLine } from './chat-session.ts'
-import { Icon, IconButton, type PaneProps, Scroller } from './parts.tsx'
-import { clockTime, groupsOf, label } from './words.ts'
+import { Icon, IconButton, type PaneProps, Scroller } from './shared-components.tsx'
+import { clockTime, groupsOf, label } from './text-formatting.ts'
 
 const ROOMS_MAX = 100
 

@@ -4,9 +4,9 @@ import { VISITOR_HEADER } from '../../protocol/zre/zre.ts'
 import { text } from '../../src/node/reporting/events.ts'
 import type * as client from '../client/index.ts'
 import type { BrowserLyre, Peer } from '../client/index.ts'
-import { storageKey } from '../client/server-link.ts'
+import { storageKey } from '../client/server-url-and-token.ts'
 import { importScript } from './import-script.ts'
-import { label, plain } from './words.ts'
+import { label, plain } from './text-formatting.ts'
 
 const STORAGE_KEY = storageKey('lyre-chat')
 const LINES_MAX = 300

@@ -3,8 +3,8 @@
 import type { VNode } from 'preact'
 import { useLayoutEffect, useState } from 'preact/hooks'
 import type { ViewEvent } from '../shared/view-model.ts'
-import { IconButton, type PaneProps, Scroller } from './parts.tsx'
-import { clockTime, label, plain, runTime } from './words.ts'
+import { IconButton, type PaneProps, Scroller } from './shared-components.tsx'
+import { clockTime, label, plain, runTime } from './text-formatting.ts'
 
 export function EventsPane({ viewer, viewModel }: PaneProps): VNode {
   const [held, setHeld] = useState<readonly ViewEvent[]>()

@@ -1,6 +1,6 @@
 // Imports a script from the server of the page.
 
-import { ROOT } from '../client/server-link.ts'
+import { ROOT } from '../client/server-url-and-token.ts'
 
 /** Browsers remember that an import has failed, so the next one needs another URL. */
 let failureCount = 0

@@ -1,10 +1,10 @@
 // Starts the page.
 
 import { render } from 'preact'
-import { Address } from './address.ts'
 import { ChatSession } from './chat-session.ts'
 import { Page } from './page.tsx'
-import { Viewer } from './viewer.ts'
+import { Viewer } from './page-state.ts'
+import { Address } from './url-state.ts'
 
 let isDue = false
 const viewer = new Viewer(update)

@@ -3,10 +3,10 @@
 import { Fragment, type VNode } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { membersOf, type ViewNode } from '../shared/view-model.ts'
-import { Departure } from './departure.tsx'
-import { operatorOf } from './operations/operator.ts'
-import { Dot, Icon, IconButton, type PaneProps, Scroller } from './parts.tsx'
-import { CONDITIONS, inOrder, label, plain } from './words.ts'
+import { Departure } from './dead-node-notice.tsx'
+import { operatorOf } from './operations/operations-state.ts'
+import { Dot, Icon, IconButton, type PaneProps, Scroller } from './shared-components.tsx'
+import { CONDITIONS, inOrder, label, plain } from './text-formatting.ts'
 
 /** A longer list gets a search field. */
 const SHORT_LIST = 10

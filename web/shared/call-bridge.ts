@@ -1,11 +1,11 @@
 // Carries calls between a tab and its node. Both ends use this class, because a tab can call and serve.
 
-import { onAbort } from '../../src/base/signals.ts'
+import { onAbort } from '../../src/base/abort-signals.ts'
 import { type Answer, AnswerFiller } from '../../src/libraries/services/answer.ts'
 import { CallError } from '../../src/libraries/services/errors.ts'
 import { HandlerStream } from '../../src/libraries/services/handler-stream.ts'
 import { isStream, leaveStream } from '../../src/libraries/services/handlers.ts'
-import { type ErrorData, errorFromData, errorToData, pack, unpack } from './data.ts'
+import { type ErrorData, errorFromData, errorToData, pack, unpack } from './json-encoding.ts'
 
 /** The flow-control window: how many values of a stream may be unacknowledged. */
 const WINDOW = 16

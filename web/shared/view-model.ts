@@ -1,6 +1,10 @@
 // What the page shows. A real network and a recorded run both answer its queries with a view model.
 
-import type { Moment, MomentKind, NodeCondition } from '../../src/node/status/moments.ts'
+import type {
+  Moment,
+  MomentKind,
+  NodeCondition,
+} from '../../src/node/status/simulation-timeline.ts'
 import type { LinePart, LineQuery, TableChanges, TableCursor } from './values.ts'
 
 /** How many bars a timeline has. */

@@ -1,8 +1,8 @@
 // Gets the lines that a chat has missed in one room from the other members. Spec: earlier.md.
 
 import type { Lyre, Peer } from '../../../src/index.ts'
-import type { AgedLine } from './earlier-messages.ts'
-import type { RoomMemory, StoredLine } from './room-memory.ts'
+import type { AgedLine } from './earlier-lines-codec.ts'
+import type { RoomMemory, StoredLine } from './recent-lines.ts'
 
 /** How long to collect `has` replies before choosing the member with the most lines. A later one is asked only if it has more. */
 const CHOICE_MS = 300

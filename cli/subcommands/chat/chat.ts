@@ -1,16 +1,16 @@
 // `lyre chat`: starts and stops the node and the terminal. conversation.ts handles the messages and commands.
 
 import { createLyre, type Lyre } from '../../../src/index.ts'
-import { serveMetrics } from '../../shared/exporter.ts'
 import { type NodeSettings, nodeOptions } from '../../shared/flags.ts'
-import { describeMissing } from '../../shared/missing.ts'
-import { defaultName, withIdentity } from '../../shared/person.ts'
-import { pause, search } from '../../shared/visit.ts'
+import { describeMissing } from '../../shared/incomplete-results.ts'
+import { serveMetrics } from '../../shared/metrics-server.ts'
+import { pause, search } from '../../shared/subcommand-runner.ts'
+import { defaultName, withIdentity } from '../../shared/user-identity.ts'
 import { isInteractive, Terminal, type TerminalHandlers } from '../../terminal/terminal.ts'
-import { describeOutcome } from './answers.ts'
+import { describeOutcome } from './command-output.ts'
 import { type ChatEvent, Conversation } from './conversation.ts'
-import { unreadCounts } from './deliveries.ts'
-import { History } from './history.ts'
+import { unreadCounts } from './delivery-tracker.ts'
+import { History } from './input-history.ts'
 
 /** After /nick, how long to wait until the new node has found the former peers again. */
 const RETURN_TIMEOUT_MS = 3_000

@@ -9,13 +9,13 @@ import {
   type Peer,
   UsageError,
 } from '../../../src/index.ts'
-import { sorted } from '../../shared/order.ts'
-import { Presence } from '../../shared/presence.ts'
-import { ROOM_LINES_MAX, type RoomSummary, Rooms } from '../../shared/rooms.ts'
-import { isVisitor } from '../../shared/visitors.ts'
-import { EventFormatter, formatTime, pluralize } from '../../shared/words.ts'
-import { sanitize } from '../../terminal/controls.ts'
-import type { Completion } from '../../terminal/editor.ts'
+import { ROOM_LINES_MAX, type RoomSummary, Rooms } from '../../shared/chat-rooms.ts'
+import { EventFormatter, formatTime, pluralize } from '../../shared/event-formatter.ts'
+import { Presence } from '../../shared/peer-presence.ts'
+import { sorted } from '../../shared/sort-order.ts'
+import { isVisitor } from '../../shared/visitor-headers.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
+import type { Completion } from '../../terminal/line-editor.ts'
 import { colourDepth, type Terminal } from '../../terminal/terminal.ts'
 import {
   type ChatContext,
@@ -31,7 +31,7 @@ import {
   describeWho,
   NO_GROUP,
   peopleIn,
-} from './answers.ts'
+} from './command-output.ts'
 import {
   type CommandName,
   completeLine,
@@ -39,17 +39,17 @@ import {
   isIndentedCommand,
   parseCommand,
 } from './commands.ts'
-import { Deliveries } from './deliveries.ts'
+import { Deliveries } from './delivery-tracker.ts'
 import { EarlierLines } from './earlier.ts'
-import type { AgedLine } from './earlier-messages.ts'
-import { isPath, unquote } from './paths.ts'
-import { addresseesOf, findPerson, matchPeople } from './people.ts'
+import type { AgedLine } from './earlier-lines-codec.ts'
+import { addresseesOf, findPerson, matchPeople } from './name-lookup.ts'
 import { isPrivateRoom } from './private-rooms.ts'
 import { ReceivedFiles } from './received-files.ts'
 import { maySpeak } from './rights.ts'
 import { SentFiles } from './sent-files.ts'
 import { ChatStatus } from './status.ts'
 import { Transcript } from './transcript.ts'
+import { isPath, unquote } from './typed-paths.ts'
 import { Whispers } from './whispers.ts'
 
 /** How many lines /history shows by default. */

@@ -1,10 +1,10 @@
 // Earlier lines: a chat remembers what was shouted in its rooms, and passes it on to latecomers over a channel. Spec: earlier.md.
 
 import type { Channel, Lyre, Peer } from '../../../src/index.ts'
-import { beginningOf, shortened } from '../../shared/words.ts'
+import { beginningOf, shortened } from '../../shared/event-formatter.ts'
 import { CatchUp } from './catch-up.ts'
-import { type AgedLine, decodeEarlier, type EarlierMessage } from './earlier-messages.ts'
-import { RoomMemory, type StoredLine } from './room-memory.ts'
+import { type AgedLine, decodeEarlier, type EarlierMessage } from './earlier-lines-codec.ts'
+import { RoomMemory, type StoredLine } from './recent-lines.ts'
 
 const CHANNEL = 'lyre/chat'
 

@@ -2,12 +2,12 @@
 
 import { type Lyre, type Peer, UsageError } from '../../../src/index.ts'
 import type { FetchProgress, Offer } from '../../../src/libraries/files/index.ts'
-import { Recent } from '../../shared/recent.ts'
-import { sanitize } from '../../terminal/controls.ts'
-import { formatSize } from '../../terminal/progress-bar.ts'
-import { describeOmissions, listOf } from '../files/words.ts'
-import { isFileName, isPath, pathOf, splitName } from './paths.ts'
+import { Recent } from '../../shared/bounded-cache.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
+import { formatSize } from '../../terminal/transfer-progress.ts'
+import { describeOmissions, listOf } from '../files/formatting.ts'
 import { OFFERS_MAX, RoomOffers, type RoomOffersOptions } from './room-offers.ts'
+import { isFileName, isPath, pathOf, splitName } from './typed-paths.ts'
 
 /** The interval between progress reports during a long transfer. */
 const PROGRESS_MS = 10_000

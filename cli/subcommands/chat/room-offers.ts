@@ -8,11 +8,11 @@ import {
   offers,
   privateOffers,
 } from '../../../src/libraries/files/index.ts'
-import { describeMissing } from '../../shared/missing.ts'
-import { sortedOffers } from '../../shared/order.ts'
-import { Recent } from '../../shared/recent.ts'
-import { sanitize } from '../../terminal/controls.ts'
-import { formatSize } from '../../terminal/progress-bar.ts'
+import { Recent } from '../../shared/bounded-cache.ts'
+import { describeMissing } from '../../shared/incomplete-results.ts'
+import { sortedOffers } from '../../shared/sort-order.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
+import { formatSize } from '../../terminal/transfer-progress.ts'
 
 /** How many offers of a room are kept. */
 export const OFFERS_MAX = 256

@@ -4,11 +4,11 @@ import { basename } from 'node:path'
 import type { Lyre, Peer } from '../../../src/index.ts'
 import { publish, type Share } from '../../../src/libraries/files/index.ts'
 import { expandWildcards } from '../../shared/wildcards.ts'
-import { sanitize } from '../../terminal/controls.ts'
-import { formatSize } from '../../terminal/progress-bar.ts'
-import { describeOmissions } from '../files/words.ts'
-import { pathOf, unquote } from './paths.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
+import { formatSize } from '../../terminal/transfer-progress.ts'
+import { describeOmissions } from '../files/formatting.ts'
 import { offerLine } from './room-offers.ts'
+import { pathOf, unquote } from './typed-paths.ts'
 
 /** Each offer takes one of the node's live values, which have a limit. */
 const OFFERS_MAX = 64

@@ -2,12 +2,7 @@
 
 import { type Channel, type Lyre, type Peer, UsageError } from '../../../src/index.ts'
 import { maySpeak } from './rights.ts'
-import {
-  decodeStatus,
-  STATUS_LENGTH_MAX,
-  type StatusMessage,
-  type Topic,
-} from './status-messages.ts'
+import { decodeStatus, STATUS_LENGTH_MAX, type StatusMessage, type Topic } from './status-codec.ts'
 
 const CHANNEL = 'lyre/chat/status'
 

@@ -3,9 +3,9 @@
 import { closeSync, openSync, statSync, writeSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { UsageError } from '../../../src/index.ts'
-import { formatTime } from '../../shared/words.ts'
-import { withoutStyles } from '../../terminal/columns.ts'
-import { visible } from '../../terminal/controls.ts'
+import { formatTime } from '../../shared/event-formatter.ts'
+import { visible } from '../../terminal/control-characters.ts'
+import { withoutStyles } from '../../terminal/text-width.ts'
 
 /** Limits what peers can write to the disk. */
 export const TRANSCRIPT_BYTES_MAX = 100_000_000

@@ -1,10 +1,10 @@
 // Lines for one person: /whisper, /reply, and the private rooms of /query. On the wire they are all plain whispers.
 
 import type { Peer } from '../../../src/index.ts'
-import { sanitize } from '../../terminal/controls.ts'
-import { type ChatContext, describeAway } from './answers.ts'
-import type { Deliveries } from './deliveries.ts'
-import { findPerson } from './people.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
+import { type ChatContext, describeAway } from './command-output.ts'
+import type { Deliveries } from './delivery-tracker.ts'
+import { findPerson } from './name-lookup.ts'
 import { privateRoom } from './private-rooms.ts'
 
 /** The dependencies of Whispers. */

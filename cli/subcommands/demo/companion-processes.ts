@@ -2,7 +2,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { text } from '../../../src/index.ts'
-import { sanitize } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
 import { COMPANIONS } from './companion.ts'
 
 /** Time for a companion to leave by itself. */

@@ -3,8 +3,8 @@
 
 import { createLyre, type Lyre, type Peer, text } from '../../../src/index.ts'
 import { type NodeSettings, nodeOptions, withName, withNetwork } from '../../shared/flags.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
 
 /** The group of the demonstration. */
 export const DEMO_GROUP = 'CHAT'

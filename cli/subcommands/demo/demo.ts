@@ -3,7 +3,7 @@
 
 import { createSocket } from 'node:dgram'
 import { createLyre } from '../../../src/index.ts'
-import { parsePort } from '../../../src/node/text-options.ts'
+import { parsePort } from '../../../src/node/flag-options.ts'
 import {
   type NodeSettings,
   nodeOptions,
@@ -11,9 +11,9 @@ import {
   withJson,
   withName,
 } from '../../shared/flags.ts'
-import { withIdentity } from '../../shared/person.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
+import { withIdentity } from '../../shared/user-identity.ts'
 import { isInteractive } from '../../terminal/terminal.ts'
 import { runChat } from '../chat/chat.ts'
 import { DEMO_GROUP } from './companion.ts'

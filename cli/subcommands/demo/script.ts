@@ -4,7 +4,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { eventToJson, formatLine, type JsonLine } from '../../../json/json.ts'
 import { type Lyre, type LyreEvent, type OverrunEvent, text } from '../../../src/index.ts'
-import { EventFormatter, hintsOf } from '../../shared/words.ts'
+import { EventFormatter, hintsOf } from '../../shared/event-formatter.ts'
 import { Output } from '../../terminal/output.ts'
 import { colourDepth } from '../../terminal/terminal.ts'
 import { COMPANIONS, DEMO_GROUP } from './companion.ts'

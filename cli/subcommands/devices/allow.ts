@@ -2,12 +2,12 @@
 
 import { existsSync } from 'node:fs'
 import type { DeviceListing, Right } from '../../../src/libraries/devices/index.ts'
-import { splitList } from '../../../src/node/text-options.ts'
+import { splitList } from '../../../src/node/flag-options.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
 import { type DecisionSettings, reviewAfterChange, withDecision } from '../map/stranded.ts'
-import { report, visitDevices } from './change.ts'
 import { type ListSettings, withList } from './flags.ts'
+import { report, visitDevices } from './list-change.ts'
 
 /** The flags of `lyre allow`. */
 interface AllowSettings extends ListSettings, DecisionSettings {

@@ -9,14 +9,13 @@ import {
   type Spread,
 } from '../../../src/libraries/devices/index.ts'
 import { integer, ownCommand, parsePath, parseText, withJson } from '../../shared/flags.ts'
+import { keyFileOf } from '../../shared/key-advice.ts'
 import { KEY_FLAG, withKeyFile } from '../../shared/key-flags.ts'
-import { keyFileOf } from '../../shared/key-use.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
-import { perform } from '../../shared/visit.ts'
+import { perform } from '../../shared/subcommand-runner.ts'
 import { tableOf } from '../../terminal/table.ts'
 import { type DecisionSettings, reviewAfterChange, withDecision } from '../map/stranded.ts'
-import { report, visitDevices } from './change.ts'
 import { declareEnforce } from './enforce.ts'
 import {
   type DescriptionSettings,
@@ -26,6 +25,7 @@ import {
   withDeviceKey,
   withList,
 } from './flags.ts'
+import { report, visitDevices } from './list-change.ts'
 import { declareRecover } from './recover.ts'
 
 /** The flags of the subcommands that only write files. */

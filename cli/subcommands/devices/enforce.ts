@@ -1,12 +1,12 @@
 // `lyre devices enforce`: lists what would break, and then turns on enforcement of the rules.
 
 import type { PeerStatus } from '../../../src/index.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
-import type { Questions } from '../../terminal/questions.ts'
+import type { Questions } from '../../terminal/prompts.ts'
 import { type DecisionSettings, reviewMaps, withDecision, withQuestions } from '../map/stranded.ts'
-import { type ListVisit, report, visitDevices } from './change.ts'
 import { type ListSettings, withList } from './flags.ts'
+import { type ListVisit, report, visitDevices } from './list-change.ts'
 
 interface EnforceSettings extends ListSettings, DecisionSettings {
   readonly force?: true

@@ -7,7 +7,7 @@ import {
   acceptInvitation,
   admitInvited,
 } from '../../../src/libraries/devices/index.ts'
-import type { VisitHooks } from '../../shared/visit.ts'
+import type { VisitHooks } from '../../shared/subcommand-runner.ts'
 import { machineName } from './flags.ts'
 
 /** Such as `pi-1 (door, light)`. */

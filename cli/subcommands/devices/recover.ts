@@ -6,17 +6,17 @@ import {
   openRecovery,
   type Recovery,
 } from '../../../src/libraries/devices/index.ts'
-import { splitList } from '../../../src/node/text-options.ts'
+import { splitList } from '../../../src/node/flag-options.ts'
 import { nodeOptions, ownCommand, parseText } from '../../shared/flags.ts'
-import { keyFileOf } from '../../shared/key-use.ts'
+import { keyFileOf } from '../../shared/key-advice.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
 import { commaSeparated, type Subcommand } from '../../shared/subcommand.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
-import { perform, type VisitHooks } from '../../shared/visit.ts'
-import { asVisitor } from '../../shared/visitors.ts'
-import { Questions } from '../../terminal/questions.ts'
+import { perform, type VisitHooks } from '../../shared/subcommand-runner.ts'
+import { asVisitor } from '../../shared/visitor-headers.ts'
+import { Questions } from '../../terminal/prompts.ts'
 import { type DecisionSettings, reviewMaps, withDecision } from '../map/stranded.ts'
-import { report, visitDevices } from './change.ts'
 import { type ListSettings, machineName, withList } from './flags.ts'
+import { report, visitDevices } from './list-change.ts'
 
 interface RecoverSettings extends ListSettings, DecisionSettings {
   readonly without?: readonly string[]

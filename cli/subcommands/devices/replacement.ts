@@ -1,9 +1,9 @@
 // Finishes the replacement of a device after its pairing.
 
-import type { ProcessIo } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
 import { reviewMaps } from '../map/stranded.ts'
-import { report, visitDevices } from './change.ts'
 import type { ListSettings } from './flags.ts'
+import { report, visitDevices } from './list-change.ts'
 
 /** Spreads the revocation of the old key, and signs its entries in maps again. @returns the exit code. */
 export function finishReplacement(

@@ -1,10 +1,10 @@
 // `lyre revoke`: locks a device out.
 
+import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
 import { type DecisionSettings, reviewAfterChange, withDecision } from '../map/stranded.ts'
-import { report, visitDevices } from './change.ts'
 import { type ListSettings, withList } from './flags.ts'
+import { report, visitDevices } from './list-change.ts'
 
 /** Adds the flags of `lyre revoke`, and what it does. */
 export function declare(subcommand: Subcommand): void {

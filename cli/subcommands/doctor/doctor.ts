@@ -18,17 +18,23 @@ import {
   withNetwork,
   withWait,
 } from '../../shared/flags.ts'
-import { sealingCall } from '../../shared/key-use.ts'
+import { sealingCall } from '../../shared/key-advice.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
-import { type Visit, visit } from '../../shared/visit.ts'
-import { asVisitor } from '../../shared/visitors.ts'
-import { sanitize, styled } from '../../terminal/controls.ts'
+import { type Visit, visit } from '../../shared/subcommand-runner.ts'
+import { asVisitor } from '../../shared/visitor-headers.ts'
+import { sanitize, styled } from '../../terminal/control-characters.ts'
 import { fill } from '../../terminal/table.ts'
 import { colourDepth } from '../../terminal/terminal.ts'
-import { type Diagnosis, type Examined, examine, type StartFailure } from './examination.ts'
+import { type Diagnosis, type Examined, examine, type StartFailure } from './diagnosis.ts'
 import { withIdentity } from './identity.ts'
-import { gatherFacts, hasInterface, type Machine, portOwnerOf, systemMachine } from './machine.ts'
+import {
+  gatherFacts,
+  hasInterface,
+  type Machine,
+  portOwnerOf,
+  systemMachine,
+} from './machine-facts.ts'
 
 /** The flags of `lyre doctor`. */
 type DoctorSettings = NodeSettings & WaitSettings

@@ -3,7 +3,7 @@
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import type { Evidence } from '../../../src/index.ts'
-import type { Machine } from './machine.ts'
+import type { Machine } from './machine-facts.ts'
 
 /** Adds the identity of the state folder to the evidence, unless the only peer with that identity runs on this machine. */
 export function withIdentity(

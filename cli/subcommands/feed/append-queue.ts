@@ -3,8 +3,8 @@
 
 import { createHash } from 'node:crypto'
 import { formatDuration } from '../../shared/flags.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
-import { pause, type Visit } from '../../shared/visit.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
+import { pause, type Visit } from '../../shared/subcommand-runner.ts'
 import { type FeedSettings, isFolderInUse, visitFeeds } from './settings.ts'
 
 /** How long another process may hold the folder, in addition to the time for which it waits for readers. */

@@ -14,11 +14,11 @@ import {
   withName,
   withNetwork,
 } from '../../shared/flags.ts'
-import { completenessOf } from '../../shared/missing.ts'
+import { completenessOf } from '../../shared/incomplete-results.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
-import { type Visit, visit } from '../../shared/visit.ts'
-import { sanitize } from '../../terminal/controls.ts'
+import { type Visit, visit } from '../../shared/subcommand-runner.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
 import { isFolderInUse, isForbidden } from './settings.ts'
 
 /** The flags of `lyre feed forget`. */

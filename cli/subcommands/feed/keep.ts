@@ -2,10 +2,10 @@
 
 import { once } from 'node:events'
 import { openFeed } from '../../../src/libraries/feeds/index.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
-import { sanitize } from '../../terminal/controls.ts'
-import { formatSize } from '../../terminal/progress-bar.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
+import { formatSize } from '../../terminal/transfer-progress.ts'
 import { type FeedSettings, feedOptions, visitFeeds, withStore } from './settings.ts'
 
 /** Adds the flags of `lyre feed keep`, and what it does. */

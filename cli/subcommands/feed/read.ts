@@ -5,10 +5,10 @@ import { valueToJson } from '../../../json/data.ts'
 import { formatLine } from '../../../json/json.ts'
 import { type FeedEntry, type FeedGap, openFeed } from '../../../src/libraries/feeds/index.ts'
 import { integer } from '../../shared/flags.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
-import { sanitize } from '../../terminal/controls.ts'
-import { claimPosition } from './owner.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
+import { claimPosition } from './position-owner.ts'
 import {
   type FeedSettings,
   feedOptions,

@@ -13,11 +13,11 @@ import {
   withName,
   withNetwork,
 } from '../../shared/flags.ts'
-import { defaultName } from '../../shared/person.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
 import { SharedFlag } from '../../shared/subcommand.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
-import { type Visit, visit } from '../../shared/visit.ts'
-import { sanitize } from '../../terminal/controls.ts'
+import { type Visit, visit } from '../../shared/subcommand-runner.ts'
+import { defaultName } from '../../shared/user-identity.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
 import { parseSize } from '../log/settings.ts'
 
 /** The flags of the subcommands that open a feed. */

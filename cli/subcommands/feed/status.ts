@@ -9,8 +9,7 @@ import {
   withName,
   withNetwork,
 } from '../../shared/flags.ts'
-import { completenessOf } from '../../shared/missing.ts'
-import { comparePeers, compareTexts, sorted } from '../../shared/order.ts'
+import { completenessOf } from '../../shared/incomplete-results.ts'
 import {
   isChosen,
   isNameChosen,
@@ -18,12 +17,13 @@ import {
   reportEmpty,
   withPeerFilter,
 } from '../../shared/peer-flags.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
+import { comparePeers, compareTexts, sorted } from '../../shared/sort-order.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
-import { visit } from '../../shared/visit.ts'
-import { sanitize } from '../../terminal/controls.ts'
-import { formatSize } from '../../terminal/progress-bar.ts'
+import { visit } from '../../shared/subcommand-runner.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
 import { tableOf } from '../../terminal/table.ts'
+import { formatSize } from '../../terminal/transfer-progress.ts'
 
 /** The flags of `lyre feed status`. */
 type StatusSettings = NodeSettings & PeerFilterSettings & MinimumWaitSettings

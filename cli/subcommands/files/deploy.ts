@@ -13,13 +13,13 @@ import {
   withName,
   withNetwork,
 } from '../../shared/flags.ts'
-import { defaultName } from '../../shared/person.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
 import { commaSeparated, type Subcommand } from '../../shared/subcommand.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
-import { visit } from '../../shared/visit.ts'
-import { PUBLISHER_HEADERS } from '../../shared/visitors.ts'
-import { sanitize } from '../../terminal/controls.ts'
-import { showReading } from './reading.ts'
+import { visit } from '../../shared/subcommand-runner.ts'
+import { defaultName } from '../../shared/user-identity.ts'
+import { PUBLISHER_HEADERS } from '../../shared/visitor-headers.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
+import { showReading } from './read-progress.ts'
 import { RolloutReport } from './rollout-report.ts'
 
 const BATCH_MAX = 64

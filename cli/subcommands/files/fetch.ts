@@ -3,6 +3,7 @@
 import { InvalidArgumentError } from 'commander'
 import { type Peer, UsageError } from '../../../src/index.ts'
 import { findOffers, type Offer, offers } from '../../../src/libraries/files/index.ts'
+import { pluralize } from '../../shared/event-formatter.ts'
 import {
   parsePath,
   parseText,
@@ -13,19 +14,18 @@ import {
   withNetwork,
   withWait,
 } from '../../shared/flags.ts'
-import { describeMissing } from '../../shared/missing.ts'
-import { sortedOffers } from '../../shared/order.ts'
+import { describeMissing } from '../../shared/incomplete-results.ts'
 import { findName, withPeer } from '../../shared/peer-flags.ts'
-import { defaultName } from '../../shared/person.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
+import { sortedOffers } from '../../shared/sort-order.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
-import { type Visit, visit } from '../../shared/visit.ts'
-import { pluralize } from '../../shared/words.ts'
-import { sanitize } from '../../terminal/controls.ts'
-import { formatSize } from '../../terminal/progress-bar.ts'
+import { type Visit, visit } from '../../shared/subcommand-runner.ts'
+import { defaultName } from '../../shared/user-identity.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
+import { formatSize } from '../../terminal/transfer-progress.ts'
 import { parseSize } from '../log/settings.ts'
-import { AtomicUpdates } from './atomic.ts'
-import { Fetches, type FetchSettings } from './fetches.ts'
+import { AtomicUpdates } from './atomic-updates.ts'
+import { Fetches, type FetchSettings } from './fetch-progress.ts'
 
 const WAIT_MS = 10_000
 const POLL_MS = 50

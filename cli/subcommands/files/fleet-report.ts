@@ -2,12 +2,12 @@
 
 import type { JsonLine } from '../../../json/json.ts'
 import type { FleetFailure, FleetMember, Share } from '../../../src/libraries/files/index.ts'
-import type { Visit } from '../../shared/visit.ts'
-import { pluralize } from '../../shared/words.ts'
-import { sanitize } from '../../terminal/controls.ts'
-import { formatSize, ProgressBar } from '../../terminal/progress-bar.ts'
-import type { GoalStatus } from './goal.ts'
-import { describeOmissions, shortOf, tableOfMachines } from './words.ts'
+import { pluralize } from '../../shared/event-formatter.ts'
+import type { Visit } from '../../shared/subcommand-runner.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
+import { formatSize, ProgressBar } from '../../terminal/transfer-progress.ts'
+import { describeOmissions, shortOf, tableOfMachines } from './formatting.ts'
+import type { GoalStatus } from './share-exit-condition.ts'
 
 /** Prints each change once. */
 export class FleetReport {

@@ -2,12 +2,12 @@
 
 import type { JsonLine } from '../../../json/json.ts'
 import type { Rollout, RolloutMachine } from '../../../src/libraries/files/index.ts'
-import type { Visit } from '../../shared/visit.ts'
-import { pluralize } from '../../shared/words.ts'
-import { sanitize } from '../../terminal/controls.ts'
-import { formatSize, ProgressBar } from '../../terminal/progress-bar.ts'
+import { pluralize } from '../../shared/event-formatter.ts'
+import type { Visit } from '../../shared/subcommand-runner.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
+import { formatSize, ProgressBar } from '../../terminal/transfer-progress.ts'
+import { listOf, shortOf, tableOfMachines } from './formatting.ts'
 import { VolatileMachines } from './volatile-machines.ts'
-import { listOf, shortOf, tableOfMachines } from './words.ts'
 
 /** Prints each change once. */
 export class RolloutReport {

@@ -2,6 +2,7 @@
 
 import { UsageError } from '../../../src/index.ts'
 import { type FleetMember, publish, type Share } from '../../../src/libraries/files/index.ts'
+import { pluralize } from '../../shared/event-formatter.ts'
 import {
   formatDuration,
   integer,
@@ -14,19 +15,18 @@ import {
   withName,
   withNetwork,
 } from '../../shared/flags.ts'
-import { comparePeers } from '../../shared/order.ts'
-import { defaultName } from '../../shared/person.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
+import { comparePeers } from '../../shared/sort-order.ts'
 import { commaSeparated, type Subcommand } from '../../shared/subcommand.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
-import { type Visit, visit } from '../../shared/visit.ts'
-import { PUBLISHER_HEADERS } from '../../shared/visitors.ts'
+import { type Visit, visit } from '../../shared/subcommand-runner.ts'
+import { defaultName } from '../../shared/user-identity.ts'
+import { PUBLISHER_HEADERS } from '../../shared/visitor-headers.ts'
 import { expandWildcards } from '../../shared/wildcards.ts'
-import { pluralize } from '../../shared/words.ts'
-import { sanitize } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
 import { FleetReport } from './fleet-report.ts'
-import { type Goal, goalStatusOf } from './goal.ts'
-import { showReading } from './reading.ts'
-import { listOf } from './words.ts'
+import { listOf } from './formatting.ts'
+import { showReading } from './read-progress.ts'
+import { type Goal, goalStatusOf } from './share-exit-condition.ts'
 
 const NAME = `${USER_NAME}; a new version needs the same one`
 /** How often the command polls for a new version. */

@@ -2,9 +2,9 @@
 
 import { readFileSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
-import { shellWord } from './machine/units.ts'
-import { ownFiles } from './own-files.ts'
-import { PREFIX } from './serve.ts'
+import { ownFiles } from './lyre-package-files.ts'
+import { shellWord } from './machine/systemd-units.ts'
+import { PREFIX } from './remote-installer.ts'
 
 /** sudo writes this line to standard error each time that it waits for a password. */
 export const PASSWORD_PROMPT = `${PREFIX}password`

@@ -2,10 +2,10 @@
 
 import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
-import type { ProcessIo } from '../../shared/surroundings.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
 import { bootstrapOf, PASSWORD_PROMPT } from './bootstrap.ts'
 import type { Installer } from './machine/installer.ts'
-import { PREFIX, type Reply, type Request } from './serve.ts'
+import { PREFIX, type Reply, type Request } from './remote-installer.ts'
 
 /** The methods of an installer, here or on another machine. */
 export type Target = Pick<Installer, keyof Installer>

@@ -1,7 +1,7 @@
 // The environment of the command of `lyre leader run`.
 
-import type { Environment } from '../../../src/node/text-options.ts'
-import { childVariablesOf } from '../../shared/child-variables.ts'
+import type { Environment } from '../../../src/node/flag-options.ts'
+import { childVariablesOf } from '../../shared/child-environment.ts'
 
 /** @param leader `state` is the folder as it was typed. */
 export function environmentOf(

@@ -2,12 +2,12 @@
 
 import { findRoles, type RoleStatus } from '../../../src/libraries/leaders/index.ts'
 import type { MinimumWaitSettings, NodeSettings } from '../../shared/flags.ts'
-import { completenessOf } from '../../shared/missing.ts'
-import { compareTexts, sorted } from '../../shared/order.ts'
+import { completenessOf } from '../../shared/incomplete-results.ts'
 import { isNameChosen, type PeerFilterSettings, reportEmpty } from '../../shared/peer-flags.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
-import { visit } from '../../shared/visit.ts'
-import { sanitize } from '../../terminal/controls.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
+import { compareTexts, sorted } from '../../shared/sort-order.ts'
+import { visit } from '../../shared/subcommand-runner.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
 import { tableOf } from '../../terminal/table.ts'
 
 /** The flags of `lyre leader list`. */

@@ -12,8 +12,8 @@ import {
 } from '../../shared/flags.ts'
 import { withPeerFilter } from '../../shared/peer-flags.ts'
 import { commaSeparated, SharedFlag, type Subcommand } from '../../shared/subcommand.ts'
+import { castVotes } from './election.ts'
 import { listLeaders } from './list.ts'
-import { castVotes } from './role.ts'
 import { runWhileLeader } from './run.ts'
 import { sweep, watch } from './watchdog.ts'
 

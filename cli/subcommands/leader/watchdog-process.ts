@@ -5,7 +5,8 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { isatty } from 'node:tty'
 import type { Lyre } from '../../../src/index.ts'
 import type { Leadership } from '../../../src/libraries/leaders/index.ts'
-import { ProcessTree } from './family.ts'
+import { HAS_GROUPS } from './process-group.ts'
+import { ProcessTree } from './process-tree.ts'
 import {
   type Allowance,
   type Ending,
@@ -15,8 +16,7 @@ import {
   type WatchdogReport,
   type WatchdogRequest,
   type WriteFailure,
-} from './orders.ts'
-import { HAS_GROUPS } from './process-group.ts'
+} from './watchdog-messages.ts'
 
 /** The watchdog of one `lyre leader run`. Call close() at the end. */
 export class WatchdogProcess {

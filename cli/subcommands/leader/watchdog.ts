@@ -6,8 +6,10 @@ import { once } from 'node:events'
 import { constants } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { UsageError } from '../../../src/index.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
-import { isMarker, ProcessTree } from './family.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
+import { writeInBackground } from './output-relay.ts'
+import { HAS_GROUPS } from './process-group.ts'
+import { isMarker, ProcessTree } from './process-tree.ts'
 import {
   type Allowance,
   type Ending,
@@ -16,9 +18,7 @@ import {
   POLL_MS,
   type WatchdogReport,
   type WatchdogRequest,
-} from './orders.ts'
-import { HAS_GROUPS } from './process-group.ts'
-import { writeInBackground } from './relay.ts'
+} from './watchdog-messages.ts'
 
 /** The longest time between SIGTERM and SIGKILL. `lyre` itself exits 5 s after a signal. */
 const GRACE_MS = 3_000

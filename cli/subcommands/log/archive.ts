@@ -17,8 +17,8 @@ import {
 import { dirname, join } from 'node:path'
 import { parseSavedObject } from '../../../json/saved-json.ts'
 import { type LogLine, UsageError } from '../../../src/index.ts'
-import { Outages, type StoreCounts, type StoreHandlers } from './outages.ts'
-import { syncName } from './syncing.ts'
+import { syncName } from './fsync.ts'
+import { Outages, type StoreCounts, type StoreHandlers } from './write-failures.ts'
 
 /** A path as bytes if it is not UTF-8. */
 export type FilePath = string | Buffer

@@ -17,7 +17,7 @@ import { join } from 'node:path'
 import { pathToFileURL, type URL } from 'node:url'
 import { parseSavedObject } from '../../../json/saved-json.ts'
 import { type LogLine, UsageError } from '../../../src/index.ts'
-import { Recent } from '../../shared/recent.ts'
+import { Recent } from '../../shared/bounded-cache.ts'
 import { type FilePath, isLine, LINE_BYTES_MAX } from './archive.ts'
 import { COLUMNS, SCHEMA, UPGRADE } from './schema.ts'
 

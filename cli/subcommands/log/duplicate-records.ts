@@ -1,8 +1,8 @@
 // Recognizes the lines that nodes send again after saving has failed, and counts each record once.
 
 import type { LogLine } from '../../../src/index.ts'
-import { Recent } from '../../shared/recent.ts'
-import { type Range, Ranges } from './ranges.ts'
+import { Recent } from '../../shared/bounded-cache.ts'
+import { type Range, Ranges } from './range-set.ts'
 
 /** How many record streams (one per node run and log level), and how many nodes, are remembered. */
 const TRACKS_MAX = 4_096

@@ -12,12 +12,12 @@ import {
 } from 'node:fs'
 import { dirname } from 'node:path'
 import type { LogLine } from '../../../src/index.ts'
-import type { Network } from '../../shared/surroundings.ts'
+import type { Network } from '../../shared/process-io.ts'
 import { findFile, makeFolder } from './archive.ts'
 import { Backlog } from './backlog.ts'
 import { BUSY_TIMEOUT_MS, isLocked, LogDatabase } from './database.ts'
-import { Outages, type StoreCounts, type StoreHandlers } from './outages.ts'
-import { syncFile, syncName } from './syncing.ts'
+import { syncFile, syncName } from './fsync.ts'
+import { Outages, type StoreCounts, type StoreHandlers } from './write-failures.ts'
 
 /** The clock of the stores. */
 export type Timers = Pick<Network, 'now' | 'schedule'>

@@ -2,6 +2,7 @@
 
 import { heapBytesOf } from '../../../json/saved-json.ts'
 import type { Collector, LoggingNodeDiagnostics, LogLine } from '../../../src/index.ts'
+import { warningLines } from '../../shared/event-formatter.ts'
 import {
   formatDuration,
   type NodeSettings,
@@ -11,21 +12,22 @@ import {
   withName,
   withNetwork,
 } from '../../shared/flags.ts'
-import { compareTexts, sorted } from '../../shared/order.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
+import { compareTexts, sorted } from '../../shared/sort-order.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
 import {
   OWN_WARNINGS,
   perform,
   REAL_NETWORK,
   showOwnWarnings,
   type VisitHooks,
-} from '../../shared/visit.ts'
-import { warningLines } from '../../shared/words.ts'
-import { sanitize } from '../../terminal/controls.ts'
+} from '../../shared/subcommand-runner.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
 import { tableOf } from '../../terminal/table.ts'
 import { ROTATION } from './archive.ts'
 import { DuplicateDetector } from './duplicate-records.ts'
+import { clockOf, LogFormatter } from './log-formatter.ts'
+import { ALONE_MS, explainSilence } from './no-records-hint.ts'
 import { importLogs, query } from './query.ts'
 import {
   filterOf,
@@ -37,10 +39,8 @@ import {
   withTimes,
   withTopics,
 } from './settings.ts'
-import { ALONE_MS, explainSilence } from './silence.ts'
 import { stats } from './stats.ts'
 import { type StoreSettings, Stores } from './stores.ts'
-import { clockOf, LogFormatter } from './words.ts'
 
 /** The flags of `lyre log`. */
 interface LogSettings extends NodeSettings, LogFilter, StoreSettings {

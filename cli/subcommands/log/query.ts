@@ -1,14 +1,14 @@
 // `lyre log query` shows saved logs, and `lyre log import` copies them into a database.
 
 import { UsageError } from '../../../src/index.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
-import { perform } from '../../shared/visit.ts'
-import { Bar } from '../../terminal/bar.ts'
-import { ClockMismatches } from './clock-doubts.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
+import { perform } from '../../shared/subcommand-runner.ts'
+import { Bar } from '../../terminal/progress-line.ts'
+import { ClockMismatches } from './clock-mismatches.ts'
 import { LogDatabase } from './database.ts'
-import { readHistory, trackFailures } from './history.ts'
+import { readHistory, trackFailures } from './history-reader.ts'
+import { LogFormatter } from './log-formatter.ts'
 import { filterOf, type LogFilter } from './settings.ts'
-import { LogFormatter } from './words.ts'
 
 /** The flags of `lyre log query`. */
 interface QuerySettings extends LogFilter {

@@ -1,7 +1,7 @@
 // The flags that the subcommands of `lyre log` share, and the records that they choose.
 
 import { type Command, InvalidArgumentError } from 'commander'
-import { uncoloured } from '../../../json/uncoloured.ts'
+import { uncoloured } from '../../../json/strip-ansi.ts'
 import {
   LOG_EVENTS,
   LOG_LEVELS,

@@ -2,19 +2,19 @@
 // times.
 
 import { type LogFields, type LogLine, UsageError } from '../../../src/index.ts'
-import { compareTexts } from '../../shared/order.ts'
-import { dropOldest, Recent } from '../../shared/recent.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
-import { perform } from '../../shared/visit.ts'
-import { formatTime } from '../../shared/words.ts'
-import { Bar } from '../../terminal/bar.ts'
-import { sanitize } from '../../terminal/controls.ts'
+import { dropOldest, Recent } from '../../shared/bounded-cache.ts'
+import { formatTime } from '../../shared/event-formatter.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
+import { compareTexts } from '../../shared/sort-order.ts'
+import { perform } from '../../shared/subcommand-runner.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
+import { Bar } from '../../terminal/progress-line.ts'
 import { tableOf } from '../../terminal/table.ts'
-import { ClockMismatches } from './clock-doubts.ts'
-import { readHistory, trackFailures } from './history.ts'
-import { stableIdOf } from './runs.ts'
+import { ClockMismatches } from './clock-mismatches.ts'
+import { readHistory, trackFailures } from './history-reader.ts'
+import { clockOf, durationOf, idOf } from './log-formatter.ts'
+import { stableIdOf } from './restart-detection.ts'
 import { filterOf, type LogFilter } from './settings.ts'
-import { clockOf, durationOf, idOf } from './words.ts'
 
 type RecordLine = Extract<LogLine, { event: 'record' }>
 

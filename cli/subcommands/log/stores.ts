@@ -2,10 +2,10 @@
 // While no store is complete, nodes keep their records, and send them again later.
 
 import type { Collector, LogLine } from '../../../src/index.ts'
-import type { VisitHooks } from '../../shared/visit.ts'
+import type { VisitHooks } from '../../shared/subcommand-runner.ts'
 import { Archive, ROTATION } from './archive.ts'
 import { LiveDatabase, type Timers } from './live-database.ts'
-import type { StoreCounts, StoreHandlers } from './outages.ts'
+import type { StoreCounts, StoreHandlers } from './write-failures.ts'
 
 /** The flags that choose the stores. */
 export interface StoreSettings {

@@ -2,14 +2,14 @@
 
 import { conflictToJson, entryToJson, followMap, strandedOf } from '../../../json/maps.ts'
 import type { SharedMap } from '../../../src/libraries/maps/index.ts'
+import { listNames, pluralize, showValue } from '../../shared/event-formatter.ts'
 import { parseText } from '../../shared/flags.ts'
-import { completenessOf } from '../../shared/missing.ts'
+import { completenessOf } from '../../shared/incomplete-results.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
 import { createFlag, type Subcommand } from '../../shared/subcommand.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
-import type { Visit } from '../../shared/visit.ts'
-import { listNames, pluralize, showValue } from '../../shared/words.ts'
-import { sanitize } from '../../terminal/controls.ts'
-import { tableOfEntries } from './entries.ts'
+import type { Visit } from '../../shared/subcommand-runner.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
+import { tableOfEntries } from './entry-table.ts'
 import {
   PREFIX,
   reachMap,

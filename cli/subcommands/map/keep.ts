@@ -3,6 +3,7 @@
 import { once } from 'node:events'
 import { UsageError } from '../../../src/index.ts'
 import { openMap } from '../../../src/libraries/maps/index.ts'
+import { listNames, pluralize } from '../../shared/event-formatter.ts'
 import {
   type NodeSettings,
   parseText,
@@ -12,11 +13,10 @@ import {
   withName,
   withNetwork,
 } from '../../shared/flags.ts'
-import { defaultName } from '../../shared/person.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
 import { repeated, type Subcommand } from '../../shared/subcommand.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
-import { listNames, pluralize } from '../../shared/words.ts'
-import { sanitize } from '../../terminal/controls.ts'
+import { defaultName } from '../../shared/user-identity.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
 import { visitMaps } from './shared.ts'
 
 /** Adds the flags of `lyre map keep`, and what it does. */

@@ -1,6 +1,7 @@
 // `lyre map list`: lists the maps that peers have open.
 
 import { findMaps } from '../../../src/libraries/maps/index.ts'
+import { listNames } from '../../shared/event-formatter.ts'
 import {
   type MinimumWaitSettings,
   type NodeSettings,
@@ -9,12 +10,11 @@ import {
   withName,
   withNetwork,
 } from '../../shared/flags.ts'
-import { completenessOf } from '../../shared/missing.ts'
+import { completenessOf } from '../../shared/incomplete-results.ts'
 import { reportEmpty } from '../../shared/peer-flags.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
-import { listNames } from '../../shared/words.ts'
-import { sanitize } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
 import { tableOf } from '../../terminal/table.ts'
 import { PREFIX, visitMaps, withoutState } from './shared.ts'
 

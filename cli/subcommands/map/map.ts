@@ -1,13 +1,13 @@
 // `lyre map`: reads, changes and keeps the settings that outlive their writer.
 
 import type { Subcommand } from '../../shared/subcommand.ts'
-import { declareImport } from './backup.ts'
-import { declareDelete, declareSet } from './change.ts'
+import { declareAdopt, declareDrop } from './adopt-and-drop.ts'
 import { declareGet } from './get.ts'
-import { declareAdopt, declareDrop } from './held.ts'
+import { declareImport } from './import.ts'
 import { declareKeep } from './keep.ts'
 import { declareList } from './list.ts'
 import { declareReview } from './review.ts'
+import { declareDelete, declareSet } from './set-and-delete.ts'
 
 /** Adds the subcommands of `lyre map`. */
 export function declare(subcommand: Subcommand): void {

@@ -4,6 +4,7 @@ import type { Command } from 'commander'
 import { type ViewedMap, viewMap } from '../../../json/maps.ts'
 import { type Synced, TimeoutError } from '../../../src/index.ts'
 import { listMaps, MapError } from '../../../src/libraries/maps/index.ts'
+import { listNames } from '../../shared/event-formatter.ts'
 import {
   type NodeSettings,
   type WaitSettings,
@@ -12,12 +13,11 @@ import {
   withNetwork,
   withWait,
 } from '../../shared/flags.ts'
-import { describeMissing } from '../../shared/missing.ts'
+import { describeMissing } from '../../shared/incomplete-results.ts'
 import { hintsOfSearch } from '../../shared/peer-flags.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
-import { type Visit, visit } from '../../shared/visit.ts'
-import { listNames } from '../../shared/words.ts'
-import { sanitize } from '../../terminal/controls.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
+import { type Visit, visit } from '../../shared/subcommand-runner.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
 
 /** The flags of withSearch(). */
 export type SearchSettings = NodeSettings & WaitSettings

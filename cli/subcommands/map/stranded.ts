@@ -11,16 +11,16 @@ import {
   type ReviewedEntry,
   type SharedMap,
 } from '../../../src/libraries/maps/index.ts'
-import { splitList } from '../../../src/node/text-options.ts'
+import { splitList } from '../../../src/node/flag-options.ts'
+import { listNames, pluralize } from '../../shared/event-formatter.ts'
 import { ownCommand } from '../../shared/flags.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
 import { commaSeparated } from '../../shared/subcommand.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
-import type { Visit } from '../../shared/visit.ts'
-import { listNames, pluralize } from '../../shared/words.ts'
-import { sanitize } from '../../terminal/controls.ts'
-import { Questions } from '../../terminal/questions.ts'
-import { tableOfEntries } from './entries.ts'
-import { writeAll } from './writing.ts'
+import type { Visit } from '../../shared/subcommand-runner.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
+import { Questions } from '../../terminal/prompts.ts'
+import { tableOfEntries } from './entry-table.ts'
+import { writeAll } from './write-helpers.ts'
 
 /** The flags of withDecision(). */
 export interface DecisionSettings {

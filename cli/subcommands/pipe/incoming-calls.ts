@@ -1,9 +1,6 @@
 // The services that the program behind `lyre pipe` serves. It gets each call as an event, and answers it with a command.
 // The format is documented in docs/reference/pipe.md.
 
-import { bytesOfData, dataFromJson, valueToJson } from '../../../json/data.ts'
-import { identityOf, type JsonLine } from '../../../json/json.ts'
-import { MemoryLimit, STALL_MS } from '../../../json/memory-limit.ts'
 import {
   ANY,
   BOOLEAN,
@@ -16,7 +13,10 @@ import {
   objectOf,
   type Shape,
   TEXT,
-} from '../../../json/shapes.ts'
+} from '../../../json/command-schemas.ts'
+import { bytesOfData, dataFromJson, valueToJson } from '../../../json/data.ts'
+import { identityOf, type JsonLine } from '../../../json/json.ts'
+import { MemoryLimit, STALL_MS } from '../../../json/memory-limit.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
 import {
   type CallContext,

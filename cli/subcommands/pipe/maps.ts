@@ -1,6 +1,7 @@
 // The maps that a program behind `lyre pipe` uses. Each opens at its first command.
 // The format is documented in docs/reference/pipe.md.
 
+import { type Command, NAME, TEXT } from '../../../json/command-schemas.ts'
 import type { JsonLine } from '../../../json/json.ts'
 import {
   changeMap,
@@ -13,7 +14,6 @@ import {
   strandedOf,
 } from '../../../json/maps.ts'
 import { MemoryLimit } from '../../../json/memory-limit.ts'
-import { type Command, NAME, TEXT } from '../../../json/shapes.ts'
 import type { Lyre } from '../../../src/index.ts'
 import {
   MapError,

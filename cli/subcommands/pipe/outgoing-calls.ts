@@ -2,9 +2,6 @@
 // The format is documented in docs/reference/pipe.md.
 
 import { type CallTarget, parseArguments, parseTarget } from '../../../json/calls.ts'
-import { bytesOfData, valueToJson } from '../../../json/data.ts'
-import type { JsonLine } from '../../../json/json.ts'
-import { MemoryLimit } from '../../../json/memory-limit.ts'
 import {
   BOOLEAN,
   DURATION,
@@ -14,7 +11,10 @@ import {
   NAME,
   type Shape,
   TEXT,
-} from '../../../json/shapes.ts'
+} from '../../../json/command-schemas.ts'
+import { bytesOfData, valueToJson } from '../../../json/data.ts'
+import type { JsonLine } from '../../../json/json.ts'
+import { MemoryLimit } from '../../../json/memory-limit.ts'
 import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
 import { CallError, defineService, methodOf, use } from '../../../src/libraries/services/index.ts'
 

@@ -7,7 +7,6 @@ import { eventToJson, identityOf } from '../../../json/json.ts'
 import { LINE_BYTES_MAX } from '../../../json/json-reader.ts'
 import { MemoryLimit } from '../../../json/memory-limit.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
-import { serveMetrics } from '../../shared/exporter.ts'
 import {
   listed,
   type NodeSettings,
@@ -20,11 +19,12 @@ import {
   withNetwork,
 } from '../../shared/flags.ts'
 import { type JsonLimitSettings, limitsOf, withJsonLimit } from '../../shared/json-limit.ts'
+import { serveMetrics } from '../../shared/metrics-server.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
-import { REAL_NETWORK, unlessAborted } from '../../shared/visit.ts'
+import { REAL_NETWORK, unlessAborted } from '../../shared/subcommand-runner.ts'
 import { JsonOutput } from '../../terminal/json-output.ts'
-import { readByteLines } from '../../terminal/lines.ts'
+import { readByteLines } from '../../terminal/line-reader.ts'
 import type { ProgramOutput } from './outgoing-calls.ts'
 import { PipeSession } from './session.ts'
 

@@ -2,17 +2,17 @@
 // The format is documented in docs/reference/pipe.md.
 
 import { serverToJson } from '../../../json/calls.ts'
+import { type Command, checkCommand } from '../../../json/command-schemas.ts'
 import { type CommandReply, NODE_COMMANDS, runCommand } from '../../../json/commands.ts'
 import { hasOtherKey, parseJson, salvageFields } from '../../../json/json-reader.ts'
 import { MemoryLimit } from '../../../json/memory-limit.ts'
-import { type Command, checkCommand } from '../../../json/shapes.ts'
 import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
 import { servers, watchServers } from '../../../src/libraries/services/index.ts'
 import { IncomingCalls, SERVER_COMMANDS } from './incoming-calls.ts'
 import { MAP_COMMANDS, PipeMaps } from './maps.ts'
 import { CALLER_COMMANDS, OutgoingCalls, type ProgramOutput } from './outgoing-calls.ts'
-import { QUERY_COMMANDS, Queries } from './questions.ts'
-import { PROBLEM_COMMANDS, report } from './reports.ts'
+import { PROBLEM_COMMANDS, report } from './problem-reports.ts'
+import { QUERY_COMMANDS, Queries } from './queries.ts'
 
 const COMMANDS = {
   ...NODE_COMMANDS,

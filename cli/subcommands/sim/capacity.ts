@@ -8,18 +8,18 @@ import {
   COUNT_MAX,
   PLAYED_MAX,
 } from '../../../sim/sweeps/capacity.ts'
-import { Lane } from '../../../sim/sweeps/lane.ts'
-import type { AnyProgress, ScenarioVerdict } from '../../../sim/sweeps/messages.ts'
 import type { Outcome } from '../../../sim/sweeps/outcome.ts'
-import { WorkerPool } from '../../../sim/sweeps/pool.ts'
-import { indent, WORDS } from '../../../sim/sweeps/story.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
-import { sanitize } from '../../terminal/controls.ts'
+import { indent, WORDS } from '../../../sim/sweeps/result-formatting.ts'
+import { Lane } from '../../../sim/sweeps/seed-runner.ts'
+import type { AnyProgress, ScenarioVerdict } from '../../../sim/sweeps/thread-messages.ts'
+import { WorkerPool } from '../../../sim/sweeps/worker-pool.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
 import { Output } from '../../terminal/output.ts'
 import { SimProgress } from './progress.ts'
+import { describeAirtime, instant, percent } from './result-format.ts'
 import { exitCodeOf } from './runner.ts'
 import { firstFlag, type SimSettings, scenarioSettingsOf } from './settings.ts'
-import { describeAirtime, instant, percent } from './words.ts'
 
 /** Airtime thresholds. Below the first, the network has spare capacity; above the second, delays grow quickly. */
 const SHARES = [0.5, 0.8] as const

@@ -1,7 +1,7 @@
 // Shows how far `lyre sim` has come: as a bar on a terminal, and elsewhere as a line now and then, for the log of a CI job.
 
 import type { Writable } from 'node:stream'
-import { Bar } from '../../terminal/bar.ts'
+import { Bar } from '../../terminal/progress-line.ts'
 
 /** The first line comes after this time. Later ones come less often, so that a night's run does not fill a log. */
 const LINE_GAP_MS = 30_000

@@ -2,19 +2,19 @@
 
 import type { JsonLine } from '../../../json/json.ts'
 import manifest from '../../../package.json' with { type: 'json' }
-import type { Job, ScenarioSettings, ScenarioVerdict } from '../../../sim/sweeps/messages.ts'
 import { endingOf, type Outcome } from '../../../sim/sweeps/outcome.ts'
 import type { SavedRun } from '../../../sim/sweeps/repro-file.ts'
+import { checkLines, startLines } from '../../../sim/sweeps/result-formatting.ts'
 import {
   ScenarioReport,
   type SeedStory,
   seedArguments,
 } from '../../../sim/sweeps/scenario-report.ts'
-import { checkLines, startLines } from '../../../sim/sweeps/story.ts'
+import type { Job, ScenarioSettings, ScenarioVerdict } from '../../../sim/sweeps/thread-messages.ts'
 import type { Totals } from '../../../sim/sweeps/totals.ts'
 import { ownCommand } from '../../shared/flags.ts'
-import { NO_PROOF, type SeedReport, type Subject } from './subject.ts'
-import { airLines, instant, shrunkJson } from './words.ts'
+import { airLines, instant, shrunkJson } from './result-format.ts'
+import { NO_PROOF, type SeedReport, type Subject } from './test-subject.ts'
 
 /** Where the runs of a scenario come from: seeds and flags, or a repro file. */
 export type ScenarioSource =

@@ -14,13 +14,12 @@ import {
   WORKLOADS,
   type WorkloadName,
 } from '../../../sim/index.ts'
-import type { ScenarioSettings } from '../../../sim/sweeps/messages.ts'
 import { readingRepro } from '../../../sim/sweeps/repro-file.ts'
 import { commandLine } from '../../../sim/sweeps/scenario-report.ts'
+import type { ScenarioSettings } from '../../../sim/sweeps/thread-messages.ts'
 import type { Seeds } from '../../../sim/sweeps/totals.ts'
-import { readWifi, wifiLine } from '../../../sim/sweeps/wifi-line.ts'
+import { readWifi, wifiLine } from '../../../sim/sweeps/wifi-flag.ts'
 import { LOG_LEVELS, type LogLevel } from '../../../src/index.ts'
-import type { HttpAddress } from '../../shared/exporter.ts'
 import {
   integer,
   ownCommand,
@@ -28,7 +27,8 @@ import {
   parseHttpAddress,
   withJson,
 } from '../../shared/flags.ts'
-import { decodeText } from '../../terminal/decoding.ts'
+import type { HttpAddress } from '../../shared/metrics-server.ts'
+import { decodeText } from '../../terminal/text-decoding.ts'
 
 /** The flags of `lyre sim` and of `lyre sim replay`. */
 export interface SimSettings {

@@ -1,10 +1,10 @@
 // The results of many seeds, in words and as JSON.
 
 import type { JsonLine } from '../../../json/json.ts'
-import { checkLines, describeCounts, figure } from '../../../sim/sweeps/story.ts'
+import { checkLines, describeCounts, figure } from '../../../sim/sweeps/result-formatting.ts'
 import type { Totals } from '../../../sim/sweeps/totals.ts'
-import type { Subject } from './subject.ts'
-import { instant, seconds, speedOf } from './words.ts'
+import { instant, seconds, speedOf } from './result-format.ts'
+import type { Subject } from './test-subject.ts'
 
 /** How the command ended. */
 interface End {

@@ -5,12 +5,12 @@ import type { Writable } from 'node:stream'
 import type { JsonLine } from '../../../json/json.ts'
 import manifest from '../../../package.json' with { type: 'json' }
 import { reproOf, type Verdict } from '../../../sim/index.ts'
-import type { Job } from '../../../sim/sweeps/messages.ts'
 import { endingOf, type Outcome } from '../../../sim/sweeps/outcome.ts'
 import { writeRepro } from '../../../sim/sweeps/repro-file.ts'
+import type { Job } from '../../../sim/sweeps/thread-messages.ts'
+import { describeOutcome, describeShortly, instant, jsonOf } from './result-format.ts'
 import type { PlannedRun } from './settings.ts'
-import type { SeedReport, Subject } from './subject.ts'
-import { describeOutcome, describeShortly, instant, jsonOf } from './words.ts'
+import type { SeedReport, Subject } from './test-subject.ts'
 
 /** How many seeds with the same result are described in text. All of them still get a repro file and a line of JSON. */
 const DESCRIBED_MAX = 10

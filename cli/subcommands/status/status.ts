@@ -19,14 +19,14 @@ import {
   withWait,
 } from '../../shared/flags.ts'
 import { hintsOfSearch } from '../../shared/peer-flags.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { commaSeparated } from '../../shared/subcommand.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
-import { type Visit, visit } from '../../shared/visit.ts'
-import { sanitize } from '../../terminal/controls.ts'
+import { type Visit, visit } from '../../shared/subcommand-runner.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
 import { tableOf } from '../../terminal/table.ts'
-import { type DeviceRow, listingOf } from './roll-call.ts'
-import { type Row, type Survey, surveyOf } from './survey.ts'
+import { type DeviceRow, listingOf } from './device-presence.ts'
+import { type Row, type Survey, surveyOf } from './node-summary.ts'
 
 /** The flags of `lyre status`. */
 interface StatusSettings extends NodeSettings, WaitSettings {

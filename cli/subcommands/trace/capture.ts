@@ -5,8 +5,8 @@ import { createReadStream } from 'node:fs'
 import { formatLine, type JsonFrame, type JsonLine, jsonFrame } from '../../../json/json.ts'
 import { parseSavedObject } from '../../../json/saved-json.ts'
 import { UsageError, type WireEvent, type ZreMessage } from '../../../src/index.ts'
-import { type Damage, readEntries } from '../../shared/saved-lines.ts'
-import { sanitize } from '../../terminal/controls.ts'
+import { type Damage, readEntries } from '../../shared/ndjson-reader.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
 
 /** The fields of every line except the first. */
 interface Moment {

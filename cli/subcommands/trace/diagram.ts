@@ -1,11 +1,11 @@
 // Draws ZRE messages as a sequence diagram of text, with a column for each node and an arrow in a line for each message. Messages of
 // nodes for which there is no column are described in words.
 
+import { Recent } from '../../shared/bounded-cache.ts'
 import { matchesPeer } from '../../shared/peer-flags.ts'
-import { Recent } from '../../shared/recent.ts'
-import { textWidth } from '../../terminal/columns.ts'
-import { sanitize } from '../../terminal/controls.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
 import { fill } from '../../terminal/table.ts'
+import { textWidth } from '../../terminal/text-width.ts'
 import type { Captured } from './capture.ts'
 
 type Message = Extract<Captured, { readonly type: 'message' }>

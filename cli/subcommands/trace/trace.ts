@@ -16,11 +16,11 @@ import {
   withName,
   withNetwork,
 } from '../../shared/flags.ts'
-import { type Damage, describeDamage } from '../../shared/saved-lines.ts'
+import { type Damage, describeDamage } from '../../shared/ndjson-reader.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { ProcessIo } from '../../shared/surroundings.ts'
-import { tryJoin, visit, wrapToTerminal } from '../../shared/visit.ts'
-import { sanitize } from '../../terminal/controls.ts'
+import { tryJoin, visit, wrapToTerminal } from '../../shared/subcommand-runner.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
 import { Output } from '../../terminal/output.ts'
 import {
   type Captured,
@@ -30,8 +30,8 @@ import {
   captureLine,
   readCapture,
 } from './capture.ts'
+import { DeliveryTracker } from './delivery-tracker.ts'
 import { type Choice, Diagram, Participants } from './diagram.ts'
-import { DeliveryTracker } from './fates.ts'
 
 /** The flags of `lyre trace`. */
 interface TraceSettings extends NodeSettings {

@@ -1,9 +1,9 @@
 // The faults of clocks.
 
-import { type Kind, type NamedKind, recurring } from './kind.ts'
+import { describeLength, describeStep } from './descriptions.ts'
+import { type Kind, type NamedKind, recurring } from './fault-kind.ts'
 import { onMachines } from './processes.ts'
-import { DAY_MS, GAP, HOUR_MS } from './values.ts'
-import { describeLength, describeStep } from './words.ts'
+import { DAY_MS, GAP, HOUR_MS } from './value-ranges.ts'
 
 export const drift: NamedKind = {
   limits: { driftPpm: { min: 1, max: 10_000, isWhole: true, usual: 500 } },

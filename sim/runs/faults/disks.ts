@@ -1,12 +1,12 @@
 // The faults of disks.
 
-import type { DiskSnapshot, SimulatedDisk } from '../../world/disk/controls.ts'
-import type { FaultContext, Repair } from '../stage.ts'
-import type { Kind, NamedKind } from './kind.ts'
-import { addLayer, drawOne, drawPair, lasting, NO_REPAIR, PAIR, recurring } from './kind.ts'
+import type { DiskSnapshot, SimulatedDisk } from '../../world/disk/simulated-disk.ts'
+import type { FaultContext, Repair } from '../fault-target.ts'
+import { describeInstant } from './descriptions.ts'
+import type { Kind, NamedKind } from './fault-kind.ts'
+import { addLayer, drawOne, drawPair, lasting, NO_REPAIR, PAIR, recurring } from './fault-kind.ts'
 import { onMachines } from './processes.ts'
-import { CHECKS, MINUTE_MS, USUAL_GAP } from './values.ts'
-import { describeInstant } from './words.ts'
+import { CHECKS, MINUTE_MS, USUAL_GAP } from './value-ranges.ts'
 
 /** The longest time that a machine is off while its disk is exchanged. */
 const EXCHANGE_MS = 10_000

@@ -1,13 +1,22 @@
 // The faults of the network.
 
 import { resolveLink } from '../../world/links.ts'
+import { describeSettings, list } from './descriptions.ts'
+import type { Kind, KindSpan, NamedKind, ScheduledKind } from './fault-kind.ts'
+import { addLayer, checkSettings, drawPair, NO_REPAIR, PAIR, recurring } from './fault-kind.ts'
 import type { PartitionShape } from './fault-options.ts'
-import type { Kind, KindSpan, NamedKind, ScheduledKind } from './kind.ts'
-import { addLayer, checkSettings, drawPair, NO_REPAIR, PAIR, recurring } from './kind.ts'
 import { onMachines } from './processes.ts'
 import type { Schedule } from './scheduled-fault.ts'
-import { CHECKS, DAY_MS, GAP, HOUR_MS, MINUTE_MS, SECOND_MS, SHARE, USUAL_GAP } from './values.ts'
-import { describeSettings, list } from './words.ts'
+import {
+  CHECKS,
+  DAY_MS,
+  GAP,
+  HOUR_MS,
+  MINUTE_MS,
+  SECOND_MS,
+  SHARE,
+  USUAL_GAP,
+} from './value-ranges.ts'
 
 const SHAPES: readonly PartitionShape[] = ['halves', 'coin', 'isolate', 'bridge', 'oneway']
 const SHORT_GAP = { min: 100, max: DAY_MS }

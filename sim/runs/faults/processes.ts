@@ -1,13 +1,13 @@
 // The faults of processes, of their machines, and of the applications in them.
 
 import { type MachineSettings, resolveMachine } from '../../world/machines.ts'
-import type { FaultContext, Repair } from '../stage.ts'
+import type { FaultContext, Repair } from '../fault-target.ts'
+import { describeLength, describeSettings, list } from './descriptions.ts'
+import type { Kind, KindSpan, NamedKind, ScheduledKind } from './fault-kind.ts'
+import { addLayer, checkSettings, lasting, recurring } from './fault-kind.ts'
 import type { CrashKind, ReaderKind } from './fault-options.ts'
-import type { Kind, KindSpan, NamedKind, ScheduledKind } from './kind.ts'
-import { addLayer, checkSettings, lasting, recurring } from './kind.ts'
 import type { Schedule, ScheduledFault } from './scheduled-fault.ts'
-import { CHECKS, GAP, HOUR_MS, MINUTE_MS, SHARE, USUAL_GAP } from './values.ts'
-import { describeLength, describeSettings, list } from './words.ts'
+import { CHECKS, GAP, HOUR_MS, MINUTE_MS, SHARE, USUAL_GAP } from './value-ranges.ts'
 
 const CRASHES: readonly CrashKind[] = ['power', 'kill']
 const READERS: readonly ReaderKind[] = ['slow', 'never']

@@ -2,10 +2,10 @@
 // schedule-generator.ts draws a schedule, fault-player.ts plays it, and schedule-shrinker.ts makes it smaller.
 
 import { UsageError } from '../../../src/errors.ts'
-import { kindOf, SCHEDULED_KINDS } from './kinds.ts'
+import { describeInstant, phrasesOf } from './descriptions.ts'
+import { kindOf, SCHEDULED_KINDS } from './kind-registry.ts'
 import type { Schedule, ScheduledFault } from './scheduled-fault.ts'
-import { CHECKS, type Check } from './values.ts'
-import { describeInstant, phrasesOf } from './words.ts'
+import { CHECKS, type Check } from './value-ranges.ts'
 
 /** The fewest machines that a fault of this kind can have. */
 export function machinesMinOf(fault: ScheduledFault): number {

@@ -5,13 +5,13 @@ import { createRequire } from 'node:module'
 import { posix } from 'node:path'
 import url from 'node:url'
 import util from 'node:util'
-import { readVariable } from '../../../src/node/text-options.ts'
-import { outside } from '../realm.ts'
+import { readVariable } from '../../../src/node/flag-options.ts'
+import { outside } from '../execution-context.ts'
 import { dnsSettingsOf } from './dns.ts'
 import { idleServersOf } from './http-server.ts'
-import { type Machine, refusing, refusingMembers, withMembers } from './machine.ts'
-import { USER } from './process.ts'
-import { urlOf } from './project.ts'
+import { type Machine, refusing, refusingMembers, withMembers } from './process-interface.ts'
+import { USER } from './process-object.ts'
+import { urlOf } from './project-paths.ts'
 
 type AnyFunction = (...args: unknown[]) => unknown
 

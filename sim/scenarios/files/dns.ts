@@ -1,6 +1,6 @@
 // The settings of node:dns in a program file. The real ones would show the host, and a change would outlive the process.
 
-import type { Machine } from './machine.ts'
+import type { Machine } from './process-interface.ts'
 
 const made = new WeakMap<Machine, object>()
 

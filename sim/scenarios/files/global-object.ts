@@ -1,6 +1,6 @@
 // The `globalThis` of a program file. What a program adds to it dies with its process.
 
-import { currentRealm, type Realm } from '../realm.ts'
+import { currentRealm, type Realm } from '../execution-context.ts'
 
 const addedBy = new WeakMap<Realm, object>()
 /** For each global object, the accessors of the variables that stand for globals in its bundle. */

@@ -1,7 +1,7 @@
 // The global `navigator` of a program file. It describes the same machine as node:os.
 
-import { currentRealm, type Realm } from '../realm.ts'
-import { type Machine, REPLACE } from './machine.ts'
+import { currentRealm, type Realm } from '../execution-context.ts'
+import { type Machine, REPLACE } from './process-interface.ts'
 
 const MEMBERS: Readonly<Record<string, (machine: Machine) => unknown>> = {
   hardwareConcurrency: () => 1,

@@ -1,6 +1,6 @@
 // Tracks whether a copy of a program file ever starts properly. One that does not would pass each check without testing anything.
 
-import { describeError } from '../stacks.ts'
+import { describeError } from '../stack-traces.ts'
 
 /** Each copy has to start a node or use a socket, unless its scenario says that it has none. */
 export class StartCheck {

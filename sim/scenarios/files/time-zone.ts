@@ -1,8 +1,8 @@
 // The variable `TZ` of a program file.
 
-import { readVariable } from '../../../src/node/text-options.ts'
+import { readVariable } from '../../../src/node/flag-options.ts'
 import { TimeZone } from '../time/zone.ts'
-import type { Machine } from './machine.ts'
+import type { Machine } from './process-interface.ts'
 
 /** Gives the process a time zone, or fails the run. */
 export function setTimeZone(machine: Machine, value: string): void {

@@ -1,7 +1,7 @@
 // What the author of a scenario writes and reads for a program that is a file.
 
 import type { Lyre } from '../../../src/node/lyre.ts'
-import type { SimulatedDisk } from '../../world/disk/controls.ts'
+import type { SimulatedDisk } from '../../world/disk/simulated-disk.ts'
 import type { ProgramContext, ProgramCopy, ProgramOptions, Programs } from '../program-types.ts'
 
 /** What the functions among the options of a program file get. */

@@ -1,6 +1,6 @@
 // Gives `Date` and `Intl` the time zone of the current realm. `TZ` cannot do that, because all threads of Node.js share it.
 
-import { currentRealm } from '../realm.ts'
+import { currentRealm } from '../execution-context.ts'
 import { REAL_ZONE, type TimeZone } from './zone.ts'
 
 type Method = (this: Date, ...args: unknown[]) => unknown

@@ -3,10 +3,10 @@
 import { refuseUnknownOptions } from '../../../src/base/unknown-options.ts'
 import { UsageError } from '../../../src/errors.ts'
 import type { Schedule, ScheduledFault } from '../../runs/faults/scheduled-fault.ts'
-import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../runs/faults/values.ts'
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../runs/faults/value-ranges.ts'
 import { EPOCH_MS } from '../../world/machines.ts'
 import { Random } from '../../world/random.ts'
-import { isDiskTriggered } from '../ambush.ts'
+import { isDiskTriggered } from '../disk-triggered-crashes.ts'
 import { REAL_ZONE, TimeZone } from './zone.ts'
 
 /** When the runs of a scenario begin. `'random'` is the same as `{}`. */

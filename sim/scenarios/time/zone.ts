@@ -1,6 +1,6 @@
 // Converts between instants and the local time of a zone. A local time is a number whose UTC fields are those of the wall clock.
 
-import { DAY_MS, MINUTE_MS } from '../../runs/faults/values.ts'
+import { DAY_MS, MINUTE_MS } from '../../runs/faults/value-ranges.ts'
 
 /** Offsets change only at full quarters of an hour. */
 const QUARTER_MS = 15 * MINUTE_MS

@@ -3,9 +3,9 @@
 import { bytesToUuid } from '../../../protocol/base/bytes.ts'
 import type { FileCalls, FileSystem } from '../../../src/host/disk/file-system.ts'
 import type { Process, SimulatedMachine, SimulatedNetwork } from '../network.ts'
-import { SimulatedCalls } from './calls.ts'
-import type { Place } from './entries.ts'
+import type { Place } from './inodes.ts'
 import { DiskError, PATHS } from './paths.ts'
+import { SimulatedCalls } from './system-calls.ts'
 import { Volume } from './volume.ts'
 
 /** How long calls take. Syncs are as slow as on an SD card. */

@@ -2,7 +2,7 @@
 // those of unrelated folders in any order.
 
 import type { Random } from '../random.ts'
-import { type Entry, FolderEntry, type Place } from './entries.ts'
+import { type Entry, FolderEntry, type Place } from './inodes.ts'
 
 /** A name, and the entry that it gets. Undefined removes the name. */
 export type Naming = readonly [Place, Entry | undefined]

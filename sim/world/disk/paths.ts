@@ -1,7 +1,7 @@
 // Paths on a simulated disk, which are those of Linux. The working folder of each process is the root.
 
 import type { DiskPaths } from '../../../src/host/host.ts'
-import { type Entry, FolderEntry, LinkEntry, type Place } from './entries.ts'
+import { type Entry, FolderEntry, LinkEntry, type Place } from './inodes.ts'
 
 const NAME_BYTES_MAX = 255
 const LINKS_MAX = 40

@@ -3,10 +3,10 @@
 import type { VirtualClock } from '../clock.ts'
 import type { MachineClock } from '../machines.ts'
 import type { Random } from '../random.ts'
-import { copyOf, type Entry, FileEntry, FolderEntry, filesIn, type Place } from './entries.ts'
+import { copyOf, type Entry, FileEntry, FolderEntry, filesIn, type Place } from './inodes.ts'
 import { Journal, type Naming } from './journal.ts'
-import { type FileLoss, watchLosses } from './losses.ts'
 import { DiskError } from './paths.ts'
+import { type FileLoss, watchLosses } from './power-cut-losses.ts'
 
 /** The OS writes changes back to the disk even without fsync. Linux does so within 35 seconds. */
 const WRITE_BACK_US = 60_000_000

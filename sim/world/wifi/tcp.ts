@@ -3,10 +3,10 @@
 
 import { ResettableTimer, type VirtualClock } from '../clock.ts'
 import type { SimulatedNode } from '../history.ts'
-import type { Chunk } from '../parcels.ts'
 import { DATA_RETRY_TIMES, DIAL_RETRY_TIMES, WAIT_US_MAX } from '../retransmission.ts'
-import type { Packet, Station } from './air.ts'
-import { airtimeNameOf, isHeartbeat } from './purposes.ts'
+import type { Chunk } from '../tcp-chunks.ts'
+import type { Packet, Station } from './shared-channel.ts'
+import { airtimeNameOf, isHeartbeat } from './traffic-classifier.ts'
 
 /** The most data in one packet. */
 export const SEGMENT_BYTES = 1_448

@@ -1,8 +1,8 @@
 // Sends datagrams over WiFi, in IP fragments if they are long.
 
 import type { SentDatagram } from '../network.ts'
-import type { Packet, Station } from './air.ts'
-import { airtimeNameOf, isBeacon } from './purposes.ts'
+import type { Packet, Station } from './shared-channel.ts'
+import { airtimeNameOf, isBeacon } from './traffic-classifier.ts'
 
 const IP_HEADER_BYTES = 20
 const UDP_HEADER_BYTES = 8

@@ -1,13 +1,20 @@
 // The disk that programs use, made from the calls of a file system.
 
-import { noteWork } from '../../base/begun-work.ts'
+import { isOn } from '../../base/boolean-settings.ts'
 import { bulkWritersOf } from '../../base/bulk-writer.ts'
 import { bytesOf, closeAfter, codeOf, forEachAtOnce, isMissing } from '../../base/files.ts'
-import { isOn } from '../../base/switches.ts'
+import { noteWork } from '../../base/work-observer.ts'
 import { UsageError } from '../../errors.ts'
 import type { Disk, DiskEncoding, DiskFlags, DiskOpenOptions, DiskWriteOptions } from '../host.ts'
 import { randomNameOf } from '../saving/save-file.ts'
-import { checkFlags, checkMode, checkPath, isText, secondsOf, warnOfIgnored } from './arguments.ts'
+import {
+  checkFlags,
+  checkMode,
+  checkPath,
+  isText,
+  secondsOf,
+  warnOfIgnored,
+} from './argument-checks.ts'
 import { type FileCalls, type FileSystem, UNSYNCABLE } from './file-system.ts'
 import { OpenFile, writeWhole } from './open-file.ts'
 

@@ -1,14 +1,14 @@
 // An open file of a disk.
 
-import { noteWork } from '../../base/begun-work.ts'
+import { isOn } from '../../base/boolean-settings.ts'
 import { bytesOf, codeOf } from '../../base/files.ts'
 import { SerialQueue } from '../../base/serial-queue.ts'
-import { isOn } from '../../base/switches.ts'
+import { noteWork } from '../../base/work-observer.ts'
 import { UsageError } from '../../errors.ts'
 import type { DiskData, DiskEncoding, DiskFile, DiskStats, DiskWriteOptions } from '../host.ts'
-import { checkCount, checkMode, isText, warnOfIgnored } from './arguments.ts'
+import { checkCount, checkMode, isText, warnOfIgnored } from './argument-checks.ts'
+import { checkWritten, extended, textOf } from './blocking-calls.ts'
 import { type FileSystem, UNSYNCABLE } from './file-system.ts'
-import { checkWritten, extended, textOf } from './steps.ts'
 
 /** The most that one call of Node.js reads or writes. */
 const CALL_BYTES_MAX = 2 ** 31 - 1

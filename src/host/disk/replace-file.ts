@@ -8,9 +8,9 @@ import {
   replace,
   type StepDisk,
   type StepFile,
-} from '../saving/replacing.ts'
+} from '../saving/atomic-replace.ts'
+import { exists, makeFolder, readUpTo, syncFolder, writeAll } from './blocking-calls.ts'
 import { type FileSystem, UNSYNCABLE } from './file-system.ts'
-import { exists, makeFolder, readUpTo, syncFolder, writeAll } from './steps.ts'
 
 const CHANGES: readonly string[] = ['write', 'ftruncate', 'rename']
 

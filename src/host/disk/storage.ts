@@ -3,10 +3,10 @@
 import { warnOfUnknownOptions } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
 import type { Folder, Storage } from '../host.ts'
+import { exists, pathIn, readText, statOf } from './blocking-calls.ts'
 import type { FileSystem } from './file-system.ts'
-import { type Claim, claimFolder, LOCK } from './lock.ts'
+import { type Claim, claimFolder, LOCK } from './folder-lock.ts'
 import { replaceFile, replaceFileSoon } from './replace-file.ts'
-import { exists, pathIn, readText, statOf } from './steps.ts'
 
 /** The folders of a file system. */
 export function createStorage(fs: FileSystem): Storage {

@@ -1,13 +1,13 @@
 // Saves and loads a file of a program as a whole.
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
-import { checkInteger, shown } from '../../base/checks.ts'
+import { checkInteger, shown } from '../../base/argument-checks.ts'
 import { bytesOf, codeOf } from '../../base/files.ts'
-import { hideSecrets } from '../../base/secrets.ts'
+import { hideSecrets } from '../../base/secret-redaction.ts'
 import { warnOfUnknownOptions } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
 import type { Disk, DiskData, DiskEncoding } from '../host.ts'
-import { awaitSteps, follow } from './replacing.ts'
+import { awaitSteps, follow } from './atomic-replace.ts'
 import { SaveQueue } from './save-queue.ts'
 
 /** Each disk's generator of random names for temporary files. Other disks, such as those that a program wraps, use a counter. */

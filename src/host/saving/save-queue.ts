@@ -3,7 +3,7 @@
 
 import { SerialQueue } from '../../base/serial-queue.ts'
 import type { Disk } from '../host.ts'
-import { awaitSteps, type Replacement, replace } from './replacing.ts'
+import { awaitSteps, type Replacement, replace } from './atomic-replace.ts'
 
 /** A save that may not have begun. */
 interface Save {

@@ -3,7 +3,7 @@
 import { createHash, randomUUID } from 'node:crypto'
 import fs from 'node:fs'
 import os from 'node:os'
-import { run, startOf } from './processes.ts'
+import { run, startOf } from './process-liveness.ts'
 
 /** The uptime of Linux and Windows advances in steps of 10 to 16 ms, and that of macOS and BSD in seconds. */
 const STEP_MS = ['linux', 'android', 'win32'].includes(process.platform) ? 20 : 1_000

@@ -13,7 +13,7 @@ const PKCS8 = Buffer.from('302e020100300506032b656e04220420', 'hex')
 
 /** Loads the package for boxes. Only nodes that encrypt need it. */
 export async function loadCiphers(): Promise<Ciphers> {
-  const { box, boxKeyOf } = await import('./boxes.ts')
+  const { box, boxKeyOf } = await import('./nacl-boxes.ts')
   return {
     random: (count) => nodeCrypto().randomFillSync(new Uint8Array(count)),
     prove: (key, data) =>

@@ -2,8 +2,8 @@
 
 import type { Clock } from '../host.ts'
 import { bootId, createUptime } from './boot.ts'
-import { gather } from './gathering.ts'
 import { systemTimers } from './timers.ts'
+import { gather } from './write-coalescing.ts'
 
 /** The clock of this process. It starts with the process. */
 export const systemClock: Required<Clock> = {

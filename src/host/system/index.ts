@@ -11,7 +11,7 @@ import { systemDatagrams } from './datagrams.ts'
 import { systemDisk, systemStorage } from './disk.ts'
 import { systemMulticastDns } from './mdns.ts'
 import { watchEnd } from './process-end.ts'
-import { systemStreams } from './streams.ts'
+import { systemStreams } from './tcp-streams.ts'
 
 /** The machine on which this process runs. */
 export const systemHost: CompleteHost = {

@@ -8,9 +8,9 @@ import type { ProgramHandlers, SocketHost } from '../socket-host.ts'
 import { interfaces, resolve } from './addresses.ts'
 import { allocate } from './allocate.ts'
 import { loadCiphers } from './ciphers.ts'
+import { systemThreads } from './inproc-threads.ts'
 import { nodeCrypto } from './lazy-crypto.ts'
 import { connect, faultOfPath, listen } from './socket-listen-connect.ts'
-import { systemThreads } from './socket-threads.ts'
 import { systemTimers } from './timers.ts'
 
 // Captured now, because test frameworks may replace it later (see timers.ts).

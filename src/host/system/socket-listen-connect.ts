@@ -4,9 +4,9 @@ import { createServer, isIP, type Server } from 'node:net'
 import type { Address, Stream, StreamHandlers } from '../host.ts'
 import type { ListenOptions, SocketServer, StreamAddress, StreamOptions } from '../socket-host.ts'
 import { interfaces } from './addresses.ts'
-import { listenAtFile } from './socket-files.ts'
 import { SocketStream } from './socket-stream.ts'
-import { Tcp, takeOver } from './streams.ts'
+import { Tcp, takeOver } from './tcp-streams.ts'
+import { listenAtFile } from './unix-socket-files.ts'
 
 /** The private method by which a server of Node.js listens without waiting for a lookup. */
 type ListenNow = (address: string, port: number, family: number, backlog: number) => void

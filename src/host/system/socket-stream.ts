@@ -1,7 +1,7 @@
 // One connection of a socket. Unlike a node, a socket never sends a message again, so it must not lose what has arrived.
 
 import type { Socket } from 'node:net'
-import { SystemStream } from './streams.ts'
+import { SystemStream } from './tcp-streams.ts'
 
 type Done = (error?: Error | null) => void
 

@@ -2,17 +2,17 @@
 
 import type { Right } from '../../../protocol/devices/rights.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
-import { checkInteger, checkSignal } from '../../base/checks.ts'
+import { checkInteger, checkSignal } from '../../base/argument-checks.ts'
 import { type Subscription, subscription } from '../../base/closable.ts'
 import { refuseUnknownOptions, warnOfMqttPattern } from '../../base/unknown-options.ts'
 import { TimeoutError, UsageError } from '../../errors.ts'
+import { type DeviceNode, deviceNodeOf } from '../../node/devices/device-node.ts'
 import { findDevice, ListEditor, type Some } from '../../node/devices/list-editor.ts'
-import { type DeviceNode, deviceNodeOf } from '../../node/devices/parts.ts'
 import { Rights } from '../../node/devices/rights.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import { withListLock } from './list-lock.ts'
+import { awaitSpread, SPREAD_MS, type Spread, type SpreadOptions } from './list-propagation.ts'
 import { type DeviceListing, type ListedDevice, listingOf } from './listing.ts'
-import { awaitSpread, SPREAD_MS, type Spread, type SpreadOptions } from './spread.ts'
 
 /** What set() changes. Fields that are left out stay as they are. */
 export interface DeviceChanges {

@@ -1,24 +1,24 @@
 // The exports of `lyre/devices`: a key for each machine, and a signed list of who may do what.
 
 import { systemHost } from '../../host/system/index.ts'
-import { deviceNodeOf } from '../../node/devices/parts.ts'
+import { deviceNodeOf } from '../../node/devices/device-node.ts'
 import { Lyre } from '../../node/lyre.ts'
-import type { Admitted, OwnerKeys } from '../../node/pairing/admitting.ts'
+import type { Admitted, OwnerKeys } from '../../node/pairing/admission-owner.ts'
 import type { PairingPlace } from '../../node/pairing/pairing.ts'
-import { type AcceptOptions, acceptInvitationAt } from './accepting.ts'
 import { Devices } from './devices.ts'
-import { type Founded, type InitOptions, initDevicesAt } from './founding.ts'
+import { type Founded, type InitOptions, initDevicesAt } from './init-devices.ts'
 import { createInvitationAt, type InvitationTerms } from './invitation-file.ts'
-import { type AdmitOptions, admitInvitedAt, type Places } from './inviting.ts'
+import { type AcceptOptions, acceptInvitationAt } from './invitation-newcomer.ts'
+import { type AdmitOptions, admitInvitedAt, type Places } from './invitation-owner.ts'
 import { openRecoveryAt, type Recovery, type RecoveryOptions } from './recovery.ts'
 
 export { RIGHTS, type Right, type Rule } from '../../../protocol/devices/rights.ts'
 export type { Some } from '../../node/devices/list-editor.ts'
 export type { DeviceChanges } from './devices.ts'
-export type { Founded, InitOptions, KeyFiles } from './founding.ts'
+export type { Founded, InitOptions, KeyFiles } from './init-devices.ts'
+export type { Spread, SpreadOptions } from './list-propagation.ts'
 export type { DeviceListing, ListedDevice, ListedRole } from './listing.ts'
-export type { LostChange } from './lost-changes.ts'
-export type { Spread, SpreadOptions } from './spread.ts'
+export type { LostChange } from './lost-owner-changes.ts'
 export type {
   AcceptOptions,
   AdmitOptions,

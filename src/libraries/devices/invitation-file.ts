@@ -2,13 +2,13 @@
 // Spec: device.md 9.
 
 import { toHex, utf8 } from '../../../protocol/base/bytes.ts'
-import { checkInteger } from '../../base/checks.ts'
+import { checkInteger } from '../../base/argument-checks.ts'
 import { refuseUnknownOptions } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
 import type { Host } from '../../host/host.ts'
 import { fieldsOfJson } from '../../node/devices/device-key.ts'
 import { checkDeviceName, checkNodes, checkRoles } from '../../node/devices/list-editor.ts'
-import { Admitter, type OwnerKeys } from '../../node/pairing/admitting.ts'
+import { Admitter, type OwnerKeys } from '../../node/pairing/admission-owner.ts'
 import { placeOf } from '../../node/security/key-file.ts'
 
 /** What the machines of an invitation become. */

@@ -1,10 +1,10 @@
 // A lock that serializes changes of the list among the programs of one machine, so that each change builds on the one before.
 
-import { pause } from '../../base/signals.ts'
+import { pause } from '../../base/abort-signals.ts'
 import { UsageError } from '../../errors.ts'
 import type { OwnDevice } from '../../node/devices/own-device.ts'
 import type { Lyre } from '../../node/lyre.ts'
-import type { SpreadOptions } from './spread.ts'
+import type { SpreadOptions } from './list-propagation.ts'
 
 /** A change holds the lock for two syncs. */
 const WAIT_MS = 60_000

@@ -1,7 +1,7 @@
 // The list of devices as plain data, for programs and people.
 
+import type { Standing } from '../../../protocol/devices/effective-rights.ts'
 import type { Rule } from '../../../protocol/devices/rights.ts'
-import type { Standing } from '../../../protocol/devices/standing.ts'
 
 /** A device in the list. */
 export interface ListedDevice {

@@ -2,17 +2,17 @@
 // Spec: device.md 11.
 
 import { toHex } from '../../../protocol/base/bytes.ts'
+import { DeviceList } from '../../../protocol/devices/device-list.ts'
+import { type Granted, SHORT_ID_DIGITS } from '../../../protocol/devices/effective-rights.ts'
 import {
   type Entry,
   KEPT_BYTES_MAX,
   KEPT_MAX,
   type Statement,
   signEntry,
-} from '../../../protocol/devices/entries.ts'
-import { DeviceList } from '../../../protocol/devices/list.ts'
+} from '../../../protocol/devices/list-entries.ts'
 import type { SigningPair } from '../../../protocol/devices/signatures.ts'
-import { type Granted, SHORT_ID_DIGITS } from '../../../protocol/devices/standing.ts'
-import { checkInteger, checkSignal } from '../../base/checks.ts'
+import { checkInteger, checkSignal } from '../../base/argument-checks.ts'
 import { refuseUnknownOptions } from '../../base/unknown-options.ts'
 import { TimeoutError, UsageError } from '../../errors.ts'
 import { keyOfDevice } from '../../node/devices/device-gate.ts'
@@ -22,19 +22,25 @@ import {
   signingPairOf,
   writeDeviceKey,
 } from '../../node/devices/device-key.ts'
+import { type DeviceNode, deviceNodeOf } from '../../node/devices/device-node.ts'
 import { checkDeviceName } from '../../node/devices/list-editor.ts'
 import { OwnDevice } from '../../node/devices/own-device.ts'
-import { type DeviceNode, deviceNodeOf } from '../../node/devices/parts.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import type { LyreOptions } from '../../node/options.ts'
 import type { PairingPlace } from '../../node/pairing/pairing.ts'
 import { readKeyFile } from '../../node/security/key-file.ts'
 import { checkSpreadOptions, confirm } from './devices.ts'
-import type { KeyFiles } from './founding.ts'
+import type { KeyFiles } from './init-devices.ts'
+import { SPREAD_MS, type Spread, type SpreadOptions } from './list-propagation.ts'
 import { byName, type DeviceListing, listingOf } from './listing.ts'
-import { findLost, type LostChange, lostChangesOf, type Named, undoingsOf } from './lost-changes.ts'
+import {
+  findLost,
+  type LostChange,
+  lostChangesOf,
+  type Named,
+  undoingsOf,
+} from './lost-owner-changes.ts'
 import { parseRecoveryKey } from './recovery-key.ts'
-import { SPREAD_MS, type Spread, type SpreadOptions } from './spread.ts'
 
 /** Options of openRecovery(). */
 export interface RecoveryOptions extends KeyFiles {

@@ -2,7 +2,7 @@
 // that has it may be met a moment later. So the answers of peers that lack a document are held back for a while.
 
 import type { Message } from '@automerge/automerge-repo'
-import type { Synced } from '../../../protocol/peers/sync.ts'
+import type { Synced } from '../../../protocol/peers/member-sync.ts'
 import { doubtOf, type Lyre } from '../kit.ts'
 
 /** How long a repo waits at least for a document, so that a program that starts at the same time can bring it. */

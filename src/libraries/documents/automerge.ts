@@ -13,7 +13,7 @@ import type {
 import { EventEmitter } from 'eventemitter3'
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { jsonExcess, measureJson } from '../../../protocol/base/json-size.ts'
-import type { Synced } from '../../../protocol/peers/sync.ts'
+import type { Synced } from '../../../protocol/peers/member-sync.ts'
 import { type Lyre, pause, ResettableTimer, text } from '../kit.ts'
 import { SEARCH_MS, Searches, warnOfSilent } from './automerge-searches.ts'
 import { DocumentChannel } from './document-channel.ts'

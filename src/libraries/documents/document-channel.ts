@@ -9,8 +9,8 @@ import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { concatenate, NO_BYTES } from '../../../protocol/base/bytes.ts'
 import { Queue } from '../../../protocol/base/queue.ts'
 import { groupOfChannel } from '../../../protocol/channels/channels.ts'
+import type { Synced } from '../../../protocol/peers/member-sync.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
-import type { Synced } from '../../../protocol/peers/sync.ts'
 import {
   awaitAnswers,
   type Channel,

@@ -14,9 +14,9 @@ import {
 import { ArchiveIds } from './archive-ids.ts'
 import { loadLimit, saveLimit } from './archive-limit.ts'
 import { ArchiveLock } from './archive-lock.ts'
-import { handlerOf } from './bulk.ts'
-import { LineFiles } from './line-files.ts'
+import { handlerOf } from './bulk-handler.ts'
 import { parseId } from './options.ts'
+import { LineFiles } from './rotating-line-files.ts'
 import type { Feed, FeedEntry, FeedGap, SaveFeedOptions } from './types.ts'
 
 const BYTES_MIN = 64 * 2 ** 10

@@ -5,8 +5,8 @@ import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import { decidedIn, outcomeOf } from '../../../protocol/feeds/acks.ts'
 import type { EpochRange } from '../../../protocol/feeds/epoch-ranges.ts'
-import { tipOf, upTo, withEpochRanges } from '../../../protocol/feeds/history.ts'
-import type { FetchProgress } from '../../../protocol/feeds/pending-wants.ts'
+import { tipOf, upTo, withEpochRanges } from '../../../protocol/feeds/history-comparison.ts'
+import type { FetchProgress } from '../../../protocol/feeds/pending-fetches.ts'
 import {
   countOf,
   intersect,
@@ -18,12 +18,12 @@ import {
 import { captureSite, ResettableTimer, type Waiters, withSite } from '../kit.ts'
 import type { FeedContext } from './context.ts'
 import { DeliveryError } from './errors.ts'
-import { Expiries } from './expiries.ts'
-import type { Member } from './links.ts'
+import { Expiries } from './expiry-cache.ts'
 import { type EntryId, parseId } from './options.ts'
+import type { Member } from './peer-links.ts'
+import { settleGroup, type Wait, WaitGroups, Waits } from './pending-waits.ts'
 import type { LogSummary } from './store/types.ts'
 import type { FeedWaitOptions } from './types.ts'
-import { settleGroup, type Wait, WaitGroups, Waits } from './waits.ts'
 
 /** How long an acknowledgement may be on its way after its entry has expired. */
 const ACK_MS = 5_000

@@ -1,7 +1,7 @@
 // What the parts of an open feed share.
 
 import type { FeedBase } from './feed-base.ts'
-import type { Links } from './links.ts'
+import type { Links } from './peer-links.ts'
 import type { PeerStates } from './peer-states.ts'
 
 /** Tracks one call of a handler across its awaits, like AsyncLocalStorage. */

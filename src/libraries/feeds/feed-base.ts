@@ -1,9 +1,9 @@
 // The parts of a feed that know nothing about other nodes.
 
 import type { NodeClock, Scope } from '../kit.ts'
-import type { Authority } from './authority.ts'
+import type { Authority } from './access-control.ts'
 import type { FeedSettings } from './options.ts'
-import type { Reports } from './reports.ts'
+import type { Reports } from './problem-reports.ts'
 import type { Store } from './store/types.ts'
 
 export interface FeedBase {

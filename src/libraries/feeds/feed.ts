@@ -16,11 +16,11 @@ import {
 } from '../kit.ts'
 import { FeedConfirmations } from './confirmations.ts'
 import type { FeedContext, HandlerCalls } from './context.ts'
-import { Exchange } from './exchange.ts'
+import { Exchange } from './message-router.ts'
 import { entryOf, formatId, type ReadSettings, readSettingsOf, valueOfEntry } from './options.ts'
 import type { SavedPeerStates } from './peer-states.ts'
 import { PositionFile } from './position-file.ts'
-import { Reading } from './reading.ts'
+import { Reading } from './read-loop.ts'
 import { statusOf } from './status.ts'
 import type { LogSummary } from './store/types.ts'
 import type {

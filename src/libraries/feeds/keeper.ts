@@ -2,11 +2,11 @@
 // Spec: feeds.md.
 
 import { type Batch, batchFrom, epochRangeOf } from '../../../protocol/feeds/batch.ts'
-import { Copies } from '../../../protocol/feeds/copies.ts'
-import type { Delivery } from '../../../protocol/feeds/deliveries.ts'
+import type { Delivery } from '../../../protocol/feeds/delivery-buffer.ts'
+import { Copies } from '../../../protocol/feeds/keeper-progress.ts'
 import { subtract } from '../../../protocol/feeds/ranges.ts'
 import type { FeedContext } from './context.ts'
-import { Pulling } from './pulling.ts'
+import { Pulling } from './fetch-driver.ts'
 
 /** How long a keeper waits after its disk has refused a copy. */
 const RETRY_MS = 5_000

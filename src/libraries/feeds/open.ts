@@ -1,13 +1,13 @@
 // Opens a feed: starts the node, and reads the store.
 
 import { type Lyre, perNode, Scope, UsageError } from '../kit.ts'
-import { Authority } from './authority.ts'
+import { Authority } from './access-control.ts'
 import type { HandlerCalls } from './context.ts'
 import { OpenFeed } from './feed.ts'
 import { type FeedSettings, settingsOf } from './options.ts'
 import { PeerStates } from './peer-states.ts'
 import { PositionFile } from './position-file.ts'
-import { Reports } from './reports.ts'
+import { Reports } from './problem-reports.ts'
 import { openStore } from './store/store.ts'
 import type { Feed, FeedOptions } from './types.ts'
 

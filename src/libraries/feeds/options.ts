@@ -1,9 +1,9 @@
 // Checks the arguments of a feed, and turns values into entries and back.
 
 import { fromUtf8 } from '../../../protocol/base/bytes.ts'
-import { parseForeignJson } from '../../../protocol/base/foreign-json.ts'
 import { JSON_BYTES_MAX } from '../../../protocol/base/json-size.ts'
 import { isObject, isPlainBytes } from '../../../protocol/base/plain-data.ts'
+import { parseForeignJson } from '../../../protocol/base/untrusted-json.ts'
 import { isChannelName } from '../../../protocol/channels/channels.ts'
 import { ENTRY_BYTES_MAX, type Entry } from '../../../protocol/feeds/batch.ts'
 import { encodeValueOrThrow } from '../../../protocol/values/values.ts'

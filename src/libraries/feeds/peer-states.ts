@@ -5,7 +5,7 @@ import { NEVER } from '../../../protocol/base/time.ts'
 import { Acks } from '../../../protocol/feeds/acks.ts'
 import { admit, ExpectedReaders, NO_ORIGIN } from '../../../protocol/feeds/expected-readers.ts'
 import type { Ack, Done, Have } from '../../../protocol/feeds/feeds.ts'
-import { Losses } from '../../../protocol/feeds/losses.ts'
+import { Losses } from '../../../protocol/feeds/lost-entries.ts'
 import { matchesReader, readerKeyOf } from '../../../protocol/feeds/reader-keys.ts'
 import {
   decodePeers,
@@ -16,11 +16,11 @@ import {
 } from '../../../protocol/feeds/saved-state.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
 import type { Lyre, ResettableTimer } from '../kit.ts'
-import type { Authority } from './authority.ts'
+import type { Authority } from './access-control.ts'
 import type { FeedBase } from './feed-base.ts'
-import { keyOf, type Member } from './links.ts'
 import type { FeedSettings } from './options.ts'
-import type { Reports } from './reports.ts'
+import { keyOf, type Member } from './peer-links.ts'
+import type { Reports } from './problem-reports.ts'
 import { loadState } from './store/journal.ts'
 import type { Store } from './store/types.ts'
 

@@ -1,9 +1,9 @@
 // Saves the position of a reader, and makes its acknowledgements.
 // Spec: feeds.md.
 
-import { Bookmark } from '../../../protocol/feeds/bookmark.ts'
 import { NO_ORIGIN } from '../../../protocol/feeds/expected-readers.ts'
 import type { Ack } from '../../../protocol/feeds/feeds.ts'
+import { Bookmark } from '../../../protocol/feeds/reader-bookmark.ts'
 import { matchesReader, readerKeyOf } from '../../../protocol/feeds/reader-keys.ts'
 import {
   decodePosition,

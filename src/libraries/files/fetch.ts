@@ -3,12 +3,12 @@
 import { isNewer, type OfferId, type OfferValue } from '../../../protocol/files/files.ts'
 import type { PieceSet } from '../../../protocol/files/piece-set.ts'
 import { pause, Scope } from '../kit.ts'
-import { Destination, type DestinationOptions } from './destination.ts'
 import { OfferEndedError } from './errors.ts'
-import type { Holding } from './holding.ts'
+import { Destination, type DestinationOptions } from './fetch-destination.ts'
+import type { FileStore } from './file-store.ts'
 import type { FilesHub } from './hub.ts'
-import { isFull } from './receiving/failures.ts'
-import type { FileStore } from './store.ts'
+import { isFull } from './receiving/entry-failures.ts'
+import type { Holding } from './served-version.ts'
 
 /** How long to wait before a full disk is tried again. */
 const FULL_MS = 5_000

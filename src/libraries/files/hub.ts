@@ -4,8 +4,6 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
-import { decodeBundle } from '../../../protocol/files/bundles.ts'
-import { VersionCatalog } from '../../../protocol/files/editions.ts'
 import {
   decodeFilesMessage,
   FILES_CHANNEL,
@@ -22,6 +20,8 @@ import {
   readOffer,
   writeOffer,
 } from '../../../protocol/files/files.ts'
+import { decodeBundle } from '../../../protocol/files/message-bundles.ts'
+import { VersionCatalog } from '../../../protocol/files/version-catalog.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { isMember, pairOf, privateGroup } from '../../../protocol/values/private-groups.ts'
 import {
@@ -35,10 +35,10 @@ import {
   UsageError,
 } from '../kit.ts'
 import { OfferEndedError } from './errors.ts'
-import type { Holder, Holding } from './holding.ts'
-import { Machines } from './machines.ts'
+import { Machines } from './machine-registry.ts'
 import { FileMetrics } from './metrics.ts'
 import { FileOutbox } from './outbox.ts'
+import type { Holder, Holding } from './served-version.ts'
 import { type OfferRight, OfferSignatures } from './signatures.ts'
 import { Transfer, type TransferOptions, type TransferPeers } from './transfer.ts'
 import { Uploads } from './uploads.ts'

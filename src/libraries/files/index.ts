@@ -21,7 +21,6 @@ import {
   UsageError,
   warnOfUnknownOptions,
 } from '../kit.ts'
-import { listContents, type VersionEntry } from './deploy/contents.ts'
 import { runDeploy } from './deploy/deploy.ts'
 import {
   DEPLOY_OPTIONS,
@@ -30,11 +29,13 @@ import {
   type Rollout,
   type RolloutOptions,
 } from './deploy/options.ts'
-import { SIGN_OPTIONS, type SignVersionOptions, signFolder } from './deploy/vouching.ts'
+import { listContents, type VersionEntry } from './deploy/version-listing.ts'
+import { SIGN_OPTIONS, type SignVersionOptions, signFolder } from './deploy/version-signing.ts'
+import { createStore, type FileStore } from './file-store.ts'
 import { filesOf } from './hub.ts'
 import type { Offer } from './offer.ts'
+import { knownOffers, PRIVATE, watchOffers } from './offer-watcher.ts'
 import { PUBLISH_OPTIONS, type PublishOptions, Share } from './share.ts'
-import { createStore, type FileStore } from './store.ts'
 import {
   INSTALL_OPTIONS,
   type InstalledVersion,
@@ -43,14 +44,12 @@ import {
 } from './updates/local-version.ts'
 import type { UpdateOptions } from './updates/options.ts'
 import { Updates } from './updates/updates.ts'
-import { knownOffers, PRIVATE, watchOffers } from './watch.ts'
 
 export type { Attributes, FileEntry, LeftOutEntry } from '../../../protocol/files/files.ts'
 export type { FailedEntry, FleetState } from '../../../protocol/files/fleet.ts'
-export type { AsideSummary, MachineState } from '../../../protocol/files/machines.ts'
+export type { AsideSummary, MachineState } from '../../../protocol/files/machine-status.ts'
 export type { Stage } from '../../../protocol/files/releases.ts'
 export type { Proof } from '../../../protocol/files/signatures.ts'
-export type { VersionEntry } from './deploy/contents.ts'
 export {
   type DeployOptions,
   type Rollout,
@@ -58,14 +57,15 @@ export {
   type RolloutMachine,
   type RolloutOptions,
 } from './deploy/options.ts'
-export type { SignVersionOptions } from './deploy/vouching.ts'
+export type { VersionEntry } from './deploy/version-listing.ts'
+export type { SignVersionOptions } from './deploy/version-signing.ts'
 export { IncompleteFetchError, OfferEndedError } from './errors.ts'
 export type { FetchProgress } from './fetch.ts'
 export type { FleetFailure, FleetMember } from './fleet-view.ts'
-export type { Holder } from './holding.ts'
 export type { FetchedFile, FetchOptions, Offer, ReadFileOptions } from './offer.ts'
+export type { Holder } from './served-version.ts'
 export type { PublishOptions, Share } from './share.ts'
-export type { ReadProgress } from './sources.ts'
+export type { ReadProgress } from './source-reader.ts'
 export type { InstalledVersion, InstallVersionOptions } from './updates/local-version.ts'
 export type { PutAside, Trial, Update, UpdateOptions } from './updates/options.ts'
 export type { Updates } from './updates/updates.ts'

@@ -1,7 +1,7 @@
 // Counts the traffic of files for the metrics of a node.
 
 import type { Lyre, MetricSample } from '../kit.ts'
-import type { Holding } from './holding.ts'
+import type { Holding } from './served-version.ts'
 
 /** The counts of one node. */
 export class FileMetrics {

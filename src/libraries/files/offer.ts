@@ -30,14 +30,14 @@ import {
 } from '../kit.ts'
 import { IncompleteFetchError, OfferEndedError, TooLargeError } from './errors.ts'
 import { Fetch, type FetchProgress } from './fetch.ts'
-import { fleetOf } from './fleet.ts'
+import { explain, problemOf } from './fetch-error-messages.ts'
+import { FileReader } from './file-reader.ts'
+import type { FileStore } from './file-store.ts'
+import { fleetOf } from './fleet-status-publisher.ts'
 import { type FleetMember, FleetView } from './fleet-view.ts'
 import type { FilesHub } from './hub.ts'
-import { explain, problemOf } from './problems.ts'
-import { FileReader } from './reading.ts'
-import type { WriteRecord } from './receiving/record.ts'
-import { seriesFor } from './series.ts'
-import type { FileStore } from './store.ts'
+import type { WriteRecord } from './receiving/write-record.ts'
+import { seriesFor } from './series-id.ts'
 
 /** 16 GiB. */
 const BYTES_MAX = 17_179_869_184

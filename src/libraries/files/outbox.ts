@@ -2,8 +2,8 @@
 // Spec: files.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
-import { Bundle, type BundledMessage } from '../../../protocol/files/bundles.ts'
 import { encodeFilesMessage, type FilesMessage } from '../../../protocol/files/files.ts'
+import { Bundle, type BundledMessage } from '../../../protocol/files/message-bundles.ts'
 import type { Channel, Lyre } from '../kit.ts'
 
 /** Sends the messages of one node on the channel `lyre/files`. */

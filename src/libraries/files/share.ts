@@ -19,16 +19,16 @@ import {
   UsageError,
   type WarningOptions,
 } from '../kit.ts'
+import { listOf, shortId } from './display-names.ts'
+import type { FileStore } from './file-store.ts'
 import { type FleetMember, FleetView } from './fleet-view.ts'
-import type { Holder, Holding } from './holding.ts'
 import { type FilesHub, filesOf } from './hub.ts'
-import { OwnSeries } from './series.ts'
+import { OwnSeries } from './series-id.ts'
+import type { Holder, Holding } from './served-version.ts'
+import { ShareVersions } from './share-versions.ts'
+import { EmptyShareError, type ReadProgress, type Snapshot } from './source-reader.ts'
 import { SourceTree } from './source-tree.ts'
-import { EmptyShareError, type ReadProgress, type Snapshot } from './sources.ts'
-import type { FileStore } from './store.ts'
-import { rivalsOf, VersionOrder } from './succession.ts'
-import { listOf, shortId } from './title.ts'
-import { ShareVersions } from './versions.ts'
+import { rivalsOf, VersionOrder } from './version-order.ts'
 import { emitOfferWarning, warnOfOffer } from './warnings.ts'
 
 /** How to offer files. */

@@ -3,7 +3,6 @@
 
 import { toHex, utf8 } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
-import { withSignedFacts } from '../../../protocol/files/editions.ts'
 import {
   groupOfOffer,
   type OfferValue,
@@ -24,6 +23,7 @@ import {
   statementOf,
   termsOf,
 } from '../../../protocol/files/signatures.ts'
+import { withSignedFacts } from '../../../protocol/files/version-catalog.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { type Actor, type Lyre, Rights, type Scope, UsageError } from '../kit.ts'
 import { warnOfOffer } from './warnings.ts'

@@ -4,8 +4,8 @@ import ignore, { type Ignore } from 'ignore'
 import { fits, isSafeName, parentOf } from '../../../protocol/files/file-names.ts'
 import { FILES_MAX, NAME_BYTES_MAX } from '../../../protocol/files/files.ts'
 import { codeOf, forEachAtOnce, isMissing, UsageError } from '../kit.ts'
-import { anchored, relativeTo, type Top, warningAbout } from './exclusions.ts'
-import type { FileStore, StoreEntry } from './store.ts'
+import { anchored, relativeTo, type Top, warningAbout } from './exclude-patterns.ts'
+import type { FileStore, StoreEntry } from './file-store.ts'
 
 /** In names from the disk, each byte that is not valid UTF-8 appears as a lone surrogate. */
 const NOT_UTF8 = /\p{Surrogate}/u

@@ -1,18 +1,18 @@
 // Sends pieces to the peers that request them, a piece at a time for each peer.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
-import { BUNDLED_BYTES_MAX } from '../../../protocol/files/bundles.ts'
 import {
   MANIFEST_PIECE,
   type OfferId,
   PART_BYTES,
   plainManifestIn,
 } from '../../../protocol/files/files.ts'
+import { BUNDLED_BYTES_MAX } from '../../../protocol/files/message-bundles.ts'
 import { SendWindow } from '../../../protocol/files/send-window.ts'
 import type { Lyre } from '../kit.ts'
-import type { Holding } from './holding.ts'
 import type { FileMetrics } from './metrics.ts'
 import type { FileOutbox } from './outbox.ts'
+import type { Holding } from './served-version.ts'
 
 /** A peer that fetches four offers at once has this many requests open. */
 const REQUESTS_MAX = 256

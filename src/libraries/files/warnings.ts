@@ -5,7 +5,7 @@ import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { FilesProblem } from '../../../protocol/files/files.ts'
 import { readStatus, statusKey } from '../../../protocol/files/fleet.ts'
 import { knownValues, type Scope, type WarningOptions } from '../kit.ts'
-import type { Holding } from './holding.ts'
+import type { Holding } from './served-version.ts'
 
 /** Each machine of a large fleet may fail in the same minute. */
 const PER_MINUTE_MAX = 256

@@ -1,7 +1,6 @@
 // The entry `lyre/leaders`: one node at a time holds a role.
 
 export { fence, openFence, TermError } from './fence.ts'
-export { vote, whileLeader } from './take-part.ts'
 export type {
   FenceOptions,
   Leader,
@@ -13,3 +12,4 @@ export type {
   VoteOptions,
 } from './types.ts'
 export { findRoles, listRoles, watchLeader } from './watch.ts'
+export { vote, whileLeader } from './while-leader-and-vote.ts'

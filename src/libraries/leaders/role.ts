@@ -6,6 +6,11 @@ import { NO_BYTES, type Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
 import type { ContenderEffect } from '../../../protocol/leaders/contender.ts'
 import {
+  canShareRole,
+  type Outlook,
+  OutlookTracker,
+} from '../../../protocol/leaders/election-constraints.ts'
+import {
   decodeLeaderMessage,
   type ElectionConfig,
   encodeLeaderMessage,
@@ -16,7 +21,6 @@ import {
 } from '../../../protocol/leaders/leaders.ts'
 import type { Sender } from '../../../protocol/leaders/members.ts'
 import { type Census, takeCensus } from '../../../protocol/leaders/members.ts'
-import { canShareRole, type Outlook, OutlookTracker } from '../../../protocol/leaders/outlook.ts'
 import {
   type Channel,
   type ChannelMessage,
@@ -28,8 +32,8 @@ import {
 } from '../kit.ts'
 import { Eligibility } from './eligibility.ts'
 import { type MemberTable, memberTableOf } from './member-table.ts'
-import { Vacancy } from './vacancy.ts'
-import { Voting } from './voting.ts'
+import { Vacancy } from './no-leader-detector.ts'
+import { Voting } from './voter-driver.ts'
 import { RoleWarnings } from './warnings.ts'
 
 const CHECK_MS = 3_000

@@ -1,7 +1,12 @@
 // The two files in which a voter keeps its last vote. They are overwritten one after the other, so one of them is always whole.
 // Spec: leaders.md.
 
-import { decodeVote, encodeVote, type Vote, voteFilesOf } from '../../../protocol/leaders/votes.ts'
+import {
+  decodeVote,
+  encodeVote,
+  type Vote,
+  voteFilesOf,
+} from '../../../protocol/leaders/vote-format.ts'
 import { closeAfter, type Disk, isMissing, type Lyre, saveFile } from '../kit.ts'
 
 /** The files of one role. */

@@ -1,7 +1,7 @@
 // The clock of a map, by which entries expire. It goes on over restarts, and stands still while the machine is off.
 // Spec: maps.md 8.
 
-import { type Reading, resume } from '../../../protocol/maps/storage.ts'
+import { type Reading, resume } from '../../../protocol/maps/file-format.ts'
 import type { NodeClock } from '../kit.ts'
 
 export class MapClock {

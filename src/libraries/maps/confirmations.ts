@@ -6,7 +6,7 @@ import type { Replica } from '../../../protocol/maps/replica.ts'
 import type { ResettableTimer, Waiters, WaitLimits } from '../kit.ts'
 import type { MapContext } from './context.ts'
 import { MapTimeoutError } from './errors.ts'
-import type { Exchange } from './exchange.ts'
+import type { Exchange } from './replica-driver.ts'
 
 /** A holder that could not confirm, or whose answer was lost, is asked again after this time. */
 const AGAIN_MS = 2_000

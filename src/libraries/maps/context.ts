@@ -1,12 +1,12 @@
 // What the parts of one open map share.
 
+import type { Table } from '../../../protocol/maps/entry-table.ts'
 import type { PendingWrites } from '../../../protocol/maps/pending-writes.ts'
-import type { Table } from '../../../protocol/maps/table.ts'
 import type { Scope } from '../kit.ts'
-import type { Authority } from './authority.ts'
+import type { Authority } from './access-control.ts'
 import type { MapClock } from './clock.ts'
-import type { EarlyChannel } from './lobby.ts'
-import type { Reports } from './reports.ts'
+import type { EarlyChannel } from './early-channel.ts'
+import type { Reports } from './problem-reports.ts'
 
 export interface MapContext {
   readonly scope: Scope

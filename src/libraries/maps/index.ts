@@ -3,8 +3,8 @@
 import { sha256 } from '../../host/system/hash.ts'
 import type { KeySchemas, Lyre, StandardSchema } from '../kit.ts'
 import { checkNode } from '../kit.ts'
-import { readHeld } from './held.ts'
 import { openMapWith } from './open.ts'
+import { readHeld } from './quarantined-entries.ts'
 import type { HeldMap, MapOptions, SharedMap, ValueMapOptions } from './types.ts'
 
 export { MapError, type MapFailure, MapTimeoutError } from './errors.ts'

@@ -10,7 +10,7 @@ import {
   isLaterFileOf,
   Log,
   type Reading,
-} from '../../../protocol/maps/storage.ts'
+} from '../../../protocol/maps/file-format.ts'
 import { closeAfter, codeOf, isMissing, type Lyre, saveFile, UsageError } from '../kit.ts'
 
 /** In the state folder. */

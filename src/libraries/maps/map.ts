@@ -2,9 +2,9 @@
 
 import { NEVER } from '../../../protocol/base/time.ts'
 import { type Entry, hasSeen, hasValue, isKey } from '../../../protocol/maps/entry.ts'
+import type { TableEvent } from '../../../protocol/maps/entry-table.ts'
 import { Replica } from '../../../protocol/maps/replica.ts'
-import type { TableEvent } from '../../../protocol/maps/table.ts'
-import type { Synced } from '../../../protocol/peers/sync.ts'
+import type { Synced } from '../../../protocol/peers/member-sync.ts'
 import {
   awaitAnswers,
   doubtOf,
@@ -19,14 +19,13 @@ import {
   Waiters,
   warnOfMqttPattern,
 } from '../kit.ts'
-import { Checks } from './checks.ts'
 import { MapConfirmations } from './confirmations.ts'
 import type { MapContext } from './context.ts'
-import { Edits } from './edits.ts'
-import { Exchange } from './exchange.ts'
 import { groupOfMap, peersOf } from './list.ts'
 import type { MapFile } from './map-file.ts'
 import { checkKey, checkPattern, limitsOf, type MapSettings, nodesOf } from './options.ts'
+import { Checks } from './remote-validation.ts'
+import { Exchange } from './replica-driver.ts'
 import type {
   MapCheck,
   MapEntry,
@@ -38,6 +37,7 @@ import type {
   ReviewedEntry,
   SharedMap,
 } from './types.ts'
+import { Edits } from './value-edits.ts'
 import { View } from './view.ts'
 import { Writes } from './writes.ts'
 

@@ -2,17 +2,17 @@
 
 import { toHex } from '../../../protocol/base/bytes.ts'
 import { type Hash, RUN_BYTES } from '../../../protocol/maps/entry.ts'
+import { Table } from '../../../protocol/maps/entry-table.ts'
 import { PendingWrites } from '../../../protocol/maps/pending-writes.ts'
-import { Table } from '../../../protocol/maps/table.ts'
 import { type Lyre, onAbort, pause, perNode, Scope, UsageError } from '../kit.ts'
-import { Authority } from './authority.ts'
+import { Authority } from './access-control.ts'
 import { MapClock } from './clock.ts'
-import { EarlyChannel } from './lobby.ts'
+import { EarlyChannel } from './early-channel.ts'
 import { OpenMap } from './map.ts'
 import { MapFile } from './map-file.ts'
-import { MapFolder } from './map-folder.ts'
+import { MapFolder } from './network-quarantine.ts'
 import { type MapSettings, settingsOf } from './options.ts'
-import { Reports } from './reports.ts'
+import { Reports } from './problem-reports.ts'
 import type { MapOptions, SharedMap } from './types.ts'
 
 /** Loading yields to the event loop after this many records, so that the node keeps answering its peers. */

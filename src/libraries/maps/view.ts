@@ -1,6 +1,6 @@
 // What a program sees of a map: decoded and validated values, and their changes.
 
-import { matches } from '../../../protocol/base/patterns.ts'
+import { matches } from '../../../protocol/base/glob-patterns.ts'
 import { decodedOf, type Entry, hasValue, headOf } from '../../../protocol/maps/entry.ts'
 import type { Proposal } from '../../../protocol/maps/maps.ts'
 import { decodeValue } from '../../../protocol/values/values.ts'

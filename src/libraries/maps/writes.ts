@@ -6,15 +6,15 @@ import { type Entry, headOf } from '../../../protocol/maps/entry.ts'
 import type { Change, Excess } from '../../../protocol/maps/pending-writes.ts'
 import type { Replica } from '../../../protocol/maps/replica.ts'
 import { UsageError } from '../kit.ts'
-import { Batches } from './batches.ts'
 import type { MapConfirmations } from './confirmations.ts'
 import type { MapContext } from './context.ts'
 import { MapError } from './errors.ts'
-import type { Exchange } from './exchange.ts'
 import type { MapFile } from './map-file.ts'
 import { WAIT_MS } from './options.ts'
-import { LIMITS } from './reports.ts'
+import { LIMITS } from './problem-reports.ts'
+import type { Exchange } from './replica-driver.ts'
 import { Saver } from './saver.ts'
+import { Batches } from './write-batches.ts'
 
 /** The most keys that an error message lists. */
 const NAMED_MAX = 5

@@ -9,7 +9,7 @@ import {
   isOnline,
   ONLINE_REPEAT_MS,
 } from '../../../protocol/mqtt/payloads.ts'
-import { encodeClock } from '../../../protocol/mqtt/sleepers.ts'
+import { encodeClock } from '../../../protocol/mqtt/sleeping-nodes.ts'
 import { topicOf } from '../../../protocol/mqtt/topics.ts'
 import { onAbort, pause, Scope } from '../kit.ts'
 import { checkStored } from './broker-check.ts'

@@ -16,7 +16,6 @@ import {
 } from '../kit.ts'
 import { type ActiveBridgeHandlers, checkSiteStatus, runAsActive } from './active-bridge.ts'
 import { answerCalls } from './answer-calls.ts'
-import { catchBriefVisits } from './brief-visits.ts'
 import { type Failure, loadConnect } from './client.ts'
 import type { Context } from './connection.ts'
 import { exportShouts } from './export-shouts.ts'
@@ -31,11 +30,12 @@ import {
   checkBroker,
   checkSeal,
 } from './options.ts'
-import { Reports } from './reports.ts'
+import { Reports } from './problem-reports.ts'
+import { maintainStoredState } from './retained-state-repair.ts'
 import type { Connection, Part, Session } from './session.ts'
+import { catchBriefVisits } from './short-lived-sensors.ts'
 import { SiteNodes } from './site-nodes.ts'
 import { contend, hasStandby } from './standby.ts'
-import { maintainStoredState } from './stored-state.ts'
 import type { MqttBridge, MqttBridgeOptions, MqttBridgeState } from './types.ts'
 
 /**

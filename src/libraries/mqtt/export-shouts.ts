@@ -6,7 +6,7 @@ import { encodeShout, FRAMES_MAX } from '../../../protocol/mqtt/payloads.ts'
 import { topicOf } from '../../../protocol/mqtt/topics.ts'
 import type { Lyre } from '../kit.ts'
 import type { BridgeSettings } from './options.ts'
-import type { Reports } from './reports.ts'
+import type { Reports } from './problem-reports.ts'
 import type { Connection } from './session.ts'
 import type { SiteNodes } from './site-nodes.ts'
 

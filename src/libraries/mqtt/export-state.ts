@@ -11,8 +11,8 @@ import {
   encodeValue,
   VALUE_GONE,
 } from '../../../protocol/mqtt/payloads.ts'
-import { PROBLEMS_KEY, shortProblems } from '../../../protocol/mqtt/problems.ts'
-import { encodeKeptStatus } from '../../../protocol/mqtt/sleepers.ts'
+import { PROBLEMS_KEY, shortProblems } from '../../../protocol/mqtt/problems-value.ts'
+import { encodeKeptStatus } from '../../../protocol/mqtt/sleeping-nodes.ts'
 import { topicOf } from '../../../protocol/mqtt/topics.ts'
 import type { ExportedNode, Session } from './session.ts'
 

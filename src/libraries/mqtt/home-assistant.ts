@@ -20,8 +20,8 @@ import {
 import { isListedValue } from '../../../protocol/mqtt/mqtt.ts'
 import { isOnline } from '../../../protocol/mqtt/payloads.ts'
 import { pause, ResettableTimer } from '../kit.ts'
-import { HomeAssistantPace, PROCESSING_MS } from './home-assistant-pace.ts'
-import { readParts } from './home-assistant-stored.ts'
+import { HomeAssistantPace, PROCESSING_MS } from './home-assistant-rate-limiter.ts'
+import { readParts } from './home-assistant-retained.ts'
 import type { ExportedNode, ExportedNodes, Session } from './session.ts'
 
 /** Changes are batched for this long: Home Assistant skips the rest of a message while it still works on the previous one. */

@@ -1,7 +1,7 @@
 // The entry `lyre/mqtt`: a bridge between a network and an MQTT broker.
 
 export { bridgeMqtt } from './bridge.ts'
-export { forgetMqttNode } from './forget.ts'
+export { forgetMqttNode } from './forget-node.ts'
 export type {
   MqttBridge,
   MqttBridgeOptions,

@@ -6,7 +6,7 @@ import { NEVER } from '../../../protocol/base/time.ts'
 import { type BridgedValue, encodeValue } from '../../../protocol/mqtt/payloads.ts'
 import { ROOT } from '../../../protocol/mqtt/topics.ts'
 import { type Actor, type ResettableTimer, Rights, type Scope } from '../kit.ts'
-import type { Reports } from './reports.ts'
+import type { Reports } from './problem-reports.ts'
 
 const BYTES_MAX = 16_777_216
 /** The approximate memory overhead of a value, excluding its key and its payload. */

@@ -12,8 +12,12 @@ import {
   type Presence,
 } from '../../../protocol/mqtt/mqtt.ts'
 import type { BridgedValue, NodeInfo } from '../../../protocol/mqtt/payloads.ts'
-import { PROBLEM_HINTS, PROBLEMS_KEY, valueOfProblems } from '../../../protocol/mqtt/problems.ts'
-import type { Sleeper } from '../../../protocol/mqtt/sleepers.ts'
+import {
+  PROBLEM_HINTS,
+  PROBLEMS_KEY,
+  valueOfProblems,
+} from '../../../protocol/mqtt/problems-value.ts'
+import type { Sleeper } from '../../../protocol/mqtt/sleeping-nodes.ts'
 import { BRIDGED_HEADER } from '../../../protocol/mqtt/topics.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { NodeStatus } from '../../../protocol/status/status.ts'
@@ -22,7 +26,7 @@ import type { Lyre, Scope, ValueEvent } from '../kit.ts'
 import { type Server, watchServers } from '../services/index.ts'
 import { KeptValues, type Setter } from './kept-values.ts'
 import type { BridgeSettings } from './options.ts'
-import type { Reports } from './reports.ts'
+import type { Reports } from './problem-reports.ts'
 import type { ExportedNode, ExportedNodes } from './session.ts'
 import { meetSiteBridges, type SiteBridges } from './site-bridges.ts'
 

@@ -7,7 +7,7 @@ import { PAYLOAD_BYTES_MAX } from '../../../protocol/mqtt/payloads.ts'
 import { matches, ROOT } from '../../../protocol/mqtt/topics.ts'
 import { UsageError } from '../kit.ts'
 import type { BrokerLimits, Client, Packet } from './client.ts'
-import type { Reports } from './reports.ts'
+import type { Reports } from './problem-reports.ts'
 import type { Message } from './session.ts'
 import { describeExcess } from './size-limit.ts'
 

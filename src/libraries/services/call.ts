@@ -11,11 +11,11 @@ import {
 } from '../../../protocol/services/calls.ts'
 import { type CallSite, isPromise, listen, onAbort, UsageError } from '../kit.ts'
 import type { AnswerSink } from './answer.ts'
+import type { Hub } from './call-hub.ts'
+import type { CallOutcome } from './call-metrics.ts'
 import { CallError, errorOf, slowValidator, whyNotSent, withOrigin } from './errors.ts'
-import type { Hub } from './hub.ts'
 import type { UnreadValue } from './json-guard.ts'
-import type { CallOutcome } from './meter.ts'
-import type { CallTarget } from './remote.ts'
+import type { CallTarget } from './remote-proxy.ts'
 import { validate } from './service.ts'
 
 /** A call of the application, from its arguments to its answer. */

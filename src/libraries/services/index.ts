@@ -7,8 +7,19 @@ import { type Handlers, type Implementation, type Serving, startServing } from '
 import type { AnyService, Service, ServiceDefinition } from './service.ts'
 
 export type { SchemaIssue, SchemaResult, StandardSchema } from '../kit.ts'
-export type { Reply } from './all.ts'
 export type { Server } from './announcements.ts'
+export type { Reply } from './call-to-all.ts'
+export {
+  type AllOptions,
+  all,
+  findServers,
+  type Remote,
+  type RemoteOfAll,
+  servers,
+  type UseOptions,
+  use,
+  watchServers,
+} from './client.ts'
 export { CallError } from './errors.ts'
 export type { CallContext, FailedCall, ServeOptions } from './handlers.ts'
 export type {
@@ -20,7 +31,7 @@ export type {
   ServiceSchemas,
   ValidatorOf,
 } from './method-types.ts'
-export { methodOf, type RemoteMethod } from './remote.ts'
+export { methodOf, type RemoteMethod } from './remote-proxy.ts'
 export type { Handler, Handlers, Implementation, Served, Serving } from './serve.ts'
 export {
   type AnyService,
@@ -30,17 +41,6 @@ export {
   type ServiceDefinition,
   service,
 } from './service.ts'
-export {
-  type AllOptions,
-  all,
-  findServers,
-  type Remote,
-  type RemoteOfAll,
-  servers,
-  type UseOptions,
-  use,
-  watchServers,
-} from './use.ts'
 
 const contexts: ContextStore = createAsyncStore<CallContext>()
 

@@ -2,8 +2,8 @@
 
 import { SERVICES_MAX } from '../../../protocol/services/calls.ts'
 import { type Closable, closable, type Lyre, UsageError, warnOfUnknownOptions } from '../kit.ts'
+import { hubOf } from './call-hub.ts'
 import { type CallContext, checkServed, methodsOf, type ServedService } from './handlers.ts'
-import { hubOf } from './hub.ts'
 import { optionsOf } from './service.ts'
 
 /** What a handler may return: also a promise, if the method of the interface returns none. */

@@ -4,7 +4,7 @@ import { SocketError } from '../../../protocol/sockets/errors.ts'
 import { callingLyre, type SocketNode, socketNodeOf } from '../../base/socket-node.ts'
 import type { SocketHost } from '../../host/socket-host.ts'
 import { systemSocketHost } from '../../host/system/socket-host.ts'
-import { systemStreams } from '../../host/system/streams.ts'
+import { systemStreams } from '../../host/system/tcp-streams.ts'
 import {
   assignOptions,
   checkOptions,

@@ -8,16 +8,16 @@ import { createKeyPair } from '../../host/system/ciphers.ts'
 import { systemSocketHost } from '../../host/system/socket-host.ts'
 
 export { Context, type ContextOptions, context } from './context.ts'
+export type { Message, MessageLike } from './messages.ts'
+export { type EventOfType, type EventSubscriber, type EventType, Observer } from './observer.ts'
+export { Proxy } from './proxy.ts'
 export type {
   DuplexSocket,
   Readable,
   ReceivingSocket,
   SendingSocket,
   Writable,
-} from './directions.ts'
-export type { Message, MessageLike } from './messages.ts'
-export { type EventOfType, type EventSubscriber, type EventType, Observer } from './observer.ts'
-export { Proxy } from './proxy.ts'
+} from './send-receive-sockets.ts'
 export { Socket, type SocketOptions } from './socket.ts'
 export {
   Dealer,

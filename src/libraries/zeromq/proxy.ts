@@ -1,7 +1,7 @@
 // The class Proxy.
 
 import { SocketError } from '../../../protocol/sockets/errors.ts'
-import { coreOf } from './cores.ts'
+import { coreOf } from './core-socket-lookup.ts'
 import type { Socket } from './socket.ts'
 import { Forwarder } from './sockets/forwarder.ts'
 import type { CoreSocket } from './sockets/socket.ts'

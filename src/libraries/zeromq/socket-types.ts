@@ -1,9 +1,9 @@
 // The twelve socket types, each with its own options.
 
-import { coreOf } from './cores.ts'
-import { DuplexSocket, ReceivingSocket, SendingSocket } from './directions.ts'
+import { coreOf } from './core-socket-lookup.ts'
 import type { Message, MessageLike } from './messages.ts'
 import { defineProperties, INT32_MAX, toBytes } from './properties.ts'
+import { DuplexSocket, ReceivingSocket, SendingSocket } from './send-receive-sockets.ts'
 import { checkAddress, SOCKET_TYPES, type Socket, type SocketOptions } from './socket.ts'
 import { TYPE_OPTIONS } from './socket-options.ts'
 

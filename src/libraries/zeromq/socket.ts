@@ -3,7 +3,7 @@
 import { SocketError } from '../../../protocol/sockets/errors.ts'
 import type { PatternType } from '../../../protocol/sockets/sockets.ts'
 import { type Context, contextStateOf, context as defaultContext } from './context.ts'
-import { coreOf, setCore } from './cores.ts'
+import { coreOf, setCore } from './core-socket-lookup.ts'
 import { framesOf, type MessageLike } from './messages.ts'
 import { Observer } from './observer.ts'
 import { assignOptions, checkOptions, defineProperties } from './properties.ts'

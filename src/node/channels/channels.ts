@@ -2,7 +2,7 @@
 // Spec: channels.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
-import { ChannelBook, type ChannelEvent } from '../../../protocol/channels/channel-book.ts'
+import { ChannelBook, type ChannelEvent } from '../../../protocol/channels/channel-table.ts'
 import {
   channelOfGroup,
   encodeMark,
@@ -11,7 +11,7 @@ import {
 } from '../../../protocol/channels/channels.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { Frames } from '../../../protocol/zre/zre.ts'
-import type { Content } from '../../base/content.ts'
+import type { Content } from '../../base/message-content.ts'
 import { UsageError } from '../../errors.ts'
 import type { LyreEvent } from '../reporting/events.ts'
 import { Channel, type Withdrawal } from './channel.ts'

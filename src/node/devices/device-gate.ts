@@ -15,7 +15,7 @@ import {
   SALT_BYTES,
   type Side,
 } from '../../../protocol/devices/device-mechanism.ts'
-import type { KeyHolder, Standing } from '../../../protocol/devices/standing.ts'
+import type { KeyHolder, Standing } from '../../../protocol/devices/effective-rights.ts'
 import type { Ciphers } from '../../../protocol/security/ciphers.ts'
 import { Refusal } from '../../../protocol/zmtp/mechanism.ts'
 import { UsageError } from '../../errors.ts'

@@ -2,9 +2,9 @@
 
 import { isLoopback } from '../../../protocol/base/addresses.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import { hostOf } from '../../../protocol/peers/discovery-progress.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
-import { hostOf } from '../../../protocol/peers/search.ts'
-import type { PeerChange } from '../lifecycle/part.ts'
+import type { PeerChange } from '../lifecycle/node-part.ts'
 import type { PublicNode } from '../public-node.ts'
 import { Warnings } from '../reporting/warnings.ts'
 import type { DeviceGate } from './device-gate.ts'

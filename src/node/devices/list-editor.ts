@@ -3,14 +3,19 @@
 
 import { VIAS } from '../../../protocol/devices/device.ts'
 import {
+  type Granted,
+  SHORT_ID_DIGITS,
+  type Standing,
+} from '../../../protocol/devices/effective-rights.ts'
+import {
   ENTRY_BYTES_MAX,
   type Entry,
   type Grant,
   REPLACED,
   type Statement,
   signEntry,
-} from '../../../protocol/devices/entries.ts'
-import { mergesOf } from '../../../protocol/devices/merge.ts'
+} from '../../../protocol/devices/list-entries.ts'
+import { mergesOf } from '../../../protocol/devices/list-merge.ts'
 import {
   covers,
   EVERYONE,
@@ -20,9 +25,8 @@ import {
   type Right,
   type Rule,
 } from '../../../protocol/devices/rights.ts'
-import { type Granted, SHORT_ID_DIGITS, type Standing } from '../../../protocol/devices/standing.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
-import { shown } from '../../base/checks.ts'
+import { shown } from '../../base/argument-checks.ts'
 import { UsageError } from '../../errors.ts'
 import type { OwnDevice } from './own-device.ts'
 import { quoted } from './rights.ts'

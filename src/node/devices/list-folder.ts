@@ -5,8 +5,8 @@
 
 import { fromHex, toHex, utf8 } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
-import { type Entry, groupEntries } from '../../../protocol/devices/entries.ts'
-import type { DeviceList } from '../../../protocol/devices/list.ts'
+import type { DeviceList } from '../../../protocol/devices/device-list.ts'
+import { type Entry, groupEntries } from '../../../protocol/devices/list-entries.ts'
 import type { Folder, Host } from '../../host/host.ts'
 
 /** What the folder needs of a machine. */

@@ -4,16 +4,16 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import type { DeviceList } from '../../../protocol/devices/device-list.ts'
 import {
   DEVICES_CHANNEL,
   decodeListNews,
   encodeListNews,
   ListExchange,
   type ListReport,
-} from '../../../protocol/devices/exchange.ts'
-import type { DeviceList } from '../../../protocol/devices/list.ts'
+} from '../../../protocol/devices/list-exchange.ts'
 import { ResettableTimer } from '../../base/resettable-timer.ts'
-import type { NodePart, PeerChange } from '../lifecycle/part.ts'
+import type { NodePart, PeerChange } from '../lifecycle/node-part.ts'
 import type { PublicNode } from '../public-node.ts'
 import type { DeviceContext } from './context.ts'
 import type { ListSaver } from './list-saver.ts'

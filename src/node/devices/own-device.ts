@@ -1,7 +1,7 @@
 // This machine as a device: its key, and its list of devices. A node shares it with its proxy nodes.
 
 import { isEqual, toHex } from '../../../protocol/base/bytes.ts'
-import { DeviceList } from '../../../protocol/devices/list.ts'
+import { DeviceList } from '../../../protocol/devices/device-list.ts'
 import { Notary, type SigningPair } from '../../../protocol/devices/signatures.ts'
 import { UsageError } from '../../errors.ts'
 import type { Ciphers } from '../../host/host.ts'

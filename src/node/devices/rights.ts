@@ -4,14 +4,14 @@
 import { fromHex, isUuid, toHex } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { type Device, isDeviceUuid } from '../../../protocol/devices/device.ts'
-import { KEY_ONLY, OWNER, type Right } from '../../../protocol/devices/rights.ts'
 import {
   type Former,
   type Granted,
   type KeyHolder,
   SHORT_ID_DIGITS,
   type Standing,
-} from '../../../protocol/devices/standing.ts'
+} from '../../../protocol/devices/effective-rights.ts'
+import { KEY_ONLY, OWNER, type Right } from '../../../protocol/devices/rights.ts'
 import { internalsOf } from '../../base/internals.ts'
 import { LOSS_MS } from '../reporting/problems.ts'
 import { type WarningNode, Warnings } from '../reporting/warnings.ts'

@@ -12,8 +12,8 @@ import {
   encodeBeacon,
   isBeaconOf,
 } from '../../../protocol/discovery/beacon.ts'
-import { PortSharers } from '../../../protocol/discovery/port-sharers.ts'
 import { isScanPort } from '../../../protocol/discovery/scan.ts'
+import { PortSharers } from '../../../protocol/discovery/shared-beacon-port.ts'
 import { NetworkError } from '../../errors.ts'
 import type {
   Address,
@@ -22,7 +22,7 @@ import type {
   Host,
   NetworkInterface,
 } from '../../host/host.ts'
-import type { ChosenInterface, Place, Whereabouts } from '../lifecycle/whereabouts.ts'
+import type { ChosenInterface, Place, Whereabouts } from '../lifecycle/node-addresses.ts'
 import type { Membership, OutsiderKind } from '../security/membership.ts'
 import type {
   BeaconCounts,

@@ -2,7 +2,7 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { ExitCause } from '../../../protocol/peers/peer-record.ts'
-import type { Whereabouts } from '../lifecycle/whereabouts.ts'
+import type { Whereabouts } from '../lifecycle/node-addresses.ts'
 
 /** A way to find other nodes, and to be found. */
 export interface Discovery {

@@ -31,14 +31,14 @@ import { NullMechanism, ZMTP_LIMITS, type ZmtpEvent } from '../../../protocol/zm
 import { decodeIdentity, encodeIdentity } from '../../../protocol/zre/zre.ts'
 import { NetworkError } from '../../errors.ts'
 import type { Address, Host, Stream, StreamHandlers } from '../../host/host.ts'
-import type { Whereabouts } from '../lifecycle/whereabouts.ts'
+import type { Whereabouts } from '../lifecycle/node-addresses.ts'
 import type { Membership } from '../security/membership.ts'
 import { type ServiceConnection, ServiceConnections } from '../transport/service-connections.ts'
 import type { Discovery, DiscoveryHandlers } from './discovery.ts'
 import { failureCodeOf } from './failure-codes.ts'
 import { connectInproc, listenInproc } from './inproc.ts'
 import { isFallback } from './interfaces.ts'
-import { lookUp } from './names.ts'
+import { lookUp } from './name-lookup.ts'
 
 /** The settings of gossip. */
 export interface GossipOptions {

@@ -12,7 +12,7 @@ import {
 import { BEACON_MULTICAST, BEACON_MULTICAST_IPV6 } from '../../../protocol/discovery/beacon.ts'
 import { NetworkError, UsageError } from '../../errors.ts'
 import type { Host, NetworkInterface } from '../../host/host.ts'
-import type { ChosenInterface } from '../lifecycle/whereabouts.ts'
+import type { ChosenInterface } from '../lifecycle/node-addresses.ts'
 import type { SendFailure } from './beacon-diagnostics.ts'
 
 /**

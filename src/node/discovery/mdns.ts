@@ -18,7 +18,7 @@ import type {
   MulticastDnsSocket,
   NetworkInterface,
 } from '../../host/host.ts'
-import type { Place, Whereabouts } from '../lifecycle/whereabouts.ts'
+import type { Place, Whereabouts } from '../lifecycle/node-addresses.ts'
 import type { Membership } from '../security/membership.ts'
 import type { Discovery, DiscoveryHandlers } from './discovery.ts'
 import { hasAddress, isSame, onNetwork, prefixOf } from './interfaces.ts'

@@ -12,8 +12,8 @@ import {
 } from '../../../protocol/discovery/scan.ts'
 import { NetworkError, UsageError } from '../../errors.ts'
 import type { Address, DatagramSocket, Host } from '../../host/host.ts'
-import type { PeerChange } from '../lifecycle/part.ts'
-import type { ChosenInterface, Place, Whereabouts } from '../lifecycle/whereabouts.ts'
+import type { ChosenInterface, Place, Whereabouts } from '../lifecycle/node-addresses.ts'
+import type { PeerChange } from '../lifecycle/node-part.ts'
 import type { Discovery } from './discovery.ts'
 import { isFallback, isSame, networkOf, prefixOf } from './interfaces.ts'
 

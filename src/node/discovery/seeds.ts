@@ -8,9 +8,9 @@ import { type Seed, type SeedDiagnostics, Seeds } from '../../../protocol/discov
 import type { SeedOutcome } from '../../../protocol/peers/effects.ts'
 import type { ExitCause } from '../../../protocol/peers/peer-record.ts'
 import type { Host } from '../../host/host.ts'
-import type { Whereabouts } from '../lifecycle/whereabouts.ts'
+import type { Whereabouts } from '../lifecycle/node-addresses.ts'
 import type { Discovery } from './discovery.ts'
-import { lookUp } from './names.ts'
+import { lookUp } from './name-lookup.ts'
 
 /** The callbacks of seeds. */
 export interface SeedHandlers {

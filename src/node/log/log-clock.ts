@@ -1,6 +1,6 @@
 // Timestamps for log records. The uptime is derived from the monotonic clock, because asking the system costs more than a record.
 
-import type { LogInstant } from '../../../protocol/log/log-courier.ts'
+import type { LogInstant } from '../../../protocol/log/log-batch-sender.ts'
 import type { Clock } from '../../host/host.ts'
 
 /** If the wall clock jumps by more than this, the machine may have slept, so the uptime is read again. */

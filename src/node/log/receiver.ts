@@ -22,8 +22,8 @@ import { NullMechanism, ZMTP_LIMITS } from '../../../protocol/zmtp/zmtp.ts'
 import type { Address, Host, Stream, StreamServer } from '../../host/host.ts'
 import type { Membership } from '../security/membership.ts'
 import { ServiceConnections } from '../transport/service-connections.ts'
-import type { LogExchange, Reading } from './exchange.ts'
-import { SaveAcknowledgements } from './keeping.ts'
+import type { LogExchange, Reading } from './log-channel.ts'
+import { SaveAcknowledgements } from './save-acknowledgements.ts'
 
 /** The settings of a receiver. */
 export interface LogReceiverOptions {

@@ -1,16 +1,16 @@
 // Passes the lines of a JSON logger such as pino on to lyre.log().
 
 import type { EventEmitter } from 'eventemitter3'
-import { parseForeignJson } from '../../../protocol/base/foreign-json.ts'
 import { JSON_BYTES_MAX } from '../../../protocol/base/json-size.ts'
-import { ELLIPSIS } from '../../../protocol/log/field-parts.ts'
+import { parseForeignJson } from '../../../protocol/base/untrusted-json.ts'
+import { ELLIPSIS } from '../../../protocol/log/field-conversion.ts'
 import { LOG_LEVELS, type LogFields, type LogLevel } from '../../../protocol/log/log.ts'
 import { warnOfUnknownOptions } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
 import type { WarningNode } from '../reporting/warnings.ts'
 import { isLevelKey, isNameKey, isSeverityKey, levelKeyOf, levelOf } from './foreign-levels.ts'
-import { JsonMembers } from './json-members.ts'
-import { Pacer } from './pacer.ts'
+import { JsonMembers } from './partial-json-parser.ts'
+import { Pacer } from './stream-backpressure.ts'
 
 /** A `Writable` of Node.js for pino and other loggers that write lines of JSON, and for `pipe()`. Its type does not need `@types/node`. */
 export interface LogStream extends EventEmitter {

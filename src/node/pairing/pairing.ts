@@ -14,8 +14,8 @@ import {
   type PairingOutcome,
 } from '../../../protocol/security/pairing-newcomer.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
+import { checkInteger, checkSignal, checkType } from '../../base/argument-checks.ts'
 import { type CallSite, captureSite, withSite } from '../../base/call-site.ts'
-import { checkInteger, checkSignal, checkType } from '../../base/checks.ts'
 import { type OptionNames, refuseUnknownOptions } from '../../base/unknown-options.ts'
 import { PairingError, TimeoutError, UsageError } from '../../errors.ts'
 import type { Host } from '../../host/host.ts'
@@ -31,15 +31,15 @@ import {
   needsDeviceKey,
   parseAsNewcomer,
 } from '../security/network-key.ts'
+import { Conversation, type PairingSide } from './admission-conversation.ts'
+import { joinAsDevice } from './admission-newcomer.ts'
 import {
   type Admitted,
   Admitter,
   type Describe,
   networkKeyOf,
   type OwnerKeys,
-} from './admitting.ts'
-import { Conversation, type PairingSide } from './conversation.ts'
-import { joinAsDevice } from './joining.ts'
+} from './admission-owner.ts'
 import { pairingName } from './pairing-names.ts'
 import { PairingNode } from './pairing-node.ts'
 

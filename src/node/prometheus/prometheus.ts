@@ -1,7 +1,7 @@
 // Metrics of nodes in a registry of the package `prom-client`. The application passes the registry, so Lyre does not depend on
 // that package. Values are read when the registry asks for them.
 
-import { checkNode, checkObject } from '../../base/checks.ts'
+import { checkNode, checkObject } from '../../base/argument-checks.ts'
 import { warnOfUnknownOptions } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
 import type { Lyre } from '../lyre.ts'

@@ -8,7 +8,7 @@ import {
   type Problem,
 } from '../../../protocol/status/status.ts'
 import { internalsOf } from '../../base/internals.ts'
-import { hideSecrets } from '../../base/secrets.ts'
+import { hideSecrets } from '../../base/secret-redaction.ts'
 
 /** A problem of this node has begun, changed or ended. Only handlers get this event: it is no `LyreEvent` of events(). */
 export interface ProblemEvent {

@@ -5,7 +5,7 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { Claim, Device, Identity, Via } from '../../../protocol/devices/device.ts'
 import type { Side } from '../../../protocol/devices/device-mechanism.ts'
-import type { KeyHolder } from '../../../protocol/devices/standing.ts'
+import type { KeyHolder } from '../../../protocol/devices/effective-rights.ts'
 import type { Ciphers } from '../../../protocol/security/ciphers.ts'
 import type { CurveOptions } from '../../../protocol/security/curve.ts'
 import type { Refusal } from '../../../protocol/zmtp/mechanism.ts'

@@ -3,7 +3,7 @@
 
 import { decodeCertificate, decodeZ85 } from '../../../protocol/security/certificate.ts'
 import { KEY_BYTES } from '../../../protocol/security/curve.ts'
-import { isRandom } from '../../base/secrets.ts'
+import { isRandom } from '../../base/secret-redaction.ts'
 import { UsageError } from '../../errors.ts'
 
 /** A field, or the name of the section that begins with it. */

@@ -2,11 +2,11 @@
 
 import { NEVER } from '../../../protocol/base/time.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
-import type { NodePart, PeerChange } from '../lifecycle/part.ts'
+import type { NodePart, PeerChange } from '../lifecycle/node-part.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'
 import type { StateDiagnostics } from './diagnostics.ts'
-import { ofCopiedState } from './findings/clones.ts'
-import { peerName } from './findings/words.ts'
+import { ofCopiedState } from './findings/cloned-state.ts'
+import { peerName } from './findings/text-helpers.ts'
 
 /** What the warning needs of the state folder. */
 interface StateFolder {

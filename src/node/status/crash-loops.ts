@@ -5,7 +5,7 @@ import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
 import type { Problems } from '../reporting/problems.ts'
-import { ownedId } from './recognition.ts'
+import { ownedId } from './peer-identity.ts'
 
 /** This many restarts after a crash, within this time, count as a crash loop. */
 const [RESTARTS_MAX, RESTARTS_MS] = [3, 600_000]

@@ -9,7 +9,7 @@ import type { GossipDiagnostics } from '../discovery/gossip.ts'
 import type { InterfaceChoice } from '../discovery/interfaces.ts'
 import type { MdnsDiagnostics } from '../discovery/mdns.ts'
 import type { ScanDiagnostics } from '../discovery/scan.ts'
-import type { LogDiagnostics } from '../log/observer.ts'
+import type { LogDiagnostics } from '../log/event-logger.ts'
 import type { SecurityDiagnostics } from '../security/membership.ts'
 
 /** The state of a node, as plain JSON. Look here first if two nodes do not find each other. */

@@ -5,7 +5,7 @@ import { NEVER } from '../../../protocol/base/time.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
 import type { Stamp } from '../../base/node-clock.ts'
 import { msSince, type NodeClock, stampOf } from '../../base/node-clock.ts'
-import type { NodePart, PeerChange } from '../lifecycle/part.ts'
+import type { NodePart, PeerChange } from '../lifecycle/node-part.ts'
 import { KIND_ENTRIES_MAX, LOSS_MS } from '../reporting/problems.ts'
 import type { Expected, MissingPeers } from './missing-peers.ts'
 

@@ -2,7 +2,7 @@
 
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { Problem } from '../../../protocol/status/status.ts'
-import type { NodePart, PeerChange } from '../lifecycle/part.ts'
+import type { NodePart, PeerChange } from '../lifecycle/node-part.ts'
 import type { Finding, FindingCode } from '../reporting/finding.ts'
 import type { Problems } from '../reporting/problems.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'

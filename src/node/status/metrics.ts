@@ -5,9 +5,9 @@ import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { ConnectionId } from '../../../protocol/peers/link-state.ts'
 import type { MessageCounts } from '../../../protocol/peers/mailbox.ts'
 import type { ExitCause, PeerState } from '../../../protocol/peers/peer-record.ts'
-import type { ConnectionChange, Delay, NodePart, PeerChange } from '../lifecycle/part.ts'
-import type { Status } from '../log/observer.ts'
-import { COMMANDS, type Counts, createTraffic } from '../transport/traffic.ts'
+import type { ConnectionChange, Delay, NodePart, PeerChange } from '../lifecycle/node-part.ts'
+import type { Status } from '../log/event-logger.ts'
+import { COMMANDS, type Counts, createTraffic } from '../transport/traffic-counters.ts'
 import type { Diagnostics } from './diagnostics.ts'
 
 /** The labels of a sample, such as `{ direction: 'in', command: 'shout' }`. */

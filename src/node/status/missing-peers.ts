@@ -7,10 +7,10 @@ import { type SilenceTimeouts, sweepIntervalMs } from '../../../protocol/peers/l
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { taggedName } from '../../../protocol/status/status.ts'
 import { BROWSER_HEADER, ID_HEADER, VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
-import type { NodePart, PeerChange } from '../lifecycle/part.ts'
+import type { NodePart, PeerChange } from '../lifecycle/node-part.ts'
 import { KIND_ENTRIES_MAX, LOSS_MS, type Problems } from '../reporting/problems.ts'
 import { CrashLoops } from './crash-loops.ts'
-import { isNameless, ownedId } from './recognition.ts'
+import { isNameless, ownedId } from './peer-identity.ts'
 
 /** A service manager starts a program again within this time. */
 const MISSING_AFTER_MS = 10_000

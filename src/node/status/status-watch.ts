@@ -14,7 +14,7 @@ import {
 } from '../../../protocol/status/status.ts'
 import type { Channel, ChannelMessage } from '../channels/channel.ts'
 import type { LyreEvent } from '../reporting/events.ts'
-import { clockProblems } from './far-clocks.ts'
+import { clockProblems } from './clock-skew.ts'
 
 /** The status that a peer has reported. */
 export interface PeerStatus {

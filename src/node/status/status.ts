@@ -6,7 +6,7 @@ import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import type { NodeStatus } from '../../../protocol/status/status.ts'
 import type { Stamp } from '../../base/node-clock.ts'
 import { msSince, type NodeClock, stampOf } from '../../base/node-clock.ts'
-import type { NodePart } from '../lifecycle/part.ts'
+import type { NodePart } from '../lifecycle/node-part.ts'
 import type { Loss, ProblemEvent, Problems } from '../reporting/problems.ts'
 import type { MetricSource } from './library-metrics.ts'
 

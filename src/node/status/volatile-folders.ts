@@ -1,7 +1,7 @@
 // The problem `disk-volatile`: a node saves in a folder that a reboot empties.
 
 import type { Disk, Host } from '../../host/host.ts'
-import type { NodePart } from '../lifecycle/part.ts'
+import type { NodePart } from '../lifecycle/node-part.ts'
 import { type WarningNode, Warnings } from '../reporting/warnings.ts'
 
 const CODE = 'disk-volatile'

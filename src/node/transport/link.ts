@@ -8,18 +8,18 @@ import type { Claim } from '../../../protocol/devices/device.ts'
 import type { Continuation } from '../../../protocol/peers/effects.ts'
 import type { ConnectionId } from '../../../protocol/peers/link-state.ts'
 import type { KeptMessages, Mailbox, Mark, Wire } from '../../../protocol/peers/mailbox.ts'
-import type { ContactOffer } from '../../../protocol/peers/resumption.ts'
+import type { ContactOffer } from '../../../protocol/peers/session-resumption.ts'
+import type { Roll, RollCall } from '../../../protocol/zmtp/indirect-heartbeat-commands.ts'
 import type {
   Agreement,
   ContactToken,
   KnownContact,
-} from '../../../protocol/zmtp/contact-mechanism.ts'
-import type { Roll, RollCall } from '../../../protocol/zmtp/rolls.ts'
+} from '../../../protocol/zmtp/session-mechanism.ts'
 import type { ZmtpLimits } from '../../../protocol/zmtp/zmtp.ts'
 import { HELLO_BYTES_MAX, type ZreCommand, type ZreMessage } from '../../../protocol/zre/zre.ts'
 import type { Stream, StreamHandlers } from '../../host/host.ts'
 import type { Membership } from '../security/membership.ts'
-import { type Counts, countMessage, type Tap, type Traffic } from './traffic.ts'
+import { type Counts, countMessage, type Tap, type Traffic } from './traffic-counters.ts'
 
 /** The data about a node that its links need. */
 export interface LinkOptions {
@@ -164,7 +164,7 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
   /** Bytes of the message that poll() returned last, without the ZMTP framing. */
   messageBytes = 0
 
-  // For fair-turns.ts.
+  // For read-fairness.ts.
   turn = 0
   cost = 0
   resting = false

@@ -5,12 +5,12 @@ import { WireError } from '../../../protocol/base/errors.ts'
 import type { Claim } from '../../../protocol/devices/device.ts'
 import type { ConnectionId } from '../../../protocol/peers/link-state.ts'
 import { isContent, type KeptMessages } from '../../../protocol/peers/mailbox.ts'
+import type { Roll, RollCall } from '../../../protocol/zmtp/indirect-heartbeat-commands.ts'
 import {
   AcceptingMechanism,
   DiallingMechanism,
   promisesOf,
-} from '../../../protocol/zmtp/contact-mechanism.ts'
-import type { Roll, RollCall } from '../../../protocol/zmtp/rolls.ts'
+} from '../../../protocol/zmtp/session-mechanism.ts'
 import { ZmtpConnection, type ZmtpMessage } from '../../../protocol/zmtp/zmtp.ts'
 import {
   contentOf,
@@ -36,8 +36,8 @@ import {
   type LinkOwner,
   STRANGER_BYTES_MAX,
 } from './link.ts'
-import { decodeWithGroup, encodeShout } from './shouts.ts'
-import { bytesWith } from './traffic.ts'
+import { decodeWithGroup, encodeShout } from './shout-cache.ts'
+import { bytesWith } from './traffic-counters.ts'
 
 /** Bytes of the number in a PING. */
 const NUMBER_BYTES = 6

@@ -1,7 +1,7 @@
 // The option `keys` of maps and typed values: a validator for each key, and the types that follow from it.
 
-import { matches } from '../../../protocol/base/patterns.ts'
-import { checkObject, shown } from '../../base/checks.ts'
+import { matches } from '../../../protocol/base/glob-patterns.ts'
+import { checkObject, shown } from '../../base/argument-checks.ts'
 import {
   formatIssues,
   isPromise,

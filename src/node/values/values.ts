@@ -4,7 +4,7 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
-import type { KeyHolder } from '../../../protocol/devices/standing.ts'
+import type { KeyHolder } from '../../../protocol/devices/effective-rights.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { OwnValues } from '../../../protocol/values/own-values.ts'
 import type { PeerValue } from '../../../protocol/values/peer-values.ts'

@@ -2,7 +2,7 @@
 
 import { PassThrough } from 'node:stream'
 import t from 'tap'
-import { Relay } from '../../../cli/subcommands/leader/relay.ts'
+import { Relay } from '../../../cli/subcommands/leader/output-relay.ts'
 
 t.test('a line that comes during close() costs none of those that wait', async (t) => {
   let written = ''

@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import t, { type Test } from 'tap'
-import { REAL_NETWORK } from '../../../cli/shared/visit.ts'
+import { REAL_NETWORK } from '../../../cli/shared/subcommand-runner.ts'
 import { encodeIdentity } from '../../../protocol/zre/zre.ts'
 import type { Lyre } from '../../../src/index.ts'
 import { callCommand, ended, lyre, network as place } from '../../support/command.ts'

@@ -1,7 +1,7 @@
 /** `lyre status`. */
 
 import t from 'tap'
-import { surveyOf } from '../../../cli/subcommands/status/survey.ts'
+import { surveyOf } from '../../../cli/subcommands/status/node-summary.ts'
 import { vote } from '../../../src/libraries/leaders/index.ts'
 import { Problems } from '../../../src/node/reporting/problems.ts'
 import { callCommand, lyre } from '../../support/command.ts'

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { Colours, PALETTE } from '../../../cli/terminal/colours.ts'
-import { styled } from '../../../cli/terminal/controls.ts'
+import { styled } from '../../../cli/terminal/control-characters.ts'
 
 const uuid = (number: number) => number.toString(16).padStart(8, '0').padEnd(32, '0')
 const colourOf = (colours: Colours, number: number) =>

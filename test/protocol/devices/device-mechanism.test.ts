@@ -9,10 +9,14 @@ import {
   uuidOfDevice,
   type Via,
 } from '../../../protocol/devices/device.ts'
+import type { DeviceList } from '../../../protocol/devices/device-list.ts'
 import { DeviceMechanism, type Side } from '../../../protocol/devices/device-mechanism.ts'
-import { packEntries } from '../../../protocol/devices/entries.ts'
-import { decodeListNews, encodeListNews, ListExchange } from '../../../protocol/devices/exchange.ts'
-import type { DeviceList } from '../../../protocol/devices/list.ts'
+import { packEntries } from '../../../protocol/devices/list-entries.ts'
+import {
+  decodeListNews,
+  encodeListNews,
+  ListExchange,
+} from '../../../protocol/devices/list-exchange.ts'
 import { decodeCommand, type Mechanism, NullMechanism } from '../../../protocol/zmtp/mechanism.ts'
 import { encodeIdentity } from '../../../protocol/zre/zre.ts'
 import { testCiphers } from '../../support/ciphers.ts'

@@ -3,8 +3,8 @@
 import fc from 'fast-check'
 import t from 'tap'
 import { decodeBeacon } from '../../../protocol/discovery/beacon.ts'
-import { PortSharers } from '../../../protocol/discovery/port-sharers.ts'
 import { isScannable, isScanPort, Scan } from '../../../protocol/discovery/scan.ts'
+import { PortSharers } from '../../../protocol/discovery/shared-beacon-port.ts'
 import { uuidOf } from '../../support/harmony.ts'
 import { holds } from '../../support/holds.ts'
 

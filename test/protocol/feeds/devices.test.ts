@@ -3,10 +3,10 @@
 import { createHmac } from 'node:crypto'
 import t from 'tap'
 import { Acks } from '../../../protocol/feeds/acks.ts'
-import { admitMessage, stillCounts } from '../../../protocol/feeds/admission.ts'
-import { isOriginOf, originOfDevice } from '../../../protocol/feeds/origins.ts'
-import { Position } from '../../../protocol/feeds/position.ts'
-import { Puller } from '../../../protocol/feeds/puller.ts'
+import { isOriginOf, originOfDevice } from '../../../protocol/feeds/device-origins.ts'
+import { Puller } from '../../../protocol/feeds/fetch-scheduler.ts'
+import { admitMessage, stillCounts } from '../../../protocol/feeds/message-authorization.ts'
+import { Position } from '../../../protocol/feeds/read-position.ts'
 
 const prove = (key, data) => createHmac('sha256', key).update(data).digest()
 

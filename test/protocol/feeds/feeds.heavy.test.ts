@@ -3,21 +3,21 @@
 import t from 'tap'
 import { Acks, outcomeOf } from '../../../protocol/feeds/acks.ts'
 import { Announcer } from '../../../protocol/feeds/announcer.ts'
-import { Bookmark } from '../../../protocol/feeds/bookmark.ts'
-import { Copies } from '../../../protocol/feeds/copies.ts'
-import { Deliveries, runsOf } from '../../../protocol/feeds/deliveries.ts'
+import { Deliveries, runsOf } from '../../../protocol/feeds/delivery-buffer.ts'
 import { extendEpochRanges } from '../../../protocol/feeds/epoch-ranges.ts'
 import {
   decodeFeedMessage,
   encodeFeedMessage,
   withinCredit,
 } from '../../../protocol/feeds/feeds.ts'
-import { finishedIn } from '../../../protocol/feeds/history.ts'
-import { Losses } from '../../../protocol/feeds/losses.ts'
-import { Assembler, splitMessage } from '../../../protocol/feeds/parts.ts'
-import { FetchProgress, PendingWants } from '../../../protocol/feeds/pending-wants.ts'
-import { Position } from '../../../protocol/feeds/position.ts'
-import { Puller } from '../../../protocol/feeds/puller.ts'
+import { Puller } from '../../../protocol/feeds/fetch-scheduler.ts'
+import { finishedIn } from '../../../protocol/feeds/history-comparison.ts'
+import { Copies } from '../../../protocol/feeds/keeper-progress.ts'
+import { Losses } from '../../../protocol/feeds/lost-entries.ts'
+import { Assembler, splitMessage } from '../../../protocol/feeds/message-fragments.ts'
+import { FetchProgress, PendingWants } from '../../../protocol/feeds/pending-fetches.ts'
+import { Position } from '../../../protocol/feeds/read-position.ts'
+import { Bookmark } from '../../../protocol/feeds/reader-bookmark.ts'
 import {
   decodePeers,
   decodePosition,

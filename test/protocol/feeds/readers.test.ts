@@ -2,11 +2,17 @@
 
 import t from 'tap'
 import { outcomeOf } from '../../../protocol/feeds/acks.ts'
-import { Bookmark } from '../../../protocol/feeds/bookmark.ts'
 import { admit, ExpectedReaders, NO_ORIGIN } from '../../../protocol/feeds/expected-readers.ts'
-import { finishedIn, handledIn } from '../../../protocol/feeds/history.ts'
-import { isSurelyPassed, Position } from '../../../protocol/feeds/position.ts'
+import { finishedIn, handledIn } from '../../../protocol/feeds/history-comparison.ts'
+import {
+  decodeLimits,
+  decodeTips,
+  encodeLimits,
+  encodeTips,
+} from '../../../protocol/feeds/limits-and-tips-codec.ts'
 import { rangeAt } from '../../../protocol/feeds/ranges.ts'
+import { isSurelyPassed, Position } from '../../../protocol/feeds/read-position.ts'
+import { Bookmark } from '../../../protocol/feeds/reader-bookmark.ts'
 import { matchesReader, readerKeyOf } from '../../../protocol/feeds/reader-keys.ts'
 import {
   bytesOnFullDisk,
@@ -14,14 +20,8 @@ import {
   defaultBytesFor,
   grownSegmentBytesOf,
 } from '../../../protocol/feeds/retention.ts'
-import { SavedIds } from '../../../protocol/feeds/saved-ids.ts'
+import { SavedIds } from '../../../protocol/feeds/saved-entry-ids.ts'
 import { decodePosition, encodePosition } from '../../../protocol/feeds/saved-state.ts'
-import {
-  decodeLimits,
-  decodeTips,
-  encodeLimits,
-  encodeTips,
-} from '../../../protocol/feeds/store-states.ts'
 
 const [origin, epoch, A, B] = ['9', '1', 'a', 'b'].map((digit) => digit.repeat(16))
 const hex = (text) => new Uint8Array(Buffer.from(text.replaceAll(' ', ''), 'hex'))

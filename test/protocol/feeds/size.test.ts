@@ -2,8 +2,8 @@
 
 import t from 'tap'
 import { Acks, decidedIn } from '../../../protocol/feeds/acks.ts'
-import { WaitIndex } from '../../../protocol/feeds/awaited.ts'
-import { SavedIds } from '../../../protocol/feeds/saved-ids.ts'
+import { SavedIds } from '../../../protocol/feeds/saved-entry-ids.ts'
+import { WaitIndex } from '../../../protocol/feeds/wait-index.ts'
 
 const name = (id) => id.toString(16).padStart(16, '0')
 const range = (first, last) => ({ first, last })

@@ -9,8 +9,8 @@ import {
   recordsIn,
   writeRecord,
 } from '../../../protocol/base/checksummed-records.ts'
-import { ageAt, timeOffsetOf } from '../../../protocol/feeds/ages.ts'
 import { batchFrom, epochRangeOf } from '../../../protocol/feeds/batch.ts'
+import { ageAt, timeOffsetOf } from '../../../protocol/feeds/entry-ages.ts'
 import { EPOCH_RANGES_MAX, extendEpochRanges } from '../../../protocol/feeds/epoch-ranges.ts'
 import {
   coarsen,

@@ -2,7 +2,6 @@
 
 import t from 'tap'
 import { readAncestry, replaces, supersede } from '../../../protocol/files/ancestry.ts'
-import { VersionCatalog } from '../../../protocol/files/editions.ts'
 import { readOffer, writeOffer } from '../../../protocol/files/files.ts'
 import {
   asksForPackages,
@@ -10,9 +9,10 @@ import {
   machineKey,
   packagesKey,
   readMachine,
-} from '../../../protocol/files/machines.ts'
+} from '../../../protocol/files/machine-status.ts'
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import { readRelease } from '../../../protocol/files/releases.ts'
+import { VersionCatalog } from '../../../protocol/files/version-catalog.ts'
 
 const idOf = (number) => number.toString(16).padStart(2, '0').repeat(32)
 const SIZE = { files: 1, bytes: 1, pieces: 1 }

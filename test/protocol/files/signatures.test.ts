@@ -1,9 +1,8 @@
 /** Signed offers. The rules that need a list of devices are also tested with nodes, in test/src/libraries/files/rights.heavy.test.ts. */
 
 import t from 'tap'
-import { VersionCatalog } from '../../../protocol/files/editions.ts'
 import { readOffer } from '../../../protocol/files/files.ts'
-import { readMachine } from '../../../protocol/files/machines.ts'
+import { readMachine } from '../../../protocol/files/machine-status.ts'
 import {
   contentOf,
   floorOf,
@@ -15,6 +14,7 @@ import {
   termsOf,
   withProof,
 } from '../../../protocol/files/signatures.ts'
+import { VersionCatalog } from '../../../protocol/files/version-catalog.ts'
 
 const SIZE = { id: 'a'.repeat(64), files: 1, bytes: 2, pieces: 1 }
 const RELEASE = { mark: 'f'.repeat(16), data: ['app/db'], probationMs: 5, stage: 'open' } as const

@@ -3,7 +3,6 @@
 import t from 'tap'
 import { NEVER } from '../../../protocol/base/time.ts'
 import { supersede } from '../../../protocol/files/ancestry.ts'
-import { VersionCatalog } from '../../../protocol/files/editions.ts'
 import { choose } from '../../../protocol/files/update-choice.ts'
 import {
   afterTrial,
@@ -17,6 +16,7 @@ import {
   withProofs,
 } from '../../../protocol/files/update-state.ts'
 import { UpdateMachine } from '../../../protocol/files/updater.ts'
+import { VersionCatalog } from '../../../protocol/files/version-catalog.ts'
 
 const idOf = (number) => number.toString(16).padStart(2, '0').repeat(32)
 const offerOf = (number, earlier = [], more = {}) =>

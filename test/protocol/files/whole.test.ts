@@ -10,8 +10,8 @@ import {
   readOffer,
   writeOffer,
 } from '../../../protocol/files/files.ts'
-import { leavingLinks } from '../../../protocol/files/links.ts'
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
+import { leavingLinks } from '../../../protocol/files/symlink-safety.ts'
 
 const u32 = (value) => [0, 0, 0, value]
 const u64 = (value) => [...u32(0), ...u32(value)]

@@ -2,6 +2,7 @@
 
 import { readFileSync } from 'node:fs'
 import t from 'tap'
+import { OutlookTracker } from '../../../protocol/leaders/election-constraints.ts'
 import {
   decodeLeaderMessage,
   encodeLeaderMessage,
@@ -15,8 +16,7 @@ import {
   termIn,
   vouchedTerm,
 } from '../../../protocol/leaders/members.ts'
-import { OutlookTracker } from '../../../protocol/leaders/outlook.ts'
-import { decodeVote, encodeVote, voteFilesOf } from '../../../protocol/leaders/votes.ts'
+import { decodeVote, encodeVote, voteFilesOf } from '../../../protocol/leaders/vote-format.ts'
 
 const config = { voters: ['a', 'bc'], leaseMs: 5_000 }
 const claim = { id: 0xabcd, term: 7 }

@@ -2,10 +2,10 @@
 
 import { createHash } from 'node:crypto'
 import { createEntry, decodedOf, hasValue, headOf } from '../../../protocol/maps/entry.ts'
+import { Table } from '../../../protocol/maps/entry-table.ts'
 import { decodeMapMessage, encodeMapMessage } from '../../../protocol/maps/maps.ts'
 import { PendingWrites } from '../../../protocol/maps/pending-writes.ts'
 import { Replica } from '../../../protocol/maps/replica.ts'
-import { Table } from '../../../protocol/maps/table.ts'
 import { encodeValue } from '../../../protocol/values/values.ts'
 
 export const hash = (bytes) => new Uint8Array(createHash('sha256').update(bytes).digest())

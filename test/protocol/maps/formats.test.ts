@@ -14,21 +14,21 @@ import {
   writeEntry,
 } from '../../../protocol/maps/entry.ts'
 import {
-  decodeMapMessage,
-  encodeMapMessage,
-  isMapName,
-  isState,
-  MESSAGE_BYTES_MAX,
-} from '../../../protocol/maps/maps.ts'
-import {
   encodeBatch,
   encodeSeal,
   fileNameOf,
   isLaterFileOf,
   Log,
   resume,
-} from '../../../protocol/maps/storage.ts'
-import { EMPTY, MerkleTree } from '../../../protocol/maps/tree.ts'
+} from '../../../protocol/maps/file-format.ts'
+import {
+  decodeMapMessage,
+  encodeMapMessage,
+  isMapName,
+  isState,
+  MESSAGE_BYTES_MAX,
+} from '../../../protocol/maps/maps.ts'
+import { EMPTY, MerkleTree } from '../../../protocol/maps/merkle-tree.ts'
 import { concat, pattern } from '../../support/octets.ts'
 import { findVector, fromHex, loadVectors, toHex } from '../../support/vectors.ts'
 import { entryOf, hash, runOf, sign } from './copies.ts'

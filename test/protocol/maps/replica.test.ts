@@ -3,8 +3,8 @@
 import t from 'tap'
 import { headOf } from '../../../protocol/maps/entry.ts'
 import { KEYS_MAX, PIECE_BYTES } from '../../../protocol/maps/maps.ts'
-import { Pull } from '../../../protocol/maps/pull.ts'
-import { MerkleTree } from '../../../protocol/maps/tree.ts'
+import { Pull } from '../../../protocol/maps/merkle-sync.ts'
+import { MerkleTree } from '../../../protocol/maps/merkle-tree.ts'
 import { encodeValue } from '../../../protocol/values/values.ts'
 import { entryOf, hash, Network } from './copies.ts'
 

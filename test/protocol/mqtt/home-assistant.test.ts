@@ -10,7 +10,7 @@ import {
   planDiscovery,
 } from '../../../protocol/mqtt/home-assistant-plan.ts'
 import { PAYLOAD_BYTES_MAX } from '../../../protocol/mqtt/payloads.ts'
-import { valueOfProblems } from '../../../protocol/mqtt/problems.ts'
+import { valueOfProblems } from '../../../protocol/mqtt/problems-value.ts'
 import { isResponseTopic } from '../../../protocol/mqtt/topics.ts'
 
 const NAMES = { site: 'house', name: 'kitchen' }

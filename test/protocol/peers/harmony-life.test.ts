@@ -1,7 +1,7 @@
 // Harmony and the life of a peer: events, sequences, silence. Rules 3 and 4.
 
 import t from 'tap'
-import { FrameReader } from '../../../protocol/zmtp/frames.ts'
+import { FrameReader } from '../../../protocol/zmtp/frame-reader.ts'
 import { decodeIdentity, decodeZre, type ZreCommand } from '../../../protocol/zre/zre.ts'
 import {
   content,

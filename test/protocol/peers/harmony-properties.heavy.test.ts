@@ -3,7 +3,7 @@
 import fc from 'fast-check'
 import t from 'tap'
 import type { ConnectionId } from '../../../protocol/peers/link-state.ts'
-import type { ContactOffer } from '../../../protocol/peers/resumption.ts'
+import type { ContactOffer } from '../../../protocol/peers/session-resumption.ts'
 import type { ZreCommand } from '../../../protocol/zre/zre.ts'
 import {
   content,

@@ -1,12 +1,12 @@
 import fc from 'fast-check'
 import t from 'tap'
 import type { Ciphers } from '../../../protocol/security/ciphers.ts'
+import { type Command, NullMechanism, type SocketType } from '../../../protocol/zmtp/mechanism.ts'
 import {
   AcceptingMechanism,
   DiallingMechanism,
   TOKEN_BYTES,
-} from '../../../protocol/zmtp/contact-mechanism.ts'
-import { type Command, NullMechanism, type SocketType } from '../../../protocol/zmtp/mechanism.ts'
+} from '../../../protocol/zmtp/session-mechanism.ts'
 import { ZMTP_LIMITS } from '../../../protocol/zmtp/zmtp.ts'
 import { encodeIdentity } from '../../../protocol/zre/zre.ts'
 import { givenCiphers, testCiphers } from '../../support/ciphers.ts'

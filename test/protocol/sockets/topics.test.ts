@@ -1,7 +1,10 @@
 import fc from 'fast-check'
 import t from 'tap'
-import { PEER_TOPICS_BYTES_MAX, TOPIC_COST_BYTES } from '../../../protocol/sockets/publishing.ts'
-import type { SubscribingPattern } from '../../../protocol/sockets/subscribing.ts'
+import {
+  PEER_TOPICS_BYTES_MAX,
+  TOPIC_COST_BYTES,
+} from '../../../protocol/sockets/publisher-patterns.ts'
+import type { SubscribingPattern } from '../../../protocol/sockets/subscriber-patterns.ts'
 import { SOCKET_TOPIC_BYTES_MAX, TopicTree } from '../../../protocol/sockets/topics.ts'
 import { holds } from '../../support/holds.ts'
 import { bytesOf, framesOf, patternOf } from '../../support/patterns.ts'

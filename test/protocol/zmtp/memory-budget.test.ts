@@ -1,5 +1,5 @@
 import t from 'tap'
-import type { Allocate } from '../../../protocol/zmtp/frames.ts'
+import type { Allocate } from '../../../protocol/zmtp/frame-reader.ts'
 import { AHEAD_BYTES_MAX } from '../../../protocol/zmtp/memory-budget.ts'
 import type { ZmtpConnection } from '../../../protocol/zmtp/zmtp.ts'
 import { digest, pattern } from '../../support/octets.ts'

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import t from 'tap'
-import { ROLL_IDS_MAX } from '../../../protocol/zmtp/rolls.ts'
+import { ROLL_IDS_MAX } from '../../../protocol/zmtp/indirect-heartbeat-commands.ts'
 import { NullMechanism, ZMTP_LIMITS, type ZmtpConnection } from '../../../protocol/zmtp/zmtp.ts'
 import { feedThree } from '../../support/feed.ts'
 import { memory } from '../../support/memory.ts'

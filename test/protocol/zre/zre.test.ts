@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import t, { type Test } from 'tap'
 import { WireError } from '../../../protocol/base/errors.ts'
+import { MORE } from '../../../protocol/zmtp/frame-reader.ts'
 import { FrameWriter } from '../../../protocol/zmtp/frame-writer.ts'
-import { MORE } from '../../../protocol/zmtp/frames.ts'
 import {
   contentOf,
   decodeIdentity,

@@ -3,7 +3,7 @@
 import t from 'tap'
 import { planRun, type RunOptions, run, Simulation } from '../../../sim/index.ts'
 import { ApplicationFaults, IntendedError } from '../../../sim/runs/application-faults.ts'
-import { NO_FAULTS } from '../../../sim/runs/faults/faults.ts'
+import { NO_FAULTS } from '../../../sim/runs/faults/fault-list-parser.ts'
 import { Random } from '../../../sim/world/random.ts'
 import { FIDELITIES } from '../../support/simulation.ts'
 

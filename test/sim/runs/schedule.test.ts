@@ -2,8 +2,8 @@
 
 import t from 'tap'
 import { FAULT_KINDS, NO_FAULTS, Random, readFaults, readRepro } from '../../../sim/index.ts'
-import { drawSchedule } from '../../../sim/runs/draw.ts'
 import { checkSchedule, describeFault, endOf } from '../../../sim/runs/faults/schedule.ts'
+import { drawSchedule } from '../../../sim/runs/schedule-generator.ts'
 
 const MACHINES = ['store', 'ada', 'bob', 'eve', 'max']
 const SEEDS = Array.from({ length: 200 }, (_, seed) => seed)

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { describePlan, planRun, readRepro, run } from '../../../sim/index.ts'
-import { readWifi, wifiLine } from '../../../sim/sweeps/wifi-line.ts'
+import { readWifi, wifiLine } from '../../../sim/sweeps/wifi-flag.ts'
 
 t.test('a swarm draws a WiFi for some small runs, unless the options decide', async (t) => {
   const countOf = (options) =>

@@ -1,8 +1,8 @@
 /** What the watcher of a run learns. */
 
 import t from 'tap'
-import { firstDifference } from '../../../sim/scenarios/records.ts'
-import { storyOf } from '../../../sim/sweeps/story.ts'
+import { firstDifference } from '../../../sim/scenarios/history-recorder.ts'
+import { storyOf } from '../../../sim/sweeps/result-formatting.ts'
 import { fault, play, playProgram } from '../../support/scenarios.ts'
 
 t.test('the output of a program has its time and its name', async (t) => {

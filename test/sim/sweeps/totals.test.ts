@@ -1,5 +1,5 @@
 import t from 'tap'
-import { checkLines, describeCounts } from '../../../sim/sweeps/story.ts'
+import { checkLines, describeCounts } from '../../../sim/sweeps/result-formatting.ts'
 import { Totals } from '../../../sim/sweeps/totals.ts'
 
 /** The totals of seeds 1 to `last`, of which these ran. */

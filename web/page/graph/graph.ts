@@ -1,7 +1,7 @@
 // The animated graph of the network. It draws frames only while something moves.
 
 import type { ViewEvent, ViewLink, ViewModel } from '../../shared/view-model.ts'
-import { label } from '../words.ts'
+import { label } from '../text-formatting.ts'
 import { groupKey, Layout, type Spot } from './layout.ts'
 import { Painter, type Point, type Stroke } from './painter.ts'
 

@@ -11,7 +11,7 @@ import {
   type SimulationNodeDatum,
 } from 'd3-force'
 import { membersOf, type ViewModel, type ViewNode } from '../../shared/view-model.ts'
-import { groupsOf } from '../words.ts'
+import { groupsOf } from '../text-formatting.ts'
 
 /** More groups than these would hide the nodes. The others are among the filters. */
 const GROUPS_MAX = 12

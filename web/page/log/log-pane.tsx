@@ -2,8 +2,8 @@
 
 import type { VNode } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
-import type { PaneProps } from '../parts.tsx'
-import { load, loadStyles } from '../scripts.ts'
+import { load, loadStyles } from '../lazy-scripts.ts'
+import type { PaneProps } from '../shared-components.tsx'
 import type * as script from './log-view.tsx'
 
 let view: typeof script | undefined

@@ -1,7 +1,7 @@
 // Asks the server for the log while the view is visible.
 
 import type { LogFilter, LogPage, LogQuery } from '../../shared/log.ts'
-import type { Viewer } from '../viewer.ts'
+import type { Viewer } from '../page-state.ts'
 import { LogList } from './log-list.ts'
 
 const REFRESH_MS = 400

@@ -3,7 +3,7 @@
 import type { VNode } from 'preact'
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { LogRow } from '../../shared/log.ts'
-import { age, dayTime, label, plain } from '../words.ts'
+import { age, dayTime, label, plain } from '../text-formatting.ts'
 import { partsOf, summaryOf } from './fields.ts'
 
 const LINE_LENGTH_MAX = 400

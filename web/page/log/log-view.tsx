@@ -3,9 +3,9 @@
 import { render, type VNode } from 'preact'
 import { useLayoutEffect, useState } from 'preact/hooks'
 import { LEVELS, type LogFilter, type LogPage, SEARCH_LENGTH_MAX } from '../../shared/log.ts'
-import { Icon } from '../parts.tsx'
-import type { Viewer } from '../viewer.ts'
-import { counted, dayTime, inOrder, label, plain } from '../words.ts'
+import type { Viewer } from '../page-state.ts'
+import { Icon } from '../shared-components.tsx'
+import { counted, dayTime, inOrder, label, plain } from '../text-formatting.ts'
 import { LogReader } from './log-reader.ts'
 import { Rows } from './log-rows.tsx'
 

@@ -1,7 +1,7 @@
 // What a user has chosen and typed for the next call.
 
 import type { Invocation, ServiceNode, ServiceRow } from '../../shared/operations.ts'
-import { inOrder } from '../words.ts'
+import { inOrder } from '../text-formatting.ts'
 
 export type CallRequest = Omit<Invocation, 'id' | 'isConfirmed'>
 export type ChosenNode = Pick<ServiceNode, 'uuid' | 'name'>

@@ -3,7 +3,7 @@
 import { NetworkError } from '../../../src/errors.ts'
 import { CallError } from '../../../src/libraries/services/errors.ts'
 import type { CallReply, Invocation, ShownValue } from '../../shared/operations.ts'
-import type { Viewer } from '../viewer.ts'
+import type { Viewer } from '../page-state.ts'
 import type { CallRequest } from './call-form.ts'
 
 const ENDED_MAX = 5

@@ -2,9 +2,9 @@
 
 import type { VNode } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
-import { clockTime, counted, plain } from '../words.ts'
+import { clockTime, counted, plain } from '../text-formatting.ts'
 import { isOpen, type LoggedCall } from './call-log.ts'
-import { Name, Tag } from './rows.tsx'
+import { Name, Tag } from './list-components.tsx'
 
 export function Call(props: {
   readonly call: LoggedCall

@@ -2,7 +2,7 @@
 
 import type { VNode } from 'preact'
 import type { FeedRow } from '../../shared/operations.ts'
-import { Name, numberOf, Rows, sizeOf, Tag, type Trouble } from './rows.tsx'
+import { Name, numberOf, Rows, sizeOf, Tag, type Trouble } from './list-components.tsx'
 
 type Reader = FeedRow['readers'][number]
 

@@ -3,11 +3,11 @@
 import { render, type VNode } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { MapEntry } from '../../../src/libraries/maps/types.ts'
-import { MapCopy } from '../../client/map-copy.ts'
-import type { Viewer } from '../viewer.ts'
-import { age, counted, dayTime, inOrder, label, plain } from '../words.ts'
+import { MapCopy } from '../../client/map-replica.ts'
+import type { Viewer } from '../page-state.ts'
+import { age, counted, dayTime, inOrder, label, plain } from '../text-formatting.ts'
+import { Name, numberOf, Search } from './list-components.tsx'
 import { type Editor, EntryForm, textOf, useEditor } from './map-form.tsx'
-import { Name, numberOf, Search } from './rows.tsx'
 
 const SHORT_LIST = 8
 const MORE_ROWS = 50

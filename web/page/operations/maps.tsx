@@ -3,10 +3,10 @@
 import type { VNode } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { PeerMap } from '../../../src/libraries/maps/types.ts'
-import type { PaneProps } from '../parts.tsx'
-import { load } from '../scripts.ts'
+import { load } from '../lazy-scripts.ts'
+import type { PaneProps } from '../shared-components.tsx'
+import { Name, Names, Rows } from './list-components.tsx'
 import type * as script from './map-view.tsx'
-import { Name, Names, Rows } from './rows.tsx'
 
 let view: typeof script | undefined
 

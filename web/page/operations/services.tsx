@@ -2,12 +2,12 @@
 
 import type { VNode } from 'preact'
 import type { ServiceNode, ServiceRow } from '../../shared/operations.ts'
-import { IconButton, type PaneProps } from '../parts.tsx'
-import { inOrder, label } from '../words.ts'
+import { IconButton, type PaneProps } from '../shared-components.tsx'
+import { inOrder, label } from '../text-formatting.ts'
 import { Call } from './call.tsx'
 import type { ChosenNode } from './call-form.ts'
-import { type Operator, operatorOf } from './operator.ts'
-import { Name, Names, Rows } from './rows.tsx'
+import { Name, Names, Rows } from './list-components.tsx'
+import { type Operator, operatorOf } from './operations-state.ts'
 
 const ARGUMENTS_MAX = 16
 /** Without these, phones capitalize `true`, and curl quotes. */

@@ -4,9 +4,9 @@ import type { Overview } from '../../shared/operations.ts'
 import type { ValueRow } from '../../shared/values.ts'
 import type { NodeStatus, ViewModel, ViewNode } from '../../shared/view-model.ts'
 import { groupBy } from '../group-by.ts'
-import { rowsOf } from '../operations/operator.ts'
-import { inOrder } from '../words.ts'
-import type { Trouble } from './troubles.ts'
+import { rowsOf } from '../operations/operations-state.ts'
+import { inOrder } from '../text-formatting.ts'
+import type { Trouble } from './problems.ts'
 
 /** The most values on a card. The Values view shows the others. */
 export const READINGS_MAX = 4

@@ -2,9 +2,9 @@
 
 import type { VNode } from 'preact'
 import type { ValueRow } from '../../shared/values.ts'
-import { operatorOf } from '../operations/operator.ts'
-import { Clipped, Dot, Icon, type PaneProps, Quantity, Unbroken } from '../parts.tsx'
-import { age, CONDITIONS, counted, formatted, label, plain, rolesOf } from '../words.ts'
+import { operatorOf } from '../operations/operations-state.ts'
+import { Clipped, Dot, Icon, type PaneProps, Quantity, Unbroken } from '../shared-components.tsx'
+import { age, CONDITIONS, counted, formatted, label, plain, rolesOf } from '../text-formatting.ts'
 import { type Card, READINGS_MAX } from './cards.ts'
 
 /** The most chips of each kind on a card. The node's details show the others. */

@@ -2,13 +2,13 @@
 
 import type { VNode } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
-import { useOperator } from '../operations/operator.ts'
-import { Search } from '../operations/rows.tsx'
-import type { PaneProps } from '../parts.tsx'
+import { Search } from '../operations/list-components.tsx'
+import { useOperator } from '../operations/operations-state.ts'
+import type { PaneProps } from '../shared-components.tsx'
 import { cardsOf, READINGS_MAX, readingsByNode } from './cards.ts'
 import { NodeCard } from './node-card.tsx'
-import { TroubleList } from './trouble-list.tsx'
-import { troublesOf } from './troubles.ts'
+import { TroubleList } from './problem-list.tsx'
+import { troublesOf } from './problems.ts'
 
 /** More nodes than these get a search field. */
 const FEW_NODES = 12

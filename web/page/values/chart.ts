@@ -1,7 +1,7 @@
 // Draws a plot with uPlot. This is a bundle of its own, which the page loads for its first plot.
 
 import UPlot from 'uplot'
-import { ticksFor } from './ticks.ts'
+import { ticksFor } from './axis-ticks.ts'
 
 const DAY_MS = 86_400_000
 const FONT = '11px Inter, system-ui, sans-serif'

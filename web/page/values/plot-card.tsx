@@ -3,12 +3,12 @@
 import type { VNode } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { ValueRow } from '../../shared/values.ts'
-import { Clipped, IconButton, type PaneProps, Quantity } from '../parts.tsx'
-import { load } from '../scripts.ts'
-import { counted, dayTime, label, plain } from '../words.ts'
+import { load } from '../lazy-scripts.ts'
+import { Clipped, IconButton, type PaneProps, Quantity } from '../shared-components.tsx'
+import { counted, dayTime, label, plain } from '../text-formatting.ts'
 import type { Chart } from './chart.ts'
+import { savePoints } from './csv-download.ts'
 import type { Plot } from './plots.ts'
-import { savePoints } from './save-points.ts'
 
 /** How many colours the style sheet has for lines. */
 const COLOURS = 8

@@ -7,7 +7,7 @@ import {
   type PointsQuery,
   type ValueRow,
 } from '../../shared/values.ts'
-import { inOrder } from '../words.ts'
+import { inOrder } from '../text-formatting.ts'
 import type { Table } from './table.ts'
 
 /** The times that a plot can show, by their names. */

@@ -9,7 +9,7 @@ import {
 } from '../../shared/values.ts'
 import type { ViewNode } from '../../shared/view-model.ts'
 import { groupBy } from '../group-by.ts'
-import { inOrder } from '../words.ts'
+import { inOrder } from '../text-formatting.ts'
 
 /** The headings of the columns. */
 export const COLUMNS = { node: 'Node', key: 'Key', value: 'Value', age: 'Age' } as const

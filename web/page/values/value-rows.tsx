@@ -3,8 +3,8 @@
 import type { VNode } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { ValueRow } from '../../shared/values.ts'
-import { Clipped, Dot, Icon, type PaneProps, Quantity } from '../parts.tsx'
-import { age, CONDITIONS, dayTime, label, plain } from '../words.ts'
+import { Clipped, Dot, Icon, type PaneProps, Quantity } from '../shared-components.tsx'
+import { age, CONDITIONS, dayTime, label, plain } from '../text-formatting.ts'
 import { COLUMNS, type Column } from './table.ts'
 
 /** How many rows are ready above and below those in sight. */

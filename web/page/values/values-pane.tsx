@@ -2,8 +2,8 @@
 
 import type { VNode } from 'preact'
 import { TABLE_START } from '../../shared/values.ts'
-import { type PaneProps, Unanswered } from '../parts.tsx'
-import { counted } from '../words.ts'
+import { type PaneProps, Unanswered } from '../shared-components.tsx'
+import { counted } from '../text-formatting.ts'
 import { PlotCard } from './plot-card.tsx'
 import { SPANS } from './plots.ts'
 import { ValueRows } from './value-rows.tsx'

@@ -1,8 +1,8 @@
 // The time that zoomed plots show, and the buttons that change it.
 
 import type { VNode } from 'preact'
-import { IconButton, type PaneProps } from '../parts.tsx'
-import { dayTime } from '../words.ts'
+import { IconButton, type PaneProps } from '../shared-components.tsx'
+import { dayTime } from '../text-formatting.ts'
 
 /** Renders nothing unless the plots are zoomed. */
 export function ZoomBar({ viewer, viewModel }: PaneProps): VNode | null {

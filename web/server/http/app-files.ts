@@ -6,10 +6,10 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { join, resolve, sep } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { UsageError } from '../../../src/index.ts'
-import { writeRangeHead } from '../ranges.ts'
-import { Refusal } from '../refusal.ts'
+import { Refusal } from '../http-error.ts'
+import { writeRangeHead } from '../range-requests.ts'
 import { toUtf8 } from './encodings.ts'
-import { headersOf, isHtml, isSource } from './pages.ts'
+import { headersOf, isHtml, isSource } from './page-files-and-headers.ts'
 
 /** Where the pages of the user are. */
 export const APP_PATH = '/app/'

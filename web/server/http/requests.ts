@@ -2,21 +2,21 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { TLSSocket } from 'node:tls'
+import { DOWNLOAD_PATH } from '../../shared/operations.ts'
 import {
   EVENTS_PATH,
   GOODBYE_PATH,
   POST_PATH,
   SERVER_HEADER,
   type TabPost,
-} from '../../shared/exchange.ts'
-import { DOWNLOAD_PATH } from '../../shared/operations.ts'
-import { Refusal } from '../refusal.ts'
+} from '../../shared/tab-protocol.ts'
+import { Refusal } from '../http-error.ts'
 import type { Tabs } from '../tabs/tabs.ts'
+import { checkDirect, checkHost, checkOrigin, checkToken, tokenOf } from './access-checks.ts'
 import type { Addresses } from './addresses.ts'
 import { APP_PATH, serveAppFile } from './app-files.ts'
-import { checkDirect, checkHost, checkOrigin, checkToken, tokenOf } from './guard.ts'
-import { builtFile, type Headers } from './pages.ts'
-import { type PostReader, SHORT_POST_BYTES } from './posts.ts'
+import { builtFile, type Headers } from './page-files-and-headers.ts'
+import { type PostReader, SHORT_POST_BYTES } from './post-reader.ts'
 
 /** Only heartbeats are written to a full stream. After this many it is closed, and its tabs continue on a new one. */
 const UNREAD_BEATS_MAX = 120

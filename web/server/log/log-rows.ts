@@ -1,6 +1,6 @@
 // Turns the lines of a watch into the rows of the page.
 
-import { uncoloured } from '../../../json/uncoloured.ts'
+import { uncoloured } from '../../../json/strip-ansi.ts'
 import type { LogLine, LogLineRecord } from '../../../src/index.ts'
 import { LEVELS, type LogPlace, type LogRow } from '../../shared/log.ts'
 

@@ -1,7 +1,14 @@
 // The maps that the page and tabs use. One node without a disk has each of them once, for all tabs, and has only the rights of a tab.
 
+import {
+  BOOLEAN,
+  COUNT,
+  type Command,
+  NAME,
+  objectOf,
+  type Shape,
+} from '../../../json/command-schemas.ts'
 import { changeMap, failureToJson, fetchUnruled, strandedOf, viewMap } from '../../../json/maps.ts'
-import { BOOLEAN, COUNT, type Command, NAME, objectOf, type Shape } from '../../../json/shapes.ts'
 import { BROWSER_HEADER, VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
 import { MapError, MapTimeoutError } from '../../../src/libraries/maps/index.ts'

@@ -5,10 +5,10 @@ import { once } from 'node:events'
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
 import type { NodeClock } from '../../../src/base/node-clock.ts'
 import { UsageError } from '../../../src/index.ts'
-import { type Part, writeRangeHead } from '../ranges.ts'
-import { Refusal } from '../refusal.ts'
-import { archiveOf, bytesOfArchive, fitsArchive } from './archive.ts'
+import { Refusal } from '../http-error.ts'
+import { type Part, writeRangeHead } from '../range-requests.ts'
 import type { ListedOffer } from './offered-files.ts'
+import { archiveOf, bytesOfArchive, fitsArchive } from './zip-archive.ts'
 
 /** A ticket stays valid this long after its last use, because browsers hand the link to download managers, and continue after a break. */
 const TICKET_MS = 900_000

@@ -1,6 +1,5 @@
 // The commands of the Operate view, and which of them a server allows.
 
-import { MAP_CHANGES } from '../../../json/maps.ts'
 import {
   BOOLEAN,
   COUNT,
@@ -11,18 +10,19 @@ import {
   type Shape,
   TEXT,
   TRUE,
-} from '../../../json/shapes.ts'
+} from '../../../json/command-schemas.ts'
+import { MAP_CHANGES } from '../../../json/maps.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
 import type { Invocation, OfferKey } from '../../shared/operations.ts'
 import type { Point, PointsQuery } from '../../shared/values.ts'
-import { ReplyDiff } from '../answer-diff.ts'
 import { MAP_QUERY, STRANDED_QUERY, type TabMaps } from '../maps/tab-maps.ts'
+import { ReplyDiff } from '../reply-diff.ts'
 import { POINTS_QUERY } from '../view-models/view-query.ts'
-import { readValue } from './call-texts.ts'
 import type { Downloads } from './downloads.ts'
 import { OfferedFiles } from './offered-files.ts'
 import { membersOf, Overviews } from './overview.ts'
 import { OwnCaller, PageCalls } from './page-calls.ts'
+import { readValue } from './value-texts.ts'
 
 const ARGUMENTS_MAX = 64
 const OFFER = objectOf({ needed: { id: NAME, group: NAME }, optional: { name: TEXT, from: TEXT } })

@@ -8,8 +8,8 @@ import { listOffers, type Offer } from '../../../src/libraries/files/index.ts'
 import { listsOf } from '../../../src/libraries/kit.ts'
 import { listRoles } from '../../../src/libraries/leaders/watch.ts'
 import { listMaps } from '../../../src/libraries/maps/index.ts'
+import { hubOf } from '../../../src/libraries/services/call-hub.ts'
 import { methodsOf } from '../../../src/libraries/services/handlers.ts'
-import { hubOf } from '../../../src/libraries/services/hub.ts'
 import { servers } from '../../../src/libraries/services/index.ts'
 import type {
   FeedRow,
@@ -20,7 +20,7 @@ import type {
   ServiceNode,
   ServiceRow,
 } from '../../shared/operations.ts'
-import { fitsArchive } from './archive.ts'
+import { fitsArchive } from './zip-archive.ts'
 
 /** All tabs get the same overview for this long. */
 const FRESH_MS = 500

@@ -5,7 +5,7 @@ import { type Lyre, UsageError } from '../../../src/index.ts'
 import { isStream, leaveStream } from '../../../src/libraries/services/handlers.ts'
 import { CallError, defineService, methodOf, use } from '../../../src/libraries/services/index.ts'
 import type { CallReply, Invocation } from '../../shared/operations.ts'
-import { readArguments, show } from './call-texts.ts'
+import { readArguments, show } from './value-texts.ts'
 
 const TAB_CALLS_MAX = 8
 

@@ -1,6 +1,5 @@
 // The commands that a tab can give, with the types of their fields.
 
-import { NODE_COMMANDS } from '../../../json/commands.ts'
 import {
   BOOLEAN,
   COUNT,
@@ -12,7 +11,8 @@ import {
   objectOf,
   type Shape,
   TEXT,
-} from '../../../json/shapes.ts'
+} from '../../../json/command-schemas.ts'
+import { NODE_COMMANDS } from '../../../json/commands.ts'
 import { UsageError } from '../../../src/index.ts'
 import type { CallStep } from '../../shared/call-bridge.ts'
 import { LOG_QUERY } from '../log/live-log.ts'

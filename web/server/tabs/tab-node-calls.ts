@@ -21,8 +21,8 @@ import {
 } from '../../../src/libraries/services/index.ts'
 import { excessOf } from '../../../src/libraries/services/json-guard.ts'
 import { type BridgedCall, CallBridge, type CallStep } from '../../shared/call-bridge.ts'
-import { errorToData } from '../../shared/data.ts'
-import type { TabLine } from '../../shared/exchange.ts'
+import { errorToData } from '../../shared/json-encoding.ts'
+import type { TabLine } from '../../shared/tab-protocol.ts'
 
 type AnyMethods = Record<string, (...args: readonly unknown[]) => unknown>
 

@@ -1,11 +1,11 @@
 // The node of a tab. It is a whole ZRE node in the network of the node that serves the page.
 
 import { setMaxListeners } from 'node:events'
+import type { Command } from '../../../json/command-schemas.ts'
 import { type CommandReply, runCommand } from '../../../json/commands.ts'
 import { bytesToJson } from '../../../json/data.ts'
 import { bytesOfContent, eventToJson, identityOf } from '../../../json/json.ts'
 import { longText } from '../../../json/json-writer.ts'
-import type { Command } from '../../../json/shapes.ts'
 import { BROWSER_HEADER } from '../../../protocol/zre/zre.ts'
 import {
   type HeardEvent,
@@ -16,8 +16,8 @@ import {
 } from '../../../src/index.ts'
 import { EVENT_TYPES } from '../../../src/node/reporting/events.ts'
 import type { CallStep } from '../../shared/call-bridge.ts'
-import { READ_ONLY, type TabLine } from '../../shared/exchange.ts'
-import { SleepingHost } from './sleeping-host.ts'
+import { READ_ONLY, type TabLine } from '../../shared/tab-protocol.ts'
+import { SleepingHost } from './pausable-host.ts'
 import { TabNodeCalls } from './tab-node-calls.ts'
 import { ValueAges } from './value-ages.ts'
 

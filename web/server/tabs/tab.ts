@@ -1,16 +1,16 @@
 // One tab at the server. Its commands run once and its lines arrive once, whatever happens to the connections between.
 
-import { checkCommand } from '../../../json/shapes.ts'
+import { checkCommand } from '../../../json/command-schemas.ts'
 import { type LyreOptions, UsageError } from '../../../src/index.ts'
-import { errorToData } from '../../shared/data.ts'
-import { BEAT_MS, type TabLine, type TabPost } from '../../shared/exchange.ts'
+import { errorToData } from '../../shared/json-encoding.ts'
 import type { LogPage, LogQuery } from '../../shared/log.ts'
+import { BEAT_MS, type TabLine, type TabPost } from '../../shared/tab-protocol.ts'
 import type { PageFacts, ViewModel, ViewQuery } from '../../shared/view-model.ts'
-import { ReplyDiff } from '../answer-diff.ts'
 import { OPERATION_COMMANDS, type TabOperations } from '../operations/operations.ts'
+import { ReplyDiff } from '../reply-diff.ts'
 import { TAB_COMMANDS } from './tab-commands.ts'
-import { type BrowserStream, type LineTotal, TabLines } from './tab-lines.ts'
 import type { TabNode, TabNodeLines } from './tab-node.ts'
+import { type BrowserStream, type LineTotal, TabLines } from './tab-send-queue.ts'
 
 /** The node of a tab is paused when the tab has missed a heartbeat. */
 const AWAKE_MS = 1.5 * BEAT_MS

@@ -3,15 +3,15 @@
 import { randomUUID } from 'node:crypto'
 import type { NodeClock } from '../../../src/base/node-clock.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
-import { BEAT_MS, type TabPost } from '../../shared/exchange.ts'
+import { BEAT_MS, type TabPost } from '../../shared/tab-protocol.ts'
+import { Refusal } from '../http-error.ts'
 import { LiveLog } from '../log/live-log.ts'
 import { TabMaps } from '../maps/tab-maps.ts'
 import { Downloads } from '../operations/downloads.ts'
 import { createOperations, type OperationsOptions } from '../operations/operations.ts'
-import { Refusal } from '../refusal.ts'
 import { Tab, type TabServices } from './tab.ts'
-import { type BrowserStream, type EncodedEvent, formatEvent } from './tab-lines.ts'
 import { TabNode } from './tab-node.ts'
+import { type BrowserStream, type EncodedEvent, formatEvent } from './tab-send-queue.ts'
 
 /** The limit is high, because tabs without a node cost little. */
 const TABS_MAX = 1_024

@@ -12,7 +12,7 @@ import {
   type ValueEvent,
 } from '../../../src/index.ts'
 import { knownValues, listsOf } from '../../../src/libraries/kit.ts'
-import { hubOf } from '../../../src/libraries/services/hub.ts'
+import { hubOf } from '../../../src/libraries/services/call-hub.ts'
 import { type Server, servers, watchServers } from '../../../src/libraries/services/index.ts'
 import { Rights } from '../../../src/node/devices/rights.ts'
 import { listen } from '../../../src/node/reporting/library-listeners.ts'
@@ -29,15 +29,15 @@ import {
   type ViewModel,
   type ViewQuery,
 } from '../../shared/view-model.ts'
-import { SyncMonitor } from '../inquiry.ts'
-import { Absences } from './absences.ts'
+import { SyncMonitor } from '../sync-monitor.ts'
 import { Elections } from './elections.ts'
-import { Gaps } from './gaps.ts'
+import { deviceDetails, MissingDevices } from './missing-devices.ts'
+import { Absences } from './missing-node-filter.ts'
 import { groupsShown, NodeTable } from './node-table.ts'
-import { cut, isInternal, show } from './readings.ts'
-import { deviceDetails, MissingDevices } from './roll-call.ts'
+import { Gaps } from './plot-gaps.ts'
 import { Statuses } from './statuses.ts'
 import { UpdateLog } from './update-log.ts'
+import { cut, isInternal, show } from './value-readings.ts'
 import { ValueTable, type ValueUpdate } from './value-table.ts'
 
 /** How many messages, values and other events are kept. They are apart, so that a flood of one kind hides no other. */

@@ -3,12 +3,18 @@
 import { taggedName } from '../../../protocol/status/status.ts'
 import { BROWSER_HEADER, ID_HEADER } from '../../../protocol/zre/zre.ts'
 import type { ExitCause, Lyre, Peer } from '../../../src/index.ts'
-import { isNameless } from '../../../src/node/status/recognition.ts'
+import { isNameless } from '../../../src/node/status/peer-identity.ts'
 import type { ViewDetails, ViewNode } from '../../shared/view-model.ts'
-import type { Absence } from './absences.ts'
-import { flagDuplicates, type Identity, identityOf, inheritFlags, matchScore } from './kinship.ts'
-import { cut, isInternal } from './readings.ts'
-import { deviceDetails, deviceField } from './roll-call.ts'
+import { deviceDetails, deviceField } from './missing-devices.ts'
+import type { Absence } from './missing-node-filter.ts'
+import {
+  flagDuplicates,
+  type Identity,
+  identityOf,
+  inheritFlags,
+  matchScore,
+} from './node-identity.ts'
+import { cut, isInternal } from './value-readings.ts'
 import type { ValueTable } from './value-table.ts'
 
 const DEAD_MAX = 250

@@ -5,7 +5,7 @@ import type {
   Moment,
   NodeCondition,
   NodeFacts,
-} from '../../../src/node/status/moments.ts'
+} from '../../../src/node/status/simulation-timeline.ts'
 import type { ViewDetails, ViewLink, ViewNode } from '../../shared/view-model.ts'
 
 /** More lines than these only hide each other. */

@@ -10,7 +10,7 @@ import {
 import { listen } from '../../../src/node/reporting/library-listeners.ts'
 import { Problems } from '../../../src/node/reporting/problems.ts'
 import type { NodeStatus, ViewProblem } from '../../shared/view-model.ts'
-import { MISSING } from './absences.ts'
+import { MISSING } from './missing-node-filter.ts'
 
 /** The watch closes after this long without a query. A visible page queries several times a second. */
 const IDLE_MS = 10_000

@@ -13,9 +13,9 @@ import {
   type TableCursor,
   type ValueRow,
 } from '../../shared/values.ts'
-import { fillUnit, History, pointsIn, type Series, sample } from './history.ts'
-import { formatOf, type Reading, readingsOf } from './readings.ts'
-import { type Latest, losesHint, takesHint } from './units.ts'
+import { type Latest, losesHint, takesHint } from './unit-hints.ts'
+import { fillUnit, History, pointsIn, type Series, sample } from './value-history.ts'
+import { formatOf, type Reading, readingsOf } from './value-readings.ts'
 
 const ROWS_MAX = 20_000
 /** A limit for each node, so that one cannot fill the table. */

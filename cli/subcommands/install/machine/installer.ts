@@ -8,11 +8,10 @@ import { createServer } from 'node:net'
 import { hostname, networkInterfaces } from 'node:os'
 import { disk } from '../../../../src/index.ts'
 import { installVersion, type Proof, type PutAside } from '../../../../src/libraries/files/index.ts'
-import type { ProcessIo } from '../../../shared/surroundings.ts'
-import { packageOf } from '../own-files.ts'
+import type { ProcessIo } from '../../../shared/process-io.ts'
+import { packageOf } from '../lyre-package-files.ts'
 import type { Changes, Settings } from '../settings.ts'
-import { needsCopyOfNode, readSettings, variablesOf, writeGeneration } from './generation.ts'
-import { clearDates, type Piece, writePieces } from './incoming.ts'
+import { type FoundUnit, findUnits, preserve, refuseForeign, settingsOf } from './existing-units.ts'
 import {
   join,
   type PairingCode,
@@ -33,9 +32,10 @@ import {
   runCommand,
   UNITS,
 } from './machine.ts'
-import { Services } from './services.ts'
-import { type FoundUnit, findUnits, preserve, refuseForeign, settingsOf } from './takeover.ts'
-import { unitsOf, updatesUnitOf } from './units.ts'
+import { clearDates, type Piece, writePieces } from './received-files.ts'
+import { needsCopyOfNode, readSettings, variablesOf, writeGeneration } from './runtime-folder.ts'
+import { Services } from './service-monitor.ts'
+import { unitsOf, updatesUnitOf } from './systemd-units.ts'
 
 /** What the installer finds before it changes anything. */
 export interface Findings {

@@ -2,7 +2,7 @@
 
 import { chmod, chown, stat } from 'node:fs/promises'
 import { NetworkKey, pairWith, readNetworkKey, saveNetworkKey } from '../../../../src/index.ts'
-import { readSwitch, splitList } from '../../../../src/node/text-options.ts'
+import { readSwitch, splitList } from '../../../../src/node/flag-options.ts'
 import type { Variable } from '../settings.ts'
 import { DEVICE_KEY, KEY_GROUP, KEYS, type Machine, NETWORK_KEY } from './machine.ts'
 

@@ -4,13 +4,13 @@ import { SourceMap } from 'node:module'
 import { join, relative } from 'node:path'
 import type * as Esbuild from 'esbuild'
 import { UsageError } from '../../../../src/errors.ts'
-import type { Project } from '../project.ts'
+import type { Project } from '../project-paths.ts'
 import { coveredModules } from './coverage.ts'
 import { findMetadataRequest } from './decorators.ts'
 import { checkImportedNames } from './import-rules.ts'
 import { type BundleRequest, type Imported, programPlugin } from './plugin.ts'
-import { findWaiting } from './waiting.ts'
-import { ENTRY, type SpecialFiles } from './written.ts'
+import { findWaiting } from './top-level-await.ts'
+import { ENTRY, type SpecialFiles } from './virtual-modules.ts'
 
 /** Matches dynamic loading, which esbuild cannot follow. A require() of a JSON file does not count. */
 const LOADS_LATE = /\b__require\d*\((?!\)|"[^"]*\.json"\))|createRequire|getBuiltinModule/

@@ -6,22 +6,22 @@ import { Script } from 'node:vm'
 import type * as Esbuild from 'esbuild'
 import { UsageError } from '../../../../src/errors.ts'
 import { builtInGlobalsIn, linkGlobals, share } from '../global-object.ts'
-import { Project } from '../project.ts'
-import { guardCatchBlocks } from '../unwinding.ts'
+import { Project } from '../project-paths.ts'
+import { guardCatchBlocks } from '../stack-unwinding.ts'
 import { build } from './build.ts'
 import { askForModuleObjects, prepareModuleObjects } from './common-js.ts'
+import { findUndeclared } from './implicit-globals.ts'
+import { LOADER, quote } from './module-names.ts'
+import type { BundleRequest } from './plugin.ts'
+import { resolveIn } from './require-resolve.ts'
+import { nameWithSources } from './stack-source-maps.ts'
 import {
   createLateScope,
   restoreDeclarations,
   withEarlyReads,
   withoutLate,
-} from './declarations.ts'
-import { LOADER, quote } from './names.ts'
-import type { BundleRequest } from './plugin.ts'
-import { resolveIn } from './resolving.ts'
-import { nameWithSources } from './source-lines.ts'
-import { findUndeclared } from './undeclared.ts'
-import { awaitImportsTogether } from './waiting.ts'
+} from './temporal-dead-zone.ts'
+import { awaitImportsTogether } from './top-level-await.ts'
 
 export type { BundleRequest }
 

@@ -2,8 +2,8 @@
 
 import { join, posix } from 'node:path'
 import type { Metafile } from 'esbuild'
-import type { Project } from '../project.ts'
-import { VIRTUAL } from './written.ts'
+import type { Project } from '../project-paths.ts'
+import { VIRTUAL } from './virtual-modules.ts'
 
 /** Matches where esbuild's helper creates `module`. The capture group is the expression for the file's path. */
 const NEW_MODULE = /(?<=\[(\w+\(\w+\)\[0\])\]\)\(\(\w+ = )\{ exports: \{\} \}/

@@ -7,7 +7,7 @@ import type { SourceMap, SourceMapping } from 'node:module'
 import { extname, join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Metafile } from 'esbuild'
-import { readVariable } from '../../../../src/node/text-options.ts'
+import { readVariable } from '../../../../src/node/flag-options.ts'
 
 const BASE64 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'
 

@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname, join } from 'node:path'
 import { runInNewContext } from 'node:vm'
-import { isTypeScript } from './names.ts'
+import { isTypeScript } from './module-names.ts'
 
 interface Config {
   readonly extends?: string | readonly string[]

@@ -4,9 +4,9 @@ import { existsSync, readFileSync, statSync } from 'node:fs'
 import { createRequire, isBuiltin } from 'node:module'
 import { resolve } from 'node:path'
 import type * as Esbuild from 'esbuild'
-import { createEntry, loadEntries } from '../lyre-entries.ts'
-import type { Machine } from '../machine.ts'
-import { isPath, nameOf, quote } from './names.ts'
+import { createEntry, loadEntries } from '../lyre-entry-points.ts'
+import type { Machine } from '../process-interface.ts'
+import { isPath, nameOf, quote } from './module-names.ts'
 
 /** The error that Node.js throws when it loads a module. */
 export interface LoadError {

@@ -2,8 +2,8 @@
 
 import { extname, isAbsolute, resolve } from 'node:path'
 import type { OnResolveArgs } from 'esbuild'
-import { isOfPackage, type Project } from '../project.ts'
-import { IMPORT_JSON, isPath, LOADER, quote } from './names.ts'
+import { isOfPackage, type Project } from '../project-paths.ts'
+import { IMPORT_JSON, isPath, LOADER, quote } from './module-names.ts'
 
 /** The simulated path, if a real file is a JSON file of the project. The JSON files of packages stay in the bundle. */
 export function diskPathOf(project: Project, real: string): string | undefined {

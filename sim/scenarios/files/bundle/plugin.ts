@@ -3,12 +3,12 @@
 import { isBuiltin } from 'node:module'
 import { basename, dirname } from 'node:path'
 import type { OnResolveArgs, OnResolveResult, Plugin, PluginBuild } from 'esbuild'
-import type { Project } from '../project.ts'
+import type { Project } from '../project-paths.ts'
 import { errorOfAttribute, errorOfImport, importKey } from './import-rules.ts'
 import { absentJsonOf, diskPathOf, importOfJson } from './json.ts'
-import { isPath, isTypeScript, nameOf } from './names.ts'
-import { withSimulatedPaths } from './place.ts'
-import { type SpecialFiles, VIRTUAL, VirtualModules } from './written.ts'
+import { isPath, isTypeScript, nameOf } from './module-names.ts'
+import { withSimulatedPaths } from './simulated-paths.ts'
+import { type SpecialFiles, VIRTUAL, VirtualModules } from './virtual-modules.ts'
 
 /** The entries of Lyre. The adapters import a package of the user, so they are bundled with it. */
 const LYRE = /^lyre($|\/(?!yjs$|automerge$|package\.json$))/

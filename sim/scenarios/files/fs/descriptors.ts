@@ -1,10 +1,10 @@
 // The functions of node:fs that open a file, or take a descriptor.
 
-import type { Machine } from '../machine.ts'
-import { refuseInput } from '../process.ts'
+import type { Machine } from '../process-interface.ts'
+import { refuseInput } from '../process-object.ts'
 import { bytesOf, flagsOf, modeOf, type Options, pathOf, positionOf } from './arguments.ts'
-import { statsOf } from './names.ts'
-import { call, type Steps } from './steps.ts'
+import { statsOf } from './path-functions.ts'
+import { call, type Steps } from './syscall-generators.ts'
 
 /** Added to the disk's descriptors, which begin at 1, so that they do not collide with the standard streams. */
 const FD_BASE = 16

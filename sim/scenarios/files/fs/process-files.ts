@@ -4,7 +4,7 @@
 import type { FileCalls, FileSystem } from '../../../../src/host/disk/file-system.ts'
 import { createFileSystem } from '../../../world/disk/file-system.ts'
 import type { Process } from '../../../world/network.ts'
-import type { Machine } from '../machine.ts'
+import type { Machine } from '../process-interface.ts'
 import type { ProjectFiles } from './project-files.ts'
 
 /** The files of one process. */

@@ -3,12 +3,12 @@
 
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { posix, relative, sep } from 'node:path'
+import { exists, makeFolder } from '../../../../src/host/disk/blocking-calls.ts'
 import type { FileCalls, FileSystem, Opening } from '../../../../src/host/disk/file-system.ts'
-import { exists, makeFolder } from '../../../../src/host/disk/steps.ts'
-import type { SimulatedDisk } from '../../../world/disk/controls.ts'
+import type { SimulatedDisk } from '../../../world/disk/simulated-disk.ts'
 import type { Bundle } from '../bundle/bundle.ts'
-import { type Machine, REPLACE } from '../machine.ts'
-import { isOfPackage } from '../project.ts'
+import { type Machine, REPLACE } from '../process-interface.ts'
+import { isOfPackage } from '../project-paths.ts'
 
 const DEVICES = /^\/(dev|sys|proc)(\/|$)/
 /** The calls, besides open(), that read from a path or test whether it exists. */

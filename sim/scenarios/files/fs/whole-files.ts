@@ -4,7 +4,7 @@ import { constants } from 'node:fs'
 import { DiskError } from '../../../world/disk/paths.ts'
 import { bytesOf, type Options, optionsOf, pathOf } from './arguments.ts'
 import type { descriptorFunctions } from './descriptors.ts'
-import { call, type Steps } from './steps.ts'
+import { call, type Steps } from './syscall-generators.ts'
 
 /** The functions of one process, by their names in node:fs. */
 export function wholeFileFunctions(descriptors: ReturnType<typeof descriptorFunctions>) {

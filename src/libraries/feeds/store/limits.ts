@@ -1,12 +1,12 @@
 // The limits of a store: those that it is given, or else those that it has saved. storage.md, section 8.
 
 import { isEqual } from '../../../../protocol/base/bytes.ts'
-import { defaultBytesFor } from '../../../../protocol/feeds/retention.ts'
 import {
   decodeLimits,
   encodeLimits,
   type SavedLimits,
-} from '../../../../protocol/feeds/store-states.ts'
+} from '../../../../protocol/feeds/limits-and-tips-codec.ts'
+import { defaultBytesFor } from '../../../../protocol/feeds/retention.ts'
 import { type FileJournal, loadState } from './journal.ts'
 import type { GivenLimits } from './types.ts'
 

@@ -1,14 +1,14 @@
 // The logs of a store, and the deletions that keep them within its limits. Callers must serialize changes.
 
-import { ageAt } from '../../../../protocol/feeds/ages.ts'
 import type { Batch } from '../../../../protocol/feeds/batch.ts'
+import { ageAt } from '../../../../protocol/feeds/entry-ages.ts'
 import { countOf, intersect, subtract } from '../../../../protocol/feeds/ranges.ts'
 import { bytesOnFullDisk, chooseVictim } from '../../../../protocol/feeds/retention.ts'
 import { bytesOfBatch, isNext } from '../../../../protocol/feeds/segment.ts'
 import { codeOf } from '../../kit.ts'
 import { FeedFullError } from '../errors.ts'
 import { Log, type LogContext, type LogState, type Segment } from './log.ts'
-import { newestOf } from './reading.ts'
+import { newestOf } from './segment-reader.ts'
 import type { StoreOptions } from './types.ts'
 
 /** The most bytes of all logs that wait in memory for their sync. */

@@ -2,8 +2,8 @@
 
 import { concatenate, Writer } from '../../../../protocol/base/bytes.ts'
 import { FRAME_BYTES, writeRecord } from '../../../../protocol/base/checksummed-records.ts'
-import { ageAt, type Stamp, type StampedAge } from '../../../../protocol/feeds/ages.ts'
 import { type Batch, epochRangeOf } from '../../../../protocol/feeds/batch.ts'
+import { ageAt, type Stamp, type StampedAge } from '../../../../protocol/feeds/entry-ages.ts'
 import { type EpochRange, extendEpochRanges } from '../../../../protocol/feeds/epoch-ranges.ts'
 import { intersect, type Range, subtract, unite } from '../../../../protocol/feeds/ranges.ts'
 import {

@@ -1,8 +1,8 @@
 // The store of a feed: it opens the files, and decides when they are written, synced and deleted.
 
 import { Reader, Writer } from '../../../../protocol/base/bytes.ts'
-import { type Stamp, timeOffsetOf } from '../../../../protocol/feeds/ages.ts'
 import { type Batch, type Entry, epochRangeOf } from '../../../../protocol/feeds/batch.ts'
+import { type Stamp, timeOffsetOf } from '../../../../protocol/feeds/entry-ages.ts'
 import {
   bytesToName,
   type EpochRange,
@@ -14,15 +14,15 @@ import { readStamp, writeStamp } from '../../../../protocol/feeds/segment.ts'
 import { type Lyre, type NodeClock, ResettableTimer, SerialQueue, UsageError } from '../../kit.ts'
 import { DiskFiles } from './disk-files.ts'
 import { createMemoryFiles } from './files.ts'
-import { Intake } from './intake.ts'
 import { FileJournal } from './journal.ts'
 import { Limits } from './limits.ts'
 import type { Log } from './log.ts'
+import { Tips } from './log-end-journal.ts'
 import { LogSet, type LogSetContext } from './log-set.ts'
-import { findEpochRange, readBatches } from './reading.ts'
 import { recoverLogs } from './recovery.ts'
-import { Tips } from './tips.ts'
+import { findEpochRange, readBatches } from './segment-reader.ts'
 import type { Excerpt, GivenLimits, LogSummary, Store, StoreOptions } from './types.ts'
+import { Intake } from './write-batcher.ts'
 
 /** A sync that failed is tried again after this time, or after `syncMs` if that is longer. */
 const RETRY_MS = 5_000

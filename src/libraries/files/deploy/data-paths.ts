@@ -4,7 +4,7 @@
 import { decodeManifest } from '../../../../protocol/files/files.ts'
 import { DATA_MAX, isData, type Release } from '../../../../protocol/files/releases.ts'
 import { UsageError } from '../../kit.ts'
-import type { DeployHistory } from './past.ts'
+import type { DeployHistory } from './deploy-history.ts'
 import type { FolderSnapshot } from './snapshot.ts'
 
 /** Paths, keyed by their name without the trailing `/`. */

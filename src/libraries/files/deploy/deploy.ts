@@ -5,7 +5,7 @@ import { bytesToUuid } from '../../../../protocol/base/bytes.ts'
 import { supersede } from '../../../../protocol/files/ancestry.ts'
 import { offerKey, TITLE_LENGTH_MAX } from '../../../../protocol/files/files.ts'
 import { FLEET_SUBSCRIPTION } from '../../../../protocol/files/fleet.ts'
-import { asksForPackages } from '../../../../protocol/files/machines.ts'
+import { asksForPackages } from '../../../../protocol/files/machine-status.ts'
 import { PROBATION_MS } from '../../../../protocol/files/releases.ts'
 import {
   awaitAnswers,
@@ -16,15 +16,15 @@ import {
   TimeoutError,
   UsageError,
 } from '../../kit.ts'
+import type { FileStore } from '../file-store.ts'
 import { filesOf } from '../hub.ts'
-import { usualSeries } from '../series.ts'
-import { Sources } from '../sources.ts'
-import type { FileStore } from '../store.ts'
+import { usualSeries } from '../series-id.ts'
+import { Sources } from '../source-reader.ts'
 import { emitOfferWarning } from '../warnings.ts'
 import { dataOf } from './data-paths.ts'
+import { DeployHistory } from './deploy-history.ts'
 import { Deployment, WAIT_MS } from './deployment.ts'
 import { checkOptions, type DeployOptions, type Rollout } from './options.ts'
-import { DeployHistory } from './past.ts'
 import { type FolderSnapshot, takeSnapshot } from './snapshot.ts'
 
 const POLL_MS = 100

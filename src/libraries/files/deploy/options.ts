@@ -2,7 +2,7 @@
 
 import type { OfferId } from '../../../../protocol/files/files.ts'
 import { TITLE_LENGTH_MAX } from '../../../../protocol/files/files.ts'
-import type { AsideSummary, MachineState } from '../../../../protocol/files/machines.ts'
+import type { AsideSummary, MachineState } from '../../../../protocol/files/machine-status.ts'
 import { PROBATION_MS_MAX, type Stage, TURN_MAX } from '../../../../protocol/files/releases.ts'
 import type { Peer } from '../../../../protocol/peers/peer-record.ts'
 import {
@@ -14,7 +14,7 @@ import {
   type OptionNames,
   UsageError,
 } from '../../kit.ts'
-import type { ReadProgress } from '../sources.ts'
+import type { ReadProgress } from '../source-reader.ts'
 
 /** How a version reaches the machines. */
 export interface RolloutOptions {

@@ -4,9 +4,9 @@ import ignore from 'ignore'
 import { foldersOf, parentOf } from '../../../../protocol/files/file-names.ts'
 import { FILES_MAX } from '../../../../protocol/files/files.ts'
 import { UsageError } from '../../kit.ts'
+import type { FileStore } from '../file-store.ts'
 import { type Listing, type SourceEntry, SourceTree } from '../source-tree.ts'
-import type { FileStore } from '../store.ts'
-import { namesPackages, type Package, readProject } from './project.ts'
+import { namesPackages, type Package, readProject } from './project-dependencies.ts'
 
 /** node-gyp leaves a link to Python in `node_gyp_bins`. */
 const NO_PART_OF_A_PACKAGE = ['/node_modules', '.git', '.npmrc', 'node_gyp_bins']

@@ -8,7 +8,7 @@ import { type Stage, TURN_MAX } from '../../../../protocol/files/releases.ts'
 import type { Peer } from '../../../../protocol/peers/peer-record.ts'
 import { ID_HEADER } from '../../../../protocol/zre/zre.ts'
 import type { FleetMember } from '../fleet-view.ts'
-import type { MachineRecord } from '../machines.ts'
+import type { MachineRecord } from '../machine-registry.ts'
 import type { RolloutMachine } from './options.ts'
 
 const MACHINES_MAX = 4_096

@@ -3,7 +3,7 @@
 
 import { isEqual } from '../../../../protocol/base/bytes.ts'
 import { idToBytes, type OfferId } from '../../../../protocol/files/files.ts'
-import type { FileStore } from '../store.ts'
+import type { FileStore } from '../file-store.ts'
 
 const NUMBER_BYTES = 4
 const ID_BYTES = 32

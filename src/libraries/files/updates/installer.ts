@@ -18,14 +18,14 @@ import {
   withProofs,
 } from '../../../../protocol/files/update-state.ts'
 import { isOn, UsageError } from '../../kit.ts'
-import { refuseForeignAddons } from './addons.ts'
-import { CURRENT } from './home.ts'
+import { CURRENT } from './install-root.ts'
+import { refuseForeignAddons } from './native-addon-check.ts'
 import type { Update, UpdateOptions } from './options.ts'
-import { listPrograms, type Program } from './programs.ts'
-import type { Confirm, VersionSource } from './supply.ts'
-import { type IncomingVersion, ReleaseFolders } from './trees.ts'
+import { listPrograms, type Program } from './process-list.ts'
+import { type IncomingVersion, ReleaseFolders } from './release-folder-manager.ts'
 import { type TrialContext, triesVersions, tryOnce, tryVersion } from './trial.ts'
-import { isDiskFull, type VersionStore } from './versions.ts'
+import type { Confirm, VersionSource } from './version-source.ts'
+import { isDiskFull, type VersionStore } from './version-store.ts'
 
 /** Limits interrupted trials, so that a version that crashes the machine each time fails, too. */
 const ATTEMPTS_MAX = 10

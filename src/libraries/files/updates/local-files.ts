@@ -1,9 +1,9 @@
 // Moves local files to the version that becomes visible, as the table LOCAL_RULES says.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
-import { isWithin } from '../receiving/names.ts'
-import { type Backups, REASONS } from './aside.ts'
-import type { DataPaths } from './data.ts'
+import { isWithin } from '../receiving/name-checks.ts'
+import { type Backups, REASONS } from './backups.ts'
+import type { Move, Mover } from './file-mover.ts'
 import {
   changeFolder,
   databaseOf,
@@ -11,11 +11,11 @@ import {
   makeFoldersAbove,
   orAbsent,
   orUnreachable,
-} from './entries.ts'
-import { CURRENT, type InstallRoot, linkTo } from './home.ts'
-import { type EntryKind, LOCAL_RULES, type SwitchKind } from './local-rules.ts'
-import type { Move, Mover } from './moves.ts'
-import type { LocalEntry, ReleaseFolder } from './tree.ts'
+} from './fs-helpers.ts'
+import { CURRENT, type InstallRoot, linkTo } from './install-root.ts'
+import { type EntryKind, LOCAL_RULES, type SwitchKind } from './local-file-rules.ts'
+import type { LocalEntry, ReleaseFolder } from './release-folder.ts'
+import type { DataPaths } from './shared-data.ts'
 
 /** Which local files move. */
 export interface Migration {

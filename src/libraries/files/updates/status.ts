@@ -3,8 +3,8 @@
 import type { OfferValue } from '../../../../protocol/files/files.ts'
 import { idOf, type UpdateState } from '../../../../protocol/files/update-state.ts'
 import type { Scope } from '../../kit.ts'
-import { shortId } from '../title.ts'
-import type { ManualChange } from './hand-changes.ts'
+import { shortId } from '../display-names.ts'
+import type { ManualChange } from './manual-change-watcher.ts'
 import type { Update } from './options.ts'
 
 /** A wait is reported only after this time, which lets a publisher finish a file or come back. */

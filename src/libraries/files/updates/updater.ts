@@ -17,19 +17,19 @@ import {
   UpdateMachine,
 } from '../../../../protocol/files/updater.ts'
 import { isOn, pause, type ResettableTimer, Scope, TimeoutError, UsageError } from '../../kit.ts'
+import { listOf, shortId } from '../display-names.ts'
 import { IncompleteFetchError, OfferEndedError } from '../errors.ts'
-import { fleetOf } from '../fleet.ts'
+import { explain } from '../fetch-error-messages.ts'
+import { fleetOf } from '../fleet-status-publisher.ts'
 import { internalsOf, type Offer } from '../offer.ts'
-import { explain } from '../problems.ts'
-import { listOf, shortId } from '../title.ts'
-import { Answers } from './answers.ts'
-import { ManualChangeWatcher } from './hand-changes.ts'
 import { Installer } from './installer.ts'
+import { type AnnouncerContext, MachineAnnouncer } from './machine-announcer.ts'
+import { ManualChangeWatcher } from './manual-change-watcher.ts'
 import type { Update, UpdateOptions } from './options.ts'
-import { type AnnouncerContext, MachineAnnouncer } from './presence.ts'
+import { Answers } from './rollout-status.ts'
 import type { FolderStatus } from './status.ts'
-import { versionSourceOf } from './supply.ts'
-import type { VersionStore } from './versions.ts'
+import { versionSourceOf } from './version-source.ts'
+import type { VersionStore } from './version-store.ts'
 
 /** The release was stopped, or its publisher has left, while the machine fetched it. */
 class RolloutHaltedError extends Error {}

@@ -8,7 +8,7 @@ import {
   seriesOf,
 } from '../../../../protocol/files/files.ts'
 import { placeOf } from '../../../../protocol/files/fleet.ts'
-import { packagesKey } from '../../../../protocol/files/machines.ts'
+import { packagesKey } from '../../../../protocol/files/machine-status.ts'
 import { PROBATION_MS_MAX } from '../../../../protocol/files/releases.ts'
 import type { UpdateState } from '../../../../protocol/files/update-state.ts'
 import {
@@ -28,13 +28,13 @@ import {
 } from '../../kit.ts'
 import { type FilesHub, filesOf } from '../hub.ts'
 import { checkBytesMax, internalsOf, type Offer } from '../offer.ts'
+import { watchOffers } from '../offer-watcher.ts'
 import { emitOfferWarning, warnOfOffer } from '../warnings.ts'
-import { watchOffers } from '../watch.ts'
-import { orAbsent, targetAt } from './entries.ts'
+import { orAbsent, targetAt } from './fs-helpers.ts'
 import { UPDATE_OPTIONS, type Update, type UpdateOptions } from './options.ts'
 import { UpdatesStatus } from './status.ts'
 import { Updater } from './updater.ts'
-import { rootNameOf, rootNamesIn, VersionStore, type VersionsDisk } from './versions.ts'
+import { rootNameOf, rootNamesIn, VersionStore, type VersionsDisk } from './version-store.ts'
 
 /** Bounded, because peers can create any number of offers, and each takes a folder. */
 const SERIES_MAX = 64

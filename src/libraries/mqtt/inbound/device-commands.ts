@@ -10,7 +10,7 @@ import {
 import { encodeCommand } from '../../../../protocol/mqtt/devices.ts'
 import { CallError, callContext, defineService, serve } from '../../services/index.ts'
 import type { Session } from '../session.ts'
-import { sitesShowing } from './neighbours.ts'
+import { sitesShowing } from './local-duplicates.ts'
 import type { ProxyNode } from './proxy-node.ts'
 
 type Handler = (...args: unknown[]) => Promise<void>

@@ -6,7 +6,7 @@ import { topicOf } from '../../../../protocol/mqtt/topics.ts'
 import type { Part, Session } from '../session.ts'
 import { BROKER_NAME, Devices } from './devices.ts'
 import { LinkedSite } from './linked-site.ts'
-import { Neighbours } from './neighbours.ts'
+import { Neighbours } from './local-duplicates.ts'
 import { Proxies } from './proxies.ts'
 import { RemoteCalls } from './remote-calls.ts'
 

@@ -6,13 +6,13 @@ import { SiteRoster } from '../../../../protocol/mqtt/sites.ts'
 import { ANY, parseTopic, topicOf } from '../../../../protocol/mqtt/topics.ts'
 import type { Peer } from '../../../../protocol/peers/peer-record.ts'
 import type { Message, Session } from '../session.ts'
-import { HeldShouts, type Shout } from './held-shouts.ts'
+import { SiteCheck } from './digest-check.ts'
 import { LinkStatus } from './link-status.ts'
-import { hasName, type Neighbours } from './neighbours.ts'
+import { hasName, type Neighbours } from './local-duplicates.ts'
 import type { Proxies } from './proxies.ts'
 import type { RemoteCalls } from './remote-calls.ts'
 import { RemoteNode } from './remote-node.ts'
-import { SiteCheck } from './site-check.ts'
+import { HeldShouts, type Shout } from './shout-buffer.ts'
 
 /** What all linked sites of a session use. */
 export interface SharedBySites {

@@ -3,8 +3,8 @@
 
 import { fits, TEXT_BYTES_MAX } from '../../../../protocol/zre/zre.ts'
 import type { Session } from '../session.ts'
-import { HeldShouts, type Shout } from './held-shouts.ts'
 import { ProxyNode, type ProxyRegistry } from './proxy-node.ts'
+import { HeldShouts, type Shout } from './shout-buffer.ts'
 
 /** All proxies of a session. They exit when it ends. */
 export class Proxies {

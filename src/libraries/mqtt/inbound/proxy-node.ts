@@ -6,7 +6,7 @@ import { BRIDGED_HEADER, ROOT } from '../../../../protocol/mqtt/topics.ts'
 import type { Peer } from '../../../../protocol/peers/peer-record.ts'
 import { type Lyre, onAbort, Scope, UsageError } from '../../kit.ts'
 import type { Session } from '../session.ts'
-import { type HeldShouts, HOLD_MS, type Shout } from './held-shouts.ts'
+import { type HeldShouts, HOLD_MS, type Shout } from './shout-buffer.ts'
 
 /** The pause after a failed start, before another proxy with this name may try. */
 const RETRY_MS = 10_000

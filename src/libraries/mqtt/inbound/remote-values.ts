@@ -3,7 +3,7 @@
 // Spec: sites.md.
 
 import { type BridgedValue, decodeValue } from '../../../../protocol/mqtt/payloads.ts'
-import { PROBLEMS_KEY } from '../../../../protocol/mqtt/problems.ts'
+import { PROBLEMS_KEY } from '../../../../protocol/mqtt/problems-value.ts'
 import { ResettableTimer } from '../../kit.ts'
 import type { Message } from '../session.ts'
 import type { ProxyNode } from './proxy-node.ts'

@@ -2,7 +2,7 @@
 
 import { SocketError } from '../../../../protocol/sockets/errors.ts'
 import type { Frames } from '../../../../protocol/sockets/pipe.ts'
-import { LoopPace } from './pace.ts'
+import { LoopPace } from './event-loop-budget.ts'
 import type { CoreSocket } from './socket.ts'
 
 interface Direction {

@@ -3,7 +3,7 @@
 import { ZAP_NAME } from '../../../../protocol/security/zap.ts'
 import type { Timer } from '../../../host/host.ts'
 import type { SocketThreads, ThreadDial } from '../../../host/socket-host.ts'
-import { Acceptor } from './accepting.ts'
+import { Acceptor } from './acceptor.ts'
 import { MessageConnection } from './message-connection.ts'
 import { RawConnection } from './raw-connection.ts'
 import type { Session } from './session.ts'

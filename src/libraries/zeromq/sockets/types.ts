@@ -5,11 +5,11 @@ import type { Pattern } from '../../../../protocol/sockets/pattern.ts'
 import type { PatternType } from '../../../../protocol/sockets/sockets.ts'
 import type { Mechanism } from '../../../../protocol/zmtp/mechanism.ts'
 import type { SocketHost } from '../../../host/socket-host.ts'
+import type { Polling } from './blocked-loop-guard.ts'
+import type { TurnBudget } from './event-loop-budget.ts'
 import type { Event } from './events.ts'
 import type { ContextSettings, SocketSettings } from './options.ts'
-import type { TurnBudget } from './pace.ts'
-import type { Polling } from './polling.ts'
-import type { Sessions } from './sessions.ts'
+import type { Sessions } from './session-registry.ts'
 
 /** The state that all sockets of a context share. */
 export interface ContextState {

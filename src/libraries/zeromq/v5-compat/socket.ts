@@ -7,7 +7,7 @@ import { frameOf, type MessageLike } from '../messages.ts'
 import { checkAddress, SOCKET_TYPES } from '../socket.ts'
 import { CoreSocket } from '../sockets/socket.ts'
 import * as zmq from './constants.ts'
-import { type Callback, Flow } from './flow.ts'
+import { type Callback, Flow } from './message-flow.ts'
 import { getOption, type NamedOptions, options, setOption } from './options.ts'
 
 /** The names of the socket types. `xreq` is `dealer`, and `xrep` is `router`. */

@@ -7,14 +7,14 @@ import type {
 } from '../../discovery/beacon-diagnostics.ts'
 import type { FailureCode } from '../../discovery/failure-codes.ts'
 import { networkOf } from '../../discovery/interfaces.ts'
-import type { ChosenInterface } from '../../lifecycle/whereabouts.ts'
+import type { ChosenInterface } from '../../lifecycle/node-addresses.ts'
 import type { Finding, Severity } from '../../reporting/finding.ts'
 import type { Evidence } from './evidence.ts'
 import { hasNoNeighbours } from './interfaces.ts'
-import { ofOutsider } from './outsiders.ts'
-import { isCutOff, isOnLoopback, reachOf } from './reach.ts'
+import { ofOutsider } from './key-mismatches.ts'
+import { isCutOff, isOnLoopback, reachOf } from './peer-locality.ts'
 import { couldScan } from './scan.ts'
-import { fine, isThere, listOf, nameOf, secondsOf } from './words.ts'
+import { fine, isThere, listOf, nameOf, secondsOf } from './text-helpers.ts'
 
 /** After how many missed beacons, and at least how long, a sender counts as gone. */
 const MISSED_COUNT = 5

@@ -7,11 +7,11 @@ import {
   prefixOf,
   type SkippedInterface,
 } from '../../discovery/interfaces.ts'
-import type { ChosenInterface } from '../../lifecycle/whereabouts.ts'
+import type { ChosenInterface } from '../../lifecycle/node-addresses.ts'
 import type { Finding } from '../../reporting/finding.ts'
 import type { Evidence } from './evidence.ts'
-import { isCutOff } from './reach.ts'
-import { fine, listOf, nameOf, secondsOf } from './words.ts'
+import { isCutOff } from './peer-locality.ts'
+import { fine, listOf, nameOf, secondsOf } from './text-helpers.ts'
 
 const WORSE = {
   virtual: {

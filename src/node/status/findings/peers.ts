@@ -4,8 +4,8 @@ import type { PeerDiagnostics } from '../../../../protocol/peers/peer-record.ts'
 import type { Finding } from '../../reporting/finding.ts'
 import { isRefusalOfList } from '../../security/gate.ts'
 import { type CodedEvidence, type CodedPeer, isMalformed } from './codes.ts'
-import { reachOf } from './reach.ts'
-import { countOf, fine, isThere, listOf, peerName } from './words.ts'
+import { reachOf } from './peer-locality.ts'
+import { countOf, fine, isThere, listOf, peerName } from './text-helpers.ts'
 
 /** A node that still sends beacons is running. */
 const BEACON_MS_MAX = 3_000

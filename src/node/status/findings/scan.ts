@@ -1,12 +1,12 @@
 // Findings about the option `scan`.
 
 import { isTooLarge, SCAN_REMEDY } from '../../discovery/scan.ts'
-import type { ChosenInterface } from '../../lifecycle/whereabouts.ts'
+import type { ChosenInterface } from '../../lifecycle/node-addresses.ts'
 import type { Finding } from '../../reporting/finding.ts'
 import type { Evidence } from './evidence.ts'
 import { hasNoNeighbours } from './interfaces.ts'
-import { isCutOff } from './reach.ts'
-import { fine } from './words.ts'
+import { isCutOff } from './peer-locality.ts'
+import { fine } from './text-helpers.ts'
 
 /** One finding for each subnet of a node that scans. */
 export function ofScan(evidence: Evidence): Finding[] {

@@ -3,7 +3,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { formatSize, ProgressBar, timeOf } from '../../../../cli/terminal/progress-bar.ts'
+import { formatSize, ProgressBar, timeOf } from '../../../../cli/terminal/transfer-progress.ts'
 import { publish } from '../../../../src/libraries/files/index.ts'
 import { callCommand, lyre, network } from '../../../support/command.ts'
 import { startNodes } from '../../../support/simulation.ts'

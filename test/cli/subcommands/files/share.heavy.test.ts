@@ -3,7 +3,7 @@
 import { symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { goalStatusOf } from '../../../../cli/subcommands/files/goal.ts'
+import { goalStatusOf } from '../../../../cli/subcommands/files/share-exit-condition.ts'
 import { callCommand, lyre, network } from '../../../support/command.ts'
 import { NEEDS_LINKS } from '../../../support/platform.ts'
 

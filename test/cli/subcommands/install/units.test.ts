@@ -7,7 +7,7 @@ import {
   trialScript,
   unitsOf,
   variablesFile,
-} from '../../../../cli/subcommands/install/machine/units.ts'
+} from '../../../../cli/subcommands/install/machine/systemd-units.ts'
 import { merge, parsePrograms } from '../../../../cli/subcommands/install/settings.ts'
 import { NEEDS_PROC } from '../../../support/platform.ts'
 

@@ -1,7 +1,7 @@
 /** What a run says about a program file. */
 
 import t from 'tap'
-import { storyOf } from '../../../../sim/sweeps/story.ts'
+import { storyOf } from '../../../../sim/sweeps/result-formatting.ts'
 import { playFile, writeProject } from './without-node.ts'
 
 t.test('a loop whose rounds still fail after the calm is a warning', async (t) => {

@@ -2,10 +2,10 @@
 
 import t, { type Test } from 'tap'
 import { Simulation } from '../../../../sim/index.ts'
-import { acceptInvitationAt } from '../../../../src/libraries/devices/accepting.ts'
 import { devices } from '../../../../src/libraries/devices/index.ts'
 import { createInvitationAt } from '../../../../src/libraries/devices/invitation-file.ts'
-import { admitInvitedAt } from '../../../../src/libraries/devices/inviting.ts'
+import { acceptInvitationAt } from '../../../../src/libraries/devices/invitation-newcomer.ts'
+import { admitInvitedAt } from '../../../../src/libraries/devices/invitation-owner.ts'
 import {
   openPairingAt,
   type PairingOptions,

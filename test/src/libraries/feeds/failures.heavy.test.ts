@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { encodeFeedMessage } from '../../../../protocol/feeds/feeds.ts'
-import { splitMessage } from '../../../../protocol/feeds/parts.ts'
+import { splitMessage } from '../../../../protocol/feeds/message-fragments.ts'
 import { Farm, metric, numbers } from './farm.ts'
 
 const large = (count) => numbers(1, count).map((number) => `${number}`.padEnd(4_000))

@@ -3,7 +3,7 @@
 import t from 'tap'
 import { Simulation } from '../../../../sim/index.ts'
 import { Waiters } from '../../../../src/base/waiters.ts'
-import { Expiries } from '../../../../src/libraries/feeds/expiries.ts'
+import { Expiries } from '../../../../src/libraries/feeds/expiry-cache.ts'
 import { Farm, numbers } from './farm.ts'
 
 t.test('one append costs each pair of keepers a few messages (feeds.md 6.3)', async (t) => {

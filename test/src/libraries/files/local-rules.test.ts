@@ -1,7 +1,7 @@
 /** Walks through the rules for local files on a simulated machine. */
 
 import t from 'tap'
-import { LOCAL_RULES } from '../../../../src/libraries/files/updates/local-rules.ts'
+import { LOCAL_RULES } from '../../../../src/libraries/files/updates/local-file-rules.ts'
 import { createMachine } from '../../../support/installer.ts'
 
 const DATABASE = 'SQLite format 3\0'

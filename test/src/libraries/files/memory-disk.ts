@@ -1,15 +1,15 @@
 /** A store on a simulated disk whose calls take no time. Tests replace its functions one by one to inject a fault. */
 
 import { posix } from 'node:path'
-import { SimulatedCalls } from '../../../../sim/world/disk/calls.ts'
-import { SimulatedDisk } from '../../../../sim/world/disk/controls.ts'
-import { filesIn } from '../../../../sim/world/disk/entries.ts'
+import { filesIn } from '../../../../sim/world/disk/inodes.ts'
 import { PATHS } from '../../../../sim/world/disk/paths.ts'
+import { SimulatedDisk } from '../../../../sim/world/disk/simulated-disk.ts'
+import { SimulatedCalls } from '../../../../sim/world/disk/system-calls.ts'
 import { Volume } from '../../../../sim/world/disk/volume.ts'
 import { Random } from '../../../../sim/world/random.ts'
 import { createDisk } from '../../../../src/host/disk/disk.ts'
 import { sha256 } from '../../../../src/host/system/hash.ts'
-import { createStore, type FileStore } from '../../../../src/libraries/files/store.ts'
+import { createStore, type FileStore } from '../../../../src/libraries/files/file-store.ts'
 
 export interface MemoryDisk extends FileStore {}
 

@@ -2,10 +2,10 @@
 
 import { createHash } from 'node:crypto'
 import t from 'tap'
+import { createStore } from '../../../../src/libraries/files/file-store.ts'
 import { offers, updates } from '../../../../src/libraries/files/index.ts'
 import { internalsOf } from '../../../../src/libraries/files/offer.ts'
 import { Share } from '../../../../src/libraries/files/share.ts'
-import { createStore } from '../../../../src/libraries/files/store.ts'
 import { failure } from '../../../support/files.ts'
 import { startNodes } from '../../../support/simulation.ts'
 

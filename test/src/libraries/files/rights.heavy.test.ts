@@ -2,10 +2,10 @@
 
 import t from 'tap'
 import { seriesOf } from '../../../../protocol/files/files.ts'
-import { machineKey } from '../../../../protocol/files/machines.ts'
+import { machineKey } from '../../../../protocol/files/machine-status.ts'
 import { sha256 } from '../../../../src/host/system/hash.ts'
+import { createStore } from '../../../../src/libraries/files/file-store.ts'
 import { listOffers, offers, publish, signVersion } from '../../../../src/libraries/files/index.ts'
-import { createStore } from '../../../../src/libraries/files/store.ts'
 import { installFolder } from '../../../../src/libraries/files/updates/local-version.ts'
 import { APP, createSignedFleet } from '../../../support/signed-updates.ts'
 

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import t from 'tap'
 import { Simulation } from '../../../../sim/index.ts'
 import { offers, updates } from '../../../../src/libraries/files/index.ts'
-import { decodeState, encodeState } from '../../../../src/libraries/files/updates/state.ts'
+import { decodeState, encodeState } from '../../../../src/libraries/files/updates/state-file.ts'
 import { failure } from '../../../support/files.ts'
 import { createFleet } from '../../../support/updates.ts'
 

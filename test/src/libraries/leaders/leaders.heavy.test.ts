@@ -1,7 +1,7 @@
 /** `lyre/leaders` on simulated machines. */
 
 import t from 'tap'
-import { encodeVote } from '../../../../protocol/leaders/votes.ts'
+import { encodeVote } from '../../../../protocol/leaders/vote-format.ts'
 import { Simulation } from '../../../../sim/index.ts'
 import {
   listRoles,

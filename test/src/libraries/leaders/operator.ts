@@ -1,6 +1,6 @@
 // What an operator does to the machines of pump.scenario.ts during the storm.
 
-import { voteFilesOf } from '../../../../protocol/leaders/votes.ts'
+import { voteFilesOf } from '../../../../protocol/leaders/vote-format.ts'
 
 /** One name is added or removed at a time, as the guide says. In the end, `spare` has replaced `nas`. */
 const LISTS = [

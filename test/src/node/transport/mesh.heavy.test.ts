@@ -23,7 +23,7 @@ import { AHEAD_BYTES_MAX, MemoryBudget } from '../../../../protocol/zmtp/memory-
 import type { Host, Stream } from '../../../../src/host/host.ts'
 import type { MeshOptions } from '../../../../src/node/transport/mesh.ts'
 import { Mesh } from '../../../../src/node/transport/mesh.ts'
-import { createTraffic } from '../../../../src/node/transport/traffic.ts'
+import { createTraffic } from '../../../../src/node/transport/traffic-counters.ts'
 import { digest, pattern } from '../../../support/octets.ts'
 import { OPEN } from '../../../support/open.ts'
 import { toHex } from '../../../support/vectors.ts'

@@ -9,7 +9,7 @@ import { Dialler } from '../dialler.ts'
 import type { Event } from '../events.ts'
 import { dialOf } from '../stream-transports.ts'
 import type { EndpointOwner } from '../types.ts'
-import { OverdueTimer } from './overdue.ts'
+import { OverdueTimer } from './overdue-timer.ts'
 
 /** An announced socket. */
 export interface Target extends Announcement {

@@ -5,7 +5,7 @@ import { SocketError } from '../../../../../protocol/sockets/errors.ts'
 import { isKeyOf, NAME_PREFIX, readAnnouncement } from '../../../../../protocol/sockets/names.ts'
 import type { FollowedValue, SocketNode } from '../../../../base/socket-node.ts'
 import type { Endpoint, EndpointOwner } from '../types.ts'
-import { OverdueTimer } from './overdue.ts'
+import { OverdueTimer } from './overdue-timer.ts'
 import { NamedPeer, type Target } from './peer.ts'
 
 /** Keeps a buggy neighbour from using up all file descriptors. */

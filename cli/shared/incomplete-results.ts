@@ -1,0 +1,29 @@
+// Reports that a result is incomplete because some nodes have not answered.
+
+import type { Peer, Synced } from '../../src/index.ts'
+import { sanitize } from '../terminal/control-characters.ts'
+import { listNames } from './event-formatter.ts'
+import { comparePeers } from './sort-order.ts'
+
+/** The fields of a JSON reply that say whether it is complete. */
+export interface Completeness {
+  readonly isComplete: boolean
+  readonly missing: readonly Pick<Peer, 'uuid' | 'name' | 'endpoint'>[]
+}
+
+export function completenessOf({ isComplete, missing }: Synced): Completeness {
+  const sorted = missing.toSorted(comparePeers)
+  return {
+    isComplete,
+    missing: sorted.map(({ uuid, name, endpoint }) => ({ uuid, name, endpoint })),
+  }
+}
+
+/** The sentence for a result that is not complete. */
+export function describeMissing({ missing }: Synced): string {
+  if (missing.length === 0) {
+    return 'this may be incomplete, because the search for nodes did not end: run lyre doctor'
+  }
+  const names = missing.toSorted(comparePeers).map(({ name }) => name)
+  return `this may be incomplete: no answer from ${sanitize(listNames(names))}`
+}

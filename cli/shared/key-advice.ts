@@ -1,0 +1,39 @@
+// Locates the key file that `lyre secure` and `lyre pair` write, and builds the advice on how to use that key in a program.
+
+import { resolve } from 'node:path'
+import { hideSecrets, looksLikeKey, UsageError, userKeyFile } from '../../src/index.ts'
+import { readVariable } from '../../src/node/flag-options.ts'
+import type { KeySettings } from './key-flags.ts'
+import type { ProcessIo } from './process-io.ts'
+
+/** The file in which a subcommand saves a key. @throws UsageError if there is no such place. */
+export function keyFileOf({ key }: KeySettings, { variables }: ProcessIo): string {
+  const file = key ?? userKeyFile(variables)
+  if (file === undefined)
+    throw new UsageError('this user has no home folder: choose a file with --key')
+  if (!looksLikeKey(file)) return file
+  throw new UsageError('LYRE_KEY_FILE has a key, but this needs a file: choose one with --key')
+}
+
+/**
+ * The createLyre() call for this key, as source text to show to the user.
+ * @param key the value of --key or its variable, or the key file of the user.
+ */
+export function sealingCall(key: string, { variables }: ProcessIo): string {
+  const named = readVariable(variables, 'LYRE_KEY_FILE')
+  const isSaved = looksLikeKey(key) || (key === userKeyFile(variables) && named === undefined)
+  const path = key.startsWith('~') ? key : resolve(key)
+  const value = isSaved ? 'savedNetworkKey()' : JSON.stringify(hideSecrets(path))
+  return `createLyre({ networkKey: ${value} })`
+}
+
+/** sealingCall() with a line of explanation before it. */
+export function sealingAdvice(key: string, io: ProcessIo): string {
+  const { variables } = io
+  const named = readVariable(variables, 'LYRE_KEY_FILE')
+  const advice =
+    key === (named ?? userKeyFile(variables))
+      ? 'Programs with startLyre() use this key, too. Others stay open until you give it to them'
+      : 'Your own programs stay open until you give them the key'
+  return `${advice}:\n  ${sealingCall(key, io)}`
+}

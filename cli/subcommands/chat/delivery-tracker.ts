@@ -1,0 +1,87 @@
+// Tracks whether each chat message has reached at least one peer. A peer reads messages in order, so its unread ones are the last ones.
+// Therefore only the last message to each set of recipients has to be remembered.
+
+import type { Lyre, Peer } from '../../../src/index.ts'
+import { Recent } from '../../shared/bounded-cache.ts'
+
+/** How many exited peers keep their count of lost messages, which the chat may show later. */
+const SETTLED_MAX = 1_024
+
+/** The delivery counts of a chat. */
+export interface Outcome {
+  readonly sent: number
+  /** Messages that had no recipient. */
+  readonly unheard: number
+  /** Messages to single peers that may not have arrived. */
+  readonly lost: number
+}
+
+/** Tracks the delivery of the messages of one chat. */
+export class Deliveries {
+  /** How many messages each peer was sent, by uuid. */
+  readonly #counts = new Map<string, number>()
+  /** For each set of recipients: the number of the last message at each recipient that is not settled yet. */
+  readonly #open = new Map<string, Map<string, number>>()
+  readonly #lostCounts = new Recent<string, number>(SETTLED_MAX)
+  #sent = 0
+  #unheard = 0
+  #lost = 0
+  #isDoubtful = false
+
+  /** Counts a message. */
+  add(recipients: readonly Pick<Peer, 'uuid'>[]): void {
+    this.#sent++
+    if (recipients.length === 0) {
+      this.#unheard++
+      return
+    }
+    const numbers = new Map(recipients.map(({ uuid }) => [uuid, (this.#counts.get(uuid) ?? 0) + 1]))
+    for (const [uuid, number] of numbers) this.#counts.set(uuid, number)
+    this.#open.set([...numbers.keys()].join(), numbers)
+  }
+
+  /** How many messages of the chat a settled peer may not have read. */
+  lostAt(uuid: string): number {
+    return this.#lostCounts.get(uuid) ?? 0
+  }
+
+  /**
+   * Finalizes the counts of a peer, when it exits or the chat ends.
+   * @param unconfirmed how many of the node's messages it may not have read, including those about files.
+   */
+  settle(uuid: string, unconfirmed: number): void {
+    const count = this.#counts.get(uuid) ?? 0
+    const unread = Math.min(unconfirmed, count)
+    const read = count - unread
+    if (!this.#counts.delete(uuid)) return
+    this.#lostCounts.set(uuid, unread)
+    this.#lost += unread
+    for (const [key, numbers] of this.#open) {
+      const number = numbers.get(uuid)
+      if (number === undefined) continue
+      numbers.delete(uuid)
+      if (number > read && numbers.size > 0) continue
+      this.#open.delete(key)
+      this.#isDoubtful ||= number > read
+    }
+  }
+
+  get outcome(): Outcome {
+    return { sent: this.#sent, unheard: this.#unheard, lost: this.#lost }
+  }
+
+  /** Whether at least one peer has read each message. Settle all peers first. */
+  get isDelivered(): boolean {
+    return this.#unheard === 0 && !this.#isDoubtful
+  }
+}
+
+/** How many messages each peer has not read yet, by uuid. Some nodes never confirm what they read. */
+export function unreadCounts(lyre: Lyre): [uuid: string, count: number][] {
+  return lyre
+    .diagnostics()
+    .peers.map(({ uuid, waiting, unconfirmed, confirms }) => [
+      uuid,
+      waiting + (confirms ? unconfirmed : 0),
+    ])
+}

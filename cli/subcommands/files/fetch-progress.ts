@@ -1,0 +1,251 @@
+// Runs the fetches of one `lyre fetch`, and prints their progress.
+
+import {
+  type FetchProgress,
+  IncompleteFetchError,
+  type Offer,
+  OfferEndedError,
+} from '../../../src/libraries/files/index.ts'
+import { pluralize } from '../../shared/event-formatter.ts'
+import type { NodeSettings, WaitSettings } from '../../shared/flags.ts'
+import type { Visit } from '../../shared/subcommand-runner.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
+import { formatSize, ProgressBar } from '../../terminal/transfer-progress.ts'
+
+/** The flags of `lyre fetch`. */
+export interface FetchSettings extends NodeSettings, WaitSettings {
+  /** The folder for the files. */
+  readonly to?: string
+  readonly list?: true
+  /** Name or uuid of a publisher. */
+  readonly peer?: string
+  /** The same, if it was given as --from. */
+  readonly from?: string
+  /** Go on until a signal arrives. */
+  readonly watch?: true
+  readonly overwrite?: true
+  readonly delete?: true
+  /** All or nothing. */
+  readonly atomic?: true
+  /** The command that tries a version. */
+  readonly then?: string
+  /** The command that says whether the version still works. */
+  readonly check?: string
+  /** How long that has to succeed, in milliseconds. */
+  readonly probation?: number
+  /** How long each command may take, in milliseconds. */
+  readonly trial?: number
+  /** Ask deploys for the packages of the application. */
+  readonly packages?: true
+  /** The most bytes that an offer may take. */
+  readonly max?: number
+}
+
+/** The interval of progress bar updates and of JSON progress events. */
+const TICK_MS = 1_000
+/** After this time without a piece, the user learns why nothing happens. */
+const WAITING_MS = 10_000
+/** How many fetches may wait for a holder to return. Bounded, because peers can create any number of offers. */
+const ORPHANS_MAX = 64
+/** How many entries the text output lists. JSON output has all. */
+const ENTRIES_MAX = 100
+
+interface RunningFetch {
+  readonly offer: Offer
+  readonly giveUp: AbortController
+  readonly name: string
+  progress: FetchProgress
+  /** When the last piece came. */
+  movedAt: number
+  /** The reason for this pause that was last printed. */
+  reported: 'full' | 'waiting' | undefined
+  /** Whether its update waits for disk space, before or after the pieces come. */
+  needsSpace?: boolean
+}
+
+/** All fetches of one command. */
+export class Fetches {
+  readonly #visit: Visit
+  readonly #settings: FetchSettings
+  readonly #to: string
+  readonly #progress: ProgressBar
+  readonly #running = new Map<Offer, RunningFetch>()
+  readonly #pending = new Set<Promise<void>>()
+  #hasFailed = false
+  #cancelTick = () => {}
+  #wasChecking = true
+
+  constructor(visit: Visit, settings: FetchSettings, to: string) {
+    this.#visit = visit
+    this.#settings = settings
+    this.#to = to
+    this.#progress = new ProgressBar(visit.network)
+    // AbortSignal.any() would leave something in the signal for each fetch.
+    visit.signal.addEventListener('abort', () => {
+      for (const { giveUp } of this.#running.values()) giveUp.abort(visit.signal.reason)
+    })
+  }
+
+  add(offer: Offer): void {
+    const orphans = [...this.#running.values()].filter(({ offer }) => offer.peers.length === 0)
+    for (const { name, giveUp } of orphans.slice(0, -ORPHANS_MAX)) {
+      giveUp.abort(new Error(`no peer has ${name} any more`))
+    }
+    const pending = this.#fetch(offer).then((isComplete) => {
+      this.#pending.delete(pending)
+      this.#hasFailed ||= !isComplete
+    })
+    this.#pending.add(pending)
+  }
+
+  /** @returns whether all of them succeeded. */
+  async done(): Promise<boolean> {
+    for (const pending of this.#pending) await pending
+    return !this.#hasFailed
+  }
+
+  /** Shows a fetch from now on. @returns the signal that ends it. */
+  begin(offer: Offer): AbortSignal {
+    const { signal, network } = this.#visit
+    const { name, bytes: total } = offer
+    const progress = { bytes: 0, total, holders: 0, isDiskFull: false, isChecking: true }
+    const giveUp = new AbortController()
+    const movedAt = network.now
+    if (this.#running.size === 0) this.#tick()
+    this.#running.set(offer, { offer, giveUp, name, progress, movedAt, reported: undefined })
+    if (signal.aborted) giveUp.abort(signal.reason)
+    return giveUp.signal
+  }
+
+  advance(offer: Offer, next: FetchProgress): void {
+    const running = this.#running.get(offer)
+    if (running === undefined) return
+    if (next.bytes !== running.progress.bytes) running.movedAt = this.#visit.network.now
+    const isNews = next.isDiskFull !== running.progress.isDiskFull
+    running.progress = next
+    running.needsSpace = false
+    if (isNews) this.#explain(running)
+    this.#draw()
+  }
+
+  /** The update of an offer has found the disk full, so no peer is to blame for the pause. */
+  awaitSpace(offer: Offer): void {
+    const running = this.#running.get(offer)
+    if (running !== undefined) running.needsSpace = true
+  }
+
+  /** Stops showing a fetch, and names what its publisher has left out. */
+  end(offer: Offer): void {
+    const { print, printJson, warn, signal } = this.#visit
+    const running = this.#running.get(offer)
+    if (running === undefined) return
+    this.#running.delete(offer)
+    if (this.#running.size === 0) this.#cancelTick()
+    this.#progress.clear()
+    const { id, name, leftOut: entries } = offer
+    const { bytes, total } = running.progress
+    if (signal.aborted && bytes > 0) {
+      const percent = Math.floor((100 * bytes) / Math.max(1, total))
+      print(`${percent} % of ${sanitize(name)} is here: the same command goes on from there`)
+    }
+    if (entries.length === 0) return
+    for (const line of linesOf(entries)) warn(`${sanitize(offer.from)} has left out ${line}`)
+    printJson({ event: 'left-out', time: Date.now(), id, name, entries })
+  }
+
+  showSuccess({ id, name, files, bytes }: Offer): void {
+    const { print, printJson } = this.#visit
+    const what = files === 1 ? '' : `, ${pluralize(files, 'file')}`
+    print(`${sanitize(name)}${what}, ${formatSize(bytes)}, is in ${this.#to}`)
+    printJson({ event: 'fetched', time: Date.now(), id, name, files, bytes })
+  }
+
+  showFailure({ id, name }: Pick<Offer, 'id' | 'name'>, error: unknown): void {
+    const { printJson, printError } = this.#visit
+    const entries = error instanceof IncompleteFetchError ? error.entries : []
+    if (entries.length > 0) printJson({ event: 'unwritten', time: Date.now(), id, name, entries })
+    printError(sanitize(error instanceof Error ? error.message : String(error)), linesOf(entries))
+  }
+
+  async #fetch(offer: Offer): Promise<boolean> {
+    const { print, signal } = this.#visit
+    const { overwrite, max } = this.#settings
+    try {
+      await offer
+        .fetch({
+          to: this.#to,
+          signal: this.begin(offer),
+          overwrite,
+          delete: this.#settings.delete,
+          bytesMax: max,
+          onProgress: (next) => this.advance(offer, next),
+        })
+        .finally(() => this.end(offer))
+      this.showSuccess(offer)
+      return true
+    } catch (error) {
+      if (error instanceof OfferEndedError) {
+        print(`${sanitize(offer.name)} has changed: fetching the new version`)
+        return true
+      }
+      if (!signal.aborted) this.showFailure(offer, error)
+      return false
+    }
+  }
+
+  #tick(): void {
+    const { network, printJson } = this.#visit
+    this.#cancelTick = network.schedule(TICK_MS, () => {
+      for (const running of this.#running.values()) this.#explain(running)
+      this.#draw()
+      printJson({ event: 'progress', time: Date.now(), ...this.#sum() })
+      this.#tick()
+    })
+  }
+
+  /** Prints why a fetch is stalled, once for each reason. */
+  #explain(running: RunningFetch): void {
+    const { network, print, printJson } = this.#visit
+    const { bytes, total, holders, isDiskFull, isChecking } = running.progress
+    const isWaiting = (!isChecking || holders === 0) && network.now - running.movedAt >= WAITING_MS
+    if (running.needsSpace) return
+    const state = isDiskFull ? 'full' : isWaiting ? 'waiting' : undefined
+    if (state === running.reported) return
+    running.reported = state
+    if (state === undefined) return
+    this.#progress.clear()
+    const name = sanitize(running.name)
+    if (state === 'full')
+      print(`the disk is full: make room for ${formatSize(total - bytes)}, and it goes on`)
+    else print(`waiting for a peer that sends the rest of ${name}`)
+    printJson({ event: state, time: Date.now(), name: running.name, bytes, total })
+  }
+
+  #sum() {
+    let [bytes, total, holders, isChecking] = [0, 0, 0, false]
+    for (const { progress } of this.#running.values()) {
+      bytes += progress.bytes
+      total += progress.total
+      holders = Math.max(holders, progress.holders)
+      isChecking ||= progress.isChecking
+    }
+    return { bytes, total, holders, isChecking }
+  }
+
+  #draw(): void {
+    const { bytes, total, holders, isChecking } = this.#sum()
+    // Restart the rate estimate, because checking local files is faster than fetching.
+    if (isChecking !== this.#wasChecking) this.#progress.restart()
+    this.#wasChecking = isChecking
+    const fact = isChecking ? 'looking at what is here' : `from ${pluralize(holders, 'peer')}`
+    this.#progress.draw({ bytes, total }, [fact])
+  }
+}
+
+function linesOf(entries: readonly { readonly name: string; readonly reason: string }[]): string[] {
+  const lines = entries
+    .slice(0, ENTRIES_MAX)
+    .map(({ name, reason }) => sanitize(`${name}: ${reason}`))
+  const more = entries.length - lines.length
+  return more === 0 ? lines : [...lines, `${more} more, which --json names`]
+}

@@ -1,0 +1,24 @@
+// Extracts the last lines of a failed command's output for the error message.
+
+import { stripVTControlCharacters } from 'node:util'
+import { hideSecrets } from '../../../src/index.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
+
+const LINES_MAX = 8
+const LINE_LENGTH_MAX = 240
+/** The failure of a version and that of its rollback have to fit into one answer of a machine. */
+const LENGTH_MAX = 700
+const SEPARATOR = ' | '
+/** Matches blank lines and Node.js stack frames, which would crowd out the error message. */
+const NOISE = /^[\s^{}]*$|^\s+at |^Node\.js v\d/
+
+/** The last meaningful lines, joined into one. Secrets are masked, because peers receive the text. */
+export function lastLinesOf(output: string): string {
+  const lines = hideSecrets(stripVTControlCharacters(output))
+    .split(/[\r\n]/)
+    .filter((line) => !NOISE.test(line))
+    .slice(-LINES_MAX)
+    .map((line) => sanitize(line.trim(), LINE_LENGTH_MAX))
+  while (lines.join(SEPARATOR).length > LENGTH_MAX) lines.shift()
+  return lines.join(SEPARATOR)
+}

@@ -1,0 +1,26 @@
+// Shows how far `lyre share` and `lyre deploy` have read their files. For large ones this takes a while.
+
+import type { ReadProgress } from '../../../src/libraries/files/index.ts'
+import type { Visit } from '../../shared/subcommand-runner.ts'
+import { formatSize, ProgressBar } from '../../terminal/transfer-progress.ts'
+
+const LARGE_BYTES = 104_857_600
+
+/** @returns the handler for the progress, and a function that removes the bar. */
+export function showReading({ network, print }: Visit): {
+  onProgress(progress: ReadProgress): void
+  clear(): void
+} {
+  const bar = new ProgressBar(network)
+  let isPrinted = false
+  return {
+    onProgress(progress) {
+      if (!isPrinted && progress.total >= LARGE_BYTES)
+        print(`reading ${formatSize(progress.total)}`)
+      isPrinted = true
+      if (progress.bytes < progress.total) bar.draw(progress, ['reading'])
+      else bar.clear()
+    },
+    clear: () => bar.clear(),
+  }
+}

@@ -1,0 +1,65 @@
+// Decides when `lyre share` ends, and with which code.
+
+import type { FleetMember } from '../../../src/libraries/files/index.ts'
+import { matchesPeer } from '../../shared/peer-flags.ts'
+import { sorted } from '../../shared/sort-order.ts'
+
+/** The flags that say when to end. */
+export interface Goal {
+  /** How many machines have to be done. */
+  readonly count?: number | undefined
+  /** The names or uuids of machines that have to be done. */
+  readonly expect?: readonly string[] | undefined
+  /** The time limit in milliseconds. */
+  readonly wait?: number | undefined
+}
+
+/** How far the fleet is from the goal. */
+export interface GoalStatus {
+  /** Whether all machines that the goal asks for are done. */
+  readonly isReached: boolean
+  /** Whether the goal is out of reach, and no machine is still at work. */
+  readonly isLost: boolean
+  /** Whether the command ends with 0 if it ends now. */
+  readonly isSuccess: boolean
+  /** The names in --expect that match no known machine. */
+  readonly missing: readonly string[]
+}
+
+/** Compares the fleet with the goal. */
+export function goalStatusOf(fleet: readonly FleetMember[], goal: Goal): GoalStatus {
+  const { count = 0, expect = [], wait } = goal
+  // Without --wait and --expect, keep waiting for a failed machine, because its user may fix the cause and fetch again.
+  const isPatient = wait === undefined && expect.length === 0
+  const isDone = ({ state }: FleetMember) => state === 'done'
+  const isOver = (member: FleetMember) =>
+    isDone(member) || (member.failure !== undefined && (member.failure.isFinal || !isPatient))
+  const hasNumber = count > 0 || expect.length > 0
+  const named = expect.map((name) => membersCalled(name, fleet))
+  const isMet = (test: (member: FleetMember) => boolean) =>
+    hasNumber &&
+    fleet.filter(test).length >= count &&
+    named.every((members) => members.length > 0 && members.every(test))
+  const isBusy = fleet.some(
+    ({ state, isHere }) => isHere && (state === 'fetching' || state === 'trying'),
+  )
+  const isReached = isMet(isDone)
+  const isWell = isPatient
+    ? fleet.every(({ state }) => state !== 'failed')
+    : !hasNumber && fleet.length > 0 && fleet.every(isDone)
+  return {
+    isReached,
+    isSuccess: isReached || isWell,
+    isLost: !isReached && isMet(isOver) && !isBusy,
+    missing: sorted(expect.filter((_, index) => named[index]?.length === 0)),
+  }
+}
+
+/** Clones have one name, and all have to be done. An earlier Lyre that restarts leaves a member behind, which does not count. */
+function membersCalled(name: string, fleet: readonly FleetMember[]): FleetMember[] {
+  const all = fleet.filter(({ peer }) => matchesPeer(peer, name))
+  const current = all.filter(
+    ({ isHere, state }) => isHere || state === 'done' || state === 'failed',
+  )
+  return current.length > 0 ? current : all
+}

@@ -1,0 +1,63 @@
+// The application with its packages, as this computer reads it and sends it.
+
+import { createReadStream, existsSync } from 'node:fs'
+import { join } from 'node:path'
+import type { VersionEntry } from '../../../src/libraries/files/index.ts'
+import type { Piece } from './machine/received-files.ts'
+import { commandOf, type Settings } from './settings.ts'
+import type { Target } from './ssh.ts'
+
+const MAIN_FILES = ['main', 'index'].flatMap((name) =>
+  ['mjs', 'js', 'cjs'].map((end) => `${name}.${end}`),
+)
+/** The payload size of one call, which the target machine has to hold in memory. */
+const CALL_BYTES = 2 ** 20
+
+/** The file that runs unless a flag names one. */
+export function findMain(folder: string): string[] {
+  return MAIN_FILES.filter((name) => existsSync(join(folder, name))).slice(0, 1)
+}
+
+/** @throws Error if the file of a program is not in the version. */
+export function checkPrograms(
+  folder: string,
+  entries: readonly VersionEntry[],
+  settings: Settings,
+): void {
+  for (const program of settings.programs) {
+    const [file] = commandOf(program, settings)
+    if (file !== undefined && entries.some(({ name }) => name === file)) continue
+    const flag = program.command === undefined ? '--main' : '--program'
+    throw new Error(
+      `${folder} has no ${file ?? 'main.mjs, main.js or index.js'}: name the file to run with ${flag}`,
+    )
+  }
+}
+
+/** @throws Error if a file has changed since it was listed. */
+export async function send(
+  target: Target,
+  entries: readonly VersionEntry[],
+  signal: AbortSignal,
+): Promise<void> {
+  let pieces: Piece[] = []
+  let bytes = 0
+  for (const entry of entries) {
+    if (entry.kind !== 'file' || entry.bytes === 0) pieces.push({ entry })
+    if (entry.kind !== 'file') continue
+    let leftBytes = entry.bytes
+    for await (const chunk of createReadStream(entry.path, { highWaterMark: CALL_BYTES })) {
+      pieces.push({ entry, content: chunk.toString('base64') })
+      leftBytes -= chunk.length
+      bytes += chunk.length
+      if (bytes < CALL_BYTES) continue
+      signal.throwIfAborted()
+      await target.receive(pieces)
+      pieces = []
+      bytes = 0
+    }
+    if (leftBytes !== 0)
+      throw new Error(`${entry.path} has changed while it was sent: run this again`)
+  }
+  await target.receive(pieces)
+}

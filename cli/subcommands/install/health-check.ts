@@ -1,0 +1,82 @@
+// Checks the health of a machine over the network, as `lyre status` does.
+
+import type { Peer, PeerStatus, Problem } from '../../../src/index.ts'
+import { hintsOfSearch } from '../../shared/peer-flags.ts'
+import type { Visit } from '../../shared/subcommand-runner.ts'
+import { isNameless, isVisitor } from '../../shared/visitor-headers.ts'
+
+/** How the network sees a machine. */
+export interface Health {
+  /** Why it is not ok. */
+  readonly faults: readonly string[]
+  readonly warnings: readonly string[]
+}
+
+/** A healthy program has these problems while its peers on other machines are not installed yet. */
+const ABOUT_OTHERS = [
+  'no-majority',
+  'no-leader',
+  'round-failed',
+  'feed-waiting',
+  'map-behind',
+  'peer-missing',
+  'peer-restarting',
+]
+const POLL_MS = 200
+
+/** Waits until the updater and all other nodes of a machine have answered, and have no problem. */
+export async function awaitHealth(
+  { lyre, network, signal, pause }: Visit,
+  machine: { readonly name: string; readonly addresses: readonly string[] },
+  waitMs: number,
+): Promise<Health> {
+  const { name, addresses } = machine
+  const watch = lyre.watchStatus()
+  const isThere = (peer: Peer): boolean => addresses.includes(addressOf(peer))
+  const check = (): Health => {
+    const all = watch.list()
+    const own = all.filter(({ peer }) => isThere(peer) && !(isVisitor(peer) && isNameless(peer)))
+    const twin = all.find(({ peer }) => peer.name === name && !isThere(peer))
+    const isFault = ({ severity, code }: Problem): boolean =>
+      severity === 'problem' && !ABOUT_OTHERS.includes(code)
+    const describe = (isChosen: (problem: Problem) => boolean): string[] =>
+      own.flatMap(({ peer, problems }) =>
+        problems.filter(isChosen).map(({ text, code }) => `${peer.name}: ${text} [${code}]`),
+      )
+    const faults = [
+      ...own
+        .filter(({ state }) => state === 'pending')
+        .map(({ peer }) => `${peer.name} does not answer`),
+      ...describe(isFault),
+    ]
+    if (twin !== undefined) {
+      faults.push(
+        `the machine at ${addressOf(twin.peer)} is also called ${name}: choose another name with --as`,
+      )
+    }
+    if (!own.some(({ peer }) => peer.name === name)) {
+      faults.push(`this computer does not find ${name} in the network`, ...hintsOfSearch(lyre))
+    }
+    return { faults, warnings: describe((problem) => !isFault(problem)) }
+  }
+  await lyre.start({ signal })
+  const endAt = network.now + waitMs
+  await lyre.synced({ signal, timeoutMs: waitMs })
+  while (check().faults.length > 0 && network.now < endAt) await pause(POLL_MS)
+  return check()
+}
+
+/** A warning if these machines run different versions. A new machine takes the last deploy from those that are not installed yet. */
+export function describeSplit(
+  all: readonly Pick<PeerStatus, 'peer' | 'version'>[],
+  names: ReadonlySet<string>,
+): string | undefined {
+  const known = all.filter(({ peer, version }) => names.has(peer.name) && version)
+  if (new Set(known.map(({ version }) => version)).size < 2) return undefined
+  const listed = known.map(({ peer, version }) => `${peer.name} ${version}`).sort()
+  return `the machines run different versions (${listed.join(', ')}): send the same one to all with lyre deploy`
+}
+
+function addressOf({ endpoint }: Peer): string {
+  return endpoint.replace(/^tcp:\/\/\[?|(%.*)?\]?:\d+$/g, '')
+}

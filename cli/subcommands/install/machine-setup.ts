@@ -1,0 +1,224 @@
+// Takes one machine through an installation, and prints each step.
+
+import { listVersion, type Proof, signVersion } from '../../../src/libraries/files/index.ts'
+import { readSwitch, TEXT_OPTIONS } from '../../../src/node/flag-options.ts'
+import { pluralize } from '../../shared/event-formatter.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
+import { visit } from '../../shared/subcommand-runner.ts'
+import { formatSize } from '../../terminal/transfer-progress.ts'
+import { finishReplacement } from '../devices/replacement.ts'
+import { type Membership, networkFlags, planAdmission } from './admission.ts'
+import { checkPrograms, findMain, send } from './app-upload.ts'
+import type { InstallFlags } from './flags.ts'
+import { awaitHealth, describeSplit } from './health-check.ts'
+import type { Findings } from './machine/installer.ts'
+import { APPS, INSTALLATIONS, KEYS, NETWORK_KEY } from './machine/machine.ts'
+import { unitOf, updatesUnitOf } from './machine/systemd-units.ts'
+import { type Changes, commandOf, merge, type Settings } from './settings.ts'
+import type { Target } from './ssh.ts'
+
+/** The context for installing one machine. */
+export interface Setup {
+  readonly target: Target
+  readonly app: string
+  readonly folder: string
+  readonly flags: InstallFlags
+  readonly io: ProcessIo
+  /** The names that the machines before this one have taken. */
+  readonly names: Set<string>
+  print(line: string): void
+  warn(line: string): void
+}
+
+/** The outcome for one machine. */
+export interface Result {
+  readonly state: 'ok' | 'written' | 'planned' | 'removed'
+  readonly name?: string
+  readonly group?: string
+}
+
+const WAIT_MS = 60_000
+const REPLACEMENT_MS = 5_000
+const ALLOW_VOLATILE = TEXT_OPTIONS.allowVolatile.variable
+
+/** @throws Error with the cause. Its further lines are details. */
+export async function install(setup: Setup, membership: Membership): Promise<Result> {
+  const { target, app, folder, flags, io, names, print, warn } = setup
+  const { signal } = io
+  const findings = await inspect(setup)
+  const wanted = merge({ main: findMain(folder) }, findings.settings, changesOf(flags))
+  const admission = planAdmission(flags, membership, findings, wanted.name ?? findings.hostName)
+  const settings = { ...wanted, name: admission.name ?? wanted.name }
+  const { name = findings.hostName, group, exclude } = settings
+  if (names.has(name)) {
+    throw new Error(
+      `another machine is also called ${name}: change its host name, or install it alone with --as`,
+    )
+  }
+  names.add(name)
+  const entries = await listVersion(folder, { exclude, signal })
+  checkPrograms(folder, entries, settings)
+  const sizes = entries.flatMap((entry) => (entry.kind === 'file' ? entry.bytes : []))
+  const size = `${pluralize(sizes.length, 'file')}, ${formatSize(sizes.reduce((sum, bytes) => sum + bytes, 0))}`
+  const step = async (
+    lines: readonly string[],
+    act: () => Promise<unknown> | undefined,
+  ): Promise<void> => {
+    signal.throwIfAborted()
+    for (const line of lines) print(flags.dryRun ? `would ${line}` : line)
+    if (!flags.dryRun) await act()
+  }
+  await step([`copy ${app} and its packages to ${APPS}/${app}: ${size}`], () =>
+    send(target, entries, signal),
+  )
+  await step([admission.what], () => admission.perform?.(target, settings, signal))
+  if (admission.isReplacement && !flags.dryRun) {
+    const visitor = { ...networkFlags(flags), wait: REPLACEMENT_MS }
+    const code = await finishReplacement(visitor, io, name)
+    if (code !== 0)
+      warn('not all devices have confirmed the replacement: run lyre map review later')
+  }
+  await step(describe(app, settings, findings), async () => {
+    const signature = membership.devices && !flags.local ? await sign(setup, settings) : undefined
+    for (const warning of await target.install(settings, signature)) warn(warning)
+  })
+  if (flags.dryRun) return { state: 'planned', name, group }
+  if (!findings.isBooted) {
+    if (findings.keys.device !== undefined)
+      warn(`all copies of this disk would be one device: an image needs an --invitation`)
+    print('done. systemd does not run here, so the services start at the next boot')
+    return { state: 'written', group }
+  }
+  print('installed; waiting until the services have started')
+  await verify(setup, name, settings)
+  print(`ok, as ${name}`)
+  return { state: 'ok', name, group }
+}
+
+/** @throws as install() */
+export async function remove(setup: Setup): Promise<Result> {
+  const { target, app, flags, print } = setup
+  const { units } = await inspect(setup)
+  const listed = units.map(({ name }) => name).join(', ')
+  if (!flags.dryRun) await target.remove()
+  if (units.length === 0) print(`${app} has no services there`)
+  else {
+    const kept = `${APPS}/${app}, the state in /var/lib/${app} and the keys in ${KEYS} stay`
+    print(`${flags.dryRun ? 'would remove' : 'removed'} ${listed}. ${kept}`)
+  }
+  return { state: flags.dryRun ? 'planned' : 'removed' }
+}
+
+async function inspect({ target, flags }: Setup): Promise<Findings> {
+  const findings = await target.look()
+  const { isBooted, whyVolatile, settings } = findings
+  if (!isBooted && !flags.local)
+    throw new Error('systemd does not run there, and lyre install needs it')
+  const isMeant = merge(settings, changesOf(flags)).variables.some(
+    ([name, value]) => name === ALLOW_VOLATILE && readSwitch(value),
+  )
+  // An image may well be built in memory.
+  if (!isBooted || whyVolatile === undefined || isMeant) return findings
+  const advice = [
+    'On Raspberry Pi OS, run sudo raspi-config nonint disable_overlayfs there, reboot, and run this command again.',
+    'If the installation only has to last until the next boot, add --allow-volatile.',
+  ]
+  throw new Error([whyVolatile, ...advice].join('\n'))
+}
+
+function changesOf({
+  as,
+  group,
+  main,
+  program,
+  env = [],
+  exclude,
+  port,
+  allowVolatile,
+}: InstallFlags): Changes {
+  // Nodes with different ports do not find each other.
+  const ports = port === undefined ? [] : [['LYRE_PORT', String(port)] as const]
+
+  const allowed = allowVolatile ? [[ALLOW_VOLATILE, '1'] as const] : []
+  const variables = [...ports, ...allowed, ...env]
+  return { name: as, group, main, exclude, programs: program?.flat(), variables }
+}
+
+function describe(app: string, settings: Settings, { node, units }: Findings): string[] {
+  const { programs, variables, group } = settings
+  const kept = [...programs.map((one) => unitOf(app, one)), updatesUnitOf(app)]
+  const namesOf = (chosen: Findings['units']): string => chosen.map(({ name }) => name).join(', ')
+  const byHand = namesOf(units.filter(({ author }) => author === 'hand'))
+  const gone = namesOf(units.filter(({ name }) => !kept.includes(name)))
+  return [
+    node.needsCopy
+      ? `copy ${node.path}, because a service cannot use it there`
+      : `use ${node.path}`,
+    byHand && `take over ${byHand}, and save the old files in ${INSTALLATIONS}/${app}/replaced`,
+    gone && `remove ${gone}`,
+    variables.length === 0 ? '' : `set ${variables.map(([name]) => name).join(', ')}`,
+    ...programs.map((one) => `run ${commandOf(one, settings).join(' ')} as ${unitOf(app, one)}`),
+    `fetch updates for the group ${group} with ${updatesUnitOf(app)}`,
+  ].filter((line) => line !== '')
+}
+
+async function sign(
+  { folder, flags, io }: Setup,
+  { group, exclude }: Settings,
+): Promise<Proof | undefined> {
+  let signature: Proof | undefined
+  await visit(networkFlags(flags), io, async ({ lyre, signal }) => {
+    await lyre.start({ signal })
+    signature = await signVersion(lyre, group, folder, { exclude, signal })
+    return 0
+  })
+  io.signal.throwIfAborted()
+  return signature
+}
+
+async function verify(
+  { target, flags, io, warn }: Setup,
+  name: string,
+  settings: Settings,
+): Promise<void> {
+  const addresses = await target.settle()
+  const variables = new Map(settings.variables)
+  // On the machine itself, the node has to look where the services are.
+  const own = flags.local && {
+    key: NETWORK_KEY,
+    ...(variables.has('LYRE_PORT') && { port: Number(variables.get('LYRE_PORT')) }),
+    ...(variables.has('LYRE_INTERFACE') && {
+      interface: variables.get('LYRE_INTERFACE')?.split(',') ?? [],
+    }),
+  }
+  await visit({ ...networkFlags(flags), ...own }, io, async (visitor) => {
+    const { faults, warnings } = await awaitHealth(
+      visitor,
+      { name, addresses },
+      flags.wait ?? WAIT_MS,
+    )
+    const journal = await target.check()
+    if (faults.length > 0)
+      throw new Error(['it is installed, but not ok', ...faults, journal].join('\n'))
+    for (const warning of warnings) warn(warning)
+    return 0
+  })
+  io.signal.throwIfAborted()
+}
+
+/** Compares the versions of the installed machines. @returns a warning if they differ. */
+export async function compare(
+  flags: InstallFlags,
+  io: ProcessIo,
+  names: ReadonlySet<string>,
+): Promise<string | undefined> {
+  let warning: string | undefined
+  await visit(networkFlags(flags), io, async ({ lyre, signal }) => {
+    const watch = lyre.watchStatus()
+    await lyre.start({ signal })
+    await lyre.synced({ signal, timeoutMs: flags.wait ?? WAIT_MS })
+    warning = describeSplit(watch.list(), names)
+    return 0
+  })
+  return warning
+}

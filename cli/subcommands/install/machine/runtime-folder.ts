@@ -1,0 +1,92 @@
+// A generation is a folder with all that an installation needs beside the application: Lyre, Node.js, the settings and the scripts.
+// The link `current` leads to one that is complete and on the disk.
+
+import { statSync } from 'node:fs'
+import { chmod, copyFile, mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
+import { dirname } from 'node:path'
+import { TEXT_OPTIONS } from '../../../../src/node/flag-options.ts'
+import { ownFiles } from '../lyre-package-files.ts'
+import type { Settings, Variable } from '../settings.ts'
+import { defaultsOf } from './existing-units.ts'
+import { publicKeysOf } from './keys.ts'
+import { currentOf, DEVICE_KEY, INSTALLATIONS, type Machine, NETWORK_KEY } from './machine.ts'
+import {
+  commandScript,
+  dataScript,
+  type Installation,
+  joinScript,
+  trialScript,
+  unitsOf,
+  variablesFile,
+} from './systemd-units.ts'
+
+/** Folders that are hidden from a sandboxed service, or whose content is temporary. */
+const UNUSABLE = ['/home/', '/root/', '/tmp/', '/var/tmp/', '/run/', `${INSTALLATIONS}/`]
+/** The variables that `lyre` in a shell needs to find the services. Others, such as a listening port, must not be shared. */
+const SHARED_VARIABLES: readonly string[] = (
+  ['interface', 'port', 'connect', 'gossipConnect', 'mdns', 'scan', 'ipv6'] as const
+).map((key) => TEXT_OPTIONS[key].variable)
+
+/** @returns undefined if the application is not installed. @throws Error if the file is damaged. */
+export function readSettings(machine: Machine, app: string): Settings | undefined {
+  const path = `${currentOf(app)}/settings.json`
+  const text = machine.read(path)
+  try {
+    return text === undefined ? undefined : JSON.parse(text)
+  } catch {
+    throw new Error(`${path} is damaged: delete it, and run lyre install with all its flags`)
+  }
+}
+
+/** The variables that the user has given the services. Later ones win. */
+export function variablesOf(machine: Machine, app: string, settings: Settings): Variable[] {
+  return [...new Map([...defaultsOf(machine, app), ...settings.variables])]
+}
+
+/** Whether the services need a copy of Node.js, as of one that nvm has put into a home folder. */
+export function needsCopyOfNode({ options: { node } }: Machine): boolean {
+  const isOpen = (path: string): boolean =>
+    (statSync(path).mode & 0o001) !== 0 && (dirname(path) === path || isOpen(dirname(path)))
+  return UNUSABLE.some((folder) => node.startsWith(folder)) || !isOpen(node)
+}
+
+/** Writes a generation into a new folder, and resolves when it is on the disk. */
+export async function writeGeneration(
+  machine: Machine,
+  path: string,
+  installation: Installation,
+): Promise<void> {
+  const { app, settings, isInvited } = installation
+  const { node, lyre } = machine.options
+  const folder = machine.at(path)
+  const put = async (name: string, content: string | Uint8Array, mode = 0o644): Promise<void> => {
+    await mkdir(dirname(`${folder}/${name}`), { recursive: true })
+    await writeFile(`${folder}/${name}`, content, { mode })
+  }
+  const isDevice = isInvited || publicKeysOf(machine).device !== undefined
+  const variables: Variable[] = [
+    ['LYRE_AWAIT_INTERFACE', '1'],
+    ['LYRE_KEY_FILE', NETWORK_KEY],
+    // With this variable set, a device refuses to start without its key, so it never runs without access rules.
+    ...(isDevice ? [['LYRE_DEVICE_KEY', DEVICE_KEY] as const] : []),
+    ...settings.variables,
+  ]
+  const shared = variablesOf(machine, app, settings).filter(([name]) =>
+    SHARED_VARIABLES.includes(name),
+  )
+  for (const [name, from] of ownFiles(lyre)) await put(`lyre/${name}`, await readFile(from))
+  for (const unit of unitsOf(installation).keys()) await put(`units/${unit}`, '')
+  // Variables may have passwords.
+  await put('settings.json', `${JSON.stringify(settings, undefined, 2)}\n`, 0o600)
+  await put('variables', variablesFile(variables), 0o600)
+  await put('trial.sh', trialScript(installation))
+  await put('data.sh', dataScript(app))
+  await put('lyre.sh', commandScript(app, shared), 0o755)
+  // The unit of an invited machine names this script until a later installation has replaced that unit.
+  await put('join.sh', joinScript(app))
+  if (needsCopyOfNode(machine)) {
+    await copyFile(node, `${folder}/node`)
+    await chmod(`${folder}/node`, 0o755)
+  } else await symlink(node, `${folder}/node`)
+  await machine.run('sync', '--file-system', folder)
+}

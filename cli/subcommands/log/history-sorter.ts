@@ -1,0 +1,171 @@
+// Sorts saved lines by time, and removes duplicates. It detects gaps and restarts itself, because it sees more records than any single
+// collector did.
+
+import { heapBytesOf } from '../../../json/saved-json.ts'
+import { type LogLine, UsageError } from '../../../src/index.ts'
+import { Recent } from '../../shared/bounded-cache.ts'
+import { LateLines } from './late-lines.ts'
+import { type Range, Ranges } from './range-set.ts'
+import { type Run, Runs } from './restart-detection.ts'
+
+/** The size of the sort window, in lines. A record that is more than half a window from its sorted position is late. */
+const SORTED_COUNT = 32_768
+/** Fewer lines are sorted together if they take more of the heap than this. */
+const SORTED_BYTES_MAX = 50_331_648
+/** How many record streams (one per node run and log level) are remembered. */
+const TRACKS_MAX = 32_768
+/** Limit for the gaps of one stream. More would not fit into a small heap. */
+const GAPS_MAX = 1_000_000
+/** A backward step in time up to this size counts as a correction of the clock estimate, and does not reorder a stream's records. */
+const CORRECTION_MAX_MS = 1_000
+
+/** The sequence numbers of one log level in one run of a node. */
+interface Track {
+  readonly level: string
+  /** All records that are known to be saved. */
+  readonly saved: Ranges
+  /** The records that are in the history so far. */
+  readonly taken: Ranges
+  /** The numbers that were already reported as a gap. */
+  readonly lost: Ranges
+  /** The highest number that was taken, and the time by which it is sorted. */
+  last: number
+  lastMs: number
+}
+
+interface Entry {
+  readonly line: LogLine
+  readonly bytes: number
+  readonly run: Run | undefined
+  readonly track: Track | undefined
+  /** The time by which it is sorted. */
+  readonly timeMs: number
+}
+
+/** Sorts lines, and finds their gaps and restarts. */
+export class HistorySorter {
+  readonly #tracks = new Recent<string, Track>(TRACKS_MAX)
+  readonly #runs = new Runs()
+  #entries: Entry[] = []
+  #bytes = 0
+  /** Uses half the window, because the two passes do not sort at the same positions. */
+  readonly #lateLines = new LateLines(SORTED_COUNT / 2, SORTED_BYTES_MAX / 2)
+  #givenMs = Number.NEGATIVE_INFINITY
+  #misplacedCount = 0
+
+  /** How many records were returned out of order. */
+  get misplacedCount(): number {
+    return this.#misplacedCount
+  }
+
+  /**
+   * First pass over the lines that take() gets later. It lets a record that was saved hours late be sorted correctly, and not count as
+   * lost.
+   */
+  survey(lines: readonly LogLine[]): void {
+    for (const line of lines) {
+      const { run, isRepeat } = this.#learn(line)
+      if (!isRepeat) this.#lateLines.survey(line, run !== undefined)
+    }
+  }
+
+  /** Second pass: adds lines. @returns the lines whose position is final. */
+  take(lines: readonly LogLine[]): LogLine[] {
+    for (const line of lines) this.#add(line)
+    if (this.#entries.length < SORTED_COUNT && this.#bytes < SORTED_BYTES_MAX) return []
+    const keptCount = Math.floor(this.#entries.length / 2)
+    this.#sort()
+    const { timeMs } = this.#entries.at(-keptCount - 1) as Entry
+    this.#admitLateLines(timeMs)
+    return this.#give(this.#entries.length - keptCount)
+  }
+
+  /** @returns the remaining lines. */
+  end(): LogLine[] {
+    this.#admitLateLines(Number.POSITIVE_INFINITY)
+    return this.#give(this.#entries.length)
+  }
+
+  #admitLateLines(untilMs: number): void {
+    for (const line of this.#lateLines.takeUntil(untilMs)) this.#add(line)
+    this.#sort()
+  }
+
+  /** Entries with the same time keep their order. */
+  #sort(): void {
+    this.#entries.sort((one, other) => one.timeMs - other.timeMs)
+  }
+
+  #learn(line: LogLine): Pick<Entry, 'run' | 'track'> & { readonly isRepeat?: boolean } {
+    const run = this.#runs.learn(line)
+    if (run === undefined || line.event === 'restart') return { run, track: undefined }
+    const { level, sequence } = line.event === 'record' ? line.record : line
+    if (sequence === undefined) return { run, track: undefined }
+    const key = `${run.uuid} ${run.epoch} ${level}`
+    const track = this.#tracks.get(key) ?? {
+      level,
+      saved: new Ranges(),
+      taken: new Ranges(),
+      lost: new Ranges(),
+      last: 0,
+      lastMs: Number.NEGATIVE_INFINITY,
+    }
+    this.#tracks.set(key, track)
+    const isRepeat =
+      line.event === 'record' && track.saved.add([sequence, sequence + 1]).length === 0
+    if (Math.max(track.saved.count, track.lost.count) > GAPS_MAX) {
+      throw new UsageError(`a node has more than ${GAPS_MAX} gaps: read fewer files at a time`)
+    }
+    return { run, track, isRepeat }
+  }
+
+  #add(line: LogLine): void {
+    const { run, track } = this.#learn(line)
+    // Drop a gap without an epoch. It is detected again from the records around it.
+    if (run === undefined && line.event !== 'record') return
+    const isNumbered = track !== undefined && line.event === 'record'
+    const timeMs = isNumbered ? place(track, line.record.sequence as number, line.time) : line.time
+    if (timeMs === undefined) return
+    const bytes = heapBytesOf(line)
+    this.#entries.push({ line, bytes, run, track, timeMs })
+    this.#bytes += bytes
+  }
+
+  /** Returns the first entries. */
+  #give(count: number): LogLine[] {
+    const lines: LogLine[] = []
+    for (const { line, bytes, run, track, timeMs } of this.#entries.splice(0, count)) {
+      if (timeMs >= this.#givenMs) this.#givenMs = timeMs
+      else if (line.event === 'record') this.#misplacedCount++
+      this.#bytes -= bytes
+      if (run !== undefined) {
+        const { time, node } = line
+        const { epoch } = run
+        if (this.#runs.begin(run)) lines.push({ event: 'restart', time, node, epoch })
+        for (const [sequence, end] of track === undefined ? [] : lossesOf(track, line)) {
+          const { level } = track as Track
+          lines.push({ event: 'gap', time, node, level, epoch, sequence, count: end - sequence })
+        }
+      }
+      if (line.event === 'record') lines.push(line)
+    }
+    return lines
+  }
+}
+
+/** The time by which a record is sorted. Undefined if the record was already there. */
+function place(track: Track, sequence: number, time: number): number | undefined {
+  if (track.taken.add([sequence, sequence + 1]).length === 0) return undefined
+  if (sequence < track.last) return time
+  track.last = sequence
+  if (time > track.lastMs || track.lastMs - time > CORRECTION_MAX_MS) track.lastMs = time
+  return track.lastMs
+}
+
+/** The lost sequence numbers that this line reveals first: those of a saved gap, or those between a record and the previous one. */
+function lossesOf({ saved, lost }: Track, line: LogLine): Range[] {
+  let range: Range | undefined
+  if (line.event === 'gap') range = [line.sequence, line.sequence + line.count]
+  if (line.event === 'record') range = saved.holeBefore(line.record.sequence as number)
+  return range === undefined ? [] : saved.lacking(range).flatMap((part) => lost.add(part))
+}

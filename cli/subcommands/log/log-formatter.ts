@@ -1,0 +1,137 @@
+// Describes log records for people: in columns, with a colour for each node, and with missing records and wrong clocks.
+
+import { uncoloured } from '../../../json/strip-ansi.ts'
+import type { LogLine, LogLineNode } from '../../../src/index.ts'
+import { Recent } from '../../shared/bounded-cache.ts'
+import { ColumnFormatter } from '../../terminal/column-formatter.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
+import { fill } from '../../terminal/table.ts'
+import { splitStacks } from './stack-traces.ts'
+
+/** Smaller clock offsets are not shown, because the estimate includes network delay, and protocol version 1 has only whole seconds. */
+const OFFSET_MIN_MS = 50
+const OFFSET_V1_MIN_MS = 2_000
+const DAY_MS = 86_400_000
+const YEAR_MS = 365.25 * DAY_MS
+const LEVEL_WIDTH = 7
+const EVENT_WIDTH = 7
+const NAME_LENGTH_MAX = 40
+const DETAIL_LENGTH_MAX = 1_000
+/** How many nodes are remembered. */
+const NODES_MAX = 16_384
+/** ANSI colour codes: red and yellow. */
+const COLOURS: Readonly<Record<string, number>> = { error: 31, warning: 33 }
+
+/** Describes log records. */
+export class LogFormatter {
+  readonly #columns: ColumnFormatter
+  /** The names of nodes by their id, and the ids by name. */
+  readonly #names = new Recent<string, string>(NODES_MAX)
+  readonly #owners = new Recent<string, string>(NODES_MAX)
+  /** The clock offset that was last shown for each node. */
+  readonly #offsets = new Recent<string, number>(NODES_MAX)
+
+  constructor(options: { readonly dated?: boolean } = {}) {
+    this.#columns = new ColumnFormatter(options)
+  }
+
+  /** Describes a record in one or more lines. */
+  describe(line: LogLine): string {
+    const id = idOf(line.node)
+    const name = this.nameOf(line.node)
+    const { time } = line
+    switch (line.event) {
+      case 'record': {
+        const clock = this.#clockOf(id, line)
+        const { record, stacks } = splitStacks(uncoloured(line.record))
+        const first = this.#columns.row({ id, name }, this.#whatOf(record), time)
+        const row = [first, ...stacks].join('\n')
+        return clock === undefined
+          ? row
+          : `${this.notice(`${sanitize(name)}: ${clock}`, time)}\n${row}`
+      }
+      case 'gap': {
+        const { count, level, sequence } = line
+        const what = count === 1 ? 'one record is' : `${count} records are`
+        return this.notice(
+          `${sanitize(name)}: ${what} missing (${sanitize(level)}, from number ${sequence} on)`,
+          time,
+        )
+      }
+      case 'restart':
+        return this.notice(`${sanitize(name)}: it restarted`, time)
+    }
+  }
+
+  /** Formats a status line, as opposed to a record. */
+  notice(text: string, at: number): string {
+    return this.#columns.notice(text, at)
+  }
+
+  /** The name of a node, with some digits if another one has the same name. */
+  nameOf(node: LogLineNode): string {
+    const id = idOf(node)
+    const shown = sanitize(node.name, NAME_LENGTH_MAX)
+    if (shown === '')
+      return node.uuid === undefined ? `${id.slice(4, 8)}@${node.address}` : id.slice(0, 6)
+    this.#names.set(id, shown)
+    const owner = this.#owners.get(shown)
+    this.#owners.set(shown, owner ?? id)
+    return owner === undefined || owner === id ? shown : `${shown}#${id.slice(0, 6)}`
+  }
+
+  #whatOf({ level, event, peer, group, text, fields }: RecordLine['record']): string {
+    const parts: string[] = []
+    if (peer !== undefined) parts.push(this.#peerOf(peer))
+    if (group !== undefined) parts.push(`[${sanitize(group)}]`)
+    if (text !== '') parts.push(sanitize(text.replaceAll(/\r?\n/g, ' ⏎ '), DETAIL_LENGTH_MAX))
+    for (const [key, value] of Object.entries(fields ?? {})) {
+      parts.push(this.#columns.dim(sanitize(`${key}=${plain(value)}`, DETAIL_LENGTH_MAX)))
+    }
+    const colour = Object.hasOwn(COLOURS, level) ? COLOURS[level] : undefined
+    const label = fill(sanitize(level), LEVEL_WIDTH)
+    const shown = colour === undefined ? label : this.#columns.paint(colour, label)
+    return `${shown}  ${fill(sanitize(event), EVENT_WIDTH)}  ${parts.join('  ')}`
+  }
+
+  #peerOf(peer: string | number): string {
+    if (typeof peer === 'number') return peer.toString(16).padStart(4, '0')
+    return this.#names.get(peer) ?? sanitize(peer.slice(0, 6))
+  }
+
+  /** A notice if the estimated error of a clock has changed. */
+  #clockOf(id: string, { offsetMs, record }: RecordLine): string | undefined {
+    const shownMs = this.#offsets.get(id) ?? 0
+    const minMs = record.version === 1 ? OFFSET_V1_MIN_MS : OFFSET_MIN_MS
+    if (Math.abs(offsetMs - shownMs) < minMs) return undefined
+    this.#offsets.set(id, offsetMs)
+    return clockOf(offsetMs) === clockOf(shownMs) ? undefined : clockOf(offsetMs)
+  }
+}
+
+type RecordLine = Extract<LogLine, { event: 'record' }>
+
+/** Describes the error of a clock. @param offsetMs how far the clock is behind. */
+export function clockOf(offsetMs: number): string {
+  if (Math.abs(offsetMs) < OFFSET_MIN_MS) return 'its clock is right'
+  return `its clock is ${durationOf(Math.abs(offsetMs))} ${offsetMs > 0 ? 'behind' : 'ahead'}`
+}
+
+/** The id of a node. It begins with hexadecimal digits. */
+export function idOf({ uuid, hash = 0, address }: LogLineNode): string {
+  return uuid ?? `${hash.toString(16).padStart(8, '0')}@${address}`
+}
+
+/** Milliseconds in a suitable unit. */
+export function durationOf(ms: number): string {
+  if (ms < 1_000) return `${ms < 10 ? Number(ms.toFixed(2)) : Math.round(ms)} ms`
+  if (ms < 120_000) return `${(ms / 1_000).toFixed(1)} s`
+  if (ms < 7_200_000) return `${(ms / 60_000).toFixed(1)} min`
+  if (ms < 2 * DAY_MS) return `${(ms / 3_600_000).toFixed(1)} h`
+  if (ms < 2 * YEAR_MS) return `${(ms / DAY_MS).toFixed(1)} days`
+  return `${(ms / YEAR_MS).toFixed(1)} years`
+}
+
+function plain(value: unknown): string {
+  return typeof value === 'string' && /^[^\s"]+$/.test(value) ? value : JSON.stringify(value)
+}

@@ -1,0 +1,119 @@
+// `lyre map import`: writes the entries that `lyre map get --json` has printed.
+
+import { createReadStream } from 'node:fs'
+import { isDeepStrictEqual } from 'node:util'
+import { valueOfEntry } from '../../../json/maps.ts'
+import { UsageError } from '../../../src/index.ts'
+import { pluralize } from '../../shared/event-formatter.ts'
+import { parseText } from '../../shared/flags.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
+import type { Subcommand } from '../../shared/subcommand.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
+import { reachMap } from './shared.ts'
+import {
+  confirm,
+  ENDING,
+  isAccepted,
+  readText,
+  visitAsWriter,
+  type Write,
+  type WriteSettings,
+  withConfirmation,
+  withForce,
+  writeAll,
+} from './write-helpers.ts'
+
+/** A map has 16 MiB at most, which escapes and indents can make several times as long. */
+const BACKUP_LENGTH_MAX = 134_217_728
+
+/** Adds the flags of `lyre map import`, and what it does. */
+export function declareImport(subcommand: Subcommand): void {
+  subcommand
+    .argument('<map>', 'the name of the map to write', parseText)
+    .argument('<file>', 'the output of lyre map get --json; - is standard input', parseText)
+  withConfirmation(withForce(subcommand)).addHelpText(
+    'after',
+    `
+It writes each key of the file, and leaves other keys as they are. A key that
+expires gets the time that it had left when the file was written.
+${ENDING}
+
+Example:
+  lyre map get doors --json > doors.json
+  lyre map import doors doors.json`,
+  )
+  subcommand.setAction(restore)
+}
+
+/** @returns undefined unless this is the reply of `lyre map get --json`. @throws UsageError if one of its entries is wrong. */
+export function entriesOfReply(line: unknown): Write[] | undefined {
+  const { reply, entries } = Object(line)
+  if (reply !== 'get' || !Array.isArray(entries)) return undefined
+  return entries.map((entry, index) => {
+    const { key, value, expiresInMs } = Object(entry)
+    const isTime =
+      expiresInMs === undefined || (Number.isSafeInteger(expiresInMs) && expiresInMs > 0)
+    if (typeof key === 'string' && value !== undefined && isTime) {
+      return { key, value: valueOfEntry(entry), ...(expiresInMs && { expiresInMs }) }
+    }
+    throw new UsageError(
+      `entry ${index + 1} needs a key and a value, and its expiresInMs has to be above 0`,
+    )
+  })
+}
+
+function restore(
+  settings: WriteSettings,
+  io: ProcessIo,
+  name: string,
+  file: string,
+): Promise<number> {
+  return visitAsWriter(settings, io, async (context) => {
+    const { signal, print, warn } = context
+    const { entries, strandedCount } = await readBackup(file, io, signal)
+    const reached = await reachMap(context, name, settings.wait)
+    const { map } = reached
+    const present = new Map(map.entries().map((entry) => [entry.key, entry]))
+    const writes = entries.filter(({ key, value, expiresInMs }) => {
+      const entry = present.get(key)
+      // Equal values stay, so that a second import does not prolong those that expire.
+      const expiresAlike = (entry?.expiresInMs === undefined) === (expiresInMs === undefined)
+      return !expiresAlike || !isDeepStrictEqual(plainOf(entry?.value), plainOf(value))
+    })
+    if (!(await isAccepted(context, map, writes, settings))) return 1
+    await writeAll(map, writes, signal)
+    const unchanged = entries.length - writes.length
+    print(
+      `Written to ${sanitize(name)}: ${pluralize(writes.length, 'key')}. Already the same: ${unchanged}.`,
+    )
+    if (strandedCount > 0)
+      warn(`the ${pluralize(strandedCount, 'stranded key')} of the file were left out`)
+    const fields = { reply: 'import', map: name, written: writes.length, unchanged }
+    return confirm(context, reached, settings, fields)
+  })
+}
+
+/** A Buffer and a Uint8Array with the same bytes are the same value. */
+function plainOf(value: unknown): unknown {
+  return value instanceof Uint8Array ? new Uint8Array(value) : value
+}
+
+/** @throws UsageError */
+async function readBackup(
+  file: string,
+  { input }: ProcessIo,
+  signal: AbortSignal,
+): Promise<{ readonly entries: Write[]; readonly strandedCount: number }> {
+  const name = file === '-' ? 'standard input' : file
+  const source = file === '-' ? input : createReadStream(file)
+  let line: unknown
+  try {
+    line = JSON.parse(await readText(source, { name, lengthMax: BACKUP_LENGTH_MAX, signal }))
+  } catch (error) {
+    if (error instanceof UsageError || signal.aborted) throw error
+    throw new UsageError(sanitize(`cannot read ${name}: ${(error as Error).message}`))
+  }
+  const entries = entriesOfReply(line)
+  if (entries !== undefined) return { entries, strandedCount: Object(line).stranded?.length ?? 0 }
+  throw new UsageError(`${name} is not the output of lyre map get --json`)
+}

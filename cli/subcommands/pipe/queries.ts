@@ -1,0 +1,100 @@
+// The `lyre pipe` commands that query other nodes: peers, values and services. The format is documented in docs/reference/pipe.md.
+
+import { serverToJson } from '../../../json/calls.ts'
+import {
+  BOOLEAN,
+  type Command,
+  DURATION,
+  NAME,
+  type Shape,
+  TRUE,
+} from '../../../json/command-schemas.ts'
+import { type CommandReply, NODE_COMMANDS, runCommand } from '../../../json/commands.ts'
+import { type JsonLine, peerValueToJson } from '../../../json/json.ts'
+import type { FindOptions, Lyre } from '../../../src/index.ts'
+import { findServers, servers } from '../../../src/libraries/services/index.ts'
+import { completenessOf } from '../../shared/incomplete-results.ts'
+
+/** No warning is given if the program keeps running this long after a query, because it then sees the rest of the answer as events. */
+const POLL_MS = 5_000
+const { values, peers } = NODE_COMMANDS
+const optional = { complete: BOOLEAN, timeoutMs: DURATION }
+
+/** The commands of Queries. */
+export const QUERY_COMMANDS: Readonly<Record<string, Shape>> = {
+  values: { ...values, optional },
+  peers: { ...peers, optional },
+  services: { needed: { services: TRUE }, optional },
+  synced: { needed: { synced: TRUE }, optional: { group: NAME, timeoutMs: DURATION } },
+}
+
+/** The fields that all queries may have. */
+interface QueryFields {
+  readonly complete?: boolean
+  readonly group?: string
+  readonly timeoutMs?: number
+}
+
+/** Answers the queries of one program. */
+export class Queries {
+  readonly #lyre: Lyre
+  readonly #signal: AbortSignal
+  /** Whether the program has waited for all nodes, and so knows how to get a complete answer. */
+  #hasWaited = false
+  /** The time of each kind of query, or undefined if it was made more than once. */
+  readonly #askedAt = new Map<string, number | undefined>()
+
+  /** @param signal ends a wait. */
+  constructor(lyre: Lyre, signal: AbortSignal) {
+    this.#lyre = lyre
+    this.#signal = signal
+  }
+
+  /** Executes one of QUERY_COMMANDS. */
+  run(command: Command): CommandReply | Promise<CommandReply> {
+    const signal = this.#signal
+    const { verb } = command
+    const { complete = verb === 'synced', timeoutMs } = command.fields as QueryFields
+    this.#hasWaited ||= complete
+    this.#askedAt.set(verb, this.#askedAt.has(verb) ? undefined : this.#lyre.clock.now())
+    if (!complete) return this.#snapshot(command)
+    return this.#find(command, { timeoutMs, signal }).then(
+      (fields) => ({ reply: verb, ...fields }),
+      (error: unknown) => {
+        if (signal.aborted) return 'stop'
+        throw error
+      },
+    )
+  }
+
+  /**
+   * Call it at exit. Warns if the program has just made a single query without waiting, and may have taken a partial answer as complete.
+   */
+  warnOfSnapshots(): void {
+    if (this.#hasWaited) return
+    for (const [verb, at] of this.#askedAt) {
+      if (at === undefined || this.#lyre.clock.now() - at > POLL_MS) continue
+      const text = `the reply to "${verb}" has only the nodes that had answered by then: add "complete":true to wait for all`
+      this.#lyre.emit('warning', { type: 'warning', code: 'list-incomplete', text, causes: [] })
+    }
+  }
+
+  #snapshot(command: Command): CommandReply | Promise<CommandReply> {
+    if (command.verb !== 'services') return runCommand(this.#lyre, command, this.#signal)
+    return { reply: command.verb, servers: servers(this.#lyre).map(serverToJson) }
+  }
+
+  async #find({ verb, fields }: Command, options: FindOptions): Promise<JsonLine> {
+    const lyre = this.#lyre
+    if (verb === 'values') {
+      const found = await lyre.findValues((fields[verb] as string) || undefined, options)
+      return { values: found.items.map(peerValueToJson), ...completenessOf(found) }
+    }
+    if (verb === 'services') {
+      const found = await findServers(lyre, options)
+      return { servers: found.items.map(serverToJson), ...completenessOf(found) }
+    }
+    const synced = await lyre.synced({ ...options, group: (fields as QueryFields).group })
+    return { ...(verb === 'peers' && { peers: lyre.peers() }), ...completenessOf(synced) }
+  }
+}

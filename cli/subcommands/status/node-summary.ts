@@ -1,0 +1,160 @@
+// Combines the status replies of all peers: a row for each node, including missing ones, and whether the result is complete.
+
+import type { Device, Lyre, Peer, PeerStatus, Problem, Synced } from '../../../src/index.ts'
+import { type SharedCause, sharedCausesOf } from '../../../src/index.ts'
+import { matchesPeer } from '../../shared/peer-flags.ts'
+import { compareTexts, sorted } from '../../shared/sort-order.ts'
+import { isNameless, isTab, isVisitor } from '../../shared/visitor-headers.ts'
+import { type DeviceRow, deviceOfName, deviceRowsOf, listingOf } from './device-presence.ts'
+
+/** One node. */
+export interface Row {
+  readonly name: string
+  /** Null if it is missing. */
+  readonly uuid: string | null
+  /** For a missing node, the device that the list names for it. */
+  readonly device?: Device
+  /** `unknown`: it does not support status reports. `pending`: it has not answered. */
+  readonly state: 'ok' | 'warning' | 'problem' | 'missing' | 'pending' | 'unknown'
+  readonly uptimeMs: number | null
+  readonly version: string | null
+  readonly problems: readonly Problem[]
+  readonly omittedCount: number
+}
+
+/** The status of the whole installation. */
+export interface Survey {
+  readonly isWell: boolean
+  /** Why nodes or their problems may be missing. Empty if the answer is complete. */
+  readonly doubts: readonly string[]
+  readonly nodes: readonly Row[]
+  /** The problems in `nodes` that have a shared external cause, each listed once. */
+  readonly causes: readonly SharedCause<Problem>[]
+  /** All listed devices, if this machine has a list. */
+  readonly devices?: readonly DeviceRow[]
+}
+
+const ABSENT = { uuid: null, uptimeMs: null, version: null, omittedCount: 0 }
+/** The states of a node that was discovered, but has not entered yet. */
+const APPROACHING: readonly string[] = ['discovered', 'dialling', 'greeted']
+/** Identifies a node that the device list refuses. It is not a member, so it does not count as missing. */
+const LOCKED_OUT = 'the list of devices refuses'
+const NAMES_MAX = 5
+
+/** @param expected the names or uuids that have to be here. @param optional the devices and roles that need not be. */
+export function surveyOf(
+  lyre: Lyre,
+  all: readonly PeerStatus[],
+  expected: readonly string[],
+  optional: readonly string[] = [],
+  synced: Synced = { isComplete: true, missing: [] },
+): Survey {
+  const listing = listingOf(lyre)
+  const nodesHere = all.map(({ peer }) => peer).filter((peer) => !isTab(peer))
+  const programs = nodesHere.filter((peer) => peer.state === 'entered' && !isVisitor(peer))
+  const here = new Set(programs.map(({ name }) => name))
+  // All peers report the same crash, so show it once, in the row of the crashed node.
+  const isAboutOther = ({ code, subject }: Problem) =>
+    code === 'peer-restarting' || (code === 'peer-missing' && !here.has(subject))
+  const reported = [...all.flatMap(({ problems }) => problems), ...lyre.problems()].filter(
+    isAboutOther,
+  )
+  const crashes = [...new Map(reported.map((one) => [`${one.code} ${one.subject}`, one])).values()]
+  const isLoopHere = ({ code, subject }: Problem) =>
+    code === 'peer-restarting' && nodesHere.some(({ name }) => name === subject)
+  const reports = crashes.filter((crash) => !isLoopHere(crash))
+  const loopsOf = (peer: Peer) =>
+    crashes.filter((crash) => isLoopHere(crash) && crash.subject === peer.name && !isTab(peer))
+  const answersTo = listing?.isEnforced ? isProvablyCalled : matchesPeer
+  const unseen = expected.filter((word) => !nodesHere.some((peer) => answersTo(peer, word)))
+  const absent = [...new Set([...unseen, ...reports.map(({ subject }) => subject)])].map(
+    (name): Row => {
+      const problems = reports.filter(({ subject }) => subject === name)
+      const isNeeded = unseen.includes(name) || problems.some(isSevere)
+      const device = listing && deviceOfName(listing, name)
+      const state = isNeeded ? 'missing' : 'warning'
+      return { name, ...ABSENT, ...(device && { device }), state, problems }
+    },
+  )
+  const isMissed = (peer: Peer) =>
+    peer.state !== 'entered' && reports.some(({ subject }) => subject === peer.name)
+  const present = all
+    .filter(({ peer }) => !isMissed(peer))
+    .map((status) => ({
+      ...status,
+      problems: [...loopsOf(status.peer), ...status.problems.filter((one) => !isAboutOther(one))],
+    }))
+    .filter(({ peer, problems }) => !isVisitor(peer) || !isNameless(peer) || problems.length > 0)
+    .map(rowOf)
+  const nodes = [...present, ...absent].sort(
+    (one, other) =>
+      compareTexts(one.name, other.name) || compareTexts(one.uuid ?? '', other.uuid ?? ''),
+  )
+  const doubts = doubtsOf(lyre, all, synced)
+  const devices = listing && deviceRowsOf(lyre, listing, optional)
+  const isBad = ({ state }: Row | DeviceRow) => state === 'problem' || state === 'missing'
+  const isWell = doubts.length === 0 && !nodes.some(isBad) && !devices?.some(isBad)
+  return { isWell, doubts, nodes, causes: sharedCausesOf(nodes), ...(devices && { devices }) }
+}
+
+/** A stricter isCalled(), because any device can claim a stable id, or generate uuids until one has the wanted prefix. */
+function isProvablyCalled({ name, uuid }: Peer, word: string): boolean {
+  if (word === name || word === uuid) return true
+  return word.startsWith(`${name}#`) && matchesPeer({ name, uuid }, word)
+}
+
+function isSevere({ severity }: Problem): boolean {
+  return severity === 'problem'
+}
+
+function rowOf({ peer, state, uptimeMs, version, problems, omittedCount }: PeerStatus): Row {
+  const worst = problems.length === 0 || problems.some(isSevere) ? 'problem' : 'warning'
+  const known = problems.length + omittedCount === 0 ? 'ok' : worst
+  const { name, uuid, device } = peer
+  const isSilent = peer.state !== 'entered'
+  const shown = isSilent ? 'pending' : state === 'known' || problems.length > 0 ? known : state
+  return {
+    name,
+    uuid,
+    ...(device && { device }),
+    state: shown,
+    uptimeMs,
+    version,
+    problems,
+    omittedCount,
+  }
+}
+
+function doubtsOf(
+  lyre: Lyre,
+  all: readonly PeerStatus[],
+  { isComplete, missing }: Synced,
+): string[] {
+  if (all.length + missing.length === 0) return ['no peer has answered']
+  const doubts = isComplete || missing.length > 0 ? [] : ['the search for nodes did not end']
+  const pending = all.filter(({ peer, state }) => state === 'pending' || peer.state !== 'entered')
+  const absent = missing.filter(({ uuid }) => !all.some(({ peer }) => peer.uuid === uuid))
+  const silent = [...pending.map(({ peer }) => peer), ...absent]
+  if (silent.length > 0) doubts.push(`no answer from ${listOf(silent.map(({ name }) => name))}`)
+  if (all.length === 0) return doubts
+  const unmet = lyre
+    .diagnostics()
+    .peers.filter(({ state, source }) => APPROACHING.includes(state) && source !== 'gossip')
+    .filter(({ uuid }) => !absent.some((peer) => peer.uuid === uuid))
+    .filter(({ unreachable }) => !unreachable?.includes(LOCKED_OUT))
+  if (unmet.length > 0)
+    doubts.push(`no contact yet with ${listOf(unmet.map(({ endpoint }) => endpoint))}`)
+  // Also compare peer counts, because older versions send no member lists, and a list does not count for nodes behind a gateway.
+  const widest = all.reduce((one, other) => (other.peerCount > one.peerCount ? other : one))
+  const moreCount = widest.peerCount + 1 - all.length
+  if (moreCount > unmet.length + absent.length)
+    doubts.push(`${widest.peer.name} sees ${moreCount} more ${moreCount === 1 ? 'node' : 'nodes'}`)
+  return doubts
+}
+
+function listOf(names: readonly string[]): string {
+  const moreCount = names.length - NAMES_MAX
+  return (
+    sorted(names).slice(0, NAMES_MAX).join(', ') + (moreCount > 0 ? ` and ${moreCount} more` : '')
+  )
+}

@@ -1,0 +1,53 @@
+// Asks a person on the terminal, or reads the answers from standard input.
+
+import type { Readable, Writable } from 'node:stream'
+import type { ReadStream } from 'node:tty'
+import { UsageError } from '../../src/index.ts'
+import { type BadLine, readLines } from './line-reader.ts'
+
+/** Answers are codes and names. */
+const ANSWER_BYTES_MAX = 4_096
+
+/** Questions with answers of one line. They go to standard error, because standard output is for results. */
+export class Questions {
+  /** Whether the input is a terminal, so that a question can be repeated. */
+  readonly isPerson: boolean
+  readonly #errors: Writable
+  readonly #signal: AbortSignal
+  readonly #batches: ReturnType<typeof readLines>
+  readonly #close: () => void
+  #lines: (string | BadLine)[] = []
+
+  constructor(
+    { input, errors }: { readonly input: Readable; readonly errors: Writable },
+    signal: AbortSignal,
+  ) {
+    this.isPerson = (input as Partial<ReadStream>).isTTY === true
+    this.#errors = errors
+    this.#signal = signal
+    // The terminal stays in cooked mode, so that Ctrl-C still raises SIGINT.
+    this.#batches = readLines(input, ANSWER_BYTES_MAX)
+    this.#close = () => input.destroy()
+    signal.addEventListener('abort', this.#close)
+  }
+
+  /** @throws UsageError if the input ends or is no text, or the reason of the signal. */
+  async ask(question: string): Promise<string> {
+    this.#signal.throwIfAborted()
+    if (this.isPerson) this.#errors.write(question)
+    try {
+      if (this.#lines.length === 0) this.#lines = (await this.#batches.next()).value ?? []
+    } finally {
+      this.#signal.throwIfAborted()
+    }
+    const line = this.#lines.shift()
+    if (typeof line === 'string') return line.trim()
+    throw new UsageError(line?.message ?? 'there was no answer')
+  }
+
+  /** Stops reading, so that the process can end. */
+  close(): void {
+    this.#signal.removeEventListener('abort', this.#close)
+    this.#close()
+  }
+}

@@ -1,0 +1,149 @@
+// The file format in which a node keeps, for its next start, the records that no collector has saved.
+// Spec: log.md 8.
+
+import { isUuid, type Uuid } from '../base/bytes.ts'
+import { decodeLog, encodeLog, type LogRecordV2 } from './log.ts'
+import { chooseLatest, type KeptRecord, LevelBuffer, type LogRun, urgentOf } from './log-buffers.ts'
+
+/** A run, and the boot of its machine. */
+export interface DatedRun extends LogRun {
+  readonly bootId: string
+  /** The same data as `boot`, but set even if the machine has not rebooted since. */
+  readonly dates: NonNullable<LogRun['boot']>
+}
+
+/** The content of the file. */
+export interface SavedRuns {
+  readonly runs: readonly SavedRun[]
+}
+
+interface SavedRun
+  extends Pick<DatedRun, 'node' | 'name' | 'epoch' | 'beganAt' | 'bootId' | 'dates'> {
+  readonly levels: readonly SavedLevel[]
+}
+
+interface SavedLevel {
+  readonly level: number
+  readonly safe: number
+  readonly given: number
+  /** Missing in the files of an earlier Lyre. */
+  readonly seen?: number
+  /** The sequence before that of the first record. */
+  readonly count: number
+  readonly droppedAt: number
+  readonly records: readonly SavedRecord[]
+}
+
+interface SavedRecord extends Pick<LogRecordV2, 'event' | 'timeMs' | 'group' | 'text' | 'fields'> {
+  readonly peer: Uuid | undefined
+  readonly at: number
+  readonly place: number
+}
+
+/** The file stays small, because a program in a crash loop writes it at each start. */
+const LIMITS = { recordsMax: 512, bytesMax: 131_072 }
+/** The first runs are kept as well as the last, because the first crash of a crash loop often has a different cause. */
+const [FIRST_RUNS_MAX, LAST_RUNS_MAX] = [8, 24]
+/** Runs without errors or warnings have a separate quota, so that they never evict a crash. */
+const HEALTHY_RUNS_MAX = 8
+
+/** Chooses the most severe of the records that no collector has saved, and of these the latest of each run. @param all oldest first. */
+export function saveRuns(all: readonly DatedRun[]): SavedRuns {
+  const urgent = all.filter((run) => urgentOf(run).length > 0)
+  const healthy = all.filter((run) => !urgent.includes(run))
+  const counted = [
+    urgent.slice(FIRST_RUNS_MAX, -LAST_RUNS_MAX),
+    healthy.slice(0, -HEALTHY_RUNS_MAX),
+  ]
+  const runs = counted.reduce(withCountsOf, all)
+  // chooseLatest() serves the last run first, so the first run with errors goes last to get priority.
+  const order = [...runs.filter((run) => run !== urgent[0]), ...urgent.slice(0, 1)]
+  const firsts = chooseLatest(order, ({ safe }) => safe, LIMITS)
+  return {
+    runs: runs.map(({ node, name, epoch, beganAt, bootId, dates, levelBuffers }) => ({
+      node,
+      name,
+      epoch,
+      beganAt,
+      bootId,
+      dates,
+      levels: [...levelBuffers].map(([level, levelBuffer]) =>
+        saveLevelBuffer(level, levelBuffer, firsts.get(levelBuffer)),
+      ),
+    })),
+  }
+}
+
+/** Replaces some runs by one that counts their records. */
+function withCountsOf(all: readonly DatedRun[], some: readonly DatedRun[]): readonly DatedRun[] {
+  return all.flatMap((run) =>
+    run === some[0] ? countsOf(run, some) : some.includes(run) ? [] : run,
+  )
+}
+
+/** The first of several runs, with the counts of all and without records. A collector gets them as gaps. */
+function countsOf(first: DatedRun, runs: readonly DatedRun[]): DatedRun {
+  const levelBuffers = new Map<number, LevelBuffer>()
+  for (const [level, levelBuffer] of runs.flatMap((run) => [...run.levelBuffers])) {
+    // Merging loses the sequence numbers by which a collector detects duplicates, so leave out records that it has received.
+    const [last, safe] = [levelBuffer.last, Math.max(levelBuffer.safe, levelBuffer.given)]
+    const before = levelBuffers.get(level)
+    const counts = { count: (before?.last ?? safe) + last - safe, safe: before?.safe ?? safe }
+    const seen = (before?.seen ?? safe) + Math.max(0, levelBuffer.seen - safe)
+    levelBuffers.set(level, new LevelBuffer({ ...counts, seen, droppedAt: first.dates.endedAt }))
+  }
+  return { ...first, levelBuffers }
+}
+
+function saveLevelBuffer(
+  level: number,
+  levelBuffer: LevelBuffer,
+  first = levelBuffer.last + 1,
+): SavedLevel {
+  const records = Array.from({ length: levelBuffer.last + 1 - first }, (_, index): SavedRecord => {
+    const { octets, at, place } = levelBuffer.get(first + index) as KeptRecord
+    const { event, timeMs, peer, group, text, fields } = decodeLog([octets]) as LogRecordV2
+    return { event, timeMs, at, place, peer, group, text, fields }
+  })
+  const droppedAt = levelBuffer.get(first - 1)?.at ?? levelBuffer.droppedAt
+  const { safe, given, seen } = levelBuffer
+  return { level, safe, given, seen, count: first - 1, droppedAt, records }
+}
+
+/** @param bootId the current boot id of this machine. @throws an error of any kind if the content is damaged. */
+export function restoreRuns(saved: SavedRuns, bootId: string): DatedRun[] {
+  return saved.runs.map(({ levels, ...run }): DatedRun => {
+    const { node, name, epoch, beganAt, dates } = run
+    if (!isUuid(node) || typeof name !== 'string') throw new TypeError('a run without its node')
+    checkCounts(epoch)
+    checkTimes(beganAt, dates.endedAt, dates.timeMs ?? 0)
+    const levelBuffers = new Map(levels.map((one) => [one.level, restoreLevelBuffer(run, one)]))
+    return { ...run, levelBuffers, ...(run.bootId !== bootId && { boot: dates }) }
+  })
+}
+
+function restoreLevelBuffer(
+  { node, epoch }: Pick<LogRun, 'node' | 'epoch'>,
+  { level, records, ...before }: SavedLevel,
+): LevelBuffer {
+  checkCounts(level - 1, 255 - level, before.safe, before.given, before.seen ?? 0, before.count)
+  checkTimes(before.droppedAt)
+  const levelBuffer = new LevelBuffer(before)
+  for (const { at, place, ...record } of records) {
+    checkTimes(at, place)
+    const number = { level, epoch, sequence: levelBuffer.last + 1 }
+    const octets = encodeLog({ ...record, version: 2, node, ...number })
+    decodeLog([octets])
+    levelBuffer.add({ octets, event: record.event, at, place })
+  }
+  return levelBuffer
+}
+
+function checkCounts(...counts: readonly number[]): void {
+  if (!counts.every((count) => Number.isSafeInteger(count) && count >= 0))
+    throw new TypeError('no count')
+}
+
+function checkTimes(...times: readonly number[]): void {
+  if (!times.every(Number.isFinite)) throw new TypeError('no time')
+}

@@ -1,0 +1,56 @@
+// Anti-entropy: when a holder sends its root hash, and to whom. The time between two rounds doubles while nothing differs.
+// Spec: maps.md 4.4.
+
+import { NEVER } from '../base/time.ts'
+import type { Partner } from './peer-sync-state.ts'
+
+/** The delay from a change to the first round, which lets the PUSH arrive everywhere first. */
+export const ROUND_MIN_MS = 1_000
+const ROUND_MAX_MS = 30_000
+/** Without jitter, holders that got the same change would stay in lockstep. */
+const JITTER = 0.2
+/** Nodes without a disk never send their root, so each of them gets the root from about this many holders per round. */
+const SENDERS_COUNT = 3
+
+/** The rounds of one holder. */
+export class Rounds {
+  readonly #random: () => number
+  /** The holders that were already picked since the last change. */
+  readonly #chosen = new Set<Partner>()
+  #intervalMs = ROUND_MIN_MS
+  #dueAt = NEVER
+
+  constructor(random: () => number) {
+    this.#random = random
+  }
+
+  get dueAt(): number {
+    return this.#dueAt
+  }
+
+  /** The map has changed, or a peer has found a difference. */
+  hurry(now: number): void {
+    this.#chosen.clear()
+    this.#intervalMs = ROUND_MIN_MS
+    this.#dueAt = Math.min(this.#dueAt, now + ROUND_MIN_MS)
+  }
+
+  /** The peers of the round that is due. */
+  take(partners: readonly Partner[], now: number): Partner[] {
+    const random = this.#random
+    this.#intervalMs = Math.min(2 * this.#intervalMs, ROUND_MAX_MS)
+    this.#dueAt = now + this.#intervalMs * (1 + JITTER * random())
+    const holders = partners.filter(({ isHolder, isOpen }) => isHolder && isOpen)
+    if (holders.every((one) => this.#chosen.has(one))) this.#chosen.clear()
+    const waiting = holders.filter((one) => !this.#chosen.has(one))
+    const chosen = waiting.splice(Math.floor(random() * waiting.length), 1)
+    for (const one of chosen) this.#chosen.add(one)
+    const isRecipient = ({ isHolder, isMissed }: Partner): boolean =>
+      isMissed || (isHolder === false && random() * (holders.length + 1) < SENDERS_COUNT)
+    return [...new Set([...chosen, ...partners.filter(isRecipient)])]
+  }
+
+  forget(partner: Partner): void {
+    this.#chosen.delete(partner)
+  }
+}

@@ -1,0 +1,287 @@
+// The entries of a map at one node: which entry of each key stays, what conflicts, what expires, and what the limits refuse.
+// Spec: maps.md 2, 7 and 8.
+
+import { RecentMap } from '../base/recent-map.ts'
+import { NEVER } from '../base/time.ts'
+import {
+  DELETES_MAX,
+  type Entry,
+  expiredFormOf,
+  type Hash,
+  type Head,
+  hasSeen,
+  hasValue,
+  headOf,
+  outranks,
+  type Packed,
+  sizeOf,
+  valueBytesOf,
+} from './entry.ts'
+import { KEYS_MAX, MERGE_FACTOR, TOTAL_BYTES_MAX } from './maps.ts'
+import { MerkleTree } from './merkle-tree.ts'
+
+/** The least time between two searches for expired entries. */
+const SWEEP_MS = 250
+const CONFLICTS_MAX = 1_024
+
+/** Checks the signatures and permissions of entries against the list of devices. */
+export interface EntryChecker {
+  /** Whether the signature is right, or cannot be checked. */
+  isGenuine(entry: Entry): boolean
+  /** Whether its signer may write its key. */
+  allows(entry: Entry): boolean
+  /** The same for an entry that arrives. A refusal is reported. */
+  admits(entry: Entry): boolean
+}
+
+/** Why an entry was refused. `blocked`: a stranded (unauthorized) entry outranks it. */
+export type Refusal = 'full' | 'forged' | 'forbidden' | 'blocked'
+
+export type TableEvent =
+  /** `isLower`: it has replaced a stranded entry that outranks it. */
+  | {
+      readonly type: 'change'
+      readonly entry: Entry
+      readonly isSaved: boolean
+      readonly isLower: boolean
+    }
+  | { readonly type: 'conflict'; readonly kept: Entry; readonly lost: Entry }
+  | { readonly type: 'refusal'; readonly entry: Entry; readonly cause: Refusal }
+
+/** What a write copies from an entry. */
+export type Counters = Pick<Head, 'deletes' | 'writes' | 'run' | 'seen'>
+
+/** Whether counters are ahead of others. */
+export function isAhead(one: Counters, other: Counters | undefined): boolean {
+  return other === undefined || (one.deletes - other.deletes || one.writes - other.writes) > 0
+}
+
+/** One entry for each key. */
+export class Table {
+  readonly hash: Hash
+  /** The entries that this node passes on. */
+  readonly allowed: MerkleTree
+  /** The quarantined entries: their signers lack the right to write them, so this node does not pass them on. */
+  readonly stranded: MerkleTree
+  /** The keys for which this node shows an old value, because a peer has a newer entry that is stranded. */
+  readonly overtaken = new Set<string>()
+  readonly #checker: EntryChecker
+  readonly #entries = new Map<string, Entry>()
+  /** By key, the highest counters of the entries that are stranded at peers. */
+  readonly #floors = new Map<string, Counters>()
+  readonly #expiring = new Set<Entry>()
+  readonly #conflicts = new RecentMap<Packed, true>(CONFLICTS_MAX)
+  #events: TableEvent[] = []
+  #valueBytes = 0
+  #entryBytes = 0
+  #changeCount = 0
+  #sweepAt = NEVER
+
+  constructor(hash: Hash, checker: EntryChecker) {
+    this.hash = hash
+    this.#checker = checker
+    this.allowed = new MerkleTree(hash)
+    this.stranded = new MerkleTree(hash)
+  }
+
+  /** With tombstones. */
+  get keyCount(): number {
+    return this.#entries.size
+  }
+
+  get valueBytes(): number {
+    return this.#valueBytes
+  }
+
+  /** About how many bytes all entries take in a file. */
+  get entryBytes(): number {
+    return this.#entryBytes
+  }
+
+  /** How many changes had to be saved so far. */
+  get changeCount(): number {
+    return this.#changeCount
+  }
+
+  get canExpire(): boolean {
+    return this.#expiring.size > 0
+  }
+
+  get(key: string): Entry | undefined {
+    return this.#entries.get(key)
+  }
+
+  entries(): Iterable<Entry> {
+    return this.#entries.values()
+  }
+
+  floorOf(key: string): Counters | undefined {
+    return this.#floors.get(key)
+  }
+
+  /** Records the counters of an entry that is stranded at a peer. They are untrusted, so huge ones are ignored to prevent overflow. */
+  noteFloor(entry: Entry): void {
+    const present = this.#entries.get(entry.key)
+    const isShown = present !== undefined && hasValue(present) && this.allowed.has(present.id)
+    if (isShown && present.id !== entry.id && !this.#replaces(present, entry))
+      this.overtaken.add(entry.key)
+    const { deletes, writes, run, seen } = headOf(entry)
+    const [floor, before] = [{ deletes, writes, run, seen }, this.#floors.get(entry.key)]
+    if (2 * deletes > DELETES_MAX || 2 * writes > Number.MAX_SAFE_INTEGER) return
+    if (before === undefined && this.#floors.size >= MERGE_FACTOR * KEYS_MAX) return
+    if (isAhead(floor, before)) this.#floors.set(entry.key, floor)
+  }
+
+  /** Takes an entry from the disk of this node. */
+  restore(entry: Entry, now: number): void {
+    const present = this.#entries.get(entry.key)
+    if (present !== undefined && !this.#replaces(entry, present)) return
+    if (entry.isChecked || this.#checker.isGenuine(entry)) this.#put(clamp(entry, now))
+  }
+
+  /** Takes an entry that this node has written, and saved if it has a disk. */
+  commit(entry: Entry): void {
+    const present = this.#entries.get(entry.key)
+    if (present === undefined || this.#replaces(entry, present)) this.#change(entry, true)
+    else this.#compare(present, entry)
+  }
+
+  /**
+   * Takes an entry of a peer.
+   * @param isReview whether it is taken also if its signer lacks the right.
+   * @returns `known` if this node has it, or one that wins against it.
+   */
+  receive(entry: Entry, now: number, isReview = false): 'new' | 'known' | Refusal {
+    const present = this.#entries.get(entry.key)
+    if (present?.id === entry.id) return 'known'
+    const isWinner = present === undefined || this.#replaces(entry, present)
+    const isBlocked = !isWinner && !this.#checker.allows(present) && this.#checker.allows(entry)
+    if (!isWinner && !isBlocked && !this.#isConflict(present, entry)) return 'known'
+    if (!this.#checker.isGenuine(entry)) return this.#refuse(entry, 'forged')
+    if (!isReview && !this.#checker.admits(entry)) return this.#refuse(entry, 'forbidden')
+    if (isBlocked) {
+      this.#refuse(entry, 'blocked')
+      // A write that has lost without a conflict report must not be confirmed to its writer.
+      return hasSeen(present, entry) ? 'known' : 'blocked'
+    }
+    if (!isWinner) {
+      if (!isReview) this.#compare(present, entry)
+      return 'known'
+    }
+    const keys = Number(present === undefined)
+    const bytes = valueBytesOf(entry) - valueBytesOf(present)
+    if (this.excessOf(keys, bytes, MERGE_FACTOR) !== undefined) return this.#refuse(entry, 'full')
+    this.#change(clamp(entry, now), false)
+    return 'new'
+  }
+
+  /** The limit that further keys and bytes would exceed. */
+  excessOf(keys: number, bytes: number, factor = 1): 'keys' | 'bytes' | undefined {
+    if (keys > 0 && this.#entries.size + keys > factor * KEYS_MAX) return 'keys'
+    return bytes > 0 && this.#valueBytes + bytes > factor * TOTAL_BYTES_MAX ? 'bytes' : undefined
+  }
+
+  /** The rights have changed. */
+  reconsider(): void {
+    for (const entry of this.#entries.values()) {
+      const isAllowed = this.#checker.allows(entry)
+      const [from, to] = isAllowed ? [this.stranded, this.allowed] : [this.allowed, this.stranded]
+      if (from.delete(entry)) to.add(entry)
+    }
+  }
+
+  /** @returns whether an entry has expired. */
+  handleTimeout(now: number): boolean {
+    if (now < this.#sweepAt) return false
+    const before = this.#changeCount
+    let nextAt = NEVER
+    for (const entry of this.#expiring) {
+      if (entry.expiresAt > now) nextAt = Math.min(nextAt, entry.expiresAt)
+      else this.#change(expiredFormOf(this.hash, entry), false)
+    }
+    this.#sweepAt = Math.max(nextAt, now + SWEEP_MS)
+    return this.#changeCount > before
+  }
+
+  pollTimeout(): number {
+    return this.#sweepAt
+  }
+
+  /** What has happened since the last call. */
+  takeEvents(): TableEvent[] {
+    const events = this.#events
+    this.#events = []
+    return events
+  }
+
+  /** A stranded entry still blocks the values that it has overwritten, so that a restored node cannot bring them back. */
+  #replaces(entry: Entry, present: Entry): boolean {
+    if (outranks(entry, present)) return true
+    if (this.#checker.allows(present) || !this.#checker.allows(entry)) return false
+    return !hasValue(entry) || (hasValue(present) && hasSeen(present, entry) === false)
+  }
+
+  /** A winner that may not have known the loser is in conflict with it. */
+  #isConflict(kept: Entry, lost: Entry): boolean {
+    const isSame = hasValue(lost)
+      ? hasValue(kept) &&
+        kept.data === lost.data &&
+        headOf(kept).expiresMs === headOf(lost).expiresMs
+      : !hasValue(kept)
+    return !isSame && !this.#conflicts.has(writeIdOf(lost)) && hasSeen(kept, lost) !== true
+  }
+
+  #compare(kept: Entry, lost: Entry): void {
+    // A review may have signed an older value again, so a stranded loser counts too.
+    if (
+      !this.#isConflict(kept, lost) ||
+      !(this.#checker.allows(lost) || this.#checker.allows(kept))
+    )
+      return
+    this.#conflicts.set(writeIdOf(lost), true)
+    this.#events.push({ type: 'conflict', kept, lost })
+  }
+
+  #refuse(entry: Entry, cause: Refusal): Refusal {
+    this.#events.push({ type: 'refusal', entry, cause })
+    return cause
+  }
+
+  #change(entry: Entry, isSaved: boolean): void {
+    const present = this.#entries.get(entry.key)
+    if (present !== undefined) this.#compare(entry, present)
+    this.#put(entry)
+    if (!isSaved) this.#changeCount++
+    const isLower = present !== undefined && outranks(present, entry)
+    this.#events.push({ type: 'change', entry, isSaved, isLower })
+  }
+
+  #put(entry: Entry): void {
+    const present = this.#entries.get(entry.key)
+    if (present !== undefined) {
+      if (!this.allowed.delete(present)) this.stranded.delete(present)
+      this.#expiring.delete(present)
+    }
+    const tree = this.#checker.allows(entry) ? this.allowed : this.stranded
+    tree.add(entry)
+    this.#entries.set(entry.key, entry)
+    this.overtaken.delete(entry.key)
+    this.#valueBytes += valueBytesOf(entry) - valueBytesOf(present)
+    this.#entryBytes += sizeOf(entry) - (present === undefined ? 0 : sizeOf(present))
+    if (entry.expiresAt === NEVER) return
+    this.#expiring.add(entry)
+    this.#sweepAt = Math.min(this.#sweepAt, entry.expiresAt)
+  }
+}
+
+/** The same for a value and its expired form. */
+function writeIdOf({ id }: Entry): Packed {
+  return id.slice(0, -1)
+}
+
+/** Caps the remaining TTL, so that a relaying node cannot extend what the writer has set. */
+function clamp(entry: Entry, now: number): Entry {
+  if (entry.expiresAt === NEVER) return entry
+  entry.expiresAt = Math.min(entry.expiresAt, now + headOf(entry).expiresMs)
+  return entry
+}

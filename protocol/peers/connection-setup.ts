@@ -1,0 +1,460 @@
+// Connection setup: handles connections whose handshake is done, assigns each to its peer, and lets the peer enter.
+// Spec: harmony.md 2.1 to 2.7, 2.13, 3.2, 3.3, 5.1, 5.4, 5.7, 5.14, 8.2, 8.3 and 9.
+
+import { isLoopback } from '../base/addresses.ts'
+import type { Uuid } from '../base/bytes.ts'
+import { formatEndpoint, type OwnEndpoint, parseEndpoint, reachable } from '../base/endpoints.ts'
+import { NEVER } from '../base/time.ts'
+import { isDeviceUuid } from '../devices/device.ts'
+import {
+  type Headers,
+  type Hello,
+  ID_HEADER,
+  INCARNATION_HEADER,
+  type ZreMessage,
+} from '../zre/zre.ts'
+import { shareIfCrowded, shareResumed } from './connection-sharing.ts'
+import { isAccepted } from './connection-table.ts'
+import {
+  abortOutbound,
+  addPeer,
+  connectsFromItsEndpoint,
+  type DialFailure,
+  endIfGone,
+  handleDialFailure,
+  inheritConnection,
+  isUnanswered,
+  redialElsewhere,
+  sweepLater,
+} from './dial-rules.ts'
+import type { Up } from './effects.ts'
+import { leave } from './exit-rules.ts'
+import { applyHello, greet } from './hello-exchange.ts'
+import { limitGroups } from './incoming-messages.ts'
+import type { ConnectionId } from './link-state.ts'
+import { measure, write } from './outgoing-messages.ts'
+import { closePending, forget } from './peer-cleanup.ts'
+import type { PeerRecord } from './peer-record.ts'
+import { type PendingConnection, refusalOf } from './pending-connections.ts'
+import { expectAnswer, startProbe } from './probe-rules.ts'
+import { ANSWER_TIMEOUT_MS } from './probe-table.ts'
+import { isLate, reconnectSilent } from './quiet-peer-rules.ts'
+import type { ContactOffer } from './session-resumption.ts'
+import { canHaveRead } from './session-resumption.ts'
+import type { Core } from './shared-state.ts'
+
+type HelloMessage = ZreMessage & { readonly type: 'hello' }
+
+/** How long a peer whose HELLO arrived waits for our dial. */
+const GREETED_WAIT_MS = 100
+/** Multiplies that wait if both nodes dialled at once and the peer will probably redial first. */
+const CROSSED_WAITS = 4
+
+// Connections that we dialled.
+
+/** A dial succeeded. The node at the endpoint may be another one that now has the port. */
+export function handleReached(
+  core: Core,
+  peer: PeerRecord,
+  connection: ConnectionId,
+  up: Up,
+): void {
+  const { uuid, contact } = up
+  if (peer.isSeed && uuid !== undefined && !identify(core, peer, uuid)) return
+  if (uuid !== peer.uuid && (uuid !== undefined || peer.named || isDeviceUuid(peer.uuid))) {
+    core.count('wrong-owner')
+    leaveEndpoint(core, peer, { reason: 'another node is at its endpoint', nobodyListens: true })
+    return
+  }
+  const { kept } = peer.mailbox
+  const isContinued =
+    kept !== undefined && contact?.continues && canHaveRead(peer.mailbox, contact.read)
+  if (peer.present && kept !== undefined && !isContinued) {
+    // Another node may be pretending to be this peer.
+    leaveEndpoint(core, peer, { reason: 'it does not know this contact', isForgotten: true })
+    return
+  }
+  if (isContinued) core.jams.handleContinued(peer, contact, core.now)
+  peer.handleClaim(up.claim)
+  core.connections.handleReached(peer, connection, up)
+  peer.resumption.handleReached(contact)
+  peer.addressBook.handleReached()
+  if (!isContinued && !peer.present) {
+    greet(core, peer)
+    return
+  }
+  const wasSilent = isLate(core, peer)
+  // Resuming the session is a sign of life.
+  if (isContinued) peer.liveness.handleData(core.now)
+  // Reconnecting helped this silent peer, so reconnect the next one too.
+  if (wasSilent) reconnectSilent(core)
+  core.count('continued')
+  core.trace({ type: 'returned', uuid: peer.uuid, endpoint: peer.endpoint })
+  if (!core.jams.repeats(peer)) peer.backoff.handleResumed()
+  core.change(peer, 'greet')
+  write(core, peer)
+}
+
+/** Another node is at the endpoint of a peer. Nothing is sent to it. */
+function leaveEndpoint(core: Core, peer: PeerRecord, failure: DialFailure): void {
+  const { endpoint } = peer
+  core.connections.closeOutbound(peer, failure.reason)
+  handleDialFailure(core, peer, failure)
+  core.dials.markVacant(endpoint, peer)
+}
+
+// Connections that we accepted.
+
+/** A connection was accepted. */
+export function handleInbound(core: Core, connection: ConnectionId, up: Up): void {
+  const { uuid, address, contact, claim } = up
+  if (uuid === undefined || uuid === core.options.uuid) {
+    core.count('arrival-identity')
+    core.connections.close(connection, 'it did not identify itself as another ZRE node')
+    return
+  }
+  if (up.sequence !== undefined) {
+    core.count('return-refused')
+    core.connections.close(connection, 'a contact with an older Lyre begins again')
+    return
+  }
+  const peer = core.peers.get(uuid)
+  if (contact?.continues && peer?.heard) {
+    handleContinued(core, peer, connection, { ...contact, address })
+    return
+  }
+  if (contact !== undefined && contact.told > 0) {
+    core.connections.close(connection, 'its contact has just ended')
+    return
+  }
+  const token = contact?.token
+  const former = contact?.continues ? core.pendingConnections.withToken(token) : undefined
+  if (former !== undefined) closePending(core, former, 'its node continues over a new connection')
+  const { reportsProgress = false, keepsRoll = false, tellsStatus = false } = contact ?? {}
+  const identity = { uuid, address, token, reportsProgress, keepsRoll, tellsStatus, claim }
+  const { pending, evicted } = core.pendingConnections.add(connection, identity, core.now)
+  if (pending === undefined || evicted !== undefined) {
+    const reason = 'too many connections without a HELLO, and most come from its address'
+    core.count('arrivals-limit')
+    if (evicted !== undefined) closePending(core, evicted, reason)
+    else core.connections.close(connection, reason)
+  }
+  if (pending !== undefined) sweepLater(core)
+}
+
+/** A peer proved its identity and resumes its session over a new connection. */
+function handleContinued(
+  core: Core,
+  peer: PeerRecord,
+  connection: ConnectionId,
+  offer: ContactOffer & { readonly address: string },
+): void {
+  const { read, address } = offer
+  const { inbound } = peer
+  const wasShared = inbound !== undefined && inbound === peer.outbound
+  const isShareable = wasShared || !peer.isUp
+  // Accepted connections have the numbers -1, -2, -3, ... If we already write to the peer, it may have confirmed more since it dialled.
+  const isDelayed = inbound !== undefined && connection > inbound
+  if (isDelayed || (isShareable && read < (peer.mailbox.kept?.confirmed ?? 0))) {
+    core.connections.close(connection, 'its handshake was delayed')
+    return
+  }
+  core.jams.handleContinued(peer, offer, core.now)
+  core.connections.replaceInbound(peer, connection, 'the peer continues over a new connection')
+  core.count('went-on')
+  core.trace({ type: 'went-on', uuid: peer.uuid, endpoint: peer.endpoint })
+  peer.liveness.handleData(core.now)
+  peer.addressBook.handleAccepted(address, { isResumed: true })
+  peer.resumption.handleResumed(offer)
+  core.effects.push({ type: 'hold', connection })
+  shareResumed(core, peer, { wasShared })
+  if (peer.present && peer.inbound === connection) core.effects.push({ type: 'resume', connection })
+  if (inbound !== undefined && !wasShared && peer.detectsDeadLinks) {
+    peer.liveness.suspectStall()
+    measure(core, peer)
+  }
+}
+
+/** A message arrived over a connection that has not sent its HELLO. */
+export function handlePendingMessage(
+  core: Core,
+  pending: PendingConnection,
+  message: ZreMessage,
+): void {
+  if (pending.hello !== undefined) {
+    core.count('message-while-held')
+    return
+  }
+  const peer = core.peers.get(pending.uuid)
+  if (message.type !== 'hello') {
+    core.count('before-hello')
+    // libzmq connects again by itself and continues as if nothing had happened. Our next HELLO makes its node greet again.
+    if (peer?.contact === 'greeted' && !core.probes.isProbed(peer)) {
+      expectAnswer(core, peer, { cause: 'link', ms: ANSWER_TIMEOUT_MS })
+    }
+    if (core.pendingConnections.ignore(pending)) closePending(core, pending, 'no HELLO came first')
+    return
+  }
+  const refusal = refusalOf(message, core.options.limits.peerGroupsMax)
+  if (refusal !== undefined) {
+    core.count('hello-refused')
+    closePending(core, pending, refusal)
+    return
+  }
+  const seed = seedOf(core, pending, message)
+  if (seed !== undefined) identify(core, seed, pending.uuid)
+  if (peer?.heard) handleNewcomer(core, peer, pending, message)
+  else accept(core, pending, message)
+}
+
+/** Another connection sends a HELLO with the uuid of a peer. It is held while we probe the peer (harmony.md 5.4). */
+function handleNewcomer(
+  core: Core,
+  peer: PeerRecord,
+  pending: PendingConnection,
+  hello: Hello,
+): void {
+  const { probes } = core
+  const probe = probes.about(peer)
+  if (probe?.newcomer !== undefined) {
+    core.count('second-connection')
+    closePending(core, pending, 'another connection claims to be this peer already')
+    return
+  }
+  pending.hello = hello
+  if (probe === undefined) probes.open(peer, { cause: 'restart', until: NEVER, newcomer: pending })
+  else probe.newcomer = pending
+  core.effects.push({ type: 'hold', connection: pending.connection })
+  if (!peer.present) {
+    peer.addressBook.handleReport(reachable(hello.endpoint, pending.address))
+  }
+  if (!peer.present && peer.inbound === undefined) {
+    // The old session has no connection left that we could probe, so it ends at once.
+    core.end(peer, { cause: 'restart', reason: 'it greets this node again' })
+  } else if (isSuccessor(hello.headers, peer.headers) && isLost(peer)) {
+    endReplaced(core, peer, false)
+  } else {
+    startProbe(core, peer, 'restart')
+  }
+}
+
+/** A connection now belongs to its peer. Reading stops until our own connection is ready. */
+export function accept(core: Core, pending: PendingConnection, hello: Hello): void {
+  const { connection, uuid, address } = pending
+  const endpoint = reachable(hello.endpoint, address)
+  core.pendingConnections.remove(pending)
+  const peer = core.peers.get(uuid) ?? addPeer(core, { uuid, endpoint, source: 'hello' })
+  if (peer === undefined) {
+    core.connections.close(connection, 'we know too many peers')
+    return
+  }
+  core.connections.accept(peer, connection)
+  peer.handleClaim(pending.claim)
+  peer.backoff.hasTimedOut = false
+  peer.liveness.handleData(core.now)
+  peer.addressBook.handleAccepted(address)
+  const waitMs = adoptHelloEndpoint(core, peer, { endpoint, address })
+  applyHello(core, peer, hello)
+  peer.resumption.handleAccepted(pending)
+  endPreviousIncarnation(core, peer)
+  core.change(peer, 'hello')
+  if (peer.present || (peer.link.state === 'down' && inheritConnection(core, peer))) return
+  if (connectsFromItsEndpoint(peer)) core.refusals.excuse(peer.endpoint)
+  core.effects.push({ type: 'hold', connection })
+  if (peer.link.state !== 'down') return
+  // The peer is there, so its dial can be soon. A minimum pause remains, so that a peer cannot keep us busy.
+  core.dials.waitAtMost(peer, waitMs)
+  shareIfCrowded(core, peer)
+}
+
+/**
+ * Adopts the endpoint of a HELLO, which takes precedence over reports from others (harmony.md 2.6).
+ * @returns how long to wait before the next dial.
+ */
+function adoptHelloEndpoint(
+  core: Core,
+  peer: PeerRecord,
+  { endpoint, address }: { readonly endpoint: string; readonly address: string },
+): number {
+  const isNew = endpoint !== peer.endpoint
+  let waitMs = GREETED_WAIT_MS
+  if (isNew) {
+    peer.addressBook.handleReport(endpoint)
+    const isElsewhere = !leadsTo(core, address, peer)
+    const isDoubtful = isElsewhere || (!peer.named && peer.mailbox.waiting.messages > 0)
+    if (peer.link.state !== 'down' && isDoubtful) {
+      // Only unverified discovery says that the node we dialled has this uuid, and anybody can claim any uuid.
+      core.count('greeted-elsewhere')
+      abortOutbound(core, peer, 'its HELLO names another endpoint')
+      // Both nodes may have dialled each other at different addresses. Only one of them must change its connection (harmony.md
+      // 2.13).
+      if (isElsewhere && core.options.uuid < peer.uuid) waitMs *= CROSSED_WAITS
+    }
+  }
+  if (isUnanswered(core, peer)) {
+    // The peer was probably not there when that dial began. TCP retransmits with exponential backoff, so a new dial is faster.
+    abortOutbound(core, peer, 'its HELLO arrived, but the dial had no answer')
+  }
+  if (isNew && peer.link.state === 'down') peer.addressBook.handleOutcome('moved', core.now)
+  return waitMs
+}
+
+/** Both greetings are valid: the application sees the peer from now on. */
+export function enter(core: Core, peer: PeerRecord): void {
+  core.probes.withdraw(peer)
+  core.strangers.handleEntered(peer)
+  core.presentCount++
+  peer.handleEntered(core.now)
+  core.effects.push({ type: 'enter', peer: peer.view() })
+  core.groups.enter(peer)
+  for (const group of peer.groups) {
+    core.effects.push({ type: 'join', peer: peer.view(), group })
+  }
+  peer.mailbox.open()
+  write(core, peer)
+  const { inbound: connection } = peer
+  if (connection !== undefined && isAccepted(connection))
+    core.effects.push({ type: 'resume', connection })
+  if (core.probes.about(peer)?.newcomer !== undefined) startProbe(core, peer, 'restart')
+  // We greeted the peer some time ago, so it may have forgotten that, unless its HELLO came over our connection. Ask it.
+  if (
+    peer.resumable &&
+    isAccepted(connection ?? -1) &&
+    core.now - peer.greetedAt >= ANSWER_TIMEOUT_MS
+  )
+    startProbe(core, peer, 'link')
+  limitGroups(core, peer)
+  // Drop dead peers now, or a program in a crash loop would be listed many times.
+  for (const other of core.peers.values()) if (other.present && !other.isUp) endIfGone(core, other)
+}
+
+/** Another HELLO over the same connection means that the peer started again (harmony.md 5.1). */
+export function handleRestart(
+  core: Core,
+  peer: PeerRecord,
+  connection: ConnectionId,
+  hello: HelloMessage,
+): void {
+  const refusal = refusalOf(hello, core.options.limits.peerGroupsMax)
+  if (refusal !== undefined) {
+    core.count('hello-refused')
+    core.end(peer, { cause: hello.sequence === 1 ? 'refused' : 'sequence', reason: refusal })
+    return
+  }
+  if (peer.resumable) {
+    core.end(peer, { cause: 'sequence', reason: 'it sent two HELLOs over one connection' })
+    return
+  }
+  if (core.change(peer, 'lose-ours')) leave(core, peer, 'restart')
+  core.connections.closeOutbound(peer, 'the peer has started again')
+  core.probes.withdraw(peer)
+  peer.reset(core.now)
+  applyHello(core, peer, hello)
+  core.effects.push({ type: 'hold', connection })
+  core.dials.retry(peer)
+}
+
+// Seeds: nodes of which only the endpoint is known.
+
+/**
+ * A seed identified itself. Its connection, and our HELLO on it, now belong to that peer (harmony.md 8.2).
+ * @returns false if it is this node, or a peer with a better connection. The connection of the seed is closed then, and a peer
+ * that this node has not reached is dialled at the endpoint of the seed.
+ */
+function identify(core: Core, seed: PeerRecord, uuid: Uuid): boolean {
+  const { endpoint } = seed
+  const peer = core.peers.get(uuid)
+  const isReached = peer !== undefined && (peer.present || peer.isUp)
+  const isHeard = peer !== undefined && (peer.heard || peer.mailbox.waiting.messages > 0)
+  if (uuid === core.options.uuid || isReached || isHeard) {
+    forget(core, seed, 'its node is known already', uuid)
+    if (peer === undefined) return false
+    peer.addressBook.handleReport(endpoint)
+    if (isReached) return false
+    abortOutbound(core, peer, 'it is reached elsewhere')
+    redialElsewhere(core, peer)
+    return false
+  }
+  if (peer !== undefined) forget(core, peer, 'it is reached as a seed')
+  core.peers.delete(seed.uuid)
+  core.peers.set(uuid, seed)
+  seed.identify(uuid)
+  core.trace({ type: 'discovered', uuid, endpoint, reason: 'seed' })
+  const greeted = seed.isUp
+  core.effects.push({ type: 'seed', endpoint, uuid, greeted, reason: '' })
+  return true
+}
+
+/**
+ * The seed that sent this HELLO. The HELLO comes from the address that we connected to, so no other node can claim the seed
+ * (harmony.md 8.2).
+ */
+function seedOf(
+  core: Core,
+  { address, uuid }: PendingConnection,
+  { endpoint }: Hello,
+): PeerRecord | undefined {
+  const { port } = parseEndpoint(endpoint) as { readonly port: number }
+  for (const host of [address, '127.0.0.1', '::1']) {
+    const owner = core.connections.ownerOf(formatEndpoint(host, port))
+    // A connected seed did not identify itself in its handshake, so it cannot have proved a device uuid.
+    if (owner?.isUp && isDeviceUuid(uuid)) continue
+    if (owner?.isSeed && leadsTo(core, address, owner)) return owner
+  }
+  return undefined
+}
+
+/** Whether we dial a peer at this address, or by loopback if the address is ours. */
+function leadsTo(core: Core, address: string, { endpoint }: PeerRecord): boolean {
+  const { host } = parseEndpoint(endpoint) as { readonly host: string }
+  const isOurs = (own: OwnEndpoint) => parseEndpoint(own.endpoint)?.host === address
+  return host === address || (isLoopback(host) && core.ownEndpoints.some(isOurs))
+}
+
+// Nodes that restarted with another uuid.
+
+/**
+ * Removes the previous incarnation of a node that restarted. Anybody can claim any id, so the old peer is probed first (harmony.md 9.2).
+ */
+function endPreviousIncarnation(core: Core, successor: PeerRecord): void {
+  if (successor.headers[ID_HEADER] === undefined) return
+  for (const peer of core.peers.values()) {
+    if (peer === successor || !peer.present) continue
+    // Anybody can copy a stable id, but not a device key (device.md 4.6).
+    if (peer.claim !== undefined && peer.claim.id !== successor.claim?.id) continue
+    const isFormer = isSuccessor(successor.headers, peer.headers)
+    if (!isFormer && !isSameStart(successor.headers, peer.headers)) continue
+    core.count('superseded')
+    if (isFormer && isLost(peer)) endReplaced(core, peer, true)
+    else startProbe(core, peer, 'restart', true)
+  }
+}
+
+function endReplaced(core: Core, peer: PeerRecord, isReplaced: boolean): void {
+  const reason = 'it has started again'
+  core.end(peer, { cause: 'restart', reason, isReplaced })
+}
+
+/** Whether these headers belong to the same node after a later start (harmony.md 9.1). */
+function isSuccessor(later: Headers, former: Headers): boolean {
+  const id = later[ID_HEADER]
+  return (
+    id !== undefined && id === former[ID_HEADER] && incarnationOf(later) > incarnationOf(former)
+  )
+}
+
+/** A node that cannot persist its start counter sends the same incarnation each time. So does a clone of it (harmony.md 9.2). */
+function isSameStart(one: Headers, other: Headers): boolean {
+  const count = incarnationOf(one)
+  return one[ID_HEADER] === other[ID_HEADER] && count > 0 && count === incarnationOf(other)
+}
+
+function incarnationOf(headers: Headers): number {
+  const text = headers[INCARNATION_HEADER] ?? ''
+  return /^\d{1,15}$/.test(text) ? Number(text) : 0
+}
+
+/** Whether a peer does not answer, or cannot because a connection is missing. */
+function isLost(peer: PeerRecord): boolean {
+  return !peer.whole || peer.liveness.state === 'silent'
+}

@@ -1,0 +1,132 @@
+// One connection in both directions, for Lyre nodes of which only one can connect to the other.
+// Spec: harmony.md 5.11, 5.13, 5.19 and 7.14.
+
+import type { ZreMessage } from '../zre/zre.ts'
+import { abortOutbound } from './dial-rules.ts'
+import { leave } from './exit-rules.ts'
+import { applyHello, greet } from './hello-exchange.ts'
+import type { ConnectionId } from './link-state.ts'
+import { isQuiet } from './liveness.ts'
+import { ping, write } from './outgoing-messages.ts'
+import type { PeerRecord } from './peer-record.ts'
+import { refusalOf } from './pending-connections.ts'
+import type { Core } from './shared-state.ts'
+
+/** If this node cannot connect to a peer for this long, the peer's own connection is used in both directions. */
+const SHARE_AFTER_MS = 1_000
+
+/** Whether this node and a peer may use one connection in both directions. Every code path that shares one checks this first. */
+function mayShare(peer: PeerRecord): boolean {
+  return peer.resumable
+}
+
+// We send over the connection of the peer.
+
+/** Uses the connection of a peer if we have had none of our own for too long. */
+export function shareIfOneWay(core: Core, peer: PeerRecord): void {
+  if (isOneWay(peer, core.now)) share(core, peer, { isNew: false })
+}
+
+/** A peer has sent its HELLO. With many nodes on a slow network, a second connection per pair would double the time to connect all. */
+export function shareIfCrowded(core: Core, peer: PeerRecord): void {
+  if (core.isCrowded) share(core, peer, { isNew: false })
+}
+
+/** A peer has resumed its session over a new connection. Shares it if the previous one was shared, or if we cannot dial the peer. */
+export function shareResumed(
+  core: Core,
+  peer: PeerRecord,
+  { wasShared }: { readonly wasShared: boolean },
+): void {
+  if (wasShared || peer.addressBook.isUndialable || isOneWay(peer, core.now))
+    share(core, peer, { isNew: true })
+}
+
+function isOneWay({ link }: PeerRecord, now: number): boolean {
+  return 'downAt' in link && now - link.downAt >= SHARE_AFTER_MS
+}
+
+/** @param isNew whether the peer's received count is fresh from a handshake. */
+function share(core: Core, peer: PeerRecord, { isNew }: { readonly isNew: boolean }): void {
+  const { inbound } = peer
+  if (inbound === undefined || !mayShare(peer)) return
+  core.connections.closeOutbound(peer, 'its own connection is used in both directions')
+  const { kept } = peer.mailbox
+  const epoch = peer.epoch + (core.greeted.has(peer.uuid) ? 1 : 0)
+  if (kept !== undefined && !peer.resumption.hasReportedCount(peer.mailbox, epoch, { isNew })) {
+    const reason = 'it has to say what it has read'
+    if (isNew) {
+      core.end(peer, { cause: 'link', reason: 'it does not know this contact' })
+    } else {
+      core.connections.closeInbound(peer, reason)
+      core.dials.retrySoon(peer)
+    }
+    return
+  }
+  peer.addressBook.handleShared(core.now, { isNew })
+  core.connections.share(peer, inbound)
+  if (kept === undefined && !peer.present) {
+    greet(core, peer)
+    return
+  }
+  core.change(peer, 'greet')
+  write(core, peer)
+}
+
+// The peer sends over our connection.
+
+/**
+ * A peer that cannot connect to this node sends over our connection.
+ * @returns whether the message still has to be handled.
+ */
+export function receiveOverOutbound(
+  core: Core,
+  peer: PeerRecord,
+  connection: ConnectionId,
+  message: ZreMessage,
+): boolean {
+  if (core.endpoint === undefined) {
+    // A stopping node still needs the answers to its PINGs, so it stops reading its own connection only now (harmony.md 6.5).
+    core.effects.push({ type: 'hold', connection })
+    return false
+  }
+  const isHello = message.type === 'hello'
+  if (!mayShare(peer) || !peer.isUp || (!isHello && !peer.heard)) {
+    core.count('message-from-inbox')
+    return false
+  }
+  core.connections.replaceInbound(peer, connection, 'the peer now sends over our connection')
+  if (peer.resumption.handleShared({ isHello }) || !isHello) return true
+  const refusal = refusalOf(message, core.options.limits.peerGroupsMax)
+  if (refusal !== undefined) {
+    core.count('hello-refused')
+    core.end(peer, { cause: 'refused', reason: refusal })
+    return false
+  }
+  if (peer.heard) {
+    // The peer began a new session instead of resuming the one on its own connection.
+    if (core.change(peer, 'lose-theirs')) leave(core, peer, 'restart', { isRead: true })
+    peer.reset()
+  }
+  applyHello(core, peer, message)
+  core.change(peer, 'hello')
+  return false
+}
+
+/**
+ * A peer that cannot dial this node sends its HELLO over our connection. Neither side notices if that connection is dead, so
+ * the peer is asked, and our connection is renewed if there is no answer (harmony.md 5.13).
+ */
+export function checkGreeted(core: Core, peer: PeerRecord): void {
+  if (!mayShare(peer)) return
+  const { now, options } = core
+  const request = core.confirmations.requestTo(peer)
+  if (!isQuiet(now - Math.max(peer.greetedAt, peer.liveness.wholeAt), options)) return
+  if (request === undefined) {
+    // If the peer sends over a dead connection, this PING makes it open another one.
+    ping(core, peer)
+  } else if (isQuiet(now - request.at - core.roundTrips.longestMs, options)) {
+    abortOutbound(core, peer, 'it does not answer')
+    core.dials.retrySoon(peer)
+  }
+}

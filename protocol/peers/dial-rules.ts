@@ -1,0 +1,305 @@
+// Decides which peers to connect to, at which endpoint, and what to do when a dial fails.
+// Spec: harmony.md 2.6 to 2.16, 5.7 and 7.1.
+
+import type { Uuid } from '../base/bytes.ts'
+import { parseEndpoint } from '../base/endpoints.ts'
+import { NEVER } from '../base/time.ts'
+import { isDeviceUuid } from '../devices/device.ts'
+import type { Outcome } from './address-book.ts'
+import { DIAL, jitterOf } from './dial-scheduler.ts'
+import { isQuiet, sweepIntervalMs } from './liveness.ts'
+import { forget } from './peer-cleanup.ts'
+import { PeerRecord, type Source } from './peer-record.ts'
+import { startProbe } from './probe-rules.ts'
+import { closeForRenewal } from './quiet-peer-rules.ts'
+import type { Core } from './shared-state.ts'
+
+/** Why a dial failed. */
+export interface DialFailure {
+  readonly reason: string
+  /** Whether the machine answers, but the peer does not listen there. */
+  readonly nobodyListens?: boolean
+  /** Whether the other side closed the connection during the handshake, as a forwarded port does if nobody listens behind it. */
+  readonly isEarly?: boolean
+  /** Whether the peer answers but does not know the contact. */
+  readonly isForgotten?: boolean
+}
+
+/** A dial that takes this much longer than others is started again when the HELLO of the peer arrives. */
+const UNANSWERED_MS = 1_000
+/** Time between two dials to a present peer if nobody listens at its endpoint. */
+const ABSENT_WAIT_MS = 250
+/** The same, once several dials have not found the peer. */
+const MISSING_WAIT_MS = 500
+/** How long a missing peer is kept at most without a sign of life, so that long timeouts do not hide a crash. */
+const MISSING_MS_MAX = 3_000
+/** If gossip has not reported a node for this long, its gossip entry is assumed to have expired. */
+const UNREPORTED_MS = 3_000
+
+/** Adds a node. @returns undefined if there are too many. */
+export function addPeer(
+  core: Core,
+  node: { readonly uuid: Uuid; readonly endpoint: string; readonly source: Source },
+): PeerRecord | undefined {
+  const { peers, dials, now } = core
+  const reporter = parseEndpoint(node.endpoint)?.host ?? ''
+  if (peers.size >= core.options.limits.peersMax && !evictStranger(core, node.source, reporter)) {
+    core.count('peers-limit')
+    return undefined
+  }
+  const { uuid, endpoint, source } = node
+  const peer = new PeerRecord(node, core.outbox.create(), now)
+  peers.set(uuid, peer)
+  if (source === 'seed') core.seedCount++
+  core.strangers.handleDiscovered(peer)
+  sweepLater(core)
+  dials.waitFirst(peer)
+  core.trace({ type: 'discovered', uuid, endpoint, reason: source })
+  return peer
+}
+
+/** Starts the regular checks of peers, if they are not running. */
+export function sweepLater(core: Core): void {
+  if (core.sweepAt !== Number.POSITIVE_INFINITY) return
+  const { options, now } = core
+  core.sweepAt = now + Math.ceil(sweepIntervalMs(options) * (1 - jitterOf(options.uuid)))
+}
+
+/** Dials a peer when the dial scheduler says that it is due. */
+export function dial(core: Core, peer: PeerRecord): void {
+  const { connections, dials, refusals, now } = core
+  if (peer.isUp && !closeForRenewal(core, peer)) {
+    dials.remove(peer)
+    return
+  }
+  const owner = connections.ownerOf(peer.endpoint)
+  if (inheritConnection(core, peer)) return
+  if (owner !== undefined && !yieldsEndpoint(core, owner, peer)) {
+    if (!peer.isSeed) waitForEndpoint(core, peer, owner)
+    else if (owner.present) forget(core, peer, 'its node is a peer', owner.uuid)
+    else forget(core, peer, 'another node is dialled there')
+    return
+  }
+  if (!peer.isSeed && !peer.present) {
+    const until = dials.vacantUntil(peer)
+    const refusal = refusals.at(peer.endpoint, now)
+    if (refusal !== undefined) markUnreachable(core, peer, refusal.reason)
+    const dialAt = Math.max(until, refusal?.until ?? until)
+    if (now < dialAt) {
+      dials.waitUntil(peer, dialAt)
+      return
+    }
+  }
+  const late = dials.begin(peer)
+  if (late !== undefined) {
+    const reason = 'its inbox did not answer while other peers were waiting'
+    core.connections.closeOutbound(late, reason)
+    handleDialFailure(core, late, { reason })
+  }
+  begin(core, peer)
+}
+
+function begin(core: Core, peer: PeerRecord): void {
+  const connection = core.connections.dial(peer)
+  const { endpoint, uuid, resumption, mailbox } = peer
+  const { kept } = mailbox
+  const jam = core.jams.claimFor(peer, core.now)
+  const continues = kept && { kept, received: resumption.received, ...(jam && { jam }) }
+  core.effects.push({ type: 'dial', connection, endpoint, sequence: undefined, continues })
+  core.trace({ type: 'dial', uuid, endpoint })
+}
+
+/** A dial to a peer failed, or the connection broke before the peer entered. */
+export function handleDialFailure(core: Core, peer: PeerRecord, failure: DialFailure): void {
+  const { reason } = failure
+  const outcome = outcomeOf(core, peer, failure)
+  core.count('dial-failed')
+  core.trace({ type: 'dial-failed', uuid: peer.uuid, endpoint: peer.endpoint, reason })
+  if (peer.present) {
+    if (peer.addressBook.handleOutcome(outcome, core.now, { isPresent: true }))
+      handleAbsence(core, peer, failure)
+    else core.dials.retry(peer)
+    return
+  }
+  if (peer.isSeed) {
+    forget(core, peer, reason)
+    return
+  }
+  markUnreachable(core, peer, reason)
+  core.probes.withdraw(peer)
+  core.change(peer, 'lose-ours')
+  // An overdue peer was kept until now only because its dial could still have succeeded (harmony.md 6.3).
+  const isOverdue = core.now - peer.sinceAt >= core.options.expiredTimeoutMs
+  if (isOverdue || (failure.nobodyListens && isOldGossip(core, peer))) {
+    forget(core, peer, reason)
+    return
+  }
+  peer.addressBook.handleOutcome(outcome, core.now)
+  core.dials.retry(peer)
+}
+
+/** Gossip reports a node every second until its entry expires (gossip.md 5.3). */
+function isOldGossip({ now }: Core, { source, proven, reportedAt }: PeerRecord): boolean {
+  return source === 'gossip' && !proven && now - reportedAt >= UNREPORTED_MS
+}
+
+function outcomeOf(
+  core: Core,
+  peer: PeerRecord,
+  { nobodyListens, isEarly, isForgotten }: DialFailure,
+): Outcome {
+  if (isForgotten) return mayLackHello(core, peer) ? 'failed' : 'forgotten'
+  return nobodyListens || (isEarly && peer.liveness.state !== 'entered') ? 'absent' : 'failed'
+}
+
+/**
+ * Whether we sent our HELLO over the peer's connection, and it may be unread. Then the peer's inbox cannot know the session, but the peer's
+ * next dial resumes it. If that dial does not come, the peer has forgotten this node (harmony.md 5.7).
+ */
+function mayLackHello({ now, options }: Core, { addressBook, mailbox, link }: PeerRecord): boolean {
+  const isRecent = 'downAt' in link && now - link.downAt < options.expiredTimeoutMs / 2
+  return isRecent && addressBook.hasShared && mailbox.kept?.confirmed === 0
+}
+
+/** A present peer is not at its endpoint. With other evidence that it is gone, its session ends without the delay of endIfGone(). */
+function handleAbsence(core: Core, peer: PeerRecord, failure: DialFailure): void {
+  const { reason, isForgotten, nobodyListens } = failure
+  const cause = core.probes.about(peer)?.cause ?? 'link'
+  const isMissing = peer.addressBook.missingSince !== undefined
+  // A closed handshake counts only for a peer that is evasive already.
+  const isExpected = cause === 'goodbye' || cause === 'restart' || !nobodyListens
+  if (isMissing && (isForgotten || (isExpected && peer.inbound === undefined))) {
+    core.end(peer, { cause, reason })
+  } else if (!endIfGone(core, peer)) {
+    core.dials.waitUntil(peer, core.now + (isMissing ? MISSING_WAIT_MS : ABSENT_WAIT_MS))
+  }
+}
+
+/**
+ * Ends the contact with a peer that has been missing for a while without a sign of life. A firewall that resets connections, or a
+ * machine that has got the address of the peer, looks like a crash at first (harmony.md 5.7).
+ */
+export function endIfGone(core: Core, peer: PeerRecord): boolean {
+  const { missingSince } = peer.addressBook
+  if (missingSince === undefined || peer.inbound !== undefined) return false
+  const ms = core.now - Math.max(missingSince, peer.liveness.lastAt)
+  if (ms < MISSING_MS_MAX && !isQuiet(ms, core.options) && !hasSuccessor(core, peer)) return false
+  core.end(peer, { cause: 'link', reason: 'it no longer listens at its endpoint' })
+  return true
+}
+
+/** Whether a new node has entered from a peer's machine since that peer was lost, which rules out a firewall as the cause. */
+function hasSuccessor({ peers }: Core, { link, liveness, addressBook }: PeerRecord): boolean {
+  const lostAt = Math.max('downAt' in link ? link.downAt : NEVER, liveness.lastAt)
+  for (const other of peers.values()) {
+    const isNew = other.present && other.sinceAt > lostAt
+    if (isNew && other.addressBook.reportedBy === addressBook.reportedBy) return true
+  }
+  return false
+}
+
+/** Dials a peer at the endpoint that was reported last. */
+export function redialElsewhere(core: Core, peer: PeerRecord): void {
+  peer.addressBook.handleOutcome('moved', core.now)
+  peer.backoff.hasTimedOut = false
+  core.dials.retrySoon(peer)
+}
+
+/** Ends a dial or connection. The peer is dialled again later. */
+export function abortOutbound(core: Core, peer: PeerRecord, reason: string): void {
+  core.connections.closeOutbound(peer, reason)
+  core.probes.withdraw(peer)
+  // The contact with a present peer continues without connections.
+  if (!peer.present) core.change(peer, 'lose-ours')
+}
+
+/** Whether a dial has had no answer for so long that the peer is probably not there. */
+export function isUnanswered({ now, roundTrips }: Core, { link, backoff }: PeerRecord): boolean {
+  const travelMs = DIAL.roundTripCount * roundTrips.longestMs
+  return link.state === 'dialling' && now - backoff.dialledAt >= UNANSWERED_MS + travelMs
+}
+
+/** Whether a peer's inbound connection comes from the host in its endpoint. */
+export function connectsFromItsEndpoint({ inbound, addressBook, endpoint }: PeerRecord): boolean {
+  return inbound !== undefined && addressBook.isOnReporterHost(endpoint)
+}
+
+/** Records why a peer cannot enter. */
+export function markUnreachable(core: Core, peer: PeerRecord, reason: string): void {
+  if (peer.present || !peer.handleUnreachable(reason)) return
+  const { uuid, endpoint } = peer
+  core.trace({ type: 'unreachable', uuid, endpoint, reason })
+  core.strangers.handleUnreachable(peer)
+}
+
+/**
+ * Hands our connection over from one peer record to another with the same endpoint. We dialled the other peer there, and the inbox got our
+ * HELLO without identifying itself. Now this peer sends a HELLO from that endpoint, so the connection leads to it. A second HELLO would
+ * make the peer restart its session (harmony.md 2.15).
+ */
+export function inheritConnection(core: Core, peer: PeerRecord): boolean {
+  const owner = core.connections.ownerOf(peer.endpoint)
+  if (owner === undefined || !connectsFromItsEndpoint(peer) || !isUnclaimed(owner)) return false
+  // That connection is not authenticated with a device key (device.md 4.5).
+  if (isDeviceUuid(peer.uuid)) return false
+  if (owner.mailbox.waiting.messages + peer.mailbox.waiting.messages > 0) return false
+  core.connections.handOver(owner, peer)
+  peer.inheritGreeting(owner)
+  handleDialFailure(core, owner, { reason: 'another peer sent a HELLO from its endpoint' })
+  core.change(peer, 'greet')
+  return true
+}
+
+/** Whether we sent our HELLO to this peer's endpoint, but the inbox there never identified itself. */
+function isUnclaimed({ contact, link, named, isSeed }: PeerRecord): boolean {
+  return contact === 'greeted' && link.state === 'own' && !named && !isSeed
+}
+
+/**
+ * Decides between two peers with the same endpoint. The owner loses it if the other peer's HELLO came from that host, and the owner has not
+ * sent a HELLO or does not answer a dial. An owner may exist only because of a corrupt beacon, so an unverified owner never keeps the
+ * endpoint from a present peer (harmony.md 2.10).
+ */
+function yieldsEndpoint(core: Core, owner: PeerRecord, peer: PeerRecord): boolean {
+  const isAbsent = owner.inbound === undefined || isUnanswered(core, owner)
+  const isAtItsPlace =
+    connectsFromItsEndpoint(peer) || (peer.present && !owner.proven && !owner.isUp)
+  if (!isAtItsPlace || owner.present || !isAbsent) return false
+  const reason = 'another peer sent a HELLO from its endpoint'
+  core.connections.closeOutbound(owner, reason)
+  handleDialFailure(core, owner, { reason })
+  return true
+}
+
+/** A second connection to an inbox would replace the first, so first probe the peer that owns the endpoint (harmony.md 2.10). */
+function waitForEndpoint(core: Core, peer: PeerRecord, owner: PeerRecord): void {
+  core.count('endpoint-taken')
+  const reason = 'another peer is at its endpoint'
+  if (peer.present && owner.isUp && owner.named) {
+    // The inbox there said that it belongs to the other peer.
+    handleDialFailure(core, peer, { reason, nobodyListens: true })
+    return
+  }
+  markUnreachable(core, peer, reason)
+  peer.addressBook.handleOutcome('taken', core.now)
+  // Probe a present owner only if this peer was heard after the owner got the endpoint.
+  const isNews =
+    peer.inbound !== undefined ||
+    peer.liveness.beaconAt >= Math.max(owner.sinceAt, owner.liveness.heardAt)
+  if (isNews || !owner.present) startProbe(core, owner, 'expired')
+  if (core.probes.isProbed(owner)) {
+    core.dials.waitUntil(peer, core.probes.about(owner)?.until ?? core.now)
+  } else {
+    core.dials.retry(peer)
+  }
+}
+
+/** Evicts a peer that never entered to free a slot, because anybody can invent nodes (harmony.md 7.1). */
+function evictStranger(core: Core, source: Source, reporter: string): boolean {
+  const isUnreliable = core.dials.isUnreliable(source)
+  const evicted = core.strangers.chooseEviction({ source, reporter, isUnreliable })
+  if (evicted === undefined) return false
+  core.count('stranger-evicted')
+  forget(core, evicted, 'it never entered, and a new peer needed its place')
+  return true
+}

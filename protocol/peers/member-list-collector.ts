@@ -1,0 +1,207 @@
+// Witnesses are the peers that one Sync asks for their member lists. This file chooses them and merges their lists.
+// Spec: members.md 3.
+
+import { isAddress, isLoopback, isNear } from '../base/addresses.ts'
+import type { Uuid } from '../base/bytes.ts'
+import type { OwnEndpoint } from '../base/endpoints.ts'
+import { addPeer } from './dial-rules.ts'
+import { hostOf } from './discovery-progress.ts'
+import { askMembers, isSecondHand } from './member-list-responder.ts'
+import { isLocated, type Member, type MemberList, STANDINGS } from './members.ts'
+import { forget } from './peer-cleanup.ts'
+import type { PeerRecord } from './peer-record.ts'
+import type { Core } from './shared-state.ts'
+
+/** A node on a list. */
+export interface ListedMember extends Member {
+  /** False if this node has no way to meet it, and so reports it as missing without waiting for it. */
+  readonly isAwaited: boolean
+}
+
+/** A peer that was asked. */
+interface Witness {
+  askedAt: number
+  /** Whether it has not answered the last question. */
+  isAsked: boolean
+  list: MemberList | undefined
+}
+
+/** Witnesses per network. They are on different machines, because one witness or one machine may have a partial view, or hang. */
+const WITNESS_COUNT = 2
+/** Nodes that have just started and earlier versions cannot serve as witnesses, so more peers are tried. */
+const ASKED_MAX = 8
+const ASKED_PER_MACHINE_MAX = 3
+/** While a listed node is missing, the witnesses are asked again, because it may have left. */
+const ASK_AGAIN_MS = 1_000
+/** How many nodes the lists of one wait can make this node dial. Most nodes are heard, or dial this node first. */
+const DIALS_MAX = 128
+
+/** The witnesses of one wait. */
+export class Witnesses {
+  readonly #core: Core
+  readonly #group: string
+  readonly #asked = new Map<PeerRecord, Witness>()
+  /** The union of the lists, without the nodes of other networks. */
+  #listed = new Map<Uuid, ListedMember>()
+  /** Whether a list has a node that gossip may or may not report to us later. */
+  #hasUnexplained = false
+  readonly #dialled = new Set<Uuid>()
+  /** Nodes that said goodbye during this wait. A list may be older than that. */
+  readonly #left = new Set<Uuid>()
+
+  constructor(core: Core, group: string) {
+    this.#core = core
+    this.#group = group
+  }
+
+  get listed(): ReadonlyMap<Uuid, ListedMember> {
+    return this.#listed
+  }
+
+  /** Whether the lists are complete: they have all nodes that the discovery of this node could find. */
+  get vouch(): boolean {
+    const { search, presentCount, ownEndpoints } = this.#core
+    const searched = [...this.#asked].flatMap(([peer, { list }]) =>
+      list?.hasSearched ? { ...list, network: this.#networkOf(peer.endpoint) } : [],
+    )
+    const isUsed = (way: string, network?: OwnEndpoint): boolean =>
+      searched.some(
+        (list) => list.ways.includes(way) && (network === undefined || list.network === network),
+      )
+    // Beacons stay in their network, so each network needs a witness of its own.
+    const networks = ownEndpoints.filter(({ endpoint }) => !isLoopback(hostOf(endpoint)))
+    const isCovered = (way: string): boolean =>
+      isUsed(way) &&
+      (way === 'gossip' || networks.every((own) => isUsed(way, this.#networkOf(own.endpoint))))
+    const areSettled = searched.every(({ isSettled }) => isSettled)
+    return presentCount > 0 && areSettled && !this.#hasUnexplained && search.ways.every(isCovered)
+  }
+
+  /** Whether this peer was asked, so that its barrier matters. */
+  has(peer: PeerRecord): boolean {
+    return this.#asked.has(peer)
+  }
+
+  /**
+   * Asks a peer if more witnesses are needed. An earlier version of Lyre passes its barrier without sending a list.
+   * @param hasPassed whether another peer has passed its barrier.
+   * @returns whether the peer was asked.
+   */
+  consider(peer: PeerRecord, hasPassed: (peer: PeerRecord) => boolean): boolean {
+    const isFit =
+      peer.resumable && peer.state === 'entered' && peer.mailbox.hasRoomForList && !this.has(peer)
+    const canFind = this.#core.search.ways.length > 0 || peer.source === 'seed'
+    if (!isFit || !canFind || this.#asked.size >= ASKED_MAX) return false
+    const mayStillHelp = (other: PeerRecord): boolean =>
+      other.state === 'entered' && (this.#asked.get(other)?.list?.hasSearched ?? !hasPassed(other))
+    const asked = [...this.#asked.keys()]
+    const network = this.#networkOf(peer.endpoint)
+    const near = asked.filter(({ endpoint }) => this.#networkOf(endpoint) === network)
+    if (near.filter(mayStillHelp).length >= WITNESS_COUNT) return false
+    const beside = asked.filter(({ endpoint }) => hostOf(endpoint) === hostOf(peer.endpoint))
+    if (beside.length >= ASKED_PER_MACHINE_MAX || beside.some(mayStillHelp)) return false
+    this.#asked.set(peer, { askedAt: this.#core.now, isAsked: true, list: undefined })
+    askMembers(this.#core, peer, this.#group)
+    return true
+  }
+
+  askAgain(): void {
+    const { now } = this.#core
+    for (const [peer, witness] of this.#asked) {
+      if (witness.isAsked || !peer.present || now - witness.askedAt < ASK_AGAIN_MS) continue
+      witness.askedAt = now
+      witness.isAsked = true
+      askMembers(this.#core, peer, this.#group)
+    }
+  }
+
+  /** Accepts a list only if we asked for it, and only from a seed or a peer that shares a discovery mechanism with this node. */
+  handleList(peer: PeerRecord, list: MemberList): void {
+    const witness = this.#asked.get(peer)
+    if (!witness?.isAsked || list.group !== this.#group) return
+    const sharesWay = list.ways.some((way) => this.#core.search.ways.includes(way))
+    if (!sharesWay && peer.source !== 'seed') return
+    witness.isAsked = false
+    witness.list = list
+    this.#merge()
+  }
+
+  handleGoodbye(uuid: Uuid): void {
+    this.#left.add(uuid)
+    this.#listed.delete(uuid)
+  }
+
+  #merge(): void {
+    const { options, peers } = this.#core
+    const before = this.#listed
+    const listed = new Map<Uuid, ListedMember>()
+    this.#listed = listed
+    this.#hasUnexplained = false
+    for (const [witness, { list }] of this.#asked) {
+      if (list === undefined || !witness.present) continue
+      for (const member of list.members) {
+        const { uuid } = member
+        if (uuid === options.uuid || this.#left.has(uuid)) continue
+        const isNews = rankOf(member) > rankOf(listed.get(uuid))
+        const fitsLimit = listed.has(uuid) || listed.size < options.limits.peersMax
+        if (!isNews || !fitsLimit) continue
+        const isAwaited = this.#expects(member, witness, list)
+        if (isAwaited || this.#isBeyondSeed(member, witness))
+          listed.set(uuid, { ...member, isAwaited })
+      }
+    }
+    for (const uuid of before.keys()) {
+      const peer = listed.has(uuid) ? undefined : peers.get(uuid)
+      const isObsolete = peer?.source === 'list' && isSecondHand(peer) && !peer.isUp
+      if (isObsolete) forget(this.#core, peer, 'it is no longer listed')
+    }
+  }
+
+  /** Whether this node could find a listed node by itself. It dials those on its own networks. */
+  #expects(member: Member, witness: PeerRecord, { ways }: MemberList): boolean {
+    const { peers, search } = this.#core
+    if (!isLocated(member.standing) || peers.has(member.uuid)) return true
+    const shared = ways.filter((way) => search.ways.includes(way))
+    if (shared.some((way) => way !== 'gossip') && this.#isNeighbour(member.endpoint, witness)) {
+      this.#dial(member)
+      return true
+    }
+    if (!shared.includes('gossip')) return false
+    // A witness that also uses another discovery mechanism may know nodes that no hub knows.
+    if (ways.length > 1) this.#hasUnexplained = true
+    return ways.length === 1 && member.standing !== 'entering'
+  }
+
+  /**
+   * Whether a member belongs to the network that this node has joined by a seed. The other peers of a seed may only be its clients, and the
+   * other peers of a gateway are another network.
+   */
+  #isBeyondSeed({ standing, endpoint, isAnnounced }: Member, witness: PeerRecord): boolean {
+    if (standing === 'entering') return false
+    if (this.#core.search.isSeed(endpoint)) return true
+    return isAnnounced && witness.source === 'seed' && !this.#isNeighbour(witness.endpoint, witness)
+  }
+
+  #isNeighbour(endpoint: string, witness: PeerRecord): boolean {
+    const host = hostOf(endpoint)
+    if (!isAddress(host) || (isLoopback(host) && !isLoopback(hostOf(witness.endpoint))))
+      return false
+    return this.#networkOf(endpoint) !== undefined
+  }
+
+  /** The first endpoint of this node that is on the same network as `endpoint`. Undefined if `endpoint` is behind a router. */
+  #networkOf(endpoint: string): OwnEndpoint | undefined {
+    const host = hostOf(endpoint)
+    return this.#core.ownEndpoints.find((own) => isNear(host, hostOf(own.endpoint), own.bits))
+  }
+
+  #dial({ uuid, endpoint }: Member): void {
+    if (this.#dialled.has(uuid) || this.#dialled.size >= DIALS_MAX) return
+    this.#dialled.add(uuid)
+    addPeer(this.#core, { uuid, endpoint, source: 'list' })
+  }
+}
+
+function rankOf(member: Member | undefined): number {
+  return member === undefined ? -1 : STANDINGS.indexOf(member.standing)
+}

@@ -1,0 +1,138 @@
+// Pings quiet peers and replaces dead connections, no faster than the network answers.
+// Spec: harmony.md 4.14, 4.15 and 5.17.
+
+import { FEW_PEERS } from './congestion-control.ts'
+import { isListed } from './indirect-heartbeats.ts'
+import { graceMs, isQuiet, quietMs, sweepIntervalMs } from './liveness.ts'
+import { measure } from './outgoing-messages.ts'
+import type { PeerRecord } from './peer-record.ts'
+import type { Renewal } from './quiet-peer-queue.ts'
+import type { Core } from './shared-state.ts'
+
+/** If more than FEW_PEERS peers are silent, only this many of them are dialled at a time. */
+const TRIAL_DIALS_MAX = 2
+/** After an outage, beacons and indirect heartbeats get this many sweep intervals to arrive before all quiet peers are pinged. */
+const HOLD_STEPS = 2
+
+/** Plans the PINGs until the next check. @param quiet the present peers that have been quiet for a while. */
+export function planPings(core: Core, quiet: readonly PeerRecord[]): void {
+  const { now, options, suspects } = core
+  const holdMs = HOLD_STEPS * sweepIntervalMs(options)
+  const silenceMs = ({ liveness }: PeerRecord) => liveness.silenceMs(options, now)
+  // Count only long silences: a peer that is often busy for seconds says nothing about the network when it comes back.
+  suspects.handleAbsence(quiet, (peer) => silenceMs(peer) >= options.expiredTimeoutMs / 2, now)
+  if (quiet.length === 0) {
+    suspects.handleSweep([], 'works', { now, holdMs })
+    return
+  }
+  const isRemote = (peer: PeerRecord) => core.isRemote(peer)
+  const waiting = quiet.filter((peer) => needsPing(core, peer))
+  for (const peer of waiting) if (!isRemote(peer)) measure(core, peer)
+  const remote = [...core.peers.values()].filter((peer) => peer.present && isRemote(peer))
+  const lastAt = Math.max(...remote.map(({ liveness }) => liveness.lastAt))
+  // Once we hear no peer, keep suspecting our own link even if expiry leaves only a few peers.
+  const isCrowd = remote.length > (suspects.isDeaf ? 0 : FEW_PEERS)
+  const deafMs = isCrowd ? now - lastAt : 0
+  const link =
+    deafMs >= options.evasiveTimeoutMs ? 'cut' : deafMs >= quietMs(options) / 2 ? 'deaf' : 'works'
+  // A peer that has just become quiet may still answer before it is evasive.
+  const queue = waiting.filter(isRemote).sort((one, other) => silenceMs(other) - silenceMs(one))
+  suspects.handleSweep(queue, link, { now, holdMs })
+}
+
+/** Pings the quiet peers whose time has come. */
+export function pingSuspects(core: Core): void {
+  const { suspects, now } = core
+  for (let peer = suspects.due(now); peer !== undefined; peer = suspects.due(now)) {
+    if (!needsPing(core, peer)) continue
+    suspects.handlePing(peer, now)
+    measure(core, peer)
+  }
+}
+
+function needsPing(core: Core, peer: PeerRecord): boolean {
+  const { options, now, confirmations } = core
+  if (!peer.present || !peer.detectsDeadLinks || confirmations.requestTo(peer) !== undefined)
+    return false
+  return isQuiet(peer.liveness.silenceMs(options, now), options) && !isListed(core, peer)
+}
+
+/** Plans new connections to the silent peers that have had their time to answer. */
+export function reconnectSilent(core: Core): void {
+  const { now, options, suspects, confirmations } = core
+  const silent = [...core.peers.values()].filter(
+    (peer) => peer.present && peer.resumable && isLate(core, peer),
+  )
+  const isMany = silent.length > FEW_PEERS
+  const isBusy = (peer: PeerRecord) => !peer.isUp || suspects.renewalOf(peer) !== undefined
+  let count = isMany ? TRIAL_DIALS_MAX - silent.filter(isBusy).length : silent.length
+  const hasWaited = (peer: PeerRecord) =>
+    !peer.detectsDeadLinks ||
+    now - (confirmations.requestTo(peer)?.at ?? now) >= sweepIntervalMs(options) / 2
+  const candidates = silent.filter(
+    (peer) => !isBusy(peer) && hasWaited(peer) && !hasGrace(core, peer),
+  )
+  const waitedMs = (peer: PeerRecord) => now - (confirmations.requestTo(peer)?.at ?? now)
+  for (const peer of candidates.sort((one, other) => waitedMs(other) - waitedMs(one))) {
+    if (count-- > 0) renew(core, peer, 'both', 'it does not answer')
+  }
+}
+
+/** Whether a large message to or from a silent peer is in transit, and TCP may still complete it. */
+function hasGrace({ options, now, confirmations }: Core, peer: PeerRecord): boolean {
+  const { liveness } = peer
+  const { at = 0, progressAt = 0 } = confirmations.requestTo(peer) ?? {}
+  const moreMs = graceMs(Math.max(progressAt - at, liveness.partMs), options)
+  return liveness.silenceMs(options, now) < options.silentTimeoutMs + moreMs
+}
+
+/** Plans new connections to the peers that are alive but do not confirm what we write. */
+export function renewStalled(core: Core, stalled: readonly PeerRecord[]): void {
+  const { now, options, suspects } = core
+  // Many connections are behind, and are catching up. New ones would wait in the same queue, and repeat their messages there.
+  const isCatchingUp =
+    stalled.length > FEW_PEERS &&
+    now - suspects.slowAnswerAt < HOLD_STEPS * sweepIntervalMs(options)
+  for (const peer of stalled) {
+    const planned = suspects.renewalOf(peer)
+    if (planned === undefined && !isCatchingUp)
+      renew(core, peer, 'stall', 'the peer does not confirm what we write')
+    else if (planned?.of === 'stall' && isCatchingUp) suspects.dropRenewal(peer)
+  }
+}
+
+/** Whether a peer has been silent for so long that its connections may be dead without an error. */
+export function isLate({ options, now }: Core, { liveness }: PeerRecord): boolean {
+  return liveness.silenceMs(options, now) >= options.silentTimeoutMs + liveness.travelMs
+}
+
+/** Plans a new connection to a resumable peer. The old one stays open until the dial is due, because it may still answer. */
+export function renew(core: Core, peer: PeerRecord, of: Renewal['of'], reason: string): void {
+  if (core.suspects.renewalOf(peer)?.of === 'both') return
+  core.suspects.planRenewal(peer, { of, reason, at: core.now })
+  core.dials.retrySoon(peer)
+}
+
+/** Closes the old connection of a peer when its planned redial is due. @returns false if the redial is no longer needed. */
+export function closeForRenewal(core: Core, peer: PeerRecord): boolean {
+  const renewal = core.suspects.renewalOf(peer)
+  core.suspects.dropRenewal(peer)
+  if (renewal === undefined) return false
+  const { of, reason, at } = renewal
+  const progressAt = core.confirmations.requestTo(peer)?.progressAt ?? at
+  if ((of === 'both' ? peer.liveness.lastAt : progressAt) > at) return false
+  if (of === 'stall') {
+    core.count('stalled')
+    peer.liveness.handleStall()
+  }
+  core.jams.handleStall(peer)
+  core.trace({ type: 'link-lost', uuid: peer.uuid, reason })
+  core.connections.closeOutbound(peer, reason)
+  if (of === 'probe') peer.addressBook.handleOutcome('unanswered', core.now)
+  if (of === 'both') {
+    core.probes.withdraw(peer)
+    core.connections.closeInbound(peer, reason)
+    peer.addressBook.handleSilence(core.now)
+  }
+  return true
+}

@@ -1,0 +1,178 @@
+// The state that all parts of the peer machine share. A part changes records and adds effects. It does not end a session or let a peer
+// enter itself: it records that decision here, and harmony.ts carries out all decisions in order.
+
+import { isLoopback } from '../base/addresses.ts'
+import type { Uuid } from '../base/bytes.ts'
+import { type OwnEndpoint, parseEndpoint } from '../base/endpoints.ts'
+import { Queue } from '../base/queue.ts'
+import { NEVER } from '../base/time.ts'
+import type { Headers } from '../zre/zre.ts'
+import { AwakeClock } from './awake-clock.ts'
+import { FEW_PEERS } from './congestion-control.ts'
+import { Connections } from './connection-table.ts'
+import { Confirmations } from './delivery-confirmations.ts'
+import { Dials } from './dial-scheduler.ts'
+import { Search } from './discovery-progress.ts'
+import type { Effect, Trace } from './effects.ts'
+import { Greeted } from './greeted-nodes.ts'
+import { Groups } from './groups.ts'
+import { Rolls } from './indirect-heartbeat-lists.ts'
+import { handshakeMs } from './liveness.ts'
+import { Outbox } from './mailbox-limits.ts'
+import type { MemberList } from './members.ts'
+import type { HarmonyOptions } from './options.ts'
+import { Strangers } from './peer-eviction.ts'
+import type { ExitCause, PeerRecord } from './peer-record.ts'
+import { PendingConnections } from './pending-connections.ts'
+import { Probes } from './probe-table.ts'
+import { Suspects } from './quiet-peer-queue.ts'
+import { Refusals } from './refused-endpoints.ts'
+import { RoundTrips } from './round-trip-times.ts'
+import type { ContactEvent } from './session-states.ts'
+import { Jams } from './stalled-sessions.ts'
+
+/** Why a contact ends. */
+export interface Ending {
+  readonly cause: ExitCause
+  readonly reason: string
+  /** Whether our own connection stays open, and the HELLO on it valid. */
+  readonly keepsOutbound?: boolean
+  /** Whether to look for the peer where it was reported last. */
+  readonly isElsewhere?: boolean
+  /** Whether the node now has another uuid, so that no messages wait for this one. */
+  readonly isReplaced?: boolean
+}
+
+/** A running Sync, which waits until this node has met all nodes. */
+export interface SyncListener {
+  handleList(witness: PeerRecord, list: MemberList): void
+  handleGoodbye(uuid: Uuid): void
+}
+
+/** The state of one peer machine. */
+export class Core {
+  readonly options: HarmonyOptions
+  readonly clock = new AwakeClock()
+  readonly peers = new Map<Uuid, PeerRecord>()
+  readonly connections: Connections
+  readonly pendingConnections: PendingConnections
+  readonly confirmations = new Confirmations()
+  readonly dials: Dials
+  readonly greeted = new Greeted()
+  readonly groups: Groups
+  readonly jams = new Jams()
+  readonly outbox: Outbox
+  readonly probes = new Probes()
+  readonly refusals: Refusals
+  readonly rolls = new Rolls()
+  readonly roundTrips = new RoundTrips()
+  readonly search = new Search()
+  readonly strangers = new Strangers()
+  readonly suspects: Suspects
+  readonly syncs = new Set<SyncListener>()
+  readonly effects = new Queue<Effect>()
+  readonly counters = new Map<string, number>()
+  /** Contacts that end after the present input. */
+  readonly endings = new Map<PeerRecord, Ending>()
+  /** Peers that enter after the present input. */
+  readonly entering = new Set<PeerRecord>()
+  /** When to check all peers next. */
+  sweepAt = NEVER
+  /** The endpoint of this node; undefined while it is stopped. */
+  endpoint: string | undefined
+  ownEndpoints: readonly OwnEndpoint[] = []
+  /** The hosts in these endpoints. */
+  #ownHosts = new Set<string | undefined>()
+  headers: Headers
+  /** How many peers are present. */
+  presentCount = 0
+  /** How many peers were found as seeds. */
+  seedCount = 0
+
+  constructor(options: HarmonyOptions) {
+    const { uuid, limits, overflow } = options
+    this.options = options
+    this.headers = options.headers
+    this.pendingConnections = new PendingConnections(limits.arrivalsMax, handshakeMs(options))
+    this.dials = new Dials(this.clock, { uuid, dialsMax: limits.dialsMax }, this)
+    this.suspects = new Suspects(this)
+    this.connections = new Connections(this)
+    this.groups = new Groups(limits)
+    this.outbox = new Outbox(limits, overflow)
+    this.refusals = new Refusals(limits.peersMax)
+  }
+
+  /** The time of the present input. */
+  get now(): number {
+    return this.clock.now
+  }
+
+  /** How many nodes may be dialling and pinging at the same time as this one. Seeds do not count, because they do not know this node. */
+  get crowdCount(): number {
+    return this.peers.size - this.seedCount
+  }
+
+  /** Whether many nodes meet on a slow network, where each packet counts (harmony.md 7.14). */
+  get isCrowded(): boolean {
+    return this.crowdCount > FEW_PEERS && this.roundTrips.isSlow
+  }
+
+  /** The node has started or moved. */
+  handleEndpoints(endpoint: string, ownEndpoints: readonly OwnEndpoint[]): void {
+    this.endpoint = endpoint
+    this.ownEndpoints = ownEndpoints
+    const endpoints = [endpoint, ...ownEndpoints.map((own) => own.endpoint)]
+    this.#ownHosts = new Set(endpoints.map((own) => parseEndpoint(own)?.host))
+  }
+
+  /** Whether a peer is on another machine. This matters because a firewall does not block connections within its own machine. */
+  isRemote({ addressBook: { reportedBy } }: PeerRecord): boolean {
+    return !this.#ownHosts.has(reportedBy) && !isLoopback(reportedBy)
+  }
+
+  /** Schedules the end of a peer's session. If one input ends it several times, the first reason wins. */
+  end(peer: PeerRecord, ending: Ending): void {
+    if (!this.endings.has(peer)) this.endings.set(peer, ending)
+  }
+
+  /** Applies an event to a session. @returns whether the caller has to emit `exit`. An `enter` is emitted later, through `entering`. */
+  change(peer: PeerRecord, event: ContactEvent): boolean {
+    const emit = peer.change(event)
+    if (emit === 'enter') this.entering.add(peer)
+    return emit === 'exit' && !this.entering.delete(peer)
+  }
+
+  /** The earliest deadline of all parts. */
+  get wakeAt(): number {
+    const { sweepAt, confirmations, dials, probes, suspects } = this
+    const askAt = Math.min(confirmations.pollTimeout(), Math.max(suspects.pollTimeout(), this.now))
+    return Math.min(sweepAt, askAt, dials.pollTimeout(), probes.pollTimeout())
+  }
+
+  count(reason: string): void {
+    this.counters.set(reason, (this.counters.get(reason) ?? 0) + 1)
+  }
+
+  trace(trace: Trace): void {
+    this.effects.push({ type: 'trace', trace })
+  }
+
+  /** Forgets everything except the groups of this node, and the nodes that may still have its HELLO. */
+  clear(): void {
+    for (const part of [this.strangers, this.pendingConnections, this.confirmations, this.dials]) {
+      part.clear()
+    }
+    this.peers.clear()
+    this.endings.clear()
+    this.entering.clear()
+    this.jams.clear()
+    this.probes.clear()
+    this.refusals.clear()
+    this.rolls.clear()
+    this.search.clear()
+    this.suspects.clear()
+    this.seedCount = 0
+    this.roundTrips.clear()
+    this.sweepAt = NEVER
+  }
+}

@@ -1,0 +1,73 @@
+// Barriers: find out whether peers have answered everything that this node sent them. A ZRE PING-OK queues behind the peer's replies, so it
+// proves that. A ZMTP PONG would not, because it returns over the other connection.
+// Spec: members.md 4.
+
+import { post } from './outgoing-messages.ts'
+import type { PeerRecord } from './peer-record.ts'
+import type { Core } from './shared-state.ts'
+
+/** The answers that one Sync awaits from one peer. */
+interface Barrier {
+  /** When the peer entered. A new contact counts its PINGs from 0. */
+  readonly enteredAt: number
+  /** The barrier is passed when the peer has answered this many PINGs. */
+  pingCount: number
+  /** How many messages the application had sent to the peer when this round began. */
+  contentCount: number
+  roundCount: number
+}
+
+/** If this node reacts to a peer's replies, another round waits for the replies to that. Limited, because traffic may never stop. */
+const ROUNDS_MAX = 3
+
+/** The barriers of one Sync. */
+export class Barriers {
+  readonly #core: Core
+  readonly #open = new Map<PeerRecord, Barrier>()
+  /** The peers that have passed their barrier, each with the time at which it entered. */
+  readonly #passed = new Map<PeerRecord, number>()
+
+  constructor(core: Core) {
+    this.#core = core
+  }
+
+  /** Whether a present peer has answered everything. A non-Lyre node always passes, because its HELLO has all that is needed. */
+  hasPassed(peer: PeerRecord): boolean {
+    return !peer.resumable || this.#passed.get(peer) === peer.sinceAt
+  }
+
+  /** Begins the barrier of a present peer, or its next round. */
+  advance(peer: PeerRecord): void {
+    if (this.hasPassed(peer)) return
+    const { mailbox, sinceAt } = peer
+    const barrier = this.#open.get(peer)
+    if (barrier?.enteredAt !== sinceAt) this.#beginRound(peer, 1)
+    else if (mailbox.answerCount < barrier.pingCount) this.#ping(peer, barrier)
+    else if (mailbox.contentCount > barrier.contentCount && barrier.roundCount < ROUNDS_MAX) {
+      this.#beginRound(peer, barrier.roundCount + 1)
+    } else {
+      this.#open.delete(peer)
+      this.#passed.set(peer, sinceAt)
+    }
+  }
+
+  /** Restarts the barrier of a present peer, because it was just asked for its member list. */
+  renew(peer: PeerRecord): void {
+    this.#passed.delete(peer)
+    this.#beginRound(peer, 1)
+  }
+
+  #beginRound(peer: PeerRecord, roundCount: number): void {
+    const { pingCount, contentCount } = peer.mailbox
+    const barrier = { enteredAt: peer.sinceAt, pingCount: pingCount + 1, contentCount, roundCount }
+    this.#open.set(peer, barrier)
+    this.#ping(peer, barrier)
+  }
+
+  /** All Syncs share one outstanding PING. Further PINGs would make a slow peer conclude that its connection to us is dead. */
+  #ping(peer: PeerRecord, barrier: Barrier): void {
+    const { pingCount, answerCount } = peer.mailbox
+    if (pingCount >= barrier.pingCount || answerCount < pingCount) return
+    post(this.#core, peer, { type: 'ping', bytes: 0, holders: 0 })
+  }
+}

@@ -1,0 +1,104 @@
+// Passes the traffic of a connection through a mechanism that encrypts or otherwise changes it.
+// Spec: zmtp.md 4.10.
+
+import { WireError } from '../base/errors.ts'
+import type { FrameReader } from './frame-reader.ts'
+import type { FrameWriter } from './frame-writer.ts'
+import type { Seal } from './mechanism.ts'
+
+const joined = new Uint8Array(65_536)
+
+/** Applies a seal to everything that follows the handshake. */
+export class SealedTraffic {
+  readonly #seal: Seal
+  #isHandshake = true
+  /** Bytes of the handshake that were not sent yet. */
+  #plainBytes = 0
+  /** Sealed parts for the stream. */
+  #parts: readonly Uint8Array[] = []
+  #partIndex = 0
+  /** A part of the output that was too large to be sealed with the one before it. */
+  #next: Uint8Array | undefined
+
+  constructor(seal: Seal) {
+    this.#seal = seal
+  }
+
+  /** Memory of bytes that arrived and cannot be opened yet. */
+  get unreadBytes(): number {
+    return this.#seal.unreadBytes ?? 0
+  }
+
+  /**
+   * Call this when the handshake is done. Its last command may still wait in the output, and the input may already have sealed
+   * traffic.
+   */
+  begin(input: FrameReader, output: FrameWriter | undefined): void {
+    this.#isHandshake = false
+    this.#plainBytes = output?.size ?? 0
+    const early = input.unread
+    input.skip(early.length)
+    this.#seal.add(early)
+  }
+
+  /** @returns the next bytes for the stream, or undefined if there are none. */
+  poll(output: FrameWriter | undefined): Uint8Array | undefined {
+    for (;;) {
+      if (this.#partIndex < this.#parts.length) return this.#parts[this.#partIndex++]
+      const part = this.#next ?? output?.poll()
+      this.#next = undefined
+      if (part === undefined || this.#isHandshake) return part
+      const plain = part.subarray(0, this.#plainBytes)
+      this.#plainBytes -= plain.length
+      const frames = part.subarray(plain.length)
+      const sealed = frames.length > 0 ? this.#seal.seal(this.#gather(frames, output)) : []
+      this.#parts = plain.length > 0 ? [plain, ...sealed] : sealed
+      this.#partIndex = 0
+    }
+  }
+
+  /** Adds the parts that follow, because sealing two parts takes longer than sealing both at once. The result is valid until the next call. */
+  #gather(first: Uint8Array, output: FrameWriter | undefined): Uint8Array {
+    let size = first.length
+    for (;;) {
+      const part = output?.poll()
+      if (part === undefined || size + part.length > joined.length) {
+        this.#next = part
+        return size === first.length ? first : joined.subarray(0, size)
+      }
+      if (size === first.length) joined.set(first)
+      joined.set(part, size)
+      size += part.length
+    }
+  }
+
+  /** Takes bytes that arrived. */
+  add(bytes: Uint8Array, input: FrameReader): void {
+    if (this.#isHandshake) input.add(bytes)
+    else this.#seal.add(bytes)
+  }
+
+  /** Memory for the next bytes that arrive, if the seal has some. */
+  room(): Uint8Array | undefined {
+    return this.#isHandshake ? undefined : this.#seal.room?.()
+  }
+
+  /** `count` bytes were read into the memory that room() returned. */
+  filled(count: number): void {
+    this.#seal.filled?.(count)
+  }
+
+  /** Passes the next frames to the input, which has read all others. @returns false if there are none. @throws WireError */
+  open(input: FrameReader, frameBytesMax: number): boolean {
+    if (this.#isHandshake) return false
+    try {
+      const frames = this.#seal.open(frameBytesMax)
+      if (frames !== undefined) input.add(frames)
+      return frames !== undefined
+    } catch (error) {
+      // JavaScript reports a failed allocation as a RangeError.
+      if (!(error instanceof RangeError)) throw error
+      throw new WireError('zmtp.md 3.12', 'this process has no memory to decrypt a frame')
+    }
+  }
+}

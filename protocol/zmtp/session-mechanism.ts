@@ -1,0 +1,257 @@
+// The NULL mechanism, extended for Lyre: both sides agree whether a connection resumes their session ("contact"). They prove that they know
+// its token, which was sent only on the first connection. Other nodes see plain NULL.
+// Spec: zmtp.md 8.
+
+import { assert } from '../base/assert.ts'
+import { isEqual, NO_BYTES, type Uuid, Writer } from '../base/bytes.ts'
+import { WireError } from '../base/errors.ts'
+import { decodeIdentity } from '../zre/zre.ts'
+import {
+  type Command,
+  commandName,
+  type Mechanism,
+  type Metadata,
+  NullMechanism,
+} from './mechanism.ts'
+import { decodeJamClaim, encodeJamClaim, type JamClaim } from './stall-report.ts'
+
+/** The property of READY that a contact uses (zmtp.md 8.1). */
+export const CONTACT_PROPERTY = 'X-Lyre-Contact'
+/** The property by which a side promises to report progress (zmtp.md 8.7). */
+const PROGRESS_PROPERTY = 'X-Lyre-Progress'
+/** The property by which a side offers to answer indirect-heartbeat polls ("roll calls", zmtp.md 9.1). */
+const ROLL_PROPERTY = 'X-Lyre-Roll'
+/** The property by which a side offers to answer status requests, and reports a stalled session (zmtp.md 10). */
+const STATUS_PROPERTY = 'X-Lyre-Status'
+/** The size of a token. */
+export const TOKEN_BYTES = 32
+const NONCE_BYTES = 16
+
+/** A keyed hash (HMAC-SHA256). */
+export type Prove = (key: Uint8Array, data: Uint8Array) => Uint8Array
+
+/** The bytes of a token as characters, because a short string takes a fifth of the memory of an array, and each peer has two. */
+export type ContactToken = string
+
+/** One side's state of a session. */
+export interface KnownContact {
+  readonly token: ContactToken
+  /** How many messages of the other side arrived. */
+  readonly received: number
+  /** Set if the messages of this side do not get through. */
+  readonly jam?: JamClaim | undefined
+}
+
+/** The result of the handshake. */
+export interface Agreement {
+  /** Whether the contact continues. Otherwise a new one begins, with this token. */
+  readonly continues: boolean
+  readonly token: ContactToken
+  /** How many messages of the other side we have, according to our handshake. */
+  readonly told: number
+  /** How many of our messages the other side has. */
+  readonly read: number
+}
+
+const PROOF = commandName('PROOF')
+const TOKEN = commandName('TOKEN')
+const COUNT_BYTES = 8
+const PROOF_BYTES = 32
+const OFFER_BYTES = NONCE_BYTES + COUNT_BYTES
+
+/** The options for connections that we dial. */
+export interface DiallingOptions {
+  readonly identity: Uint8Array
+  readonly prove: Prove
+  readonly random: (count: number) => Uint8Array
+}
+
+/** Our side of a connection that we dialled. */
+export class DiallingMechanism implements Mechanism {
+  readonly name = 'NULL'
+  readonly #null: NullMechanism
+  readonly #prove: Prove
+  /** The token of a new contact. */
+  readonly #token: Uint8Array
+  readonly #contact: KnownContact | undefined
+  /** Our request to continue a contact. */
+  readonly #offer: Uint8Array | undefined
+  #last: Uint8Array | undefined
+  agreement: Agreement | undefined
+
+  /** @param contact the contact that is to continue; undefined if one begins. */
+  constructor({ identity, prove, random }: DiallingOptions, contact: KnownContact | undefined) {
+    this.#prove = prove
+    this.#contact = contact
+    this.#token = random(TOKEN_BYTES)
+    this.#offer = contact && offerOf(random(NONCE_BYTES), contact.received)
+    const others = propertiesOf(this.#offer ?? this.#token, contact?.jam)
+    this.#null = new NullMechanism({ socketType: 'DEALER', identity, others })
+  }
+
+  get peer(): Metadata | undefined {
+    return this.#null.peer
+  }
+
+  handleCommand(command: Command): void {
+    this.#null.handleCommand(command)
+    const answer = this.peer?.get(CONTACT_PROPERTY.toLowerCase())
+    if (answer === undefined) return
+    if (this.#offer !== undefined) this.#last = this.#proofFor(this.#offer, answer)
+    this.agreement ??= { continues: false, token: tokenOf(this.#token), told: 0, read: 0 }
+  }
+
+  /** Proves that we know the contact if the other side knows it too. Otherwise sends the token of a new one. */
+  #proofFor(offer: Uint8Array, answer: Uint8Array): Uint8Array {
+    const { token, received } = this.#contact as KnownContact
+    const theirs = answer.subarray(0, OFFER_BYTES)
+    const key = octetsOf(token)
+    const isKnown =
+      answer.length === OFFER_BYTES + PROOF_BYTES &&
+      isEqual(this.#prove(key, proofText('inbox', offer, theirs)), answer.subarray(OFFER_BYTES))
+    if (!isKnown) return new Writer().bytes(TOKEN).bytes(this.#token).finish()
+    this.agreement = { continues: true, token, told: received, read: countOf(theirs) }
+    const proof = this.#prove(key, proofText('mailbox', offer, theirs))
+    return new Writer().bytes(PROOF).bytes(proof).finish()
+  }
+
+  pollCommand(): Uint8Array | undefined {
+    const last = this.#last
+    this.#last = undefined
+    return last ?? this.#null.pollCommand()
+  }
+}
+
+/** The options for connections that others dial. */
+export interface AcceptingOptions extends DiallingOptions {
+  readonly contactWith: (uuid: Uuid) => KnownContact | undefined
+}
+
+/** Our side of a connection that the other side dialled. It reads the other READY before it sends its own. */
+export class AcceptingMechanism implements Mechanism {
+  readonly name = 'NULL'
+  readonly #options: AcceptingOptions
+  #null: NullMechanism | undefined
+  /** Whether the other side still has to send something: the proof, or the token of a new contact. */
+  #isWaiting = false
+  #expected: Uint8Array | undefined
+  #jam: JamClaim | undefined
+  agreement: Agreement | undefined
+
+  constructor(options: AcceptingOptions) {
+    this.#options = options
+  }
+
+  get peer(): Metadata | undefined {
+    return this.#isWaiting ? undefined : this.#null?.peer
+  }
+
+  handleCommand(command: Command): void {
+    if (this.#isWaiting) {
+      this.#handleLast(command)
+      return
+    }
+    const { identity } = this.#options
+    // Our properties depend on theirs, so read theirs first.
+    const theirs = new NullMechanism({ socketType: 'ROUTER', identity })
+    theirs.handleCommand(command)
+    const answer = this.#answer(theirs.peer as Metadata)
+    const others = answer && propertiesOf(answer, this.#jam)
+    this.#null = new NullMechanism({ socketType: 'ROUTER', identity, ...(others && { others }) })
+    this.#null.handleCommand(command)
+  }
+
+  pollCommand(): Uint8Array | undefined {
+    return this.#null?.pollCommand()
+  }
+
+  #handleLast({ name, data }: Command): void {
+    this.#isWaiting = false
+    if (name === 'TOKEN' && data.length === TOKEN_BYTES) {
+      this.agreement = { continues: false, token: tokenOf(data), told: 0, read: 0 }
+    } else if (name !== 'PROOF' || !this.#expected || !isEqual(this.#expected, data)) {
+      throw new WireError('zmtp.md 8.4', 'the peer does not know this contact')
+    }
+  }
+
+  #answer(peer: Metadata): Uint8Array | undefined {
+    const offer = peer.get(CONTACT_PROPERTY.toLowerCase())
+    if (offer === undefined) return undefined
+    if (offer.length === TOKEN_BYTES) {
+      this.agreement = { continues: false, token: tokenOf(offer), told: 0, read: 0 }
+      return NO_BYTES
+    }
+    if (offer.length !== OFFER_BYTES) return undefined
+    this.#isWaiting = true
+    const { prove, random, contactWith } = this.#options
+    const uuid = decodeIdentity(peer.get('identity') ?? NO_BYTES)
+    const contact = uuid === undefined ? undefined : contactWith(uuid)
+    if (contact === undefined) return NO_BYTES
+    const { token, received } = contact
+    this.#jam = contact.jam
+    const ours = offerOf(random(NONCE_BYTES), received)
+    const key = octetsOf(token)
+    this.#expected = prove(key, proofText('mailbox', offer, ours))
+    this.agreement = { continues: true, token, told: received, read: countOf(offer) }
+    const proof = prove(key, proofText('inbox', offer, ours))
+    return new Writer().bytes(ours).bytes(proof).finish()
+  }
+}
+
+/** The capabilities that the other side announces in its handshake, and the stall that it reports. */
+export function promisesOf(metadata: Metadata): {
+  readonly reportsProgress: boolean
+  readonly keepsRoll: boolean
+  readonly tellsStatus: boolean
+  readonly jam: JamClaim | undefined
+} {
+  const status = metadata.get(STATUS_PROPERTY.toLowerCase())
+  return {
+    reportsProgress: metadata.has(PROGRESS_PROPERTY.toLowerCase()),
+    keepsRoll: metadata.has(ROLL_PROPERTY.toLowerCase()),
+    tellsStatus: status !== undefined,
+    jam: status && decodeJamClaim(status),
+  }
+}
+
+function propertiesOf(contact: Uint8Array, jam: JamClaim | undefined): Map<string, Uint8Array> {
+  return new Map([
+    [CONTACT_PROPERTY, contact],
+    [PROGRESS_PROPERTY, NO_BYTES],
+    [ROLL_PROPERTY, NO_BYTES],
+    [STATUS_PROPERTY, encodeJamClaim(jam)],
+  ])
+}
+
+/** Converts bytes to a token. */
+export function tokenOf(octets: Uint8Array): ContactToken {
+  // A spread would make an iterator result for each byte.
+  return Reflect.apply(String.fromCharCode, undefined, octets)
+}
+
+function octetsOf(token: ContactToken): Uint8Array {
+  return Uint8Array.from(token, (character) => character.charCodeAt(0))
+}
+
+/** Encodes a request to continue: a nonce, and how many messages this side has. */
+function offerOf(nonce: Uint8Array, received: number): Uint8Array {
+  assert(nonce.length === NONCE_BYTES, 'a nonce has 16 bytes')
+  const offer = new Uint8Array(OFFER_BYTES)
+  offer.set(nonce)
+  new DataView(offer.buffer).setBigUint64(NONCE_BYTES, BigInt(received))
+  return offer
+}
+
+function countOf(offer: Uint8Array): number {
+  const { buffer, byteOffset } = offer
+  return Number(new DataView(buffer, byteOffset + NONCE_BYTES, COUNT_BYTES).getBigUint64(0))
+}
+
+/** The text whose hash proves that a side knows the token: the name of the side, and the requests of both. */
+function proofText(
+  side: 'mailbox' | 'inbox',
+  dialled: Uint8Array,
+  accepted: Uint8Array,
+): Uint8Array {
+  return new Writer().text1(side).bytes(dialled).bytes(accepted).finish()
+}

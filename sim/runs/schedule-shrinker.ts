@@ -1,0 +1,214 @@
+// Makes the schedule of a failed run smaller, while the same check fails. It knows nothing of simulations: the caller plays
+// each schedule.
+
+import { machinesMinOf } from './faults/schedule.ts'
+import type { Schedule, ScheduledFault } from './faults/scheduled-fault.ts'
+import { WHOLE_RUN_MS } from './faults/value-ranges.ts'
+
+/** How a run failed. */
+export interface Failure {
+  /** The name of the check, or the invariant. */
+  readonly check: string
+  /** Virtual milliseconds. */
+  readonly at: number
+}
+
+/** A schedule, and how a run with exactly this schedule failed. */
+export interface FailedSchedule<Result extends Failure = Failure> {
+  readonly schedule: Schedule
+  readonly failure: Result
+}
+
+/** The smallest schedule that was found. */
+export interface Shrunk<Result extends Failure = Failure> extends FailedSchedule<Result> {
+  /** How many schedules were played. */
+  readonly runs: number
+  /** Whether the check passes without any one of the faults. False if the search ended before that was known. */
+  readonly isMinimal: boolean
+}
+
+/** Limits of a search. */
+export interface ShrinkOptions {
+  /** Default: 100. */
+  readonly runsMax?: number | undefined
+  /** Ends the search after the current run. The result is the smallest schedule so far. */
+  readonly signal?: { readonly aborted: boolean }
+  /** Called after each run. */
+  readonly progress?: (progress: { readonly runs: number; readonly faults: number }) => void
+}
+
+/** Plays a schedule. @returns undefined if no check failed. */
+export type PlaySchedule<Result> = (schedule: Schedule) => Promise<Result | undefined>
+
+const RUNS_MAX = 100
+/** A schedule with this many faults is small enough to understand. */
+const FEW = 3
+/** How many runs may try small sets of faults. There are too many to try all. */
+const SUBSETS_MAX = 30
+/** By how much faults are moved earlier. The steps are not round numbers, because the timers of programs usually are. */
+const SHIFTS_MS = [130, 290, 470, 710, 1_130, 1_870]
+/** Shorter faults are no easier to understand. */
+const SHORT_MS = 1_000
+/** How often the length of a fault is halved. */
+const HALVINGS = 3
+
+/**
+ * Searches for the fewest and simplest faults with which the same check fails. The same results of `play` give the same search.
+ * @throws any error of `play`.
+ */
+export async function shrink<Result extends Failure>(
+  failed: FailedSchedule<Result>,
+  play: PlaySchedule<Result>,
+  options: ShrinkOptions = {},
+): Promise<Shrunk<Result>> {
+  const search = new Search(failed, play, options)
+  await removeMany(search)
+  await removeEach(search)
+  if (search.schedule.length > FEW && (await keepFew(search))) await removeEach(search)
+  while (search.schedule.length > 1 && (await removeByShift(search))) await removeEach(search)
+  await simplify(search)
+  const isMinimal = await removeEach(search)
+  return { schedule: search.schedule, failure: search.failure, runs: search.runs, isMinimal }
+}
+
+/** The smallest schedule so far, and what has been tried. */
+class Search<Result extends Failure = Failure> {
+  schedule: Schedule
+  failure: Result
+  runs = 0
+  readonly #play: PlaySchedule<Result>
+  readonly #options: ShrinkOptions
+  readonly #passed = new Set<string>()
+
+  constructor(failed: FailedSchedule<Result>, play: PlaySchedule<Result>, options: ShrinkOptions) {
+    this.schedule = failed.schedule
+    this.failure = failed.failure
+    this.#play = play
+    this.#options = options
+  }
+
+  get isOver(): boolean {
+    const { runsMax = RUNS_MAX, signal } = this.#options
+    return this.runs >= runsMax || signal?.aborted === true
+  }
+
+  /** Whether a schedule was played, and the check did not fail. */
+  hasPassed(schedule: Schedule): boolean {
+    return this.#passed.has(JSON.stringify(schedule))
+  }
+
+  /** Keeps a schedule if the same check fails with it. @returns whether it did. */
+  async attempt(schedule: Schedule): Promise<boolean> {
+    if (this.isOver || this.hasPassed(schedule)) return false
+    const failure = await this.#play(schedule)
+    const fails = failure?.check === this.failure.check
+    this.runs++
+    if (fails) {
+      this.schedule = schedule
+      this.failure = failure
+    } else if (this.#options.signal?.aborted !== true) this.#passed.add(JSON.stringify(schedule))
+    this.#options.progress?.({ runs: this.runs, faults: this.schedule.length })
+    return fails
+  }
+
+  /** Tries to keep only some faults. */
+  async keep(isKept: (fault: ScheduledFault, index: number) => boolean): Promise<boolean> {
+    const schedule = this.schedule.filter(isKept)
+    return schedule.length < this.schedule.length && (await this.attempt(schedule))
+  }
+}
+
+/** Removes the faults after the failure, then all faults, each kind, and long stretches. A workload has hundreds of faults. */
+async function removeMany(search: Search): Promise<void> {
+  await search.keep(({ at }) => at <= search.failure.at)
+  await search.keep(() => false)
+  for (const kind of new Set(search.schedule.map((fault) => fault.kind))) {
+    await search.keep((fault) => fault.kind !== kind)
+  }
+  for (let size = search.schedule.length >> 1; size > 1; size >>= 1) {
+    for (let from = 0; from < search.schedule.length && !search.isOver; ) {
+      if (!(await search.keep((_, index) => index < from || index >= from + size))) from += size
+    }
+  }
+}
+
+/**
+ * Removes single faults until none can go. One pass is not enough, because each removal changes the rest of the run.
+ * @returns whether each remaining fault is known to be needed.
+ */
+async function removeEach(search: Search): Promise<boolean> {
+  for (let isStable = false; !isStable; ) {
+    isStable = true
+    for (const fault of [...search.schedule].reverse()) {
+      if (search.isOver) break
+      if (await search.keep((other) => other !== fault)) isStable = false
+    }
+  }
+  const { schedule } = search
+  return schedule.every((fault) => search.hasPassed(schedule.filter((other) => other !== fault)))
+}
+
+/**
+ * Tries sets of a few faults, the latest first. In a race, many faults matter only because they shift the timing, so that
+ * none can go alone.
+ */
+async function keepFew(search: Search): Promise<boolean> {
+  const latest = [...search.schedule].reverse()
+  const runsMax = search.runs + SUBSETS_MAX
+  for (let size = 1; size <= FEW; size++) {
+    for (const some of subsets(latest, size)) {
+      if (search.isOver || search.runs >= runsMax) return false
+      if (await search.keep((fault) => some.includes(fault))) return true
+    }
+  }
+  return false
+}
+
+/**
+ * Removes one fault, and starts the others a little earlier. A fault may be needed only because it shifts a race window of the program to
+ * the time of another fault, and it would then mislead the reader.
+ */
+async function removeByShift(search: Search): Promise<boolean> {
+  const { schedule } = search
+  for (const ms of SHIFTS_MS) {
+    const shifted = schedule.map((fault) => ({ ...fault, at: Math.max(0, fault.at - ms) }))
+    for (const fault of shifted) {
+      if (search.isOver) return false
+      if (await search.attempt(shifted.filter((other) => other !== fault))) return true
+    }
+  }
+  return false
+}
+
+function* subsets(faults: Schedule, size: number): Generator<Schedule> {
+  if (size === 0) yield []
+  else {
+    for (const [index, fault] of faults.entries()) {
+      for (const rest of subsets(faults.slice(0, index), size - 1)) yield [...rest, fault]
+    }
+  }
+}
+
+/** Simplifies each fault: fewer machines, no reuse of the port or uuid after a crash, and a shorter duration. */
+async function simplify(search: Search): Promise<void> {
+  for (let index = 0; index < search.schedule.length && !search.isOver; index++) {
+    const current = (): ScheduledFault => search.schedule[index] as ScheduledFault
+    const change = (fault: ScheduledFault): Promise<boolean> =>
+      search.attempt(search.schedule.map((old, at) => (at === index ? fault : old)))
+    const fault = current()
+    if (fault.kind === 'crash' && (fault.keepPort || fault.keepUuid)) {
+      const { keepPort: _port, keepUuid: _uuid, ...plain } = fault
+      await change(plain)
+    }
+    // The first machine of a stall is its sender. The sides of a partition stay, because a smaller side is no simpler.
+    const spare = fault.kind === 'partition' ? [] : fault.machines.slice(machinesMinOf(fault) - 1)
+    for (const name of spare) {
+      const machines = current().machines.filter((other) => other !== name)
+      if (machines.length >= machinesMinOf(fault)) await change({ ...current(), machines })
+    }
+    if (fault.ms === WHOLE_RUN_MS) continue
+    for (let count = 0; count < HALVINGS && current().ms >= 2 * SHORT_MS; count++) {
+      if (!(await change({ ...current(), ms: Math.round(current().ms / 2) }))) break
+    }
+  }
+}

@@ -1,0 +1,147 @@
+// A realm is the execution context of one simulated process: its clock, its random numbers, and where its errors and its output go.
+// AsyncLocalStorage carries the realm through every `await`. The body and the checks of a scenario have a realm too.
+
+import { AsyncLocalStorage } from 'node:async_hooks'
+import type { NodeClock } from '../../src/base/node-clock.ts'
+import type { WorkWatcher } from '../../src/base/work-observer.ts'
+import { UsageError } from '../../src/errors.ts'
+import type { Random } from '../world/random.ts'
+import { Ticks } from './next-tick-queue.ts'
+import { userSite } from './stack-traces.ts'
+import type { TimeZone } from './time/zone.ts'
+
+/** The time and the timers of a realm. */
+export type RealmClock = Omit<NodeClock, 'bootId'>
+
+/** The callbacks from realms to their run. */
+export interface RealmHandlers {
+  /** The initial time zone of each realm. Undefined means the real zone, if that has no IANA name. */
+  readonly zone: TimeZone | undefined
+  threw(realm: Realm, error: unknown): void
+  /** Ends the run because of a mistake in the scenario that does not depend on the faults. */
+  refuse(error: UsageError): void
+  print(realm: Realm, text: string): void
+  /** @param text what the realm did, such as `set a timer of 5 ms`. */
+  note(realm: Realm, text: () => string): void
+  /**
+   * The realm begins real I/O.
+   * @param what for example `files`.
+   * @param canStop whether the handler may throw to prevent it.
+   */
+  beginRealIo(realm: Realm, what: string, canStop?: boolean): void
+  /** The realm uses a socket of `lyre/zeromq`. */
+  useSockets?(): void
+  /** The realm used random numbers that the seed does not decide. @param call for example `generatePrime()`. */
+  drawReal(realm: Realm, call: string): void
+  /** The realm asked for the date or the time of day. */
+  readDate(realm: Realm): void
+  /**
+   * The realm calls fetch().
+   * @param method the function that it has called.
+   * @returns undefined if its program has no option `fetch`.
+   */
+  fetch(
+    realm: Realm,
+    method: unknown,
+    args: Parameters<typeof fetch>,
+  ): Promise<Response> | undefined
+  /** The realm began work that a crash can interrupt, such as an append to a feed or a service call. */
+  begin(realm: Realm, ...work: Parameters<WorkWatcher>): void
+  /** Stops virtual time until real work is done. The run then calls each `done`, in the order of the hold() calls. */
+  hold(work: Promise<unknown>, done: () => void): void
+}
+
+/** How often a realm may do each thing while virtual time stands still. Each limit takes less than a second to reach. */
+const SPINS_MAX = {
+  'runs callbacks without a delay': 200_000,
+  'queues ticks or microtasks': 500_000,
+  'reads the clock': 3_000_000,
+}
+
+/** Above the pids of real systems, so that process.kill() finds no process. */
+const PID_MIN = 2 ** 30
+
+const realms = new AsyncLocalStorage<Realm | undefined>()
+
+/** The realm of the code that runs now. Undefined outside of runs. */
+export function currentRealm(): Realm | undefined {
+  return realms.getStore()
+}
+
+/** Calls a function with the real timers, clock and output. */
+export function outside<Result>(act: () => Result): Result {
+  return realms.run(undefined, act)
+}
+
+/** The execution context of one process. */
+export class Realm {
+  readonly name: string
+  readonly clock: RealmClock
+  readonly random: Random
+  readonly handlers: RealmHandlers
+  /** The node of its program. Undefined for the body and the checks of a scenario. */
+  readonly lyre: object | undefined
+  readonly pid: number
+  /** The time of its clock when it began. */
+  readonly beganAt: number
+  /** Whether its process has ended. Code that still runs in it has no effect. */
+  isOver = false
+  /** A program file changes it by setting `TZ`. */
+  zone: TimeZone | undefined
+  readonly ticks = new Ticks()
+  /** Whether process.nextTick() callbacks run before promise callbacks, as in Node.js. */
+  hasTicksFirst = false
+  #spinAt = Number.NaN
+  #spinShare = 0
+
+  constructor(
+    { name, clock, random, lyre }: Pick<Realm, 'name' | 'clock' | 'random'> & { lyre?: object },
+    handlers: RealmHandlers,
+  ) {
+    this.name = name
+    this.clock = clock
+    this.random = random
+    this.lyre = lyre
+    this.handlers = handlers
+    this.zone = handlers.zone
+    this.pid = PID_MIN + random.fork('pid').below(PID_MIN)
+    this.beganAt = clock.now()
+  }
+
+  /** Calls a function in this realm. */
+  run<Result>(act: () => Result): Result {
+    return realms.run(this, act)
+  }
+
+  /** Calls a callback in this realm, as an event loop does: an error that it throws counts as uncaught. */
+  enter(callback: () => void): void {
+    if (this.isOver) return
+    try {
+      this.countSpin('runs callbacks without a delay')
+      realms.run(this, this.hasTicksFirst ? () => this.ticks.runAfter(callback) : callback)
+    } catch (error) {
+      this.fail(error)
+    }
+  }
+
+  /** Reports an error that nothing caught. */
+  fail(error: unknown): void {
+    if (!this.isOver) this.handlers.threw(this, error)
+  }
+
+  /** Counts a step of what may be an endless loop. @throws UsageError if there were too many at this virtual time. */
+  countSpin(what: keyof typeof SPINS_MAX): void {
+    const now = this.clock.now()
+    if (now !== this.#spinAt) this.#spinShare = 0
+    this.#spinAt = now
+    this.#spinShare += 1 / SPINS_MAX[what]
+    if (this.#spinShare < 1) return
+    const site = userSite()
+    const error = new UsageError(
+      `${this.name} ${what} again and again${site === undefined ? '' : ` at ${site}`}, so virtual time is stuck. ` +
+        'It passes only while all programs wait: wait with a timer of 1 ms or more',
+    )
+    if (!this.isOver) this.handlers.refuse(error)
+    throw error
+  }
+}

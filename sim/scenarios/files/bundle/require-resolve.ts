@@ -1,0 +1,27 @@
+// Answers require.resolve() from the real files of a project.
+
+import { createRequire } from 'node:module'
+import { join, posix } from 'node:path'
+import { currentRealm, outside, type Realm } from '../../execution-context.ts'
+import type { Project } from '../project-paths.ts'
+
+const projects = new WeakMap<Realm, Project>()
+
+/** Notes the project of the process that is starting. */
+export function resolveIn(project: Project): void {
+  projects.set(currentRealm() as Realm, project)
+}
+
+/** The path that a process sees for a module. @param folder as the process sees it. @returns undefined if there is no such module. */
+export function findModule(realm: Realm, name: string, folder: string): string | undefined {
+  const project = projects.get(realm) as Project
+  const realOf = (path: string) => project.realPathOf(path) ?? join(project.folder, path)
+  return outside(() => {
+    const { resolve } = createRequire(join(realOf(folder), 'index.js'))
+    try {
+      return project.simulatedPathOf(resolve(posix.isAbsolute(name) ? realOf(name) : name))
+    } catch {
+      return undefined
+    }
+  })
+}

@@ -1,0 +1,133 @@
+// A proxy membrane between a process and the mocks (replacements) from its scenario. The mocks outlive the process, so a process that
+// has ended must not reach them from its `catch` blocks, and they must not reach the callbacks that it has left there.
+
+import { types } from 'node:util'
+import { currentRealm } from '../execution-context.ts'
+import type { Machine } from './process-interface.ts'
+
+type AnyFunction = (...args: unknown[]) => unknown
+
+/** Wraps objects and functions that pass between one process and the scenario. Plain data passes unchanged. */
+export class Membrane {
+  readonly #machine: Machine
+  /** Maps each object of the scenario to its proxy in the process. `#outer` is the reverse map. */
+  readonly #inner = new WeakMap<object, unknown>()
+  readonly #outer = new WeakMap<object, unknown>()
+  /** The proxy that the scenario gets for each callback of the process, or for each object with callbacks. */
+  readonly #guarded = new WeakMap<object, object>()
+  /** Instances of the program's subclasses of replacements. Their inherited members need the real object. */
+  readonly #derived = new WeakSet<object>()
+
+  constructor(machine: Machine) {
+    this.#machine = machine
+  }
+
+  /** Wraps an object of the scenario in a proxy for the process. */
+  wrap(target: object): unknown {
+    const known = this.#inner.get(target)
+    if (known !== undefined) return known
+    const proxy = this.#proxyOf(target)
+    this.#inner.set(target, proxy)
+    this.#outer.set(proxy, target)
+    return proxy
+  }
+
+  #inward(value: unknown): unknown {
+    if (types.isPromise(value)) return value.then((result) => this.#inward(result))
+    return this.#inner.get(value as object) ?? (hasBehaviour(value) ? this.wrap(value) : value)
+  }
+
+  #outward(value: unknown): unknown {
+    const known = this.#outer.get(value as object) ?? this.#guarded.get(value as object)
+    if (known !== undefined) return known
+    if (this.#derived.has(value as object) || !hasBehaviour(value)) return value
+    const guarded = this.#guard(value)
+    this.#guarded.set(value, guarded)
+    this.#inner.set(guarded, value)
+    return guarded
+  }
+
+  /** Wraps an object or a function of the process in a proxy for the scenario. */
+  #guard(object: object): object {
+    const machine = this.#machine
+    const apply = (callback: object, self: unknown, args: unknown[]) => {
+      let result: unknown
+      const call = () => {
+        const own = this.#inner.get(self as object) ?? self
+        const given = args.map((arg) => this.#inward(arg))
+        result = this.#outward(Reflect.apply(callback as AnyFunction, own, given))
+      }
+      if (currentRealm() === machine.realm && !machine.realm.isOver) call()
+      else machine.run(call)
+      return result
+    }
+    const get = (target: object, key: string | symbol) => {
+      const value: unknown = Reflect.get(target, key)
+      return staysAsItIs(target, key, value) ? value : this.#outward(value)
+    }
+    return new Proxy(thawed(object), { apply, get })
+  }
+
+  #proxyOf(object: object): object {
+    const machine = this.#machine
+    const out = (args: unknown[]) => args.map((arg) => this.#outward(arg))
+    // An instance of a subclass belongs to the program and has no proxy, so its inherited members get it as `this`.
+    const selfOf = (receiver: unknown) => this.#outer.get(receiver as object) ?? receiver
+    return new Proxy(thawed(object), {
+      get: (target, key, receiver) => {
+        machine.checkAlive()
+        const value: unknown = Reflect.get(target, key, selfOf(receiver))
+        return staysAsItIs(target, key, value) ? value : this.#inward(value)
+      },
+      set: (target, key, value, receiver) => {
+        machine.checkAlive()
+        return Reflect.set(target, key, this.#outward(value), selfOf(receiver))
+      },
+      apply: (target, self, args) => {
+        machine.checkAlive()
+        const own = typeof self === 'function' ? self : selfOf(self)
+        return this.#inward(Reflect.apply(target as AnyFunction, own, out(args)))
+      },
+      construct: (target, args, newTarget) => {
+        machine.checkAlive()
+        const made = selfOf(newTarget) as AnyFunction
+        const instance: object = Reflect.construct(target as AnyFunction, out(args), made)
+        if (made === target) return this.wrap(instance) as object
+        this.#derived.add(instance)
+        return instance
+      },
+    })
+  }
+}
+
+/** True for functions, objects with methods, and their containers. False for buffers, dates etc.: Node.js rejects proxies of those. */
+function hasBehaviour(value: unknown, seen = new Set<unknown>()): value is object {
+  if (typeof value === 'function') return true
+  if (typeof value !== 'object' || value === null || seen.has(value)) return false
+  seen.add(value)
+  if (Array.isArray(value)) return value.some((item) => hasBehaviour(item, seen))
+  if (Object.prototype.toString.call(value) !== '[object Object]') return false
+  if (!isPlain(value)) return true
+  return Object.values(Object.getOwnPropertyDescriptors(value)).some((member) =>
+    hasBehaviour(member.value ?? member.get, seen),
+  )
+}
+
+function isPlain(object: object): boolean {
+  return [Object.prototype, null].includes(Object.getPrototypeOf(object))
+}
+
+/** Returns an unfrozen copy, because a proxy must return the members of a frozen target unchanged. */
+function thawed(object: object): object {
+  if (!Object.isFrozen(object)) return object
+  if (Array.isArray(object)) return [...object]
+  return isPlain(object) ? { ...object } : object
+}
+
+/** The built-in methods of arrays and objects run on the proxy, so that the items which they hand out are wrapped. */
+function staysAsItIs(target: object, key: string | symbol, value: unknown): boolean {
+  if (key === 'prototype' || key === 'constructor') return true
+  if (value === Reflect.get(Array.prototype, key)) return true
+  const own = Reflect.getOwnPropertyDescriptor(target, key)
+  return own?.configurable === false && own.writable === false
+}

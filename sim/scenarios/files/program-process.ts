@@ -1,0 +1,409 @@
+// One process of a program file, from its start to its end.
+
+import { constants } from 'node:os'
+import { UsageError } from '../../../src/errors.ts'
+import type { Host } from '../../../src/host/host.ts'
+import type { Lyre } from '../../../src/node/lyre.ts'
+import type { LyreOptions } from '../../../src/node/options.ts'
+import type { NetworkKey } from '../../../src/node/security/network-key.ts'
+import { copyNodeOptions } from '../../../src/node/settings.ts'
+import { NodeCreator } from '../../node-creator.ts'
+import type { KeptIdentity } from '../../runs/fault-target.ts'
+import type { SimulatedNodeRecord } from '../../world/simulated-node.ts'
+import { outside, Realm, type RealmHandlers } from '../execution-context.ts'
+import type { SharedByCopies } from '../program-instance.ts'
+import { userSite } from '../stack-traces.ts'
+import { viewOf } from '../state-proxy.ts'
+import type { Bundle } from './bundle/bundle.ts'
+import { ProcessFiles } from './fs/process-files.ts'
+import type { ProjectFiles } from './fs/project-files.ts'
+import { isCausedBySignal } from './lyre-entry-points.ts'
+import { Modules } from './modules.ts'
+import { simulateNavigator } from './navigator.ts'
+import { argsOf, envOf } from './options.ts'
+import { COMPILED_IMPORT, type Machine, namingPackage, REPLACE } from './process-interface.ts'
+import { unwindingError } from './stack-unwinding.ts'
+import type { StartCheck } from './start-check.ts'
+import type { FileContext, ProgramFileOptions, RunningFile } from './types.ts'
+
+/** How long the top level of a file may take before its copy counts as running. */
+const LOAD_MS = 1_000
+/** A timer that fires more than this late was delayed by a pause. */
+const LATE_MS = 1
+/** Without a listener, these signals do not end a process of Node.js. */
+const HARMLESS = /^SIG(CHLD|CONT|PIPE|URG|USR1|WINCH)$/
+
+/** The error code of an import() that esbuild has not seen, such as one in eval(). */
+const IMPORT_ERROR = 'ERR_VM_DYNAMIC_IMPORT_CALLBACK_MISSING'
+
+/** The settings that a process gets from the program instance (copy) that starts it. */
+export interface ProcessSettings {
+  readonly name: string
+  readonly index: number
+  readonly restarts: number
+  readonly node: LyreOptions
+  readonly options: ProgramFileOptions
+  readonly bundle: Bundle
+  readonly projectFiles: ProjectFiles
+  readonly progress: StartCheck
+  /** The lines of standard output, which it adds to. */
+  readonly output: string[]
+  /** A placeholder node that never starts. Faults reach the process through it, even before the program has created a node. */
+  readonly anchor: Lyre
+  /** The uuid and port that its first node takes over from the previous process. */
+  readonly kept: { readonly uuid?: string | undefined; readonly port?: number | undefined }
+  /** Called when the process ends by itself. @param startError the error with which its node failed to start, if that is the cause. */
+  ended(startError?: unknown): void
+}
+
+/** One process. */
+export class ProgramProcess implements Machine {
+  readonly realm: Realm
+  readonly host: Host
+  readonly anchor: Lyre
+  readonly nodes: Lyre[] = []
+  readonly context: FileContext
+  readonly files: ProcessFiles
+  /** Undefined while the top level of the file runs. */
+  state: RunningFile<unknown> | undefined
+  readonly #settings: ProcessSettings
+  readonly #shared: SharedByCopies
+  readonly #record: SimulatedNodeRecord
+  readonly #aborter = new AbortController()
+  #first: SimulatedNodeRecord | undefined
+  #modules: Modules | undefined
+  #readExports: () => Readonly<Record<string, unknown>> | undefined = () => undefined
+  /** Why its node did not start at the last try. */
+  #startError: unknown
+  /** Set while `process.exitCode` is not 0. Its stack has the line that set it. */
+  #plannedExit: Error | undefined
+  #hasStarted = false
+  #hasTimer = false
+  #hasSockets = false
+  #isExiting = false
+  #openLine = ''
+
+  constructor(settings: ProcessSettings, shared: SharedByCopies) {
+    const { simulation, calm } = shared
+    const { name, index, restarts, anchor } = settings
+    const random = simulation.random.fork(`start ${restarts} of ${name}`)
+    this.#settings = settings
+    this.#shared = shared
+    this.#record = simulation.node(anchor) as SimulatedNodeRecord
+    this.anchor = anchor
+    this.host = anchor.host
+    this.realm = new Realm({ name, clock: anchor.clock, random, lyre: anchor }, this.#handlers())
+    this.realm.hasTicksFirst = true
+    simulateNavigator(this)
+    this.context = { name, index, restarts, calm, signal: this.#aborter.signal }
+    const { process } = this.#record
+    process.application = this.realm
+    this.files = new ProcessFiles(this, process, settings.projectFiles, shared.blocked)
+  }
+
+  get isPaused(): boolean {
+    return this.#record.state === 'asleep'
+  }
+
+  /** The error of a process that has set an exit code and runs no node. A simulated process does not exit when idle, so it would pass. */
+  get pendingExitError(): Error | undefined {
+    return this.nodes.some((node) => node.state === 'started') ? undefined : this.#plannedExit
+  }
+
+  /** Runs the file. It begins in a later step of the simulation, so that even its first disk calls can trigger a crash. */
+  start(): void {
+    this.realm.clock.defer(() => {
+      this.#awaitLoad()
+      const modules = this.#createModules()
+      const loader = {
+        module: (name: string) => modules.module(name),
+        replacement: (name: string) => modules.replacement(name),
+        addon: (path: string) => modules.addon(path),
+        checkAlive: () => this.checkAlive(),
+        refuseImport: () => this.refuse(...COMPILED_IMPORT),
+        expose: (read: () => Readonly<Record<string, unknown>> | undefined) => {
+          this.#readExports = read
+        },
+      }
+      // If `start` were called as a method, stack traces would show its name for the top level of the program.
+      const { start, isCommonJs } = this.#settings.bundle
+      const run = () =>
+        void start(loader, modules.globals).then(
+          () => this.#show(),
+          (error) => this.realm.fail(error),
+        )
+      if (isCommonJs) run()
+      else this.realm.ticks.runAsPromise(run)
+    })
+  }
+
+  /** Stops all further callbacks of the process, and aborts its signal. */
+  end(): void {
+    if (this.#openLine !== '') this.print('\n', true)
+    this.realm.isOver = true
+    this.realm.run(() => this.#aborter.abort())
+  }
+
+  /** The uuid and port that the first node of the next process takes over. */
+  keptBy({
+    keepUuid = false,
+    keepPort = false,
+  }: Partial<KeptIdentity> = {}): ProcessSettings['kept'] {
+    const { uuid, port } = this.#first ?? {}
+    return { uuid: keepUuid ? uuid : undefined, port: keepPort ? port : undefined }
+  }
+
+  refuse(what: string, advice: string): never {
+    this.checkAlive()
+    throw this.#refusal(what, advice, userSite())
+  }
+
+  checkAlive(): void {
+    if (this.realm.isOver) throw unwindingError(this.realm)
+  }
+
+  exit(readCode: () => number): never {
+    this.checkAlive()
+    if (!this.#isExiting) {
+      this.#isExiting = true
+      this.#modules?.process.emit('exit', readCode())
+    }
+    const code = readCode()
+    const error = exitError(code)
+    if (code === 0 || this.#restartsOn(code)) this.#die()
+    else this.realm.fail(error)
+    throw error
+  }
+
+  planExit(code: number): void {
+    this.checkAlive()
+    const error = code === 0 ? undefined : exitError(code)
+    this.#plannedExit = error
+    if (code === 0) return
+    // A program that gives up because its node did not start is started again.
+    const check = (): void => {
+      const isAllowed = this.#restartsOn(code) && this.#plannedExit === error
+      if (this.pendingExitError !== undefined && (isAllowed || this.#startError !== undefined)) {
+        this.#die(this.#startError)
+      } else if (isAllowed) this.realm.clock.schedule(LOAD_MS, check)
+    }
+    this.realm.clock.schedule(LOAD_MS, check)
+  }
+
+  signal(name: string): void {
+    if (!Object.hasOwn(constants.signals, name) || /^SIG(STOP|TSTP|TTIN|TTOU)$/.test(name)) {
+      throw new UsageError(`kill() needs a signal such as SIGTERM or SIGKILL, not ${String(name)}`)
+    }
+    const deliver = () => {
+      const isHandled = this.#modules?.process.emit(name as NodeJS.Signals, name as NodeJS.Signals)
+      if (!isHandled && !HARMLESS.test(name)) this.#die()
+    }
+    if (name === 'SIGKILL') this.#die()
+    else this.realm.clock.defer(deliver)
+  }
+
+  run(act: () => void): void {
+    this.#record.process.run(act)
+  }
+
+  print(text: string, isOutput: boolean): void {
+    if (this.realm.isOver) return
+    this.realm.handlers.print(this.realm, text)
+    if (!isOutput) return
+    const lines = `${this.#openLine}${text}`.split(/\r?\n/)
+    this.#openLine = lines.pop() ?? ''
+    for (const line of lines) this.#settings.output.push(line)
+  }
+
+  createLyre(given: LyreOptions, complete = (options: LyreOptions) => options): Lyre {
+    this.checkAlive()
+    const { admission } = this.#shared
+    const { name, node, kept } = this.#settings
+    const { uuid, port } = this.#first === undefined ? kept : {}
+    try {
+      const key = admission.keyOf(name, node)
+      const options = {
+        ...complete({ ...copyNodeOptions(given), ...copyNodeOptions(node), ...key }),
+        ...key,
+        ...(port !== undefined && { mailboxPort: port }),
+      }
+      this.#checkInterface(options)
+      const { process } = this.#record
+      const record = NodeCreator.of(process).createIn(process, options, uuid)
+      const lyre = record.lyre as Lyre
+      this.#first ??= record
+      this.nodes.push(lyre)
+      this.#watchStarts(lyre)
+      return lyre
+    } catch (error) {
+      this.#noteStartError(error, this.#shared.isUndisturbed())
+      throw error
+    }
+  }
+
+  networkKey(): NetworkKey | string {
+    const { admission } = this.#shared
+    const { name, node } = this.#settings
+    return admission.keyOf(name, node).networkKey ?? node.networkKey ?? admission.networkKey
+  }
+
+  #createModules(): Modules {
+    const { options, bundle } = this.#settings
+    const { context } = this
+    const replacements = new Map(
+      Object.entries(options.modules ?? {}).map(([name, given]) => [
+        name,
+        () => (typeof given === 'function' ? given(context) : given),
+      ]),
+    )
+    const launch = this.evaluateOptions(() => ({
+      args: argsOf(options, context),
+      env: envOf(options, context),
+    }))
+    const { main } = bundle
+    this.#modules = new Modules(this, { ...launch, main, replacements, files: this.files.system })
+    return this.#modules
+  }
+
+  /** Evaluates options of the program. An error in them is reported as a mistake in the scenario. */
+  evaluateOptions<Result>(read: () => Result): Result {
+    try {
+      return this.realm.run(read)
+    } catch (cause) {
+      const text = `the scenario is wrong for ${this.realm.name}: ${(cause as Error)?.message}`
+      const error = new UsageError(text, { cause })
+      this.realm.handlers.refuse(error)
+      throw error
+    }
+  }
+
+  /** Each copy has its own machine, so a node on loopback would find no peer, and checks would pass without testing anything. */
+  #checkInterface(options: LyreOptions): void {
+    const chosen = [options.interface ?? []].flat()
+    const isLoopback = (name: unknown) => /^(127\.|localhost$|lo0?$|::1$)/.test(String(name))
+    if (chosen.length === 0 || !chosen.every(isLoopback)) return
+    this.refuse(
+      `has a node on the interface ${chosen.join(', ')}`,
+      "There it meets no other program. Give program() the option env: { LYRE_INTERFACE: 'eth0' }, " +
+        "or for createLyre(), node: { interface: 'eth0' }",
+    )
+  }
+
+  /** Notes why a node does not start. A program that ends for this reason is started again, as by a service manager. */
+  #watchStarts(lyre: Lyre): void {
+    const start = lyre.start.bind(lyre)
+    const value: Lyre['start'] = async (...args) => {
+      const wasUndisturbed = this.#shared.isUndisturbed()
+      try {
+        await start(...args)
+        this.#startError = undefined
+        this.#hasStarted = true
+        this.#settings.progress.started()
+      } catch (error) {
+        this.#noteStartError(error, wasUndisturbed && this.#shared.isUndisturbed())
+        throw error
+      }
+    }
+    Object.defineProperty(lyre, 'start', { value, configurable: true, writable: true })
+  }
+
+  #noteStartError(error: unknown, isUndisturbed: boolean): void {
+    this.#startError = error
+    if (isUndisturbed && !this.#hasStarted && !this.realm.isOver)
+      this.#settings.progress.failed(error)
+  }
+
+  #restartsOn(code: number): boolean {
+    return this.#settings.options.restartOn?.includes(code) === true
+  }
+
+  get #isBusy(): boolean {
+    return this.nodes.length > 0 || this.#hasTimer || this.#hasSockets
+  }
+
+  #show(): void {
+    const { realm, nodes } = this
+    const { isCommonJs } = this.#settings.bundle
+    const readExports = () => this.#readExports()
+    this.state ??= {
+      get lyre() {
+        return viewOf(nodes[0], realm)
+      },
+      get nodes() {
+        return nodes.map((node) => viewOf(node, realm))
+      },
+      get exports() {
+        const all = readExports() ?? {}
+        return viewOf(isCommonJs ? (Reflect.get(all, 'default') ?? {}) : all, realm)
+      },
+    }
+  }
+
+  /** Waits for the top level. A pause or a slow disk gives it more time, or checks would see a program that has not read its files. */
+  #awaitLoad(): void {
+    const { clock } = this.realm
+    const lateAt = clock.now() + LOAD_MS + LATE_MS
+    clock.schedule(LOAD_MS, () => {
+      if (clock.now() > lateAt || this.files.isBusy) return this.#awaitLoad()
+      this.#show()
+      this.#settings.progress.lasted()
+      this.#checkBusy()
+    })
+  }
+
+  /** A file that does nothing, for example because it only exports a function, would pass each check. */
+  #checkBusy(): void {
+    if (this.#isBusy || this.#settings.restarts > 0) return
+    const advice = 'Give program() the file that you run with `node`, and its `args` and `env`'
+    this.#refusal('starts no node and no timer within a second', advice)
+  }
+
+  #refusal(what: string, advice: string, site?: string): UsageError {
+    const error = new UsageError(
+      `${this.realm.name} cannot be simulated: it ${what}${site === undefined ? '' : ` at ${site}`}. ${namingPackage(advice)}`,
+    )
+    this.realm.handlers.refuse(error)
+    return error
+  }
+
+  #die(startError?: unknown): void {
+    if (!this.realm.isOver) outside(() => this.#settings.ended(startError))
+  }
+
+  #handlers(): RealmHandlers {
+    const { handlers } = this.#shared
+    return {
+      ...handlers,
+      threw: (realm, error) => {
+        if (isCausedBySignal(this.#modules?.process ?? this, error)) return
+        const startError = this.#startError
+        if (startError !== undefined && (error === startError || this.#isExiting))
+          this.#die(startError)
+        else if (Object(error).code === IMPORT_ERROR)
+          this.#refusal(...COMPILED_IMPORT, userSite(error))
+        else handlers.threw(realm, error)
+      },
+      note: (realm, text) => {
+        this.#hasTimer = true
+        handlers.note(realm, text)
+      },
+      beginRealIo: (realm, what, canStop) => {
+        if (canStop) this.refuse(`uses real ${what}`, REPLACE)
+        if (!realm.isOver) this.#refusal(`uses real ${what}`, REPLACE, userSite())
+      },
+      fetch: (...call) => {
+        this.#hasTimer = true
+        return handlers.fetch(...call)
+      },
+      useSockets: () => {
+        this.#hasSockets = true
+        this.#settings.progress.usedSocket()
+      },
+    }
+  }
+}
+
+function exitError(code: number): Error {
+  const advice = `If that asks for a restart, give program() the option restartOn: [${code}]`
+  return new Error(`the process ended with exit code ${code}. ${advice}`)
+}

@@ -1,0 +1,46 @@
+// The simulator throws errors to unwind the stack of a dead process. A program that catches each error and retries would never yield,
+// and would keep the thread busy for ever.
+
+import type { SourceMap, SourceMapping } from 'node:module'
+import { currentRealm, type Realm } from '../execution-context.ts'
+
+/** esbuild prints the head of each catch block on a line of its own. */
+const CATCH = /^\s*\} catch\b.*\{$/
+/** More errors than this mean a retry loop. The `finally` blocks of a program that does not loop cause fewer. */
+const THROWS_MAX = 100
+
+const throwCounts = new WeakMap<Realm, number>()
+let isCatchReplaced = false
+
+/**
+ * Begins each catch block of a bundle with a statement. Lines and columns stay where they are.
+ * @param map distinguishes code from the text of a template literal, whose braces have no mappings.
+ */
+export function guardCatchBlocks(code: string, map: SourceMap, statement: string): string {
+  const guard = (text: string, line: number) => {
+    if (!CATCH.test(text)) return text
+    const column = text.length - 1
+    const entry: Partial<SourceMapping> = map.findEntry(line, column)
+    return entry.generatedLine === line && entry.generatedColumn === column
+      ? text + statement
+      : text
+  }
+  return code.split('\n').map(guard).join('\n')
+}
+
+/** The error that unwinds a process. After many of them, catch() of its promises never calls back. */
+export function unwindingError(realm: Realm): Error {
+  const count = (throwCounts.get(realm) ?? 0) + 1
+  throwCounts.set(realm, count)
+  if (count > THROWS_MAX && !isCatchReplaced) replaceCatch()
+  return new Error(`the process of ${realm.name} has ended`)
+}
+
+function replaceCatch(): void {
+  isCatchReplaced = true
+  const real = Promise.prototype.catch
+  Promise.prototype.catch = function (this: Promise<never>, handler) {
+    const isLooping = (throwCounts.get(currentRealm() as Realm) ?? 0) > THROWS_MAX
+    return Reflect.apply(real, this, [isLooping ? () => new Promise(() => {}) : handler])
+  }
+}

@@ -1,0 +1,99 @@
+// Tracks the pending feed appends and other calls of one process. It adds no handler to their promises, because that would hide unhandled
+// rejections, and change the order of the run.
+
+import { inspect } from 'node:util'
+import { type CallSite, captureSite } from '../../src/base/call-site.ts'
+import type { UnfinishedWork } from './plan-and-result-types.ts'
+import { beginsAtUser, userSite } from './stack-traces.ts'
+
+/** One call. */
+export interface Work {
+  readonly promise: Promise<unknown>
+  readonly caller: CallSite
+  readonly describe: () => string
+  isAwaited: boolean
+}
+
+/** How many calls may accumulate before the finished ones are removed. */
+const GATHERED_MIN = 64
+/** Enough frames to get past packages such as fs-extra. Each frame costs time in each call, but only a crash formats them. */
+const FRAMES_MAX = 12
+
+/** The work of one process that may still be under way. */
+export class OpenWork {
+  #works: Work[] = []
+  #countMax = GATHERED_MIN
+
+  /** Tracks a call. It takes the same arguments as noteWork(). */
+  add(promise: unknown, method: unknown, describe: () => string): void {
+    if (promise instanceof Promise) this.watch(promise, method, describe)
+  }
+
+  /** Like add(), but returns the record, so that the caller can read it later. */
+  watch(promise: Promise<unknown>, method: unknown, describe: () => string): Work {
+    if (this.#works.length >= this.#countMax) this.#removeFinished()
+    const work = { promise, caller: callerOf(method), describe, isAwaited: false }
+    this.#works.push(work)
+    noticeAwait(promise, work)
+    return work
+  }
+
+  /** The unfinished calls that the program itself has made. Those that it did not await come first. */
+  unfinished(): UnfinishedWork[] {
+    this.#removeFinished()
+    return this.#works
+      .flatMap(({ caller, describe, isAwaited }) => {
+        // Lyre also uses its own functions, and does not await all of them at once.
+        const site = beginsAtUser(caller) ? userSite(caller) : undefined
+        return site === undefined ? [] : { text: describe(), site, isAwaited }
+      })
+      .sort((one, other) => Number(one.isAwaited) - Number(other.isAwaited))
+  }
+
+  #removeFinished(): void {
+    this.#works = this.#works.filter(({ promise }) => isPending(promise))
+    this.#countMax = GATHERED_MIN + 2 * this.#works.length
+  }
+}
+
+function callerOf(method: unknown): CallSite {
+  const limit = Error.stackTraceLimit
+  Error.stackTraceLimit = FRAMES_MAX
+  const site = captureSite(method)
+  Error.stackTraceLimit = limit
+  return site
+}
+
+function isPending(promise: Promise<unknown>): boolean {
+  const text = inspect(promise, { depth: 0, customInspect: false, maxStringLength: 0 })
+  return /^[^{]*\{\s*<pending>/.test(text)
+}
+
+/** `await`, then() and Promise.all() read `constructor`, so a getter detects them. After catch() or finally(), watch the new promise. */
+function noticeAwait(promise: Promise<unknown>, work: Work): void {
+  const passOn = (key: 'catch' | 'finally'): PropertyDescriptor => ({
+    configurable: true,
+    writable: true,
+    value(handler: () => void): Promise<unknown> {
+      const { isAwaited } = work
+      const next = Reflect.apply(Promise.prototype[key], promise, [handler])
+      work.isAwaited = isAwaited
+      noticeAwait(next, work)
+      return next
+    },
+  })
+  const noticing = (value: unknown): PropertyDescriptor => ({
+    configurable: true,
+    get() {
+      work.isAwaited = true
+      return value
+    },
+  })
+  const iterate = Reflect.get(promise, Symbol.asyncIterator)
+  void Object.defineProperties(promise, {
+    constructor: noticing(Promise),
+    catch: passOn('catch'),
+    finally: passOn('finally'),
+    ...(iterate !== undefined && { [Symbol.asyncIterator]: noticing(iterate) }),
+  })
+}

@@ -1,0 +1,155 @@
+// What goes into one run of a scenario, and what comes out. Plans and verdicts are plain JSON, so they pass between threads.
+
+import type { Moment } from '../../src/node/status/simulation-timeline.ts'
+import type { FetchFault } from '../runs/faults/fault-options.ts'
+import type { Schedule } from '../runs/faults/scheduled-fault.ts'
+import type { FileLoss } from '../world/disk/power-cut-losses.ts'
+import type { Airtime } from '../world/wifi/airtime.ts'
+import type { WifiSettings } from '../world/wifi/settings.ts'
+import type { ProgramProblem } from './scenario.ts'
+import type { RunTime } from './time/start.ts'
+
+/** A run that measures WiFi airtime with `count` copies of one program. It has no faults and no checks. */
+export interface CapacityTrial {
+  readonly program: string
+  readonly count: number
+}
+
+/** All settings of one run. The same plan and the same scenario repeat the run. */
+export interface ScenarioPlan {
+  readonly seed: number
+  /** How long there are faults, in virtual milliseconds. */
+  readonly stormMs: number
+  /** How long the run then goes on without faults. */
+  readonly calmMs: number
+  readonly schedule: Schedule
+  /** Missing in the repro files of earlier releases. */
+  readonly time?: RunTime
+  /** Missing if machines have cables. */
+  readonly wifi?: WifiSettings
+  /** Whether real I/O ends the run. Missing if it is only a warning. */
+  readonly strict?: true
+  /** With it, `stormMs` is the time that is measured. */
+  readonly capacity?: CapacityTrial
+}
+
+/** Why a run failed. */
+export interface ScenarioFailure {
+  /** `always` or `eventually`: a check failed. `error`: a program threw an error that nothing caught, or did not start. */
+  readonly kind: 'always' | 'eventually' | 'error'
+  /** The name of the check, or for an error a name such as `till does not throw`. Two failures with the same name are the same. */
+  readonly check: string
+  /** Virtual milliseconds. */
+  readonly at: number
+  /** What happened, without the time: `"sales are kept" was false`. */
+  readonly text: string
+  /** The copy of a program that failed, such as `till-2`. */
+  readonly program?: string
+  /** The lines of the stack that are outside of Node.js and the simulator, if something was thrown. */
+  readonly stack?: string
+  /** The problems that nodes had at that time, if there were any. */
+  readonly problems?: readonly ProgramProblem[]
+  /** The latest crashes that lost data or interrupted a call, if there were any. */
+  readonly deaths?: readonly ProgramCrash[]
+  /** The latest requests of fetch() that a fault has hit, if there were any. */
+  readonly requests?: readonly HitRequest[]
+  /** The last error with a stack that a program has printed, if there was one. */
+  readonly printed?: ScenarioOutput
+}
+
+/** A request of fetch() that a fault has hit. */
+export interface HitRequest {
+  /** Virtual milliseconds. */
+  readonly at: number
+  /** The name of the copy. */
+  readonly name: string
+  /** For example `POST https://cloud.example/readings`. */
+  readonly text: string
+  readonly how: FetchFault
+  /** The line of the program that began it, and then those that called this line. */
+  readonly sites: readonly string[]
+  /** Whether any code waited for its result. */
+  readonly isAwaited: boolean
+}
+
+/** The data and the unfinished calls that a copy of a program lost in a crash. */
+export interface ProgramCrash {
+  /** Virtual milliseconds. */
+  readonly at: number
+  /** The name of the copy. */
+  readonly name: string
+  readonly by: 'power' | 'kill'
+  readonly files: readonly FileLoss[]
+  readonly unfinished: readonly UnfinishedWork[]
+}
+
+/** An append or a call that was under way when its program died. */
+export interface UnfinishedWork {
+  /** For example `append() to the feed sales`. */
+  readonly text: string
+  /** The line of the program that began it. */
+  readonly site: string
+  /** Whether any code waited for its result. */
+  readonly isAwaited: boolean
+}
+
+/** The result of one run. */
+export interface ScenarioVerdict {
+  /** `stopped`: the run ended early, without a failure. */
+  readonly verdict: 'passed' | 'failed' | 'stopped'
+  readonly seed: number
+  readonly nodes: number
+  readonly virtualSeconds: number
+  readonly steps: number
+  /** Two runs with the same digest were identical. */
+  readonly digest: string
+  readonly failure?: ScenarioFailure
+  /** The use of WiFi airtime, if the plan has `wifi`. */
+  readonly airtime?: Airtime
+  /** The names of all `always` and `eventually` checks. */
+  readonly checks: readonly string[]
+  /** For each `sometimes` check, whether it was true in this run. */
+  readonly sometimes: Readonly<Record<string, boolean>>
+  /** What the programs did that a simulation cannot repeat, such as real I/O, their misspelt options, and loops that still fail. */
+  readonly warnings: readonly string[]
+  /** A tip on how the scenario could cover more of its programs' code. It is not a warning, because nothing is wrong. */
+  readonly hint?: string
+  /** Missing if all programs are functions. */
+  readonly hasFiles?: true
+  /** The calls whose random numbers the seed does not decide, each as a sentence. Missing if there were none. */
+  readonly realRandomness?: readonly string[]
+  /** The faults that had an effect before the run ended. A plan with only these repeats the run, unless a crash came between two blocking calls. */
+  readonly played: Schedule
+  readonly plan: ScenarioPlan
+}
+
+/** One thing that happened in a run. Repeatable runs have the same records. */
+export interface ScenarioRecord {
+  /** Virtual milliseconds. */
+  readonly at: number
+  /** A sentence without the time: `till-2 whispered "17" to store`. */
+  readonly text: string
+  /** The line of the program that did it, if there is one. */
+  readonly site?: string
+}
+
+/** A line that a program or a check printed. */
+export interface ScenarioOutput {
+  /** Virtual milliseconds. */
+  readonly at: number
+  /** The copy of a program, or `scenario`. */
+  readonly name: string
+  readonly text: string
+}
+
+/** Callbacks of a run. They do not change it. */
+export interface ScenarioWatch {
+  /** Called after each virtual second. */
+  progress?(progress: { readonly virtualMs: number; readonly ofMs: number }): void
+  /** Receives what happens, in words for people. serveRun() of `lyre/web` shows it. */
+  moment?(moment: Moment): void
+  /** Receives the records that firstDifference() compares. This makes the run several times slower. */
+  record?(record: ScenarioRecord): void
+  /** Receives what programs print. Without it, they print nothing. */
+  output?(output: ScenarioOutput): void
+}

@@ -1,0 +1,224 @@
+// Calls the function of a scenario, and collects its programs and checks.
+
+import { checkInteger } from '../../src/base/argument-checks.ts'
+import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
+import { UsageError } from '../../src/errors.ts'
+import type { SparedFault } from '../runs/faults/scheduled-fault.ts'
+import { type Broken, Checks } from './checks.ts'
+import type { Realm } from './execution-context.ts'
+import { SPARED_FAULTS } from './fault-exemptions.ts'
+import { checkRestartOn, FILE_OPTIONS, fileOf, replacedOf } from './files/options.ts'
+import { FileCopy } from './files/program-file-instance.ts'
+import type { ProgramFileOptions } from './files/types.ts'
+import type { CapacityTrial } from './plan-and-result-types.ts'
+import { Copy, type CopySettings, type SharedByCopies } from './program-instance.ts'
+import type { ProgramOptions, Programs } from './program-types.ts'
+import type { ProgramProblem, Scenario, ScenarioTools } from './scenario.ts'
+import { serversOf } from './simulated-fetch.ts'
+import { describeError, userSite } from './stack-traces.ts'
+
+/** The most copies of one program. */
+export const COUNT_MAX = 1_000
+
+/** One instance of a program, whether the program is a function or a file. */
+export type AnyCopy = Copy | FileCopy
+
+/** The programs and checks of one run. */
+export class ScenarioDefinition {
+  readonly checks = new Checks()
+  /** By their names, in the order in which they start. */
+  readonly copies = new Map<string, AnyCopy>()
+  /** The programs whose `running` was read. If they do not return, a check may pass because it sees nothing. */
+  readonly #watched = new Set<string>()
+  readonly #shared: SharedByCopies
+  readonly #trial: CapacityTrial | undefined
+  #isComplete = false
+
+  /** @throws UsageError if the scenario is wrong. */
+  constructor({ define }: Scenario, shared: SharedByCopies, realm: Realm, trial?: CapacityTrial) {
+    this.#trial = trial
+    this.#shared = shared
+    let result: unknown
+    try {
+      result = realm.run(() => define(this.#tools()))
+    } catch (error) {
+      const site = userSite(error)
+      const at = site === undefined ? '' : ` at ${site}`
+      const text =
+        error instanceof UsageError
+          ? `the scenario is wrong${at}: ${error.message}`
+          : `the scenario threw${at}: ${describeError(error)}`
+      throw new UsageError(text, { cause: error })
+    }
+    this.#isComplete = true
+    if (result instanceof Promise) {
+      result.catch(() => {})
+      throw new UsageError(
+        'the function of the scenario is async: await at the top of the file, or in a program',
+      )
+    }
+    if (this.copies.size === 0) {
+      throw new UsageError("the scenario has no program: add program('name', ({ lyre }) => ...)")
+    }
+    const programs = new Set([...this.copies.values()].map(({ settings }) => settings.program))
+    if (trial !== undefined && !programs.has(trial.program)) {
+      throw new UsageError(
+        `the scenario has no program ${trial.program} for --capacity; it has ${[...programs].join(', ')}`,
+      )
+    }
+    if (trial === undefined && this.checks.count === 0) {
+      throw new UsageError(
+        "the scenario has no check: add always('name', () => ...) or eventually('name', () => ...)",
+      )
+    }
+  }
+
+  /** Whether a program is a file. */
+  get hasFiles(): boolean {
+    return [...this.copies.values()].some((copy) => copy instanceof FileCopy)
+  }
+
+  /** Loads the programs that are files. @throws UsageError if one cannot be loaded. */
+  load(): Promise<void> {
+    return FileCopy.load([...this.copies.values()].filter((copy) => copy instanceof FileCopy))
+  }
+
+  /** The first failure after the recovery period. Start failures come first: a check of `running` may pass because a copy is missing. */
+  checkEnd(): Broken | undefined {
+    const broken = this.checks.checkEnd()
+    for (const copy of this.copies.values()) {
+      if (copy instanceof FileCopy) {
+        const startFailure = copy.checkEnd()
+        if (startFailure !== undefined) return startFailure
+        continue
+      }
+      const { name, status, startError, settings } = copy
+      const { program } = settings
+      const failure = { kind: 'error', check: `${program} starts`, program: name } as const
+      if (status === 'down') {
+        return {
+          ...failure,
+          text: `the node of ${name} could not start: ${describeError(startError)}`,
+        }
+      }
+      if (status !== 'starting' || !this.#watched.has(program)) continue
+      const text =
+        `${name} had still not returned after the recovery period, so checks of \`running\` did not see it. ` +
+        'Let it return its state, and do its endless work without `await`'
+      return { ...failure, text }
+    }
+    return broken
+  }
+
+  /** The problems of all copies that are not down. */
+  problems(): ProgramProblem[] {
+    return [...this.copies.values()].flatMap(({ name, nodes }) =>
+      nodes.flatMap((lyre) => lyre.problems()).map((problem) => ({ name, ...problem })),
+    )
+  }
+
+  /** The warnings about loops whose last round has failed. every() catches their errors, so nothing else would show them. */
+  failingLoops(): string[] {
+    const warnings = this.problems()
+      .filter(({ code }) => code === 'round-failed')
+      .map(({ name, code, text }) => {
+        const { program } = (this.copies.get(name) as AnyCopy).settings
+        return `${program} still had the problem ${code} after the recovery period: ${text}`
+      })
+    return [...new Set(warnings)]
+  }
+
+  #tools(): ScenarioTools {
+    const { simulation, admission } = this.#shared
+    const early =
+      <Args extends unknown[], Result>(name: string, add: (...args: Args) => Result) =>
+      (...args: Args): Result => {
+        if (!this.#isComplete) return add(...args)
+        throw new UsageError(`call ${name}() in the function of the scenario itself, not later`)
+      }
+    const check = (kind: 'always' | 'eventually' | 'sometimes') =>
+      early(kind, (name: string, test: unknown) => {
+        if (this.#trial === undefined) this.checks.add(kind, name, test)
+      })
+    return {
+      program: early('program', this.#add.bind(this)) as ScenarioTools['program'],
+      allow: early('allow', admission.change.bind(admission, 'allow')),
+      disallow: early('disallow', admission.change.bind(admission, 'disallow')),
+      always: check('always'),
+      eventually: check('eventually'),
+      sometimes: check('sometimes'),
+      problems: () => this.problems(),
+      now: () => simulation.now,
+      get networkKey() {
+        return admission.networkKey
+      },
+    }
+  }
+
+  #add(program: string, main: unknown, options: ProgramFileOptions = {}): Programs<unknown> {
+    const file = typeof main === 'function' ? undefined : fileOf(main)
+    if (typeof program !== 'string' || program === '' || (typeof main !== 'function' && !file)) {
+      throw new UsageError(
+        "program() needs a name and a function or a file: program('name', ({ lyre }) => ...), or program('name', new URL('./main.mjs', import.meta.url))",
+      )
+    }
+    refuseUnknownOptions<Pick<ProgramFileOptions, keyof ProgramOptions>>('a program', options, {
+      count: true,
+      node: true,
+      roles: true,
+      nodes: true,
+      spare: true,
+      fetch: true,
+      ...(file !== undefined && FILE_OPTIONS),
+    })
+    const replaced = replacedOf(options)
+    checkRestartOn(options)
+    const servers = serversOf(options)
+    const spared = [...sparedOf(options), ...(servers === undefined ? (['fetch'] as const) : [])]
+    const copies = namesOf(program, program === this.#trial?.program ? this.#trial : options).map(
+      (name, index) => {
+        const isTaken = (other: AnyCopy) =>
+          other.name === name || other.settings.program === program
+        if (index === 0 ? [...this.copies.values()].some(isTaken) : this.copies.has(name)) {
+          const taken = this.copies.has(name) ? name : program
+          throw new UsageError(`two programs have the name ${taken}: give each its own`)
+        }
+        const { node: given = {} } = file !== undefined && options.node === false ? {} : options
+        const node = typeof given === 'function' ? given({ name, index }) : given
+        if (typeof node !== 'object' || node === null) {
+          throw new UsageError(`node has to be the options of createLyre(), not ${String(node)}`)
+        }
+        this.#shared.admission.addCopy(name, node, options)
+        const settings = { program, name, index, node, spared, servers }
+        const copy =
+          file === undefined
+            ? new Copy({ ...settings, main: main as CopySettings['main'] }, this.#shared)
+            : new FileCopy({ ...settings, file, replaced, options }, this.#shared)
+        this.copies.set(name, copy)
+        return copy
+      },
+    )
+    const watched = this.#watched
+    return {
+      copies,
+      get running() {
+        watched.add(program)
+        return copies.filter(({ status }) => status === 'running').map(({ state }) => state)
+      },
+    }
+  }
+}
+
+function namesOf(program: string, { count }: ProgramFileOptions): string[] {
+  if (count === undefined) return [program]
+  checkInteger('count', count, { min: 1, max: COUNT_MAX })
+  return Array.from({ length: count }, (_, index) => `${program}-${index + 1}`)
+}
+
+function sparedOf({ spare = false }: ProgramFileOptions): readonly SparedFault[] {
+  if (typeof spare === 'boolean') return spare ? SPARED_FAULTS : []
+  if (Array.isArray(spare) && spare.every((word) => SPARED_FAULTS.includes(word))) return spare
+  throw new UsageError(
+    `spare has to be true or a list of ${SPARED_FAULTS.join(', ')}, not ${JSON.stringify(spare)}`,
+  )
+}

@@ -1,0 +1,129 @@
+// OpenSSL has its own random generator. Keys that are only random bytes are derived from the seed. All other uses are recorded, so that
+// the report about two runs that differ can list them.
+
+import crypto, { type KeyObject } from 'node:crypto'
+import type { Random } from '../world/random.ts'
+import type { Realm } from './execution-context.ts'
+
+/** See replace() in virtual-globals.ts. */
+type Replace = <Args extends unknown[]>(
+  owner: object,
+  key: string,
+  virtual: (realm: Realm, args: Args, real: (args?: unknown[]) => unknown) => unknown,
+) => void
+
+interface Encodings {
+  readonly publicKeyEncoding?: object
+  readonly privateKeyEncoding?: { readonly cipher?: string }
+}
+
+/** The length of each private key, which ends its PKCS #8 form. */
+const KEY_BYTES: ReadonlyMap<unknown, number> = new Map([
+  ['ed25519', 32],
+  ['x25519', 32],
+  ['ed448', 57],
+  ['x448', 56],
+])
+const PKCS8 = { type: 'pkcs8', format: 'der' } as const
+const { generateKeyPairSync } = crypto
+
+/** Keys use a separate random stream, so generating one does not change the program's other random numbers. */
+const randoms = new WeakMap<Realm, Random>()
+
+/** Call this after the thread-pool functions are replaced, because their wrappers call the originals outside of the realm. */
+export function replaceKeys(replace: Replace): void {
+  replacePairs(replace)
+  replace(crypto, 'generateKeySync', (realm, _, real) => redraw(realm, real() as KeyObject))
+  replace(crypto, 'generateKey', (realm, args, real) =>
+    real(withResults(args, ([key]) => [redraw(realm, key as KeyObject)])),
+  )
+  noticeOthers(replace)
+}
+
+function replacePairs(replace: Replace): void {
+  const isDrawn = (realm: Realm, call: string, [type, options]: unknown[]): boolean => {
+    // The encryption of a private key has a random salt.
+    const isPlain = (options as Encodings | undefined)?.privateKeyEncoding?.cipher === undefined
+    if (KEY_BYTES.has(type) && isPlain) return true
+    realm.handlers.drawReal(realm, `${call}('${String(type)}')`)
+    return false
+  }
+  replace(crypto, 'generateKeyPairSync', (realm, args, real) => {
+    // Node.js checks the arguments.
+    const pair = real()
+    return isDrawn(realm, 'generateKeyPairSync', args) ? drawPair(realm, args) : pair
+  })
+  replace(crypto, 'generateKeyPair', (realm, args, real) => {
+    if (!isDrawn(realm, 'generateKeyPair', args)) return real()
+    return real(withResults(args, () => Object.values(drawPair(realm, args))))
+  })
+}
+
+function drawPair(realm: Realm, [type, options]: unknown[]) {
+  const der = generateKeyPairSync(type as 'ed25519').privateKey.export(PKCS8)
+  const bytes = drawBytes(realm, KEY_BYTES.get(type) as number)
+  der.set(bytes, der.length - bytes.length)
+  const key = crypto.createPrivateKey({ key: der, ...PKCS8 })
+  const { publicKeyEncoding, privateKeyEncoding }: Encodings = Object(options)
+  const encode = (one: KeyObject, how: object | undefined): unknown =>
+    how ? one.export(how as never) : one
+  return {
+    publicKey: encode(crypto.createPublicKey(key), publicKeyEncoding),
+    privateKey: encode(key, privateKeyEncoding),
+  }
+}
+
+function redraw(realm: Realm, key: KeyObject): KeyObject {
+  return crypto.createSecretKey(drawBytes(realm, key.symmetricKeySize ?? 0))
+}
+
+function drawBytes(realm: Realm, count: number): Uint8Array {
+  const random = randoms.get(realm) ?? realm.random.fork('keys')
+  randoms.set(realm, random)
+  return random.bytes(count)
+}
+
+/** The same arguments, with a callback that gets other results. */
+function withResults(args: unknown[], change: (results: unknown[]) => unknown[]): unknown[] {
+  const callback = args.at(-1)
+  if (typeof callback !== 'function') return args
+  const changed = (error: unknown, ...results: unknown[]) =>
+    error ? callback(error) : callback(error, ...change(results))
+  return [...args.slice(0, -1), changed]
+}
+
+function noticeOthers(replace: Replace): void {
+  const notice = (owner: object, name: string, isRandom = (_: unknown[]): boolean => true) => {
+    const key = name.split('.').at(-1) as string
+    if (!(key in owner)) return
+    replace(owner, key, (realm, args, real) => {
+      const result = real()
+      if (isRandom(args)) realm.handlers.drawReal(realm, `${name}()`)
+      return result
+    })
+  }
+  for (const name of ['generatePrime', 'generatePrimeSync', 'publicEncrypt', 'encapsulate']) {
+    notice(crypto, name)
+  }
+  for (const name of ['ECDH', 'DiffieHellman', 'DiffieHellmanGroup'] as const) {
+    notice(crypto[name].prototype, `${name}.generateKeys`)
+  }
+  notice(crypto, 'sign', ([, , key]) => signsRandomly(key))
+  notice(crypto.Sign.prototype, 'Sign.sign', ([key]) => signsRandomly(key))
+  const subtle = Object.getPrototypeOf(crypto.subtle) as object
+  const isOneOf = (names: RegExp, algorithm: unknown) =>
+    names.test(String(Object(algorithm).name ?? algorithm))
+  notice(subtle, 'subtle.generateKey')
+  notice(subtle, 'subtle.sign', ([how]) => isOneOf(/^(ECDSA|RSA-PSS|ML-DSA)/i, how))
+  notice(subtle, 'subtle.encrypt', ([how]) => isOneOf(/^RSA/i, how))
+  notice(subtle, 'subtle.wrapKey', ([, , , how]) => isOneOf(/^RSA/i, how))
+}
+
+function signsRandomly(given: unknown): boolean {
+  const { key = given, padding } = Object(given)
+  if (padding === crypto.constants.RSA_PKCS1_PSS_PADDING) return true
+  // Only a Web Crypto CryptoKey has `algorithm`.
+  if (key.algorithm !== undefined) return !/^(Ed|RSASSA)/.test(key.algorithm.name)
+  const parsed = key instanceof crypto.KeyObject ? key : crypto.createPrivateKey(given as string)
+  return !['ed25519', 'ed448', 'rsa'].includes(parsed.asymmetricKeyType as string)
+}

@@ -1,0 +1,197 @@
+// Simulates fetch(): passes requests to the handlers of a scenario, and their responses back. There is no HTTP on the wire.
+
+import { inspect } from 'node:util'
+import { withSite } from '../../src/base/call-site.ts'
+import { UsageError } from '../../src/errors.ts'
+import type { Repair } from '../runs/fault-target.ts'
+import type { FaultOf } from '../runs/faults/scheduled-fault.ts'
+import { outside, type Realm } from './execution-context.ts'
+import type { OpenWork, Work } from './pending-calls.ts'
+import type { HitRequest } from './plan-and-result-types.ts'
+import type { FetchHandler, ProgramOptions } from './program-types.ts'
+import { ownSites, userSite } from './stack-traces.ts'
+
+export type FetchArguments = Parameters<typeof fetch>
+
+/** The handlers of one program with their URL prefixes, the longest first. */
+export type Servers = readonly (readonly [address: string, handler: FetchHandler])[]
+
+/** The parts of a run that the simulated fetch() uses. */
+interface RunContext {
+  /** The realm of the scenario, in which the servers run. */
+  readonly realm: Realm
+  workOf(name: string): OpenWork
+  record(describe: () => string): void
+}
+
+/** One call of fetch(). */
+interface Call {
+  readonly realm: Realm
+  readonly request: Request
+  readonly handler: FetchHandler
+  readonly fault: FaultOf<'fetch'> | undefined
+}
+
+/** The one-way latency without a fault. */
+const LATENCY_MS = 50
+/** How many requests hit by a fault are kept. The cause of a failure is nearly always among the last. */
+const HITS_MAX = 5
+/** Stack frames kept per request. The bug is often not at the fetch() itself, but in a caller of the helper around it. */
+const SITES_MAX = 3
+
+/** @returns undefined without the option. @throws UsageError if it is wrong. */
+export function serversOf({ fetch: given }: Pick<ProgramOptions, 'fetch'>): Servers | undefined {
+  if (given === undefined) return undefined
+  // Node.js loads these classes at their first use, which must not happen in a simulated process.
+  outside(() => [Request, TransformStream])
+  if (typeof given === 'function') return [['', given]]
+  const entries = Object.entries(Object(given) as Record<string, FetchHandler>)
+  const isRight = ([address, handler]: Servers[number]): boolean =>
+    /^https?:/i.test(address) && URL.canParse(address) && typeof handler === 'function'
+  if (entries.length === 0 || !entries.every(isRight)) {
+    throw new UsageError(
+      `fetch has to be like { 'https://cloud.example': (request) => new Response() }, not ${inspect(given, { depth: 0 })}`,
+    )
+  }
+  return entries
+    .map(([address, handler]) => [new URL(address).href.replace(/\/$/, ''), handler] as const)
+    .sort(([one], [other]) => other.length - one.length)
+}
+
+/** The two parts of the error message for a request that no handler matches. */
+export function lacksServer([input]: FetchArguments): [what: string, advice: string] {
+  const url = String(Object(input).url ?? input)
+  const address = URL.canParse(url) ? new URL(url).origin : 'https://cloud.example'
+  const option = `fetch: { '${address}': (request) => new Response('ok') }`
+  return [`uses fetch() for ${url}`, `Give program() the option ${option}`]
+}
+
+/** The servers of one run. */
+export class Internet {
+  readonly #context: RunContext
+  /** In the order in which they began. The last one wins. */
+  #faults: FaultOf<'fetch'>[] = []
+  #hits: (Omit<HitRequest, 'sites' | 'isAwaited'> & { readonly work: Work })[] = []
+
+  constructor(context: RunContext) {
+    this.#context = context
+  }
+
+  /** The latest requests that a fault has hit. */
+  get hits(): HitRequest[] {
+    return this.#hits.map(({ work: { caller, isAwaited }, ...hit }) => ({
+      ...hit,
+      sites: ownSites(caller).slice(0, SITES_MAX),
+      isAwaited,
+    }))
+  }
+
+  /** Lets a fault hit the requests that begin from now on. */
+  disturb(given: FaultOf<'fetch'>): Repair {
+    // A schedule may have the same object twice.
+    const fault = { ...given }
+    this.#faults.push(fault)
+    return () => {
+      this.#faults = this.#faults.filter((other) => other !== fault)
+    }
+  }
+
+  /** @param method the function that the program has called. */
+  fetch(realm: Realm, servers: Servers, method: unknown, args: FetchArguments): Promise<Response> {
+    const { name } = realm
+    let request: Request
+    try {
+      request = new Request(...args)
+      request.signal.throwIfAborted()
+    } catch (error) {
+      return Promise.reject(error)
+    }
+    const handler = servers.find(([address]) => isBelow(request.url, address))?.[1]
+    if (handler === undefined) {
+      const [what, advice] = lacksServer(args)
+      return this.#refuse(`${name} cannot be simulated: it ${what} at ${userSite()}. ${advice}`)
+    }
+    const fault = this.#faults.findLast(({ machines }) => machines.includes(name))
+    const answer = new Promise<Response>((resolve, reject) => {
+      // The signal of a Request follows the given one only until the Request is garbage-collected.
+      const signal = args[1]?.signal ?? request.signal
+      const abort = (): unknown => realm.isOver || reject(signal.reason)
+      signal.addEventListener('abort', abort)
+      const arrive = (response: Response): void => {
+        signal.removeEventListener('abort', abort)
+        if (response.type === 'error') reject(withSite(networkError(fault), work.caller))
+        else resolve(receivedOf(response, request.url, signal))
+      }
+      this.#exchange({ realm, request, handler, fault }).then(arrive, reject)
+    })
+    const text = `${request.method} ${request.url}`
+    const work = this.#context.workOf(name).watch(answer, method, () => `fetch() of ${text}`)
+    this.#context.record(() => `${name} sent ${text}`)
+    if (fault !== undefined) {
+      const hit = { at: this.#now, name, text, how: fault.how, work }
+      // Retries must not push out the first attempt, whose stack has the line that began them.
+      const others = this.#hits.filter(
+        (one) => one.how !== hit.how || one.work.caller.stack !== work.caller.stack,
+      )
+      this.#hits = [...others.slice(1 - HITS_MAX), hit]
+    }
+    return answer
+  }
+
+  get #now(): number {
+    return this.#context.realm.clock.now()
+  }
+
+  /** Uses the timers of the calling process, so a crash loses a request that is still in flight, and any response. */
+  async #exchange({ realm, request, handler, fault }: Call): Promise<Response> {
+    const heldMs = fault?.how === 'delay' ? fault.at + fault.ms - this.#now : 0
+    const travel = (): Promise<void> =>
+      new Promise((resolve) => realm.clock.schedule(LATENCY_MS + heldMs / 2, resolve))
+    const { url, method, headers, signal } = request
+    const body = request.body && (await request.arrayBuffer())
+    await travel()
+    if (fault?.how === 'outage' || signal.aborted) return Response.error()
+    const response =
+      fault?.how === '503'
+        ? new Response('Service Unavailable', { status: 503, statusText: 'Service Unavailable' })
+        : await this.#serve(handler, new Request(url, { method, headers, body }))
+    await travel()
+    return fault?.how === 'lost' ? Response.error() : response
+  }
+
+  /** If the handler throws, the run fails with an error of the scenario, and the program gets no response. */
+  #serve(handler: FetchHandler, request: Request): Promise<Response> {
+    const { realm } = this.#context
+    const serve = async (): Promise<Response> => {
+      const response: unknown = await handler(request)
+      if (response instanceof Response && !response.bodyUsed) return response
+      const shown = response instanceof Response ? 'one that was read' : inspect(response)
+      return this.#refuse(
+        `the function for ${request.url} has to return a new Response, not ${shown}`,
+      )
+    }
+    return new Promise((resolve) => realm.run(serve).then(resolve, (error) => realm.fail(error)))
+  }
+
+  #refuse(text: string): Promise<never> {
+    this.#context.realm.handlers.refuse(new UsageError(text))
+    return new Promise(() => {})
+  }
+}
+
+/** A response as the program gets it. An abort also ends the reading of its body. */
+function receivedOf(response: Response, url: string, signal: AbortSignal): Response {
+  const body = response.body?.pipeThrough(new TransformStream(), { signal }) ?? null
+  return Object.defineProperty(new Response(body, response), 'url', { value: url })
+}
+
+function isBelow(url: string, address: string): boolean {
+  return address === '' || (url.startsWith(address) && /^([/?#]|$)/.test(url.slice(address.length)))
+}
+
+/** The error of Node.js, whose cause has the code. */
+function networkError(fault: FaultOf<'fetch'> | undefined): TypeError {
+  const [call, code] = fault?.how === 'lost' ? ['read', 'ECONNRESET'] : ['connect', 'ECONNREFUSED']
+  const cause = Object.assign(new Error(`${call} ${code}`), { code })
+  return new TypeError('fetch failed', { cause })
+}

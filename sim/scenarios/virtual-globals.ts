@@ -1,0 +1,367 @@
+// Replaces the timers, clocks and random numbers of this thread by functions that ask for the current realm. Outside of a realm
+// they call the real ones. They stay installed, because modules keep the references that they took when they were imported.
+
+import { AsyncResource } from 'node:async_hooks'
+import nodeCrypto from 'node:crypto'
+import fs from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
+import net from 'node:net'
+import os from 'node:os'
+import timers, { type TimerOptions } from 'node:timers'
+import promises from 'node:timers/promises'
+import zlib from 'node:zlib'
+import { findCallersWith } from '../../src/base/socket-node.ts'
+import { watchWorkWith } from '../../src/base/work-observer.ts'
+import { currentRealm, outside, type Realm } from './execution-context.ts'
+import { replaceRareClocks } from './other-time-apis.ts'
+import { replaceKeys } from './seeded-crypto-keys.ts'
+import type { FetchArguments } from './simulated-fetch.ts'
+import { noteDate, replaceLocalTime, withoutLocalTime } from './time/local-time.ts'
+import { Timeout, ticks, wait } from './timers.ts'
+import { replaceCompilers } from './web-assembly.ts'
+
+type AnyFunction = (...args: never[]) => unknown
+type Callback = (...args: unknown[]) => void
+
+const FILE_CHANGES = [
+  ...['writeFile', 'appendFile', 'truncate', 'copyFile', 'cp', 'rename'],
+  ...['link', 'symlink', 'unlink', 'mkdir', 'rmdir', 'rm', 'fsync', 'fdatasync'],
+]
+
+let isInstalled = false
+
+/**
+ * Makes timers, clocks and random numbers virtual for the code of scenarios, and leaves them real for all other code. Call it before
+ * you import a scenario. It is idempotent.
+ */
+export function installVirtualGlobals(): void {
+  if (isInstalled) return
+  isInstalled = true
+  replaceTimers()
+  replacePromisedTimers()
+  replaceClocks()
+  replaceLocalTime()
+  replaceRareClocks(replace)
+  replaceRandomness()
+  replaceThreadWork()
+  replaceCompilers(replace)
+  replaceKeys(replace)
+  replaceProcess()
+  replace(
+    globalThis,
+    'fetch',
+    (realm, args: FetchArguments, real) => realm.handlers.fetch(realm, fetch, args) ?? real(),
+  )
+  noticeRealWork()
+  findCallersWith(() => {
+    const realm = currentRealm()
+    realm?.handlers.useSockets?.()
+    return realm?.lyre
+  })
+  watchWorkWith((...work) => {
+    const realm = currentRealm()
+    if (realm?.isOver === false) realm.handlers.begin(realm, ...work)
+  })
+  syncBuiltinESMExports()
+}
+
+/**
+ * Replaces a method by one that is virtual in a realm.
+ * @param virtual gets the realm, the arguments, and a function that calls the real method, by default with the same arguments.
+ */
+function replace<Args extends unknown[]>(
+  owner: object,
+  key: string,
+  virtual: (realm: Realm, args: Args, real: (args?: unknown[]) => unknown) => unknown,
+): void {
+  const real = Reflect.get(owner, key) as AnyFunction
+  function either(this: unknown, ...args: Args): unknown {
+    const realm = currentRealm()
+    if (realm === undefined) return Reflect.apply(real, this, args)
+    return virtual(realm, args, (given = args) => Reflect.apply(real, this, given))
+  }
+  const { prototype: _, ...members } = Object.getOwnPropertyDescriptors(real as object)
+  const value = Object.defineProperties(either, members)
+  if (!Reflect.set(owner, key, value)) Reflect.defineProperty(owner, key, { value })
+}
+
+/** Replaces a property that does not change by one that is virtual in a realm. */
+function replaceValue(owner: object, key: string, virtual: (realm: Realm) => unknown): void {
+  const real: unknown = Reflect.get(owner, key)
+  Object.defineProperty(owner, key, {
+    configurable: true,
+    get() {
+      const realm = currentRealm()
+      return realm === undefined ? real : virtual(realm)
+    },
+  })
+}
+
+function replaceTimers(): void {
+  for (const owner of [globalThis, timers]) {
+    for (const [key, kind] of [
+      ['setTimeout', 'timeout'],
+      ['setInterval', 'interval'],
+      ['setImmediate', 'immediate'],
+    ] as const) {
+      replace(owner, key, (realm, [callback, ...rest]: [Callback, ...unknown[]], real) => {
+        // Let Node.js throw its usual error.
+        if (typeof callback !== 'function') return real()
+        const ms = kind === 'immediate' ? undefined : (rest.shift() as number)
+        const timer: Timeout = new Timeout(realm, kind, () => callback.apply(timer, rest), ms)
+        return timer
+      })
+    }
+    for (const key of ['clearTimeout', 'clearInterval', 'clearImmediate'] as const) {
+      const real = owner[key] as (timer: unknown) => void
+      Reflect.set(owner, key, (given: unknown) => {
+        const timer = Timeout.of(given, currentRealm())
+        if (timer === undefined) real(given)
+        else timer.close()
+      })
+    }
+  }
+  replace(AbortSignal, 'timeout', (realm, [ms]: [number], real) => {
+    if (!Number.isInteger(ms) || ms < 0) return real()
+    const controller = new AbortController()
+    const reason = new DOMException('The operation was aborted due to timeout', 'TimeoutError')
+    new Timeout(realm, 'timeout', () => controller.abort(reason), ms)
+    return controller.signal
+  })
+}
+
+/** util.promisify() of a timer function also returns one of these. */
+function replacePromisedTimers(): void {
+  type Args = [ms?: number, value?: unknown, options?: TimerOptions]
+  replace(promises, 'setTimeout', (realm, [ms, value, options]: Args) =>
+    wait(realm, 'timeout', { ...options, ms, value }),
+  )
+  replace(promises, 'setInterval', (realm, [ms, value, options]: Args) =>
+    ticks(realm, { ...options, ms, value }),
+  )
+  replace(promises, 'setImmediate', (realm, [value, options]: [unknown?, TimerOptions?]) =>
+    wait(realm, 'immediate', { ...options, value }),
+  )
+  replace(promises.scheduler, 'wait', (realm, [ms, options]: [number, TimerOptions?]) =>
+    wait(realm, 'timeout', { ...options, ms, value: undefined }),
+  )
+  replace(promises.scheduler, 'yield', (realm) => wait(realm, 'immediate', { value: undefined }))
+}
+
+function read(realm: Realm, clock: 'now' | 'wall' | 'uptime'): number {
+  realm.countSpin('reads the clock')
+  return realm.clock[clock]()
+}
+
+function replaceClocks(): void {
+  const RealDate = Date
+  replace(RealDate, 'now', (realm) => read(realm, 'wall'))
+  // A proxy keeps `instanceof` true for dates that were created before it, or by Node.js.
+  globalThis.Date = new Proxy(RealDate, {
+    apply: () => String(new Date()),
+    construct(target, args, newTarget) {
+      const realm = args.length === 0 ? currentRealm() : undefined
+      realm?.handlers.readDate(realm)
+      const given = realm ? [read(realm, 'wall')] : withoutLocalTime(args)
+      return Reflect.construct(target, given, newTarget)
+    },
+  })
+  RealDate.prototype.constructor = Date
+  replace(performance, 'now', (realm) => read(realm, 'now'))
+  replaceValue(performance, 'timeOrigin', ({ clock }) => clock.wall() - Math.floor(clock.now()))
+  const nanoseconds = (realm: Realm) => BigInt(Math.round(read(realm, 'now') * 1_000)) * 1_000n
+  replace(process.hrtime, 'bigint', nanoseconds)
+  replace(process, 'hrtime', (realm, [[seconds, rest] = [0, 0]]: [[number, number]?]) => {
+    const since = nanoseconds(realm) - BigInt(seconds) * 1_000_000_000n - BigInt(rest)
+    return [Number(since / 1_000_000_000n), Number(since % 1_000_000_000n)]
+  })
+  replaceFormats()
+  replace(os, 'uptime', (realm) => read(realm, 'uptime') / 1_000)
+  replace(process, 'uptime', (realm) => (read(realm, 'now') - realm.beganAt) / 1_000)
+}
+
+/** Without a date, Intl formats the present time. */
+function replaceFormats(): void {
+  const { prototype } = Intl.DateTimeFormat
+  const orNow = (date: unknown) => {
+    if (date !== undefined) return date
+    noteDate()
+    return Date.now()
+  }
+  replace(prototype, 'formatToParts', (_, [date], real) => real([orNow(date)]))
+  const bind = Object.getOwnPropertyDescriptor(prototype, 'format')?.get as () => Callback
+  Object.defineProperty(prototype, 'format', {
+    get() {
+      const format = bind.call(this)
+      return (date: unknown) => format(orNow(date))
+    },
+  })
+}
+
+/** From 0 to below 1, with 53 random bits. */
+function fraction({ random }: Realm): number {
+  return ((random.u32() >>> 5) * 2 ** 26 + (random.u32() >>> 6)) / 2 ** 53
+}
+
+/** Overwrites what a real function has filled, so that Node.js checks the arguments. */
+function refill(realm: Realm, filled: unknown, offset = 0, count?: number): unknown {
+  const view = ArrayBuffer.isView(filled) ? filled : new Uint8Array(filled as ArrayBuffer)
+  const unit = (view as Partial<Uint8Array>).BYTES_PER_ELEMENT ?? 1
+  const bytes = count === undefined ? view.byteLength - offset * unit : count * unit
+  new Uint8Array(view.buffer, view.byteOffset + offset * unit).set(realm.random.bytes(bytes))
+  return filled
+}
+
+/** Returns a result, or passes it to the last argument if that is a callback. */
+function answer(
+  realm: Realm,
+  args: readonly unknown[],
+  draw: (args: unknown[]) => unknown,
+): unknown {
+  const callback = args.at(-1)
+  if (typeof callback !== 'function') return draw([...args])
+  const result = draw(args.slice(0, -1))
+  new Timeout(realm, 'immediate', () => callback(null, result))
+  return undefined
+}
+
+function replaceRandomness(): void {
+  replace(Math, 'random', fraction)
+  const web = Object.getPrototypeOf(nodeCrypto.webcrypto) as object
+  replace(web, 'getRandomValues', (realm, _, real) => refill(realm, real()))
+  for (const owner of [web, nodeCrypto]) {
+    replace(owner, 'randomUUID', ({ random }) =>
+      'xxxxxxxx-xxxx-4xxx-yxxx-xxxxxxxxxxxx'.replace(/[xy]/g, (digit) =>
+        (digit === 'x' ? random.below(16) : random.between(8, 11)).toString(16),
+      ),
+    )
+  }
+  replace(
+    nodeCrypto,
+    'randomFillSync',
+    (realm, [, offset, count]: [unknown, number?, number?], real) =>
+      refill(realm, real(), offset, count),
+  )
+  replace(nodeCrypto, 'randomFill', (realm, args) =>
+    answer(realm, args, (given) => Reflect.apply(nodeCrypto.randomFillSync, nodeCrypto, given)),
+  )
+  replace(nodeCrypto, 'randomBytes', (realm, args, real) =>
+    answer(realm, args, (given) => refill(realm, real(given))),
+  )
+  replace(nodeCrypto, 'randomInt', (realm, args, real) =>
+    answer(realm, args, (given) => {
+      real(given)
+      const [min, max] = (given[1] === undefined ? [0, given[0]] : given) as [number, number]
+      return min + Math.floor(fraction(realm) * (max - min))
+    }),
+  )
+}
+
+/** Stops virtual time until real work is done, and then schedules `done` in the realm. */
+function awaitWork(realm: Realm, work: Promise<unknown>, done: () => void): void {
+  realm.handlers.hold(work, () => realm.clock.defer(done))
+}
+
+/** These functions run in the thread pool, and the real time that they take differs from run to run. */
+function replaceThreadWork(): void {
+  const subtle = Object.getPrototypeOf(nodeCrypto.subtle) as object
+  for (const key of Object.getOwnPropertyNames(subtle)) {
+    if (key === 'constructor') continue
+    replace(subtle, key, (realm, _, real) => {
+      const work = outside(() => real()) as Promise<unknown>
+      return new Promise((resolve) => awaitWork(realm, work, () => resolve(work)))
+    })
+  }
+  for (const owner of [zlib, nodeCrypto]) {
+    // Each has a `Sync` variant, except sign() and verify(), which are synchronous without a callback.
+    const isThreaded = (key: string) => `${key}Sync` in owner || key === 'sign' || key === 'verify'
+    for (const key of Object.keys(owner).filter(isThreaded)) {
+      if (key === 'randomFill') continue
+      replace(owner, key, (realm, args, real) => {
+        const callback = args.at(-1)
+        if (typeof callback !== 'function') return real()
+        let results: unknown[] = []
+        let finish = () => {}
+        const work = new Promise<void>((resolve) => {
+          finish = resolve
+        })
+        const keep = (...given: unknown[]) => {
+          results = given
+          finish()
+        }
+        outside(() => real([...args.slice(0, -1), keep]))
+        const call = AsyncResource.bind(() => realm.enter(() => callback(...results)))
+        return awaitWork(realm, work, call)
+      })
+    }
+  }
+}
+
+/** What a program does to its process must not reach the real one. */
+function replaceProcess(): void {
+  replaceValue(process, 'pid', ({ pid }) => pid)
+  replace(os, 'hostname', ({ name }) => name)
+  for (const [owner, key] of [
+    [process, 'nextTick'],
+    [globalThis, 'queueMicrotask'],
+  ] as const) {
+    replace(owner, key, (realm, [callback, ...rest]: [Callback, ...unknown[]], real) => {
+      if (typeof callback !== 'function') return real()
+      realm.countSpin('queues ticks or microtasks')
+      const guarded = () => {
+        try {
+          callback(...rest)
+        } catch (error) {
+          realm.fail(error)
+        }
+      }
+      return key === 'nextTick' && realm.ticks.add(guarded) ? undefined : real([guarded])
+    })
+  }
+  for (const stream of [process.stdout, process.stderr]) {
+    replace(stream, 'write', (realm, [chunk, ...rest]: [string | Uint8Array, ...unknown[]]) => {
+      if (!realm.isOver) realm.handlers.print(realm, Buffer.from(chunk).toString())
+      const done = rest.at(-1)
+      if (typeof done === 'function') process.nextTick(done)
+      return true
+    })
+  }
+  replace(process, 'exit', (realm, [code]: [number?]) => {
+    const error = new Error(`process.exit(${code ?? ''}) was called`)
+    realm.fail(error)
+    throw error
+  })
+  // Intercepts emit() instead of adding a listener, because the test runner's listeners would also get the rejection and fail the test.
+  replace(process, 'emit', (realm, [event, error], real) => {
+    if (event === 'unhandledRejection') realm.fail(error)
+    else if (event !== 'rejectionHandled') return real()
+    return true
+  })
+  // A simulated process gets no signals, and its listeners would keep each run in memory. once() calls on().
+  for (const key of ['on', 'addListener', 'prependListener']) replace(process, key, () => process)
+}
+
+/**
+ * Detects real I/O that real-io-detector.ts misses. Synchronous calls create no async resource, and their writes would outlive power cuts
+ * and runs. A zlib stream has the same resource type as the synchronous functions. A socket is already connecting when the hook sees it.
+ */
+function noticeRealWork(): void {
+  for (const [owner, keys, what] of [
+    [fs, FILE_CHANGES.map((name) => `${name}Sync`), 'files'],
+    [zlib, Object.keys(zlib).filter((key) => key.startsWith('create')), 'zlib streams'],
+    [net.Socket.prototype, ['connect'], 'sockets'],
+  ] as const) {
+    for (const key of keys) {
+      replace(owner, key, (realm, _, real) => {
+        realm.handlers.beginRealIo(realm, what, true)
+        return real()
+      })
+    }
+  }
+  replace(fs, 'openSync', (realm, [, flags = 'r']: [unknown, (string | number)?], real) => {
+    const { O_WRONLY, O_RDWR } = fs.constants
+    const writes = typeof flags === 'number' ? flags & (O_WRONLY | O_RDWR) : /[wa+]/.test(flags)
+    if (writes) realm.handlers.beginRealIo(realm, 'files', true)
+    return real()
+  })
+}

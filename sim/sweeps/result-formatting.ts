@@ -1,0 +1,274 @@
+// Formats the results of a sweep as text. A story is the report of one seed.
+
+import { describeInstant } from '../runs/faults/descriptions.ts'
+import { describeFault } from '../runs/faults/schedule.ts'
+import type { Schedule } from '../runs/faults/scheduled-fault.ts'
+import type {
+  HitRequest,
+  ProgramCrash,
+  ScenarioFailure,
+  ScenarioOutput,
+  ScenarioVerdict,
+} from '../scenarios/plan-and-result-types.ts'
+import { isAboutRealIo } from '../scenarios/real-io-detector.ts'
+import type { ProgramProblem } from '../scenarios/scenario.ts'
+import { ownSites } from '../scenarios/stack-traces.ts'
+import { describeTime } from '../scenarios/time/start.ts'
+import {
+  type Difference,
+  type Ended,
+  type Ending,
+  endingOf,
+  isOfScenario,
+  type Outcome,
+  type ShrunkRun,
+  scheduleOf,
+} from './outcome.ts'
+import type { AnyVerdict } from './thread-messages.ts'
+import type { Totals } from './totals.ts'
+
+export { describeInstant }
+
+/** The status word with which a report begins. */
+export const WORDS: Readonly<Record<Ending, string>> = {
+  passed: 'PASSED',
+  stopped: 'STOPPED',
+  failed: 'FAILED',
+  nondeterministic: 'NOT DETERMINISTIC',
+  interrupted: 'INTERRUPTED',
+  died: 'DIED',
+}
+
+const FAULTS_SHOWN_MAX = 10
+const PROBLEMS_SHOWN_MAX = 10
+const DEATHS_SHOWN_MAX = 10
+const LOSSES_SHOWN_MAX = 6
+const SEEDS_SHOWN_MAX = 12
+const TEXT_LENGTH_MAX = 2_000
+
+const CAUSES: Readonly<Record<Difference['cause'], readonly string[]>> = {
+  modules: [
+    'The run depends on earlier runs. Variables of modules survive crashes and seeds:',
+    'move counters and caches into the function of the program, or of the scenario.',
+  ],
+  outside: [
+    'The program uses something that is not simulated: real I/O such as node:fs or sockets,',
+    'import() in a program, or variables of modules, which survive crashes and seeds.',
+    'Random numbers and keys are real if a module makes them while it is imported, as with generateKeyPairSync().',
+  ],
+}
+
+const FATES: Readonly<Record<HitRequest['how'], string>> = {
+  outage: 'reached no server',
+  delay: 'was held up',
+  503: 'got status 503',
+  lost: 'was carried out, but its answer was lost',
+}
+
+const PROTOTYPES = [
+  'Changes that a file or its packages make to built-in classes and prototypes survive crashes and seeds:',
+  'install a polyfill only if it is missing, or replace its module with the option `modules`.',
+]
+
+/** The same for a scenario in which a program is a file. */
+const CAUSES_WITH_FILES: typeof CAUSES = {
+  modules: [
+    'The run depends on earlier runs.',
+    ...PROTOTYPES,
+    "Variables of the scenario's own modules also survive: move them into its function.",
+  ],
+  outside: [...PROTOTYPES, ...CAUSES.outside],
+}
+
+/** A number with separators, as 1,234,567. */
+export function figure(number: number): string {
+  return number.toLocaleString('en-US')
+}
+
+/** A number and a noun, as `1 fault` or `2 faults`. */
+export function counted(number: number, noun: string): string {
+  return `${figure(number)} ${noun}${number === 1 ? '' : 's'}`
+}
+
+/** The first seeds of a list. */
+export function listSeeds(seeds: readonly number[]): string {
+  const shown = seeds.toSorted((one, other) => one - other).slice(0, SEEDS_SHOWN_MAX)
+  const more = seeds.length - shown.length
+  return `${shown.join(' ')}${more > 0 ? ` and ${figure(more)} more` : ''}`
+}
+
+/** The faults that began before a run failed, one a line. */
+export function faultLines(verdict: AnyVerdict): string[] {
+  const faults = playedOf(verdict)
+  if (faults.length === 0) return ['no fault had happened']
+  const hidden = faults.length - FAULTS_SHOWN_MAX
+  const lines = faults.slice(-FAULTS_SHOWN_MAX).map((fault) => describeFault(fault))
+  return hidden > 0 ? [`after ${counted(hidden, 'earlier fault')}:`, ...lines] : lines
+}
+
+/** How much a failure has shrunk. */
+export function describeShrinking({ verdict, faultsBefore, runs, isMinimal }: ShrunkRun): string {
+  const after = scheduleOf(verdict)?.length ?? 0
+  const rest = isMinimal ? '' : '; fewer may be enough'
+  return `from ${counted(faultsBefore, 'fault')} to ${after} in ${counted(runs, 'run')}${rest}`
+}
+
+/** Describes a run of a scenario that failed or did not repeat. */
+export function storyOf(ended: Ended<ScenarioVerdict>): string[] {
+  const { verdict, twin, shrunk, difference } = ended
+  if (endingOf(ended) === 'failed') {
+    const smallest = shrunk?.verdict ?? verdict
+    const [summary] = smallest.failure?.text.slice(0, TEXT_LENGTH_MAX).split('\n') ?? []
+    return [
+      `${WORDS.failed}  seed ${verdict.seed}: ${summary}`,
+      ...indent(failureLines(smallest)),
+      ...startLines(smallest),
+      ...(shrunk !== undefined && shrunk.faultsBefore > 0
+        ? [`  shrunk  ${describeShrinking(shrunk)}`]
+        : []),
+    ]
+  }
+  const failed = [verdict, twin].find((one) => one?.failure !== undefined)
+  return [
+    `${WORDS.nondeterministic}  seed ${verdict.seed}: two runs of the same seed differ`,
+    ...indent(difference?.where === undefined ? [] : [difference.where]),
+    ...indent(difference === undefined ? [] : causeLines(difference, verdict)),
+    ...indent(failed === undefined ? [] : ['a run also failed:', ...indent(failureLines(failed))]),
+  ]
+}
+
+/** When a run began, by the clocks of its machines. */
+export function startLines({ plan: { time } }: ScenarioVerdict): string[] {
+  return time === undefined ? [] : [`  began   ${describeTime(time)}`]
+}
+
+/** The first line of a summary. */
+export function describeCounts(totals: Totals, isInterrupted: boolean): string {
+  const { ran, of, passed } = totals
+  const counts = [`${figure(passed)} passed`]
+  for (const ending of ['failed', 'nondeterministic', 'died'] as const) {
+    const { length } = totals.seedsOf(ending)
+    if (length > 0) counts.push(`${figure(length)} ${WORDS[ending].toLowerCase()}`)
+  }
+  const word = WORDS[isInterrupted ? 'interrupted' : totals.ending]
+  const missed = totals.missed.length > 0 ? ', but a situation was never reached' : ''
+  return `${word}  ${figure(ran)} of ${figure(of)} seeds ran: ${counts.join(', ')}${missed}`
+}
+
+/** The results of the checks of a scenario, and its warnings. */
+export function checkLines(totals: Totals): string[] {
+  const failed = [...totals.checks].filter(([, seeds]) => seeds.length > 0)
+  return indent([
+    ...(totals.of === 1 ? [] : failed).map(
+      ([name, seeds]) =>
+        `"${name}" failed with ${counted(seeds.length, 'seed')}: ${listSeeds(seeds)}`,
+    ),
+    ...(totals.passed === 0 ? [] : [...totals.sometimes.keys()]).map((name) =>
+      describeSometimes(totals, name),
+    ),
+    ...[...totals.warnings].map((warning) => `warning: ${warning}`),
+    ...(totals.hint === undefined ? [] : [`hint: ${totals.hint}`]),
+  ])
+}
+
+/** How often a `sometimes` check was true. */
+export function describeSometimes(totals: Totals, name: string): string {
+  const count = totals.sometimes.get(name) ?? 0
+  const runs = counted(totals.ran, 'run')
+  if (count > 0) return `"${name}" was true in ${figure(count)} of ${runs}`
+  return totals.missed.includes(name)
+    ? `"${name}" was never true in ${runs}: run more seeds, or add the faults that lead there. For a time of day, set time.start`
+    : `"${name}" was not true in ${runs}; that is a failure only after many seeds, if all of them pass`
+}
+
+/** The end of a run, for end() of the page. */
+export function pageResultOf(outcome: Outcome) {
+  const ending = endingOf(outcome)
+  if (outcome.type !== 'ended') return { verdict: ending }
+  const { verdict } = outcome
+  const faults = playedOf(verdict).map((fault) => ({ at: fault.at, text: describeFault(fault) }))
+  if (!isOfScenario(verdict)) return { ...verdict, verdict: ending, faults }
+  const { virtualSeconds, failure } = verdict
+  const check = failure && { name: failure.check, at: failure.at, seen: failure.text }
+  return { verdict: ending, virtualSeconds, faults, ...(check && { check }) }
+}
+
+/** Indents each line of some texts. */
+export function indent(texts: readonly string[]): string[] {
+  return texts.flatMap((text) => text.split('\n').map((line) => `  ${line}`))
+}
+
+/** The faults that had begun when the run ended. */
+function playedOf(verdict: AnyVerdict): Schedule {
+  return (isOfScenario(verdict) ? verdict.played : verdict.schedule) ?? []
+}
+
+function causeLines({ cause }: Difference, verdict: ScenarioVerdict): readonly string[] {
+  const { realRandomness = [], warnings, hasFiles } = verdict
+  const lines = (hasFiles ? CAUSES_WITH_FILES : CAUSES)[cause]
+  if (cause === 'modules' || realRandomness.length === 0) return lines
+  return [
+    'The seed does not decide the random numbers of these calls:',
+    ...indent(realRandomness),
+    'Use Ed25519 or X25519 keys from generateKeyPairSync(), a fixed key, or a stand-in in the scenario.',
+    ...(warnings.some(isAboutRealIo) ? lines : []),
+  ]
+}
+
+function failureLines(verdict: ScenarioVerdict): string[] {
+  const { at = 0, text = '', stack = '', ...more } = verdict.failure ?? {}
+  const { problems = [], deaths = [], requests = [], printed }: Partial<ScenarioFailure> = more
+  const frames = stack.split('\n').flatMap((line) => (line.trim() === '' ? [] : line.trim()))
+  return [
+    ...faultLines(verdict),
+    `at ${describeInstant(at)} ${text.slice(0, TEXT_LENGTH_MAX)}`,
+    ...indent(frames),
+    ...(printed === undefined ? [] : printedLines(printed)),
+    ...requests.flatMap(requestLines),
+    ...deaths.slice(-DEATHS_SHOWN_MAX).flatMap(deathLines),
+    ...problemLines(problems),
+  ]
+}
+
+function requestLines({ at, name, text, how, sites, isAwaited }: HitRequest): string[] {
+  const [site, ...callers] = sites
+  const fate = `${isAwaited ? '' : 'was not awaited, and '}${FATES[how]}`
+  return [
+    `at ${describeInstant(at)} ${name} sent ${text}:`,
+    `  fetch()${site === undefined ? '' : ` at ${site}`} ${fate}`,
+    ...callers.map((caller) => `    called at ${caller}`),
+  ]
+}
+
+function printedLines({ at, name, text }: ScenarioOutput): string[] {
+  const [first = ''] = text.trimStart().split('\n')
+  const sites = ownSites({ stack: text }).slice(0, 1)
+  return [
+    `at ${describeInstant(at)} ${name} printed ${first.slice(0, TEXT_LENGTH_MAX)}`,
+    ...sites.map((site) => `  at ${site}`),
+  ]
+}
+
+function deathLines({ at, name, by, files, unfinished }: ProgramCrash): string[] {
+  const work = unfinished.map(
+    ({ text, site, isAwaited }) =>
+      `${text} at ${site} ${isAwaited ? '' : 'was not awaited, and '}had not finished`,
+  )
+  const lost = files.map(({ path, text }) => `${path} ${text}`)
+  return [
+    `when ${name} ${by === 'power' ? 'lost power' : 'was killed'} at ${describeInstant(at)}:`,
+    ...indent(firstLines([...new Set(work)], LOSSES_SHOWN_MAX, 'more call')),
+    ...indent(firstLines(lost, LOSSES_SHOWN_MAX, 'more file')),
+  ]
+}
+
+function problemLines(problems: readonly ProgramProblem[]): string[] {
+  const lines = problems.map(({ name, code, text }) => `${name} had the problem ${code}: ${text}`)
+  return firstLines(lines, PROBLEMS_SHOWN_MAX, 'more problem')
+}
+
+/** The first lines of a list, and a count of the others. */
+function firstLines(lines: string[], countMax: number, noun: string): string[] {
+  const hidden = lines.length - countMax
+  return hidden > 0 ? [...lines.slice(0, countMax), `and ${counted(hidden, noun)}`] : lines
+}

@@ -1,0 +1,47 @@
+// Lets a library wait for the answers of all members of a group, and name the members that have not answered.
+
+import type { Synced } from '../../protocol/peers/member-sync.ts'
+import type { Peer } from '../../protocol/peers/peer-record.ts'
+import { TimeoutError, UsageError } from '../errors.ts'
+import type { Lyre } from '../node/lyre.ts'
+
+const NAMES_MAX = 5
+
+/**
+ * Like `lyre.synced()`, but an abort or a stop is not an error.
+ * @returns undefined if the signal is aborted, or if the node does not run.
+ */
+export async function awaitAnswers(
+  lyre: Lyre,
+  group: string | undefined,
+  signal: AbortSignal,
+): Promise<Synced | undefined> {
+  try {
+    const synced = await lyre.synced({ group, signal })
+    return signal.aborted ? undefined : synced
+  } catch (error) {
+    const hasEnded = signal.aborted || error instanceof TimeoutError || error instanceof UsageError
+    if (!hasEnded) throw error
+    return undefined
+  }
+}
+
+/**
+ * Why a result may be incomplete, as in `door-1 has not answered`. Undefined if it is complete.
+ * @param hasAnswered whether a missing node has answered after the wait.
+ */
+export function doubtOf(
+  { isComplete, missing }: Synced,
+  hasAnswered: (peer: Peer) => boolean = () => false,
+): string | undefined {
+  if (!isComplete && missing.length === 0) return 'the search for nodes has not ended'
+  return describeSilent(missing.filter((peer) => !hasAnswered(peer)))
+}
+
+function describeSilent(peers: readonly Peer[]): string | undefined {
+  if (peers.length === 0) return undefined
+  const names = peers.map(({ name }) => name).sort()
+  const more = names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : ''
+  const verb = names.length === 1 ? 'has' : 'have'
+  return `${names.slice(0, NAMES_MAX).join(', ')}${more} ${verb} not answered`
+}

@@ -1,0 +1,123 @@
+// Runs a puller on the links and the clock, and passes what it has fetched to a reader or a keeper.
+// Spec: feeds.md.
+
+import type { Answer, Have } from '../../../protocol/feeds/feeds.ts'
+import {
+  Puller,
+  type PullerOptions,
+  type ReceivedDelivery,
+} from '../../../protocol/feeds/fetch-scheduler.ts'
+import { stillCounts } from '../../../protocol/feeds/message-authorization.ts'
+import { type Actor, ResettableTimer } from '../kit.ts'
+import type { FeedContext } from './context.ts'
+import type { Member } from './peer-links.ts'
+
+const IDS = 2 ** 40
+
+/** Drives a `Puller`. It uses uptime() as its clock, because entries also age while the machine sleeps. */
+export class Pulling {
+  readonly puller: Puller
+  /** Called before the puller gets a HAVE. */
+  onHave: (have: Have, member: Member) => void = () => {}
+  readonly #context: FeedContext
+  readonly #timer: ResettableTimer
+  /** The writers for which there is the problem `feed-waiting`. */
+  readonly #awaited = new Set<string>()
+  /** By the batches of an answer, the peer that has sent it. That may have left by now. */
+  readonly #senders = new WeakMap<object, Actor>()
+  #wake: (() => void) | undefined
+  #hasEnded = false
+
+  constructor(context: FeedContext, options: Omit<PullerOptions, 'uuid'>) {
+    const { uuid } = context.links.self
+    this.#context = context
+    this.puller = new Puller({ ...options, uuid }, Math.floor(context.random() * IDS))
+    this.#timer = new ResettableTimer(context.clock, () => this.proceed(), 'uptime')
+  }
+
+  get hasEnded(): boolean {
+    return this.#hasEnded
+  }
+
+  handleMessage(member: Member, message: Have | Answer): void {
+    const { uuid, name } = member
+    const now = this.#context.clock.uptime()
+    if (message.type === 'have' && !this.#hasEnded) this.onHave(message, member)
+    if (message.type === 'batch') {
+      const { authority, scope } = this.#context
+      const sender = authority.rights.hasDevices ? scope.lyre.peer(uuid) : undefined
+      if (sender !== undefined) this.#senders.set(message.batches, sender)
+      this.puller.handleAnswer(uuid, message, now)
+    } else if (!this.puller.handleHave(uuid, message, now)) {
+      this.#context.reports.refuse(name, 'it has more logs than a node remembers')
+    }
+    this.proceed(now)
+  }
+
+  /** Whether the list of devices still allows what was fetched (feeds.md 9.7). */
+  counts({ batches, remote }: ReceivedDelivery): boolean {
+    const sender = this.#senders.get(batches)
+    return sender === undefined || stillCounts(this.#context.authority.senderOf(sender), remote.log)
+  }
+
+  /** Call this after each input of the puller. */
+  proceed(now = this.#context.clock.uptime()): void {
+    if (this.#hasEnded) return
+    const { scope, links, reports } = this.#context
+    for (const effect of this.puller.pollEffects(now)) {
+      if (effect.type === 'send') links.send(effect.peer, effect.want)
+      else {
+        const text = `the feed ${reports.feed} waits for ${effect.count} entries of ${effect.writer} that no present node has: start ${effect.writer} or a keeper`
+        scope.raise('feed-waiting', text, { subject: reports.feed, topic: effect.writer })
+        this.#awaited.add(effect.writer)
+      }
+    }
+    if (this.#awaited.size > 0) this.#settle(this.puller.missingWriters)
+    this.#timer.set(this.puller.pollTimeout())
+    this.#wake?.()
+  }
+
+  /** Passes one delivery after the other, until end(). @param consume returns false if it wants the entries again. */
+  async run(consume: (delivery: ReceivedDelivery) => Promise<boolean>): Promise<void> {
+    while (!this.#hasEnded) {
+      const delivery = this.puller.take()
+      if (delivery === undefined) await this.#woken()
+      else {
+        this.puller.finish(delivery, this.counts(delivery) && (await consume(delivery)))
+        this.proceed()
+      }
+    }
+  }
+
+  /** Waits for this time, or until end(). */
+  async pause(ms: number): Promise<void> {
+    let isOver = false
+    const cancel = this.#context.clock.schedule(ms, () => {
+      isOver = true
+      this.#wake?.()
+    })
+    while (!isOver && !this.#hasEnded) await this.#woken()
+    cancel()
+  }
+
+  end(): void {
+    this.#hasEnded = true
+    this.#timer.clear()
+    this.#settle([])
+    this.#wake?.()
+  }
+
+  #settle(missingWriters: readonly string[]): void {
+    for (const writer of this.#awaited) {
+      if (missingWriters.includes(writer)) continue
+      this.#awaited.delete(writer)
+      this.#context.scope.settle('feed-waiting', writer)
+    }
+  }
+
+  #woken(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#wake = resolve
+    })
+  }
+}

@@ -1,0 +1,176 @@
+// Serves the logs of a store to pullers: it announces them, and answers each WANT.
+// Spec: feeds.md.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { NEVER } from '../../../protocol/base/time.ts'
+import { Announcer, type AnnouncerOptions } from '../../../protocol/feeds/announcer.ts'
+import { epochRangeOf } from '../../../protocol/feeds/batch.ts'
+import { CREDIT_BYTES, type Done, type Want, withinCredit } from '../../../protocol/feeds/feeds.ts'
+import { tipOf } from '../../../protocol/feeds/history-comparison.ts'
+import {
+  FetchProgress,
+  type PendingWant,
+  PendingWants,
+} from '../../../protocol/feeds/pending-fetches.ts'
+import type { ResettableTimer } from '../kit.ts'
+import type { FeedContext } from './context.ts'
+import type { Member } from './peer-links.ts'
+import type { Excerpt } from './store/types.ts'
+
+/** The serving side of a feed. */
+export class FeedHolder {
+  readonly progress = new FetchProgress()
+  readonly #context: FeedContext
+  readonly #wants: PendingWants
+  readonly #announcer: Announcer
+  readonly #timer: ResettableTimer
+  /** Peers for which the store is being read. One answer at a time bounds the memory. */
+  readonly #serving = new Set<Uuid>()
+  /** The last WANT for each own log from keepers without the right `keep`. It counts as progress once they get the right. */
+  readonly #uncounted = new Map<Uuid, Map<string, Want>>()
+
+  /** @param declared called when the wait for absent keepers has ended. */
+  constructor(context: FeedContext, declared: () => void, roleOf: AnnouncerOptions['roleOf']) {
+    const { scope, clock, store, links, peerStates, settings } = context
+    this.#context = context
+    this.#wants = new PendingWants((id) => this.#tipOf(id))
+    this.#announcer = new Announcer({
+      logs: () => peerStates.losses.describe(store.logs(), clock.now()),
+      own: () => peerStates.own,
+      relayed: () => (settings.keeper ? peerStates.others : []),
+      roleOf,
+      isFree: (peer) => links.isFree(peer),
+      send: (peer, message) => links.send(peer, message),
+    })
+    this.#timer = scope.timer(() => {
+      const { losses } = peerStates
+      if (clock.now() >= losses.pollTimeout()) {
+        losses.describe(store.logs(), clock.now())
+        this.#announcer.announceLogs()
+        declared()
+      }
+      this.#pace()
+    })
+  }
+
+  /** Whether all connected readers and keepers have fetched this node's own entries. */
+  get isServed(): boolean {
+    const { store, links } = this.#context
+    const own = store.logs().filter(({ isOwn, ranges }) => isOwn && ranges.length > 0)
+    const has = (uuid: Uuid, isKeeper: boolean) =>
+      own.every(({ id, epochRanges }) =>
+        this.progress.hasPeerReached(uuid, isKeeper, id, tipOf(epochRanges)),
+      )
+    return links.members.every(
+      ({ uuid, isReader, isKeeper }) =>
+        (!isReader || has(uuid, false)) && (!isKeeper || has(uuid, true)),
+    )
+  }
+
+  handleHello({ uuid, isReader, isKeeper }: Member): void {
+    const isSelf = uuid === this.#context.links.self.uuid
+    this.#announcer.handleHello(uuid, isReader || (isKeeper && !isSelf))
+    // A peer repeats its HELLO after a change of the list of devices (feeds.md 9.7).
+    if (this.#context.authority.rights.hasDevices) this.#announcer.repeatAcks(uuid)
+    if (!isReader && !isKeeper) this.#wants.handleExit(uuid)
+    this.announce([uuid])
+    // A keeper that has entered may end the wait for damaged entries.
+    if (isKeeper && this.#context.peerStates.losses.pollTimeout() !== NEVER) this.announce()
+  }
+
+  handleWant({ uuid, name }: Member, want: Want): void {
+    const { store, links, clock } = this.#context
+    const log = store.logs().find(({ id }) => id === want.log)
+    if (log?.isOwn && uuid !== links.self.uuid && want.from <= tipOf(log.epochRanges) + 1) {
+      this.#count(uuid, name, want)
+    }
+    this.#wants.handleWant(uuid, want, clock.uptime())
+    void this.#serve(uuid)
+  }
+
+  /** The list of devices has changed. */
+  handleList(): void {
+    for (const { uuid, name } of this.#context.links.members) {
+      const wants = this.#uncounted.get(uuid)
+      this.#uncounted.delete(uuid)
+      for (const want of wants?.values() ?? []) this.#count(uuid, name, want)
+    }
+    this.announce()
+  }
+
+  handleDone({ uuid }: Member, done: Done): void {
+    this.#announcer.handleDone(uuid, done)
+  }
+
+  handleExit(peer: Uuid): void {
+    this.#uncounted.delete(peer)
+    this.#wants.handleExit(peer)
+    this.#announcer.handleExit(peer)
+  }
+
+  /** The logs have changed. */
+  handleChange(): void {
+    this.#announcer.announceLogs()
+    this.#pace()
+    for (const peer of this.#wants.peers) void this.#serve(peer)
+  }
+
+  /** Sends pending announcements to these peers, or to all. @param isLast whether the feed is about to close. */
+  announce(peers?: readonly Uuid[], isLast = false): void {
+    this.#announcer.announceLogs(peers)
+    this.#announcer.sendAcks(peers, isLast)
+    this.#pace()
+    for (const peer of peers ?? []) void this.#serve(peer)
+  }
+
+  #count(uuid: Uuid, name: string, want: Want): void {
+    if (!want.isKeeper || this.#context.authority.isKeeper(uuid)) {
+      this.progress.handleWant(uuid, name, want)
+    } else this.#uncounted.set(uuid, (this.#uncounted.get(uuid) ?? new Map()).set(want.log, want))
+  }
+
+  #pace(): void {
+    if (this.#context.scope.isClosed) return
+    const { clock, peerStates } = this.#context
+    this.#announcer.handleTimeout(clock.now())
+    this.#timer.set(Math.min(this.#announcer.pollTimeout(), peerStates.losses.pollTimeout()))
+  }
+
+  async #serve(peer: Uuid): Promise<void> {
+    if (this.#serving.has(peer)) return
+    const { scope, links, clock } = this.#context
+    this.#serving.add(peer)
+    while (!scope.isClosed && links.isFree(peer)) {
+      const want = this.#wants.take(peer)
+      if (want === undefined) break
+      const { epochRange, batches } = await this.#read(want)
+      if (scope.isClosed) break
+      const last = batches.at(-1)
+      const isAtTip = last !== undefined && epochRangeOf(last).last === this.#tipOf(want.log)
+      if (!isAtTip) this.#announcer.announceLog(peer, want.log)
+      const heldMs = Math.floor(clock.uptime() - want.arrivedAt)
+      links.send(peer, { type: 'batch', id: want.id, heldMs, epochRange, batches })
+    }
+    this.#serving.delete(peer)
+  }
+
+  /** If the disk fails, the answer is empty, and the puller asks another holder. */
+  async #read({ log, from, credit }: PendingWant): Promise<Excerpt> {
+    const { scope, store, reports } = this.#context
+    try {
+      if (credit === 0) return { epochRange: await store.epochRangeAt(log, from), batches: [] }
+      const { batches } = await store.read(log, from, Math.min(credit, CREDIT_BYTES))
+      return { epochRange: undefined, batches: withinCredit(batches, credit) }
+    } catch (error) {
+      const text = `the feed ${reports.feed} cannot read its entries: ${(error as Error).message}`
+      if (!scope.isClosed)
+        scope.warn('feed-damaged', text, { subject: this.#context.reports.feed, topic: 'read' })
+      return { epochRange: undefined, batches: [] }
+    }
+  }
+
+  #tipOf(id: string): number | undefined {
+    const log = this.#context.store.logs().find((each) => each.id === id)
+    return log && tipOf(log.epochRanges)
+  }
+}

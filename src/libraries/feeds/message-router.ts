@@ -1,0 +1,165 @@
+// Passes the messages of peers, and the changes of the store, to the parts of a feed.
+// Spec: feeds.md.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { NO_ORIGIN } from '../../../protocol/feeds/expected-readers.ts'
+import type { FeedMessage, HeldLog } from '../../../protocol/feeds/feeds.ts'
+import { mayOffer, stillCounts } from '../../../protocol/feeds/message-authorization.ts'
+import type { FeedContext } from './context.ts'
+import type { Pulling } from './fetch-driver.ts'
+import { Keeper } from './keeper.ts'
+import { FeedHolder } from './log-server.ts'
+import { Links, type Member } from './peer-links.ts'
+import { PeerStates, type SavedPeerStates } from './peer-states.ts'
+import { StatusValue } from './status.ts'
+
+/** A reported refusal clears after a minute, so the node rechecks its own rights at this interval. */
+const RIGHTS_MS = 30_000
+
+/** The network side of a feed. */
+export class Exchange {
+  readonly context: FeedContext
+  readonly holder: FeedHolder
+  readonly #keeper: Keeper | undefined
+  readonly #status: StatusValue
+  readonly #changed: () => void
+  #reader: Pulling | undefined
+
+  /** @param changed called when something has happened for which a promise may wait. */
+  constructor(
+    base: Pick<FeedContext, 'scope' | 'settings' | 'reports' | 'authority' | 'store'>,
+    saved: SavedPeerStates,
+    changed: () => void,
+  ) {
+    const { scope } = base
+    const { lyre } = scope
+    const { clock } = lyre
+    const peerStates = new PeerStates(base, saved)
+    const links = new Links(base, base.settings.memory, {
+      message: (member, message) => this.#handleMessage(member, message),
+      exit: (uuid) => this.#handleExit(uuid),
+      free: (uuid) => this.holder.announce([uuid]),
+    })
+    this.context = { ...base, clock, random: () => lyre.random(), peerStates, links }
+    this.#changed = changed
+    this.holder = new FeedHolder(this.context, changed, (peer, origin) => {
+      const [pulling] = this.#pullings
+      if (peer === lyre.uuid || pulling === undefined) return undefined
+      // Any peer may become a writer, so all get the acknowledgement by which a reader announces itself.
+      return origin === NO_ORIGIN ? 'writer' : pulling.puller.roleOf(peer, origin)
+    })
+    this.#keeper = base.settings.keeper ? new Keeper(this.context) : undefined
+    this.#status = new StatusValue(this.context)
+    this.#status.publish()
+    scope.own(() => {
+      for (const pulling of this.#pullings) pulling.end()
+    })
+    const { rights } = base.authority
+    if (!rights.hasDevices) return
+    scope.own(rights.watch(() => this.#handleList()))
+    const timer = scope.timer(() => check())
+    const check = (): void => {
+      this.#checkOwnRights()
+      timer.within(RIGHTS_MS)
+    }
+    check()
+  }
+
+  /** A reader begins, or ends. */
+  setReader(reader: Pulling | undefined): void {
+    if (this.context.scope.isClosed) return
+    if (reader === undefined) this.holder.announce(undefined, true)
+    this.#reader = reader
+    this.context.links.setRoles({ isReader: reader !== undefined })
+    if (reader !== undefined) this.holder.announce()
+    this.#status.publish()
+    this.#changed()
+  }
+
+  /** The logs have changed. */
+  handleChange(): void {
+    if (this.context.scope.isClosed) return
+    this.#keeper?.handleChange()
+    this.holder.handleChange()
+    this.#status.publishSoon()
+  }
+
+  /** New acknowledgements were stored. */
+  handleAcks(): void {
+    if (this.context.scope.isClosed) return
+    this.holder.announce()
+    this.#status.publishSoon()
+    this.#changed()
+  }
+
+  get #pullings(): Pulling[] {
+    return [this.#keeper?.pulling, this.#reader].filter((pulling) => pulling !== undefined)
+  }
+
+  /** Reports the rights that this node lacks, for which peers would refuse its logs. */
+  #checkOwnRights(): void {
+    const { scope, settings, authority, store } = this.context
+    if (settings.keeper) authority.tries(scope.lyre, 'keep')
+    const self = authority.senderOf(scope.lyre)
+    for (const log of store.logs()) mayOffer(self, log)
+  }
+
+  /** The list of devices has changed (feeds.md 9.7). */
+  #handleList(): void {
+    const { scope, clock, authority, links, peerStates } = this.context
+    authority.handleChange()
+    this.#checkOwnRights()
+    for (const member of links.members) {
+      const sender = authority.senderOf(scope.lyre.peer(member.uuid) ?? {})
+      const counts = (log: HeldLog): boolean => stillCounts(sender, log)
+      for (const { puller } of this.#pullings) puller.retain(member.uuid, counts, clock.uptime())
+      peerStates.handleHello(member)
+    }
+    for (const pulling of this.#pullings) pulling.proceed()
+    if (peerStates.retireRevoked()) this.handleAcks()
+    this.holder.handleList()
+    links.greetAgain()
+    this.#changed()
+  }
+
+  #handleMessage(member: Member, message: FeedMessage): void {
+    const { peerStates, links } = this.context
+    const isSelf = member.uuid === links.self.uuid
+    switch (message.type) {
+      case 'hello':
+        if (!isSelf) peerStates.handleHello(member)
+        this.holder.handleHello(member)
+        this.#status.publishSoon()
+        this.#changed()
+        break
+      case 'want':
+        this.holder.handleWant(member, message)
+        this.#changed()
+        break
+      case 'done':
+        this.holder.handleDone(member, message)
+        if (peerStates.handleDone(message)) this.handleAcks()
+        else if (message.audience !== undefined) this.holder.announce()
+        break
+      default:
+        this.#reader?.handleMessage(member, message)
+        if (!isSelf) this.#keeper?.pulling.handleMessage(member, message)
+        if (message.type === 'batch' || isSelf) break
+        this.holder.announce(
+          this.#keeper && peerStates.handleHave(message) ? undefined : [member.uuid],
+        )
+    }
+  }
+
+  #handleExit(uuid: Uuid): void {
+    this.context.peerStates.losses.handleExit(uuid)
+    this.holder.handleExit(uuid)
+    for (const pulling of this.#pullings) {
+      pulling.puller.handleExit(uuid, this.context.clock.uptime())
+      pulling.proceed()
+    }
+    this.holder.announce([])
+    this.#status.publishSoon()
+    this.#changed()
+  }
+}

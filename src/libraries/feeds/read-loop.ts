@@ -1,0 +1,361 @@
+// One call of read(): passes entries to the handler, and notes in the position what is finished.
+// Spec: feeds.md.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import { groupOfChannel } from '../../../protocol/channels/channels.ts'
+import { type Batch, type Entry, isOlder } from '../../../protocol/feeds/batch.ts'
+import { type Delivery, runsOf } from '../../../protocol/feeds/delivery-buffer.ts'
+import type { EpochRange } from '../../../protocol/feeds/epoch-ranges.ts'
+import { FEED_PREFIX } from '../../../protocol/feeds/feeds.ts'
+import type { ReceivedDelivery } from '../../../protocol/feeds/fetch-scheduler.ts'
+import { RANGES_MAX } from '../../../protocol/feeds/field-codecs.ts'
+import type { Gap } from '../../../protocol/feeds/gaps.ts'
+import {
+  type BranchPosition,
+  finishedIn,
+  handledIn,
+  upTo,
+} from '../../../protocol/feeds/history-comparison.ts'
+import { countOf, intersect, type Range, rangeAt, unite } from '../../../protocol/feeds/ranges.ts'
+import type { Position } from '../../../protocol/feeds/read-position.ts'
+import { Bookmark } from '../../../protocol/feeds/reader-bookmark.ts'
+import type { RemoteLog } from '../../../protocol/feeds/remote-log.ts'
+import type { Synced } from '../../../protocol/peers/member-sync.ts'
+import { awaitAnswers, doubtOf, ResettableTimer, UsageError } from '../kit.ts'
+import { bulkOf } from './bulk-handler.ts'
+import type { CallStore, FeedContext, HandlerCalls } from './context.ts'
+import { Pulling } from './fetch-driver.ts'
+import { formatId, type ReadSettings, valueOfEntry } from './options.ts'
+import type { PositionFile } from './position-file.ts'
+import { Seeking } from './start-position.ts'
+import type { FeedEntry, FeedGap } from './types.ts'
+
+/** Yield to the event loop this often, or a blocking handler would starve heartbeats, signals and saving for a whole backlog. */
+const YIELD_MS = 20
+/** How long holders have to find the entry `from` on their disks, once all nodes have answered. */
+const SEEK_MS = 10_000
+/** How often an idle reader checks whether entries are still on their way. */
+const BUSY_MS = 100
+const TRANSIENT_MAX = 1_024
+
+/** The callbacks of one read(). An error that they throw ends it. */
+export interface ReadingHandlers {
+  readonly entry: (entry: FeedEntry) => unknown
+  readonly gap: (gap: FeedGap) => void
+  readonly calls: HandlerCalls
+}
+
+/** The reader of a feed, until it ends. */
+export class Reading {
+  readonly pulling: Pulling
+  readonly #context: FeedContext
+  /** Undefined for a peek. */
+  readonly #file: PositionFile | undefined
+  readonly #bookmark: Bookmark
+  readonly #position: Position
+  readonly #seeking: Seeking
+  readonly #handlers: ReadingHandlers
+  readonly #calls: CallStore
+  readonly #idleMs: number
+  /** Entries that were due, but expired or unreadable. They count as fetched. */
+  readonly #useless = new WeakMap<RemoteLog, readonly Range[]>()
+  /** The origins whose writers have no disk. */
+  readonly #transient = new RecentMap<string, true>(TRANSIENT_MAX)
+  /** The nodes that have not answered the search, and have not described their logs later. */
+  #unheard = new Set<Uuid>()
+  /** Undefined until the search for holders has ended. */
+  #synced: Synced | undefined
+  #yieldAt = 0
+  #handledAt: number
+  /** A token for the handler call in progress. */
+  #running: object | undefined
+
+  constructor(
+    context: FeedContext,
+    file: PositionFile,
+    handlers: ReadingHandlers,
+    { from, peek, orderWaitMs, idleMs = Number.POSITIVE_INFINITY }: ReadSettings,
+  ) {
+    const { clock, links, authority } = context
+    this.#context = context
+    this.#file = peek ? undefined : file
+    this.#file?.use()
+    const bookmark = peek ? new Bookmark(file.bookmark.saved) : file.bookmark
+    const position = bookmark.use(links.self.key)
+    this.#bookmark = bookmark
+    this.#position = position
+    this.#handlers = handlers
+    this.#calls = handlers.calls()
+    this.#idleMs = idleMs
+    this.#handledAt = clock.now()
+    this.#seeking = new Seeking({ bookmark, position, clock }, from, () => this.#file?.saveAll())
+    this.pulling = new Pulling(context, {
+      isKeeper: false,
+      orderWaitMs,
+      sought: this.#seeking.sought,
+      startAt: this.#seeking.startAt,
+      branchPositionsOf: (origin) => position.branchPositionsOf(origin),
+      heldOf: (remote) => (peek ? [] : this.#heldOf(remote)),
+      anchor: (origin, tip, finished) => position.anchor(origin, tip, finished),
+    })
+    position.watcher = {
+      isPresent: (origin) => this.pulling.puller.isPresent(origin),
+      authorOf: authority.rights.hasDevices ? (origin) => authority.authorOf(origin) : undefined,
+      onDrop: () => this.#file && context.reports.handleDroppedWriter(),
+    }
+    this.pulling.onHave = (have, { uuid, isTransient }) => {
+      this.#unheard.delete(uuid)
+      this.#seeking.handleHave(have)
+      for (const { origin, isOwn } of have.logs) {
+        if (isTransient && isOwn) this.#transient.set(origin, true)
+      }
+    }
+  }
+
+  /** Whether the handler has an entry that it has not finished. */
+  get isHandling(): boolean {
+    return this.#running !== undefined
+  }
+
+  /** Whether the caller runs in the async context of the current handler call. */
+  get isCalling(): boolean {
+    return this.isHandling && this.#calls.getStore() === this.#running
+  }
+
+  /** Resolves after `pulling.end()`, when the handler has finished. @throws what a handler throws; UsageError if `from` is not found. */
+  async run(): Promise<void> {
+    const { scope, clock, reports } = this.#context
+    let unfound: Seeking['sought']
+    const seekTimer = new ResettableTimer(clock, () => {
+      unfound = this.#seeking.sought
+      if (unfound !== undefined) this.pulling.end()
+    })
+    const idleTimer: ResettableTimer = new ResettableTimer(clock, () => this.#checkIdle(idleTimer))
+    const searching = new AbortController()
+    if (this.#seeking.sought !== undefined || Number.isFinite(this.#idleMs)) {
+      const group = groupOfChannel(FEED_PREFIX + reports.feed)
+      void awaitAnswers(scope.lyre, group, searching.signal).then((synced) => {
+        if (synced === undefined) return
+        this.#synced = synced
+        this.#unheard = new Set(synced.missing.map(({ uuid }) => uuid))
+        if (this.#seeking.sought !== undefined) seekTimer.within(SEEK_MS)
+        idleTimer.set(this.#handledAt + this.#idleMs)
+      })
+    }
+    try {
+      await this.pulling.run(async (delivery) => {
+        let isDone = true
+        if (delivery.gap === undefined) isDone = await reports.reads.watch(this.#read(delivery))
+        else await this.#miss(delivery, delivery.gap)
+        this.#calls.disable()
+        return isDone
+      })
+    } finally {
+      this.#running = undefined
+      this.#calls.disable()
+      searching.abort()
+      for (const timer of [seekTimer, idleTimer]) timer.close()
+    }
+    if (unfound === undefined) return
+    const doubt = this.#doubt
+    throw new UsageError(
+      `no present node knows the entry ${formatId({ ...unfound, to: undefined })} of the feed ${reports.feed}${doubt ? `, and ${doubt}` : ''}: check the id, or start its writer or a keeper`,
+    )
+  }
+
+  get #doubt(): string | undefined {
+    return this.#synced && doubtOf(this.#synced, ({ uuid }) => !this.#unheard.has(uuid))
+  }
+
+  #heldOf(remote: RemoteLog): Range[] {
+    const handled = handledIn(
+      this.#position.branchPositionsOf(remote.log.origin),
+      remote.epochRanges,
+    )
+    return unite([...handled, ...(this.#useless.get(remote) ?? [])])
+  }
+
+  #handleUseless(remote: RemoteLog, number: number): void {
+    const all = unite([...(this.#useless.get(remote) ?? []), { first: number, last: number }])
+    this.#useless.set(remote, all.slice(-RANGES_MAX))
+  }
+
+  #checkIdle(timer: ResettableTimer): void {
+    const { clock } = this.#context
+    const { pulling } = this
+    const idleAt = this.#handledAt + this.#idleMs
+    // The puller may have a timer that is due at the same instant.
+    pulling.proceed()
+    if (clock.now() < idleAt) timer.set(idleAt)
+    else if (pulling.puller.isBusy(clock.uptime())) timer.within(BUSY_MS)
+    else {
+      const doubt = this.#doubt
+      if (doubt !== undefined) this.#context.reports.handleUnanswered(doubt)
+      pulling.puller.warnNow(clock.uptime())
+      pulling.proceed()
+      pulling.end()
+    }
+  }
+
+  async #miss({ remote }: Delivery, gap: Gap): Promise<void> {
+    const { origin, writer } = remote.log
+    const { cause } = gap
+    const former = finishedIn(this.#bookmark.formerBranchPositionsOf(origin), remote.epochRanges)
+    const seenCount = countOf(intersect(intersect([gap], remote.unread), former))
+    // It is unknown which of those entries were addressed to the current name, so together they count as one loss.
+    const count = gap.count - seenCount + Number(seenCount > 0 && this.#bookmark.hasSkippedOwn)
+    if (count > 0) this.#handlers.gap({ writer, count, cause })
+    await bulkOf(this.#handlers.entry)?.([])
+    const epochRange =
+      remote.epochRanges.find(({ last }) => last >= gap.last) ??
+      (remote.epochRanges.at(-1) as EpochRange)
+    const last = Math.max(epochRange.first, Math.min(epochRange.last, gap.last))
+    this.#position.open(origin, remote.epochRanges, { ...epochRange, last })(gap, true)
+    if (count > 0 && this.#file) this.#context.reports.handleGap({ writer, count, cause })
+    this.#file?.saveSoon()
+  }
+
+  /** @returns false if the list of devices no longer allows the rest of the delivery. */
+  async #read(delivery: ReceivedDelivery): Promise<boolean> {
+    const { remote, measuredAt } = delivery
+    const { clock, links, reports } = this.#context
+    const { origin } = remote.log
+    const formerBranchPositions = this.#bookmark.formerBranchPositionsOf(origin)
+    const inBulk = await this.#passInBulk(delivery, formerBranchPositions)
+    // uptime() queries the system each time, so it is called per entry only if the entry can expire.
+    const offsetMs = clock.uptime() - clock.now()
+    for (const { epochRange, epochRanges, batches } of runsOf(delivery)) {
+      const finish = this.#position.open(origin, epochRanges, epochRange)
+      if (this.#transient.has(origin)) this.#position.handleTransient(origin)
+      const [former, handled] = [
+        finishedIn(formerBranchPositions, epochRanges),
+        handledIn(formerBranchPositions, epochRanges),
+      ]
+      for (const batch of batches) {
+        // All lower numbers are older still, also those that no holder has.
+        if (isOlder(batch, delivery.arrivedAt, this.#seeking.startAt)) {
+          for (const before of upTo(batch.first - 1)) finish(before, true)
+        }
+        for (const [index, entry] of batch.entries.entries()) {
+          if (clock.now() >= this.#yieldAt) await this.#yieldToEventLoop()
+          // Entries that the handler has got in bulk are finished, also if the reading ends.
+          if (this.pulling.hasEnded && inBulk === undefined) return true
+          if (inBulk === undefined && !this.pulling.counts(delivery)) return false
+          const number = batch.first + index
+          if (rangeAt(remote.finished, number)) continue
+          const { to } = entry
+          const isDue = this.#isDue(delivery, batch, entry, number, former)
+          const now = entry.expiresMs === undefined ? clock.now() + offsetMs : clock.uptime()
+          let given = inBulk?.get(number)
+          if (isDue && inBulk === undefined) {
+            given = this.#entryOf(delivery, batch, entry, number, now - measuredAt)
+            const result = given && this.#call(given)
+            if (result !== undefined) await result
+            this.#running = undefined
+          }
+          if (given !== undefined) {
+            reports.entries.read++
+            this.#handledAt = clock.now()
+          } else if (isDue) this.#handleUseless(remote, number)
+          const isForOther = to !== undefined && to !== links.self.name
+          if (isForOther) this.#skip(to)
+          const wasHandled = to === undefined && rangeAt(handled, number) !== undefined
+          finish({ first: number, last: number }, !(given || isForOther || wasHandled))
+          if (isDue && to !== undefined && inBulk === undefined) await this.#file?.save()
+          else this.#file?.saveSoon()
+        }
+      }
+    }
+    // Save now, because saveFeed() can deduplicate against its files only until somebody moves them away.
+    if (inBulk !== undefined) await this.#file?.save([...inBulk.values()].some(({ to }) => to))
+    return true
+  }
+
+  #skip(to: string): void {
+    this.#bookmark.handleSkip(to)
+    this.#context.authority.checkSkip(to)
+  }
+
+  /** Whether an entry is for the handler, unless it has expired. @param former what the folder has finished under other names. */
+  #isDue(
+    { arrivedAt }: ReceivedDelivery,
+    batch: Batch,
+    { to }: Entry,
+    number: number,
+    former: readonly Range[],
+  ): boolean {
+    if (isOlder(batch, arrivedAt, this.#seeking.startAt)) return false
+    return to === undefined ? !rangeAt(former, number) : to === this.#context.links.self.name
+  }
+
+  /** @returns the entries that the handler has got, by number. Undefined if it takes only one at a time. */
+  async #passInBulk(
+    delivery: ReceivedDelivery,
+    formerBranchPositions: readonly BranchPosition[],
+  ): Promise<Map<number, FeedEntry> | undefined> {
+    const bulk = bulkOf(this.#handlers.entry)
+    if (bulk === undefined) return undefined
+    const agedMs = this.#context.clock.uptime() - delivery.measuredAt
+    const entries = new Map<number, FeedEntry>()
+    for (const { epochRanges, batches } of runsOf(delivery)) {
+      const former = finishedIn(formerBranchPositions, epochRanges)
+      for (const batch of batches) {
+        for (const [index, entry] of batch.entries.entries()) {
+          const number = batch.first + index
+          if (rangeAt(delivery.remote.finished, number)) continue
+          if (!this.#isDue(delivery, batch, entry, number, former)) continue
+          const given = this.#entryOf(delivery, batch, entry, number, agedMs)
+          if (given !== undefined) entries.set(number, given)
+        }
+      }
+    }
+    await bulk([...entries.values()])
+    return entries
+  }
+
+  #call(entry: FeedEntry): unknown {
+    this.#running = {}
+    return this.#calls.run(this.#running, () => this.#handlers.entry(entry))
+  }
+
+  async #yieldToEventLoop(): Promise<void> {
+    const { clock } = this.#context
+    await new Promise<void>((resolve) => clock.defer(resolve))
+    this.#yieldAt = clock.now() + YIELD_MS
+    this.#context.reports.reads.advance()
+  }
+
+  /** Undefined if the entry has expired, is unreadable or invalid, or its writer is revoked. @throws UsageError if the validator fails. */
+  #entryOf(
+    { remote }: Delivery,
+    { epoch, writtenAt, age, writer = remote.log.writer }: Batch,
+    entry: Entry,
+    number: number,
+    agedMs: number,
+  ): FeedEntry | undefined {
+    const { reports, authority } = this.#context
+    const { to, expiresMs } = entry
+    const revoked = authority.revokedAuthorOf(remote.log)
+    if (revoked !== undefined) {
+      reports.handleWithheld(revoked)
+      return undefined
+    }
+    const ageMs = age.isExact ? Math.round(age.ms + agedMs) : undefined
+    if (expiresMs !== undefined && (ageMs === undefined || ageMs > expiresMs)) {
+      reports.entries.expired++
+      return undefined
+    }
+    const value = valueOfEntry(entry)
+    if (value === undefined) {
+      reports.refuse(writer, 'an entry is not JSON')
+      return undefined
+    }
+    const id = formatId({ epoch, number, to })
+    const valid = this.#context.settings.validators?.validate(`the entry ${id}`, value) ?? { value }
+    if ('value' in valid) return { id, writer, value: valid.value, to, writtenAt, ageMs }
+    if (valid.isUndecided) throw new UsageError(valid.failure)
+    reports.handleInvalid(writer, valid.failure)
+    return undefined
+  }
+}

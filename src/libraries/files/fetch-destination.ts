@@ -1,0 +1,346 @@
+// The folder into which a version is fetched, and the order of the steps: scan, record, write, rename, delete, fsync. The classes in
+// receiving/ implement them.
+
+import type { Manifest, OfferId, SeriesId } from '../../../protocol/files/files.ts'
+import { PieceSet } from '../../../protocol/files/piece-set.ts'
+import type { PieceTable } from '../../../protocol/files/piece-table.ts'
+import type { Proof } from '../../../protocol/files/signatures.ts'
+import { leavingLinks } from '../../../protocol/files/symlink-safety.ts'
+import { forEachAtOnce, UsageError } from '../kit.ts'
+import type { FileStore } from './file-store.ts'
+import { AttributeWriter } from './receiving/attribute-writer.ts'
+import {
+  concernsEntry,
+  Failures,
+  inTheWay,
+  type RetryWhileFull,
+} from './receiving/entry-failures.ts'
+import type { FetchContext } from './receiving/fetch-context.ts'
+import { FilePlacer, type Schedule, type WantedFile } from './receiving/file-placer.ts'
+import { type Finding, FolderInspector } from './receiving/folder-inspector.ts'
+import { Folders } from './receiving/folder-writer.ts'
+import { caseCollisionsAmong, isWithin, whyUnwritable } from './receiving/name-checks.ts'
+import { removeFormer } from './receiving/stale-entry-removal.ts'
+import { TempFiles } from './receiving/temp-files.ts'
+import {
+  type EntryState,
+  fileStateOf,
+  type RecordMemory,
+  type WriteRecord,
+} from './receiving/write-record.ts'
+
+const HASH_BYTES = 32
+const FREE: Finding = { verdict: 'free' }
+
+/** Where to write an offer. */
+export interface DestinationOptions {
+  readonly folder: string
+  /** A folder with an earlier version, which is not changed. */
+  readonly like: string | undefined
+  readonly series: SeriesId
+  readonly id: OfferId
+  /** When the version was published. */
+  readonly at: number
+  /** The name of the offer. A node with a device key records it together with the proof of the version. */
+  readonly name?: string | undefined
+  readonly proof?: Proof | undefined
+  /** Whether this fetch takes over the entries that offers of that name have written in other series. */
+  readonly inherits?: boolean | undefined
+  /** Throws unless this version may replace the one that the folder has. */
+  readonly checkOrder: (record: WriteRecord) => void
+  readonly manifest: Manifest
+  /** Whether files of the user may be replaced. */
+  readonly overwrite: boolean
+  /** Whether entries of earlier versions are removed. */
+  readonly delete: boolean
+  /** Keeps the write record in memory, so the folder gets neither a record file nor a list of pieces. */
+  readonly memory?: RecordMemory | undefined
+  /** The series in the names of the temporary files. Default: `series`. */
+  readonly tempSeries?: SeriesId
+  readonly signal: AbortSignal
+  readonly retryWhileFull: RetryWhileFull
+  readonly schedule: Schedule
+  /** Reports how many bytes are already on the disk. Called after each piece that check() reads. */
+  readonly onCheck: (bytes: number) => void
+}
+
+/** Writes the entries of a version, and reads its pieces again for others. */
+export class Destination {
+  /** The pieces that are here. */
+  readonly held: PieceSet
+  readonly pieces: PieceTable
+  readonly #options: DestinationOptions
+  readonly #context: FetchContext
+  readonly #tempFiles: TempFiles
+  readonly #folders: Folders
+  readonly #placer: FilePlacer
+  readonly #offered: ReadonlySet<string>
+  /** The files as in the manifest, then folders and links. Empty before check() and after close(). */
+  #wanted: EntryState[] = []
+  /** The entries that already exist under the version's names, in this folder and in the earlier version. Unused names are absent. */
+  readonly #here = new Map<string, Finding>()
+  readonly #earlier = new Map<string, Finding>()
+  #foundBytes = 0
+
+  constructor(store: FileStore, options: DestinationOptions) {
+    const { folder, like, series, manifest, overwrite, retryWhileFull } = options
+    const inspector = new FolderInspector(store, folder, series, options.memory)
+    const entries = [...manifest.files, ...manifest.folders, ...manifest.links]
+    this.#options = options
+    this.#offered = new Set(entries.map(({ name }) => name))
+    this.#context = {
+      store,
+      inspector,
+      like: like === undefined ? undefined : new FolderInspector(store, like, series),
+      attributes: new AttributeWriter(store, folder, series),
+      failures: new Failures(retryWhileFull),
+      overwrite,
+    }
+    this.#tempFiles = new TempFiles(store, inspector, {
+      ...options,
+      series: options.tempSeries ?? series,
+      offered: this.#offered,
+      hasList: options.memory === undefined,
+    })
+    this.#folders = new Folders(this.#context)
+    this.#placer = new FilePlacer(this.#context, this.#tempFiles, options.schedule)
+    this.held = this.#tempFiles.held
+    this.pieces = this.#tempFiles.pieces
+  }
+
+  /** The paths of all files, and then of all links. */
+  get paths(): string[] {
+    const { files, links } = this.#options.manifest
+    return [...files, ...links].map(({ name }) => this.#context.inspector.pathOf(name))
+  }
+
+  /**
+   * Finds out what is there already, and writes nothing.
+   * @throws UsageError if something is in the way, or the folder has a later version.
+   */
+  async check(): Promise<void> {
+    const { folder, name, inherits, checkOrder } = this.#options
+    const { store, inspector, like, failures } = this.#context
+    // Only a file is refused, because the user may name a symlink to a folder.
+    if ((await store.stat(folder))?.kind === 'file') {
+      throw new UsageError(`${folder} is a file: name a folder`)
+    }
+    await inspector.record.load()
+    if (inherits && name !== undefined) await inspector.record.inherit(name)
+    checkOrder(inspector.record)
+    await like?.record.load()
+    this.#wanted = this.#describe()
+    for (const wanted of this.#wanted) {
+      const reason = whyUnwritable(store, wanted)
+      if (reason !== undefined) failures.add(wanted.name, reason)
+    }
+    await this.#compareAll(inspector, this.#here, folder)
+    if (like !== undefined) await this.#compareAll(like, this.#earlier, this.#options.like ?? '')
+    const needed = this.#options.manifest.files.flatMap(({ name }, index) =>
+      this.#isNeeded(name) ? [index] : [],
+    )
+    await this.#tempFiles.check(needed, (bytes) => this.#handleFound(bytes))
+  }
+
+  /** Records the version, makes its folders, and uses what is here. @returns the pieces that need not be fetched. */
+  async begin(): Promise<PieceSet> {
+    const { retryWhileFull, signal, manifest } = this.#options
+    const { inspector, like, attributes, failures } = this.#context
+    const settled = new Set(this.#wanted.filter((wanted) => inspector.record.isSettled(wanted)))
+    await retryWhileFull(() => this.#refuseCaseCollisions())
+    await retryWhileFull(() => this.#folders.plan(this.#writable('folder')))
+    for (const wanted of this.#writable()) {
+      const { name, kind } = wanted
+      // An entry that we did not write has the mode of new entries, unless the user has changed it.
+      const isUnknown = inspector.record.statesOf(name, kind).length === 0
+      if (isUnknown && this.#here.get(name)?.entry?.kind === kind) {
+        inspector.record.expect({ name, kind })
+      }
+      inspector.record.expect(wanted)
+    }
+    // Our copies of entries that the publisher left out move here with the switch, and a later version must be able to replace them.
+    const leftOut = new Set(manifest.leftOut.map(({ name }) => name))
+    for (const name of like?.record.names() ?? []) {
+      if (like !== undefined && isWithin(name, leftOut)) inspector.record.adopt(like.record, name)
+    }
+    inspector.record.begin(this.#options)
+    await retryWhileFull(() => inspector.record.save())
+    this.#placer.begin(this.#writable('file').filter(({ name }) => this.#isNeeded(name)))
+    await this.#folders.open(signal)
+    await retryWhileFull(() => this.#tempFiles.begin(attributes))
+    await forEachAtOnce(manifest.files.keys(), (index) => {
+      const file = this.#fileAt(index)
+      return failures.attempt(file.wanted.name, () => this.#prepare(file, settled.has(file.wanted)))
+    })
+    const needless = PieceSet.from(this.held.bits, this.pieces.count)
+    for (const [index, { name }] of manifest.files.entries()) {
+      const [first, end] = failures.has(name) ? this.pieces.rangeOf(index) : [0, 0]
+      for (let piece = first; piece < end; piece++) needless.add(piece)
+    }
+    return needless
+  }
+
+  /** Writes a correct piece, unless its file has failed. */
+  async write(piece: number, content: Uint8Array): Promise<void> {
+    const file = this.#fileAt(this.pieces.placeOf(piece).file)
+    let isLast = false
+    await this.#context.failures.attempt(file.wanted.name, async () => {
+      if (!this.held.has(piece)) {
+        if (await this.#placer.addWhole(file, content)) return
+        isLast = await this.#tempFiles.write(piece, content)
+        if (!isLast) await this.#placer.handleGrowth(file, content.length)
+      }
+      if (isLast) await this.#placer.add(file)
+    })
+  }
+
+  /** Call it when all pieces have arrived. Resolves when the version is fsynced. @throws IncompleteFetchError if entries are missing. */
+  async end(): Promise<void> {
+    const { folder, manifest, retryWhileFull, signal } = this.#options
+    const { inspector, failures } = this.#context
+    await this.#placer.settled()
+    const folders = manifest.folders.filter(({ name }) => !failures.has(name))
+    for (const { name, reason } of leavingLinks({ ...manifest, folders }))
+      failures.add(name, reason)
+    await forEachAtOnce(this.#writable('link'), (link) =>
+      failures.attempt(link.name, () => this.#placer.link(link)),
+    )
+    signal.throwIfAborted()
+    const deletes = this.#options.delete && failures.isEmpty
+    const gone = await removeFormer(this.#context, manifest, this.#offered, deletes)
+    if (failures.isEmpty) await this.#tempFiles.end()
+    await this.#folders.close((paths) => this.#sync(paths))
+    for (const wanted of this.#writable()) {
+      // A folder may be the reason why others have failed, so its state stays unconfirmed for the next fetch.
+      if (failures.isEmpty || wanted.kind !== 'folder') inspector.record.settle(wanted)
+    }
+    for (const name of gone) inspector.record.forget(name)
+    await retryWhileFull(() => inspector.record.save())
+    failures.check(folder, this.#offered)
+  }
+
+  /** Ends all writing, also after an error, and frees what read() does not need. */
+  async close(): Promise<void> {
+    await this.#placer.close()
+    await this.#folders.close().catch(() => undefined)
+    this.#wanted = []
+    this.#here.clear()
+    this.#earlier.clear()
+    for (const inspector of [this.#context.inspector, this.#context.like]) inspector?.record.clear()
+  }
+
+  /** Reads a piece. @returns undefined if it is not there any more. */
+  read(piece: number): Promise<Uint8Array | undefined> {
+    return this.#tempFiles.read(piece)
+  }
+
+  /** An entry for which the publisher has no mode keeps the last one that it had. */
+  #describe(): EntryState[] {
+    const { files, folders, links, hashes } = this.#options.manifest
+    const { store, inspector, like } = this.#context
+    const withMode = (state: EntryState): EntryState => {
+      const { name, kind } = state
+      const mode =
+        state.mode ?? inspector.record.modeOf(name, kind) ?? like?.record.modeOf(name, kind)
+      return mode === state.mode || mode === undefined ? state : { ...state, mode }
+    }
+    return [
+      ...files.map((file, index) => {
+        const [first, end] = this.pieces.rangeOf(index)
+        const own = hashes.subarray(HASH_BYTES * first, HASH_BYTES * end)
+        return withMode(fileStateOf(store, file, own, (like ?? inspector).record))
+      }),
+      ...folders.map((folder) => withMode({ ...folder, kind: 'folder' })),
+      ...links.map(
+        ({ target, ...link }): EntryState => ({ ...link, kind: 'link', content: target }),
+      ),
+    ]
+  }
+
+  /** The entries that have not failed. */
+  #writable(kind?: EntryState['kind']): EntryState[] {
+    const { failures } = this.#context
+    return this.#wanted.filter((one) => (kind ?? one.kind) === one.kind && !failures.has(one.name))
+  }
+
+  /** Whether a file has to be fetched, because neither this folder nor the earlier version has its content. */
+  #isNeeded(name: string): boolean {
+    return this.#here.get(name)?.verdict !== 'same' && this.#earlier.get(name)?.verdict !== 'same'
+  }
+
+  #fileAt(index: number): WantedFile {
+    const wanted = this.#wanted[index] as EntryState
+    return { index, wanted, found: this.#here.get(wanted.name) ?? FREE }
+  }
+
+  #handleFound(bytes: number): void {
+    this.#options.signal.throwIfAborted()
+    this.#foundBytes += bytes
+    if (bytes > 0) this.#options.onCheck(this.#foundBytes)
+  }
+
+  async #compareAll(
+    inspector: FolderInspector,
+    findings: Map<string, Finding>,
+    folder: string,
+  ): Promise<void> {
+    const { signal, overwrite } = this.#options
+    await forEachAtOnce(this.#writable(), async (wanted) => {
+      signal.throwIfAborted()
+      let readBytes = 0
+      const onRead = (bytes: number) => {
+        readBytes += bytes
+        this.#handleFound(bytes)
+      }
+      const found = await inspector
+        .compare(wanted, { overwrite, onRead })
+        .catch((error: unknown) => {
+          // Treat the name as unused: writing the entry will fail, unless its folder has become accessible by then.
+          if (signal.aborted || !concernsEntry(error)) throw error
+          return FREE
+        })
+      if (found.verdict !== 'same' || findings === this.#earlier) this.#foundBytes -= readBytes
+      if (found.verdict !== 'free') findings.set(wanted.name, found)
+    })
+    const blocked = [...findings].filter(([, { verdict }]) => verdict === 'blocked')
+    if (blocked.length === 0) return
+    throw inTheWay(
+      folder,
+      blocked.map(([name]) => name),
+    )
+  }
+
+  async #refuseCaseCollisions(): Promise<void> {
+    const collisions = caseCollisionsAmong(this.#wanted)
+    if (collisions.length === 0 || !(await this.#context.attributes.traits()).ignoresCase) return
+    for (const { name, reason } of collisions) this.#context.failures.add(name, reason)
+  }
+
+  /** Reuses as much of a file as is already on this disk. */
+  async #prepare(file: WantedFile, isSettled: boolean): Promise<void> {
+    const { inspector, like } = this.#context
+    const { index, wanted, found } = file
+    const { name } = wanted
+    this.#options.signal.throwIfAborted()
+    const earlier = this.#earlier.get(name) ?? FREE
+    const isPlaced =
+      found.verdict === 'same'
+        ? await this.#placer.keep(file, found.entry, isSettled)
+        : earlier.verdict === 'same' &&
+          (await this.#placer.share(file, earlier.entry, like?.pathOf(name) ?? ''))
+    if (isPlaced) return this.#tempFiles.handlePlaced(index)
+    const onFound = (bytes: number) => this.#handleFound(found.verdict === 'same' ? 0 : bytes)
+    if (found.entry?.kind === 'file')
+      await this.#tempFiles.reuse(index, inspector.pathOf(name), onFound)
+    if (earlier.entry?.kind === 'file') {
+      await this.#tempFiles.reuse(index, like?.pathOf(name) ?? '', onFound)
+    }
+    if (this.#tempFiles.isComplete(index)) await this.#placer.add(file)
+  }
+
+  async #sync(folders: readonly string[]): Promise<void> {
+    const { store, inspector } = this.#context
+    await store.syncAll([...this.#placer.unsynced.splice(0), ...folders, inspector.pathOf('.')])
+    await store.syncFolder(inspector.pathOf('..'))
+  }
+}

@@ -1,0 +1,296 @@
+// Makes a version of shared files, and another one whenever they have changed and then stayed unchanged for a while (debounce).
+// Spec: files.md.
+
+import { NEVER } from '../../../protocol/base/time.ts'
+import { ChangeDebouncer } from '../../../protocol/files/debounce.ts'
+import {
+  forEachAtOnce,
+  type NodeClock,
+  pause,
+  type ResettableTimer,
+  type Scope,
+  type WarningOptions,
+} from '../kit.ts'
+import { titleOf } from './display-names.ts'
+import type { FileStore } from './file-store.ts'
+import { type Reading, type ReadOptions, type Snapshot, Sources } from './source-reader.ts'
+import { type Listing, leaveOut, type SourceEntry, type SourceTree } from './source-tree.ts'
+import { SourceEvents } from './source-watcher.ts'
+
+/** How long file watcher events are collected before they are handled. */
+const STEP_MS = 250
+/** How often files are read for the first version if one changes meanwhile, and how long to wait in between. */
+const ATTEMPTS_MAX = 3
+const ATTEMPT_MS = 1_000
+/** The shortest interval of periodic full scans. They are needed because file watchers miss changes, as on network drives. */
+const SCAN_MS = 2_000
+/** The largest fraction of the time that periodic scans may take. The second limit applies if a folder cannot be watched. */
+const SCAN_SHARE = 0.002
+const UNWATCHED_SHARE = 0.05
+/** The same limit for the scans that new folders trigger, while a program creates many. */
+const SOON_SHARE = 0.5
+/** The version of an entry that does not exist. */
+const GONE = 'gone'
+
+/** The callbacks for the versions after the first. */
+export interface VersionHandlers {
+  onVersion(snapshot: Snapshot): void
+  /** The former version stays on offer. */
+  onProblem(error: unknown, warning?: WarningOptions): void
+}
+
+/** The versions of one share. */
+export class ShareVersions {
+  readonly #scope: Scope
+  readonly #store: FileStore
+  readonly #clock: NodeClock
+  readonly #timer: ResettableTimer
+  readonly #tree: SourceTree
+  readonly #sources: Sources
+  readonly #events: SourceEvents
+  readonly #handlers: VersionHandlers
+  readonly #changes = new ChangeDebouncer()
+  /** The result of the last scan. */
+  #seen: Listing = new Map()
+  /** What the last version was made from. Undefined: it has to be made again. */
+  #offered: Listing | undefined
+  /** The earliest time for a scan that an event triggers. */
+  #soonAt = 0
+  /** When the next full scan is due. */
+  #scanAt = 0
+  /** Aborted while nothing is watched. */
+  #running = new AbortController()
+  #isBusy = false
+  #isTouched = false
+  /** Whether the last scan found a change that the watchers had not reported. */
+  #hasMissedChange = false
+
+  constructor(scope: Scope, store: FileStore, tree: SourceTree, handlers: VersionHandlers) {
+    this.#scope = scope
+    this.#store = store
+    this.#clock = scope.lyre.clock
+    this.#timer = scope.timer(() => void this.#step())
+    this.#tree = tree
+    this.#handlers = handlers
+    this.#sources = new Sources(store)
+    this.#events = new SourceEvents(store, tree, () => {
+      this.#isTouched = true
+      this.#plan()
+    })
+    this.#running.abort()
+    scope.own(() => this.stop())
+  }
+
+  /** The default title of the offer, from the entries of the last scan. */
+  get title(): string {
+    const entries = [...this.#seen.values()]
+    const files = entries.filter(({ kind }) => kind === 'file')
+    return titleOf((files.length > 0 ? files : entries).map(({ name }) => name))
+  }
+
+  /** Reads all files for the first time. @throws UsageError if there is nothing to offer; the signal's reason. */
+  async first(options: ReadOptions): Promise<Snapshot> {
+    for (let attempt = 1; ; attempt++) {
+      this.#seen = await this.#scan(options.signal)
+      const reading = await this.#sources.read(this.#seen, options)
+      for (const { name, bytes } of reading.changed) {
+        this.#changes.handleChange(name, '', this.#clock.now())
+        this.#changes.handleSizes(name, bytes, bytes)
+      }
+      if (reading.changed.length > 0 && attempt < ATTEMPTS_MAX) {
+        await pause(this.#clock, ATTEMPT_MS, options.signal ?? this.#scope.signal)
+        continue
+      }
+      return this.#makeSnapshot(reading)
+    }
+  }
+
+  /** Makes later versions whenever the node is started. */
+  follow(): void {
+    const scope = this.#scope
+    scope.on(scope.lyre, 'start', () => this.#start())
+    scope.on(scope.lyre, 'stop', () => this.stop())
+    if (scope.lyre.state === 'started') this.#start()
+  }
+
+  /** A file differs from what was offered. Schedules a scan, because the watchers may have missed the change. */
+  handleStale(): void {
+    this.#scanSoon()
+    this.#plan()
+  }
+
+  #start(): void {
+    if (this.#running.signal.aborted) this.#running = new AbortController()
+    this.#plan()
+  }
+
+  /** Stops watching the files and clears the timer, so that a program can exit when its node has stopped. */
+  stop(): void {
+    this.#running.abort()
+    this.#timer.clear()
+    this.#events.close()
+    this.#scanAt = 0
+  }
+
+  #scanSoon(): void {
+    this.#scanAt = Math.min(this.#scanAt, this.#soonAt)
+  }
+
+  #plan(): void {
+    if (this.#isBusy || this.#running.signal.aborted) return
+    const isIdle = this.#changes.isEmpty && !this.#isTouched
+    this.#timer.by(Math.max(isIdle ? this.#scanAt : 0, this.#clock.now() + STEP_MS))
+  }
+
+  async #step(): Promise<void> {
+    const { signal } = this.#running
+    this.#isBusy = true
+    try {
+      await this.#checkReports()
+      const now = this.#clock.now()
+      if (signal.aborted) return
+      if (now >= this.#scanAt || this.#changes.isDue(now)) await this.#renew(signal)
+    } catch (error) {
+      if (signal.aborted) return
+      this.#changes.handleOffered()
+      this.#handlers.onProblem(error)
+    } finally {
+      this.#isBusy = false
+      this.#plan()
+    }
+  }
+
+  /** Stats each reported entry, because watchers also report unchanged ones, for example when they are read. */
+  async #checkReports(): Promise<void> {
+    this.#isTouched = false
+    await forEachAtOnce(this.#events.take(), async ({ name, path }) => {
+      const entry = await this.#store.stat(path).catch(() => undefined)
+      const seen = this.#seen.get(name)
+      const version = entry?.version ?? GONE
+      const isFolder = entry?.kind === 'folder'
+      if (version === (this.#changes.versionOf(name) ?? seen?.version ?? GONE)) return
+      // Scan soon, because the debounce time of a new folder's entries starts only when a scan finds them.
+      if (isFolder && seen === undefined && !this.#tree.isExcluded(name, true)) this.#scanSoon()
+      this.#changes.handleChange(name, version, this.#clock.now())
+      this.#changes.handleSizes(name, seen?.bytes ?? 0, entry?.bytes ?? 0)
+    })
+  }
+
+  /** Scans all entries, and makes a version if they have changed and their debounce time has passed. */
+  async #renew(signal: AbortSignal): Promise<void> {
+    const begunAt = this.#clock.now()
+    let failure: unknown
+    // A failed scan counts as a change like any other, because programs remove a file for a moment when they save it.
+    const isQuick = begunAt < this.#scanAt && this.#events.isComplete && !this.#hasMissedChange
+    const listing = await this.#scan(signal, isQuick).catch((error: unknown): Listing => {
+      signal.throwIfAborted()
+      failure = error
+      return new Map()
+    })
+    this.#hasMissedChange = false
+    for (const name of differences(this.#seen, listing)) {
+      const version = listing.get(name)?.version ?? GONE
+      this.#hasMissedChange ||= this.#seen.has(name) && version !== this.#changes.versionOf(name)
+      this.#changes.handleChange(name, version, begunAt)
+      const [former, later] = [this.#seen.get(name), listing.get(name)]
+      this.#changes.handleSizes(name, former?.bytes ?? 0, later?.bytes ?? 0)
+    }
+    this.#seen = listing
+    this.#warnOfWatching()
+    if (!this.#changes.handleScan(begunAt)) return
+    const stable = this.#stableListing()
+    if (this.#isOffered(stable)) return this.#changes.handleOffered()
+    if (failure !== undefined) {
+      this.#offered = stable
+      throw failure
+    }
+    const reading = await this.#sources.read(stable, { signal })
+    const now = this.#clock.now()
+    if (reading.changed.length > 0 && !this.#changes.isOverdue(now)) {
+      for (const { name } of reading.changed) this.#changes.handleChange(name, '', now)
+      return
+    }
+    this.#changes.handleOffered()
+    this.#handlers.onVersion(this.#makeSnapshot(reading))
+  }
+
+  /** Makes a version from the files that were read, except those that changed while they were read. */
+  #makeSnapshot(reading: Reading): Snapshot {
+    const changed = new Set(reading.changed.map(({ name }) => name))
+    for (const name of changed) this.#changes.handleUnstable(name, this.#clock.now())
+    const stable = this.#stableListing()
+    this.#offered = reading.isProvisional ? undefined : stable
+    const entries = reading.entries.map((entry) =>
+      changed.has(entry.name) ? (stable.get(entry.name) ?? entry) : entry,
+    )
+    return this.#sources.describe({ ...reading, entries })
+  }
+
+  /** @param isQuick whether to skip the stat of files that had no watch event. */
+  async #scan(signal: AbortSignal | undefined, isQuick = false): Promise<Listing> {
+    const known = isQuick ? this.#known.bind(this) : undefined
+    const begunAt = this.#clock.now()
+    try {
+      return await this.#events.during((hooks) => this.#tree.scan({ ...hooks, signal, known }))
+    } finally {
+      const share = this.#events.failure === undefined ? SCAN_SHARE : UNWATCHED_SHARE
+      const now = this.#clock.now()
+      this.#soonAt = now + (now - begunAt) / SOON_SHARE
+      const scanAt = now + Math.max(SCAN_MS, (now - begunAt) / share)
+      this.#scanAt = isQuick && this.#events.isComplete ? this.#scanAt : scanAt
+    }
+  }
+
+  /** The cached entry of an unchanged file. Watchers miss changes in a replaced folder, and writes through another hard link. */
+  #known(name: string, folder: SourceEntry): SourceEntry | undefined {
+    const [entry, former] = [this.#seen.get(name), this.#seen.get(folder.name)]
+    if (former?.version !== folder.version || former.path !== folder.path) return undefined
+    const isKnown = entry?.kind === 'file' && !entry.isLinked
+    return isKnown && this.#changes.versionOf(name) === undefined ? entry : undefined
+  }
+
+  /** The last scan, without the files and links that change all the time. */
+  #stableListing(): Listing {
+    const unstable = this.#changes.unstableReasons(this.#clock.now())
+    if (unstable.size === 0) return this.#seen
+    const stable = new Map(this.#seen)
+    for (const [name, reason] of unstable) {
+      const entry = stable.get(name)
+      if (entry !== undefined && entry.kind !== 'folder') stable.set(name, leaveOut(entry, reason))
+    }
+    return stable
+  }
+
+  /** Entries that are not offered change the date of their folder, too. That alone is no new version. */
+  #isOffered(listing: Listing): boolean {
+    const offered = this.#offered
+    if (offered === undefined || differences(offered, listing).length > 0) return false
+    if (!this.#changes.isEmpty) return true
+    return [...listing.values()].every(
+      ({ name, modifiedAt }) =>
+        offered.get(name)?.modifiedAt === modifiedAt || this.#events.isNoisy(name),
+    )
+  }
+
+  #warnOfWatching(): void {
+    const { failure } = this.#events
+    if (failure === undefined) return
+    const remedy = 'on Linux, raise fs.inotify.max_user_watches, or exclude folders'
+    const text = `changes are noticed late (${failure.message}): ${remedy}`
+    this.#handlers.onProblem(text, { topic: 'watching', quietMs: NEVER })
+  }
+}
+
+/** The names of the entries that differ in more than the date of a folder. */
+function differences(former: Listing, later: Listing): string[] {
+  const names: string[] = []
+  for (const name of former.keys()) if (!later.has(name)) names.push(name)
+  for (const [name, entry] of later) if (!isSame(entry, former.get(name))) names.push(name)
+  return names
+}
+
+function isSame(one: SourceEntry, other: SourceEntry | undefined): boolean {
+  if (one.kind !== other?.kind || one.path !== other.path || one.mode !== other.mode) return false
+  if (one.kind === 'other') return one.reason === other.reason
+  return one.kind === 'folder' || one.version === other.version
+}

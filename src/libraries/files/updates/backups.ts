@@ -1,0 +1,196 @@
+// The backup folder `aside`, for local entries that are not part of the visible version. Nothing there is overwritten or deleted.
+// A carried entry (a local file from before the first deploy) moves back when the visible version no longer ships its name.
+
+import type { Move, Mover } from './file-mover.ts'
+import {
+  changeFolder,
+  foldersAbove,
+  isSameFile,
+  makeFoldersAbove,
+  OWNER,
+  orAbsent,
+  readList,
+  SIDECAR_SUFFIXES,
+  targetAt,
+} from './fs-helpers.ts'
+import { BACKUP_FOLDER, CURRENT, type InstallRoot, linkTo } from './install-root.ts'
+import type { PutAside } from './options.ts'
+import type { ReleaseFolder } from './release-folder.ts'
+
+/** The file that maps each carried entry that a shipped one displaced to its backup folder. */
+const DISPLACED = 'displaced.json'
+
+/** The reasons that are reported for entries that were backed up, or could not be moved. */
+export const REASONS = {
+  leftOver: 'it was left over: if it is data, name it with --data',
+  inTheWay: 'it was in the way of the version',
+  changed: 'it is a shipped file that was changed on the machine',
+  earlier: 'it is an earlier copy of data that was saved again',
+  deleted: 'it is the last content of data that was deleted',
+  retired: 'it is no longer data',
+  notBack: 'it made way for a shipped entry, and cannot come back: move it back if you need it',
+  stuck: 'this user cannot move it, so it stays in an earlier version: move or remove it there',
+} as const
+
+/** Moves entries to the backup folder `aside`, and remembers them until the next report. */
+export class Backups {
+  readonly #root: InstallRoot
+  readonly #mover: Mover
+  #unreported: PutAside[] = []
+
+  constructor(root: InstallRoot, mover: Mover) {
+    this.#root = root
+    this.#mover = mover
+  }
+
+  /** Returns the entries that were backed up since the last call. */
+  takeReport(): PutAside[] {
+    return this.#unreported.splice(0)
+  }
+
+  /** Reports an entry that has to stay where it is. */
+  reportStuck(name: string, path: string): void {
+    if (this.#unreported.some((entry) => entry.path === path)) return
+    this.#unreported.push({ name, path, reason: REASONS.stuck })
+  }
+
+  /** Backs up a file as a hard link, so that an atomic rename can replace the original. */
+  async keep(folder: string, name: string, reason: string): Promise<void> {
+    const { disk } = this.#root
+    const path = this.#root.at(await this.#findPlace(disk.path.basename(folder), name), name)
+    await disk.link(disk.path.join(folder, name), path)
+    await disk.sync(disk.path.dirname(path))
+    this.#unreported.push({ name, path, reason })
+  }
+
+  /**
+   * Moves entries of a release folder here, and leaves links for a program that still runs there.
+   * @param isDisplaced whether putBack() has to find an entry.
+   * @returns the names that cannot move.
+   */
+  async takeFrom(
+    releaseFolder: string,
+    names: readonly string[],
+    reasonOf: (name: string) => string,
+    isDisplaced: (name: string) => boolean,
+  ): Promise<string[]> {
+    const root = this.#root
+    const moves = new Map<string, Move>()
+    const displaced: [string, string][] = []
+    for (const name of names) {
+      const place = await this.#findPlace(releaseFolder, name)
+      if (isDisplaced(name)) displaced.push([name, place])
+      moves.set(name, {
+        from: root.at(releaseFolder, name),
+        to: root.at(place, name),
+        link: linkTo(place, name),
+      })
+    }
+    if (displaced.length > 0) {
+      await this.#writeDisplaced(new Map([...(await this.#readDisplaced()), ...displaced]))
+    }
+    const errors = await this.#mover.moveAll([...moves.values()])
+    for (const [name, move] of moves) {
+      if (errors.has(move)) root.bestEffort.fail(`put aside ${move.from}`, errors.get(move))
+      else this.#unreported.push({ name, path: move.to, reason: reasonOf(name) })
+    }
+    return [...moves].flatMap(([name, move]) => (errors.has(move) ? [name] : []))
+  }
+
+  /** Moves displaced entries back into the visible release folder once their names are free, and reports those that cannot move. */
+  async putBack(visible: ReleaseFolder, isData: (name: string) => boolean): Promise<void> {
+    const displaced = await this.#readDisplaced()
+    const count = displaced.size
+    for (const [name, place] of displaced) {
+      if (visible.isShipped(name) || isData(name)) continue
+      const path = this.#root.at(place, name)
+      const moving = this.#moveBack(name, place, visible)
+      if (await this.#root.bestEffort.attempt(`bring back ${path}`, moving)) displaced.delete(name)
+      else this.#unreported.push({ name, path, reason: REASONS.notBack })
+    }
+    if (displaced.size < count) await this.#writeDisplaced(displaced)
+  }
+
+  /**
+   * Moves an entry and its SQLite sidecar files here, so that no database is paired with the journal of another one.
+   * @param successor the path of the entry that will take the name. Hard links to its files are left from an interrupted move.
+   */
+  async clear(folder: string, name: string, reason: string, successor?: string): Promise<void> {
+    const { disk } = this.#root
+    const { join, dirname, basename } = disk.path
+    const path = join(folder, name)
+    let place: string | undefined
+    for (const ending of ['', ...SIDECAR_SUFFIXES]) {
+      if ((await orAbsent(disk.lstat(path + ending))) === undefined) continue
+      if (successor !== undefined && (await isSameFile(disk, path + ending, successor + ending))) {
+        await changeFolder(disk, dirname(path), () => disk.unlink(path + ending))
+        continue
+      }
+      place ??= await this.#findPlace(basename(folder), name)
+      const to = this.#root.at(place, name + ending)
+      await changeFolder(disk, dirname(path), () => disk.rename(path + ending, to))
+      this.#unreported.push({ name: name + ending, path: to, reason })
+      await disk.sync(dirname(to))
+      await disk.sync(dirname(path))
+    }
+  }
+
+  /** Leaves a symlink behind, because a former release folder links to the backup. @returns false if the entry stays here. */
+  async #moveBack(name: string, place: string, visible: ReleaseFolder): Promise<boolean> {
+    const root = this.#root
+    const { disk, store } = root
+    const [from, to] = [root.at(place, name), visible.pathOf(name)]
+    const link = `../${linkTo(CURRENT, name)}`
+    if ((await store.stat(from)) === undefined) return true
+    if ((await targetAt(disk, from)) === link) return true
+    if (!(await makeFoldersAbove(disk, visible.folder, name, visible.folder))) return false
+    if ((await store.stat(to)) !== undefined && !(await isSameFile(disk, from, to))) return false
+    for (const error of (await this.#mover.moveAll([{ from, to, link }])).values()) throw error
+    return true
+  }
+
+  async #readDisplaced(): Promise<Map<string, string>> {
+    const list = await readList<[string, string]>(this.#root.disk, this.#root.at(DISPLACED))
+    return new Map(
+      list.filter(
+        (one) => Array.isArray(one) && [one[0], one[1]].every((text) => typeof text === 'string'),
+      ),
+    )
+  }
+
+  async #writeDisplaced(displaced: ReadonlyMap<string, string>): Promise<void> {
+    const { disk, path } = this.#root
+    const [file, tempPath] = [this.#root.at(DISPLACED), this.#root.at(`${DISPLACED}.new`)]
+    await disk.writeFile(tempPath, JSON.stringify([...displaced]), { mode: 0o600, flush: true })
+    await disk.rename(tempPath, file)
+    await disk.sync(path)
+  }
+
+  /** Makes a backup folder in which a name and those of its SQLite sidecar files are free. @returns its name in the install root. */
+  async #findPlace(label: string, name: string): Promise<string> {
+    const root = this.#root
+    for (let count = 1; ; count++) {
+      const place = `${BACKUP_FOLDER}/${label}${count === 1 ? '' : `-${count}`}`
+      if (!(await this.#makeFolders(`${place}/${name}`))) continue
+      const entries = ['', ...SIDECAR_SUFFIXES].map((ending) =>
+        root.store.stat(root.at(place, name + ending)),
+      )
+      if ((await Promise.all(entries)).every((entry) => entry === undefined)) return place
+    }
+  }
+
+  /** Creates private parent folders, because the entries lose the protection of their original folders. */
+  async #makeFolders(name: string): Promise<boolean> {
+    const { disk, store } = this.#root
+    for (const folder of foldersAbove(name)) {
+      const path = this.#root.at(folder)
+      // The operator may have linked `aside` to another place.
+      const there = await orAbsent(folder === BACKUP_FOLDER ? disk.stat(path) : disk.lstat(path))
+      if (there?.isDirectory() === false && folder !== BACKUP_FOLDER) return false
+      if (there?.isDirectory()) continue
+      await disk.mkdir(path, OWNER)
+      await store.syncFolder(disk.path.dirname(path))
+    }
+    return true
+  }
+}

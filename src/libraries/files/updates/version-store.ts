@@ -1,0 +1,291 @@
+// The lock and the state of an install root, and the links that make one of its versions visible. Each function can be called again after a
+// crash or an error.
+
+import { utf8 } from '../../../../protocol/base/bytes.ts'
+import {
+  isSame,
+  nameOf,
+  type UpdateState,
+  type Version,
+} from '../../../../protocol/files/update-state.ts'
+import { closeAfter, codeOf, type Disk, type Storage, UsageError } from '../../kit.ts'
+import type { FileStore } from '../file-store.ts'
+import { isFull } from '../receiving/entry-failures.ts'
+import { seriesPrefixOf } from '../receiving/write-record.ts'
+import { ifAllowed, leadsTo, OWNER, orAbsent, USUAL_MODES } from './fs-helpers.ts'
+import { CURRENT, InstallRoot, OWN_PREFIX } from './install-root.ts'
+import type { Platform } from './native-addon-check.ts'
+import { Originals, type Served } from './pristine-copies.ts'
+import { decodeState, encodeState } from './state-file.ts'
+
+const ROOT_NAME = /^\.lyre-[\da-f]{8}$/
+const RELEASE_FOLDER = /^(?:[\da-f]{16}|found)$/
+const STATE = 'state.json'
+const STATE_COPY = 'state.copy'
+/** Preallocated space, so that the state can grow by this much on a full disk. */
+const SPARE_BYTES = 4_096
+
+/** The disk of a node. */
+export interface VersionsDisk {
+  readonly store: FileStore
+  /** Undefined if the disk has no locks. */
+  readonly storage: Storage | undefined
+  /** Absent on a simulated machine. */
+  readonly platform?: Platform | undefined
+}
+
+/** The name of the folder with the versions of a series. */
+export function rootNameOf(series: string): string {
+  return `.lyre-${seriesPrefixOf(series)}`
+}
+
+/** The names of all such folders in a folder. */
+export async function rootNamesIn(disk: Disk, to: string): Promise<string[]> {
+  return ((await orAbsent(disk.readdir(to))) ?? []).filter((name) => ROOT_NAME.test(name))
+}
+
+/** Whether an error, or its cause, means that the disk is full. */
+export function isDiskFull(error: unknown): boolean {
+  return isFull((error as Error | undefined)?.cause ?? error)
+}
+
+/** The folder `TO/.lyre-MARK`, and the links that lead into it. */
+export class VersionStore {
+  readonly root: InstallRoot
+  readonly originals: Originals
+  readonly platform: Platform | undefined
+  readonly #tools: VersionsDisk
+  readonly #disk: Disk
+  readonly #to: string
+  #unlock: (() => void) | undefined
+
+  /** @param to an absolute path. */
+  constructor(tools: VersionsDisk, to: string, root: string) {
+    this.root = new InstallRoot(tools.store, to, root)
+    this.originals = new Originals(this.root)
+    this.platform = tools.platform
+    this.#tools = tools
+    this.#disk = tools.store.disk
+    this.#to = to
+  }
+
+  /** The encoded manifest of the current or the previous version, if it is available. It needs no lock. */
+  manifestOf(version: Version): Promise<Uint8Array | undefined> {
+    return this.originals.manifestOf(version)
+  }
+
+  /** What this machine can send of such a version. It needs no lock. */
+  serve(version: Version): Promise<Served | undefined> {
+    return this.originals.serve(version)
+  }
+
+  /** Creates the folder, and keeps other programs out. @throws UsageError if one is in it. */
+  async lock(): Promise<void> {
+    const disk = this.#disk
+    // The user may have removed the folder, with its lock.
+    if ((await orAbsent(disk.lstat(this.root.path))) === undefined) this.unlock()
+    if (this.#unlock !== undefined) return
+    await makeOpenFolder(disk, this.root.path)
+    // A strict umask of an earlier Lyre, or a crash before the mode was set, would hide all versions.
+    if (((await disk.stat(this.root.path)).mode & 0o777) === OWNER) {
+      await ifAllowed(disk.chmod(this.root.path, USUAL_MODES.folder))
+    }
+    await disk.sync(this.#to)
+    try {
+      this.#unlock = this.#tools.storage?.folder(this.root.path).claim() ?? (() => {})
+    } catch (error) {
+      // A full disk means that no other program has the lock. Go on, so that a version that filled the disk can be rolled back.
+      if (isDiskFull(error)) return
+      if (!(error instanceof UsageError) || error.cause !== undefined) throw error
+      const [process = 'a process'] = /process \d+/.exec(error.message) ?? []
+      throw new UsageError(`${process} updates ${this.#to}: end it, or choose another folder`)
+    }
+  }
+
+  unlock(): void {
+    try {
+      this.#unlock?.()
+    } catch {
+      // The disk is read-only now. The next program sees that the lock has no owner.
+    }
+    this.#unlock = undefined
+  }
+
+  /** It needs no lock. @returns undefined if the state and its copy are both absent or damaged. */
+  async load(): Promise<UpdateState | undefined> {
+    for (const path of [this.#at(STATE), this.#at(STATE_COPY)]) {
+      const state = decodeState((await orAbsent(this.#disk.readFile(path, 'utf8'))) ?? '', path)
+      if (state !== undefined) return state
+    }
+    return undefined
+  }
+
+  /** The version that the symlink `current` points to. Only its `id` is meaningful. */
+  async linked(): Promise<Version | undefined> {
+    const disk = this.#disk
+    const target = await orAbsent(disk.readlink(this.#at(CURRENT)))
+    if (target === undefined) return undefined
+    if (RELEASE_FOLDER.test(target)) return { id: target, at: 0 }
+    // An operator may have typed a whole path, or a slash at its end.
+    const id = target.split('/').findLast((step) => step !== '') ?? ''
+    const isReleaseFolder =
+      RELEASE_FOLDER.test(id) && (await leadsTo(disk, this.#at(CURRENT), this.#at(id)))
+    return isReleaseFolder ? { id, at: 0 } : undefined
+  }
+
+  /** Stores the state, and preallocates space for the next write, because a broken version may fill the disk. */
+  async save(state: UpdateState): Promise<void> {
+    const disk = this.#disk
+    const tempPath = this.#at('state.draft')
+    const bytes = utf8(encodeState(state))
+    const write = (path: string): Promise<void> =>
+      closeAfter(disk.open(path, 'c'), async (file) => {
+        await file.write(bytes, 0, bytes.length, 0)
+        await file.truncate(bytes.length)
+        await file.sync()
+      })
+    await write(tempPath)
+    await disk.rename(tempPath, this.#at(STATE))
+    await disk.sync(this.root.path)
+    await unlessFull(disk.writeFile(tempPath, new Uint8Array(bytes.length + SPARE_BYTES)))
+    const copy = this.#at(STATE_COPY)
+    const isCopied = await this.root.bestEffort.attempt(
+      `write ${copy}`,
+      write(copy).then(() => true),
+    )
+    // An outdated copy would be worse than none.
+    if (!isCopied) await disk.rm(copy, { force: true })
+  }
+
+  /** @throws UsageError if this disk cannot replace one link by another. */
+  async checkLinks(): Promise<void> {
+    const disk = this.#disk
+    const paths = [this.#at('probe-1'), this.#at('probe-2')] as const
+    try {
+      for (const path of paths) await this.#link('.', path)
+      await disk.rename(...paths)
+    } catch (error) {
+      if (isDiskFull(error) || ['EROFS', 'EACCES', 'EIO'].includes(`${codeOf(error)}`)) throw error
+      throw new UsageError(
+        `all or nothing needs symbolic links that can be replaced, and the disk of ${this.#to} has none (${codeOf(error)}): choose another disk, or fetch without --atomic`,
+        { cause: error },
+      )
+    } finally {
+      for (const path of paths) await disk.rm(path, { force: true })
+    }
+  }
+
+  /** The names in `TO` that are occupied by something other than our symlink. */
+  async inTheWay(names: Iterable<string>): Promise<{ name: string; isLink: boolean }[]> {
+    const found = []
+    for (const name of names) {
+      const stats = await orAbsent(this.#disk.lstat(this.#disk.path.join(this.#to, name)))
+      if (stats === undefined || (await this.#isOurLink(name))) continue
+      found.push({ name, isLink: stats.isSymbolicLink() })
+    }
+    return found
+  }
+
+  /** Makes `TO/name` a symlink into the visible version. @param vacate moves away the entry that has the name. */
+  async replaceByLink(name: string, vacate: () => Promise<void>): Promise<void> {
+    const link = this.#at('top.link')
+    await this.#link(this.#targetOf(name), link)
+    await vacate()
+    await this.#disk.rename(link, this.#disk.path.join(this.#to, name))
+  }
+
+  /** Creates the symlink to this version in advance, so that a rollback needs no disk space. */
+  prepareReturn(version: Version): Promise<void> {
+    return unlessFull(this.#prepare(version))
+  }
+
+  /** Points the symlink `current` to a version, with an atomic rename. */
+  async point(version: Version): Promise<void> {
+    if (isSame(await this.linked(), version)) return
+    await this.#disk.rename(await this.#prepare(version), this.#at(CURRENT))
+  }
+
+  /** Makes a version visible, or none. */
+  async switchTo(version: Version | undefined): Promise<void> {
+    // The new symlinks dangle until the switch, so all new names appear together.
+    await this.#addLinks(version)
+    if (version === undefined) await this.#disk.rm(this.#at(CURRENT), { force: true })
+    else await this.point(version)
+    await this.#disk.sync(this.root.path)
+  }
+
+  /** Updates the symlinks in `TO` to match the visible version, after local files have moved. */
+  async finishSwitch(visible: Version | undefined, outgoing: Version | undefined): Promise<void> {
+    const disk = this.#disk
+    await this.#addLinks(visible)
+    const names = await this.namesIn(visible)
+    for (const name of await this.namesIn(outgoing)) {
+      if (names.includes(name) || !(await this.#isOurLink(name))) continue
+      await disk.unlink(disk.path.join(this.#to, name))
+      await disk.sync(this.#to)
+    }
+  }
+
+  /** The names at the top of a version, without those of Lyre's own files. */
+  async namesIn(version: Version | undefined): Promise<string[]> {
+    const names = version && (await orAbsent(this.#disk.readdir(this.#at(nameOf(version)))))
+    return (names ?? []).filter((name) => !name.startsWith(OWN_PREFIX))
+  }
+
+  /** @returns the path of a link to the version. */
+  async #prepare(version: Version): Promise<string> {
+    const path = this.#at(`${nameOf(version)}.link`)
+    const target = await orAbsent(this.#disk.readlink(path))
+    if (target !== nameOf(version)) await this.#link(nameOf(version), path)
+    return path
+  }
+
+  async #addLinks(version: Version | undefined): Promise<void> {
+    const disk = this.#disk
+    for (const name of await this.namesIn(version)) {
+      const path = disk.path.join(this.#to, name)
+      if ((await orAbsent(disk.lstat(path))) === undefined) {
+        await disk.symlink(this.#targetOf(name), path)
+      }
+    }
+    await disk.sync(this.#to)
+  }
+
+  async #isOurLink(name: string): Promise<boolean> {
+    const path = this.#disk.path.join(this.#to, name)
+    if (!(await orAbsent(this.#disk.lstat(path)))?.isSymbolicLink()) return false
+    return (await this.#disk.readlink(path)) === this.#targetOf(name)
+  }
+
+  async #link(target: string, path: string): Promise<void> {
+    await this.#disk.rm(path, { force: true })
+    await this.#disk.symlink(target, path)
+  }
+
+  #targetOf(name: string): string {
+    return `${this.root.name}/${CURRENT}/${name}`
+  }
+
+  #at(name: string): string {
+    return this.root.at(name)
+  }
+}
+
+/** Makes a folder and its parents, so that all users can pass them whatever the umask is. */
+async function makeOpenFolder(disk: Disk, path: string): Promise<void> {
+  const parent = disk.path.dirname(path)
+  if ((await orAbsent(disk.stat(path)))?.isDirectory()) return
+  if (parent !== path) await makeOpenFolder(disk, parent)
+  await disk.mkdir(path, { recursive: true })
+  const { mode } = await disk.stat(path)
+  await ifAllowed(disk.chmod(path, (mode & 0o7777) | USUAL_MODES.folder))
+  await disk.sync(parent)
+}
+
+async function unlessFull(act: Promise<unknown>): Promise<void> {
+  try {
+    await act
+  } catch (error) {
+    if (!isDiskFull(error)) throw error
+  }
+}

@@ -1,0 +1,197 @@
+// The warnings and problems of one map.
+
+import { NEVER } from '../../../protocol/base/time.ts'
+import type { Refusal } from '../../../protocol/maps/entry-table.ts'
+import { KEYS_MAX, TOTAL_BYTES_MAX } from '../../../protocol/maps/maps.ts'
+import { quoted, type Scope, type StallDetector } from '../kit.ts'
+import type { MapConflict } from './types.ts'
+
+/** What the limits of a map are, for messages. */
+export const LIMITS = {
+  keys: `${KEYS_MAX} keys, with the deleted ones: copy it to a new name`,
+  bytes: `${TOTAL_BYTES_MAX / 2 ** 20} MiB of values: delete some`,
+} as const
+
+export class Reports {
+  readonly #scope: Scope
+  readonly #name: string
+  /** The keys whose values fail their validators. */
+  readonly #invalid = new Set<string>()
+  #strandedCount = 0
+  #overtakenCount = 0
+  #fullness: keyof typeof LIMITS | 'refusing' | undefined
+
+  constructor(scope: Scope, name: string) {
+    this.#scope = scope
+    this.#name = name
+  }
+
+  watchDisk(): StallDetector {
+    const text = `the disk does not answer, so the map ${this.#name} is not saved: check the disk`
+    return this.#scope.progress({ code: 'map-unwritten', subject: this.#name, text })
+  }
+
+  watchPeers(): StallDetector {
+    const text = `a peer does not send its entries of the map ${this.#name}, so this node may show old ones: check the connections with lyre status`
+    return this.#scope.progress({ code: 'map-behind', subject: this.#name, text })
+  }
+
+  /** @param holders the present ones, which all lack something that this node shows. An empty list clears the problem. */
+  handleAhead(holders: readonly string[]): void {
+    const about = this.#about('ahead')
+    const text = `this node shows changes of the map ${this.#name} that ${holders.slice(0, 5).join(', ')} no longer has, as after restoring a backup: change any key from here to pass them on, or restart this node to see what the holders have`
+    if (holders.length === 0) this.#scope.clear('map-behind', about.topic)
+    else this.#scope.raise('map-behind', text, about)
+  }
+
+  /** @param missing the nodes for which a call has waited long. Empty: for any holder. Undefined: no call has. */
+  handleWaiting(missing: readonly string[] | undefined): void {
+    const about = this.#about('wait')
+    if (missing === undefined) {
+      this.#scope.clear('map-waiting', about.topic)
+      return
+    }
+    const whom = missing.slice(0, 10).join(', ') || 'any other holder'
+    const text = `this node has waited more than a minute for ${whom} to confirm the map ${this.#name}: check with lyre status that it runs and can save`
+    this.#scope.raise('map-waiting', text, { ...about, quietMs: NEVER })
+  }
+
+  /** @param keys those whose values a peer has replaced by entries that it may not pass on. */
+  handleOvertaken(keys: ReadonlySet<string>): void {
+    if (keys.size === this.#overtakenCount) return
+    this.#overtakenCount = keys.size
+    const [[first], about] = [keys, this.#about('overtaken')]
+    const which = keys.size === 1 ? first : `${keys.size} keys, such as ${first},`
+    const text = `this node shows old values of ${which} in the map ${this.#name}, because the writer of the last change has lost the right: let an owner run lyre map review`
+    if (first === undefined) this.#scope.clear('map-behind', about.topic)
+    else this.#scope.raise('map-behind', text, { ...about, quietMs: NEVER })
+  }
+
+  /** @param field one that the validator has hidden. */
+  handleDropped(key: string, field: string | undefined, hadExpiry: boolean): void {
+    const hidden = field && `its field ${field}, which the option keys hides`
+    const what = [hidden, hadExpiry && 'its expiry'].filter(Boolean).join(', and ')
+    const more = hadExpiry ? ', or pass expiresMs, which may be Infinity' : ''
+    const text = `set() of ${key} in the map ${this.#name} has removed ${what}: use update() to keep the rest of an entry${more}`
+    this.#scope.emitWarning('map-overwritten', text)
+  }
+
+  handleUnanswered(doubt: string): void {
+    const text = `the map ${this.#name} may lack entries or show old ones, because ${doubt}: check the connections with lyre status`
+    this.#scope.emitWarning('map-behind', text)
+  }
+
+  handleNoHolder(): void {
+    const text = `the map ${this.#name} looks empty, because no present node keeps it: start a program that opens it without memory, or lyre map keep`
+    this.#scope.emitWarning('map-behind', text)
+  }
+
+  /** @param state the state folder, if it has a map that is held back. */
+  handleHeld(state: string | undefined): void {
+    const about = this.#about('network')
+    if (state === undefined) {
+      this.#scope.clear('map-foreign', about.topic)
+      return
+    }
+    const args = `${quoted(this.#name)} --state ${quoted(state)}`
+    const text = `this node holds back its entries of the map ${this.#name} from another network: on this machine, run lyre map adopt ${args}, or lyre map drop ${args}`
+    this.#scope.raise('map-foreign', text, { ...about, quietMs: NEVER })
+  }
+
+  handleOtherKey(isSealed: boolean): void {
+    const text = isSealed
+      ? `the map ${this.#name} was saved with another network key. Unless that key was rotated, entries from another network spread now: check them with lyre map get`
+      : `the map ${this.#name} belongs to a sealed network, and this node shares it in an open one: set networkKey (--key)`
+    this.#scope.emitWarning('map-foreign', text)
+  }
+
+  handleUnwritten(error: unknown): void {
+    const reason = error instanceof Error ? error.message : String(error)
+    const text = `the map ${this.#name} cannot be saved, so this node refuses its own writes and confirms none of others: ${reason}`
+    this.#scope.raise('map-unwritten', text, { ...this.#about('disk'), quietMs: NEVER, error })
+  }
+
+  handleWritten(): void {
+    this.#scope.clear('map-unwritten', this.#about('disk').topic)
+  }
+
+  handleDamage(count: number): void {
+    const text = `the file of the map ${this.#name} was damaged, so this node may show old entries until it meets another holder: check the disk`
+    this.#scope.emitWarning('map-damaged', text)
+    this.#scope.lose('map-damaged', count, () => text, { subject: this.#name, severity: 'warning' })
+  }
+
+  /** @param isSure false if the key was written so often that the winner may have known the loser. */
+  handleConflict({ key, kept, lost }: MapConflict, isSure: boolean): void {
+    const text = isSure
+      ? `${kept.writer} and ${lost.writer} changed ${key} in the map ${this.#name} without knowing of each other, and the change of ${lost.writer} is lost: check the key`
+      : `${key} in the map ${this.#name} has had many writers since ${lost.writer} changed it, and they may not have known that change: check the key`
+    this.#scope.emitWarning('map-conflict', text)
+    this.#scope.lose('map-conflict', 1, () => text, { subject: this.#name, severity: 'warning' })
+  }
+
+  /** @param failure undefined if the key has no invalid value. */
+  handleValidity(key: string, failure: string | undefined): void {
+    if (failure !== undefined) {
+      this.#invalid.add(key)
+      const text = `the map ${this.#name} hides a value, because ${failure}`
+      this.#scope.emitWarning('map-invalid', text)
+    } else if (!this.#invalid.delete(key)) return
+    const [first] = this.#invalid
+    const about = this.#about('values')
+    if (first === undefined) {
+      this.#scope.clear('map-invalid', about.topic)
+      return
+    }
+    const which = this.#invalid.size === 1 ? first : `${this.#invalid.size} keys, such as ${first},`
+    const text = `the map ${this.#name} hides ${which} because the option keys refuses the value: set a valid one`
+    this.#scope.note('map-invalid', text, about)
+  }
+
+  handleUnreadable(peer: string, { message }: Error): void {
+    const text = `${peer} sent an unreadable message about the map ${this.#name}, and may run another version of Lyre: ${message}`
+    this.#scope.warn('map-invalid', text, this.#about(`peer ${peer}`))
+  }
+
+  /** `Rights` reports `forbidden` itself, and handleSize() reports `full`. */
+  handleRefusal(cause: Refusal, key: string, peer = 'a peer'): void {
+    if (cause === 'forged') {
+      const text = `${peer} sent an entry of the map ${this.#name} with a wrong signature, which was ignored`
+      this.#scope.warn('map-invalid', text, this.#about(`peer ${peer}`))
+    } else if (cause === 'blocked') {
+      const text = `${peer} still has an older value of ${key} in the map ${this.#name}, and the last writer of that key has lost the right: delete or set the key again`
+      this.#scope.warn('map-conflict', text, this.#about('blocked'))
+    }
+  }
+
+  handleStranded(count: number): void {
+    if (count === this.#strandedCount) return
+    this.#strandedCount = count
+    const about = this.#about('signers')
+    if (count === 0) {
+      this.#scope.clear('map-invalid', about.topic)
+      return
+    }
+    const text = `the writers of ${count} entries of the map ${this.#name} lack the right write, so other nodes do not get these: let an owner run lyre map review, or lyre allow ROLE write ${quoted(`${this.#name}/*`)}`
+    this.#scope.raise('map-invalid', text, { ...about, severity: 'warning', quietMs: NEVER })
+  }
+
+  /** @param fullness the limit that the map has reached. `refusing`: it keeps out entries of peers. */
+  handleSize(fullness: keyof typeof LIMITS | 'refusing' | undefined): void {
+    if (fullness === this.#fullness) return
+    this.#fullness = fullness
+    const about = this.#about('size')
+    this.#scope.clear('map-full', about.topic)
+    if (fullness === undefined) return
+    const text =
+      fullness === 'refusing'
+        ? `the map ${this.#name} has twice its limits, so this node refuses entries of peers: delete values, or copy the map to a new name`
+        : `the map ${this.#name} has reached its limit of ${LIMITS[fullness]}`
+    const severity = fullness === 'refusing' ? 'problem' : 'warning'
+    this.#scope.raise('map-full', text, { ...about, severity })
+  }
+
+  #about(topic: string): { readonly subject: string; readonly topic: string } {
+    return { subject: this.#name, topic: `${this.#name} ${topic}` }
+  }
+}

@@ -1,0 +1,96 @@
+// Connects the state machine of a map (Replica) with its channel, its timer and the list of devices.
+// Spec: maps.md 4.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { WireError } from '../../../protocol/base/errors.ts'
+import type { TableEvent } from '../../../protocol/maps/entry-table.ts'
+import type { Replica } from '../../../protocol/maps/replica.ts'
+import type { Channel, ChannelMessage, ResettableTimer, SlowPeers, StallDetector } from '../kit.ts'
+import type { MapContext } from './context.ts'
+
+/** Timers do not count the time that a machine sleeps, and cannot wait for months. */
+const SLEEP_MAX_MS = 60_000
+
+export interface ExchangeHandlers {
+  /** @param from the name of the peer whose message has caused it. */
+  readonly event: (event: TableEvent, from: string | undefined) => void
+  /** Something may have changed. */
+  readonly settled: () => void
+}
+
+export class Exchange {
+  readonly #context: MapContext
+  readonly #replica: Replica
+  readonly #handlers: ExchangeHandlers
+  readonly #channel: Channel
+  readonly #timer: ResettableTimer
+  readonly #slow: SlowPeers
+  readonly #progress: StallDetector
+  #isBehind = false
+
+  constructor(context: MapContext, replica: Replica, handlers: ExchangeHandlers) {
+    const { scope, earlyChannel, reports } = context
+    this.#context = context
+    this.#replica = replica
+    this.#handlers = handlers
+    this.#timer = scope.timer(() => this.run((now) => replica.handleTimeout(now)), 'uptime')
+    this.#slow = scope.slowPeers((uuid) => this.run(() => replica.handleDrain(uuid)))
+    this.#progress = reports.watchPeers()
+    this.#channel = earlyChannel.channel
+  }
+
+  start(): void {
+    const { scope, authority } = this.#context
+    const [channel, replica] = [this.#channel, this.#replica]
+    scope.on(channel, 'enter', ({ peer }) => this.run(() => replica.handleEnter(peer.uuid)))
+    scope.on(channel, 'exit', ({ peer }) => this.run((now) => replica.handleExit(peer.uuid, now)))
+    scope.on(channel, 'message', (message) => this.#read(message))
+    scope.own(authority.rights.watch(() => this.run((now) => replica.handleRights(now))))
+    this.run((now) => {
+      // The list may have changed while the file was read.
+      if (authority.rights.hasDevices) replica.handleRights(now)
+      for (const { uuid } of channel.peers()) replica.handleEnter(uuid)
+    })
+    for (const message of this.#context.earlyChannel.leave()) this.#read(message)
+  }
+
+  /** Passes an input to the replica, then sends its messages, emits its events and resets its timer. */
+  run(input: (now: number) => void, from?: string): void {
+    const { scope, table, clock } = this.#context
+    if (scope.isClosed) return
+    const [replica, now] = [this.#replica, clock.now()]
+    const { progressCount } = replica
+    input(now)
+    for (const { to, frame, isPush } of replica.takeOutgoing()) {
+      for (const uuid of to)
+        if (!isPush || !this.#slow.mustWait(uuid)) this.#channel.send(uuid, frame)
+    }
+    for (const event of table.takeEvents()) this.#handlers.event(event, from)
+    const at = replica.pollTimeout()
+    if (!Number.isFinite(at)) this.#timer.clear()
+    else this.#timer.by(clock.uptimeAt(Math.min(at, now + SLEEP_MAX_MS)))
+    this.#followProgress(replica.progressCount > progressCount)
+    this.#handlers.settled()
+  }
+
+  nameOf(uuid: Uuid): string {
+    return this.#context.scope.lyre.peer(uuid)?.name ?? uuid
+  }
+
+  #read({ peer, content }: ChannelMessage): void {
+    try {
+      this.run((now) => this.#replica.handleMessage(peer.uuid, content, now), peer.name)
+    } catch (error) {
+      if (!(error instanceof WireError)) throw error
+      this.#context.reports.handleUnreadable(peer.name, error)
+    }
+  }
+
+  #followProgress(hasAdvanced: boolean): void {
+    const { isBehind } = this.#replica
+    if (isBehind && !this.#isBehind) this.#progress.begin()
+    else if (!isBehind && this.#isBehind) this.#progress.end()
+    else if (hasAdvanced) this.#progress.advance()
+    this.#isBehind = isBehind
+  }
+}

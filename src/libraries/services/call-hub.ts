@@ -1,0 +1,405 @@
+// Connects the calls of one node, in both directions, to its channel and its clock.
+// Spec: calls.md.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { NEVER } from '../../../protocol/base/time.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import { Callee, type IncomingCall } from '../../../protocol/services/callee.ts'
+import { Caller, type CallRequest, type OutgoingCall } from '../../../protocol/services/caller.ts'
+import {
+  CALLS_CHANNEL,
+  type CallerMessage,
+  type CallHead,
+  type CallMessage,
+  type CatalogEntry,
+  decodeCallMessage,
+  encodeCallMessage,
+  forbiddenOf,
+  measureCallMessage,
+} from '../../../protocol/services/calls.ts'
+import type { Frames } from '../../../protocol/zre/zre.ts'
+import {
+  type Channel,
+  type Lyre,
+  listsOf,
+  type MetricSource,
+  perNode,
+  type ResettableTimer,
+  Scope,
+  type SlowPeers,
+} from '../kit.ts'
+import { Announcements, type Server } from './announcements.ts'
+import { CallMeter, NAMELESS } from './call-metrics.ts'
+import { CallRights } from './call-rights.ts'
+import { Runner } from './handler-runner.ts'
+import { JsonGuard } from './json-guard.ts'
+import { ServerSync } from './server-sync.ts'
+
+/** Call ids start at the wall clock times this factor, so that a restarted node does not reuse ids. */
+const IDS_PER_MS = 2_048
+/** After starting calls for this long, a node yields to the event loop to read incoming messages. */
+const TURN_MS = 10
+
+/** The hub of a node. It is created at the first use of services. */
+export const hubOf = perNode((lyre) => new Hub(lyre))
+
+/** As hubOf(), for a node that calls. Until it serves something, all() on other nodes does not wait for it. */
+export const callerHubOf = perNode((lyre) => {
+  const hub = hubOf(lyre)
+  if (hub.runner.services.size === 0) listsOf(lyre).setIdle(CALLS_CHANNEL, true)
+  return hub
+})
+
+/** All calls of one node. */
+export class Hub {
+  readonly lyre: Lyre
+  readonly runner: Runner
+  readonly rights: CallRights
+  readonly serverSync: ServerSync
+  readonly meter = new CallMeter()
+  /** How many bytes of one stream may wait for the application. */
+  readonly streamBytesMax: number
+  readonly #guard: JsonGuard
+  readonly #channel: Channel
+  readonly #caller: Caller
+  readonly #callee: Callee
+  readonly #announcements: Announcements
+  /** Peers whose queues are long. Calls for them wait. */
+  readonly #slowPeers: SlowPeers
+  readonly #timer: ResettableTimer
+  readonly #watchers = new Set<() => void>()
+  /** The peer whose exit is being handled. */
+  #exiting: Peer | undefined
+  #isStarting = false
+  #isSendDeferred = false
+
+  constructor(lyre: Lyre) {
+    const { clock, limits } = lyre
+    const scope = Scope.overRestarts(lyre)
+    this.lyre = lyre
+    this.rights = new CallRights(scope, () => this.#reconsider())
+    this.#timer = scope.timer(() => this.#handleTimeout())
+    this.#slowPeers = scope.slowPeers(() => this.#sendWaiting())
+    this.streamBytesMax = Math.max(limits.unreadBytesMax, 2 * limits.messageBytesMax)
+    this.#guard = new JsonGuard(limits.jsonBytesMax, lyre.name)
+    this.#channel = scope.channel(CALLS_CHANNEL)
+    this.serverSync = new ServerSync(scope, this.#channel, {
+      isServer: (uuid) => this.#caller.servers.get(uuid) !== undefined,
+      spread: () => this.#sendWaiting(),
+    })
+    this.#caller = new Caller(
+      { uuid: lyre.uuid, firstId: clock.wall() * IDS_PER_MS },
+      {
+        send: (uuid, content, call) =>
+          (call !== undefined && this.#holdsBack(uuid, call)) || this.#send(uuid, content, call),
+        // A send to our own uuid reaches no peer, but checks the size.
+        check: (content) => this.#sendChecked(lyre.uuid, content),
+        catalogOf: (uuid) => this.#announcements.catalogOf(uuid),
+        isCongested: (uuid) => this.#slowPeers.mustWait(uuid),
+        awaitsServers: (call, now) => this.serverSync.awaitsServers(call, now),
+        isQuiet: (uuid) => lyre.peer(uuid)?.state !== 'entered',
+        isNamed: (uuid, name) => this.rights.isNamed(lyre.peer(uuid), name),
+      },
+    )
+    this.#callee = new Callee(
+      {
+        send: (uuid, content) => this.#sendChecked(uuid, content),
+        abort: (call) => this.runner.abort(call),
+        resume: (call) => this.runner.resume(call),
+        blocked: (call, isUnread) => this.runner.reportBlocked(call, isUnread),
+      },
+      limits.unreadBytesMax,
+    )
+    this.runner = new Runner(scope, this.#callee, this.meter, () => this.#handleCalleeChange())
+    this.#announcements = new Announcements(
+      scope,
+      this.#channel,
+      this.#callee.roomBytes,
+      this.rights,
+    )
+    scope.addMetrics(() => this.#samples())
+    this.#channel.on('message', ({ peer, content }) => this.#receive(peer, content))
+    this.#channel.on('enter', ({ peer }) => this.#announcements.handleEnter(peer.uuid))
+    this.#channel.on('exit', ({ peer }) => this.#handleExit(peer))
+    scope.on(lyre, 'evasive', ({ peer }) => {
+      this.#caller.handleEvasive(peer.uuid, clock.now())
+      this.#arm()
+    })
+    scope.on(lyre, 'stop', () => {
+      this.#caller.handleStop()
+      this.#callee.handleStop()
+      this.#timer.clear()
+    })
+  }
+
+  /**
+   * Serves a service from now on.
+   * @param single its methods that take one call at a time.
+   */
+  serve(entry: CatalogEntry, single: ReadonlySet<string>): void {
+    this.#announcements.add(entry)
+    listsOf(this.lyre).setIdle(CALLS_CHANNEL, false)
+    this.#callee.serve(entry.name, single)
+  }
+
+  /** Serves it no longer. */
+  withdraw(service: string): void {
+    this.#callee.withdraw(service)
+    this.#announcements.delete(service)
+  }
+
+  /** @throws TypeError if an argument cannot be encoded, UsageError if they are too large. */
+  call(request: CallRequest, given: Parameters<Caller['call']>[1]): OutgoingCall {
+    const call = this.#caller.call(request, given, this.lyre.clock.now())
+    this.#arm()
+    return call
+  }
+
+  /** The arguments of a held call are valid. */
+  release(call: OutgoingCall): void {
+    this.#caller.release(call, this.lyre.clock.now())
+    this.#arm()
+  }
+
+  cancel(call: OutgoingCall): void {
+    if (call.aborted) return
+    this.#caller.cancel(call)
+    if (!this.#caller.isWaiting || this.#isSendDeferred) return
+    // Deferred, because the same signal may be about to cancel the waiting calls too.
+    this.#isSendDeferred = true
+    this.lyre.clock.defer(() => {
+      this.#isSendDeferred = false
+      this.#sendWaiting()
+    })
+  }
+
+  /** The application has taken values of a stream. */
+  take(call: OutgoingCall, count: number): void {
+    this.#caller.take(call, count)
+  }
+
+  /** The peers that serve a service. */
+  serversOf(service: string): Uuid[] {
+    return this.#caller.servers.of(service).map(({ uuid }) => uuid)
+  }
+
+  /** All peers that serve something. */
+  servers(): Server[] {
+    return this.#announcements.servers()
+  }
+
+  /** A peer, also if it has just exited. */
+  peer(uuid: Uuid): Peer | undefined {
+    return this.lyre.peer(uuid) ?? (this.#exiting?.uuid === uuid ? this.#exiting : undefined)
+  }
+
+  /** A peer with this uuid, name or stable id. */
+  peerNamed(name: string): Peer | undefined {
+    return this.lyre.peers().find((peer) => this.rights.isNamed(peer, name))
+  }
+
+  /** Calls back whenever the servers have changed. @returns a function that ends this. */
+  watch(callback: () => void): () => void {
+    this.#watchers.add(callback)
+    return () => this.#watchers.delete(callback)
+  }
+
+  get isWatched(): boolean {
+    return this.#watchers.size > 0
+  }
+
+  #notifyWatchers(): void {
+    for (const callback of this.#watchers) callback()
+  }
+
+  /** Parses a message only if its size allows that. */
+  #receive(peer: Peer, content: Frames): void {
+    const { uuid } = peer
+    const head = measureCallMessage(content)
+    if (head === undefined) return
+    const { type, id } = head
+    if (type === 'value') {
+      this.#handle(peer, { type, id, value: this.#guard.keep(content, head) }, head)
+      return
+    }
+    const text = this.#guard.problemOf(head)
+    if (text !== undefined) {
+      const error = { type: 'error', id, running: 0, text } as const
+      if (type === 'result') this.#handle(peer, { ...error, code: 'result' }, head)
+      if (type !== 'call') return
+      this.meter.count('in', NAMELESS, 'failed')
+      this.#send(uuid, encodeCallMessage({ ...error, code: 'arguments' }))
+    } else if (type === 'call' && !this.#callee.admit(uuid, head)) {
+      this.meter.count('in', NAMELESS, 'busy')
+    } else {
+      const message = decodeCallMessage(content)
+      if (message !== undefined) this.#handle(peer, message, head)
+    }
+  }
+
+  #handle(peer: Peer, message: CallMessage, { memoryBytes }: CallHead): void {
+    const { uuid } = peer
+    switch (message.type) {
+      case 'call':
+        if (this.#refuses(peer, message)) return
+        this.#callee.handleMessage(uuid, message, memoryBytes)
+        this.#startSoon()
+        return
+      case 'catalog':
+        this.#announcements.handleCatalog(uuid, message)
+        return
+      case 'services': {
+        const hasChanged = this.#announcements.handleServices(peer, message.value)
+        const update = { services: this.#announcements.servicesOf(uuid), running: message.running }
+        this.#caller.handleServices(uuid, update, this.lyre.clock.now())
+        if (hasChanged) this.#notifyWatchers()
+        break
+      }
+      case 'cancel':
+      case 'more':
+        this.#callee.handleMessage(uuid, message)
+        break
+      default:
+        this.#caller.handleMessage(uuid, message, this.lyre.clock.now())
+    }
+    this.#arm()
+  }
+
+  /** Answers a call that arrives, if a right is missing (calls.md 6). */
+  #refuses(peer: Peer, call: CallerMessage & { readonly type: 'call' }): boolean {
+    const { rights } = this
+    if (!rights.hasDevices) return false
+    const ofCaller = rights.refusalToCall(peer, call)
+    const isServed = this.runner.services.has(call.service)
+    const text = ofCaller ?? (isServed ? rights.refusalToServe(this.lyre, call.service) : undefined)
+    if (text === undefined) return false
+    const error = forbiddenOf(call.id, this.#callee.running, text)
+    const refusal = { ...error, type: 'refusal', text: `refuses the call: ${text}` } as const
+    this.meter.count('in', NAMELESS, 'failed')
+    this.#send(peer.uuid, encodeCallMessage(ofCaller === undefined ? refusal : error))
+    return true
+  }
+
+  /** Warns of missing rights for a call that is about to leave. It ends the call only if its callee cannot check it (calls.md 6). */
+  #holdsBack(uuid: Uuid, { id, request }: OutgoingCall): boolean {
+    const { rights, lyre } = this
+    const peer = rights.hasDevices ? lyre.peer(uuid) : undefined
+    if (peer === undefined) return false
+    rights.refusalToServe(peer, request.service)
+    rights.refusalOfServers(request)
+    const text = rights.refusalToCall(lyre, request)
+    if (text === undefined || peer.device !== undefined) return false
+    lyre.clock.defer(() => {
+      this.#caller.handleMessage(uuid, forbiddenOf(id, 0, text), lyre.clock.now())
+      this.#arm()
+    })
+    return true
+  }
+
+  /** The list of devices has changed (calls.md 6.1 and 6.2). */
+  #reconsider(): void {
+    const { rights, lyre } = this
+    this.#announcements.checkOwn()
+    const changed = this.#channel.peers().filter((peer) => this.#announcements.reconsider(peer))
+    const { servers } = this.#caller
+    for (const { uuid } of changed) {
+      const { others = 0, open = 0 } = servers.get(uuid) ?? {}
+      servers.announce(uuid, this.#announcements.servicesOf(uuid), others + open)
+    }
+    this.#caller.reconsider((uuid, service) => {
+      const peer = lyre.peer(uuid)
+      return peer && rights.refusalToServe(peer, service)
+    }, lyre.clock.now())
+    this.#callee.forbid((call) => this.#refusalOf(call))
+    if (changed.length > 0) this.#notifyWatchers()
+    this.#handleCalleeChange()
+  }
+
+  #refusalOf(call: IncomingCall): string | undefined {
+    const caller = this.runner.callerOf(call)
+    const ofCaller = caller && this.rights.refusalToCall(caller, call)
+    return ofCaller ?? this.rights.refusalToServe(this.lyre, call.service)
+  }
+
+  #handleExit(peer: Peer): void {
+    this.#exiting = peer
+    const hasServed = this.#announcements.handleExit(peer)
+    this.#callee.handleExit(peer.uuid)
+    this.#caller.handleExit(peer.uuid, this.lyre.clock.now())
+    this.#exiting = undefined
+    if (hasServed) this.#notifyWatchers()
+    this.#arm()
+  }
+
+  #handleCalleeChange(): void {
+    this.#announcements.handleLoad(this.#callee.running)
+    // A call may have got the lock of a `oneAtATime` method.
+    if (this.#callee.isReady) this.#startSoon()
+    this.#arm()
+  }
+
+  /** Starts calls after everything that has arrived was read, because a cancellation may be behind its call. */
+  #startSoon(): void {
+    if (this.#isStarting) return
+    this.#isStarting = true
+    this.lyre.clock.defer(() => {
+      this.#isStarting = false
+      this.#start()
+    })
+  }
+
+  #start(): void {
+    const { clock } = this.lyre
+    const endAt = clock.now() + TURN_MS
+    for (let call = this.#callee.next(); call !== undefined; call = this.#callee.next()) {
+      this.runner.run(call)
+      if (clock.now() < endAt) continue
+      this.#startSoon()
+      break
+    }
+    this.#announcements.handleLoad(this.#callee.running)
+    // A call may wait for a cancelled one now.
+    this.#arm()
+  }
+
+  #send(uuid: Uuid, content: Frames, call?: OutgoingCall): boolean {
+    return this.#channel.send(uuid, content, { signal: call }) === 1
+  }
+
+  /** @throws UsageError if the message exceeds a limit. */
+  #sendChecked(uuid: Uuid, content: Frames): void {
+    this.#guard.check(content)
+    this.#send(uuid, content)
+  }
+
+  #samples(): ReturnType<MetricSource> {
+    return {
+      lyre_calls_total: this.meter.countSamples(),
+      lyre_call_seconds: this.meter.timeSamples(),
+      lyre_calls_open: [
+        { labels: { direction: 'in' }, value: this.#callee.running },
+        { labels: { direction: 'out' }, value: this.#caller.openCount },
+      ],
+      lyre_call_memory_bytes: [{ labels: {}, value: this.#callee.memoryBytes }],
+    }
+  }
+
+  #sendWaiting(): void {
+    this.#caller.handleRoom(this.lyre.clock.now())
+    this.#arm()
+  }
+
+  #handleTimeout(): void {
+    const now = this.lyre.clock.now()
+    this.#caller.handleTimeout(now)
+    this.#callee.handleTimeout(now)
+    this.#announcements.handleLoad(this.#callee.running)
+    this.#arm()
+  }
+
+  #arm(): void {
+    // A stopped node sets no timer for expiring remembered calls, because it would keep the process alive.
+    const forgetAt = this.lyre.state === 'stopped' ? NEVER : this.#callee.pollTimeout()
+    this.#timer.by(Math.min(this.#caller.pollTimeout(), forgetAt))
+  }
+}

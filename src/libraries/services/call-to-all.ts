@@ -1,0 +1,181 @@
+// One call to all nodes that serve a service.
+// Spec: calls.md.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import type { Synced } from '../../../protocol/peers/member-sync.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import { type CallSite, Scope } from '../kit.ts'
+import { Call } from './call.ts'
+import type { Hub } from './call-hub.ts'
+import { CallError, errorOf, withOrigin } from './errors.ts'
+import type { CallTarget } from './remote-proxy.ts'
+import { ValueStream } from './value-stream.ts'
+
+/** What one peer answered: `value`, or `error` if the call failed there or could not reach it. */
+export interface Reply<Value> {
+  readonly peer: Peer
+  readonly value?: Value
+  readonly error?: Error
+}
+
+/** Calls the known servers at once, and the others as they announce themselves. */
+export class CallToAll {
+  readonly replies = new ValueStream<Reply<unknown>>(() => this.#cancel())
+  readonly #hub: Hub
+  readonly #target: CallTarget
+  readonly #args: readonly unknown[]
+  readonly #site: CallSite
+  readonly #calls = new Set<Call>()
+  readonly #called = new Set<Uuid>()
+  /** Set while more servers may turn up. */
+  #search: Scope | undefined
+  /** Whether to wait beyond `findMs` for a first server, until all nodes have answered. */
+  readonly #isPatient: boolean
+  /** The running wait for all nodes. */
+  #syncWait: Promise<void> | undefined
+  /** The result of a wait that found no server. */
+  #emptyResult: Synced | undefined
+
+  constructor(
+    hub: Hub,
+    call: {
+      readonly target: CallTarget
+      readonly args: readonly unknown[]
+      readonly site: CallSite
+      readonly isPatient: boolean
+    },
+  ) {
+    const { target, args, site, isPatient } = call
+    this.#isPatient = isPatient
+    this.#hub = hub
+    this.#target = target
+    this.#args = args
+    this.#site = site
+    if (hub.serverSync.isCurrent && hub.serversOf(target.service).length > 0) this.#callNew()
+    else this.#beginSearch()
+  }
+
+  #beginSearch(): void {
+    const { lyre } = this.#hub
+    const { findMs, timeoutMs, signal } = this.#target
+    const scope = Scope.overRestarts(lyre, signal)
+    this.#search = scope
+    scope.own(() => {
+      this.#search = undefined
+      // Each running call reports the abort by itself.
+      if (signal?.aborted && this.#calls.size === 0) this.replies.fail(signal.reason)
+    })
+    if (scope.isClosed) return
+    const endAt = lyre.clock.now() + timeoutMs
+    scope.own(this.#hub.watch(() => this.#callAndSync(endAt - lyre.clock.now())))
+    scope.after(Math.min(findMs, timeoutMs), () => {
+      const serverSync = this.#isPatient ? this.#syncWait : undefined
+      if (serverSync === undefined) this.#failUnlessCalled('unserved')
+      else void serverSync.then(() => this.#failUnlessCalled('unserved'))
+    })
+    scope.on(lyre, 'stop', () => this.#failUnlessCalled('stop'))
+    this.#callAndSync(timeoutMs)
+  }
+
+  /** If the first server appears after the wait for all nodes, wait again, because servers that start together announce together. */
+  #callAndSync(leftMs: number): void {
+    this.#callNew()
+    if (this.#called.size === 0 && this.#emptyResult !== undefined) return
+    const end = (synced: Synced): void => {
+      this.#syncWait = undefined
+      if (this.#called.size > 0) this.#endSearch(synced)
+      else this.#emptyResult = synced
+    }
+    this.#syncWait ??= this.#hub.serverSync.take(this.#target.timeoutMs, Math.max(0, leftMs)).then(
+      end,
+      // The node has stopped, which each running call reports by itself.
+      () => end({ isComplete: true, missing: [] }),
+    )
+  }
+
+  #callNew(): void {
+    const hub = this.#hub
+    const peers = hub
+      .serversOf(this.#target.service)
+      .flatMap((uuid) => (this.#called.has(uuid) ? [] : (hub.peer(uuid) ?? [])))
+    // Called for its side effect: it warns of a server that is left out for lack of a right.
+    if (peers.length > 0) hub.rights.refusalOfServers(this.#target)
+    for (const call of peers.map((peer) => this.#createCall(peer))) call.start(this.#args)
+  }
+
+  #createCall(peer: Peer): Call {
+    const { replies } = this
+    const end = (): void => {
+      this.#calls.delete(call)
+      this.#endIfDone()
+    }
+    const reply = (answer: { readonly value: unknown } | { readonly error: Error }): void => {
+      replies.push({ peer, ...answer })
+      end()
+    }
+    const call = new Call(
+      this.#hub,
+      { ...this.#target, uuid: peer.uuid },
+      {
+        begin: () => {},
+        offer: (wanted) => replies.offer(wanted),
+        push: (value, taken) => replies.push({ peer, value }, taken),
+        end,
+        resolve: (value) => reply({ value }),
+        fail: (error) => reply({ error: error as Error }),
+      },
+      this.#site,
+    )
+    this.#calls.add(call)
+    this.#called.add(peer.uuid)
+    return call
+  }
+
+  #endSearch(synced: Synced): void {
+    if (this.#search === undefined) return
+    this.#reportMissing(synced)
+    this.#search.close()
+    this.#endIfDone()
+  }
+
+  #reportMissing({ isComplete, missing }: Synced): void {
+    const { serverSync, lyre } = this.#hub
+    const request = this.#target
+    for (const peer of missing) {
+      if (this.#called.has(peer.uuid) || serverSync.hasHeard(peer.uuid)) continue
+      const error = new CallError(
+        'unreachable',
+        `${peer.name} did not answer, and may serve it`,
+        peer,
+      )
+      this.replies.push({ peer, error: withOrigin(error, { request, peer, site: this.#site }) })
+    }
+    if (isComplete || missing.length > 0) return
+    const text = `all() may have missed servers of ${request.service}, because the search for nodes has not ended: raise timeoutMs, or check the gossip hubs`
+    lyre.emit('warning', { type: 'warning', code: 'list-incomplete', text, causes: [] })
+  }
+
+  #endIfDone(): void {
+    if (this.#calls.size === 0 && this.#search === undefined) this.replies.end()
+  }
+
+  #failUnlessCalled(type: 'unserved' | 'stop'): void {
+    if (this.#called.size > 0 || this.#search === undefined) return
+    if (type === 'unserved' && this.#emptyResult?.missing.length)
+      this.#reportMissing(this.#emptyResult)
+    this.#hub.meter.count('out', this.#target, type)
+    const request = this.#target
+    this.#search?.close()
+    const error = errorOf({ type }, request, {
+      lyre: this.#hub.lyre,
+      peer: undefined,
+      refusal: this.#hub.rights.refusalOfServers(request),
+    })
+    this.replies.fail(withOrigin(error, { request, peer: undefined, site: this.#site }))
+  }
+
+  #cancel(): void {
+    this.#search?.close()
+    for (const call of this.#calls) call.cancel()
+  }
+}

@@ -1,0 +1,280 @@
+// Runs the handlers of an application for the calls of other nodes, and sends what they return.
+
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Callee, IncomingCall, Outcome } from '../../../protocol/services/callee.ts'
+import { isPromise, type Lyre, type Scope, UsageError } from '../kit.ts'
+import { type CallMeter, NAMELESS } from './call-metrics.ts'
+import { CallError, describeError, noMethod, whyBlocked, whyNotSent, whyUnread } from './errors.ts'
+import { HandlerFailures } from './handler-failures.ts'
+import { HandlerStream } from './handler-stream.ts'
+import {
+  type CallContext,
+  handlerOf,
+  invoke,
+  isStream,
+  type ServedService,
+  within,
+} from './handlers.ts'
+import { withoutStripped } from './result-filter.ts'
+import { optionsOf, validate } from './service.ts'
+import { ValidationOrder } from './validation-order.ts'
+
+/** The context of a call. Most handlers never look at `signal`, and creating one takes longer than a call. */
+class Context implements CallContext {
+  readonly peer: Peer
+  #controller: AbortController | undefined
+  #isAborted = false
+
+  constructor(peer: Peer) {
+    this.peer = peer
+  }
+
+  get signal(): AbortSignal {
+    if (this.#controller === undefined) {
+      this.#controller = new AbortController()
+      if (this.#isAborted) this.#controller.abort()
+    }
+    return this.#controller.signal
+  }
+
+  static abort(context: Context): void {
+    context.#isAborted = true
+    context.#controller?.abort()
+  }
+}
+
+/** A call that is validated, or whose handler runs. */
+interface Run {
+  readonly call: IncomingCall
+  readonly served: ServedService
+  readonly context: Context
+  readonly beganAt: number
+  /** Ends the wait of a stream for its caller. */
+  wake: (() => void) | undefined
+}
+
+/** Runs the calls of one node. */
+export class Runner {
+  readonly services = new Map<string, ServedService>()
+  readonly #lyre: Lyre
+  readonly #callee: Callee
+  readonly #meter: CallMeter
+  readonly #changed: () => void
+  readonly #failures: HandlerFailures
+  readonly #order = new ValidationOrder()
+  /** Weak, because the callee forgets a call whose handler never returns. */
+  readonly #runs = new WeakMap<IncomingCall, Run>()
+
+  /** @param changed called when the callee may have a call to start, or a new timeout. */
+  constructor(scope: Scope, callee: Callee, meter: CallMeter, changed: () => void) {
+    this.#lyre = scope.lyre
+    this.#callee = callee
+    this.#meter = meter
+    this.#changed = changed
+    this.#failures = new HandlerFailures(scope)
+  }
+
+  abort(call: IncomingCall): void {
+    const run = this.#runs.get(call)
+    if (run === undefined) return
+    this.#meter.count('in', call, 'cancelled')
+    Context.abort(run.context)
+    run.wake?.()
+    if (!this.#order.has(call)) return
+    // Deferred, because the calls behind it may be cancelled next.
+    this.#lyre.clock.defer(() => this.#order.settle(call, () => this.#finish(run, { type: 'end' })))
+  }
+
+  /** The peer that has made a call, also if it has exited since the call began. */
+  callerOf(call: IncomingCall): Peer | undefined {
+    return this.#lyre.peer(call.uuid) ?? this.#runs.get(call)?.context.peer
+  }
+
+  resume(call: IncomingCall): void {
+    this.#runs.get(call)?.wake?.()
+  }
+
+  reportBlocked(call: IncomingCall, isUnread: boolean): void {
+    const run = this.#runs.get(call)
+    if (run === undefined) return
+    const what = `${call.service}.${call.method}`
+    const why = isUnread ? whyUnread : whyBlocked
+    this.#failures.reportBlocked(call, why(what, run.context.peer.name))
+  }
+
+  /** Runs a call. It ends before this function returns if its validator and its handler are synchronous. */
+  run(call: IncomingCall): void {
+    const peer = this.#lyre.peer(call.uuid)
+    const served = this.services.get(call.service)
+    if (peer === undefined || served === undefined) {
+      this.#reject(call, new CallError('exit', 'the caller has exited'))
+      return
+    }
+    const beganAt = this.#lyre.clock.now()
+    const run: Run = { call, served, context: new Context(peer), beganAt, wake: undefined }
+    const schema = optionsOf(served.service, call.method).arguments
+    try {
+      if (handlerOf(served.handlers, call.method) === undefined) {
+        this.#reject(call, noMethod(call.service, call.method))
+        return
+      }
+      this.#runs.set(call, run)
+      const args = validate(schema, call.args, 'arguments')
+      call.isHeld = true
+      if (isPromise(args)) {
+        this.#order.hold(call)
+        args.then(
+          (valid) => this.#order.settle(call, () => this.#invoke(run, valid)),
+          (error) => this.#order.settle(call, () => this.#refuse(run, error)),
+        )
+      } else this.#order.pass(call, () => this.#invoke(run, args))
+    } catch (error) {
+      this.#refuse(run, error)
+    }
+  }
+
+  #invoke(run: Run, args: unknown): void {
+    const { call, served, context } = run
+    call.isHeld = false
+    try {
+      const result = call.isAborted ? undefined : invoke(served, call.method, { args, context })
+      if (!isPromise(result)) this.#answer(run, result)
+      else {
+        Promise.resolve(result)
+          .then((value) => this.#answer(run, value))
+          .catch((error: unknown) => this.#fail(run, error))
+      }
+    } catch (error) {
+      this.#fail(run, error)
+    }
+  }
+
+  #answer(run: Run, value: unknown): void {
+    if (isStream(value)) {
+      this.#stream(run, value).then(
+        (outcome) => this.#finish(run, outcome),
+        (error) => this.#fail(run, error),
+      )
+      return
+    }
+    const finish = (sent: unknown): void => this.#finish(run, { type: 'result', value: sent })
+    const sent = this.#stripped(run, value)
+    if (isPromise(sent)) sent.then(finish, (error) => this.#fail(run, error))
+    else finish(sent)
+  }
+
+  #stripped({ call, served }: Run, value: unknown): unknown {
+    const { result } = optionsOf(served.service, call.method)
+    return result === undefined ? value : withoutStripped(result, value, call.isExact)
+  }
+
+  async #stream(run: Run, values: AsyncIterable<unknown>): Promise<Outcome> {
+    const { call, served, context } = run
+    this.#callee.openStream(call)
+    const iterator = within(served, context, () => new HandlerStream(values))
+    const next = (): Promise<IteratorResult<unknown>> => iterator.next()
+    const leave = (): Promise<unknown> => within(served, context, () => iterator.return())
+    // Iterators that wait for something, such as lyre.events(), have to end at once.
+    context.signal.addEventListener('abort', leave)
+    let outcome: Outcome | undefined
+    while (!call.isAborted && outcome === undefined) {
+      if (!call.hasCredit || this.#isCongested(call)) await this.#waitForReader(run)
+      else {
+        const { done, value } = await within(served, context, next)
+        if (done) return { type: 'end' }
+        let sent = this.#stripped(run, value)
+        if (isPromise(sent)) sent = await sent
+        if (!call.isAborted) outcome = this.#send(run, () => this.#callee.sendValue(call, sent))
+      }
+    }
+    // Wait for the generator to end, so that it does not overlap with the next call of a `oneAtATime` method.
+    await leave()
+    return outcome ?? { type: 'end' }
+  }
+
+  async #waitForReader(run: Run): Promise<void> {
+    const { call } = run
+    if (call.hasTurn) {
+      this.#callee.setUnread(call, true)
+      this.#changed()
+    }
+    if (call.hasCredit) await this.#drain(run)
+    else {
+      await new Promise<void>((resolve) => {
+        run.wake = resolve
+      })
+    }
+    if (call.hasTurn) this.#callee.setUnread(call, false)
+    this.#failures.handleProgress(call)
+  }
+
+  /** Sends what a handler has returned. @returns the outcome of the call if that is not possible. */
+  #send({ call, served, context }: Run, send: () => void): Outcome | undefined {
+    try {
+      send()
+      return undefined
+    } catch (cause) {
+      const text = whyNotSent('result', call, cause)
+      this.#failures.report(new UsageError(text, { cause }), served, call.method, context.peer)
+      return { type: 'error', code: 'result', text }
+    }
+  }
+
+  /** Wrong arguments are the fault of the caller, so the serving program only learns of a validator that throws. */
+  #refuse(run: Run, error: unknown): void {
+    if (error instanceof CallError) this.#finish(run, { type: 'error', ...describeError(error) })
+    else this.#fail(run, error)
+  }
+
+  #fail(run: Run, error: unknown): void {
+    const { call, served, context } = run
+    const isCancelled = call.isAborted && (error as Error | undefined)?.name === 'AbortError'
+    if (!isCancelled) this.#failures.report(error, served, call.method, context.peer)
+    this.#finish(run, { type: 'error', ...describeError(error) })
+  }
+
+  /** Answers a call that reaches no handler. */
+  #reject(call: IncomingCall, error: CallError): void {
+    this.#meter.count('in', NAMELESS, 'failed')
+    this.#callee.finish(call, { type: 'error', ...describeError(error) }, this.#lyre.clock.now())
+    this.#changed()
+  }
+
+  #finish(run: Run, given: Outcome): void {
+    const { call, beganAt } = run
+    if (!call.isAborted && this.#isCongested(call)) {
+      const held = call.hasTurn ? this.#holdAnswer(run, given) : given
+      void this.#drain(run).then(() => this.#finish(run, held))
+      return
+    }
+    this.#runs.delete(call)
+    this.#failures.handleProgress(call)
+    const now = this.#lyre.clock.now()
+    const outcome: Outcome = call.isAborted ? { type: 'end' } : given
+    const failure = this.#send(run, () => this.#callee.finish(call, outcome, now))
+    if (failure !== undefined) this.#callee.finish(call, failure, now)
+    if (!call.isAborted) {
+      this.#meter.count('in', call, (failure ?? outcome).type === 'error' ? 'failed' : 'ok')
+    }
+    if (!call.isStream) this.#meter.time('in', now - beganAt)
+    this.#changed()
+  }
+
+  /** Releases the method lock of a call whose answer has to wait. @returns the outcome that its caller will get. */
+  #holdAnswer(run: Run, outcome: Outcome): Outcome {
+    const failure = this.#send(run, () => this.#callee.holdAnswer(run.call, outcome))
+    if (failure !== undefined) this.#callee.holdAnswer(run.call, failure)
+    this.#changed()
+    return failure ?? outcome
+  }
+
+  /** Whether the caller reads slowly. Results that it cannot take yet would exceed the limits of its queue. */
+  #isCongested({ uuid }: IncomingCall): boolean {
+    return this.#lyre.congested({ peer: uuid })
+  }
+
+  #drain({ call, context }: Run): Promise<void> {
+    // It rejects if the call is cancelled, which has nothing more to send, or if the node stops. Then the queue is gone as well.
+    return this.#lyre.drained({ peer: call.uuid, signal: context.signal }).catch(() => {})
+  }
+}

@@ -1,0 +1,239 @@
+// The outputs of a node's log: its sessions with peers, a separate connection to each collector that is not Lyre or is an older version,
+// and the state folder.
+// Spec: log.md 5, 7 and 8.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { NEVER } from '../../../protocol/base/time.ts'
+import { LOG_EVENTS, LOG_LEVELS, type LogLevel } from '../../../protocol/log/log.ts'
+import { LogCourier, type PeerMessage } from '../../../protocol/log/log-batch-sender.ts'
+import type { LogEntry } from '../../../protocol/log/log-buffers.ts'
+import type { Host } from '../../host/host.ts'
+import type { Problems } from '../reporting/problems.ts'
+import type { LogExchange } from './log-channel.ts'
+import {
+  LogSender,
+  type LogSenderDiagnostics,
+  type LogSenderOptions,
+  type LogTargetDiagnostics,
+} from './sender.ts'
+import { UnsentRecords, type UnsentRecordsFile } from './unsent-records.ts'
+
+/** What the outlets need of their node. */
+export interface OutletsNode {
+  readonly exchange: LogExchange
+  readonly problems: Problems
+  /** Undefined without a state folder. */
+  readonly file: UnsentRecordsFile | undefined
+  bootId(): string
+  endpointOf(uuid: Uuid): string | undefined
+  /** Tells the node to reset its timer, because pollTimeout() may have moved earlier. */
+  sooner(): void
+  /** Writes all that is queued for peers now, because the process may end. */
+  write(): void
+  /** `isFlushed` may have changed. */
+  settle(): void
+}
+
+/** How long collectors take to answer a new node: the shorter time after its first beacon, the longer one if that beacon is lost. */
+const [MET_MS, SOUGHT_MS] = [300, 1_500]
+/** A collector that is a peer, and has no connection after this time, is a problem. */
+const UNREACHED_MS = 15_000
+
+/** The outputs of one node's log. Created when its level is first above `off`. */
+export class LogOutlets {
+  readonly sender: LogSender
+  readonly #host: Host
+  readonly #node: OutletsNode
+  readonly #courier: LogCourier
+  readonly #unsentRecords: UnsentRecords | undefined
+  #isOff = false
+  /** Undefined unless the node is started. */
+  #startedAt: number | undefined
+  #isServing = false
+  #isFinishing = false
+  #isDeferred = false
+
+  constructor(host: Host, options: LogSenderOptions, node: OutletsNode) {
+    this.#host = host
+    this.#node = node
+    this.sender = new LogSender(host, options, node)
+    const own = this.sender.run
+    const courier = new LogCourier(own)
+    this.#courier = courier
+    this.#unsentRecords =
+      node.file &&
+      new UnsentRecords(node.file, {
+        own,
+        courier,
+        clock: host.clock,
+        instant: () => this.sender.clock.read(),
+        bootId: () => node.bootId(),
+        sooner: () => node.sooner(),
+      })
+  }
+
+  /** Whether stop() need not wait any longer. */
+  get isFlushed(): boolean {
+    const courier = this.#courier
+    const isDone = courier.isDone && (this.#unsentRecords === undefined || !courier.isSaving)
+    return this.#isOff || (isDone && this.#host.clock.now() >= this.#discoveryEndAt)
+  }
+
+  /** Whether new records would evict none that a collector still needs. False if a collector has its own port: those send no acks. */
+  get isSent(): boolean {
+    const isSent = this.#courier.isSent && this.#host.clock.now() >= this.#discoveryEndAt
+    return !this.sender.hasCollector && (this.#isOff || isSent)
+  }
+
+  /** See `LogCourier.hasUnseen()`. */
+  hasUnsent({ isFlushed }: { readonly isFlushed: boolean }): boolean {
+    if (this.#isOff || this.sender.hasCollector) return false
+    const isServed = isFlushed && this.#startedAt !== undefined
+    return this.#courier.hasUnseen(isServed ? this.#host.clock.now() : undefined)
+  }
+
+  setLevel(level: LogLevel | 'off'): void {
+    if (level === 'off') this.flush()
+    this.#isOff = level === 'off'
+    this.sender.setLevel(level)
+    this.#send()
+  }
+
+  start(endpoint: string): void {
+    this.#startedAt = this.#host.clock.now()
+    this.sender.start(endpoint)
+    this.#unsentRecords?.restore()
+    if (!this.#isServing) this.#serve()
+    this.#sendSoon()
+  }
+
+  log(entry: LogEntry): void {
+    this.sender.log(entry)
+    const { level, event } = entry
+    if (level === LOG_LEVELS.error) this.rush()
+    const isSevere =
+      level === LOG_LEVELS.error || (level === LOG_LEVELS.warning && event === LOG_EVENTS.text)
+    this.#unsentRecords?.handleChange({ isSevere })
+    this.#sendSoon()
+  }
+
+  handleTimeout(now: number): void {
+    this.sender.handleTimeout(now)
+    if (this.#startedAt === undefined) return
+    if (now >= this.#courier.pollTimeout() || this.#isFinishing) this.#send()
+  }
+
+  pollTimeout(): number {
+    if (this.#startedAt === undefined) return NEVER
+    const discoveryEndAt =
+      this.#isFinishing && this.#discoveryEndAt > this.#host.clock.now()
+        ? this.#discoveryEndAt
+        : NEVER
+    return Math.min(
+      this.sender.pollTimeout(),
+      this.#isOff ? NEVER : this.#courier.pollTimeout(),
+      discoveryEndAt,
+    )
+  }
+
+  /** Raises a problem for each collector that listens on its own port and gets no records from this node. */
+  check(): void {
+    const { problems } = this.#node
+    const unreached = this.sender.unreached()
+    problems.keep(this, 'log-unsent', [...unreached.keys()])
+    for (const [subject, why] of unreached) {
+      const text = `the collector at ${subject} gets no logs of this node: ${why}`
+      problems.raise(this, 'log-unsent', text, {
+        subject,
+        severity: 'warning',
+        afterMs: UNREACHED_MS,
+      })
+    }
+  }
+
+  /** The node is about to stop, and waits for `isFlushed`. */
+  finish(): void {
+    this.#isFinishing = true
+    this.#courier.setStopping(true)
+    this.#send()
+  }
+
+  /** Sends the new records now, because the process may end before its next turn. */
+  rush(): void {
+    if (this.#startedAt === undefined || this.#isOff) return
+    const messages = this.#courier.rush(this.sender.clock.read())
+    this.#post(messages)
+    if (messages.length > 0) this.#node.write()
+  }
+
+  /** Sends the latest records, because there is no time to wait for collectors. */
+  flush(): void {
+    if (this.#startedAt === undefined || this.#isOff) return
+    this.#post(this.#courier.flush(this.sender.clock.read()))
+  }
+
+  /** @returns whether the records that matter have reached a collector that keeps them, or the state folder. */
+  save(): boolean {
+    return this.#isOff || (this.#unsentRecords?.end(this.sender.clock.read()) ?? false)
+  }
+
+  async stop(lingerMs: number): Promise<void> {
+    this.#startedAt = undefined
+    this.#isFinishing = false
+    this.#courier.setStopping(false)
+    this.#node.problems.clear(this)
+    await this.sender.stop(lingerMs)
+  }
+
+  diagnostics(): LogSenderDiagnostics {
+    const all = this.sender.diagnostics()
+    const readers = this.#isOff || this.#startedAt === undefined ? [] : this.#courier.diagnostics()
+    const peers = readers.map(({ uuid, sent, dropped }): LogTargetDiagnostics => {
+      const endpoint = this.#node.endpointOf(uuid) ?? ''
+      return { endpoint, state: 'connected', lastError: null, sent, dropped }
+    })
+    return { ...all, collectors: [...peers, ...all.collectors] }
+  }
+
+  /** Until when a node that has just started waits to discover collectors. It waits only if it has errors or application records. */
+  get #discoveryEndAt(): number {
+    const hasImportant = this.#courier.runs.some(({ levelBuffers }) =>
+      [...levelBuffers].some(([level, { lastText }]) => lastText > 0 || level === LOG_LEVELS.error),
+    )
+    if (this.#startedAt === undefined || !hasImportant) return -NEVER
+    const hasMet = this.#courier.readerCount > 0 || this.sender.hasCollector
+    return this.#startedAt + (hasMet ? MET_MS : SOUGHT_MS)
+  }
+
+  #serve(): void {
+    this.#isServing = true
+    this.#node.exchange.serve({
+      handleSubscription: (uuid, subscription) => {
+        this.#courier.handleSubscription(uuid, subscription, this.sender.clock.read())
+        this.#unsentRecords?.handleChange({ isSevere: false })
+        this.#send()
+      },
+      handleExit: (uuid) => this.#courier.handleExit(uuid),
+    })
+  }
+
+  #sendSoon(): void {
+    if (this.#isDeferred || this.#startedAt === undefined) return
+    this.#isDeferred = true
+    this.#host.clock.defer(() => {
+      this.#isDeferred = false
+      this.#send()
+    })
+  }
+
+  #send(): void {
+    if (this.#startedAt === undefined) return
+    if (!this.#isOff) this.#post(this.#courier.poll(this.sender.clock.read()))
+    this.#node.sooner()
+    if (this.#isFinishing) this.#node.settle()
+  }
+
+  #post(messages: readonly PeerMessage[]): void {
+    for (const outgoing of messages) this.#node.exchange.send(outgoing.uuid, outgoing.message)
+  }
+}

@@ -1,0 +1,161 @@
+// Backpressure for log streams: passes lines to a node's log no faster than its collectors read, because the node keeps only its latest
+// records. It passes one slice of lines, and waits until each collector was sent that many records, or all that it wants.
+
+import { Queue } from '../../../protocol/base/queue.ts'
+import type { Clock } from '../../host/host.ts'
+import { LogExchange } from './log-channel.ts'
+import type { LogSenderDiagnostics } from './sender.ts'
+
+/** What the pacer needs of the log of its node. */
+export interface PacedLog {
+  readonly clock: Pick<Clock, 'now' | 'timer'>
+  diagnostics(): LogSenderDiagnostics
+  /** Whether each collector is known to have been sent all records of the levels that it wants. */
+  isDelivered(): boolean
+}
+
+/** A line that waits. */
+export interface PacedLine {
+  readonly chars: number
+  log(): void
+}
+
+/** A slice is a quarter of what a node keeps by default. */
+const SLICE = { lines: 1_024, chars: 262_144 }
+/** The memory limit for queued lines. It fits several chunks, because Node.js resumes the output of a child process that has exited. */
+const WAITING_BYTES_MAX = 33_554_432
+/** The approximate memory overhead of a line, in addition to its characters. */
+const LINE_BYTES = 200
+const POLL_MS = 5
+/** How long to wait for a collector that makes no progress. Each timeout halves it, because the collector may have stopped reading. */
+const TIMEOUT_MS = 1_000
+/** The minimum timeout for a collector that took part of the last slice. It may not want the levels of the other lines. */
+const READING_TIMEOUT_MS = 250
+
+interface Reader {
+  /** The collector's record count before this slice, and (`taken`) at the last poll. */
+  readonly before: number
+  readonly taken: number
+  readonly movedAt: number
+  readonly timeoutMs: number
+}
+
+const pacers = new WeakMap<LogExchange, Pacer>()
+
+/** Queues the lines of all streams of one node together, because they share its collectors. */
+export class Pacer {
+  readonly #log: PacedLog
+  readonly #waiters: (() => void)[] = []
+  readonly #lines = new Queue<PacedLine>()
+  #waitingBytes = 0
+  #readers = new Map<string, Reader>()
+  /** `records` is the node's record count before the slice. Undefined before the first line. */
+  #slice: { lines: number; chars: number; readonly records: number } | undefined
+  #isWaiting = false
+  #isClosed = false
+
+  /** @param exchange the exchange of the node, by which of() finds the pacer. */
+  constructor(exchange: LogExchange, log: PacedLog) {
+    this.#log = log
+    pacers.set(exchange, this)
+  }
+
+  /** Undefined unless `node` is a node that publishes a log. */
+  static of(node: object): Pacer | undefined {
+    const exchange = LogExchange.of(node)
+    return exchange && pacers.get(exchange)
+  }
+
+  get isWaiting(): boolean {
+    return this.#isWaiting
+  }
+
+  add(line: PacedLine): void {
+    if (this.#slice === undefined) this.#beginSlice(true)
+    this.#lines.push(line)
+    this.#waitingBytes += bytesOf(line)
+    if (!this.isWaiting) this.#pass()
+    this.#shrinkTo(this.#isClosed ? 0 : WAITING_BYTES_MAX)
+  }
+
+  /** Logs all waiting lines, because the node is about to write its last records. */
+  flush(): void {
+    this.#shrinkTo(0)
+  }
+
+  /** The process ends, so no line may wait any more. */
+  close(): void {
+    this.#isClosed = true
+    this.flush()
+  }
+
+  /** Calls back at the end of the present wait, when no line is left. */
+  afterWait(callback: () => void): void {
+    this.#waiters.push(callback)
+  }
+
+  /** Logs the oldest lines at once. The node counts those that it cannot keep. */
+  #shrinkTo(bytesMax: number): void {
+    while (this.#waitingBytes > bytesMax) this.#take()?.log()
+  }
+
+  #take(): PacedLine | undefined {
+    const line = this.#lines.shift()
+    if (line !== undefined) this.#waitingBytes -= bytesOf(line)
+    return line
+  }
+
+  #pass(): void {
+    for (let slice = this.#slice; slice !== undefined; slice = this.#slice) {
+      if (slice.lines >= SLICE.lines || slice.chars >= SLICE.chars) {
+        if (this.#beginSlice(!this.isWaiting)) continue
+        this.#isWaiting = true
+        const { clock } = this.#log
+        clock.timer(() => this.#pass()).set(clock.now() + POLL_MS)
+        return
+      }
+      const line = this.#take()
+      if (line === undefined) break
+      slice.lines++
+      slice.chars += line.chars
+      line.log()
+    }
+    if (!this.isWaiting) return
+    this.#isWaiting = false
+    for (const callback of this.#waiters.splice(0)) callback()
+  }
+
+  /** @param isFirstCheck false during a wait. @returns false if a collector is still taking the last slice. */
+  #beginSlice(isFirstCheck: boolean): boolean {
+    const now = this.#log.clock.now()
+    const { records, collectors } = this.#log.diagnostics()
+    // The node leaves out lines below its level.
+    const due = Math.min(this.#slice?.lines ?? 0, records - (this.#slice?.records ?? 0))
+    const former = this.#readers
+    const readers = new Map<string, Reader>()
+    this.#readers = readers
+    for (const [index, { endpoint, state, sent, dropped }] of collectors.entries()) {
+      if (state !== 'connected') continue
+      const [key, taken] = [`${index} ${endpoint}`, sent + dropped]
+      const known = former.get(key) ?? { before: 0, taken, movedAt: now, timeoutMs: TIMEOUT_MS }
+      const movedAt = isFirstCheck || taken !== known.taken ? now : known.movedAt
+      readers.set(key, { ...known, taken, movedAt })
+    }
+    const isDelivered = this.#log.isDelivered()
+    const isBehind = ({ before, taken }: Reader) => !isDelivered && taken - before < due
+    for (const reader of readers.values()) {
+      if (isBehind(reader) && now - reader.movedAt < reader.timeoutMs) return false
+    }
+    for (const [key, reader] of readers) {
+      const leastMs = reader.taken > reader.before ? READING_TIMEOUT_MS : POLL_MS
+      const timeoutMs = isBehind(reader) ? Math.max(leastMs, reader.timeoutMs / 2) : TIMEOUT_MS
+      readers.set(key, { before: reader.taken, taken: reader.taken, movedAt: now, timeoutMs })
+    }
+    this.#slice = { lines: 0, chars: 0, records }
+    return true
+  }
+}
+
+function bytesOf({ chars }: PacedLine): number {
+  return LINE_BYTES + 2 * chars
+}

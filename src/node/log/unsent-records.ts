@@ -1,0 +1,201 @@
+// Saves the records that have reached no collector ("last words") in the state folder, so that the next start can send them. A node writes
+// nothing while its collector is reachable. Spec: log.md 8.
+
+import { NEVER } from '../../../protocol/base/time.ts'
+import { CLOCK_SET_MS_MIN } from '../../../protocol/log/clock-offset.ts'
+import { LOG_LEVELS } from '../../../protocol/log/log.ts'
+import type { LogCourier, LogInstant } from '../../../protocol/log/log-batch-sender.ts'
+import { type LevelBuffer, type LogRun, urgentOf } from '../../../protocol/log/log-buffers.ts'
+import {
+  type DatedRun,
+  restoreRuns,
+  type SavedRuns,
+  saveRuns,
+} from '../../../protocol/log/saved-log-format.ts'
+import type { Clock, Timer } from '../../host/host.ts'
+
+/** The file in the state folder. */
+export interface UnsentRecordsFile {
+  /** @param as throws if the content is damaged. @returns undefined if the file is absent or damaged. */
+  readLog<Content>(as: (saved: SavedRuns) => Content): Content | undefined
+  /** @returns false if the write failed. With `canWait`, the file retries a failed write itself. */
+  saveLog(saved: SavedRuns, how: Pick<Saving, 'canWait'>): boolean
+  /** Calls back while no other node uses the folder. */
+  borrow(use: () => void): void
+}
+
+interface Saving {
+  /** Whether the present run is saved too. */
+  readonly withOwn: boolean
+  readonly isEnd: boolean
+  /** Write in the background, because one fsync can take seconds. */
+  readonly canWait: boolean
+}
+
+/** A reachable collector saves a record within this time. */
+const UNCONFIRMED_MS = 2_000
+/** The pause between two writes doubles up to this time, so that a flood of records does not wear out an SD card. */
+const PAUSE_MS_MAX = 600_000
+/** How many runs are kept only for levels that the last collector did not want, in case a later one wants them. */
+const UNWANTED_RUNS_MAX = 4
+
+/** What UnsentRecords needs of its node. */
+interface UnsentRecordsNode {
+  readonly own: LogRun
+  readonly courier: LogCourier
+  readonly clock: Pick<Clock, 'now' | 'timer'>
+  instant(): LogInstant
+  bootId(): string
+  /** Wakes the node, because the file has a background write to start. */
+  sooner(): void
+}
+
+/** Exponential backoff between writes. */
+class Backoff {
+  #beganAt = -NEVER
+  #ms = 0
+
+  get endAt(): number {
+    return this.#beganAt + this.#ms
+  }
+
+  begin(now: number): void {
+    const wasIdle = now - this.#beganAt > 2 * PAUSE_MS_MAX
+    this.#ms = wasIdle ? UNCONFIRMED_MS : Math.min(PAUSE_MS_MAX, 2 * this.#ms)
+    this.#beganAt = now
+  }
+}
+
+/** Saves and restores the unsent records of one node. */
+export class UnsentRecords {
+  readonly #file: UnsentRecordsFile
+  readonly #own: LogRun
+  readonly #courier: LogCourier
+  readonly #node: UnsentRecordsNode
+  /** Schedules the next check for unsaved records. It also runs while the node is not started. */
+  readonly #timer: Timer
+  #earlier: DatedRun[] = []
+  /** A fingerprint of the file's content. Undefined after a failed write. */
+  #saved: string | undefined = ''
+  #checkAt = NEVER
+  /** Whether something severe was logged since the last check. */
+  #hasSevere = false
+  /** Whether the last write may not have ended. */
+  #isPending = false
+  readonly #backoff = new Backoff()
+  /** The backoff for writes of severe records only, so that routine records do not delay saving the first error. */
+  readonly #severeBackoff = new Backoff()
+
+  constructor(file: UnsentRecordsFile, node: UnsentRecordsNode) {
+    const { own, courier, clock, instant } = node
+    this.#file = file
+    this.#own = own
+    this.#courier = courier
+    this.#node = node
+    this.#timer = clock.timer(() => this.#check(instant()))
+    this.#timer.unref?.()
+  }
+
+  /** Takes over the runs in the file. */
+  restore(): void {
+    const runs = this.#file.readLog((saved) => restoreRuns(saved, this.#node.bootId())) ?? []
+    const known = [...this.#earlier, this.#own].map(keyOf)
+    const fresh = runs.filter((run) => !known.includes(keyOf(run)))
+    if (fresh.length === 0) return
+    this.#earlier = [...this.#earlier, ...fresh]
+    this.#saved = fingerprintOf(runs)
+    this.#courier.setEarlierRuns(this.#earlier)
+  }
+
+  /** Something was logged, or a collector has confirmed records. */
+  handleChange({ isSevere }: { readonly isSevere: boolean }): void {
+    // The first severe record reschedules the check, because an earlier check would find that it is not yet overdue.
+    if (this.#checkAt < NEVER && (this.#hasSevere || !isSevere)) return
+    this.#hasSevere = isSevere
+    const backoff = isSevere ? this.#severeBackoff : this.#backoff
+    this.#setTimer(Math.max(this.#node.clock.now() + UNCONFIRMED_MS, backoff.endAt))
+  }
+
+  /** The node stops, or its process ends. @returns whether the records that matter are safe now. */
+  end(instant: LogInstant): boolean {
+    this.#setTimer(NEVER)
+    if (this.#isPending) this.#saved = undefined
+    const withOwn = this.#courier.hasUndelivered || urgentOf(this.#own).length > 0
+    return this.#save(instant, { withOwn, isEnd: true, canWait: false }) !== 'failed'
+  }
+
+  #setTimer(at: number): void {
+    this.#checkAt = at
+    this.#timer.set(at)
+  }
+
+  #check(instant: LogInstant): void {
+    const { now, at } = instant
+    const isSevere = this.#hasSevere
+    this.#checkAt = NEVER
+    this.#hasSevere = false
+    const level = this.#courier.hasSavingCollector(now) ? 0 : (this.#courier.keptLevel ?? NEVER)
+    const urgent = urgentOf(this.#own)
+    const undelivered = [...this.#own.levelBuffers].flatMap(([its, levelBuffer]) =>
+      its <= level && levelBuffer.last > levelBuffer.given ? [levelBuffer] : [],
+    )
+    const isLate = (levelBuffer: LevelBuffer, position: number) =>
+      at - (levelBuffer.get(position + 1)?.at ?? -NEVER) >= 0.9 * UNCONFIRMED_MS
+    const withOwn =
+      urgent.some((levelBuffer) => isLate(levelBuffer, levelBuffer.safe)) ||
+      undelivered.some((levelBuffer) => isLate(levelBuffer, levelBuffer.given))
+    const result = this.#save(instant, { withOwn, isEnd: false, canWait: !isSevere })
+    if (result !== 'same') this.#backoff.begin(now)
+    if (result !== 'same' && isSevere) this.#severeBackoff.begin(now)
+    if (result === 'failed' || (!withOwn && urgent.length + undelivered.length > 0))
+      this.handleChange({ isSevere: urgent.length > 0 })
+  }
+
+  #save(instant: LogInstant, how: Saving): 'same' | 'written' | 'failed' {
+    if (fingerprintOf(this.#unsafe(instant, how)) === this.#saved) return 'same'
+    let isWritten = false
+    this.#file.borrow(() => {
+      // Another process may have used the folder while this node was not started.
+      this.restore()
+      const runs = this.#unsafe(instant, how)
+      isWritten = this.#file.saveLog(saveRuns(runs), how)
+      this.#saved = isWritten ? fingerprintOf(runs) : undefined
+      this.#isPending = how.canWait
+    })
+    if (how.canWait) this.#node.sooner()
+    return isWritten ? 'written' : 'failed'
+  }
+
+  #unsafe({ at, timeMs }: LogInstant, { withOwn, isEnd }: Saving): DatedRun[] {
+    const level = this.#courier.keptLevel ?? NEVER
+    // A short job exits before its routine records are acknowledged as saved, and would resend them after each start.
+    const positionOf = ({ safe, given }: LevelBuffer) => (isEnd ? Math.max(safe, given) : safe)
+    const hasUnsafe = (run: LogRun, levelMax: number) =>
+      urgentOf(run).length > 0 ||
+      [...run.levelBuffers].some(
+        ([its, levelBuffer]) => its <= levelMax && levelBuffer.last > positionOf(levelBuffer),
+      )
+    const unsafe = this.#earlier.filter((run) => hasUnsafe(run, NEVER))
+    const surplus = unsafe.filter((run) => !hasUnsafe(run, level)).slice(0, -UNWANTED_RUNS_MAX)
+    const earlier = unsafe.filter((run) => !surplus.includes(run))
+    if (!withOwn) return earlier
+    const bootMs = [this.#courier.bootMs, timeMs - at].find((ms = 0) => ms > CLOCK_SET_MS_MIN)
+    const { node, name, epoch, beganAt, levelBuffers } = this.#own
+    const boot = { bootId: this.#node.bootId(), dates: { endedAt: at, timeMs: bootMs } }
+    return [...earlier, { node, name, epoch, beganAt, levelBuffers, ...boot }]
+  }
+}
+
+function keyOf({ node, epoch }: LogRun): string {
+  return `${node} ${epoch}`
+}
+
+/** A fingerprint that changes when a level is fully saved, and with each record except `status`, which would wear out an SD card. */
+function fingerprintOf(runs: readonly LogRun[]): string {
+  const lastsOf = ({ levelBuffers }: LogRun) =>
+    Array.from(levelBuffers, ([level, { last, lastNonStatus, safe }]) => {
+      const its = level === LOG_LEVELS.error ? last : lastNonStatus
+      return its > safe ? [`${level}:${its}`] : []
+    })
+  return runs.map((run) => `${keyOf(run)} ${lastsOf(run).flat()}`).join('\n')
+}

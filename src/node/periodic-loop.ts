@@ -1,0 +1,121 @@
+// The loop behind every(). It continues after a round throws, and ends when the node stops.
+
+import { onAbort, pause } from '../base/abort-signals.ts'
+import { checkSignal, checkType } from '../base/argument-checks.ts'
+import type { NodeClock } from '../base/node-clock.ts'
+import { ResettableTimer } from '../base/resettable-timer.ts'
+import { hideSecrets } from '../base/secret-redaction.ts'
+import { UsageError } from '../errors.ts'
+import { joinStopOfRun, type RunningNode } from './lifecycle/run-participant.ts'
+import { type WarningNode, Warnings } from './reporting/warnings.ts'
+
+/** One round of every(). `signal` is aborted when the loop ends. */
+export type Round = (context: { readonly signal: AbortSignal }) => unknown
+
+/** What the loop needs of its node. */
+type LoopNode = RunningNode & WarningNode & { readonly clock: NodeClock }
+
+/** A round counts as stuck once it exceeds both this time and this multiple of the interval or of the longest round so far. */
+const [STUCK_MS_MIN, STUCK_FACTOR] = [30_000, 3]
+/** A failed round raises no problem if the next one succeeds within this time. */
+const FAILING_MS = 5_000
+
+/** See `Lyre.every()`. */
+export function repeat(
+  node: LoopNode,
+  ms: number,
+  round: Round,
+  options: { readonly signal?: AbortSignal | undefined; readonly name?: string | undefined },
+): Promise<void> {
+  const { signal, name = `every(${ms})` } = options ?? {}
+  checkType('name', name, 'string')
+  if (!Number.isFinite(ms) || ms < 1) {
+    throw new UsageError(`every() takes a number of milliseconds from 1, not ${String(ms)}`)
+  }
+  if (typeof round !== 'function') throw new UsageError('every() takes milliseconds and a function')
+  if (signal?.aborted) return Promise.resolve()
+  checkSignal(signal)
+  const ending = new AbortController()
+  const end = () => ending.abort()
+  const unlisten = onAbort(signal, end)
+  let isInRound = false
+  const watched: Round = async (context) => {
+    isInRound = true
+    try {
+      await round(context)
+    } finally {
+      isInRound = false
+    }
+  }
+  const leave = joinStopOfRun(node, {
+    endLoop() {
+      end()
+      return isInRound ? running : undefined
+    },
+    end,
+  })
+  const running: Promise<void> = run(node, { ms, subject: name }, watched, ending.signal).finally(
+    () => {
+      unlisten()
+      leave()
+    },
+  )
+  return running
+}
+
+async function run(
+  node: LoopNode,
+  { ms, subject }: { readonly ms: number; readonly subject: string },
+  round: Round,
+  signal: AbortSignal,
+): Promise<void> {
+  const { clock } = node
+  const warnings = new Warnings(node)
+  let longestMs = ms
+  let hasSucceeded = false
+  let hasTakenSignal = false
+  const context = {
+    get signal(): AbortSignal {
+      hasTakenSignal = true
+      return signal
+    },
+  }
+  // Work such as saveFeed() runs until its signal is aborted, and the loop only starts it again after an error.
+  const runsOn = (): boolean => hasTakenSignal && !hasSucceeded
+  const stuck = new ResettableTimer(clock, () => {
+    if (runsOn()) {
+      warnings.end('round-failed')
+      return
+    }
+    const text = `a round of ${subject} has not ended, so its loop stands still: give each wait in it a time limit`
+    warnings.raise('round-stuck', text, { subject })
+  })
+  const unlisten = onAbort(signal, () => {
+    stuck.close()
+    warnings.close()
+  })
+  while (!signal.aborted) {
+    const beganAt = clock.now()
+    stuck.set(beganAt + Math.max(STUCK_MS_MIN, STUCK_FACTOR * longestMs))
+    try {
+      await round(context)
+      hasSucceeded = true
+      warnings.clear('round-stuck')
+      warnings.end('round-failed')
+    } catch (error) {
+      warnings.clear('round-stuck')
+      const options = { subject, topic: '', error, afterMs: FAILING_MS }
+      if (!signal.aborted) warnings.raise('round-failed', textOf(error, subject), options)
+    }
+    stuck.clear()
+    if (!runsOn()) longestMs = Math.max(longestMs, clock.now() - beganAt)
+    if (!signal.aborted) await pause(clock, Math.max(0, beganAt + ms - clock.now()), signal)
+  }
+  unlisten()
+}
+
+function textOf(error: unknown, subject: string): string {
+  const { message } = Object(error) as { readonly message?: unknown }
+  const reason = hideSecrets(String(message ?? error))
+  return `a round of ${subject} failed, and the loop goes on: ${reason}`
+}

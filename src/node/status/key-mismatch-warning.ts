@@ -1,0 +1,93 @@
+// The warning `outsider`: a node was found that cannot talk with this one because of the network key.
+
+import { NEVER } from '../../../protocol/base/time.ts'
+import type { ConnectionId } from '../../../protocol/peers/link-state.ts'
+import type { ConnectionChange, NodePart } from '../lifecycle/node-part.ts'
+import type { Problems } from '../reporting/problems.ts'
+import type { WarningEvent } from '../reporting/warning-event.ts'
+import { isRefusalOfList, REFUSED_MS } from '../security/gate.ts'
+import type { Membership, OutsiderKind } from '../security/membership.ts'
+import { ofOutsider } from './findings/key-mismatches.ts'
+
+/** Anybody can forge beacons from many addresses. */
+const OUTSIDERS_MAX = 16
+/** The delay keeps a short-lived command with the wrong key from raising a problem. */
+const LASTING = { afterMs: 15_000, lastsMs: 10_000 }
+const WORDS: Readonly<Record<OutsiderKind, string>> = {
+  open: 'does not encrypt, and this node does',
+  sealed: 'is in a sealed network, and this node is not',
+  'other-key': 'has another network key than this node',
+}
+
+/** Warns once for each address. */
+export class OutsiderWarning implements NodePart {
+  readonly #membership: Membership
+  readonly #problems: Problems
+  readonly #handlers: {
+    readonly sooner: () => void
+    readonly warn: (warning: WarningEvent) => void
+  }
+  readonly #known = new Set<string>()
+  /** Warnings for the next report(). */
+  #waiting: WarningEvent[] = []
+
+  constructor(
+    { membership, problems }: { readonly membership: Membership; readonly problems: Problems },
+    handlers: { readonly sooner: () => void; readonly warn: (warning: WarningEvent) => void },
+  ) {
+    this.#membership = membership
+    this.#problems = problems
+    this.#handlers = handlers
+  }
+
+  start(): void {
+    this.#known.clear()
+  }
+
+  /** A node at this address cannot talk with this one. */
+  handleOutsider(kind: OutsiderKind, address: string): void {
+    const key = `${kind} ${address}`
+    const isNew = !this.#known.has(key)
+    if (isNew && this.#known.size >= OUTSIDERS_MAX) return
+    this.#known.add(key)
+    const text = `the node at ${address} ${WORDS[kind]}`
+    const cause = ofOutsider(kind, { seen: text, severity: 'warning' })
+    const options = { subject: address, severity: 'warning', ...LASTING } as const
+    this.#problems.raise(this, 'outsider', `${text}; ${cause.remedy}`, options)
+    if (!isNew) return
+    this.#waiting.push({ type: 'warning', code: 'outsider', text, causes: [cause] })
+    this.#handlers.sooner()
+  }
+
+  handleLink(_: ConnectionId, change: ConnectionChange): void {
+    if (change.type !== 'refused' || change.address === undefined) return
+    const { rule = '', reason, address } = change
+    if (isRefusalOfList(reason) && this.#membership.gate === undefined) this.#handleKeyOnly()
+    // If the other side refuses us, our reason quotes its rule.
+    if (`${rule} ${reason}`.includes('curve.md 4')) this.handleOutsider('other-key', address)
+    else if (rule === 'zmtp.md 2.4') {
+      this.handleOutsider(this.#membership.isSealed ? 'open' : 'sealed', address)
+    }
+  }
+
+  /** Warns a refused node that has only the network key. A node with a device key has the list, and knows why it is refused. */
+  #handleKeyOnly(): void {
+    const text =
+      'the devices of this network refuse this node, because it has only the network key, and it obeys none of their rules. If the machine is a device, give the node the path of the key file or deviceKey (--device-key); otherwise an owner admits it with lyre pair --as NAME'
+    this.#problems.raise(this, 'device-refused', text, { lastsMs: REFUSED_MS })
+    if (this.#known.has('device')) return
+    this.#known.add('device')
+    this.#waiting.push({ type: 'warning', code: 'device-refused', text, causes: [] })
+    this.#handlers.sooner()
+  }
+
+  pollTimeout(): number {
+    return this.#waiting.length > 0 ? 0 : NEVER
+  }
+
+  report(): void {
+    const warnings = this.#waiting
+    this.#waiting = []
+    for (const warning of warnings) this.#handlers.warn(warning)
+  }
+}

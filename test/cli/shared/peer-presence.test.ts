@@ -1,0 +1,72 @@
+/** People who leave, return or are ignored. */
+
+import t from 'tap'
+import { Presence, personOf } from '../../../cli/shared/peer-presence.ts'
+import type { Peer } from '../../../src/index.ts'
+
+const ID = 'a1'.repeat(16)
+
+function peer(digit: string, name: string, id?: string): Peer {
+  return {
+    uuid: digit.repeat(32),
+    name,
+    endpoint: 'tcp://127.0.0.1:1',
+    headers: id === undefined ? {} : { 'X-LYRE-ID': id },
+    groups: ['CHAT'],
+    state: 'entered',
+  }
+}
+
+const goodbye = { cause: 'goodbye', at: 0, text: 'ada exits' } as const
+
+t.test('a person with a new name is recognised, and no goodbye is reported', async (t) => {
+  const presence = new Presence()
+  const ada = peer('a', 'ada', ID)
+  t.equal(presence.postpone(ada, goodbye), true)
+  t.match(presence.takeFormer(peer('b', 'eva', ID)), { peer: { name: 'ada' }, reported: false })
+  t.same(presence.takeDepartures(10_000), [])
+  t.equal(presence.takeFormer(peer('c', 'eva', ID)), undefined, 'each departure counts once')
+})
+
+t.test('a person who does not come back is reported once, a little later', async (t) => {
+  const presence = new Presence()
+  presence.postpone(peer('a', 'ada', ID), goodbye)
+  t.same(presence.takeDepartures(500), [])
+  t.match(presence.takeDepartures(2_000), [{ text: 'ada exits', at: 0 }])
+  t.same(presence.takeDepartures(9_000), [])
+  t.match(presence.takeFormer(peer('b', 'eva', ID)), { reported: true }, 'who comes later, too')
+})
+
+t.test('an exit is reported at once if the peer cannot return', async (t) => {
+  const presence = new Presence()
+  t.equal(presence.postpone(peer('a', 'ada'), goodbye), false, 'it has no stable id')
+  t.equal(presence.postpone(peer('a', 'ada', 'no id'), goodbye), false)
+  t.equal(presence.postpone(peer('a', 'ada', ID), { ...goodbye, cause: 'link' }), false)
+  const left = { ...peer('a', 'ada', ID), groups: [] }
+  t.equal(presence.postpone(left, goodbye), false, 'it left its groups before')
+  presence.postpone(peer('a', 'ada', ID), goodbye)
+  t.equal(presence.postpone(peer('b', 'bob', ID), goodbye), false, 'somebody else has the same id')
+  for (let count = 0; count < 200; count++) {
+    const id = String(count).padStart(32, '0')
+    const told = presence.postpone(peer('c', 'carol', id), goodbye)
+    t.equal(told, count < 99, 'as many as are remembered can wait')
+  }
+})
+
+t.test('an ignored person stays ignored under another name', async (t) => {
+  const presence = new Presence()
+  const ada = peer('a', 'ada', ID)
+  const eva = peer('b', 'eva', ID)
+  t.equal(presence.toggleIgnored(ada), true)
+  t.notOk(presence.isIgnored(eva), 'an id alone proves nothing while ada is here')
+  presence.postpone(ada, goodbye)
+  presence.takeFormer(eva)
+  t.ok(presence.isIgnored(eva))
+  t.equal(presence.toggleIgnored(eva), false)
+  t.notOk(presence.isIgnored(eva))
+})
+
+t.test('a person is recognised by a valid stable id', async (t) => {
+  t.equal(personOf(peer('a', 'ada', ID)), ID)
+  t.equal(personOf(peer('a', 'ada', 'NaN')), 'a'.repeat(32))
+})

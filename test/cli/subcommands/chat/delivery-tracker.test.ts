@@ -1,0 +1,31 @@
+/** A message is delivered if any of its recipients has read it. */
+
+import t from 'tap'
+import { Deliveries } from '../../../../cli/subcommands/chat/delivery-tracker.ts'
+
+/** @param messages the recipients of each message, a letter for each. */
+function isDelivered(messages: string[], unread: Record<string, number>): boolean {
+  const deliveries = new Deliveries()
+  for (const letters of messages) deliveries.add([...letters].map((uuid) => ({ uuid })))
+  for (const [uuid, count] of Object.entries(unread)) deliveries.settle(uuid, count)
+  return deliveries.isDelivered
+}
+
+t.test('one reader is enough, even if another member has stopped reading', async (t) => {
+  t.ok(isDelivered(['ab', 'ab'], { a: 2, b: 0 }))
+  t.ok(isDelivered(['ab', 'ab'], { a: 0, b: 2 }))
+  t.ok(isDelivered(['a', 'ab'], { a: 1, b: 0 }))
+})
+
+t.test('each message needs a reader', async (t) => {
+  t.notOk(isDelivered(['ab', 'ab'], { a: 1, b: 2 }))
+  t.notOk(isDelivered(['ab', 'a'], { a: 1, b: 0 }))
+  t.notOk(isDelivered(['', 'a'], { a: 0 }))
+})
+
+t.test('messages of the node about files do not count as lost lines', async (t) => {
+  const deliveries = new Deliveries()
+  deliveries.add([{ uuid: 'a' }])
+  for (const uuid of 'ab') deliveries.settle(uuid, 3)
+  t.same([deliveries.lostAt('a'), deliveries.lostAt('b'), deliveries.outcome.lost], [1, 0, 1])
+})

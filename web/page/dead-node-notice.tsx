@@ -1,0 +1,29 @@
+// Shows when a node stopped or was lost, with a button that dismisses it.
+
+import type { VNode } from 'preact'
+import type { ViewNode } from '../shared/view-model.ts'
+import type { PaneProps } from './shared-components.tsx'
+import { age, dayTime } from './text-formatting.ts'
+
+/** Renders nothing for a node that is still present. */
+export function Departure({
+  viewer,
+  viewModel,
+  node,
+}: PaneProps & { readonly node: ViewNode | undefined }): VNode | null {
+  if (node?.death === undefined) return null
+  const { at, hasLeft } = node.death
+  return (
+    <p class="departure">
+      <span>
+        {hasLeft ? 'Stopped' : 'Lost'} {age(viewModel.now - at)} ago, at{' '}
+        {dayTime(at + viewer.clockOffsetMs)}
+      </span>
+      {viewModel.canAct && (
+        <button type="button" onClick={() => viewer.dismiss(node.id)}>
+          Dismiss
+        </button>
+      )}
+    </p>
+  )
+}

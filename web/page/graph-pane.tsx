@@ -1,0 +1,127 @@
+// The graph of the network, with its filters and its legend.
+
+import type { VNode } from 'preact'
+import { useEffect, useRef } from 'preact/hooks'
+import { Graph } from './graph/graph.ts'
+import { Dot, type PaneProps } from './shared-components.tsx'
+import { CONDITIONS, groupsOf, label } from './text-formatting.ts'
+
+const FILTERS_MAX = 60
+
+export function MapPane(props: PaneProps): VNode {
+  const { viewer, chat, viewModel } = props
+  const canvas = useRef<HTMLCanvasElement>(null)
+  const graph = useRef<Graph | null>(null)
+  const { node, group } = viewer
+  const own = chat.lyre?.uuid
+  const sides = JSON.stringify(viewModel.run?.sides)
+  useEffect(() => {
+    graph.current ??= new Graph(canvas.current!, (id) => viewer.choose(id))
+    graph.current.show(viewModel, { node, group, own })
+  }, [viewModel.nodes, viewModel.links, viewModel.events, sides, node, group, own])
+  const groups = groupsOf(viewModel.nodes, FILTERS_MAX)
+  if (group !== undefined && !groups.some(([name]) => name === group)) groups.push([group, 0])
+  const faults = viewModel.run?.faults ?? []
+  return (
+    <section class="map" aria-label="Graph">
+      <fieldset class="filters" aria-label="Show a group">
+        <button
+          type="button"
+          aria-pressed={group === undefined}
+          onClick={() => viewer.change({ group: undefined })}
+        >
+          All groups
+        </button>
+        {groups.map(([name, count]) => (
+          <button
+            key={name}
+            type="button"
+            aria-pressed={name === group}
+            onClick={() => viewer.change({ group: name === group ? undefined : name })}
+          >
+            <bdi>{label(name, 24)}</bdi> <span>{count}</span>
+          </button>
+        ))}
+      </fieldset>
+      {viewModel.run && (
+        <p class="faults" title={faults.join('\n')}>
+          {faults.join(' · ') || <small>The network has no fault now</small>}
+        </p>
+      )}
+      <div class="picture">
+        <canvas
+          ref={canvas}
+          role="img"
+          aria-label="The nodes and their groups. The list of nodes has the same."
+        />
+        {!viewModel.run &&
+          viewModel.nodes.length === 1 &&
+          !viewModel.answers?.isEarly &&
+          !viewModel.answers?.missing.length && (
+            <p class="alone">
+              No other node is here yet.{' '}
+              {viewModel.room === null ? 'Start' : 'Join the chat, or start'} <code>lyre chat</code>{' '}
+              on any machine nearby.
+            </p>
+          )}
+      </div>
+      <Legend {...props} />
+    </section>
+  )
+}
+
+function Legend({ viewModel: { run } }: PaneProps): VNode {
+  const conditions = run
+    ? (['here', 'asleep', 'crashed', 'gone'] as const)
+    : (['here', 'evasive', 'silent', 'gone'] as const)
+  return (
+    <ul class="legend" aria-label="Legend">
+      {conditions.map((condition) => (
+        <li key={condition}>
+          <Dot condition={condition} />
+          {CONDITIONS[condition]}
+        </li>
+      ))}
+      {!run && (
+        <li>
+          <Dot kind="browser" />
+          browser
+        </li>
+      )}
+      {!run && (
+        <li>
+          <Dot kind="host" />
+          this page
+        </li>
+      )}
+      {!run && (
+        <li>
+          <span class="line member" />
+          in a group
+        </li>
+      )}
+      <li>
+        <span class="line" />
+        {run ? 'connected' : 'seen by this page'}
+      </li>
+      {run && (
+        <li>
+          <span class="line weak" />
+          unheard
+        </li>
+      )}
+      {run && (
+        <li>
+          <span class="line cut" />
+          cut
+        </li>
+      )}
+      {run && (
+        <li>
+          <span class="side" />
+          sides of a partition
+        </li>
+      )}
+    </ul>
+  )
+}

@@ -1,0 +1,26 @@
+// Loads the parts of the page that a first visit does not need.
+
+import { ROOT } from '../client/server-url-and-token.ts'
+import { importScript } from './import-script.ts'
+import type * as log from './log/log-view.tsx'
+import type * as maps from './operations/map-view.tsx'
+import type * as chart from './values/chart.ts'
+
+interface Scripts {
+  'lyre/log.js': typeof log
+  'lyre/maps.js': typeof maps
+  'lyre/plot.js': typeof chart
+}
+
+/** @throws Error if the server cannot be reached. */
+export function load<Path extends keyof Scripts>(path: Path): Promise<Scripts[Path]> {
+  return importScript(path)
+}
+
+/** Adds a style sheet to the page. It rejects if the server cannot be reached. */
+export function loadStyles(path: string): Promise<unknown> {
+  return new Promise((onload, onerror) => {
+    const link = { rel: 'stylesheet', href: ROOT + path, onload, onerror }
+    document.head.append(Object.assign(document.createElement('link'), link))
+  })
+}

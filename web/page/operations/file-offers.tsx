@@ -1,0 +1,269 @@
+// The offers of files, their members, and their downloads.
+
+import type { VNode } from 'preact'
+import { useEffect, useState } from 'preact/hooks'
+import {
+  DOWNLOAD_PATH,
+  type MemberRow,
+  type MemberState,
+  type OfferFiles,
+  type OfferKey,
+  type OfferMembers,
+  type OfferRow,
+} from '../../shared/operations.ts'
+import type { TabLine } from '../../shared/tab-protocol.ts'
+import type { FailedUpdate, ViewModel } from '../../shared/view-model.ts'
+import { groupBy } from '../group-by.ts'
+import type { Viewer } from '../page-state.ts'
+import { Icon, type PaneProps } from '../shared-components.tsx'
+import { counted, label, plain } from '../text-formatting.ts'
+import { Name, numberOf, Rows, Search, sizeOf, Tag, type Trouble } from './list-components.tsx'
+import { operatorOf } from './operations-state.ts'
+
+/** A longer list of files gets a search field. */
+const SHORT_LIST = 10
+/** A second tap within this time begins no second download. */
+const DOUBLE_TAP_MS = 1_500
+const STATES: Readonly<Record<MemberState, readonly [words: string, kind?: Trouble | 'good']>> = {
+  failed: ['failed', 'bad'],
+  full: ['with a full disk', 'bad'],
+  behind: ['behind', 'warn'],
+  fetching: ['fetching'],
+  trying: ['on trial'],
+  done: ['up to date', 'good'],
+}
+
+type OfferProps = PaneProps & { readonly row: OfferRow }
+
+export function troubleOfOffer({ counts }: OfferRow): Trouble {
+  return troubleOfState(counts[0]?.[0] ?? 'done')
+}
+
+function troubleOfState(state: MemberState): Trouble {
+  const [, kind] = STATES[state]
+  return kind === 'good' ? undefined : kind
+}
+
+export function Offers({
+  rows,
+  ...props
+}: PaneProps & { readonly rows: readonly OfferRow[] }): VNode {
+  const textOf = ({ name, from, group }: OfferRow): string => `${name} ${from} ${group}`
+  return (
+    <Rows rows={rows} find="Find an offer" textOf={textOf} troubleOf={troubleOfOffer}>
+      {(row) => <Offer key={textOf(row)} {...props} row={row} />}
+    </Rows>
+  )
+}
+
+/** The failures of each version that no node offers any more. */
+export function withdrawnOf(
+  { failedUpdates = [] }: ViewModel,
+  offers: readonly OfferRow[],
+): FailedUpdate[][] {
+  const versions = groupBy(failedUpdates, ({ id }) => id)
+  for (const { id } of offers) versions.delete(id)
+  return [...versions.values()]
+}
+
+/** A version that has failed, and whose publisher has left. */
+export function WithdrawnOffer(
+  props: Pick<PaneProps, 'viewModel'> & { readonly failures: readonly FailedUpdate[] },
+): VNode {
+  const { viewModel, failures } = props
+  const { name, id } = failures[0]!
+  const members = failures.map(({ node, reason }) => {
+    const name = viewModel.nodes.find(({ id }) => id === node)?.name ?? ''
+    return { name, state: 'failed', percent: 0, reason } as const
+  })
+  return (
+    <li class="bad">
+      <div class="spread">
+        <b>
+          <Name of={name} />
+        </b>
+        <Tag kind="bad">{failures.length} failed</Tag>
+      </div>
+      <p>Version {id.slice(0, 8)} is not offered any more.</p>
+      <MemberList members={members} />
+    </li>
+  )
+}
+
+function Offer(props: OfferProps): VNode {
+  const { id, name, from, group, files, bytes, counts } = props.row
+  const [isOpen, setOpen] = useState(false)
+  return (
+    <li class={troubleOfOffer(props.row)}>
+      <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
+        <summary>
+          <span class="spread">
+            <b>
+              <Name of={name} />
+            </b>
+            <small>
+              {numberOf(files)} {files === 1 ? 'file' : 'files'}, {sizeOf(bytes)}
+            </small>
+          </span>
+          <span class="spread">
+            <small>
+              From <Name of={from} /> for <Name of={group} /> · version {id.slice(0, 8)}
+            </small>
+            <span class="tags">
+              {counts.map(([state, count]) => (
+                <Tag key={state} kind={STATES[state][1]}>
+                  {count} {STATES[state][0]}
+                </Tag>
+              ))}
+            </span>
+          </span>
+        </summary>
+        {isOpen && <Files {...props} />}
+        {isOpen && counts.length > 0 && <Members {...props} />}
+      </details>
+    </li>
+  )
+}
+
+/** Includes the name and the publisher, so that the server still finds the offer after it got a new version. */
+function keyOf({ id, group, name, from }: OfferRow): OfferKey {
+  return { id, group, name, from }
+}
+
+/** The latest reply to a command. It is sent again when it or `round` changes. */
+function useReply<Reply>(
+  viewer: Viewer,
+  command: TabLine,
+  round: number,
+): Reply | Error | undefined {
+  const [reply, setReply] = useState<Reply | Error>()
+  useEffect(() => {
+    let isWanted = true
+    const take = (given: Reply | Error): unknown => isWanted && setReply(given)
+    viewer.request<Reply>(command).then(take, take)
+    return () => {
+      isWanted = false
+    }
+  }, [JSON.stringify(command), round])
+  return reply
+}
+
+function Files({ viewer, viewModel, row }: OfferProps): VNode {
+  const offer = keyOf(row)
+  const [search, setSearch] = useState('')
+  const [attempt, setAttempt] = useState(0)
+  const [problem, setProblem] = useState('')
+  const [begun] = useState(new Set<string | undefined>())
+  const listed = useReply<OfferFiles>(viewer, { offerFiles: offer, search }, attempt)
+  const download = async (file?: string): Promise<void> => {
+    if (begun.has(file)) return
+    begun.add(file)
+    setProblem('')
+    try {
+      const { timeZone } = Intl.DateTimeFormat().resolvedOptions()
+      const ticket = await viewer.request<string>({ download: offer, file, timeZone })
+      // The attribute `download` keeps the browser on this page even if the server refuses.
+      Object.assign(document.createElement('a'), {
+        href: DOWNLOAD_PATH + ticket,
+        download: '',
+      }).click()
+    } catch (error) {
+      setProblem((error as Error).message)
+    }
+    setTimeout(() => begun.delete(file), DOUBLE_TAP_MS)
+  }
+  if (listed === undefined) return <p>Asking for the list of files…</p>
+  if (listed instanceof Error) {
+    return (
+      <div class="spread">
+        <p role="alert" class="failure sentence">
+          {plain(listed.message)}
+        </p>
+        <button type="button" onClick={() => setAttempt(attempt + 1)}>
+          Try again
+        </button>
+      </div>
+    )
+  }
+  const more = listed.count - listed.files.length
+  return (
+    <>
+      <div class="spread">
+        <h3>Files</h3>
+        {viewModel.canAct && row.files > 1 && row.fitsArchive && (
+          <button type="button" disabled={!viewer.isConnected} onClick={() => download()}>
+            Download all as ZIP
+          </button>
+        )}
+      </div>
+      {!row.fitsArchive && row.files > 1 && (
+        <p>
+          This is too much for one download. <code>lyre fetch</code> gets all files.
+        </p>
+      )}
+      {row.files > SHORT_LIST && <Search name="Find a file" value={search} onInput={setSearch} />}
+      <p role="alert" class="failure sentence">
+        {plain(problem)}
+      </p>
+      <ul class="files" tabIndex={viewModel.canAct ? undefined : 0}>
+        {listed.files.map(({ name, bytes }) => (
+          <li key={name}>
+            <bdi>{label(name, 1_000)}</bdi>
+            <small>{sizeOf(bytes)}</small>
+            {viewModel.canAct && (
+              <button
+                type="button"
+                class="round"
+                title="Download"
+                aria-label={`Download ${label(name, 255)}`}
+                disabled={!viewer.isConnected}
+                onClick={() => download(name)}
+              >
+                <Icon name="download" />
+              </button>
+            )}
+          </li>
+        ))}
+      </ul>
+      {listed.count === 0 && search !== '' && <p>Nothing matches this search.</p>}
+      {more > 0 && <p>{counted(more, 'more file')}. Search to find them.</p>}
+    </>
+  )
+}
+
+function Members({ viewer, row }: OfferProps): VNode | null {
+  const { answerCount } = operatorOf(viewer)
+  const members = useReply<OfferMembers>(viewer, { offerMembers: keyOf(row) }, answerCount)
+  if (members === undefined || members instanceof Error) return null
+  return <MemberList members={members} />
+}
+
+function MemberList({ members }: { readonly members: OfferMembers }): VNode {
+  const rows = members.map((member, index) => ({ ...member, index }))
+  return (
+    <>
+      <h3>Members</h3>
+      <Rows
+        rows={rows}
+        find="Find a member"
+        textOf={({ name }) => name}
+        troubleOf={({ state }) => troubleOfState(state)}
+      >
+        {(member) => <Member key={member.index} {...member} />}
+      </Rows>
+    </>
+  )
+}
+
+function Member({ name, state, percent, reason }: MemberRow): VNode {
+  const [words, kind] = STATES[state]
+  return (
+    <li>
+      <div class="spread">
+        <Name of={name} />
+        <Tag kind={kind}>{state === 'fetching' ? `${words}, ${percent} %` : words}</Tag>
+      </div>
+      {reason && <p class="failure">{plain(reason)}</p>}
+    </li>
+  )
+}

@@ -1,0 +1,101 @@
+// The state of the Operate view. It outlives the view, so that switching views loses no call.
+
+import { useLayoutEffect, useState } from 'preact/hooks'
+import type { Overview } from '../../shared/operations.ts'
+import type { Viewer } from '../page-state.ts'
+import { CallForm, type ChosenNode } from './call-form.ts'
+import { CallLog } from './call-log.ts'
+
+/** A small screen shows one topic at a time. */
+export const TOPICS = ['services', 'maps', 'roles', 'feeds', 'offers'] as const
+export type Topic = (typeof TOPICS)[number]
+
+const REFRESH_MS = 500
+
+const operators = new WeakMap<Viewer, Operator>()
+
+/** The Operator of a viewer, created at first use. */
+export function operatorOf(viewer: Viewer): Operator {
+  const operator = operators.get(viewer) ?? new Operator(viewer)
+  operators.set(viewer, operator)
+  return operator
+}
+
+/** Polls the overview while the component is mounted, and renders the component again after each change. */
+export function useOperator(viewer: Viewer): Operator {
+  const operator = operatorOf(viewer)
+  const [, setCount] = useState(0)
+  useLayoutEffect(() => operator.show(() => setCount((count) => count + 1)), [operator])
+  return operator
+}
+
+/** The rows of a part of the overview, or none if the server cannot know them. */
+export function rowsOf<Row>(list: readonly Row[] | string | undefined): readonly Row[] {
+  return typeof list === 'object' ? list : []
+}
+
+export class Operator {
+  /** Undefined until the first answer. */
+  overview: Overview | undefined
+  /** How many answers have come. */
+  answerCount = 0
+  topic: Topic = 'services'
+  /** Whether the view has to scroll to the topic. */
+  isTopicNew = false
+  readonly form = new CallForm()
+  readonly log: CallLog
+  readonly #viewer: Viewer
+  #draw: (() => void) | undefined
+  #isFollowing = false
+
+  constructor(viewer: Viewer) {
+    this.#viewer = viewer
+    this.log = new CallLog(viewer, () => this.update())
+  }
+
+  /** Keeps the overview fresh while the view is visible. @returns a function that ends this. */
+  show(draw: () => void): () => void {
+    this.#draw = draw
+    if (!this.#isFollowing) void this.#follow()
+    return () => {
+      if (this.#draw === draw) this.#draw = undefined
+    }
+  }
+
+  update(): void {
+    this.#draw?.()
+  }
+
+  goTo(topic: Topic): void {
+    this.topic = topic
+    this.isTopicNew = true
+    this.update()
+  }
+
+  /** Opens the view with the form for a service of a node. */
+  prepareCall(service: string, node: ChosenNode, method?: string): void {
+    this.form.chooseService(service, node)
+    if (method !== undefined) this.form.chooseMethod(method)
+    this.open('services')
+  }
+
+  /** Opens the view at a topic. */
+  open(topic: Topic): void {
+    this.goTo(topic)
+    this.#viewer.change({ pane: 'operate' })
+  }
+
+  async #follow(): Promise<void> {
+    this.#isFollowing = true
+    while (this.#draw !== undefined) {
+      const changes = await this.#viewer.request<Overview>({ overview: true }).catch(() => {})
+      if (changes) this.overview = { ...this.overview, ...changes }
+      this.answerCount++
+      this.update()
+      await new Promise((resolve) => setTimeout(resolve, REFRESH_MS))
+      // A hidden tab gets no animation frames, so this pauses the polling.
+      await new Promise(requestAnimationFrame)
+    }
+    this.#isFollowing = false
+  }
+}

@@ -1,0 +1,106 @@
+// The head of the overview: what is wrong, or that nothing is.
+
+import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import { operatorOf } from '../operations/operations-state.ts'
+import { Icon, type PaneProps, Unbroken } from '../shared-components.tsx'
+import { age, counted, dayTime, label, plain } from '../text-formatting.ts'
+import type { Trouble } from './problems.ts'
+
+/** More lines would push the cards out of sight. */
+const SHORT_LIST = 6
+const MORE_LINES = 100
+
+export function TroubleList(props: PaneProps & { readonly troubles: readonly Trouble[] }): VNode {
+  const { troubles } = props
+  const [countMax, setCountMax] = useState(SHORT_LIST)
+  const [kind, heading] = verdictOf(props)
+  const unknownCount =
+    props.viewModel.statuses?.filter(({ state }) => state === 'unknown').length ?? 0
+  return (
+    <section class={`verdict is-${kind}`} aria-label="What is wrong">
+      <div class="heading">
+        <Icon name={kind === 'good' ? 'good' : kind === 'open' ? 'events' : 'alert'} />
+        <h2>{heading}</h2>
+        {unknownCount > 0 && (
+          <small>
+            {counted(unknownCount, 'node')} with an earlier Lyre or Zyre cannot report problems
+          </small>
+        )}
+      </div>
+      {troubles.length > 0 && (
+        <ul>
+          {troubles.slice(0, countMax).map((trouble, index) => (
+            <Line key={`${trouble.who} ${index}`} {...props} trouble={trouble} />
+          ))}
+        </ul>
+      )}
+      {troubles.length > countMax && (
+        <button type="button" class="more" onClick={() => setCountMax(countMax + MORE_LINES)}>
+          Show more ({troubles.length - countMax})
+        </button>
+      )}
+    </section>
+  )
+}
+
+/** The page says that all is well only if it knows. */
+function verdictOf({
+  viewer,
+  viewModel,
+  troubles: all,
+}: Parameters<typeof TroubleList>[0]): [kind: Trouble['kind'] | 'good' | 'open', heading: string] {
+  const troubles = all.filter(({ kind }) => kind !== 'note')
+  if (!viewer.isConnected) return ['warn', 'No connection: this is the last known state']
+  const [worst] = troubles
+  if (worst)
+    return [
+      worst.kind,
+      `${counted(troubles.length, 'thing')} ${troubles.length === 1 ? 'needs' : 'need'} attention`,
+    ]
+  const isPending = viewModel.statuses?.some(({ state }) => state === 'pending')
+  if (isPending || viewModel.answers?.isEarly || operatorOf(viewer).overview?.isEarly !== false)
+    return ['open', 'Asking the nodes…']
+  return viewModel.nodes.length === 1
+    ? ['open', 'No other node is here yet']
+    : ['good', 'Nothing is wrong']
+}
+
+function Line({ viewer, viewModel, trouble }: PaneProps & { readonly trouble: Trouble }): VNode {
+  const { kind, who, text, node, beganAt, topic, dismissal } = trouble
+  const name = <Unbroken text={label(who)} />
+  const open = (): void => (topic ? operatorOf(viewer).open(topic) : viewer.choose(node?.id))
+  return (
+    <li class={`is-${kind}`}>
+      <span class="severity">{{ bad: 'Problem', warn: 'Warning', note: 'Note' }[kind]}</span>
+      <p>
+        {topic || node ? (
+          <button type="button" class="link" onClick={open}>
+            {name}
+          </button>
+        ) : (
+          <b>{name}</b>
+        )}
+        {trouble.isQuote ? ': ' : ' '}
+        <Unbroken text={plain(text, 1_000)} />
+      </p>
+      {beganAt !== undefined && (
+        <small title={dayTime(beganAt + viewer.clockOffsetMs)}>
+          {trouble.isPast
+            ? `${age(viewModel.now - beganAt)} ago`
+            : `for ${age(viewModel.now - beganAt)}`}
+        </small>
+      )}
+      {dismissal !== undefined && viewModel.canAct && (
+        <button
+          type="button"
+          class="dismiss"
+          aria-label={`Dismiss ${label(who)}`}
+          onClick={() => viewer.dismiss(dismissal)}
+        >
+          Dismiss
+        </button>
+      )}
+    </li>
+  )
+}

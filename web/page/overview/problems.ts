@@ -1,0 +1,201 @@
+// Collects what is wrong in a network.
+
+import {
+  describeNoticers,
+  isShared,
+  sharedCausesOf,
+} from '../../../protocol/status/shared-causes.ts'
+import { wholeTextOf } from '../../../protocol/status/status.ts'
+import type { RoleStatus } from '../../../src/libraries/leaders/types.ts'
+import type { Overview } from '../../shared/operations.ts'
+import type { ViewModel, ViewNode, ViewProblem } from '../../shared/view-model.ts'
+import { troubleOfFeed } from '../operations/feeds.tsx'
+import { troubleOfRole, whyNoLeader } from '../operations/leader-roles.tsx'
+import { rowsOf, type Topic } from '../operations/operations-state.ts'
+import { counted, inOrder, rolesOf } from '../text-formatting.ts'
+
+/** One line of the list. */
+export interface Trouble {
+  /** A note needs no attention. */
+  readonly kind: 'bad' | 'warn' | 'note'
+  /** The name of its node, its device or its leader role. */
+  readonly who: string
+  readonly text: string
+  readonly node?: ViewNode | undefined
+  readonly beganAt?: number
+  /** Whether the text is quoted from the node, instead of continuing a sentence that begins with its name. */
+  readonly isQuote?: boolean
+  /** Whether this is a one-off loss at `beganAt`, not an ongoing problem. */
+  readonly isPast?: boolean
+  /** The id with which a user can take it off the page. */
+  readonly dismissal?: string | undefined
+  /** The part of the Operate view that says more. */
+  readonly topic?: Topic
+}
+
+/** The worst come first. */
+export function troublesOf(viewModel: ViewModel, overview: Overview | undefined): Trouble[] {
+  const rank = ({ kind }: Trouble): number => ['bad', 'warn', 'note'].indexOf(kind)
+  return [
+    ...viewModel.nodes.filter((node) => !isGoneWithDevice(viewModel, node)).flatMap(absenceOf),
+    ...reportedTroubles(viewModel),
+    ...seenTroubles(viewModel, overview),
+  ].sort((one, other) => rank(one) - rank(other) || inOrder(one.who, other.who))
+}
+
+function absenceOf(node: ViewNode): Trouble | [] {
+  const { name: who, kind, condition, death } = node
+  if (death !== undefined) {
+    // As in `lyre status`, a program that was stopped is no fault.
+    const text = death.hasLeft ? 'has stopped' : 'is gone, and did not say goodbye'
+    return {
+      kind: death.hasLeft ? 'note' : 'bad',
+      who,
+      node,
+      text,
+      beganAt: death.at,
+      dismissal: node.id,
+    }
+  }
+  // A silent browser is normal, because phones sleep often.
+  if (kind === 'browser' || condition !== 'silent') return []
+  return { kind: 'warn', who, node, text: 'does not answer' }
+}
+
+/** Lists the nodes that the server has never reached. absenceOf() covers those that it has met. */
+function unreachableOf({ nodes, answers }: ViewModel): Trouble[] {
+  const met = new Set(nodes.map(({ id }) => id))
+  const text = 'is on the network, but the server cannot reach it, so this page lacks its data'
+  return (answers?.missing ?? [])
+    .filter(({ id }) => !met.has(id))
+    .map(({ name }) => ({ kind: 'warn', who: name, text }))
+}
+
+/** A machine that is off is one fault, however many programs it had. A device with the name of its node needs no second line. */
+function isGoneWithDevice(
+  { missingDevices = [] }: ViewModel,
+  { name, death, device }: ViewNode,
+): boolean {
+  return (
+    death !== undefined &&
+    name !== device?.name &&
+    missingDevices.some(({ id }) => id === device?.id)
+  )
+}
+
+function missingDevicesOf(viewModel: ViewModel): Trouble[] {
+  const { nodes, crashes = [], missingDevices = [] } = viewModel
+  const reported = new Set([
+    ...nodes.flatMap(({ name, death }) => (death?.hasLeft === false ? name : [])),
+    ...crashes.map(({ subject }) => subject),
+  ])
+  return missingDevices
+    .filter(({ name }) => !reported.has(name))
+    .map(({ id, name, roles }) => {
+      const gone = nodes.filter(
+        (node) => node.device?.id === id && isGoneWithDevice(viewModel, node),
+      )
+      const names = gone.length === 0 ? '' : ` (${gone.map((node) => node.name).join(', ')})`
+      const text = `is missing: no node of this device is here${names}. It has ${rolesOf(roles)}`
+      return { kind: 'bad', who: name, text, dismissal: id }
+    })
+}
+
+/** The problems, crashes and failed updates that the nodes report, and the devices and nodes that are missing. */
+export function reportedTroubles(viewModel: ViewModel): Trouble[] {
+  const { nodes, statuses = [], crashes = [], failedUpdates = [] } = viewModel
+  const byId = new Map(nodes.map((node) => [node.id, node]))
+  const about = (id: string): Pick<Trouble, 'node' | 'who'> => {
+    const node = byId.get(id)
+    return { node, who: node?.name ?? '' }
+  }
+  const troubles = [...missingDevicesOf(viewModel), ...unreachableOf(viewModel)]
+  for (const { node, problems, omittedCount } of statuses) {
+    for (const problem of problems.filter((one) => !isShared(one)))
+      troubles.push({ ...about(node), ...lineOf(problem), isQuote: true })
+    const text = `has ${counted(omittedCount, 'more problem')}`
+    if (omittedCount > 0) troubles.push({ ...about(node), kind: 'warn', text })
+  }
+  const reports = statuses.map(({ node, problems }) => ({ name: about(node).who, problems }))
+  for (const cause of sharedCausesOf(reports)) {
+    const { subject: who, text } = cause.problem
+    const node = nodes.findLast(({ name }) => name === who)
+    const line = { ...lineOf(cause.problem), text: `${text} (${describeNoticers(cause)})` }
+    troubles.push({ ...line, who, node, isQuote: true })
+  }
+  for (const crash of crashes) {
+    const { code, subject: who, text } = crash
+    const node = nodes.findLast(({ name }) => name === who)
+    const dismissal = code === 'peer-missing' ? who : undefined
+    const rest = text.startsWith(`${who} `) ? text.slice(who.length + 1) : text
+    troubles.push({ ...lineOf(crash), who, node, dismissal, text: rest })
+  }
+  const problemsOf = new Map(statuses.map(({ node, problems }) => [node, problems]))
+  for (const { node, id, name, reason, at } of failedUpdates) {
+    const version = id.slice(0, 8)
+    if (problemsOf.get(node)?.some(({ text }) => text.includes(version))) continue
+    const text = `failed to update ${name} to version ${version}${reason && `: ${reason}`}`
+    troubles.push({ ...about(node), kind: 'bad', text, beganAt: at, topic: 'offers' })
+  }
+  return troubles
+}
+
+function lineOf({
+  severity,
+  subject,
+  text,
+  count,
+  beganAt,
+}: ViewProblem): Pick<Trouble, 'kind' | 'text' | 'beganAt' | 'isPast'> {
+  const kind = severity === 'problem' ? 'bad' : 'warn'
+  return { kind, beganAt, text: wholeTextOf({ subject, text }), isPast: count !== null }
+}
+
+/**
+ * Problems of leader roles and feeds that the server detects itself. They are listed only for nodes with an older Lyre, which cannot report
+ * them.
+ */
+function seenTroubles(
+  { nodes, statuses = [] }: ViewModel,
+  overview: Overview | undefined,
+): Trouble[] {
+  if (overview?.isEarly !== false) return []
+  const problems = statuses.flatMap(({ problems }) => problems)
+  const nonReporting = new Set(
+    statuses.flatMap(({ node, state }) => (state === 'unknown' ? node : [])),
+  )
+  const hasNonReportingMember = ({ voters, contenders }: RoleStatus): boolean =>
+    nodes.some(
+      ({ id, name }) =>
+        nonReporting.has(id) &&
+        (contenders.includes(name) || (voters !== 'none' && voters.includes(name))),
+    )
+  const isReported = (name: string, kind: Trouble['kind']): boolean =>
+    problems.some(
+      ({ subject, severity }) => subject === name && (severity === 'problem' || kind === 'warn'),
+    )
+  const troubles: Trouble[] = []
+  for (const row of rowsOf(overview.roles)) {
+    const { role: who, leader, missing } = row
+    const kind = troubleOfRole(row)
+    if (kind === undefined || !hasNonReportingMember(row) || isReported(who, kind)) continue
+    const weakness =
+      missing.length > 0
+        ? `lacks the vote of ${missing.join(', ')}`
+        : 'has nodes with different voters or leases'
+    troubles.push({
+      kind,
+      who,
+      topic: 'roles',
+      text: leader ? weakness : `has no leader. ${whyNoLeader(row)}`,
+    })
+  }
+  for (const row of rowsOf(overview.feeds)) {
+    if (troubleOfFeed(row) !== 'bad' || !nonReporting.has(row.uuid) || isReported(row.name, 'bad'))
+      continue
+    const node = nodes.find(({ id }) => id === row.uuid)
+    const text = `will soon delete unread entries of the feed ${row.name}, which is nearly full`
+    troubles.push({ kind: 'bad', who: row.node, node, text, topic: 'feeds' })
+  }
+  return troubles
+}

@@ -1,0 +1,200 @@
+// The UI state of the page, and the latest view model from the server.
+
+import { Connection } from '../client/connection.ts'
+import type { LogFilter } from '../shared/log.ts'
+import type { TabLine } from '../shared/tab-protocol.ts'
+import type { PageFacts, ViewModel, ViewQuery } from '../shared/view-model.ts'
+import { Trends } from './overview/sparklines.ts'
+import { Plots } from './values/plots.ts'
+import { Table } from './values/table.ts'
+
+/** The main views. A large screen shows one of them in its middle. */
+export const VIEWS = ['overview', 'map', 'values', 'operate', 'log'] as const
+export type View = (typeof VIEWS)[number]
+/** The side panes, which a large screen can show beside its main view. */
+export const SIDES = ['nodes', 'events', 'chat'] as const
+export type Side = (typeof SIDES)[number]
+/** A small screen shows one pane at a time. */
+export const PANES = [...VIEWS, ...SIDES] as const
+export type Pane = (typeof PANES)[number]
+export type PageViewModel = ViewModel & PageFacts
+type RunPlace = Pick<ViewQuery, 'at' | 'step' | 'move'>
+
+const REFRESH_MS = 200
+/** A smaller change of the offset is noise, which must not make the times on the page flicker. */
+const OFFSET_NOISE_MS = 100
+
+export class Viewer {
+  viewModel: PageViewModel | undefined
+  /** Added to a time of the view model, this gives the browser's wall-clock time. The clock of the server may be wrong. */
+  clockOffsetMs = 0
+  isConnected = true
+  refusal: string | undefined
+  pane: Pane = 'overview'
+  /** The last view, which stays in the middle of a large screen. */
+  middle: View = 'overview'
+  /** The side panes that the user has unfolded. */
+  sides: readonly Side[] = []
+  node: string | undefined
+  group: string | undefined
+  withMessages = true
+  log: LogFilter = { level: 'info', search: '' }
+  readonly table: Table = new Table()
+  readonly plots: Plots = new Plots(this.table)
+  readonly trends: Trends = new Trends()
+  /** In a run: whether its time passes, and how much faster than real time. */
+  isPlaying = true
+  speed = 5
+  /** Pending seeks and steps in a simulated run. */
+  #wanted: RunPlace[] = []
+  #place: RunPlace = { at: 0 }
+  /** Whether the details of the chosen node lead back to the overview, instead of the list. */
+  #isFromCard = false
+  #wake = (): void => {}
+  readonly #update: () => void
+  readonly #connection: Connection
+  /** As in frame.css. */
+  readonly #large = matchMedia('(min-width: 62em)')
+
+  constructor(update: () => void) {
+    this.#update = update
+    this.#connection = new Connection({
+      status: (isConnected, refusal) => this.change({ isConnected, refusal }),
+      forgotten: () => {
+        this.table.clear()
+        this.plots.clear()
+        this.trends.clear()
+      },
+    })
+    this.#large.onchange = () => this.change({})
+    void this.#follow()
+  }
+
+  /** The view that is on the screen. */
+  get view(): View | undefined {
+    return this.#large.matches || this.pane === this.middle ? this.middle : undefined
+  }
+
+  /** Whether a side pane is on the screen. The details of a node unfold theirs. */
+  shows(side: Side): boolean {
+    if (!this.#large.matches) return this.pane === side
+    return this.sides.includes(side) || (side === 'nodes' && this.node !== undefined)
+  }
+
+  /** Folds or unfolds a side pane of a large screen. */
+  toggle(side: Side): void {
+    const wasShown = this.shows(side)
+    const sides = SIDES.filter((each) => (each === side ? !wasShown : this.sides.includes(each)))
+    const node = wasShown && side === 'nodes' ? undefined : this.node
+    this.change({ sides, node, pane: this.middle })
+  }
+
+  /** Brings a side pane on the screen, whatever its size. */
+  unfold(side: Side): void {
+    this.change({
+      pane: side,
+      sides: SIDES.filter((each) => each === side || this.sides.includes(each)),
+    })
+  }
+
+  /** Sends a command of a tab to the server. */
+  request<Result>(command: TabLine): Promise<Result> {
+    return this.#connection.request(command)
+  }
+
+  change(changes: Partial<Viewer>): void {
+    Object.assign(this, changes)
+    this.middle = VIEWS.find((view) => view === this.pane) ?? this.middle
+    this.#update()
+    this.#wake()
+  }
+
+  choose(node: string | undefined): void {
+    if (this.node === undefined) this.#isFromCard = this.pane === 'overview'
+    const isBack = this.pane === 'nodes' && (this.#isFromCard || this.#large.matches)
+    this.change({ node, pane: node !== undefined ? 'nodes' : isBack ? this.middle : this.pane })
+  }
+
+  /** Takes a dead node off all pages, or all dead nodes for `*`. */
+  dismiss(node: string): void {
+    // If the request fails, the node stays, and the header already shows that the connection is lost.
+    this.request({ dismiss: node }).catch(() => {})
+    if (node === this.node) this.choose(undefined)
+  }
+
+  goTo(at: number, isPlaying = false): void {
+    this.#wanted = [{ at }]
+    this.change({ isPlaying })
+  }
+
+  step(move: 1 | -1): void {
+    this.#wanted.push({ move })
+    this.change({ isPlaying: false })
+  }
+
+  async #follow(): Promise<void> {
+    let askedAt = performance.now()
+    while (this.refusal === undefined) {
+      const delay = new Promise<void>((resolve) => {
+        this.#wake = resolve
+        setTimeout(resolve, REFRESH_MS)
+      })
+      const { node, group, withMessages } = this
+      const place = this.#nextPlace(Math.min(performance.now() - askedAt, 5 * REFRESH_MS))
+      askedAt = performance.now()
+      const plotter = this.view === 'overview' ? this.trends : this.plots
+      const query: ViewQuery = {
+        node,
+        group,
+        withMessages,
+        ...place,
+        ...this.#valuesQuery(plotter),
+      }
+      // The server sends the parts that have changed.
+      const changes = await this.request<PageViewModel>({ scene: query }).catch(() => undefined)
+      if (changes !== undefined) {
+        this.#show({ ...this.viewModel, ...changes }, query, place)
+        if (query.lines) plotter.take(this.viewModel?.lines ?? [])
+      }
+      if (this.#wanted.length === 0) await delay
+      // A hidden tab gets no animation frames, so this pauses the polling.
+      await new Promise(requestAnimationFrame)
+    }
+  }
+
+  #valuesQuery(plotter: Plots | Trends): Pick<ViewQuery, 'table' | 'lines'> {
+    if (this.viewModel?.run !== null || (this.view !== 'values' && this.view !== 'overview'))
+      return {}
+    return { table: this.table.cursor, lines: plotter.query(this.viewModel.now) }
+  }
+
+  #nextPlace(passedMs: number): RunPlace {
+    const run = this.viewModel?.run
+    const wanted = this.#wanted.shift()
+    if (wanted !== undefined) return wanted.move ? { ...wanted, step: run?.step } : wanted
+    return run && this.isPlaying ? { at: run.at + this.speed * passedMs } : this.#place
+  }
+
+  /** The node that has taken the place of a dead one. */
+  #successorOf(node: string | undefined, { nodes }: ViewModel): string | undefined {
+    const former = this.viewModel?.nodes.find(({ id }) => id === node)
+    if (former === undefined || nodes.some(({ id }) => id === node)) return undefined
+    return nodes.findLast(({ name, kind }) => name === former.name && kind === former.kind)?.id
+  }
+
+  #show(viewModel: PageViewModel, query: ViewQuery, place: RunPlace): void {
+    const { run, timeline, table } = viewModel
+    if (query.table && table) this.table.take(table, viewModel.nodes)
+    // Hides messages at first, because they make up most events of a simulated run.
+    if (run && this.viewModel === undefined) this.withMessages = false
+    if (run?.result && run.at >= timeline.toAt && this.#wanted.length === 0) this.isPlaying = false
+    this.#place = place.move ? { step: run?.step } : place
+    this.node = this.#successorOf(this.node, viewModel) ?? this.node
+    const { clock } = this.#connection
+    if (!run) clock.sample(viewModel.now)
+    const offsetMs = Math.round(Date.now() - (run ? viewModel.now : clock.now()))
+    if (Math.abs(offsetMs - this.clockOffsetMs) > OFFSET_NOISE_MS) this.clockOffsetMs = offsetMs
+    this.viewModel = viewModel
+    this.#update()
+  }
+}

@@ -1,0 +1,76 @@
+// Reads the arguments and values that a user has typed, and writes results for that user.
+
+import { parseData, type TypedData } from '../../../json/argument-parser.ts'
+import { parseArguments } from '../../../json/calls.ts'
+import { valueToJson } from '../../../json/data.ts'
+import { encodeJson, piecesOf } from '../../../json/json-writer.ts'
+import { parseDuration } from '../../../src/node/flag-options.ts'
+import type { TypedValue } from '../../shared/maps.ts'
+import type { ShownValue } from '../../shared/operations.ts'
+
+const SHOWN_LENGTH_MAX = 10_000
+const SHOWN_BYTES_MAX = 64
+/** Longer JSON gets a line for each value. */
+const LINE_LENGTH_MAX = 40
+/** Matches the advice about shell quoting in a warning, which does not apply to input from the page. */
+const ABOUT_SHELLS = /, which a shell .*|; in cmd\.exe.*/
+
+/** Arguments, and what may be wrong with them. */
+export interface TypedArguments {
+  readonly args: readonly unknown[]
+  readonly doubts: readonly string[]
+}
+
+/** Reads each as `lyre call` does: JSON, or else a text. `{"base64":...}` is bytes. @throws UsageError if one exceeds a limit. */
+export function readArguments(words: readonly string[], bytesMax: number): TypedArguments {
+  const read = words.map((word) => readWord(word, bytesMax))
+  return {
+    args: parseArguments(read.map(({ value }) => value)),
+    doubts: read.flatMap(({ warning }, index) =>
+      warning === undefined ? [] : `argument ${index + 1} ${warning.replace(ABOUT_SHELLS, '')}`,
+    ),
+  }
+}
+
+/** Reads the fields of the form of a map. @param expires a duration, or empty. @throws UsageError if one is wrong. */
+export function readValue(word: string, expires: string, bytesMax: number): TypedValue {
+  const { value, warning } = readWord(word, bytesMax)
+  const expiresMs = expires === '' ? undefined : parseDuration(expires.replaceAll(' ', ''))
+  return { value, expiresMs, doubt: warning?.replace(ABOUT_SHELLS, '') }
+}
+
+/** Phones turn quotes into curly ones. They are straightened only if that turns invalid JSON into valid JSON. */
+function readWord(word: string, bytesMax: number): TypedData {
+  const typed = parseData(word, bytesMax)
+  if (typed.value !== word) return typed
+  const straight = word.replace(/[“”„«»]/g, '"')
+  const mended = parseData(straight, bytesMax)
+  return mended.value === straight ? typed : mended
+}
+
+/** Only the beginning of a long value becomes text. */
+export function show(value: unknown): ShownValue {
+  if (value instanceof Uint8Array) {
+    const hex = Buffer.from(value.subarray(0, SHOWN_BYTES_MAX)).toString('hex')
+    const part = value.length > SHOWN_BYTES_MAX ? `, the first ${SHOWN_BYTES_MAX}` : ''
+    const size = `${value.length.toLocaleString('en')} byte${value.length === 1 ? '' : 's'}`
+    return { text: hex.replace(/..(?!$)/g, '$& '), note: `${size}${part} in hexadecimal` }
+  }
+  const text = typeof value === 'string' && value !== '' ? value : jsonOf(value)
+  if (text.length <= SHOWN_LENGTH_MAX) return { text }
+  const note = 'This is only the beginning. lyre call --json prints all of it'
+  return { text: `${text.slice(0, SHOWN_LENGTH_MAX).replace(/\p{Cs}$/u, '')}…`, note }
+}
+
+function jsonOf(value: unknown): string {
+  let text = ''
+  for (const piece of piecesOf(encodeJson(valueToJson(value) ?? null, '', ''))) {
+    text += piece
+    if (text.length > SHOWN_LENGTH_MAX) return text
+  }
+  if (text.length <= LINE_LENGTH_MAX) return text
+  const parsed: unknown = JSON.parse(text)
+  const indented = JSON.stringify(parsed, null, 2)
+  // Parsing changes the digits of a large bigint.
+  return JSON.stringify(parsed) === text && indented.length <= SHOWN_LENGTH_MAX ? indented : text
+}

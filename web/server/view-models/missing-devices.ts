@@ -1,0 +1,68 @@
+// Compares the list of devices with the nodes that are here.
+
+import { SHORT_ID_DIGITS } from '../../../protocol/devices/effective-rights.ts'
+import { OWNER } from '../../../protocol/devices/rights.ts'
+import type { Lyre } from '../../../src/index.ts'
+import { type DeviceListing, devices, hasDevices } from '../../../src/libraries/devices/index.ts'
+import type { ViewDetails, ViewDevice } from '../../shared/view-model.ts'
+
+/** The devices of the network of one node. Without a device key, there are none. */
+export class MissingDevices {
+  readonly #lyre: Lyre
+  readonly #unwatch: () => void = () => {}
+  /** The ids of devices, until they are here again. */
+  readonly #dismissed = new Set<string>()
+  #listing: DeviceListing | undefined
+
+  /** @param handleRevoked called with the ids of all revoked devices after each change of the list. */
+  constructor(lyre: Lyre, handleRevoked: (ids: ReadonlySet<string>) => void) {
+    this.#lyre = lyre
+    if (!hasDevices(lyre)) return
+    this.#listing = devices(lyre).list()
+    this.#unwatch = devices(lyre).onChange(() => {
+      this.#listing = devices(lyre).list()
+      handleRevoked(new Set(this.#listing.revoked.map(({ id }) => id)))
+    })
+  }
+
+  close(): void {
+    this.#unwatch()
+  }
+
+  handleEnter(device: ViewDevice | undefined): void {
+    if (device !== undefined) this.#dismissed.delete(device.id)
+  }
+
+  /** Hides a missing device, or all of them for `*`. */
+  dismiss(id: string): void {
+    for (const device of this.#absent()) {
+      if (id === '*' || id === device.id) this.#dismissed.add(device.id)
+    }
+  }
+
+  missing(): ViewDevice[] {
+    return this.#absent().filter(({ id }) => !this.#dismissed.has(id))
+  }
+
+  /** The listed devices without a node. Owners are left out, because they are usually laptops that come and go. */
+  #absent(): ViewDevice[] {
+    if (this.#listing === undefined) return []
+    const here = new Set([this.#lyre, ...this.#lyre.peers()].map(({ device }) => device?.id))
+    return this.#listing.devices
+      .filter(({ id, roles }) => !here.has(id) && !roles.includes(OWNER))
+      .map(({ id, name, roles }) => ({ id, name, roles }))
+  }
+}
+
+/** The device of a node as a field of its view model. */
+export function deviceField(device: ViewDevice | undefined): { readonly device?: ViewDevice } {
+  return device ? { device: { id: device.id, name: device.name, roles: device.roles } } : {}
+}
+
+/** The device of a node as a part of its details. */
+export function deviceDetails(device: ViewDevice | undefined): ViewDetails {
+  if (device === undefined) return {}
+  const { id, name, roles } = device
+  const rows = { Name: name, Roles: roles.join(', ') || 'none', Id: id.slice(0, SHORT_ID_DIGITS) }
+  return { Device: Object.entries(rows) }
+}

@@ -1,0 +1,107 @@
+// Bytes and errors as JSON, in browsers and in Node.js.
+
+import { toPlainData } from '../../protocol/base/plain-data.ts'
+import { fromExactData, toExactData } from '../../protocol/base/tagged-json.ts'
+import type { Peer } from '../../protocol/peers/peer-record.ts'
+import { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
+import { CallError, describeError } from '../../src/libraries/services/errors.ts'
+
+/** An error without its stack. */
+export interface ErrorData {
+  readonly code: string
+  readonly text: string
+  /** Of a CallError. */
+  readonly reason?: string | undefined
+  readonly peer?: Peer | undefined
+}
+
+/** Node.js has this class. Its base64 is many times faster, and stays outside the heap. */
+declare const Buffer: {
+  from(
+    buffer: ArrayBufferLike,
+    at: number,
+    length: number,
+  ): { toString(encoding: 'base64'): string }
+}
+
+const CHUNK_BYTES = 8_192
+/** Bytes beyond this go into separate frames. Inside the JSON, one character beyond Latin-1 would double the memory of all their base64. */
+const INLINE_BYTES_MAX = 4_194_304
+const CLASSES = new Map<string, new (message: string) => Error>([
+  ['ERR_LYRE_USAGE', UsageError],
+  ['ERR_LYRE_TIMEOUT', TimeoutError],
+  ['ERR_LYRE_NETWORK', NetworkError],
+])
+
+/** Encodes bytes. */
+export function toBase64(bytes: Uint8Array): string {
+  if (typeof Buffer !== 'undefined') {
+    return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64')
+  }
+  let text = ''
+  for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {
+    text += String.fromCharCode(...bytes.subarray(at, at + CHUNK_BYTES))
+  }
+  return btoa(text)
+}
+
+/** @throws if it is no base64. */
+function fromBase64(base64: string): Uint8Array {
+  const text = atob(base64)
+  // Uint8Array.from() would first make an array of eight times the size.
+  const bytes = new Uint8Array(text.length)
+  for (let index = 0; index < text.length; index++) bytes[index] = text.charCodeAt(index)
+  return bytes
+}
+
+/** The bytes in an object that has only this key, with base64. Any other value stays as it is. */
+export function bytesIn(value: unknown, key: string): unknown {
+  const base64 = (value as Readonly<Record<string, unknown>> | null | undefined)?.[key]
+  if (typeof base64 !== 'string' || Object.keys(value as object).length > 1) return value
+  try {
+    return fromBase64(base64)
+  } catch {
+    return value
+  }
+}
+
+/**
+ * Encodes arguments or a result, with bytes at any depth.
+ * @param frames gets the base64 of long bytes. The JSON has its index.
+ * @throws TypeError if they cannot travel.
+ */
+export function pack(value: unknown, isExact = false, frames?: string[]): string {
+  let count = 0
+  const place = (bytes: Uint8Array): string | number => {
+    count += bytes.length
+    return frames && count > INLINE_BYTES_MAX ? frames.push(toBase64(bytes)) - 1 : toBase64(bytes)
+  }
+  if (isExact) return JSON.stringify({ exact: toExactData(value, place).tree })
+  return JSON.stringify({ value: toPlainData(value, (bytes) => ({ '~bytes': place(bytes) })) })
+}
+
+/** Decodes a result of pack(). */
+export function unpack(text: string, frames: readonly string[] = []): unknown {
+  const frameAt = (index: unknown): string | undefined =>
+    typeof index === 'number' ? frames[index] : undefined
+  if (text.startsWith('{"exact":')) {
+    return fromExactData(JSON.parse(text).exact, (place) =>
+      fromBase64(frameAt(place) ?? (place as string)),
+    )
+  }
+  return JSON.parse(text, (key, value: unknown) =>
+    key === '~bytes' ? (frameAt(value) ?? value) : bytesIn(value, '~bytes'),
+  ).value
+}
+
+/** Encodes an error. */
+export function errorToData(error: unknown): ErrorData {
+  const { peer, reason } = error instanceof CallError ? error : ({} as Partial<CallError>)
+  return { ...describeError(error), peer, reason }
+}
+
+/** Creates an error of the same class again. */
+export function errorFromData({ code, text, peer, reason = text }: ErrorData): Error {
+  const Class = peer === undefined ? CLASSES.get(code) : undefined
+  return Class ? new Class(text) : Object.assign(new CallError(code, text, peer), { reason })
+}
