@@ -7,7 +7,7 @@ import { parseArgs } from 'node:util'
 import { measureBest } from './attempts.ts'
 import { behaviour } from './behaviour/behaviour.ts'
 import { checkCommits } from './commits.ts'
-import { checkAll, isFailure } from './comparing.ts'
+import { isFailure, judgeAll } from './comparing.ts'
 import { cost } from './cost/cost.ts'
 import { instructions } from './cost/instructions.ts'
 import { type Choice, type Part, Refusal } from './part.ts'
@@ -62,7 +62,7 @@ async function runPart(name: SheetName, options: Options): Promise<boolean> {
   const figures = await measureBest(sheet, part.attemptCount, () =>
     part.measure(build ?? ROOT, options),
   )
-  const verdictsOf = (one: Sheet) => checkAll(one, figures, only.length === 0)
+  const verdictsOf = (one: Sheet) => judgeAll(one, figures, only.length === 0)
   if (isSaving) {
     sheet = build
       ? adoptBetter(sheet, figures)

@@ -168,7 +168,7 @@ async function playTab(
   const facts = { invitation: null, room: null, isSealed: false, canAct: true }
   const tabs = new Tabs({
     ...{ clock: lyre.clock, lyre, peersMax: 1 },
-    scene: (query) => ({ ...view.scene(query), ...facts }),
+    viewModel: (query) => ({ ...view.viewModel(query), ...facts }),
   })
   const open = new Map<number, string>()
   let [stream, seen, first] = ['', 0, 1]

@@ -57,7 +57,7 @@ function listOf(entries: readonly Entry[]): DeviceList {
   return list
 }
 
-/** One side of a handshake, which checks whom it is asked to check. */
+/** One side of a handshake, which checks whom it is asked to judge. */
 function sideOf(side: Side, list: DeviceList): DeviceMechanism {
   const [pair, other] = side === 'client' ? [reader, owner] : [owner, reader]
   const prover = {
@@ -72,7 +72,7 @@ function sideOf(side: Side, list: DeviceList): DeviceMechanism {
   }
   const mechanism = new DeviceMechanism({
     ...{ inner: new NullMechanism({ socketType: 'DEALER' }), side, prover, isContact: false },
-    checker: (claim) =>
+    authorize: (claim) =>
       expect(
         claim === undefined || claim.id === toHex(other.publicKey),
         'only its owner proves a key',

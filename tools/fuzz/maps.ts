@@ -13,7 +13,7 @@ import {
   SEEN_MAX,
   valueBytesOf,
 } from '../../protocol/maps/entry.ts'
-import { type Checker, Table } from '../../protocol/maps/entry-table.ts'
+import { type EntryChecker, Table } from '../../protocol/maps/entry-table.ts'
 import { encodeBatch, encodeSeal, Log } from '../../protocol/maps/file-format.ts'
 import {
   decodeMapMessage,
@@ -35,7 +35,7 @@ const KEYS = ['a', 'b', 'card/ä']
 const WRITERS = ['ada', 'eve', 'forger']
 const VALUES = [undefined, 1, 'text', { list: [null] }, Uint8Array.of(0, 255)]
 const READING = { bootId: '0'.repeat(32), uptimeMs: 1, now: 2 }
-const TRUSTING: Checker = { isGenuine: () => true, allows: () => true, admits: () => true }
+const TRUSTING: EntryChecker = { isGenuine: () => true, allows: () => true, admits: () => true }
 
 const sign = () => new Uint8Array(64)
 const runOf = (number: number) => `${number}`.padStart(16, '0')

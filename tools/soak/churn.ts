@@ -140,7 +140,7 @@ export async function churn(
     phases.push(phase)
   }
   await run.end()
-  for (const text of checker(phases)) fault(text)
+  for (const text of judge(phases)) fault(text)
   return { phases, nodeCount: run.nodeCount, faults }
 }
 
@@ -400,7 +400,7 @@ const SEEN = [
 ]
 
 /** Problems of a run as a whole: memory that grows from phase to phase, and events that never occurred. */
-export function checker(phases: readonly Phase[]): string[] {
+export function judge(phases: readonly Phase[]): string[] {
   const faults: string[] = []
   for (const [kind, share, spareBytes] of [
     ['heapUsed', 1.25, 16 * MIB],

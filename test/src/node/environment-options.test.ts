@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { nodeOptions, withName, withNetwork } from '../../../cli/shared/flags.ts'
-import { Verb } from '../../../cli/shared/subcommand.ts'
+import { Subcommand } from '../../../cli/shared/subcommand.ts'
 import { withVariables } from '../../../src/node/environment-options.ts'
 
 const noKey = () => undefined
@@ -30,7 +30,7 @@ const ALL = {
 
 t.test('the variable of each flag for the network means what it does in the command', async (t) => {
   const optionsOf = (variables) => {
-    const verb = new Verb('peers', { io: { variables }, exitCode: 0 })
+    const verb = new Subcommand('peers', { io: { variables }, exitCode: 0 })
     withNetwork(withName(verb))
     verb.complete()
     const names = verb.options.map((flag) => verb.variableFor(flag))

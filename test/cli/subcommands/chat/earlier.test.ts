@@ -27,11 +27,11 @@ function createRoom(t: Test) {
         ages.push(...lines.map(({ ageMs }) => ageMs))
       },
     })
-    const print = (said: string) => {
+    const say = (said: string) => {
       lyre.shout('CHAT', said)
       earlier.recordOwn('CHAT', said)
     }
-    return { lyre, earlier, shown, ages, print }
+    return { lyre, earlier, shown, ages, say }
   }
   /** A node that answers each type of message as it is told, and records the types. */
   const stranger = async (name: string, answers: Record<string, unknown[]>, group = 'CHAT') => {
@@ -64,7 +64,7 @@ t.test('a latecomer gets shouts once, with their ages, also of absent authors', 
   zyre.whisper(ada.lyre.uuid, 'secret')
   await settle()
   await simulation.runUntil(zyre.stop())
-  ada.print('bye')
+  ada.say('bye')
   simulation.setWallClock(ada.lyre, -86_400_000)
   await simulation.run(60_000)
   const bob = await chat('bob')
@@ -87,7 +87,7 @@ t.test('each line of a busy room comes either live or as an earlier one', async 
   const [ada] = [await chat('ada'), await chat('bob')]
   await settle()
   const said = Array.from({ length: 100 }, (_, index) => `${index}`)
-  for (const [index, each] of said.entries()) simulation.schedule(index * 30, () => ada.print(each))
+  for (const [index, each] of said.entries()) simulation.schedule(index * 30, () => ada.say(each))
   await simulation.run(1_000)
   const carol = await chat('carol')
   const live: string[] = []
@@ -101,12 +101,12 @@ t.test('after a lost connection, both sides get only what they missed', async (t
   const { simulation, chat, settle } = createRoom(t)
   const [ada, bob] = [await chat('ada'), await chat('bob')]
   await settle()
-  ada.print('ok')
+  ada.say('ok')
   await settle()
   simulation.unplug(bob.lyre)
   await simulation.run(40_000)
-  ada.print('ok')
-  bob.print('anybody?')
+  ada.say('ok')
+  bob.say('anybody?')
   simulation.plug(bob.lyre)
   await simulation.run(10_000)
   t.same([ada.shown, bob.shown], [['bob: anybody? (bob)'], ['ada: ok (ada)']])
@@ -117,7 +117,7 @@ t.test('a line that is on its way over a slow link is not shown as an earlier on
   const { simulation, node, chat, settle } = createRoom(t)
   const [ada, eve] = [await chat('ada'), await node('eve')]
   await settle()
-  ada.print('before')
+  ada.say('before')
   const bob = await chat('bob')
   eve.once('join', () => {
     simulation.setLink(eve, bob.lyre, { latencyMs: 1_500 })
@@ -130,7 +130,7 @@ t.test('a line that is on its way over a slow link is not shown as an earlier on
 t.test('a room keeps its newest 64 KiB, and deleted lines do not come back', async (t) => {
   const { simulation, chat, stranger, settle } = createRoom(t)
   const ada = await chat('ada')
-  for (let number = 0; number < 20; number++) ada.print(`${number} ${'x'.repeat(20_000)}`)
+  for (let number = 0; number < 20; number++) ada.say(`${number} ${'x'.repeat(20_000)}`)
   const bob = await chat('bob')
   await settle()
   const numbers = bob.shown.map((shown) => Number(shown.split(' ')[1]))
@@ -162,7 +162,7 @@ t.test('the member that has most is asked first, and three at most', async (t) =
 t.test('only members get lines, each of them once, and a left room is forgotten', async (t) => {
   const { chat, stranger, settle } = createRoom(t)
   const ada = await chat('ada')
-  ada.print('hello')
+  ada.say('hello')
   const [outsider, member] = [await stranger('out', {}, 'OPS'), await stranger('in', {})]
   await settle()
   for (const type of ['ask', 'get', 'get']) {

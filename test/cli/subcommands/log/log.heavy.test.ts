@@ -27,7 +27,7 @@ t.test('records are shown at once in columns, with a summary at the end', async 
   const { network, kitchen, cellar } = await village(t)
   const log = callCommand(t, ['log', ...network, '--name', 'eye'])
   await log.next('collecting as eye at tcp://127.0.0.1:')
-  kitchen.print(1)
+  kitchen.say(1)
   await log.next('kitchen   info     text     kitchen 1')
   cellar.sender.log(
     entryOf('two\nlines', {
@@ -207,7 +207,7 @@ t.test('a failure to save is reported, and collecting continues', async (t) => {
   const wrong = await lyre(['log', ...network, '--listen', 'tcp://x'])
   t.equal(wrong.code, 2)
   t.match(wrong.errors, /listen has to be tcp:\/\/ADDRESS:PORT/)
-  kitchen.print(1)
+  kitchen.say(1)
 })
 
 t.test('saving continues when the reader of the output goes away', async (t) => {
@@ -220,9 +220,9 @@ t.test('saving continues when the reader of the output goes away', async (t) => 
   log.process.stderr?.on('data', (text) => {
     errors += text
   })
-  kitchen.print(1)
+  kitchen.say(1)
   await eventually('it says so', () => errors.includes('saving continues'))
-  kitchen.print(1)
+  kitchen.say(1)
   await eventually('both are saved', () => savedIn(t, folder).length === 2)
 })
 

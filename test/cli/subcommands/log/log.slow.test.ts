@@ -27,8 +27,8 @@ t.test('a collector killed under load loses only a part of its last line', async
   const load = (async () => {
     while (!isOver) {
       if (cellar.sender.diagnostics().records < 3_500) {
-        kitchen.print(1)
-        cellar.print(2)
+        kitchen.say(1)
+        cellar.say(2)
       }
       await new Promise((resolve) => setTimeout(resolve, 5))
     }
@@ -46,8 +46,8 @@ t.test('a collector killed under load loses only a part of its last line', async
   }
   isOver = true
   await load
-  kitchen.print(1)
-  cellar.print(1)
+  kitchen.say(1)
+  cellar.say(1)
   const last = callChild(t, args)
   const counts = [kitchen, cellar].map(({ sender }) => sender.diagnostics().records)
   await eventually('all is there', () => {

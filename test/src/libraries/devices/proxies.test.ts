@@ -6,7 +6,7 @@ import { bridgeMqtt } from '../../../../src/libraries/mqtt/index.ts'
 import { callContext, defineService, serve, use } from '../../../../src/libraries/services/index.ts'
 import { PeerBook } from '../../../../web/client/peer-table.ts'
 import { OwnCaller, PageCalls } from '../../../../web/server/operations/page-calls.ts'
-import { Guest } from '../../../../web/server/tabs/tab-node.ts'
+import { TabNode } from '../../../../web/server/tabs/tab-node.ts'
 import { Broker } from '../../../support/broker.ts'
 import { household } from '../../../support/rights.ts'
 
@@ -39,7 +39,7 @@ t.test('a tab cannot take a listed name, and knows the devices', async (t) => {
   const { simulation, laptop, door, until } = await start(t)
   const book = new PeerBook(() => 0)
   const lines = { send: (line) => book.read(line), hasRoomFor: () => true }
-  const guest = new Guest(laptop, { name: 'laptop', isReadOnly: false }, lines)
+  const guest = new TabNode(laptop, { name: 'laptop', isReadOnly: false }, lines)
   const self = await until(guest.start())
   await simulation.run(1_500)
   t.match(self, { name: 'laptop/tab/laptop', device: { roles: ['tab'], via: 'tab' } })
