@@ -314,6 +314,7 @@ export class NodeAssembly
 
   #createDevice(gate: DeviceGate): DeviceNode {
     return createDeviceNode(this.#lyre, {
+      host: this.host,
       gate,
       givenName: this.givenName,
       harmony: this.harmony,

@@ -2,11 +2,13 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
+import type { Host } from '../../host/host.ts'
 import type { Channel } from '../channels/channel.ts'
 import type { DeviceGate } from './device-gate.ts'
 
 /** What these parts need beside the public API of their node. */
 export interface DeviceContext {
+  readonly host: Host
   readonly gate: DeviceGate
   /** The option `name`. */
   readonly givenName: string

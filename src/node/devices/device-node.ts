@@ -35,7 +35,7 @@ export function deviceNodeOf(lyre: PublicNode): DeviceNode | undefined {
 
 export function createDeviceNode(lyre: PublicNode, context: DeviceContext): DeviceNode {
   const { gate, harmony, woke } = context
-  const saver = new ListSaver(lyre, gate, () => spreader.handleSaved())
+  const saver = new ListSaver(lyre, context, () => spreader.handleSaved())
   const spreader: ListSpreader = new ListSpreader(lyre, context, saver)
   const problems = new DeviceProblems(lyre, context)
   const editor = new ListEditor(gate.device)

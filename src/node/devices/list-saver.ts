@@ -8,6 +8,7 @@ import type { Host } from '../../host/host.ts'
 import type { NodePart } from '../lifecycle/node-part.ts'
 import type { PublicNode } from '../public-node.ts'
 import { Warnings } from '../reporting/warnings.ts'
+import type { DeviceContext } from './context.ts'
 import type { DeviceGate } from './device-gate.ts'
 import type { ListFolder } from './list-folder.ts'
 
@@ -33,9 +34,9 @@ export class ListSaver implements NodePart {
   #readAt = 0
 
   /** @param settled called when the list was saved, or that has failed. */
-  constructor(lyre: PublicNode, gate: DeviceGate, settled: () => void) {
+  constructor(lyre: PublicNode, { host, gate }: DeviceContext, settled: () => void) {
     this.#gate = gate
-    this.#host = lyre.host
+    this.#host = host
     const folders = gate.via === undefined ? [gate.device.folder, gate.stateFolder] : []
     this.#folders = folders.filter((folder) => folder !== undefined)
     this.#warnings = new Warnings(lyre)
