@@ -13,7 +13,7 @@ const ALLOWED = [
   /^(package\.json|README\.md|CHANGELOG\.md|SECURITY\.md|LICENSE)$/,
   /^docs\/(recording\.svg|page\.png)$/,
   /^(docs\/(guide|reference)|protocol\/[a-z]+)\/[a-z0-9-]+\.md$/,
-  /^cli\/verbs\/chat\/(earlier|status)\.md$/,
+  /^cli\/subcommands\/chat\/(earlier|status)\.md$/,
   /^docs\/guide\/README\.md$/,
   /^docs\/monitoring\/[a-z]+\.(json|yml)$/,
   /^examples\/[a-z-]+\.(ts|html)$/,

@@ -37,7 +37,7 @@ const PLANTED = [
   [
     'sim/scenarios/files/lyre-entry-points.ts',
     'src/host/system/b.ts',
-    /lyre-entries\.ts imports only/,
+    /lyre-entry-points\.ts imports only/,
   ],
   ['web/page/a.ts', 'json/b.ts', /web\/page\/ imports none of/],
   ['src/node/c.ts', 'protocol/index.ts', /may import protocol\/index/],
