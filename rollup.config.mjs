@@ -4,14 +4,15 @@ import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import commonjs from '@rollup/plugin-commonjs'
 import { nodeResolve } from '@rollup/plugin-node-resolve'
+import { dts } from 'rollup-plugin-dts'
 import { nodeChunks } from './tools/build/chunks.mjs'
 import { objectSizes } from './tools/build/object-sizes.mjs'
 import { builtPage } from './tools/build/page.mjs'
 import {
   builtins,
   entryFiles,
-  inlinedSources,
   licences,
+  moduleDeclarations,
   optionalPackages,
   typeScript,
 } from './tools/build/plugins.mjs'
@@ -61,8 +62,7 @@ const OUTPUT = {
   generatedCode: { preset: 'es2015', symbols: false },
   hoistTransitiveImports: false,
   minifyInternalExports: false,
-  sourcemap: true,
-  plugins: [objectSizes(), inlinedSources()],
+  plugins: [objectSizes()],
 }
 
 /** Unless chunks.mjs has named it, a chunk is named after its last module, which imports the others: `json/events.ts` gives `json-events`. */
@@ -85,7 +85,7 @@ const commonJs = {
     optionalPackages(),
     nodeResolve({ exportConditions: ['node'] }),
     commonjs({ include: /node_modules/ }),
-    entryFiles({ libraries: LIBRARIES, standIns: STAND_INS, adapters: ADAPTERS, version }),
+    entryFiles({ libraries: LIBRARIES, standIns: STAND_INS, version }),
     licences(),
   ],
   output: {
@@ -96,6 +96,28 @@ const commonJs = {
     dynamicImportInCjs: false,
     externalLiveBindings: false,
     esModule: false,
+  },
+}
+
+/** The declarations of the entries and of `/lyre.js`, from those that tsc has written. They keep their comments, which editors show. */
+const declarations = {
+  external: EXTERNAL,
+  // Some types of the API are not exported on purpose.
+  onwarn: (warning) => /private shared type/.test(warning.message) || INPUT.onwarn(warning),
+  input: Object.fromEntries(
+    Object.entries({ ...LIBRARIES, ...ADAPTERS, 'web/client/index': 'web/client/index.ts' }).map(
+      ([name, source]) => [name, `dist-types/${source.replace(/ts$/, 'd.ts')}`],
+    ),
+  ),
+  plugins: [dts(), moduleDeclarations(Object.keys(ADAPTERS))],
+  output: {
+    dir: 'dist',
+    entryFileNames: '[name].d.ts',
+    chunkFileNames: 'types/[name].ts',
+    hoistTransitiveImports: false,
+    minifyInternalExports: false,
+    // The plugin drops this line of host.ts.
+    banner: '/// <reference lib="esnext.disposable" />',
   },
 }
 
@@ -117,4 +139,4 @@ const esModules = Object.entries(ADAPTERS).map(([name, source]) => ({
 }))
 
 // biome-ignore lint/style/noDefaultExport: Rollup reads it.
-export default [commonJs, ...esModules]
+export default [commonJs, declarations, ...esModules]

@@ -5,16 +5,24 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { CompilerState, Extractor, ExtractorConfig } from '@microsoft/api-extractor'
+import ts from 'typescript'
 
 const isCheck = process.argv.includes('--check')
+const { paths } = ts.readConfigFile('tsconfig.json', ts.sys.readFile).config.compilerOptions
 const { exports } = JSON.parse(readFileSync('package.json', 'utf8'))
 const entries = [
   ...Object.entries(exports).flatMap(([path, { types }]) =>
-    types === undefined ? [] : [[path.slice(2).replace('/', '-') || 'lyre', resolve(types)]],
+    types === undefined ? [] : [[path.slice(2).replace('/', '-') || 'lyre', declarationsOf(path)]],
   ),
-  ['browser', resolve('dist/web/client/index.d.ts')],
+  ['browser', resolve('dist-types/web/client/index.d.ts')],
 ]
 const temporary = mkdtempSync(join(tmpdir(), 'lyre-api-'))
+
+/** As tsc has written them, because the bundled ones number the names that several files have. */
+function declarationsOf(path) {
+  const [source] = paths[`lyre${path.slice(1)}`] ?? [`${path}/index.ts`]
+  return resolve('dist-types', source.replace(/ts$/, 'd.ts'))
+}
 
 function configOf([name, declarations]) {
   const compilerOptions = {

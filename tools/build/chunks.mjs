@@ -67,8 +67,7 @@ export function nodeChunks() {
         return `let ${name} = new Proxy({}, { get: (_, key) => (${name} = ${call})[key] });`
       }
       const requires = /^const ([\w$]+) = (require\('(\.[^']+)'\));$/gm
-      // Lines stay where they are.
-      return { code: code.replaceAll(requires, defer), map: null }
+      return code.replaceAll(requires, defer)
     },
   }
 }

@@ -18,7 +18,7 @@ const HELPERS = [
   '}',
 ].join(' ')
 
-/** The plugin of Rollup. It only adds to the ends of lines, so source maps stay true. */
+/** The plugin of Rollup. */
 export function objectSizes() {
   return {
     name: 'object-sizes',
@@ -28,7 +28,7 @@ export function objectSizes() {
       if (additions.length === 0) return null
       additions.unshift([body[0].end, HELPERS])
       const add = (text, [at, addition]) => `${text.slice(0, at)} ${addition}${text.slice(at)}`
-      return { code: additions.reduceRight(add, code), map: null }
+      return additions.reduceRight(add, code)
     },
   }
 }

@@ -2,7 +2,7 @@
 
 import { chmodSync, readdirSync, readFileSync } from 'node:fs'
 import { isBuiltin } from 'node:module'
-import { posix, resolve } from 'node:path'
+import { resolve } from 'node:path'
 import { transform } from 'esbuild'
 
 /** Removes the types. Of package.json, the command only needs the version. */
@@ -21,9 +21,9 @@ export function typeScript({ version }) {
  */
 async function compile(source) {
   const options = { target: 'node20.19', charset: 'ascii' }
-  const dense = { ...options, loader: 'ts', minifyWhitespace: true, sourcemap: 'inline' }
+  const dense = { ...options, loader: 'ts', minifyWhitespace: true }
   const { code } = await transform(source, dense)
-  return transform(code, { ...options, sourcemap: true })
+  return (await transform(code, options)).code
 }
 
 /** Where a bundler makes an ES module of Lyre, there is no `require` for the modules of Node.js, but this function of `process`. */
@@ -32,14 +32,11 @@ export function builtins() {
     name: 'builtins',
     resolveId: (id) =>
       isBuiltin(id) ? { id: id.replace(/^(node:)?/, 'node:'), external: true } : null,
-    renderChunk: (code) => ({
-      code: code.replaceAll(
+    renderChunk: (code) =>
+      code.replaceAll(
         /^(const [\w$]+ = )require\(('node:[\w/]+')\);$/gm,
         '$1process.getBuiltinModule?.($2) ?? require($2);',
       ),
-      // Lines stay where they are.
-      map: null,
-    }),
   }
 }
 
@@ -64,27 +61,20 @@ export function optionalPackages() {
  * Writes what package.json names beside the CommonJS entries. The ES module of a library hands on the CommonJS one, so that a process
  * has one Lyre, however it is loaded.
  */
-export function entryFiles({ libraries, standIns, adapters, version }) {
+export function entryFiles({ libraries, standIns, version }) {
   return {
     name: 'entry-files',
     generateBundle(_, bundle) {
       const emit = (fileName, source) => this.emitFile({ type: 'asset', fileName, source })
       // The benchmark reads the version of another build there.
       emit('package.json', JSON.stringify({ type: 'commonjs', sideEffects: false, version }))
-      for (const [name, source] of Object.entries(libraries)) {
+      for (const name of Object.keys(libraries)) {
         const { exports } = bundle[`${name}.js`]
         const hasDefault = standIns.includes(name)
         const names = hasDefault ? [...exports, 'default'] : exports
         const whole = hasDefault ? "export * as default from './index.js'\n" : ''
         emit(`${name}.mjs`, `export { ${names.join(', ')} } from './index.js'\n`)
         emit(`${name}.d.mts`, `export * from './index.js'\n${whole}`)
-        if (source !== `${name}.ts`) emit(`${name}.d.ts`, handOn(name, source, 'js'))
-      }
-      for (const [name, source] of Object.entries(adapters)) {
-        const declarations = readFileSync(`dist/${source.replace(/ts$/, 'd.ts')}`, 'utf8')
-        emit(source.replace(/ts$/, 'd.mts'), declarations)
-        emit(`${name}.d.ts`, handOn(name, source, 'js'))
-        emit(`${name}.d.mts`, handOn(name, source, 'mjs'))
       }
     },
     // npm makes it executable when it installs Lyre, and not when a linked checkout is built again.
@@ -92,24 +82,17 @@ export function entryFiles({ libraries, standIns, adapters, version }) {
   }
 }
 
-/** The declarations of an entry whose source lies elsewhere. tsc has written those of the source. */
-function handOn(name, source, ending) {
-  return `export * from './${posix.relative(posix.dirname(name), source).replace(/ts$/, ending)}'\n`
-}
-
-/** The package has its own sources as files, because go-to-definition needs that. So maps keep only those of inlined packages. */
-export function inlinedSources() {
+/** TypeScript reads the imports of a `.d.mts` file as those of an ES module. So the declarations of an adapter have that ending too. */
+export function moduleDeclarations(names) {
   return {
-    name: 'inlined-sources',
+    name: 'module-declarations',
     generateBundle(_, bundle) {
-      for (const file of Object.values(bundle).filter(({ fileName }) =>
-        fileName.endsWith('.map'),
-      )) {
-        const map = JSON.parse(file.source)
-        const sourcesContent = map.sources.map((path, index) =>
-          path.includes('node_modules/') ? map.sourcesContent[index] : null,
-        )
-        file.source = JSON.stringify({ ...map, sourcesContent })
+      for (const name of names) {
+        this.emitFile({
+          type: 'asset',
+          fileName: `${name}.d.mts`,
+          source: bundle[`${name}.d.ts`].code,
+        })
       }
     },
   }
