@@ -7,7 +7,7 @@ import { defaultName } from '../../cli/shared/user-identity.ts'
 import { Simulation } from '../../sim/index.ts'
 import { lyre } from '../support/command.ts'
 
-const PAGE = readFileSync(new URL('../../docs/guide/command-line.md', import.meta.url), 'utf8')
+const PAGE = readFileSync(new URL('../../docs/reference/command-line.md', import.meta.url), 'utf8')
 
 /** The help of each subcommand below this one, such as `feed` and `feed read`, in their order. */
 async function helpsBelow(path: readonly string[] = []): Promise<[string, string][]> {
