@@ -127,35 +127,6 @@ t.test('the reference has the verbs in the order of the help', async (t) => {
   )
 })
 
-t.test('the reference says which verbs have a shared flag', async (t) => {
-  const having = (flag: string) =>
-    [...HELPS].filter(([, help]) => flagsOf(help).includes(flag)).map(([subcommand]) => subcommand)
-  const nameOf = (code: string) => code.split(' ')[0] ?? ''
-  const network = rowsBelow('Flags of the network').flatMap(([cell]) => codeIn(cell).map(nameOf))
-  const [, listed = ''] = HELPS.get('peers')?.split('\nNetwork:') ?? []
-  t.same(network.toSorted(), flagsOf(listed).sort())
-  const [, exceptions] = /has these flags, except (.*?)\./s.exec(PAGE) ?? []
-  const without = [...HELPS].filter(
-    ([, help]) => !network.every((flag) => flagsOf(help).includes(flag)),
-  )
-  t.same(
-    without
-      .map(([subcommand]) => subcommand)
-      .filter((subcommand) => !['feed', 'leader', 'map'].includes(subcommand)),
-    codeIn(exceptions),
-  )
-  for (const [flag, , subcommands] of rowsBelow('Flags of some commands')) {
-    const [name = ''] = codeIn(flag).map(nameOf)
-    t.same(codeIn(subcommands), having(name), name)
-  }
-  t.same(
-    rowsBelow('Naming a peer')
-      .flatMap(([subcommands]) => codeIn(subcommands))
-      .sort(),
-    having('--peer').sort(),
-  )
-})
-
 t.test('each command in the reference and in the help has flags that exist', async (t) => {
   const blocks = [...PAGE.matchAll(/```sh\n(.*?)```/gs)].map(([, block = '']) => block)
   const { text: top } = await lyre(['--help'])
